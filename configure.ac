@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 
-AC_PREREQ([2.71])
+AC_PREREQ([2.69])
 AC_INIT([quickmig], [0.1.0], [], [quickmig])
 AC_CONFIG_SRCDIR([src/vault/lifecycle.c])
 AC_CONFIG_AUX_DIR([build-aux])
@@ -43,7 +43,7 @@ AC_ARG_WITH([bashcompletiondir],
   [], [with_bashcompletiondir='${datadir}/bash-completion/completions'])
 
 # --- libraries -------------------------------------------------------------
-PKG_CHECK_MODULES([GLIB], [glib-2.0 >= 2.66 gio-2.0 gio-unix-2.0])
+PKG_CHECK_MODULES([GLIB], [glib-2.0 >= 2.68 gio-2.0 gio-unix-2.0])
 AC_SEARCH_LIBS([log], [m])
 PKG_CHECK_MODULES([JSON_GLIB], [json-glib-1.0])
 PKG_CHECK_MODULES([LIBXML], [libxml-2.0])
@@ -59,6 +59,9 @@ PKG_CHECK_MODULES([LIBVIRT], [libvirt >= 8.2 libvirt-qemu])
 PKG_CHECK_MODULES([LIBISCSI], [libiscsi >= 1.19])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1])
 
+# Autoconf 2.69 has no --runstatedir: pass runstatedir=DIR instead.
+AS_IF([test -z "$runstatedir"], [runstatedir='${localstatedir}/run'])
+AC_SUBST([runstatedir])
 AS_IF([test -z "$ocfdir"],
   [ocfdir=`$PKG_CONFIG --variable=ocfdir pacemaker`])
 AS_IF([test -z "$ocfdir"], [ocfdir='${prefix}/lib/ocf/resource.d'])
