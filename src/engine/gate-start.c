@@ -206,7 +206,7 @@ start_once(const qm_gate_config *config, int64_t deadline, bool *ret_already,
     g_autofree char *line = NULL;
     g_autoptr(JsonObject) reply = NULL;
     size_t length = strlen(json);
-    int input, output;
+    int input = -1, output = -1;
     bool reported, ok;
     GPid pid;
 
