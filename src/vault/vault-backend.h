@@ -43,6 +43,8 @@ typedef struct {
     bool (*acquire)(qm_backend *b, bool (*check)(void *, GError **),
                     void *opaque, int64_t deadline, GError **error);
     bool (*acquired)(qm_backend *b); /* still, as far as known */
+    /* Lets the next node acquire.  NULL where that node preempts this one. */
+    void (*yield)(qm_backend *b);
     bool (*holder)(qm_backend *b, uint64_t *ret_key, GError **error);
     uint64_t (*key)(qm_backend *b); /* own key; 0 for directories */
     /* The image log; image ids separate files in a directory.  Owned by the
@@ -82,6 +84,8 @@ bool
 qm__vault_history_at(qm_vault *vault, uint64_t sequence, qm_history *ret_entry);
 void qm__vault_set_deadline(qm_vault *vault, int64_t deadline);
 bool qm__vault_acquired(qm_vault *vault);
+/* After this node's last write: another node can acquire the vault at once. */
+void qm__vault_yield(qm_vault *vault);
 
 /* change-xml.c: replaces the domain XML, and says so in the history: @cause.
  * Needs qm_vault_acquire(), which read @record. */

@@ -89,8 +89,7 @@ dir_close(qm_backend *base)
 
     if (b->image >= 0)
         (void) close(b->image); /* flushed where it mattered */
-    if (b->lock >= 0)
-        (void) close(b->lock);
+    base->ops->yield(base);
     if (b->dir >= 0)
         (void) close(b->dir);
     g_free(b->path);
@@ -279,6 +278,7 @@ static bool
 take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
 {
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    gulong pause = LOCK_POLL_US / 32; /* a migrating guest may be waiting */
 
     while (fcntl(fd, F_OFD_SETLK, &whole) < 0) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
@@ -288,7 +288,8 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
                         "another process holds %s/lock", b->path);
             return false;
         }
-        g_usleep(LOCK_POLL_US);
+        g_usleep(pause);
+        pause = MIN(2 * pause, LOCK_POLL_US);
     }
     return true;
 }
@@ -318,6 +319,20 @@ static bool
 dir_acquired(qm_backend *base)
 {
     return ((dir_backend *) base)->lock >= 0;
+}
+
+/* Unlocks explicitly: a child between fork and exec shares the lock. */
+static void
+dir_yield(qm_backend *base)
+{
+    dir_backend *b = (dir_backend *) base;
+    struct flock whole = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
+
+    if (b->lock < 0)
+        return;
+    (void) fcntl(b->lock, F_OFD_SETLK, &whole); /* else close() does it */
+    (void) close(b->lock);
+    b->lock = -1;
 }
 
 static bool
@@ -506,6 +521,7 @@ const qm_backend_ops qm__vault_dir_ops = {
     .write = dir_write,
     .acquire = dir_acquire,
     .acquired = dir_acquired,
+    .yield = dir_yield,
     .holder = dir_holder,
     .key = dir_key,
     .image = dir_image,
