@@ -557,6 +557,7 @@ gate_first_login(gate *g, int64_t deadline, GError **error)
         .size = g->info.size,
         .block_size = g->info.block_size,
         .preferred = g->info.best_size,
+        .physical = g->info.physical,
         .read_only = g->settings->read_only,
         .trim = g->info.thin.unmap,
         .fast_zero = g->info.thin.zero,

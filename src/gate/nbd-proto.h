@@ -74,6 +74,7 @@ typedef struct {
     uint64_t size;       /* bytes */
     uint32_t block_size; /* bytes: smallest unit of a request */
     uint32_t preferred;  /* bytes: smaller ones cost more; 0: not known */
+    uint32_t physical;   /* bytes: physical block size; 0: not known */
     bool read_only;
     bool trim;      /* blocks can be given back */
     bool fast_zero; /* … by zeroes, too, which then need no writing */

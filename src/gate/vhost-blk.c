@@ -17,6 +17,9 @@
 #define SECTORS_MAX 4194303u /* to be given back at a time */
 /* So that no request is larger than one of NBD's may be. */
 #define SEGMENT_MAX (256u * 1024)
+/* Guests derive sector sizes of file systems and databases from the physical
+ * block size, and many support no larger one. */
+#define PHYSICAL_MAX 4096u
 
 G_STATIC_ASSERT(SEGMENTS *SEGMENT_MAX <= NBD_MAX_PAYLOAD);
 
@@ -44,12 +47,14 @@ vhost_blk_config(const vhost *v, void *ret, size_t size)
 {
     const nbd_export *e = v->terms.export;
     uint32_t best = MAX(e->preferred, SECTOR) / SECTOR;
+    uint32_t physical = CLAMP(e->physical, SECTOR, PHYSICAL_MAX) / SECTOR;
     struct virtio_blk_config c = {
         .capacity = GUINT64_TO_LE(e->size / SECTOR),
         .size_max = GUINT32_TO_LE(SEGMENT_MAX),
         .seg_max = GUINT32_TO_LE(SEGMENTS),
         .blk_size = GUINT32_TO_LE(SECTOR),
-        .physical_block_exp = (uint8_t) (31 - __builtin_clz(best)),
+        .physical_block_exp = (uint8_t) (31 - __builtin_clz(physical)),
+        .min_io_size = GUINT16_TO_LE((uint16_t) best),
         .wce = 1,
         .num_queues = GUINT16_TO_LE(1), /* QEMU knows how many */
         .max_discard_sectors = GUINT32_TO_LE(SECTORS_MAX),

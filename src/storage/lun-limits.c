@@ -78,6 +78,7 @@ take_best_size(qm_lun_info *info, const qm_lun_page *capacity,
 
     if (has(capacity, AT_EXPONENT + 1))
         best <<= capacity->page[AT_EXPONENT] & 0x0f;
+    info->physical = (uint32_t) best;
     if (has(limits, LIMITS_OLD))
         unit = (uint64_t) info->block_size *
                ((uint32_t) limits->page[AT_UNIT_OF_TRANSFER] << 8 |

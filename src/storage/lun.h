@@ -51,6 +51,7 @@ typedef struct {
 
 typedef struct {
     uint32_t block_size; /* bytes: 512, 4096 … */
+    uint32_t physical;   /* bytes: physical block size */
     uint32_t best_size;  /* bytes: what is smaller, or begins in between, costs
                             the target more; a power of two */
     uint64_t size;       /* bytes */
