@@ -9,6 +9,7 @@
  * name counts.  So not for parameters of resources: cib-given.h.  Strings are
  * the caller's to free; NULL: there is none.
  */
+#include <stdint.h>
 #include "base/xml-walk.h"
 
 /* Of cluster_property_set. */
