@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -70,13 +71,16 @@ class ChaosLab(benchlab.Lab):
         subprocess.run([benchlab.LAB, "down", "--purge"], env=self.env,
                        check=False, capture_output=True)
 
-    def set_up(self):
+    def bring_up(self, *options):
         if not benchlab.DEST.is_dir():
             subprocess.run(["make", "-C", str(benchlab.BUILD), "-s", "install",
                             f"DESTDIR={benchlab.DEST}"], check=True,
                            stdout=subprocess.DEVNULL)
-        self.lab("up", "--nodes", "3", "--overlay", str(benchlab.DEST),
-                 "--auto-reboot")
+        self.lab("up", "--nodes", str(len(self.nodes)), "--overlay",
+                 str(benchlab.DEST), "--auto-reboot", *options)
+
+    def set_up(self):
+        self.bring_up()
         self.configure("rsc_defaults resource-stickiness=100\n"
                        "primitive node ocf:quickmig:Node" +
                        operation("start", 20) + operation("stop", 20) +
@@ -311,3 +315,21 @@ class ChaosLab(benchlab.Lab):
                 return None
             time.sleep(0.2)  # read while it was written?
         return done.stdout.strip() or done.stderr.strip()
+
+    def keep_logs(self, directory):
+        to = benchlab.BUILD / directory
+        shutil.rmtree(to, ignore_errors=True)
+        to.mkdir(parents=True)
+        for node in self.nodes:
+            shutil.copytree(self.dir / f"nodes/{node}/log", to / node,
+                            ignore_dangling_symlinks=True, dirs_exist_ok=True)
+        shutil.copytree(self.dir / "console", to / "console")
+        for name in ("lab.log", "fence.log"):
+            shutil.copy(self.dir / name, to / name)
+        for name, command in (("crm_mon", ("crm_mon", "-1rfA")),
+                              ("cib.xml", ("cibadmin", "--query"))):
+            (to / name).write_text(self.ask(*command))
+        for vm in self.machines:
+            (to / f"{vm.name}.history").write_text(
+                self.ask("quickmig", "history", vm.name))
+        return to

@@ -13,8 +13,6 @@ import dataclasses
 import random
 
 
-
-
 @dataclasses.dataclass
 class Step:
     at: int  # ms since the round's beginning
@@ -178,3 +176,10 @@ def make_round(seed, number, vms):
             steps.append(Step(0, kind, DISTURBANCES[kind][2](rng)))
     steps.sort(key=lambda s: s.at)
     return Round(number, vm, steps)
+
+
+def parse_numbers(text):
+    """Turns "3,7-9" into [3, 7, 8, 9]."""
+    ranges = (part.partition("-") for part in text.split(","))
+    return [number for first, _, last in ranges
+            for number in range(int(first), int(last or first) + 1)]

@@ -15,6 +15,17 @@ TICK = re.compile(
 BOOT = re.compile(rb"BOOT boot=([0-9a-f-]{36}) ")
 
 
+class Violation(Exception):
+    pass
+
+
+def say(text):
+    now = time.time()
+    stamp = time.strftime("%H:%M:%S", time.localtime(now))
+    # One write: steps tell from their own threads.
+    print(f"{stamp}.{int(now * 1000) % 1000:03d} {text}\n", end="", flush=True)
+
+
 class Console:
     """All that one VM's copies wrote, in the order in which they wrote it:
     they share the file. feed() takes bytes and the time."""
@@ -164,6 +175,14 @@ class Watch(threading.Thread):
         # One of a kind will do: a damaged guest says so with every tick.
         if len(self.violations) < 20:
             self.violations.append((time.time(), text))
+
+    def raise_violation(self):
+        if self.violations:
+            when, text = self.violations[0]
+            stamp = time.strftime("%H:%M:%S", time.localtime(when))
+            raise Violation(f"at {stamp}: {text}")
+        if not self.is_alive():
+            raise Violation("the watch has ended")
 
     def run(self):
         scanned = sampled = last = 0.0
