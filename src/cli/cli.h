@@ -45,6 +45,8 @@ bool cli_status(const cli_options *o, GString *out, GError **error);
 bool cli_history(const cli_options *o, GString *out, GError **error);
 bool cli_start(const cli_options *o, GString *out, GError **error);
 bool cli_stop(const cli_options *o, GString *out, GError **error);
+bool cli_shutdown(const cli_options *o, GString *out, GError **error);
+bool cli_poweroff(const cli_options *o, GString *out, GError **error);
 bool cli_reboot(const cli_options *o, GString *out, GError **error);
 bool cli_drain(const cli_options *o, GString *out, GError **error);
 bool cli_undrain(const cli_options *o, GString *out, GError **error);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig start, stop and reboot.  All of them only ask: Pacemaker starts and
- * stops the VM, and how it is stopped says its resource.
+ * quickmig start, stop, shutdown, poweroff and reboot.  All of them only ask:
+ * Pacemaker starts and stops the VM.
  *
  * A reboot is a clean shutdown and a cold boot on the same node: so it takes up
  * what was changed in the VM's XML, and works from any node.  Pacemaker is told
@@ -19,11 +19,13 @@
 #include "cluster-calls.h"
 #include "cluster/cib-read.h"
 #include "cluster/rest.h"
+#include "engine/stop-request.h"
 #include "for-now.h"
 #include "interrupt.h"
 #include "move-along.h"
 #include "protect.h"
 #include "status.h"
+#include "target-role.h"
 
 #define CALL    (20 * QM_S)
 #define LOOK_MS 700
@@ -255,49 +257,6 @@ report(const power *p, bool changed, const char *text, GString *out)
 
 /* --- start --------------------------------------------------------------- */
 
-/* Its own word; the last one of several counts for nobody. */
-static bool
-drop_role(xmlNode *primitive)
-{
-    bool found = false;
-
-    for (xmlNode *set = primitive->children; set != NULL; set = set->next)
-        for (xmlNode *n = qm__walk_is(set, "meta_attributes") ? set->children
-                                                              : NULL,
-                     *next;
-             n != NULL; n = next) {
-            next = n->next;
-            if (!qm__walk_is(n, "nvpair") ||
-                !qm__walk_has(n, "name", "target-role"))
-                continue;
-            qm__walk_drop(n);
-            found = true;
-        }
-    return found;
-}
-
-/* Without a word of its own it goes by its group's again, unless that is the
- * one that has stopped it. */
-static bool
-want(const power *p, GError **error)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *inherited = NULL;
-    xmlNode *cib, *primitive;
-    bool own;
-
-    if (!cli_cib_read(p->o, &doc, &cib, error))
-        return false;
-    primitive = qm__walk_find(cib, "primitive", p->id);
-    if (primitive == NULL)
-        return cli_refuse(error, "%s is not a resource any more", p->id);
-    own = drop_role(primitive);
-    inherited = qm__cib_meta(cib, primitive, "target-role");
-    if (inherited != NULL && g_ascii_strcasecmp(inherited, "Stopped") == 0)
-        return cli_resource_set(p->id, true, "target-role", "Started", error);
-    return !own || cli_resource_unset(p->id, "target-role", error);
-}
-
 /* Nodes on which it has failed are tried again: whoever starts it has mended
  * the cause. */
 static bool
@@ -314,6 +273,13 @@ forget_failures(const power *p, GError **error)
 }
 
 static bool
+bring_up(power *p, GError **error)
+{
+    return (!is_nowhere(p) || forget_failures(p, error)) &&
+           cli_role_start(p->o, p->id, error) && await(p, runs, true, error);
+}
+
+static bool
 start(power *p, GString *out, GError **error)
 {
     g_autofree char *text = NULL;
@@ -322,8 +288,8 @@ start(power *p, GString *out, GError **error)
     if (!begin(p, error))
         return false;
     before = runs(p);
-    if ((!before && is_nowhere(p) && !forget_failures(p, error)) ||
-        !want(p, error) || !await(p, runs, true, error))
+    if (!cli_role_withdraw(p->o, p->id, p->deadline, error) ||
+        !bring_up(p, error))
         return false;
     text = g_strdup_printf("runs on %s%s", p->at.nodes[0],
                            before ? " already" : "");
@@ -334,7 +300,7 @@ start(power *p, GString *out, GError **error)
 /* --- stop ---------------------------------------------------------------- */
 
 static bool
-keeps_memory(const power *p)
+has_stop_action(const power *p, const char *value)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *action = NULL;
@@ -346,7 +312,7 @@ keeps_memory(const power *p)
     if (primitive != NULL)
         action =
             qm__cib_value(cib, primitive, "instance_attributes", "stop_action");
-    return action == NULL || strcmp(action, "save") == 0;
+    return strcmp(action != NULL ? action : "save", value) == 0;
 }
 
 static char *
@@ -360,9 +326,24 @@ describe_stopped(const power *p, bool before)
     if (p->record.state == QM_STATE_SAVED)
         return g_strdup_printf(
             "is stopped%s; its memory is saved (%s), and its next start goes "
-            "on from there",
-            already, size);
+            "on from there.\nBefore you change or restore its disks, turn it "
+            "off: quickmig shutdown %s, or quickmig poweroff %s",
+            already, size, p->id, p->id);
     return g_strdup_printf("is off%s: %s", already, p->record.cause);
+}
+
+static bool
+await_stop(power *p, GError **error)
+{
+    if (!await(p, is_nowhere, false, error))
+        return false;
+    if (p->known && cli_has_owner(&p->record))
+        return cli_refuse(error,
+                          "%s is stopped, but its vault says %s on %s: see "
+                          "quickmig status %s",
+                          p->name, qm_state_name(p->record.state),
+                          p->record.owner.name, p->id);
+    return true;
 }
 
 static bool
@@ -374,23 +355,121 @@ stop(power *p, GString *out, GError **error)
     if (!begin(p, error))
         return false;
     before = is_nowhere(p);
-    if (!cli_resource_set(p->id, true, "target-role", "Stopped", error) ||
-        !await(p, is_nowhere, false, error))
+    if (!cli_role_withdraw(p->o, p->id, p->deadline, error) ||
+        !cli_resource_set(p->id, true, "target-role", "Stopped", error) ||
+        !await_stop(p, error))
         return false;
-    if (p->known && cli_has_owner(&p->record))
-        return cli_refuse(error,
-                          "%s is stopped, but its vault says %s on %s: see "
-                          "quickmig status %s",
-                          p->name, qm_state_name(p->record.state),
-                          p->record.owner.name, p->id);
     if (!before && p->known && p->record.state == QM_STATE_OFF &&
-        keeps_memory(p))
+        has_stop_action(p, "save"))
         cli_warn("%s: its memory was NOT saved: %s; see the log of the node "
                  "that ran it",
                  p->name, p->record.cause);
     text = describe_stopped(p, before);
     report(p, !before, text, out);
     return true;
+}
+
+/* --- shutdown, poweroff -------------------------------------------------- */
+
+static bool
+is_saved(const power *p)
+{
+    return p->known && p->record.state == QM_STATE_SAVED;
+}
+
+static void
+warn_if_forced(const power *p)
+{
+    if (p->known && p->record.state == QM_STATE_OFF &&
+        g_str_has_prefix(p->record.cause, "powered off"))
+        cli_warn("%s: the guest did not shut down in its time, and was "
+                 "switched off",
+                 p->name);
+}
+
+/* @override: also by stop_action, which every release obeys and which needs no
+ * generation.  That takes two CIB updates, so it is the second choice. */
+static bool
+request_stop(power *p, qm_stop action, bool override, GError **error)
+{
+    unsigned how = action == QM_STOP_SHUTDOWN ? CLI_FOR_NOW_SHUTDOWN
+                                              : CLI_FOR_NOW_POWEROFF;
+    g_autofree char *request = NULL;
+
+    if (action == QM_STOP_SHUTDOWN && is_saved(p)) {
+        say(p, "resuming the saved guest so that it can shut down");
+        if (!bring_up(p, error)) {
+            (void) cli_role_stop(p->o, p->id, NULL, NULL); /* as it was */
+            return false;
+        }
+    }
+    if (override && !is_nowhere(p) &&
+        (!cli_for_now(p->o, p->id, how | CLI_FOR_NOW_BRIEF, NULL, error) ||
+         !qm__cluster_await_rest_of(
+             p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error))) {
+        (void) cli_for_now(p->o, p->id, 0, NULL, NULL); /* else it expires */
+        return false;
+    }
+    if (p->known && !is_nowhere(p))
+        request = qm__stop_request_new(action, p->record.generation,
+                                       g_get_real_time() / QM_S);
+    return cli_role_stop(p->o, p->id, request, error) && await_stop(p, error) &&
+           cli_role_withdraw(p->o, p->id, p->deadline, error);
+}
+
+static bool
+discard_memory(power *p, GError **error)
+{
+    g_autoptr(GString) unused = g_string_new(NULL);
+    cli_options confirmed = *p->o;
+
+    confirmed.yes = TRUE;
+    return cli_discard(&confirmed, unused, error) && look(p, error);
+}
+
+static bool
+turn_off(power *p, qm_stop action, GString *out, GError **error)
+{
+    bool clean = action == QM_STOP_SHUTDOWN, before;
+    g_autoptr(qm_vault) vault = NULL;
+    g_autofree char *text = NULL;
+
+    if (!begin(p, error))
+        return false;
+    before = is_nowhere(p) && !is_saved(p);
+    if (!request_stop(p, action,
+                      !p->known || (clean && has_stop_action(p, "poweroff")),
+                      error))
+        return false;
+    /* An older release ignores the request and saves the guest. */
+    if (is_saved(p) && !(clean ? request_stop(p, action, true, error)
+                               : discard_memory(p, error)))
+        return false;
+    if (before && !p->known && !cli_open(p->o, p->target, 0, &vault, error)) {
+        g_prefix_error(error,
+                       "%s is stopped, but may have saved memory: ", p->name);
+        return false;
+    }
+    if (p->known && p->record.state != QM_STATE_OFF)
+        return cli_refuse(error, "%s is %s, not off: see quickmig history %s",
+                          p->name, qm_state_name(p->record.state), p->id);
+    if (clean && !before)
+        warn_if_forced(p);
+    text = describe_stopped(p, before);
+    report(p, !before, text, out);
+    return true;
+}
+
+static bool
+turn_off_cleanly(power *p, GString *out, GError **error)
+{
+    return turn_off(p, QM_STOP_SHUTDOWN, out, error);
+}
+
+static bool
+turn_off_at_once(power *p, GString *out, GError **error)
+{
+    return turn_off(p, QM_STOP_POWEROFF, out, error);
 }
 
 /* --- reboot -------------------------------------------------------------- */
@@ -408,11 +487,7 @@ shut_down(power *p, const char *node, GError **error)
         !cli_for_now(p->o, p->id, how | CLI_FOR_NOW_STOPPED, node, error) ||
         !await(p, is_nowhere, false, error))
         return false;
-    if (p->known && p->record.state == QM_STATE_OFF &&
-        strcmp(p->record.cause, "powered off") == 0)
-        cli_warn("%s: the guest did not shut down in its time, and was "
-                 "switched off",
-                 p->name);
+    warn_if_forced(p);
     return true;
 }
 
@@ -421,7 +496,7 @@ static bool
 boot(power *p, const char *node, GError **error)
 {
     uint64_t generation = p->record.generation;
-    bool saved = p->known && p->record.state == QM_STATE_SAVED;
+    bool saved = is_saved(p);
 
     if (!cli_for_now(p->o, p->id, CLI_FOR_NOW_HERE, node, error) ||
         !await(p, runs, true, error))
@@ -483,6 +558,18 @@ bool
 cli_stop(const cli_options *o, GString *out, GError **error)
 {
     return run(o, stop, out, error);
+}
+
+bool
+cli_shutdown(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, turn_off_cleanly, out, error);
+}
+
+bool
+cli_poweroff(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, turn_off_at_once, out, error);
 }
 
 bool

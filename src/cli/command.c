@@ -64,8 +64,18 @@ const cli_command cli_commands[] = {
      1, 1, POWER, cli_start},
     {"stop", "VM", "Stop a VM until it is started again",
      "Through Pacemaker.  Its memory is saved, unless its resource's\n"
-     "stop_action says otherwise.  Waits until it is stopped.",
+     "stop_action says otherwise.  Waits until it is stopped.  Before you\n"
+     "change or restore its disks, use shutdown or poweroff instead.",
      1, 1, POWER, cli_stop},
+    {"shutdown", "VM", "Shut a VM's guest down and leave it off",
+     "Through Pacemaker, from any node.  A saved or paused guest is resumed\n"
+     "first.  One that does not shut down in time is powered off, with a\n"
+     "warning.  The next start is a cold boot.",
+     1, 1, POWER, cli_shutdown},
+    {"poweroff", "VM", "Power a VM off at once and leave it off",
+     "Like pulling the plug: the guest is not asked, and saved memory is\n"
+     "discarded.  Through Pacemaker, from any node.",
+     1, 1, POWER, cli_poweroff},
     {"reboot", "VM", "Shut a VM's guest down and boot it on the same node",
      "Through Pacemaker, from any node.  Its domain XML is read anew.  A\n"
      "guest that does not shut down is switched off when its time is over.",
@@ -142,8 +152,9 @@ const cli_command cli_commands[] = {
          CLI_OPT_ANYWAY | CLI_OPT_NO_CHECK | CLI_OPT_UNFENCED | CLI_OPT_JSON,
      cli_protect},
     {"unprotect", "VM", "Hand a VM back to libvirt on this node",
-     "Stops it, removes its resource and constraints, releases its LUNs, and\n"
-     "defines it in libvirt.  It must be off, or run on this node.",
+     "Removes its resource and constraints, releases its LUNs, and defines it\n"
+     "in libvirt.  A running guest keeps its memory, unless --restart is\n"
+     "given.  The VM must be off, or run on this node.",
      1, 1,
      CLI_OPT_CONNECT | CLI_OPT_SECRET_FILE | CLI_OPT_MOVE_TIMEOUT |
          CLI_OPT_PROTECT | CLI_OPT_JSON,

@@ -13,6 +13,7 @@
 /* Longer than a guest usually takes to shut down; if it takes longer, it is
  * started again all the same. */
 #define LASTS_S 900
+#define BRIEF_S 90
 
 #define UNTIL "<date_expression id=\"%s-end\" operation=\"lt\" end=\"%s\"/>"
 
@@ -97,9 +98,10 @@ cli_for_now_edit(xmlNode *cib, const char *resource, unsigned what,
         return false;
     }
     drop(cib, resource);
-    return ((what & CLI_FOR_NOW_SHUTDOWN) == 0 ||
+    return ((what & (CLI_FOR_NOW_SHUTDOWN | CLI_FOR_NOW_POWEROFF)) == 0 ||
             add_value(primitive, "instance_attributes", shutdown, "stop_action",
-                      "shutdown", end, error)) &&
+                      what & CLI_FOR_NOW_POWEROFF ? "poweroff" : "shutdown",
+                      end, error)) &&
            ((what & CLI_FOR_NOW_STOPPED) == 0 ||
             add_value(primitive, "meta_attributes", stopped, "target-role",
                       "Stopped", end, error)) &&
@@ -112,7 +114,8 @@ cli_for_now(const cli_options *o, const char *resource, unsigned what,
             const char *node, GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
-    g_autoptr(GDateTime) end = g_date_time_add_seconds(now, LASTS_S);
+    g_autoptr(GDateTime) end = g_date_time_add_seconds(
+        now, what & CLI_FOR_NOW_BRIEF ? BRIEF_S : LASTS_S);
     g_autofree char *until = g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
     g_autofree char *before = NULL, *after = NULL;
     g_autoptr(xmlDoc) doc = NULL;

@@ -14,7 +14,9 @@
 typedef enum {
     CLI_FOR_NOW_SHUTDOWN = 1 << 0, /* a stop shuts the guest down */
     CLI_FOR_NOW_STOPPED = 1 << 1,
-    CLI_FOR_NOW_HERE = 1 << 2, /* it is started on one node */
+    CLI_FOR_NOW_HERE = 1 << 2,     /* it is started on one node */
+    CLI_FOR_NOW_POWEROFF = 1 << 3, /* a stop powers the guest off */
+    CLI_FOR_NOW_BRIEF = 1 << 4,    /* only for as long as a reload may take */
 } cli_for_now_bit;
 
 /* @what: cli_for_now_bit; those that are not in it end now.  @node: HERE. */

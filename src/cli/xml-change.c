@@ -97,7 +97,7 @@ check_disks(const qm_record *record, const char *old, const char *xml,
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "the VM runs: its disks cannot be changed before it is shut "
-                "down (stop_action=shutdown, then stop the resource); "
+                "down (quickmig shutdown); "
                 "quickmig attach and detach add and remove them");
     return false;
 }
@@ -111,7 +111,7 @@ check_name(const qm_record *record, const char *was, const char *will,
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "the VM runs as %s: it cannot be called %s before it is shut "
-                "down (stop_action=shutdown, then stop the resource)",
+                "down (quickmig shutdown)",
                 was, will);
     return false;
 }

@@ -57,7 +57,8 @@ offers() {
 }
 
 cd "$work/dir" || exit 1
-offers "quickmig " vault status history start stop reboot move jobs cancel drain \
+offers "quickmig " vault status history start stop shutdown poweroff \
+    reboot move jobs cancel drain \
     undrain balance hosts plan protect unprotect attach detach resize capacity \
     doctor discover discard send import --help --version
 offers "quickmig sta" status start

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CLI_TARGET_ROLE_H
+#define QM_CLI_TARGET_ROLE_H
+
+/*
+ * Asking Pacemaker to start or stop a VM's resource.
+ */
+#include "options.h"
+
+bool cli_role_start(const cli_options *o, const char *resource, GError **error);
+/* One CIB update sets the role and @request (engine/stop-request.h; NULL:
+ * none), and ends all temporary settings (for-now.h).  The stop still gets
+ * those: Pacemaker passes it the parameters of the last start or reload. */
+bool cli_role_stop(const cli_options *o, const char *resource,
+                   const char *request, GError **error);
+/* Removes the request and temporary settings of an earlier command, and waits
+ * until the resource has its configured parameters again. */
+bool cli_role_withdraw(const cli_options *o, const char *resource,
+                       int64_t deadline, GError **error);
+
+#endif
