@@ -10,7 +10,9 @@
  * path next; when it has read beyond the XML, it will stay.
  *
  * Invariant: whoever opens the path gets the stream from its first byte, and
- * nobody waits for ever in an open of it: it is gone once it is not needed.
+ * nobody waits for ever in an open of it.  Once libvirt has opened it for the
+ * last time, the path stays until qm__fifo_free(): libvirt's security drivers
+ * label it by name, at any time during the restore.
  */
 #include "config.h"
 #include <errno.h>
@@ -36,14 +38,17 @@ typedef struct {
     int job; /* readable when libvirt's call has ended */
     int64_t deadline;
     GByteArray *sent; /* what may have to be sent again */
+    bool last_open;   /* libvirt will not open the path again */
 } pump;
 
 static void
 pump_free(pump *p)
 {
     /* The path first: who opens it now finds nothing, who waits goes on. */
-    qm__fifo_release(p->path);
-    (void) unlink(p->path);
+    if (!p->last_open) {
+        qm__fifo_release(p->path);
+        (void) unlink(p->path);
+    }
     if (p->out >= 0)
         (void) close(p->out);
     (void) close(p->in);
@@ -119,6 +124,7 @@ start_again(pump *p)
     if (!qm__fifo_open_writer(p->path, p->job, p->deadline, &p->out, &ended,
                               NULL))
         return false; /* libvirt's call has failed, or will */
+    p->last_open = true;
     set_blocking(p->out);
     (void) fcntl(p->out, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
     return put(p->out, p->sent->data, p->sent->len);
@@ -167,9 +173,11 @@ pump_thread(void *data)
 {
     pump *p = data;
     bool more;
+    bool passed = pass_beginning(p, &more);
 
-    if (pass_beginning(p, &more) && more) {
-        (void) unlink(p->path); /* nobody will open it again */
+    if (p->out >= 0 && consumed(p) > beginning(p))
+        p->last_open = true;
+    if (passed && more) {
         while (splice(p->in, NULL, p->out, NULL, QM__PIPE_SIZE,
                       SPLICE_F_MOVE | SPLICE_F_MORE) > 0)
             ;
@@ -259,7 +267,6 @@ qm__fifo_connect(qm_fifo *fifo, int job_fd, int64_t deadline, GError **error)
         fifo->late = !ended;
         return false;
     }
-    fifo->late = false;
     (void) fcntl(fd, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
     if (start_pump(fifo->path, fd, job_fd, deadline, &fifo->fd, error))
         return true;

@@ -432,6 +432,9 @@ restore_through(fixture *f, bool twice, size_t length, size_t cut)
     }
     qm__fifo_close(fifo);
     status = wait_child(f);
+    /* libvirt labels the path until its call returns. */
+    if (status == 0)
+        assert_int_equal(access(qm__fifo_path(fifo), F_OK), 0);
     g_clear_pointer(&fifo, qm__fifo_free);
     assert_int_equal(count(f, S_IFIFO) + count(f, S_IFDIR), 0);
     return WEXITSTATUS(status);
