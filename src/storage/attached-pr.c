@@ -23,25 +23,43 @@ close_lun(void *lun)
     qm__lun_close(lun);
 }
 
-/* One a path; at least one.  A path that answers nothing is left out. */
+/* Fills @luns, active paths first, and returns how many those are.  Standby
+ * paths accept reservation commands, and must be registered before the target
+ * activates them.  A path that answers nothing is left out. */
+static guint
+collect_paths(const qm_attached *a, bool bare, int64_t deadline,
+              GPtrArray *luns, GError **last_error)
+{
+    guint left = g_strv_length(a->paths), active = 0;
+
+    g_ptr_array_set_size(luns, 0);
+    for (char **disk = a->paths; *disk != NULL; disk++, left--) {
+        int64_t until = qm__deadline_in(qm__remaining(deadline) / (left + 1));
+        bool standby = false;
+        qm_lun *lun;
+
+        g_clear_error(last_error);
+        if (qm__lun_open_path(a->name, *disk, QM_NEXUS_WRITER, bare, until,
+                              &lun, &standby, last_error))
+            g_ptr_array_insert(luns, (gint) active++, lun);
+        else if (standby && qm__lun_open_path(a->name, *disk, QM_NEXUS_WRITER,
+                                              true, until, &lun, NULL, NULL))
+            g_ptr_array_add(luns, lun);
+    }
+    return active;
+}
+
+/* One a path; at least one.  Unless @bare, the first one is active. */
 static bool
 open_paths(const qm_attached *a, bool bare, int64_t deadline,
            GPtrArray **ret_luns, GError **error)
 {
     g_autoptr(GPtrArray) luns = g_ptr_array_new_with_free_func(close_lun);
-    guint left = g_strv_length(a->paths);
     g_autoptr(GError) why = NULL;
 
-    for (char **disk = a->paths; *disk != NULL; disk++, left--) {
-        int64_t share = qm__remaining(deadline) / (left + 1);
-        qm_lun *lun;
-
-        g_clear_error(&why);
-        if (qm__lun_open_path(a->name, *disk, QM_NEXUS_WRITER, bare,
-                              qm__deadline_in(share), &lun, &why))
-            g_ptr_array_add(luns, lun);
-    }
-    if (luns->len == 0) {
+    while (collect_paths(a, bare, deadline, luns, &why) == 0) {
+        if (luns->len > 0 && qm__lun_await_active(deadline))
+            continue;
         if (why == NULL)
             g_set_error(&why, QM_ERROR, QM_ERROR_IO,
                         "%s: none of its %u paths works", a->name, a->broken);
@@ -118,6 +136,13 @@ qm__attached_look(const qm_attached *a, int64_t deadline,
 
 /* --- one path ------------------------------------------------------------ */
 
+/* Lost, or its ALUA state refuses even reservation commands. */
+static bool
+is_unusable(const qm_lun *lun)
+{
+    return qm__lun_lost(lun) || lun->shut != 0;
+}
+
 static bool
 leave(qm_lun *lun, int64_t deadline, GError **error)
 {
@@ -171,7 +196,7 @@ join(GPtrArray *luns, guint from, uint64_t key, int64_t deadline,
         g_autoptr(GError) why = NULL;
 
         if (qm__pr_join(luns->pdata[i], key, qm__deadline_in(share), &why) ||
-            qm__lun_lost(luns->pdata[i]))
+            is_unusable(luns->pdata[i]))
             continue;
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
@@ -194,7 +219,7 @@ still_holds(GPtrArray *luns, uint64_t key, int64_t deadline, GError **error)
         g_clear_error(&why);
         if (qm__pr_verify(lun, key, qm__deadline_in(share), &why))
             return true;
-        if (!qm__lun_lost(lun))
+        if (!is_unusable(lun))
             break;
     }
     if (why == NULL)

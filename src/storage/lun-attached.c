@@ -14,7 +14,8 @@
 #include "attached.h"
 #include "lun-internal.h"
 
-#define PIECE_MAX (512 * 1024u) /* bytes a command: the driver copies them */
+#define PIECE_MAX    (512 * 1024u) /* bytes a command: the driver copies them */
+#define STANDBY_POLL (200 * QM_MS)
 
 /* Bytes that the path's adapter moves with one command. */
 static uint32_t
@@ -33,8 +34,18 @@ transfer_max(const char *disk)
 }
 
 bool
+qm__lun_await_active(int64_t deadline)
+{
+    if (qm__remaining(deadline) < 2 * STANDBY_POLL)
+        return false;
+    g_usleep(STANDBY_POLL);
+    return true;
+}
+
+bool
 qm__lun_open_path(const char *name, const char *disk, qm_nexus nexus, bool bare,
-                  int64_t deadline, qm_lun **ret_lun, GError **error)
+                  int64_t deadline, qm_lun **ret_lun, bool *standby,
+                  GError **error)
 {
     g_autoptr(qm_lun) lun = g_new0(qm_lun, 1);
     char *const way[] = {(char *) disk, NULL};
@@ -50,8 +61,12 @@ qm__lun_open_path(const char *name, const char *disk, qm_nexus nexus, bool bare,
     if (!qm__link_sg(disk, &lun->link, error))
         return false;
     lun->lost = false;
-    if (!bare && !qm__lun_probe(lun, deadline, error))
+    lun->choosy = true;
+    if (!bare && !qm__lun_probe(lun, deadline, error)) {
+        *standby |= lun->shut != 0;
         return false;
+    }
+    lun->choosy = bare;
     lun->info.max_transfer = MIN(lun->info.max_transfer, most);
     *ret_lun = g_steal_pointer(&lun);
     return true;
@@ -89,17 +104,23 @@ static bool
 open_any(const qm_attached *a, const qm_lun_params *params, int64_t deadline,
          qm_lun **ret_lun, GError **error)
 {
-    guint left = g_strv_length(a->paths);
     GError *why = NULL;
+    bool standby;
 
-    for (char **disk = a->paths; *disk != NULL; disk++, left--) {
-        int64_t share = qm__remaining(deadline) / left;
+    do {
+        guint left = g_strv_length(a->paths);
 
-        g_clear_error(&why);
-        if (qm__lun_open_path(a->name, *disk, params->nexus, false,
-                              qm__deadline_in(share), ret_lun, &why))
-            return true;
-    }
+        standby = false;
+        for (char **disk = a->paths; *disk != NULL; disk++, left--) {
+            int64_t share = qm__remaining(deadline) / left;
+
+            g_clear_error(&why);
+            if (qm__lun_open_path(a->name, *disk, params->nexus, false,
+                                  qm__deadline_in(share), ret_lun, &standby,
+                                  &why))
+                return true;
+        }
+    } while (standby && qm__lun_await_active(deadline));
     if (why == NULL)
         g_set_error(&why, QM_ERROR, QM_ERROR_IO,
                     "%s: none of its %u paths works", a->name, a->broken);

@@ -77,10 +77,15 @@ char *qm__lun_name(const qm_url *url);
 /* --- lun-attached.c --- */
 
 /* By one path, the SCSI disk @disk ("sda"), of the LUN that people call @name.
- * @bare: nothing is asked about it, and it is for reservations only. */
-bool
-qm__lun_open_path(const char *name, const char *disk, qm_nexus nexus, bool bare,
-                  int64_t deadline, qm_lun **ret_lun, GError **error);
+ * @bare: nothing is asked about it, and it is for reservations only.
+ * @standby: set to true if the failure is due to the ALUA state of the path;
+ * may be NULL with @bare. */
+bool qm__lun_open_path(const char *name, const char *disk, qm_nexus nexus,
+                       bool bare, int64_t deadline, qm_lun **ret_lun,
+                       bool *standby, GError **error);
+/* No path is active, as during a controller failover.  Sleeps before the next
+ * try; false: there is no time for one. */
+bool qm__lun_await_active(int64_t deadline);
 /* qm__lun_open() of a device of this host, by one of its paths. */
 bool qm__lun_open_attached(const qm_lun_params *params, int64_t deadline,
                            qm_lun **ret_lun, GError **error);

@@ -25,9 +25,10 @@
 #include "lun-link.h"
 
 /* Commands that the driver takes at a time, but for a ping. */
-#define DEPTH    (SG_MAX_QUEUE - 1)
-#define LIMIT_MS 60000 /* for one; then the kernel aborts it, or resets */
-#define SENSE    32    /* bytes */
+#define DEPTH          (SG_MAX_QUEUE - 1)
+#define LIMIT_MS       60000 /* for one; then the kernel aborts it, or resets */
+#define SENSE          32    /* bytes */
+#define RESET_RETRY_US 5000  /* at most, while the adapter is busy */
 
 #ifndef SG_SCSI_RESET_NO_ESCALATE
 #define SG_SCSI_RESET_NO_ESCALATE 0x100 /* to bus and adapter */
@@ -52,10 +53,11 @@ struct qm_sg_task {
 
 /* A LUN RESET under way, on a thread that may outlive the link. */
 typedef struct {
-    int fd;   /* the device */
-    int told; /* gets 1 when it is over */
-    int over; /* atomic … */
-    int code; /* … and then errno, or 0 */
+    int fd;        /* the device */
+    int told;      /* gets 1 when it is over */
+    int over;      /* atomic … */
+    int code;      /* … and then errno, or 0 */
+    int abandoned; /* atomic: nobody waits for it any more */
 } reset;
 
 typedef struct {
@@ -262,13 +264,21 @@ reset_clear(void *data)
     (void) close(r->told);
 }
 
+/* EAGAIN: the adapter is resetting or recovering any of its LUNs, and nothing
+ * was sent.  An abandoned reset is not retried: it could hit the next holder.
+ */
 static gpointer
 run_reset(gpointer data)
 {
     reset *r = data;
     int what = SG_SCSI_RESET_DEVICE | SG_SCSI_RESET_NO_ESCALATE;
 
-    r->code = ioctl(r->fd, SG_SCSI_RESET, &what) < 0 ? errno : 0;
+    while (!g_atomic_int_get(&r->abandoned)) {
+        r->code = ioctl(r->fd, SG_SCSI_RESET, &what) < 0 ? errno : 0;
+        if (r->code != EAGAIN)
+            break;
+        g_usleep((gulong) g_random_int_range(1, RESET_RETRY_US));
+    }
     g_atomic_int_set(&r->over, 1);
     (void) eventfd_write(r->told, 1);
     g_atomic_rc_box_release_full(r, reset_clear);
@@ -316,6 +326,7 @@ end_reset(sg_link *l, guint i, bool ok)
     int response = ok && call.reset->code == 0 ? ISCSI_TMR_FUNC_COMPLETE
                                                : ISCSI_TMR_FUNC_REJECTED;
 
+    g_atomic_int_set(&call.reset->abandoned, 1);
     g_array_remove_index(l->resets, i);
     g_atomic_rc_box_release_full(call.reset, reset_clear);
     call.done(call.opaque, ok, response);

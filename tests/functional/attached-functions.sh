@@ -29,6 +29,7 @@ INITIATOR=$LIO_CACHE/guest/open-iscsi
 SESSIONS='/sys/class/iscsi_session/*/device/target*/*/block/*'
 ATTACHED_MEMORY=512 ATTACHED_ARGUMENTS=() # MiB; more of QEMU's
 declare -A DEVICE=() PATHS=() VAULT=()
+PATH_GROUP=() # for attach: the portal group of each path, if it is not 1
 
 attached_start() {
     local server=/usr/lib/qemu/virtiofsd socket=$TMPDIR/host.sock
@@ -63,10 +64,12 @@ inside() {
 # The kernel's names of the disks of the newest session, by LUN.  iscsistart takes one
 # session to a portal for enough: each gets its own.
 add_path() { # NODE PATH
-    tgt_listen 1 "10.99.$2.2:$((3260 + $1))"
+    local group=${PATH_GROUP[$2]:-1}
+    lio "mkdir $LIO_FABRIC/$IQN/tpgt_$group/np/10.99.$2.2:$((3260 + $1))" ||
+        fail "no portal"
     inside "export LD_LIBRARY_PATH=$INITIATOR/usr/lib/x86_64-linux-gnu;
         ls -d $SESSIONS >/run/before 2>/dev/null;
-        $INITIATOR/sbin/iscsistart -i iqn.2026-01.org.example:node$1 -t $IQN -g 1 \
+        $INITIATOR/sbin/iscsistart -i iqn.2026-01.org.example:node$1 -t $IQN -g $group \
             -a 10.99.$2.2 -p $((3260 + $1)) >/run/iscsistart 2>&1 || { cat /run/iscsistart; exit 1; };
         for i in {1..100}; do
             disks=(\$(ls -d $SESSIONS 2>/dev/null | grep -vxFf /run/before));
