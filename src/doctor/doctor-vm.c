@@ -109,6 +109,22 @@ cli_check_stickiness(cli_examination *x)
     }
 }
 
+/* Its hardware may have changed since it was protected. */
+static void
+warn_not_migratable(cli_examination *x, const char *id, const char *why)
+{
+    cli_find(
+        x, CLI_WARNING, id,
+        g_strdup_printf("allow-migrate is true, but it cannot be migrated or "
+                        "saved reliably (%s)",
+                        why),
+        g_strdup_printf(
+            "crm_resource --resource %s --meta --set-parameter allow-migrate "
+            "--parameter-value false && crm_resource --resource %s "
+            "--set-parameter stop_action --parameter-value shutdown",
+            id, id));
+}
+
 void
 cli_check_allow_migrate(cli_examination *x)
 {
@@ -118,8 +134,13 @@ cli_check_allow_migrate(cli_examination *x)
     while ((n = next_vm(p, n)) != NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
         g_autofree char *value = qm__cib_meta(p->cib, n, "allow-migrate");
+        const cli_look *look = look_of(p, id);
+        const char *bound = look != NULL ? look->dom->bound : NULL;
+        bool allowed = qm__cib_bool(value, false);
 
-        if (!qm__cib_bool(value, false) && !cli_moves_along(p, id))
+        if (allowed && bound != NULL)
+            warn_not_migratable(x, id, bound);
+        if (!allowed && bound == NULL && !cli_moves_along(p, id))
             cli_find(x, CLI_ERROR, id,
                      g_strdup("allow-migrate is not true: it is stopped and "
                               "started instead of moved"),

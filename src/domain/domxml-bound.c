@@ -9,6 +9,10 @@
 #include <string.h>
 #include "domxml-internal.h"
 
+#define NEEDS_FREQUENCY                                                        \
+    " without a TSC frequency: with <timer name='tsc' frequency='HZ'/> in "    \
+    "its <clock> it can"
+
 /* @type NULL: whatever it is. */
 static const struct {
     const char *element, *type, *why;
@@ -99,21 +103,49 @@ wants_invtsc(const xmlNode *root)
     return false;
 }
 
-/* The guest counts on the host's clock rate, unless another one is given. */
 static bool
-is_bound_by_clock(const xmlNode *root)
+has_tsc_frequency(const xmlNode *root)
 {
     const xmlNode *clock = qm__walk_child(root, "clock"), *t = NULL;
 
-    if (!wants_invtsc(root))
-        return false;
     while ((t = next_child(clock, t, "timer")) != NULL) {
         g_autofree char *frequency = qm__walk_get(t, "frequency");
 
         if (qm__walk_has(t, "name", "tsc") && frequency != NULL)
-            return false;
+            return true;
     }
-    return true;
+    return false;
+}
+
+/* mode='host-model' enables all that the host has, unless it is turned off. */
+static bool
+wants_reenlightenment(const xmlNode *hyperv)
+{
+    const xmlNode *feature = next_child(hyperv, NULL, "reenlightenment");
+
+    if (feature != NULL)
+        return qm__walk_has(feature, "state", "on");
+    return hyperv != NULL && qm__walk_has(hyperv, "mode", "host-model");
+}
+
+/* QEMU saves a guest that uses re-enlightenment without a fixed TSC frequency,
+ * and then refuses to load it.  It refuses to save the others. */
+static const char *
+check_cpu(const xmlNode *root)
+{
+    const xmlNode *hyperv =
+        next_child(qm__walk_child(root, "features"), NULL, "hyperv");
+
+    if (hyperv != NULL && qm__walk_has(hyperv, "mode", "passthrough"))
+        return "<hyperv mode='passthrough'>: with mode='custom' and a list of "
+               "features it can";
+    if (has_tsc_frequency(root))
+        return NULL;
+    if (wants_invtsc(root))
+        return "CPU feature invtsc" NEEDS_FREQUENCY;
+    if (wants_reenlightenment(hyperv))
+        return "Hyper-V reenlightenment" NEEDS_FREQUENCY;
+    return NULL;
 }
 
 char *
@@ -124,10 +156,7 @@ qm__domxml_bound(const xmlNode *root)
 
     if (qm__walk_child(root, "launchSecurity") != NULL)
         return g_strdup("<launchSecurity>: the processor encrypts its memory");
-    if (is_bound_by_clock(root))
-        return g_strdup("CPU feature invtsc without a TSC frequency: with "
-                        "<timer name='tsc' frequency='HZ'/> in its <clock> it "
-                        "can");
+    why = g_strdup(check_cpu(root));
     for (const xmlNode *n = list != NULL ? list->children : NULL;
          n != NULL && why == NULL; n = n->next)
         if (n->type == XML_ELEMENT_NODE)

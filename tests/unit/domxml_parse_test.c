@@ -279,7 +279,11 @@ test_accepted(void **state)
 #define INVTSC(policy)                                                         \
     "<cpu mode='host-model'><feature policy='require' name='ssse3'/>"          \
     "<feature policy='" policy "' name='invtsc'/></cpu>"
-#define PLAIN "<devices>" FILE_DISK "</devices></domain>"
+#define HYPERV(mode, features)                                                 \
+    "<features><hyperv mode='" mode "'>" features "</hyperv></features>"
+#define REENLIGHTEN(state) "<reenlightenment state='" state "'/>"
+#define TSC                "<clock><timer name='tsc' frequency='2600000000'/></clock>"
+#define PLAIN              "<devices>" FILE_DISK "</devices></domain>"
 
 /* Started anywhere, but never with its memory. */
 static void
@@ -318,6 +322,12 @@ test_bound(void **state)
         {HEAD "<launchSecurity type='sev'/><devices>" FILE_DISK
               "</devices></domain>",
          "encrypts"},
+        {HEAD HYPERV("custom", "<relaxed state='on'/>") PLAIN, NULL},
+        {HEAD HYPERV("custom", REENLIGHTEN("on")) PLAIN, "reenlightenment"},
+        {HEAD HYPERV("custom", REENLIGHTEN("on")) TSC PLAIN, NULL},
+        {HEAD HYPERV("host-model", "") PLAIN, "reenlightenment"},
+        {HEAD HYPERV("host-model", REENLIGHTEN("off")) PLAIN, NULL},
+        {HEAD HYPERV("passthrough", "") TSC PLAIN, "passthrough"},
         /* As SAP HANA wants it. */
         {HEAD INVTSC("require") PLAIN, "invtsc"},
         {HEAD "<cpu><feature name='invtsc'/></cpu>" PLAIN, "invtsc"},
