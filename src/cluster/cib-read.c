@@ -8,8 +8,9 @@
 #include <string.h>
 #include "cib-read.h"
 
-#define OP_TIMEOUT 20000            /* ms: Pacemaker's own default */
-#define INFINITE   INT64_C(1000000) /* Pacemaker's INFINITY */
+#define OP_TIMEOUT  20000            /* ms: Pacemaker's own default */
+#define INFINITE    INT64_C(1000000) /* Pacemaker's INFINITY */
+#define CONDITIONAL (-INFINITE - 1)  /* priority of a set with a rule */
 
 xmlNode *
 qm__cib_next(xmlNode *root, xmlNode *after, const char *name)
@@ -21,72 +22,83 @@ qm__cib_next(xmlNode *root, xmlNode *after, const char *name)
     return n;
 }
 
-/* Value of one nvpair in a set, or in the set that it refers to. */
-static char *
-pair(xmlNode *root, xmlNode *set, const char *name)
+/* @n, or the element that it refers to; NULL: that does not exist. */
+static xmlNode *
+resolve(xmlNode *root, xmlNode *n)
 {
-    g_autofree char *ref = qm__walk_get(set, "id-ref");
+    g_autofree char *ref = qm__walk_get(n, "id-ref");
 
-    if (ref != NULL)
-        set = qm__walk_find(root, (const char *) set->name, ref);
-    for (xmlNode *n = set != NULL ? set->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, "nvpair") && qm__walk_has(n, "name", name))
-            return qm__walk_get(n, "value");
+    return ref != NULL ? qm__walk_find(root, (const char *) n->name, ref) : n;
+}
+
+/* Value of one nvpair in a set. */
+static char *
+pair(xmlNode *root, const xmlNode *set, const char *name)
+{
+    for (xmlNode *n = set->children; n != NULL; n = n->next) {
+        xmlNode *nvpair = qm__walk_is(n, "nvpair") ? resolve(root, n) : NULL;
+
+        if (nvpair != NULL && qm__walk_has(nvpair, "name", name))
+            return qm__walk_get(nvpair, "value");
+    }
     return NULL;
+}
+
+/* Pacemaker's order of sets: the bootstrap options, then by score.  Rules are
+ * not evaluated here, so other sets that have one come last. */
+static int64_t
+priority(const xmlNode *set)
+{
+    g_autofree char *score = qm__walk_get(set, "score");
+
+    if (qm__walk_has(set, "id", "cib-bootstrap-options"))
+        return INFINITE + 1;
+    return qm__walk_child(set, "rule") != NULL ? CONDITIONAL
+                                               : qm__cib_score(score);
+}
+
+/* From the first of @owner's sets with the highest priority over @above. */
+static char *
+best_value(xmlNode *root, const xmlNode *owner, const char *kind,
+           const char *name, int64_t above)
+{
+    char *best = NULL;
+
+    for (xmlNode *n = owner != NULL ? owner->children : NULL; n != NULL;
+         n = n->next) {
+        const xmlNode *set = qm__walk_is(n, kind) ? resolve(root, n) : NULL;
+        g_autofree char *value = set != NULL ? pair(root, set, name) : NULL;
+
+        if (value == NULL || priority(set) <= above)
+            continue;
+        above = priority(set);
+        g_free(best);
+        best = g_steal_pointer(&value);
+    }
+    return best;
 }
 
 char *
 qm__cib_value(xmlNode *root, const xmlNode *owner, const char *kind,
               const char *name)
 {
-    for (xmlNode *set = owner->children; set != NULL; set = set->next) {
-        char *value = qm__walk_is(set, kind) ? pair(root, set, name) : NULL;
-
-        if (value != NULL)
-            return value;
-    }
-    return NULL;
+    return best_value(root, owner, kind, name, INT64_MIN);
 }
 
 char *
 qm__cib_property(xmlNode *root, const char *name)
 {
-    xmlNode *set = NULL;
+    static const char kind[] = "cluster_property_set";
+    const xmlNode *set = qm__cib_next(root, NULL, kind);
 
-    while ((set = qm__cib_next(root, set, "cluster_property_set")) != NULL) {
-        char *value = pair(root, set, name);
-
-        if (value != NULL)
-            return value;
-    }
-    return NULL;
-}
-
-static bool
-has_rule(const xmlNode *set)
-{
-    for (const xmlNode *n = set->children; n != NULL; n = n->next)
-        if (qm__walk_is(n, "rule"))
-            return true;
-    return false;
+    return set != NULL ? qm__cib_value(root, set->parent, kind, name) : NULL;
 }
 
 char *
 qm__cib_default(xmlNode *root, const char *section, const char *name)
 {
-    xmlNode *defaults = qm__cib_next(root, NULL, section);
-
-    for (xmlNode *set = defaults != NULL ? defaults->children : NULL;
-         set != NULL; set = set->next) {
-        char *value = qm__walk_is(set, "meta_attributes") && !has_rule(set)
-                          ? pair(root, set, name)
-                          : NULL;
-
-        if (value != NULL)
-            return value;
-    }
-    return NULL;
+    return best_value(root, qm__cib_next(root, NULL, section),
+                      "meta_attributes", name, CONDITIONAL);
 }
 
 xmlNode *

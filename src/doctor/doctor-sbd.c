@@ -159,11 +159,14 @@ seconds(const char *header, const char *name)
     return at != NULL ? (unsigned) g_ascii_strtoull(at + 1, NULL, 10) : 0;
 }
 
+/* Pacemaker 3.0.2 renamed the property, and prefers the new name. */
 static void
 check_stonith_timeout(cli_examination *x, const char *disk, unsigned wait)
 {
-    g_autofree char *text =
-        qm__cib_property(x->patient->cib, "stonith-timeout");
+    g_autofree char *renamed =
+        qm__cib_property(x->patient->cib, "fencing-timeout");
+    const char *name = renamed != NULL ? "fencing-timeout" : "stonith-timeout";
+    g_autofree char *text = qm__cib_property(x->patient->cib, name);
     int64_t ms = text != NULL ? qm__cib_time(text) : STONITH;
     unsigned need = wait + wait / 5 + 1;
 
@@ -174,8 +177,8 @@ check_stonith_timeout(cli_examination *x, const char *disk, unsigned wait)
                              "after %u s: the node's VMs stay down",
                              wait, (unsigned) (ms / 1000)),
              g_strdup_printf("crm_attribute --type crm_config --name "
-                             "stonith-timeout --update %us",
-                             need));
+                             "%s --update %us",
+                             name, need));
 }
 
 static void

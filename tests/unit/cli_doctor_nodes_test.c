@@ -159,6 +159,8 @@ sbd(void **state)
          "error of /dev/vdb "},
         {used, "name='stonith-timeout' value='80s'", true, false,
          "/dev/watchdog", HEADER("30", "60"), ""},
+        {used, "name='fencing-timeout' value='80s'", true, false,
+         "/dev/watchdog", HEADER("30", "60"), ""},
         /* nobody counts on it */
         {disk, "name='x'", false, false, "/dev/null", NULL, ""},
         {disk, "name='stonith-watchdog-timeout' value='10s'", false, false,
