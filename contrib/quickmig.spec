@@ -31,7 +31,7 @@ BuildRequires:  gcc
 BuildRequires:  libtool
 BuildRequires:  make
 BuildRequires:  pkgconfig(cmocka)
-BuildRequires:  pkgconfig(glib-2.0)
+BuildRequires:  pkgconfig(glib-2.0) >= 2.68
 BuildRequires:  pkgconfig(json-glib-1.0)
 BuildRequires:  pkgconfig(libcap-ng)
 BuildRequires:  pkgconfig(libcmap)
@@ -98,15 +98,18 @@ pushd libiscsi-%{libiscsi}
 %configure --disable-shared --enable-static --with-pic --disable-werror \
     --disable-manpages --disable-test-tool --disable-examples
 %make_build -C lib
+# The headers are included as <iscsi/iscsi.h>, as if they were installed.
+mkdir -p staged/iscsi
+cp include/iscsi.h include/scsi-lowlevel.h staged/iscsi
 popd
-export LIBISCSI_CFLAGS="-I$PWD/libiscsi-%{libiscsi}/include"
+export LIBISCSI_CFLAGS="-I$PWD/libiscsi-%{libiscsi}/staged"
 export LIBISCSI_LIBS="$PWD/libiscsi-%{libiscsi}/lib/.libs/libiscsi.a"
 %endif
 ./autogen.sh
 mkdir build
 cd build
 %global _configure ../configure
-%configure --runstatedir=%{_rundir} --with-ocfdir=%{ocfdir} \
+%configure runstatedir=%{_rundir} --with-ocfdir=%{ocfdir} \
     --with-systemdsystemunitdir=%{_unitdir}
 %make_build
 

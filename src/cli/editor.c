@@ -98,9 +98,9 @@ cli_edit_run(cli_edit *edit, char **ret_text, GError **error)
     if (!g_spawn_sync(NULL, argv, NULL,
                       G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN, NULL,
                       NULL, NULL, NULL, &status, &e) ||
-        !g_spawn_check_wait_status(status, &e)) {
+        status != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "editor %s: %s", editor,
-                    e->message);
+                    e != NULL ? e->message : "it exited with an error");
         return false;
     }
     edit->ran = true;
