@@ -112,8 +112,7 @@ cli_check_ungated(cli_examination *x)
             continue;
         cli_find(x, CLI_INFO, id,
                  g_strdup_printf("%u of its disks are neither iSCSI nor "
-                                 "reserved: only fencing and QEMU's image "
-                                 "locks protect them",
+                                 "reserved: only fencing protects them",
                                  look->ungated_disks),
                  id != NULL && has_lun(x->patient, id)
                      ? g_strdup_printf("crm_resource --resource %s "
