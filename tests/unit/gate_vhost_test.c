@@ -138,6 +138,8 @@ tells_what_it_is(void **state)
     struct virtio_blk_config config;
 
     begin(&f);
+    f.disk.physical = 16384;
+    f.disk.preferred = 65536;
     client_say(&f.c, VHOST_GET_FEATURES, 0, NULL, -1);
     serve(&f);
     assert_true(client_hear(&f.c, VHOST_GET_FEATURES, &m));
@@ -150,6 +152,8 @@ tells_what_it_is(void **state)
     memcpy(&config, m.payload.config.data, sizeof config);
     assert_int_equal(config.capacity, DISK / 512);
     assert_int_equal(config.blk_size, 512);
+    assert_int_equal(512 << config.physical_block_exp, 4096);
+    assert_int_equal(512 * config.min_io_size, 65536);
     client_say(&f.c, VHOST_GET_QUEUE_NUM, 0, NULL, -1);
     serve(&f);
     assert_true(client_hear(&f.c, VHOST_GET_QUEUE_NUM, &m));

@@ -88,6 +88,10 @@ lio(void **state)
     info = take(&l);
     assert_int_equal(info->max_transfer, 1024 * 512);
     assert_int_equal(info->best_size, 4096);
+    l.limits[7] = 128; /* a transfer granularity of 64 KiB */
+    info = take(&l);
+    assert_int_equal(info->best_size, 65536);
+    assert_int_equal(info->physical, 4096);
     assert_true(info->thin.unmap);
     assert_false(info->thin.zero); /* LBPRZ is not there */
     assert_int_equal(info->thin.unmap_max, 4 * MIB);
