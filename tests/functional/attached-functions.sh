@@ -47,6 +47,19 @@ attached_start() {
     lio "mkdir /var" "mkdir /var/target" "mkdir /var/target/pr" ||
         fail "no directory"
     inside "ip link set lo up"
+    uncover "$QM_SRC" "$QM_BUILD" "$LIO_CACHE"
+}
+
+# The machine's own /tmp, /run and /dev hide a checkout that is below them.
+uncover() { # DIRECTORY...
+    local dir
+    for dir; do
+        dir=$(realpath "$dir")
+        [[ $dir =~ ^/(tmp|run|dev)/ ]] || continue
+        inside "mkdir -p /run/host ${dir@Q} && mount --bind / /run/host &&
+            mount --bind /run/host${dir@Q} ${dir@Q} && umount /run/host" ||
+            fail "the machine cannot see $dir"
+    done
 }
 
 attached_lun() {
