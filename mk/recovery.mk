@@ -2,11 +2,23 @@
 # Copyright (C) 2026 the quickmig authors
 
 src_libqmcore_la_SOURCES += \
+	src/engine/definition-sync.c \
+	src/engine/definition-sync.h \
 	src/engine/stop-request.c \
 	src/engine/stop-request.h \
+	src/vault/definition.c \
+	src/vault/definition.h \
+	src/vault/vault-create.c \
+	src/vault/vault-internal.h \
 	$(NULL)
 
 src_cli_libqmcli_la_SOURCES += \
+	src/cli/cmd-vault-rebuild.c \
 	src/cli/target-role.c \
 	src/cli/target-role.h \
+	$(NULL)
+
+src_node_quickmigd_SOURCES += \
+	src/node/definitions.c \
+	src/node/definitions.h \
 	$(NULL)

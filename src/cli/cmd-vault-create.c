@@ -5,12 +5,15 @@
  * first byte is written.
  */
 #include "config.h"
+#include <string.h>
+#include <sys/stat.h>
 #include <uuid/uuid.h>
 #include "advice.h"
 #include "attached-disks.h"
 #include "away.h"
 #include "check.h"
 #include "cli.h"
+#include "cluster-calls.h"
 #include "protect.h"
 #include "reach.h"
 #include "guest/vm.h"
@@ -81,10 +84,59 @@ note_warnings(const cli_options *o, creation *c, char *size_warning)
         g_ptr_array_add(
             c->warnings,
             g_strdup_printf("%u of %u disks are no LUNs: only cluster fencing "
-                            "and QEMU's image locks protect them",
+                            "protects them",
                             ungated, c->dom->n_disks));
     for (guint i = 0; i < c->warnings->len; i++)
         cli_warn("%s", (const char *) c->warnings->pdata[i]);
+}
+
+/* Also through another portal, or a symbolic link. */
+static bool
+is_same_storage(const qm_url *a, const qm_url *b)
+{
+    struct stat x, y;
+
+    if (a->dir == NULL || b->dir == NULL)
+        return a->dir == b->dir && a->lun == b->lun &&
+               g_ascii_strcasecmp(a->iqn, b->iqn) == 0;
+    return strcmp(a->text, b->text) == 0 ||
+           (stat(a->dir, &x) == 0 && stat(b->dir, &y) == 0 &&
+            x.st_dev == y.st_dev && x.st_ino == y.st_ino);
+}
+
+static bool
+check_stopped(const char *resource, GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+    bool ok = cli_placement_look(resource, "", &at, &place, error);
+
+    if (ok && at.nodes != NULL && at.nodes[0] != NULL)
+        ok = cli_refuse(error,
+                        "this is the vault of %s, which is active on %s; if it "
+                        "was lost, run quickmig vault rebuild %s there",
+                        resource, at.nodes[0], resource);
+    qm__placement_clear_look(&at);
+    return ok;
+}
+
+/* A new vault says OFF, which must not be said of a guest that runs. */
+static bool
+check_unused(const cli_options *o, const qm_url *vault, GError **error)
+{
+    g_autoptr(GPtrArray) targets = NULL;
+
+    if (!cli_all_targets(o, &targets, NULL))
+        return true; /* no cluster runs here */
+    for (guint i = 0; i < targets->len; i++) {
+        const cli_target *t = targets->pdata[i];
+        g_autoptr(qm_url) url = NULL;
+
+        if (t->vault != NULL && cli_parse_address(t->vault, &url, NULL) &&
+            is_same_storage(url, vault) && !check_stopped(t->resource, error))
+            return false;
+    }
+    return true;
 }
 
 /* Reads and checks; changes nothing. */
@@ -94,6 +146,7 @@ prepare(const cli_options *o, creation *c, GError **error)
     char *size_warning = NULL;
 
     if (!cli_away_check(o, c->url->dir, error) ||
+        !check_unused(o, c->url, error) ||
         !cli_load_xml(o->xml, &c->xml, &c->dom, error) ||
         !cli_check_size(o, c->dom, c->url, &size_warning, error))
         return false;

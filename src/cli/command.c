@@ -29,6 +29,14 @@ const cli_command cli_commands[] = {
      REACH | CLI_OPT_XML_FILE | CLI_OPT_FORCE | CLI_OPT_NO_CHECK |
          CLI_OPT_UNFENCED | CLI_OPT_JSON,
      cli_vault_create},
+    {"vault rebuild", "VM", "Recreate a lost or rolled-back vault",
+     "Uses this node's copy of the VM's definition, or --xml.  Run it on the\n"
+     "node that runs the VM: the guest is not touched.  A stopped VM can be\n"
+     "recovered on any node; its saved memory is lost.",
+     1, 1,
+     REACH | CLI_OPT_XML_FILE | CLI_OPT_ANYWAY | CLI_OPT_NO_CHECK |
+         CLI_OPT_JSON,
+     cli_vault_rebuild},
     {"vault show", "VM", "Print what a vault holds", NULL, 1, 1,
      REACH | CLI_OPT_SHOW_XML | CLI_OPT_JSON, cli_vault_show},
     {"vault edit", "VM", "Change a VM's domain XML",

@@ -61,7 +61,7 @@ static const struct {
     {CLI_OPT_NEW_VAULT, "vault", 0, G_OPTION_ARG_STRING, FIELD(vault), "VAULT",
      "where the VM's vault is, or shall be made"},
     {CLI_OPT_ANYWAY, "force", 0, G_OPTION_ARG_NONE, FIELD(force), NULL,
-     "in spite of doubts, and over other data in the vault"},
+     "ignore warnings and overwrite other data in the vault"},
     {CLI_OPT_PROTECT, "restart", 0, G_OPTION_ARG_NONE, FIELD(restart), NULL,
      "shut a running guest down and start it anew"},
     {CLI_OPT_PROTECT, "stopped", 0, G_OPTION_ARG_NONE, FIELD(stopped), NULL,

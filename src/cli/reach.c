@@ -201,6 +201,22 @@ cli_secret(const cli_options *o, const qm_url *url, const char *hypervisor,
     return true;
 }
 
+static void
+advise_rebuild(const cli_target *t, GError *error)
+{
+    char *text;
+
+    if (t->resource == NULL ||
+        (!g_error_matches(error, QM_ERROR, QM_ERROR_NOT_FOUND) &&
+         !g_error_matches(error, QM_ERROR, QM_ERROR_CORRUPT)))
+        return;
+    text = g_strdup_printf(
+        "%s; if the vault is lost, run quickmig vault rebuild %s",
+        error->message, t->resource);
+    g_free(error->message);
+    error->message = text;
+}
+
 bool
 cli_open(const cli_options *o, const cli_target *t, uint16_t node_id,
          qm_vault **ret, GError **error)
@@ -223,6 +239,8 @@ cli_open(const cli_options *o, const cli_target *t, uint16_t node_id,
     params.chap_secret = secret;
     ok = qm_vault_open(&params, cli_deadline(o), ret, error);
     qm__secret_free(secret);
+    if (!ok && error != NULL)
+        advise_rebuild(t, *error);
     return ok;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <quickmig/lifecycle.h>
 #include "domain/sources.h"
+#include "engine/definition-sync.h"
 #include "vault/vault-backend.h"
 #include "vault/vault-name.h"
 #include "xml-change.h"
@@ -137,11 +138,15 @@ cli_change_xml(const cli_options *o, qm_vault *vault, const char *old,
                     "somebody else changed the XML meanwhile: edit it again");
         return false;
     }
-    return (o->from_running || check_disks(&record, now, xml, error)) &&
-           qm__domxml_parse(xml, &dom, error) &&
-           check_name(&record, qm_vault_get_info(vault)->name, dom->name,
-                      error) &&
-           qm__vault_rename(vault, dom->name, error) &&
-           qm__vault_change_xml(vault, &self, &record, xml,
-                                "domain XML changed", error);
+    if ((!o->from_running && !check_disks(&record, now, xml, error)) ||
+        !qm__domxml_parse(xml, &dom, error) ||
+        !check_name(&record, qm_vault_get_info(vault)->name, dom->name,
+                    error) ||
+        !qm__vault_rename(vault, dom->name, error) ||
+        !qm__vault_change_xml(vault, &self, &record, xml, "domain XML changed",
+                              error))
+        return false;
+    if (self.id != CLI_ADMIN_NODE_ID)
+        qm__definition_publish(vault, NULL);
+    return true;
 }

@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/crash.h"
+#include "definition-sync.h"
 #include "domain/disk-edit.h"
 #include "engine-attach.h"
 #include "guest/vm-busy.h"
@@ -58,6 +59,7 @@ write_xml(qm_engine *e, const char *what, const char *target, GError **error)
                               &e->record, e->xml, cause, error))
         return false;
     QM_CRASH_POINT("disks-named");
+    qm__definition_publish(e->vault, e->resource);
     return true;
 }
 

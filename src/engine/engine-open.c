@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <string.h>
 #include "base/patience.h"
+#include "definition-sync.h"
 #include "engine-sources.h"
 
 #define MOUNT_AT_MOST (10 * QM_S) /* it is being mounted at this moment */
@@ -86,6 +87,16 @@ open_vault(qm_engine *e, GError **error)
     return true;
 }
 
+/* Not for starts and moves: a guest may be waiting for those. */
+static bool
+open_and_copy_vault(qm_engine *e, GError **error)
+{
+    if (!open_vault(e, error))
+        return false;
+    qm__definition_sync(e->vault, e->resource);
+    return true;
+}
+
 static bool
 open_libvirt(qm_engine *e, GError **error)
 {
@@ -123,7 +134,7 @@ qm__engine_open(qm_engine *e, GError **error)
     return qm_url_parse(e->params.vault, &e->url, error) &&
            open_cluster(e, error) && qm__engine_recall_mount(e, error) &&
            qm__engine_need_mount(e, 0, error) && fetch_vault_secret(e, error) &&
-           open_vault(e, error) && open_libvirt(e, error);
+           open_and_copy_vault(e, error) && open_libvirt(e, error);
 }
 
 bool

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "definition-sync.h"
 #include "domain/devices.h"
 #include "engine-busy.h"
 #include "engine-sources.h"
@@ -191,7 +192,7 @@ qm__sources_look(qm_engine *e, GError **error)
         if (!write_note(e, now, error))
             return false;
         tell(e, now);
-        qm__engine_changed(e);
+        qm__definition_publish(e->vault, e->resource);
         if (!read_anew(e, error))
             return false;
     }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <glib-unix.h>
 #include "cluster/cluster.h"
+#include "definitions.h"
 #include "events.h"
 #include "hints/clocks.h"
 #include "base/log.h"
@@ -36,7 +37,7 @@ typedef struct {
     qm_events *events; /* NULL: this node's name is not known yet */
     GPid survey_pid;   /* 0: none is under way */
     guint daemons;     /* quickmigds in the cluster at the last look */
-    bool left;         /* one has left, and no survey has begun since */
+    bool survey_due;   /* a node has left, or a vault has changed */
     int fencing;       /* of qm__fencing_watch() */
     qm_kept *watcher;  /* of disks */
     bool foreground, receive, send, survey, spread, monitors, disks, firmware;
@@ -65,6 +66,8 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__clocks_answer(n->peer, &m);
         qm__examine_handle(n->peer, n->self, &m);
         qm__moves_handle(n->moves, &m);
+        if (m.kind == QM_MESSAGE_CHANGED && qm__definitions_expire(m.job.uuid))
+            n->survey_due = true;
     }
     if (!qm__peer_lost(n->peer))
         return G_SOURCE_CONTINUE;
@@ -140,9 +143,10 @@ look_for_leavers(gpointer data)
     node *n = data;
     guint now = n->peer != NULL ? qm__peer_daemons(n->peer) : 0;
 
-    n->left |= now < n->daemons && now > 0;
-    if (n->left && n->survey_pid == 0) { /* one under way has not seen it */
-        n->left = false;
+    n->survey_due |= now < n->daemons && now > 0;
+    if (n->survey_due &&
+        n->survey_pid == 0) { /* one under way has not seen it */
+        n->survey_due = false;
         (void) survey(n);
     }
     if (now > n->daemons) /* it has a new boot */

@@ -27,6 +27,8 @@
 #include "engine/local.h"
 #include "domain/needs-copy.h"
 #include "domain/netmap.h"
+#include "definitions.h"
+#include "engine/definition-sync.h"
 #include "survey.h"
 #include "guest/vm.h"
 #include "vault/source-note.h"
@@ -205,6 +207,7 @@ read_vault(const qm_resource *r, uint32_t node_id, const char *past,
     *ret_us = qm__now() - began;
     if (!ok || !qm_vault_read_xml(vault, ret_xml, error))
         return false;
+    qm__definition_sync(vault, r->id);
     survey_past_read(vault, &record, node_id, past);
     note_disks(vault, *ret_xml, disks);
     return true;
@@ -422,6 +425,7 @@ survey_vms_read(const char *cib, const qm_given *given, const char *dir,
         return false;
     carriers = qm__carriers(xmlDocGetRootElement(doc));
     forget_others(resources, dir);
+    qm__definitions_prune(resources, dir);
     vms = g_ptr_array_new_with_free_func(free_vm);
     list = due(resources, carriers, dir);
     problems = refresh_some(list, dir, self->id,

@@ -83,8 +83,8 @@ qm__superblock_in(const uint8_t *buf, qm_vault_info *ret_info, GError **error)
 
     if (qm__get64(buf + SUPER_AT_MAGIC) != SUPER_MAGIC) {
         g_set_error(error, QM_ERROR, QM_ERROR_UNFORMATTED,
-                    "there is no vault (make one with: quickmig vault "
-                    "create)");
+                    "there is no vault (if it was lost, run quickmig vault "
+                    "rebuild; for a new VM, quickmig vault create)");
         return false;
     }
     if (qm__get32(buf + SUPER_AT_CRC) != qm__crc32c(0, buf, SUPER_AT_CRC))

@@ -12,39 +12,20 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
-#include <uuid/uuid.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "base/url.h"
 #include "vault-backend.h"
 #include "base/plain.h"
-#include "part.h"
 #include "vault-format.h"
+#include "vault-internal.h"
 
-#define COPIES       2
 #define RETRY_MIN_US (5 * 1000)
 #define RETRY_MAX_US (60 * 1000)
 
-struct qm_vault {
-    qm_url *url;
-    const qm_backend_ops *ops;
-    qm_backend *backend;
-    qm_vault_info info;
-    int64_t deadline;  /* of the calls that take none */
-    int record_copy;   /* the newer one, as read or written last */
-    uint64_t sequence; /* highest read or tried */
-};
-
-static bool
-prefix(const qm_vault *v, GError **error)
-{
-    g_prefix_error(error, "vault %s: ", v->url->text);
-    return false;
-}
-
-static bool
-open_backend(const qm_vault_params *params, int64_t deadline,
-             qm_vault **ret_vault, GError **error)
+bool
+qm__vault_open_backend(const qm_vault_params *params, int64_t deadline,
+                       qm_vault **ret_vault, GError **error)
 {
     g_autoptr(qm_vault) v = g_new0(qm_vault, 1);
 
@@ -83,7 +64,7 @@ qm_vault_open(const qm_vault_params *params, int64_t deadline,
 {
     g_autoptr(qm_vault) v = NULL;
 
-    if (!open_backend(params, deadline, &v, error) ||
+    if (!qm__vault_open_backend(params, deadline, &v, error) ||
         !read_superblock(v, error))
         return false;
     *ret_vault = g_steal_pointer(&v);
@@ -126,6 +107,13 @@ qm__vault_acquired(qm_vault *v)
     return v->ops->acquired(v->backend);
 }
 
+void
+qm__vault_yield(qm_vault *v)
+{
+    if (v->ops->yield != NULL)
+        v->ops->yield(v->backend);
+}
+
 bool
 qm__vault_image(qm_vault *v, uint64_t image_id, bool for_writing,
                 qm_store **ret_store, GError **error)
@@ -158,8 +146,8 @@ qm_vault_read_holder(qm_vault *v, uint64_t *ret_key, GError **error)
 
 /* --- record -------------------------------------------------------------- */
 
-static bool
-read_copies(qm_vault *v, qm_record *ret_record, GError **error)
+bool
+qm__vault_read_copies(qm_vault *v, qm_record *ret_record, GError **error)
 {
     uint8_t buf[COPIES][QM_RECORD_SIZE];
 
@@ -179,19 +167,19 @@ qm_vault_read_record(qm_vault *v, qm_record *ret_record, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
-    if (read_copies(v, ret_record, &why))
+    if (qm__vault_read_copies(v, ret_record, &why))
         return true;
     /* Who reads without the lock can meet first the one, then the other copy
      * while it is being written. */
     if (g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
-        return read_copies(v, ret_record, error) || prefix(v, error);
+        return qm__vault_read_copies(v, ret_record, error) || prefix(v, error);
     g_propagate_error(error, g_steal_pointer(&why));
     return prefix(v, error);
 }
 
 /* The older copy first.  If the second write fails, the first one counts. */
-static bool
-write_copies(qm_vault *v, const qm_record *record, GError **error)
+bool
+qm__vault_write_copies(qm_vault *v, const qm_record *record, GError **error)
 {
     uint8_t buf[QM_RECORD_SIZE];
     int older = 1 - v->record_copy;
@@ -214,7 +202,7 @@ qm_vault_write_record(qm_vault *v, qm_record *record, GError **error)
     /* A number is used once, even where the write failed half way. */
     next.sequence = ++v->sequence;
     next.key = v->ops->key(v->backend);
-    if (!write_copies(v, &next, error))
+    if (!qm__vault_write_copies(v, &next, error))
         return prefix(v, error);
     *record = next;
     return true;
@@ -404,190 +392,6 @@ qm_vault_write_xml(qm_vault *v, const char *xml, GError **error)
         !qm__xml_out(xml, sequence + 1, &buf, &length, error) ||
         !v->ops->write(v->backend, QM_AREA_XML, 1 - copy, buf, length, error) ||
         !v->ops->write(v->backend, QM_AREA_XML, copy, buf, length, error))
-        return prefix(v, error);
-    return true;
-}
-
-/* --- format -------------------------------------------------------------- */
-
-static bool
-is_zero(const uint8_t *buf, size_t length)
-{
-    return buf[0] == 0 && memcmp(buf, buf + 1, length - 1) == 0;
-}
-
-/* File systems and partition tables leave something in one of these places
- * (btrfs at 64 KiB). */
-static bool
-is_unused(qm_vault *v, const uint8_t *superblock, bool *ret_unused,
-          GError **error)
-{
-    uint8_t buf[COPIES][QM_RECORD_SIZE];
-
-    for (unsigned i = 0; i < COPIES; i++)
-        if (!v->ops->read(v->backend, QM_AREA_RECORD, i, buf[i], sizeof buf[i],
-                          error))
-            return false;
-    *ret_unused =
-        is_zero(superblock, QM_SUPERBLOCK_SIZE) && is_zero(buf[0], sizeof buf);
-    return true;
-}
-
-/* What is there already, and may it go?  @ret_old: the record of an older
- * vault, whose counters have to go on. */
-static bool
-check_replaceable(qm_vault *v, bool force, qm_record *ret_old, GError **error)
-{
-    uint8_t buf[QM_SUPERBLOCK_SIZE];
-    g_autoptr(GError) why = NULL;
-    char uuid[UUID_STR_LEN];
-    bool unused;
-
-    memset(ret_old, 0, sizeof *ret_old);
-    if (!v->ops->read(v->backend, QM_AREA_SUPERBLOCK, 0, buf, sizeof buf,
-                      error) ||
-        !is_unused(v, buf, &unused, error))
-        return false;
-    if (unused)
-        return true;
-    if (!qm__superblock_in(buf, &v->info, &why)) {
-        /* Of a newer vault it cannot be told whether its VM runs. */
-        if (g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
-        if (force)
-            return true;
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "it is not empty (%s); --force overwrites it",
-                    why->message);
-        return false;
-    }
-    uuid_unparse_lower(v->info.uuid, uuid);
-    if (!force) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "it is the vault of VM \"%s\" (%s); --force replaces it",
-                    v->info.name, uuid);
-        return false;
-    }
-    if (!read_copies(v, ret_old, &why)) {
-        if (g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) ||
-            g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
-            return true; /* nothing worth keeping */
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
-    if (ret_old->state != QM_STATE_OFF) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "VM \"%s\" is %s; stop it, or discard its saved state, "
-                    "first",
-                    v->info.name, qm_state_name(ret_old->state));
-        return false;
-    }
-    return true;
-}
-
-typedef struct {
-    qm_vault *vault;
-    bool force;
-    qm_record old;
-} format_query;
-
-static bool
-may_format(void *opaque, GError **error)
-{
-    format_query *q = opaque;
-
-    return check_replaceable(q->vault, q->force, &q->old, error);
-}
-
-/* Nothing of another VM stays; most vaults have none to clear. */
-static bool
-clear_parts(qm_vault *v, GError **error)
-{
-    static const qm_area areas[] = {QM_AREA_SOURCES, QM_AREA_NVRAM,
-                                    QM_AREA_TPM};
-    static const uint8_t nothing[QM_PART_HEADER];
-
-    for (unsigned i = 0; i < 2 * G_N_ELEMENTS(areas); i++) {
-        uint8_t header[QM_PART_HEADER];
-
-        if (!v->ops->read(v->backend, areas[i / 2], i % 2, header,
-                          sizeof header, error) ||
-            (memcmp(header, nothing, sizeof nothing) != 0 &&
-             !v->ops->write(v->backend, areas[i / 2], i % 2, nothing,
-                            sizeof nothing, error)))
-            return false;
-    }
-    return true;
-}
-
-static bool
-write_all(qm_vault *v, const qm_record *old, const char *xml, GError **error)
-{
-    uint8_t super[QM_SUPERBLOCK_SIZE] = {0};
-    uint8_t no_disks[QM_DISKS_SIZE] = {0};
-    size_t history_length = QM_HISTORY_SLOTS * QM_HISTORY_SIZE;
-    g_autofree uint8_t *no_history = g_malloc0(history_length);
-    qm_record record = {
-        .state = QM_STATE_OFF,
-        .sequence = old->sequence + 1,
-        .generation = old->generation,
-        .time_us = g_get_real_time(),
-        .key = v->ops->key(v->backend),
-        .cause = "vault created",
-    };
-    qm_history entry = {.time_us = record.time_us,
-                        .sequence = record.sequence,
-                        .generation = record.generation,
-                        .cause = "vault created"};
-
-    /* Ids of images never come back, not even on a vault made anew: what is
-     * left of older images must never pass for one of a later save. */
-    record.image_id = MAX(old->image_id + 1, (uint64_t) record.time_us);
-    if (!v->ops->write(v->backend, QM_AREA_SUPERBLOCK, 0, super, sizeof super,
-                       error) ||
-        !qm_vault_write_xml(v, xml, error) ||
-        !write_copies(v, &record, error) ||
-        !v->ops->write(v->backend, QM_AREA_DISKS, 0, no_disks, sizeof no_disks,
-                       error) ||
-        !clear_parts(v, error) ||
-        !v->ops->write(v->backend, QM_AREA_HISTORY, 0, no_history,
-                       history_length, error) ||
-        !qm_vault_append_history(v, &entry, error))
-        return false;
-    qm__superblock_out(&v->info, super);
-    return v->ops->write(v->backend, QM_AREA_SUPERBLOCK, 0, super, sizeof super,
-                         error);
-}
-
-bool
-qm_vault_format(const qm_vault_params *params, const uint8_t *vm_uuid,
-                const char *vm_name, const char *xml, bool force,
-                int64_t deadline, GError **error)
-{
-    g_autoptr(qm_vault) v = NULL;
-    format_query query = {.force = force};
-
-    if (vm_name[0] == '\0' || strlen(vm_name) >= QM_NAME_MAX ||
-        uuid_is_null(vm_uuid)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "VM \"%s\": a UUID and a name of 1 to %d bytes are "
-                    "needed",
-                    vm_name, QM_NAME_MAX - 1);
-        return false;
-    }
-    if (!open_backend(params, deadline, &v, error))
-        return false;
-    query.vault = v;
-    if (!v->ops->acquire(v->backend, may_format, &query, deadline, error))
-        return prefix(v, error);
-    memcpy(v->info.uuid, vm_uuid, QM_UUID_LEN);
-    memset(v->info.name, 0, sizeof v->info.name);
-    g_strlcpy(v->info.name, vm_name, sizeof v->info.name);
-    if (!v->ops->room(v->backend, &v->info.size, &v->info.image_capacity,
-                      error) ||
-        !write_all(v, &query.old, xml, error))
         return prefix(v, error);
     return true;
 }

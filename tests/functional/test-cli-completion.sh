@@ -68,7 +68,7 @@ offers "quickmig undrain n" n1 n2
 offers "quickmig balance " # takes nothing
 offers "quickmig balance --d" --dry-run
 offers "quickmig undrain n2 --s" --stay --secret-file
-offers "quickmig vault " create show edit set-cpu
+offers "quickmig vault " create rebuild show edit set-cpu
 offers "quickmig vault s" set-cpu show
 offers "quickmig vault nope " # nothing: it is no command
 offers "quickmig status " db rsc-web web

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A copy outlives its resource by a week: deleting the resource is a common
+ * first reaction to a lost vault.  Not for ever, since it may hold passwords.
+ */
+#include "config.h"
+#include <string.h>
+#include <sys/stat.h>
+#include <utime.h>
+#include "base/runtime.h"
+#include "base/timeouts.h"
+#include "cluster/cluster.h"
+#include "definitions.h"
+#include "vault/definition.h"
+
+#define DAY_S  86400
+#define KEEP_S (7 * DAY_S)
+
+/* The file's name comes from this node's copy, never from a message. */
+bool
+qm__definitions_expire(const uint8_t *uuid)
+{
+    static const struct utimbuf long_ago;
+    g_autoptr(GPtrArray) all = qm__definitions();
+    bool found = false;
+
+    for (guint i = 0; i < all->len; i++) {
+        const qm_definition *d = all->pdata[i];
+        g_autofree char *path =
+            g_strdup_printf("%s/survey/%s.xml", qm__run_dir(), d->resource);
+
+        if (memcmp(d->uuid, uuid, QM_UUID_LEN) != 0)
+            continue;
+        (void) utime(path, &long_ago); /* a missing one is due anyway */
+        found = true;
+    }
+    return found;
+}
+
+static bool
+is_configured(const GPtrArray *resources, const qm_definition *d)
+{
+    for (guint i = 0; i < resources->len; i++) {
+        const qm_resource *r = resources->pdata[i];
+
+        if (strcmp(r->id, d->resource) == 0 ||
+            g_strcmp0(r->vault, d->vault) == 0)
+            return true;
+    }
+    return false;
+}
+
+void
+qm__definitions_prune(const GPtrArray *resources, const char *dir)
+{
+    g_autofree char *stamp = g_build_filename(dir, "pruned", NULL);
+    int64_t now_s = g_get_real_time() / QM_S;
+    g_autoptr(GPtrArray) all = NULL;
+    struct stat st;
+
+    if (stat(stamp, &st) == 0 && now_s - st.st_mtime < DAY_S)
+        return;
+    (void) g_file_set_contents(stamp, "", 0, NULL); /* else at every survey */
+    all = qm__definitions();
+    for (guint i = 0; i < all->len; i++) {
+        const qm_definition *d = all->pdata[i];
+
+        if (now_s - d->checked_s > KEEP_S && !is_configured(resources, d))
+            qm__definition_remove(d);
+    }
+}

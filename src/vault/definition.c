@@ -1,0 +1,355 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The vault is the only authority; a copy is read only to rebuild it.  A copy
+ * is replaced atomically, and never by the content of a rolled-back vault.
+ */
+#include "config.h"
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <utime.h>
+#include <glib/gstdio.h>
+#include <uuid/uuid.h>
+#include "base/runtime.h"
+#include "base/url.h"
+#include "definition.h"
+#include "disk-note.h"
+#include "part.h"
+#include "source-note.h"
+
+#define GROUP        "definition"
+#define COPY_VERSION 1
+
+static const struct {
+    const char *key;
+    size_t at;
+} texts[] = {
+    {"vault", offsetof(qm_definition, vault)},
+    {"resource", offsetof(qm_definition, resource)},
+    {"file_system", offsetof(qm_definition, file_system)},
+    {"xml", offsetof(qm_definition, xml)},
+    {"sources", offsetof(qm_definition, sources)},
+};
+
+qm_definition *
+qm__definition_new(void)
+{
+    qm_definition *d = g_new0(qm_definition, 1);
+
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
+        G_STRUCT_MEMBER(char *, d, texts[i].at) = g_strdup("");
+    d->disks = g_array_new(FALSE, FALSE, sizeof(qm_disk_note));
+    return d;
+}
+
+void
+qm__definition_free(qm_definition *d)
+{
+    if (d == NULL)
+        return;
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
+        g_free(G_STRUCT_MEMBER(char *, d, texts[i].at));
+    g_clear_pointer(&d->disks, g_array_unref);
+    g_free(d);
+}
+
+/* --- codec --------------------------------------------------------------- */
+
+/* Trailing zeros are left out. */
+static void
+put_block(GKeyFile *file, const char *key, const uint8_t *buf, size_t size)
+{
+    g_autofree char *text = NULL;
+
+    while (size > 0 && buf[size - 1] == 0)
+        size--;
+    text = g_base64_encode(buf, size);
+    g_key_file_set_value(file, GROUP, key, text);
+}
+
+static bool
+get_block(GKeyFile *file, const char *key, uint8_t *buf, size_t size)
+{
+    g_autofree char *text = g_key_file_get_value(file, GROUP, key, NULL);
+    gsize length = 0;
+    g_autofree uint8_t *data =
+        text != NULL ? g_base64_decode(text, &length) : NULL;
+
+    if (data == NULL || length > size)
+        return false;
+    memset(buf, 0, size);
+    memcpy(buf, data, length);
+    return true;
+}
+
+static char *
+encode(const qm_definition *d)
+{
+    g_autoptr(GKeyFile) file = g_key_file_new();
+    g_autofree char *digest = qm__definition_digest(d);
+    uint8_t record[QM_RECORD_SIZE], disks[QM_DISKS_SIZE];
+    char uuid[UUID_STR_LEN];
+
+    uuid_unparse_lower(d->uuid, uuid);
+    qm_record_out(&d->record, d->uuid, record);
+    qm__disk_notes_out(d->disks, d->uuid, disks);
+    g_key_file_set_integer(file, GROUP, "version", COPY_VERSION);
+    g_key_file_set_string(file, GROUP, "uuid", uuid);
+    g_key_file_set_string(file, GROUP, "name", d->name);
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
+        g_key_file_set_string(
+            file, GROUP, texts[i].key,
+            *(char *const *) (const void *) ((const char *) d + texts[i].at));
+    put_block(file, "record", record, sizeof record);
+    put_block(file, "disks", disks, sizeof disks);
+    g_key_file_set_string(file, GROUP, "digest", digest);
+    return g_key_file_to_data(file, NULL, NULL);
+}
+
+static bool
+decode(GKeyFile *file, qm_definition *d)
+{
+    g_autofree char *uuid = g_key_file_get_string(file, GROUP, "uuid", NULL);
+    g_autofree char *name = g_key_file_get_string(file, GROUP, "name", NULL);
+    g_autofree char *stored =
+        g_key_file_get_string(file, GROUP, "digest", NULL);
+    g_autofree char *digest = NULL;
+    uint8_t record[QM_RECORD_SIZE], disks[QM_DISKS_SIZE];
+
+    if (g_key_file_get_integer(file, GROUP, "version", NULL) != COPY_VERSION ||
+        uuid == NULL || name == NULL || uuid_parse(uuid, d->uuid) != 0 ||
+        !get_block(file, "record", record, sizeof record) ||
+        !get_block(file, "disks", disks, sizeof disks) ||
+        !qm_record_in(record, d->uuid, &d->record, NULL))
+        return false;
+    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
+        char *text = g_key_file_get_string(file, GROUP, texts[i].key, NULL);
+
+        if (text == NULL)
+            return false;
+        G_STRUCT_MEMBER(char *, d, texts[i].at) = text;
+    }
+    g_strlcpy(d->name, name, sizeof d->name);
+    d->disks = qm__disk_notes_in(disks, d->uuid);
+    digest = qm__definition_digest(d);
+    return g_strcmp0(digest, stored) == 0;
+}
+
+/* --- comparing ----------------------------------------------------------- */
+
+/* The counters alone would freeze the copy of a VM that is in use again with a
+ * restored vault; the time alone depends on the nodes' clocks. */
+bool
+qm__definition_is_newer(const qm_definition *d, const qm_record *record)
+{
+    const qm_record *own = &d->record;
+
+    return record->time_us <= own->time_us &&
+           record->image_id <= own->image_id &&
+           (record->image_id < own->image_id ||
+            record->sequence < own->sequence);
+}
+
+char *
+qm__definition_digest(const qm_definition *d)
+{
+    g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+    g_autoptr(qm_source_note) note = NULL;
+
+    g_checksum_update(sum, (const guchar *) d->xml, -1);
+    if (d->sources[0] != '\0' &&
+        qm__source_note_in(d->sources, strlen(d->sources), &note, NULL)) {
+        for (guint i = 0; i < note->disks->len; i++) {
+            const qm_source *s = note->disks->pdata[i];
+
+            g_checksum_update(sum, (const guchar *) s->source, -1);
+        }
+    }
+    return g_strdup(g_checksum_get_string(sum));
+}
+
+char *
+qm__definition_file_system(const char *path)
+{
+    struct stat st, root;
+    struct statfs fs;
+
+    if (path[0] != '/' || stat(path, &st) != 0 || !S_ISDIR(st.st_mode) ||
+        stat("/", &root) != 0 || statfs(path, &fs) != 0)
+        return g_strdup("");
+    return st.st_dev == root.st_dev
+               ? g_strdup("root")
+               : g_strdup_printf("%lx", (unsigned long) fs.f_type);
+}
+
+/* --- in the vault -------------------------------------------------------- */
+
+static char *
+plain_address(const char *address)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    return qm_url_parse(address, &url, NULL) ? qm__url_plain(url)
+                                             : g_strdup(address);
+}
+
+bool
+qm__definition_read(qm_vault *vault, const char *resource, qm_definition **ret,
+                    GError **error)
+{
+    g_autoptr(qm_definition) d = g_new0(qm_definition, 1);
+    g_autoptr(qm_source_note) note = NULL;
+
+    if (!qm_vault_read_record(vault, &d->record, error) ||
+        !qm_vault_read_xml(vault, &d->xml, error) ||
+        !qm__source_note_read(vault, &note, error) ||
+        !qm__disk_notes_read(vault, &d->disks, error))
+        return false;
+    (void) qm__disk_notes_unbar(d->disks); /* a copy has no saved memory */
+    memcpy(d->uuid, qm_vault_get_info(vault)->uuid, QM_UUID_LEN);
+    g_strlcpy(d->name, qm_vault_get_info(vault)->name, sizeof d->name);
+    d->vault = plain_address(qm_vault_get_url(vault));
+    d->resource = g_strdup(resource != NULL ? resource : "");
+    d->file_system = qm__definition_file_system(d->vault);
+    d->sources =
+        qm__source_note_empty(note) || note->generation < d->record.generation
+            ? g_strdup("")
+            : qm__source_note_out(note);
+    *ret = g_steal_pointer(&d);
+    return true;
+}
+
+bool
+qm__definition_write_notes(const qm_definition *d, qm_vault *vault,
+                           uint64_t generation, GError **error)
+{
+    return qm__disk_notes_write(vault, d->disks, error) &&
+           qm__part_write(vault, QM_PART_SOURCES, d->sources,
+                          strlen(d->sources), generation, error);
+}
+
+/* --- on this node -------------------------------------------------------- */
+
+static char *
+directory(void)
+{
+    return g_build_filename(qm__state_dir(), "definitions", NULL);
+}
+
+/* Neither another VM at this address nor a second vault of this VM replaces
+ * it. */
+static char *
+path_of(const qm_definition *d)
+{
+    g_autofree char *dir = directory();
+    g_autofree char *hash =
+        g_compute_checksum_for_string(G_CHECKSUM_SHA256, d->vault, -1);
+    char uuid[UUID_STR_LEN];
+
+    uuid_unparse_lower(d->uuid, uuid);
+    return g_strdup_printf("%s/%s-%.16s", dir, uuid, hash);
+}
+
+/* NULL: missing or damaged. */
+static qm_definition *
+load(const char *path)
+{
+    g_autoptr(qm_definition) d = g_new0(qm_definition, 1);
+    g_autoptr(GKeyFile) file = g_key_file_new();
+    struct stat st;
+
+    if (stat(path, &st) != 0 ||
+        !g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL) ||
+        !decode(file, d))
+        return NULL;
+    d->checked_s = st.st_mtime;
+    return g_steal_pointer(&d);
+}
+
+bool
+qm__definition_store(const qm_definition *d, GError **error)
+{
+    g_autofree char *dir = directory(), *path = path_of(d);
+    g_autofree char *text = NULL, *before = NULL;
+    g_autoptr(qm_definition) old = load(path);
+    g_autoptr(GError) why = NULL;
+    qm_definition next = *d;
+
+    if (old != NULL) {
+        if (qm__definition_is_newer(old, &d->record))
+            return true;
+        if (d->resource[0] == '\0')
+            next.resource = old->resource;
+        before = encode(old);
+    }
+    text = encode(&next);
+    if (g_strcmp0(text, before) == 0 && utime(path, NULL) == 0)
+        return true;
+    if (g_mkdir_with_parents(dir, 0700) == 0 &&
+        g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT,
+                                 0600, &why))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "writing %s: %s", path,
+                why != NULL ? why->message : g_strerror(errno));
+    return false;
+}
+
+static gint
+latest_first(gconstpointer a, gconstpointer b)
+{
+    const qm_definition *x = *(qm_definition *const *) a;
+    const qm_definition *y = *(qm_definition *const *) b;
+
+    return (x->checked_s < y->checked_s) - (x->checked_s > y->checked_s);
+}
+
+GPtrArray *
+qm__definitions(void)
+{
+    GPtrArray *all =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__definition_free);
+    g_autofree char *dir = directory();
+    g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
+    const char *name;
+
+    while (files != NULL && (name = g_dir_read_name(files)) != NULL) {
+        g_autofree char *path = g_build_filename(dir, name, NULL);
+        /* With a dot: the temporary file of a write. */
+        qm_definition *d = strchr(name, '.') == NULL ? load(path) : NULL;
+
+        if (d != NULL)
+            g_ptr_array_add(all, d);
+    }
+    g_ptr_array_sort(all, latest_first);
+    return all;
+}
+
+qm_definition *
+qm__definition_find(const char *vault, const char *resource)
+{
+    g_autoptr(GPtrArray) all = qm__definitions();
+    g_autofree char *address = plain_address(vault);
+    guint best = 0, best_score = 0;
+
+    for (guint i = 0; i < all->len; i++) {
+        const qm_definition *d = all->pdata[i];
+        guint score = 2u * (g_strcmp0(d->resource, resource) == 0) +
+                      (strcmp(d->vault, address) == 0);
+
+        if (score > best_score) {
+            best = i;
+            best_score = score;
+        }
+    }
+    return best_score > 0 ? g_ptr_array_steal_index(all, best) : NULL;
+}
+
+void
+qm__definition_remove(const qm_definition *d)
+{
+    g_autofree char *path = path_of(d);
+
+    (void) g_unlink(path); /* the next survey tries again */
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_VAULT_INTERNAL_H
+#define QM_VAULT_INTERNAL_H
+
+/*
+ * What vault.c shares with vault-create.c.
+ */
+#include "vault-backend.h"
+
+#define COPIES 2
+
+struct qm_vault {
+    qm_url *url;
+    const qm_backend_ops *ops;
+    qm_backend *backend;
+    qm_vault_info info;
+    int64_t deadline;  /* of the calls that take none */
+    int record_copy;   /* the newer one, as read or written last */
+    uint64_t sequence; /* highest read or tried */
+};
+
+static inline bool
+prefix(const qm_vault *v, GError **error)
+{
+    g_prefix_error(error, "vault %s: ", v->url->text);
+    return false;
+}
+
+/* Connects without reading the superblock. */
+bool qm__vault_open_backend(const qm_vault_params *params, int64_t deadline,
+                            qm_vault **ret_vault, GError **error);
+/* Both copies of the record, which belongs to the VM in @v->info. */
+bool qm__vault_read_copies(qm_vault *v, qm_record *ret_record, GError **error);
+bool
+qm__vault_write_copies(qm_vault *v, const qm_record *record, GError **error);
+
+#endif
