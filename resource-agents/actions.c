@@ -17,6 +17,8 @@
 #include "cluster/placement.h"
 #include "cluster/settle.h"
 #include "image/room.h"
+#include "engine/engine-ownership.h"
+#include "engine/engine-watermark.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
@@ -196,7 +198,9 @@ forgive(const qm_agent *a)
 static bool
 start_step(qm_agent *a, GError **error)
 {
-    if (!start_by(a, qm__engine_start, error))
+    if (!qm__engine_is_own_vm(&a->engine, error) ||
+        !qm__engine_may_use_storage(&a->engine, error) ||
+        !start_by(a, qm__engine_start, error))
         return false;
     if (a->engine.found)
         forgive(a);
@@ -361,7 +365,8 @@ qm__do_stop(qm_agent *a)
         qm__error("stop of %s: %s", a->resource, why->message);
         if (!qm__engine_stop_blind(&a->engine, &error))
             code = qm__agent_failed(a, error);
-    } else if (!qm__engine_stop(&a->engine, &error)) {
+    } else if (qm__engine_is_own_vm(&a->engine, NULL) &&
+               !qm__engine_stop(&a->engine, &error)) {
         code = qm__agent_failed(a, error);
     }
     qm__engine_close(&a->engine);
@@ -454,13 +459,16 @@ qm__do_monitor(qm_agent *a)
             return OCF_SUCCESS;
     }
     if (!open_to_look(a, &vouched, &error) ||
-        (!vouched &&
+        (!vouched && (!a->probe || qm__engine_is_own_vm(&a->engine, NULL)) &&
          !qm__engine_monitor(&a->engine, a->probe, &running, &error)))
         code = judge_failure(a, error);
     else if (!vouched)
         code = running ? check_health(a) : OCF_NOT_RUNNING;
-    if (a->probe && a->engine.vm != NULL)
+    if (a->probe && a->engine.vm != NULL) {
         qm__engine_tell_key(&a->engine);
+        if (a->engine.vault != NULL)
+            qm__watermark_publish(&a->engine);
+    }
     qm__engine_close(&a->engine);
     return code;
 }

@@ -50,6 +50,16 @@ src_libqmcore_la_SOURCES = \
 	src/base/url.h \
 	src/base/xml-walk.c \
 	src/base/xml-walk.h \
+	src/disk/chain.c \
+	src/disk/disk.c \
+	src/disk/disk.h \
+	src/disk/fingerprint-format.c \
+	src/disk/fingerprint.c \
+	src/disk/fingerprint.h \
+	src/disk/iscsi.c \
+	src/disk/network.c \
+	src/disk/path.c \
+	src/disk/recent-writes.h \
 	src/storage/alua.c \
 	src/storage/alua.h \
 	src/storage/attached-pr.c \
@@ -116,6 +126,8 @@ src_libqmcore_la_SOURCES = \
 	src/domain/fit-pins.c \
 	src/domain/fit.c \
 	src/domain/fit.h \
+	src/domain/layers.c \
+	src/domain/layers.h \
 	src/domain/needs-copy.c \
 	src/domain/needs-copy.h \
 	src/domain/needs.c \
@@ -190,6 +202,8 @@ src_libqmcore_la_SOURCES = \
 	src/guest/converge.c \
 	src/guest/converge.h \
 	src/guest/cpu-baseline.c \
+	src/guest/disk-host.c \
+	src/guest/disk-host.h \
 	src/guest/health.c \
 	src/guest/health.h \
 	src/guest/inventory.c \
@@ -294,6 +308,8 @@ src_libqmcore_la_SOURCES = \
 	src/engine/engine-domain.c \
 	src/engine/engine-early.c \
 	src/engine/engine-files.c \
+	src/engine/engine-fingerprint.c \
+	src/engine/engine-fingerprint.h \
 	src/engine/engine-fit.c \
 	src/engine/engine-firmware.c \
 	src/engine/engine-guest.c \
@@ -305,6 +321,8 @@ src_libqmcore_la_SOURCES = \
 	src/engine/engine-mount.c \
 	src/engine/engine-move.c \
 	src/engine/engine-open.c \
+	src/engine/engine-ownership.c \
+	src/engine/engine-ownership.h \
 	src/engine/engine-probe.c \
 	src/engine/engine-proof.c \
 	src/engine/engine-queues.c \
@@ -320,6 +338,8 @@ src_libqmcore_la_SOURCES = \
 	src/engine/engine-stream.c \
 	src/engine/engine-turn.c \
 	src/engine/engine-turn.h \
+	src/engine/engine-watermark.c \
+	src/engine/engine-watermark.h \
 	src/engine/engine.c \
 	src/engine/engine.h \
 	src/engine/firmware-choose.c \
@@ -333,12 +353,16 @@ src_libqmcore_la_SOURCES = \
 	src/engine/gate-start.c \
 	src/engine/local.c \
 	src/engine/local.h \
+	src/engine/ownership.c \
+	src/engine/ownership.h \
 	src/engine/place.c \
 	src/engine/place.h \
 	src/engine/reserved.c \
 	src/engine/reserved.h \
 	src/engine/turn.c \
 	src/engine/turn.h \
+	src/engine/vm-layers.c \
+	src/engine/vm-layers.h \
 	src/engine/worker.c \
 	src/engine/worker.h \
 	$(NULL)

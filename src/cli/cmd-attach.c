@@ -12,6 +12,7 @@
 #include "engine/engine-attach.h"
 #include "on-node.h"
 #include "xml-change.h"
+#include "storage-owner.h"
 
 /* --- attach -------------------------------------------------------------- */
 
@@ -40,6 +41,7 @@ check_lun(const cli_on_node *j, const char *xml, const char *target,
 
     if (!qm__domxml_parse(xml, &dom, error) ||
         !qm_url_parse(j->target->vault, &vault, error) ||
+        !cli_check_owner(j->o, xml, NULL, false, error) ||
         !cli_check_disks(j->o, dom, vault, &checks, error))
         return false;
     for (guint i = 0; i < checks->len; i++) {

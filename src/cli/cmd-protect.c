@@ -29,6 +29,7 @@
 #include "ties.h"
 #include "vault/vault-name.h"
 #include "weak-locks.h"
+#include "storage-owner.h"
 
 typedef cli_protecting protection;
 
@@ -267,6 +268,7 @@ check_storage(protection *p, GError **error)
     char *warning = NULL;
 
     if (!check_vault(p, error) ||
+        !cli_check_owner(p->o, p->xml, p->url->text, false, error) ||
         !cli_check_size(p->o, p->dom, p->url, &warning, error))
         return false;
     if (warning != NULL)

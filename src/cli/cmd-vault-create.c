@@ -18,6 +18,7 @@
 #include "reach.h"
 #include "guest/vm.h"
 #include "weak-locks.h"
+#include "storage-owner.h"
 
 typedef struct {
     qm_url *url;
@@ -148,6 +149,7 @@ prepare(const cli_options *o, creation *c, GError **error)
     if (!cli_away_check(o, c->url->dir, error) ||
         !check_unused(o, c->url, error) ||
         !cli_load_xml(o->xml, &c->xml, &c->dom, error) ||
+        !cli_check_owner(o, c->xml, c->url->text, true, error) ||
         !cli_check_size(o, c->dom, c->url, &size_warning, error))
         return false;
     if (!cli_check_disks(o, c->dom, c->url, &c->checks, error)) {

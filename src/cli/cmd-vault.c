@@ -17,6 +17,7 @@
 #include "image/room.h"
 #include "look.h"
 #include "xml-change.h"
+#include "storage-owner.h"
 
 /* --- show --- */
 
@@ -349,7 +350,8 @@ cli_vault_edit(const cli_options *o, GString *out, GError **error)
         !qm__domxml_parse(new, &dom, error))
         return false;
     changed = g_strcmp0(old, new) != 0;
-    if (changed && !cli_change_xml(o, vault, old, new, error))
+    if (changed && (!cli_check_owner(o, new, NULL, false, error) ||
+                    !cli_change_xml(o, vault, old, new, error)))
         return false;
     if (edit != NULL)
         cli_edit_done(edit);

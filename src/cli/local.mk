@@ -94,6 +94,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/reach.h \
 	src/cli/standby.h \
 	src/cli/status.h \
+	src/cli/storage-owner.c \
+	src/cli/storage-owner.h \
 	src/cli/takeover.c \
 	src/cli/takeover.h \
 	src/cli/ties.c \

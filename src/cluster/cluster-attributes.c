@@ -23,6 +23,8 @@
  *                           that encrypts saved states (engine-key.c).
  *   quickmig-failure-RESOURCE  private to attrd: why its last action failed on
  *                           this node, where that is too long for Pacemaker.
+ *   quickmig-watermark-UUID  private to attrd: the VM's newest record that the
+ *                           node knows of (engine-watermark.c).
  *   quickmig-moving-RESOURCE  transient, on the node that a VM is copied ahead
  *                           from: "to NODE", for people who look at crm_mon.
  */
@@ -358,6 +360,44 @@ qm__cluster_get_told(const char *name, int64_t deadline,
                      GHashTable **ret_values, GError **error)
 {
     return query_hosts(name, deadline, ret_values, error);
+}
+
+static bool
+set_private(const char *node, const char *name, const char *value,
+            int64_t deadline, GError **error)
+{
+    const char *argv[] = {
+        "attrd_updater", "--private", "--node", node, "--name", name,
+        "--update",      value,       NULL};
+
+    return run_tool(argv, "set a node attribute", deadline, NULL, error);
+}
+
+bool
+qm__cluster_share(qm_cluster *c, const char *name, const char *value,
+                  bool outlive_node, int64_t deadline, GError **error)
+{
+    const char *self = qm__cluster_self(c)->name;
+    g_autoptr(GHashTable) boots = NULL;
+    GHashTableIter nodes;
+    void *node, *boot;
+
+    if (!set_private(self, name, value, deadline, error))
+        return false;
+    if (!outlive_node)
+        return true;
+    if (!qm__attribute_boots(deadline, &boots, error))
+        return false;
+    g_hash_table_iter_init(&nodes, boots);
+    for (int left = 2;
+         left > 0 && g_hash_table_iter_next(&nodes, &node, &boot);) {
+        if (strcmp(node, self) == 0 || boot == NULL || *(char *) boot == '\0')
+            continue;
+        if (!set_private(node, name, value, deadline, error))
+            return false;
+        left--;
+    }
+    return true;
 }
 
 bool

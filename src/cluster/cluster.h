@@ -86,6 +86,10 @@ bool qm__cluster_change(const char *node, const char *prefix, GStrv names,
 /* What every node that is up has told by that name: node to value, unref it. */
 bool qm__cluster_get_told(const char *name, int64_t deadline,
                           GHashTable **ret_values, GError **error);
+/* Sets a private attribute, which runs no scheduler.  A node's attributes leave
+ * with it; @outlive_node sets it on up to two other nodes as well. */
+bool qm__cluster_share(qm_cluster *c, const char *name, const char *value,
+                       bool outlive_node, int64_t deadline, GError **error);
 /* Shows in crm_mon that a VM of this node is being copied to @target; NULL:
  * not any more. */
 bool qm__cluster_show_moving(const char *resource, const char *target,

@@ -24,6 +24,8 @@ bool qm__xml_uuid(const char *text, uint8_t *ret_uuid);
 bool qm__xml_size(const char *text, const char *unit, uint64_t *ret_bytes);
 /* A hard disk that QEMU would reach over iSCSI by itself? */
 bool qm__xml_is_gated(xmlNodePtr disk);
+/* Address and login of an iSCSI <disk> or <backingStore>; NULL: invalid. */
+qm_url *qm__xml_lun(xmlNodePtr disk);
 
 /* Why the memory of a guest with such devices cannot be saved, for people;
  * NULL: it can.  The caller frees. */

@@ -198,6 +198,18 @@ read_login(xmlNodePtr disk, xmlNodePtr source, qm_url *url)
            (url->secret == NULL || url->secret[0] != '\0');
 }
 
+qm_url *
+qm__xml_lun(xmlNodePtr disk)
+{
+    xmlNodePtr source = find_child(disk, "source");
+    g_autofree char *text = url_text(source);
+    g_autoptr(qm_url) url = NULL;
+
+    return qm_url_parse(text, &url, NULL) && read_login(disk, source, url)
+               ? g_steal_pointer(&url)
+               : NULL;
+}
+
 static bool
 check_gated(xmlNodePtr disk, const char *target, GError **error)
 {

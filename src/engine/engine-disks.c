@@ -11,6 +11,7 @@
 #include "base/crash.h"
 #include "base/patience.h"
 #include "engine.h"
+#include "engine-fingerprint.h"
 
 #define REVIVE_PAUSE (100 * QM_MS)
 #define SILENT       (5 * QM_S) /* this gate hangs; less in a short action */
@@ -365,6 +366,8 @@ qm__disks_stop(qm_engine *e, int64_t deadline)
     g_autoptr(GError) ignored = NULL;
     qm_local note = {0};
 
+    if (e->record.state == QM_STATE_SAVED)
+        qm__fingerprint_collect(e, deadline);
     qm__attached_end(e, deadline);
     if (qm__engine_need_xml(e, &ignored))
         for (guint i = 0; i < e->dom->disks->len; i++)

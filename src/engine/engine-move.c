@@ -14,6 +14,7 @@
 #include "engine-turn.h"
 #include "image/room.h"
 #include "worker.h"
+#include "engine-fingerprint.h"
 
 #define READY_AT_MOST  (3 * QM_S)  /* for the target to log in to the storage */
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
@@ -269,6 +270,7 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
     /* The target may be lost after the commit, and any other node be asked. */
     if (queues)
         qm__disks_bar(e);
+    qm__fingerprint_hand_over(e);
     return qm__engine_save(e, target, e->t.work, error);
 }
 

@@ -18,6 +18,7 @@
 #include "domain/domxml-leave.h"
 #include "domain/tpm.h"
 #include "image/stream.h"
+#include "engine-fingerprint.h"
 
 #define DOMAIN_AGAIN_MS 5
 
@@ -400,7 +401,8 @@ bool
 qm__engine_restore(qm_engine *e, qm_fault *ret_fault, GError **error)
 {
     qm_load load = {0};
-    bool ok = qm__engine_load(e, NULL, &load, error) &&
+    bool ok = qm__fingerprint_verify(e, &load.fault, error) &&
+              qm__engine_load(e, NULL, &load, error) &&
               qm__engine_take_over(e, &load, error);
 
     *ret_fault = load.fault;

@@ -11,6 +11,7 @@
 #include "engine-sources.h"
 #include "engine-turn.h"
 #include "firmware.h"
+#include "engine-watermark.h"
 
 #define MAX_ROUNDS 8
 
@@ -317,8 +318,10 @@ has_turn(qm_engine *e, GError **error)
                                 error);
 }
 
+/* @migrating: the source has just written the record, and the guest is paused.
+ */
 static bool
-start_locked(qm_engine *e, GError **error)
+start_locked(qm_engine *e, bool migrating, GError **error)
 {
     bool running;
 
@@ -335,7 +338,9 @@ start_locked(qm_engine *e, GError **error)
     if (!wait_for_owner(e, error) ||
         !qm__engine_acquire(e, right_to_start, qm__engine_storage(e), error))
         return give_up(e, true);
-    return run_patiently(e, error) || give_up(e, false);
+    return ((migrating || qm__watermark_check(e, error)) &&
+            run_patiently(e, error)) ||
+           give_up(e, false);
 }
 
 /* An action that was killed may have left a note that it never owned the VM:
@@ -346,6 +351,7 @@ end(qm_engine *e)
 {
     if (qm__engine_need_xml(e, NULL))
         (void) qm__engine_note(e, e->record.generation, NULL);
+    qm__watermark_raise(e);
     qm__engine_done(e);
     qm__engine_end_turn(e);
     g_clear_pointer(&e->lock, qm__lock_release);
@@ -356,7 +362,7 @@ bool
 qm__engine_start(qm_engine *e, GError **error)
 {
     if (!qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) ||
-        !qm__engine_mark(e, error) || !start_locked(e, error))
+        !qm__engine_mark(e, error) || !start_locked(e, false, error))
         return false;
     end(e);
     return true;
@@ -379,7 +385,7 @@ qm__engine_migrate_from(qm_engine *e, GError **error)
                     qm_state_name(e->record.state), e->record.owner.name);
         return false;
     }
-    if (!start_locked(e, error))
+    if (!start_locked(e, true, error))
         return false;
     end(e);
     return true;

@@ -15,6 +15,8 @@
 #include "engine-turn.h"
 #include "guest/health.h"
 #include "storage/reservation.h"
+#include "engine-fingerprint.h"
+#include "engine-watermark.h"
 
 /* Off, disks flushed, and written so. */
 static bool
@@ -327,6 +329,8 @@ qm__engine_stop(qm_engine *e, GError **error)
                           why->message);
         return stop_without_vault(e, why, error);
     }
+    qm__fingerprint_store(e);
+    qm__watermark_raise(e);
     qm__engine_done(e);
     qm__local_remove(qm_vault_get_url(e->vault));
     QM_CRASH_POINT("note-removed");

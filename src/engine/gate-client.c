@@ -356,3 +356,20 @@ qm__gate_drain(const uint8_t *uuid, const char *disk, int64_t deadline,
                     error) ||
            about(disk, "drain", error);
 }
+
+bool
+qm__gate_recent_writes(const uint8_t *uuid, const char *disk, int64_t deadline,
+                       qm_recent_writes *ret, GError **error)
+{
+    g_autoptr(JsonObject) reply = NULL;
+    JsonArray *slots;
+
+    if (!ask_once(uuid, disk, "{\"do\":\"recent\"}\n", deadline, &reply, error))
+        return about(disk, "recent writes", error);
+    slots = json_object_get_array_member(reply, "slots");
+    for (guint i = 0; i < QM_RECENT_SLOTS; i++)
+        ret->slots[i] = slots != NULL && i < json_array_get_length(slots)
+                            ? (uint64_t) json_array_get_int_element(slots, i)
+                            : 0;
+    return true;
+}

@@ -9,7 +9,7 @@
  *
  * Requests:  {"do":"status"}
  *            {"do":"acquire","generation":G,"hold":true,"timeout_ms":N}
- *            {"do":"open"} {"do":"drain"} {"do":"seal"}
+ *            {"do":"open"} {"do":"drain"} {"do":"seal"} {"do":"recent"}
  *            {"do":"resize","renew":false}
  *            {"do":"quit","force":false}
  * Replies:   {"ok":true, …} or {"ok":false,"error":"code","message":"…"}
@@ -31,6 +31,7 @@
  *   LUN is held with the key that was told, nothing was written.
  * "resize" looks how large the LUN is now, and answers as "status" does.
  *   "renew" disconnects the guest, so that it learns the size when it connects.
+ * "recent" answers {"ok":true,"slots":[N,…]}; see disk/recent-writes.h.
  * "quit" is refused (busy) while a guest could be writing, unless forced.
  *
  * The gate's configuration, on its standard input: {"vm_uuid":"…",
@@ -46,6 +47,7 @@
  * or {"ok":false,…}, and goes to the background.
  */
 #include <sys/types.h>
+#include "disk/recent-writes.h"
 #include "domain/domxml.h"
 
 typedef enum {
@@ -119,6 +121,10 @@ bool qm__gate_drain(const uint8_t *uuid, const char *disk, int64_t deadline,
  * BUSY: it is being written.  INVALID: the gate is of an older version. */
 bool qm__gate_seal(const uint8_t *uuid, const char *disk, int64_t deadline,
                    uint64_t *ret_key, GError **error);
+/* INVALID: the gate is of an older version. */
+bool
+qm__gate_recent_writes(const uint8_t *uuid, const char *disk, int64_t deadline,
+                       qm_recent_writes *ret, GError **error);
 /* How large is the LUN now?  @renew: QEMU is disconnected, and learns it when
  * it connects again.  MISMATCH: it has shrunk.  INVALID: the gate is of an
  * older version. */

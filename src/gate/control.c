@@ -207,6 +207,21 @@ do_status(talker *t, JsonObject *o, GError **error)
 }
 
 static bool
+do_recent(talker *t, JsonObject *o, GError **error)
+{
+    const qm_recent_writes *recent = &t->control->gate->recent;
+    JsonBuilder *b = begin_reply(true);
+
+    json_builder_set_member_name(b, "slots");
+    json_builder_begin_array(b);
+    for (unsigned i = 0; i < QM_RECENT_SLOTS; i++)
+        json_builder_add_int_value(b, (gint64) recent->slots[i]);
+    json_builder_end_array(b);
+    reply(t, b);
+    return true;
+}
+
+static bool
 do_acquire(talker *t, JsonObject *o, GError **error)
 {
     int64_t generation = get_number(o, "generation", 0);
@@ -298,7 +313,7 @@ static const struct {
 } requests[] = {
     {"status", do_status}, {"acquire", do_acquire}, {"open", do_open},
     {"drain", do_drain},   {"seal", do_seal},       {"resize", do_resize},
-    {"quit", do_quit},
+    {"quit", do_quit},     {"recent", do_recent},
 };
 
 static bool

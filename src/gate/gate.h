@@ -21,6 +21,7 @@
  *   trouble.c  what was found out on the way
  */
 #include "chatter.h"
+#include "disk/recent-writes.h"
 #include "fence.h"
 #include "loop.h"
 #include "nbd.h"
@@ -129,6 +130,7 @@ struct gate {
 
     chatter chatter[CHATTER_COUNT];
     gate_counters counters;
+    qm_recent_writes recent;
     gate_notify notify;
     void *notify_opaque;
 };

@@ -253,6 +253,7 @@ count(gate *g, const request *r)
         g->counters.writes++;
         g->counters.write_us += took;
         g->counters.written_bytes += r->length;
+        qm__recent_add(&g->recent, r->offset, r->length);
         break;
     default:
         g->counters.flushes++;

@@ -8,10 +8,17 @@ bool
 qm__vault_change_xml(qm_vault *vault, const qm_node *self, qm_record *record,
                      const char *xml, const char *cause, GError **error)
 {
+    return qm_vault_write_xml(vault, xml, error) &&
+           qm__vault_amend(vault, self, record, cause, error);
+}
+
+bool
+qm__vault_amend(qm_vault *vault, const qm_node *self, qm_record *record,
+                const char *cause, GError **error)
+{
     qm_history entry = {.time_us = g_get_real_time(), .node_id = self->id};
 
-    if (!qm_vault_write_xml(vault, xml, error) ||
-        !qm_vault_write_record(vault, record, error))
+    if (!qm_vault_write_record(vault, record, error))
         return false;
     entry.sequence = record->sequence;
     entry.generation = record->generation;

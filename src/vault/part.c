@@ -32,6 +32,8 @@ static const struct {
                          QM_PART_SOURCES_MAX},
     [QM_PART_NVRAM] = {"UEFI variables", QM_AREA_NVRAM, QM_PART_NVRAM_MAX},
     [QM_PART_TPM] = {"TPM state", QM_AREA_TPM, QM_PART_TPM_MAX},
+    [QM_PART_FINGERPRINT] = {"disk fingerprints", QM_AREA_FINGERPRINT,
+                             QM_PART_FINGERPRINT_MAX},
 };
 
 void

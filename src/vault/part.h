@@ -17,6 +17,7 @@ typedef enum {
     QM_PART_SOURCES, /* which files and LUNs the VM's disks are */
     QM_PART_NVRAM,
     QM_PART_TPM,
+    QM_PART_FINGERPRINT, /* of the disks under the saved state */
     QM_PART_COUNT
 } qm_part;
 

@@ -12,15 +12,16 @@
 
 /* Small named areas.  Each copy is replaced as a whole and made durable. */
 typedef enum {
-    QM_AREA_SUPERBLOCK, /* 1 copy,  4 KiB */
-    QM_AREA_RECORD,     /* 2 copies, 4 KiB each */
-    QM_AREA_HISTORY,    /* ring: n copies, 512 bytes each; `copy` is the
-                           first of those that are read or written */
-    QM_AREA_XML,        /* 2 copies, up to 512 KiB each */
-    QM_AREA_DISKS,      /* 1 copy,  8 KiB */
-    QM_AREA_SOURCES,    /* 2 copies, up to 64 KiB each; part.h */
-    QM_AREA_NVRAM,      /* 2 copies, up to 768 KiB each; part.h */
-    QM_AREA_TPM,        /* 2 copies, up to 256 KiB each; part.h */
+    QM_AREA_SUPERBLOCK,  /* 1 copy,  4 KiB */
+    QM_AREA_RECORD,      /* 2 copies, 4 KiB each */
+    QM_AREA_HISTORY,     /* ring: n copies, 512 bytes each; `copy` is the
+                            first of those that are read or written */
+    QM_AREA_XML,         /* 2 copies, up to 512 KiB each */
+    QM_AREA_DISKS,       /* 1 copy,  8 KiB */
+    QM_AREA_SOURCES,     /* 2 copies, up to 64 KiB each; part.h */
+    QM_AREA_NVRAM,       /* 2 copies, up to 768 KiB each; part.h */
+    QM_AREA_TPM,         /* 2 copies, up to 256 KiB each; part.h */
+    QM_AREA_FINGERPRINT, /* 2 copies, up to 64 KiB each; part.h */
     QM_AREA_COUNT
 } qm_area;
 
@@ -71,9 +72,10 @@ extern const qm_backend_ops qm__vault_dir_ops; /* vault-dir.c */
 #define QM_XML_MAX       (512 * 1024) /* bytes, header included */
 #define QM_DISKS_SIZE    8192         /* bytes, all notes of disks */
 /* Bytes of one copy, header included. */
-#define QM_PART_SOURCES_MAX (64 * 1024)
-#define QM_PART_NVRAM_MAX   (768 * 1024)
-#define QM_PART_TPM_MAX     (256 * 1024)
+#define QM_PART_SOURCES_MAX     (64 * 1024)
+#define QM_PART_NVRAM_MAX       (768 * 1024)
+#define QM_PART_TPM_MAX         (256 * 1024)
+#define QM_PART_FINGERPRINT_MAX (64 * 1024)
 
 /* vault.c, for image and move code inside the library. */
 bool qm__vault_image(qm_vault *vault, uint64_t image_id, bool for_writing,
@@ -92,6 +94,10 @@ void qm__vault_yield(qm_vault *vault);
 bool
 qm__vault_change_xml(qm_vault *vault, const qm_node *self, qm_record *record,
                      const char *xml, const char *cause, GError **error);
+
+/* Writes @record without a change of state, with @cause in the history. */
+bool qm__vault_amend(qm_vault *vault, const qm_node *self, qm_record *record,
+                     const char *cause, GError **error);
 
 /* disk-note.c, part.c.  Writing needs qm_vault_acquire(). */
 bool qm__vault_read_area(qm_vault *vault, qm_area area, unsigned copy,

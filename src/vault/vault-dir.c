@@ -37,10 +37,15 @@ typedef struct {
 } dir_backend;
 
 static const char *const area_names[] = {
-    [QM_AREA_SUPERBLOCK] = "superblock", [QM_AREA_RECORD] = "record",
-    [QM_AREA_HISTORY] = "history",       [QM_AREA_XML] = "domain.xml",
-    [QM_AREA_DISKS] = "disks",           [QM_AREA_SOURCES] = "sources",
-    [QM_AREA_NVRAM] = "nvram",           [QM_AREA_TPM] = "tpm",
+    [QM_AREA_SUPERBLOCK] = "superblock",
+    [QM_AREA_RECORD] = "record",
+    [QM_AREA_HISTORY] = "history",
+    [QM_AREA_XML] = "domain.xml",
+    [QM_AREA_DISKS] = "disks",
+    [QM_AREA_SOURCES] = "sources",
+    [QM_AREA_NVRAM] = "nvram",
+    [QM_AREA_TPM] = "tpm",
+    [QM_AREA_FINGERPRINT] = "fingerprint",
 };
 
 static bool

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The table of disk types.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include "disk.h"
+
+static const qm_disk_ops *const types[] = {
+    &qm__disk_path_ops,
+    &qm__disk_iscsi_ops,
+    &qm__disk_network_ops,
+};
+
+static const qm_disk_ops *
+type_of(const qm_layer *layer)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
+        if (types[i]->match(layer))
+            return types[i];
+    return NULL;
+}
+
+GStrv
+qm__disk_identity(const qm_layer *layer, const qm_disk_host *host)
+{
+    const qm_disk_ops *ops = type_of(layer);
+    GPtrArray *ids = g_ptr_array_new();
+
+    g_ptr_array_add(ids, g_strconcat("name ", layer->name, NULL));
+    if (ops != NULL)
+        ops->identity(layer, host, ids);
+    g_ptr_array_add(ids, NULL);
+    return (GStrv) g_ptr_array_free(ids, FALSE);
+}
+
+void
+qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids)
+{
+    /* tgt's default serial numbers are the same on every server. */
+    if (!g_regex_match_simple("^\\s*(beaf\\d+|0*)\\s*$", serial, 0, 0))
+        g_ptr_array_add(ids, g_strdup_printf("scsi %s %" PRIu64, serial, size));
+}
+
+bool
+qm__disk_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
+              qm_open_disk **ret_disk, GError **error)
+{
+    g_autofree qm_open_disk *disk = g_new0(qm_open_disk, 1);
+
+    disk->ops = type_of(layer);
+    disk->deadline = host->deadline;
+    if (disk->ops == NULL || disk->ops->open == NULL) {
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s: %s", layer->name,
+            layer->pool != NULL ? "libvirt has no path for this volume"
+                                : "quickmig cannot read this type of storage");
+        return false;
+    }
+    if (!disk->ops->open(layer, host, sync, disk, error))
+        return false;
+    *ret_disk = g_steal_pointer(&disk);
+    return true;
+}
+
+bool
+qm__disk_read(qm_open_disk *disk, uint64_t offset, void *buf, size_t length,
+              GError **error)
+{
+    memset(buf, 0, length);
+    return offset >= disk->size ||
+           disk->ops->read(disk, offset, buf,
+                           (size_t) MIN(length, disk->size - offset), error);
+}
+
+void
+qm__disk_close(qm_open_disk *disk)
+{
+    if (disk == NULL)
+        return;
+    disk->ops->close(disk);
+    g_free(disk);
+}

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_DISK_H
+#define QM_DISK_H
+
+/*
+ * Read-only access to the storage behind a disk, whatever its type.  Nothing
+ * here registers, reserves or locks, and every call ends at its deadline.
+ */
+#include "domain/layers.h"
+
+#define QM_DISK_BLOCK 4096 /* bytes: reads begin at multiples of it */
+
+/* What only the host's libvirt knows. */
+typedef struct qm_disk_host qm_disk_host;
+struct qm_disk_host {
+    const char *uri; /* libvirt's; NULL: the default */
+    int64_t deadline;
+    /* The caller wipes and frees @ret_value. */
+    bool (*secret)(const qm_disk_host *host, const char *name, char **ret_value,
+                   GError **error);
+    bool (*volume_path)(const qm_disk_host *host, const char *pool,
+                        const char *volume, char **ret_path, GError **error);
+};
+
+typedef struct qm_disk_ops qm_disk_ops;
+
+/* An open layer. */
+typedef struct {
+    const qm_disk_ops *ops;
+    void *handle; /* the disk type's own */
+    int64_t deadline;
+    bool readable;    /* false: only the metadata below is available */
+    uint64_t size;    /* bytes */
+    int64_t mtime_us; /* files only; else 0 */
+    uint64_t inode;   /* files on a local file system only; else 0 */
+    uint64_t holder;  /* LUNs: quickmig's reservation key; 0: none */
+} qm_open_disk;
+
+/* A disk type: one file, and one row in disk.c. */
+struct qm_disk_ops {
+    bool (*match)(const qm_layer *layer);
+    /* Appends the strings that identify the storage on this host.  Two layers
+     * are the same storage if they share one.  Storage that cannot be reached
+     * is identified by its address. */
+    void (*identity)(const qm_layer *layer, const qm_disk_host *host,
+                     GPtrArray *ids);
+    /* What a fingerprint needs.  NULL: this type cannot be read.  @sync: make
+     * the metadata durable first. */
+    bool (*open)(const qm_layer *layer, const qm_disk_host *host, bool sync,
+                 qm_open_disk *disk, GError **error);
+    bool (*read)(qm_open_disk *disk, uint64_t offset, void *buf, size_t length,
+                 GError **error);
+    void (*close)(qm_open_disk *disk);
+};
+
+extern const qm_disk_ops qm__disk_path_ops;    /* path.c */
+extern const qm_disk_ops qm__disk_iscsi_ops;   /* iscsi.c */
+extern const qm_disk_ops qm__disk_network_ops; /* network.c */
+
+/* See qm_disk_ops.identity.  The caller frees. */
+GStrv qm__disk_identity(const qm_layer *layer, const qm_disk_host *host);
+/* For disk types: the identity of a SCSI LUN, the same over every transport. */
+void qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids);
+
+/* UNSUPPORTED: this type cannot be read. */
+bool qm__disk_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
+                   qm_open_disk **ret_disk, GError **error);
+/* @offset and @length: multiples of QM_DISK_BLOCK.  Zeros past the end. */
+bool qm__disk_read(qm_open_disk *disk, uint64_t offset, void *buf,
+                   size_t length, GError **error);
+void qm__disk_close(qm_open_disk *disk);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_open_disk, qm__disk_close)
+
+/* chain.c: resolves pool volumes to paths, and appends the backing and data
+ * files that only the images name.  An unreadable image ends its chain. */
+void qm__disk_complete_chains(GPtrArray *layers, const qm_disk_host *host);
+
+#endif

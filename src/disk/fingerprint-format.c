@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A VM's fingerprints as the vault stores them.  The vault's part header adds
+ * magic and checksum.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/codec.h"
+#include "fingerprint.h"
+
+#define FORMAT_VERSION 1
+
+enum { AT_NODE = 4, AT_IMAGE = 8, AT_GENERATION = 16, HEADER_BYTES = 24 };
+
+/* An entry; with HAS_RECENT the slots follow it. */
+enum {
+    AT_DEPTH = 32,
+    AT_FLAGS = 36,
+    AT_SIZE = 40,
+    AT_MTIME = 48,
+    AT_INODE = 56,
+    AT_HOLDER = 64,
+    AT_HASH = 72,
+    ENTRY_BYTES = AT_HASH + QM_SAMPLE_HASH,
+    LONG_ENTRY_BYTES = ENTRY_BYTES + 8 * QM_RECENT_SLOTS,
+};
+
+enum { BACKING = 1, TAKEN = 2, SAMPLED = 4, HAS_RECENT = 8 };
+
+qm_fingerprints *
+qm__fingerprints_new(void)
+{
+    qm_fingerprints *all = g_new0(qm_fingerprints, 1);
+
+    all->layers = g_array_new(FALSE, TRUE, sizeof(qm_fingerprint));
+    return all;
+}
+
+void
+qm__fingerprints_free(qm_fingerprints *all)
+{
+    if (all == NULL)
+        return;
+    g_array_unref(all->layers);
+    g_free(all);
+}
+
+qm_fingerprint *
+qm__fingerprints_entry(qm_fingerprints *all, const qm_layer *layer)
+{
+    qm_fingerprint key = {.depth = layer->depth,
+                          .backing = layer->use == QM_USE_BACKING};
+
+    g_strlcpy(key.target, layer->target, sizeof key.target);
+    for (guint i = 0; i < all->layers->len; i++) {
+        qm_fingerprint *p = &g_array_index(all->layers, qm_fingerprint, i);
+
+        if (strcmp(p->target, key.target) == 0 && p->depth == key.depth &&
+            p->backing == key.backing)
+            return p;
+    }
+    g_array_append_val(all->layers, key);
+    return &g_array_index(all->layers, qm_fingerprint, all->layers->len - 1);
+}
+
+static void
+entry_out(const qm_fingerprint *p, GByteArray *out)
+{
+    uint8_t buf[LONG_ENTRY_BYTES] = {0};
+    uint32_t flags = (p->backing ? BACKING : 0) | (p->taken ? TAKEN : 0) |
+                     (p->sampled ? SAMPLED : 0);
+
+    for (size_t i = 0; i < QM_RECENT_SLOTS; i++) {
+        qm__put64(buf + ENTRY_BYTES + 8 * i, p->recent.slots[i]);
+        flags |= p->recent.slots[i] != 0 ? HAS_RECENT : 0;
+    }
+    g_strlcpy((char *) buf, p->target, sizeof p->target);
+    qm__put32(buf + AT_DEPTH, p->depth);
+    qm__put32(buf + AT_FLAGS, flags);
+    qm__put64(buf + AT_SIZE, p->size);
+    qm__put64(buf + AT_MTIME, (uint64_t) p->mtime_us);
+    qm__put64(buf + AT_INODE, p->inode);
+    qm__put64(buf + AT_HOLDER, p->holder);
+    memcpy(buf + AT_HASH, p->hash, QM_SAMPLE_HASH);
+    g_byte_array_append(out, buf,
+                        flags & HAS_RECENT ? LONG_ENTRY_BYTES : ENTRY_BYTES);
+}
+
+GBytes *
+qm__fingerprints_out(const qm_fingerprints *all)
+{
+    GByteArray *out = g_byte_array_new();
+    uint8_t header[HEADER_BYTES];
+
+    qm__put32(header, FORMAT_VERSION);
+    qm__put32(header + AT_NODE, all->node_id);
+    qm__put64(header + AT_IMAGE, all->image_id);
+    qm__put64(header + AT_GENERATION, all->generation);
+    g_byte_array_append(out, header, sizeof header);
+    for (guint i = 0; i < all->layers->len; i++)
+        entry_out(&g_array_index(all->layers, qm_fingerprint, i), out);
+    return g_byte_array_free_to_bytes(out);
+}
+
+/* Returns the entry's length; 0: it is truncated. */
+static size_t
+entry_in(const uint8_t *buf, size_t left, qm_fingerprint *p)
+{
+    uint32_t flags = left >= ENTRY_BYTES ? qm__get32(buf + AT_FLAGS) : 0;
+    size_t length = flags & HAS_RECENT ? LONG_ENTRY_BYTES : ENTRY_BYTES;
+
+    if (left < length)
+        return 0;
+    *p = (qm_fingerprint){
+        .depth = qm__get32(buf + AT_DEPTH),
+        .backing = flags & BACKING,
+        .taken = flags & TAKEN,
+        .sampled = flags & SAMPLED,
+        .size = qm__get64(buf + AT_SIZE),
+        .mtime_us = (int64_t) qm__get64(buf + AT_MTIME),
+        .inode = qm__get64(buf + AT_INODE),
+        .holder = qm__get64(buf + AT_HOLDER),
+    };
+    memcpy(p->target, buf, sizeof p->target - 1);
+    memcpy(p->hash, buf + AT_HASH, QM_SAMPLE_HASH);
+    for (size_t i = 0; i < QM_RECENT_SLOTS && (flags & HAS_RECENT); i++)
+        p->recent.slots[i] = qm__get64(buf + ENTRY_BYTES + 8 * i);
+    return length;
+}
+
+qm_fingerprints *
+qm__fingerprints_in(GBytes *data)
+{
+    g_autoptr(qm_fingerprints) all = qm__fingerprints_new();
+    gsize size;
+    const uint8_t *buf = g_bytes_get_data(data, &size);
+
+    if (size < HEADER_BYTES || qm__get32(buf) != FORMAT_VERSION)
+        return NULL;
+    all->node_id = qm__get32(buf + AT_NODE);
+    all->image_id = qm__get64(buf + AT_IMAGE);
+    all->generation = qm__get64(buf + AT_GENERATION);
+    for (size_t at = HEADER_BYTES; at < size;) {
+        qm_fingerprint p;
+        size_t length = entry_in(buf + at, size - at, &p);
+
+        if (length == 0)
+            return NULL;
+        g_array_append_val(all->layers, p);
+        at += length;
+    }
+    return g_steal_pointer(&all);
+}

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Takes and checks the fingerprint of one layer.  The sample covers the places
+ * that change when a disk is mounted, repartitioned or rolled back: at most 106
+ * reads and 16 MiB.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/codec.h"
+#include "fingerprint.h"
+
+/* Reaches superblock and group descriptors of a file system, also in the first
+ * logical volume of an LVM physical volume. */
+#define HEAD_BYTES     (1152 * 1024)
+#define TAIL_BYTES     (256 * 1024)
+#define SPREAD_READS   32
+#define SPREAD_BYTES   (16 * 1024)
+#define PARTITIONS_MAX 8
+
+#define SECTOR          512
+#define MBR_ENTRIES     446
+#define MBR_ENTRY_BYTES 16
+#define MBR_FIRST_LBA   8
+#define GPT_ENTRY_BYTES 128
+#define GPT_FIRST_LBA   32
+
+typedef struct {
+    qm_open_disk *disk;
+    uint64_t size; /* at the save: a LUN may have grown since */
+    GChecksum *sum;
+    uint8_t *buf; /* HEAD_BYTES */
+} sampler;
+
+static bool
+add_extent(sampler *s, uint64_t offset, size_t length, GError **error)
+{
+    offset -= offset % QM_DISK_BLOCK;
+    if (offset >= s->size || length == 0)
+        return true;
+    if (!qm__disk_read(s->disk, offset, s->buf, length, error))
+        return false;
+    g_checksum_update(s->sum, s->buf, (gssize) MIN(length, s->size - offset));
+    return true;
+}
+
+/* Byte offsets from the GPT or MBR in @head.  The guest wrote them: a wrong one
+ * only picks other blocks.  Returns their number. */
+static unsigned
+find_partitions(const uint8_t *head, uint64_t *starts)
+{
+    unsigned n = 0;
+
+    for (size_t sector = SECTOR; sector <= QM_DISK_BLOCK; sector *= 8) {
+        if (memcmp(head + sector, "EFI PART", 8) != 0)
+            continue;
+        for (size_t i = 0; i < 128 && n < PARTITIONS_MAX; i++) {
+            starts[n] = sector * qm__get64(head + 2 * sector +
+                                           i * GPT_ENTRY_BYTES + GPT_FIRST_LBA);
+            n += starts[n] != 0;
+        }
+        return n;
+    }
+    for (size_t i = 0; i < 4 && qm__get16(head + SECTOR - 2) == 0xaa55; i++) {
+        starts[n] =
+            (uint64_t) SECTOR *
+            qm__get32(head + MBR_ENTRIES + i * MBR_ENTRY_BYTES + MBR_FIRST_LBA);
+        n += starts[n] != 0;
+    }
+    return n;
+}
+
+/* The extents and their order are part of the stored format. */
+static bool
+hash_sample(qm_open_disk *disk, const qm_fingerprint *print, uint8_t *ret_hash,
+            GError **error)
+{
+    g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
+    g_autofree uint8_t *buf = g_malloc0(HEAD_BYTES);
+    sampler s = {disk, print->size, sum, buf};
+    uint64_t starts[PARTITIONS_MAX];
+    gsize length = QM_SAMPLE_HASH;
+    bool ok = add_extent(&s, 0, HEAD_BYTES, error);
+    unsigned partitions = find_partitions(buf, starts);
+
+    for (unsigned i = 0; ok && i < partitions; i++)
+        ok = add_extent(&s, starts[i], HEAD_BYTES, error);
+    for (unsigned i = 1; ok && i <= SPREAD_READS; i++)
+        ok = add_extent(&s, s.size / (SPREAD_READS + 1) * i, SPREAD_BYTES,
+                        error);
+    ok = ok && add_extent(&s, s.size - MIN(s.size, TAIL_BYTES),
+                          TAIL_BYTES + QM_DISK_BLOCK, error);
+    for (unsigned i = 0; ok && i < QM_RECENT_SLOTS; i++) {
+        uint64_t slot = print->recent.slots[i];
+        size_t blocks = MIN(slot % QM_DISK_BLOCK, QM_RECENT_BLOCKS);
+
+        ok = add_extent(&s, slot, blocks * QM_DISK_BLOCK, error);
+    }
+    if (ok)
+        g_checksum_get_digest(sum, ret_hash, &length);
+    return ok;
+}
+
+bool
+qm__fingerprint_take(const qm_layer *layer, const qm_disk_host *host,
+                     qm_fingerprint *print, GError **error)
+{
+    g_autoptr(qm_open_disk) disk = NULL;
+
+    if (!qm__disk_open(layer, host, true, &disk, error))
+        return false;
+    print->size = disk->size;
+    print->mtime_us = disk->mtime_us;
+    print->inode = disk->inode;
+    print->holder = disk->holder;
+    print->sampled = disk->readable;
+    print->taken =
+        !disk->readable || hash_sample(disk, print, print->hash, error);
+    return print->taken;
+}
+
+/* NULL: the metadata is as it was. */
+static const char *
+metadata_change(const qm_fingerprint *was, const qm_open_disk *is,
+                bool same_node)
+{
+    /* Each node may have its own copy of a template. */
+    bool copy = was->backing && !same_node && was->inode != is->inode;
+
+    if (is->size < was->size || (is->size > was->size && is->mtime_us != 0))
+        return "other size";
+    if (is->mtime_us != was->mtime_us && !copy)
+        return "other modification time";
+    /* A missing reservation proves nothing: targets lose it at a restart. */
+    if (was->holder != 0 && is->holder != 0 && was->holder != is->holder)
+        return "reserved by a later start";
+    return NULL;
+}
+
+bool
+qm__fingerprint_check(const qm_layer *layer, const qm_disk_host *host,
+                      const qm_fingerprint *print, bool same_node,
+                      GError **error)
+{
+    g_autoptr(qm_open_disk) disk = NULL;
+    uint8_t hash[QM_SAMPLE_HASH];
+    const char *change;
+
+    if (!qm__disk_open(layer, host, false, &disk, error))
+        return false;
+    change = metadata_change(print, disk, same_node);
+    if (change == NULL && print->sampled && disk->readable) {
+        if (!hash_sample(disk, print, hash, error))
+            return false;
+        if (memcmp(hash, print->hash, sizeof hash) != 0)
+            change = "other content";
+    }
+    if (change != NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
+                    "disk %s changed after the memory was saved (%s): %s",
+                    layer->target, change, layer->name);
+    return change == NULL;
+}

@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Each lookup has its own libvirt connection: one that hangs must not block the
+ * calls that start or stop a guest.
+ */
+#include "config.h"
+#include <stdlib.h>
+#include <string.h>
+#include "disk-host.h"
+#include "vm-internal.h"
+
+#define LOOKUP "looking up a storage volume"
+
+static const uint8_t no_vm[QM_UUID_LEN];
+
+static bool
+get_secret(const qm_disk_host *host, const char *name, char **ret_value,
+           GError **error)
+{
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(host->uri, no_vm, host->deadline, &vm, error) &&
+           qm__vm_secret(vm, name, host->deadline, ret_value, error);
+}
+
+/* A volume that another node created is unknown until the pool is refreshed. */
+static virStorageVolPtr
+find_volume(virStoragePoolPtr pool, const char *name)
+{
+    virStorageVolPtr volume = virStorageVolLookupByName(pool, name);
+
+    if (volume == NULL && virStoragePoolRefresh(pool, 0) == 0)
+        volume = virStorageVolLookupByName(pool, name);
+    return volume;
+}
+
+/* args->in: "POOL/VOLUME"; a pool's name has no slash. */
+static bool
+run_volume_path(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
+                GError **error)
+{
+    g_auto(GStrv) names = g_strsplit(args->in, "/", 2);
+    virStoragePoolPtr pool = virStoragePoolLookupByName(conn, names[0]);
+    virStorageVolPtr volume = pool != NULL ? find_volume(pool, names[1]) : NULL;
+    char *path = volume != NULL ? virStorageVolGetPath(volume) : NULL;
+    bool ok = path != NULL || qm__vm_failed(vm, LOOKUP, error);
+
+    if (path != NULL && g_path_is_absolute(path))
+        args->out = g_strdup(path);
+    free(path);
+    g_clear_pointer(&volume, virStorageVolFree);
+    g_clear_pointer(&pool, virStoragePoolFree);
+    return ok;
+}
+
+static bool
+get_volume_path(const qm_disk_host *host, const char *pool, const char *volume,
+                char **ret_path, GError **error)
+{
+    static const qm__vm_op op = {.what = LOOKUP, .run = run_volume_path};
+    g_autofree char *name = g_strconcat(pool, "/", volume, NULL);
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(host->uri, no_vm, host->deadline, &vm, error) &&
+           qm__vm_call(vm, &op, name, host->deadline, ret_path, NULL, error);
+}
+
+qm_disk_host
+qm__disk_host(const char *uri, int64_t deadline)
+{
+    return (qm_disk_host){uri, deadline, get_secret, get_volume_path};
+}
