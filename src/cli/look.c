@@ -11,6 +11,7 @@
 #include "look.h"
 #include "output.h"
 #include "storage/attached.h"
+#include "output.h"
 
 #define AT_ONCE   8          /* vaults read in parallel */
 #define GATE_WAIT (1 * QM_S) /* for a gate's answer */
@@ -273,4 +274,24 @@ cli_find_target(const cli_options *o, const char *what, cli_target **ret,
         }
     }
     return find_by_vm_name(o, targets, what, ret, error);
+}
+
+void
+cli_warn_cold_boot(const cli_options *o, const cli_target *target,
+                   uint64_t sequence)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GArray) entries = NULL;
+
+    if (!cli_open(o, target, 0, &vault, NULL) ||
+        !qm_vault_read_history(vault, &entries, NULL))
+        return;
+    for (guint i = 1; i < entries->len; i++) {
+        const qm_history *h = &g_array_index(entries, qm_history, i);
+
+        if (h->sequence > sequence && h->from == QM_STATE_SAVED &&
+            h->to == QM_STATE_RUNNING)
+            cli_warn("%s was booted without its saved memory: %s",
+                     qm_vault_get_info(vault)->name, h[-1].cause);
+    }
 }

@@ -50,4 +50,9 @@ GStrv cli_list_files(const char *xml);
 bool cli_find_target(const cli_options *o, const char *what, cli_target **ret,
                      GError **error);
 
+/* Warns, with the reason, if the VM was booted instead of resumed since its
+ * record had this @sequence. */
+void cli_warn_cold_boot(const cli_options *o, const cli_target *target,
+                        uint64_t sequence);
+
 #endif

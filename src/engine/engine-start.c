@@ -234,8 +234,11 @@ take(qm_engine *e, qm_decision *d, GError **error)
 
     if (boot && e->early != NULL)
         qm__engine_pause_ours(e);
-    return qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, d,
-                                 error);
+    if (qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, d, error))
+        return true;
+    if (d->row->action == QM_ACTION_REFUSE && e->record.state == QM_STATE_SAVED)
+        g_prefix_error(error, "%s; ", e->record.cause);
+    return false;
 }
 
 static bool

@@ -647,3 +647,11 @@ tests_unit_send_cluster_test_LDFLAGS = $(AM_LDFLAGS) \
 check_PROGRAMS += tests/unit/send_note_test
 TESTS += tests/unit/send_note_test
 tests_unit_send_note_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/disk_fingerprint_test
+TESTS += tests/unit/disk_fingerprint_test
+tests_unit_disk_fingerprint_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/ownership_test
+TESTS += tests/unit/ownership_test
+tests_unit_ownership_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
