@@ -250,13 +250,43 @@ versions(void **state)
     }
 }
 
+static void
+hardware_that_cannot_migrate(void **state)
+{
+    static const char *const cases[][2] = {{"true", "warning of web "},
+                                           {"false", ""}};
+    char id[] = "web", why[] = "a device of the host";
+    cli_target target = {.resource = id};
+    qm_domxml dom = {.bound = why};
+    cli_look look = {.target = &target, .dom = &dom};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autoptr(GPtrArray) looks = g_ptr_array_new();
+        cli_patient p = {.looks = looks};
+        g_autofree char *cib = g_strdup_printf(
+            "<cib><resources><primitive id='web' class='ocf' "
+            "provider='quickmig' type='VirtualMachine'><meta_attributes>"
+            "<nvpair name='allow-migrate' value='%s'/></meta_attributes>"
+            "</primitive></resources></cib>",
+            cases[i][0]);
+        g_autofree char *text = NULL;
+
+        g_ptr_array_add(looks, &look);
+        text = found(&p, cib, cli_check_allow_migrate);
+        assert_string_equal(text, cases[i][1]);
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(boards),   cmocka_unit_test(one_after_the_other),
-        cmocka_unit_test(sbd),      cmocka_unit_test(clocks),
+        cmocka_unit_test(boards),
+        cmocka_unit_test(one_after_the_other),
+        cmocka_unit_test(sbd),
+        cmocka_unit_test(clocks),
         cmocka_unit_test(versions),
+        cmocka_unit_test(hardware_that_cannot_migrate),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
