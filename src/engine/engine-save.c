@@ -263,6 +263,9 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
         !save_image(e, target, deadline, &why) &&
         !save_failed(e, target, &d.next, why, error))
         return false;
+    /* The guest stays paused until the destination has the vault. */
+    if (target != NULL)
+        qm__vault_yield(e->vault);
     leave(e);
     return true;
 }

@@ -46,6 +46,21 @@ right_is_asked_with_the_record(void **state)
 }
 
 static void
+yield_lets_the_next_one_in(void **state)
+{
+    right allow = {.refuse_with = -1};
+    g_autoptr(qm_vault) source = fixture_open(*state);
+    g_autoptr(qm_vault) destination = fixture_open(*state);
+    qm_record r;
+
+    CHECK_OK(qm_vault_acquire(source, ask, &allow, FIXTURE_SOON, &r, &err));
+    qm__vault_yield(source);
+    CHECK_OK(qm_vault_acquire(destination, ask, &allow, SHORTLY, &r, &err));
+    CHECK_FAILS(qm_vault_write_record(source, &r, &err), QM_ERROR_CONFLICT);
+    CHECK_OK(qm_vault_write_record(destination, &r, &err));
+}
+
+static void
 refused_right_ends_it(void **state)
 {
     fixture *f = *state;
@@ -227,10 +242,15 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(right_is_asked_with_the_record), TEST(refused_right_ends_it),
-        TEST(lost_race_is_tried_again),       TEST(acquiring_again_asks_again),
-        TEST(second_holder_waits_in_vain),    TEST(free_vault_needs_no_time),
-        TEST(lock_dies_with_its_process),     TEST(no_update_is_lost),
+        TEST(right_is_asked_with_the_record),
+        TEST(yield_lets_the_next_one_in),
+        TEST(refused_right_ends_it),
+        TEST(lost_race_is_tried_again),
+        TEST(acquiring_again_asks_again),
+        TEST(second_holder_waits_in_vain),
+        TEST(free_vault_needs_no_time),
+        TEST(lock_dies_with_its_process),
+        TEST(no_update_is_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
