@@ -14,6 +14,7 @@ dist_man_MANS = \
 
 dist_doc_DATA = \
 	doc/architecture.md \
+	doc/backup.md \
 	doc/chaos-report.md \
 	doc/console.md \
 	doc/console-history.png \
