@@ -16,6 +16,7 @@
 #include "image/image-crew.h"
 #include "image/image-xml.h"
 #include "domain/domxml-leave.h"
+#include "domain/genid.h"
 #include "domain/tpm.h"
 #include "image/stream.h"
 #include "engine-fingerprint.h"
@@ -158,6 +159,7 @@ saved_xml(qm_engine *e, const qm_following *f, char **ret_xml, GError **error)
 {
     g_autoptr(qm_image_reader) r = NULL;
     g_autofree char *xml = NULL;
+    char *next = NULL;
     qm_store *store;
 
     qm__vault_set_deadline(e->vault, e->t.work);
@@ -165,10 +167,14 @@ saved_xml(qm_engine *e, const qm_following *f, char **ret_xml, GError **error)
         return false;
     r = qm__image_reader_new(store, qm__engine_uuid(e), e->record.image_id);
     qm__image_reader_decrypt(r, e->image_key);
-    return qm__image_read_xml(r, f != NULL, e->t.work,
-                              f != NULL ? f->keep_going : NULL,
-                              f != NULL ? f->opaque : NULL, &xml, error) &&
-           adapt(e, xml, ret_xml, error);
+    if (!qm__image_read_xml(r, f != NULL, e->t.work,
+                            f != NULL ? f->keep_going : NULL,
+                            f != NULL ? f->opaque : NULL, &xml, error) ||
+        !adapt(e, xml, ret_xml, error) ||
+        !qm__genid_keep(*ret_xml != NULL ? *ret_xml : xml, &next, error))
+        return false;
+    replace(ret_xml, next);
+    return true;
 }
 
 /* A vault that does not give the image fails everywhere. */
