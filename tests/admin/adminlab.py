@@ -1,0 +1,187 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""The cluster of the administration test, and its VMs with their storage."""
+import json
+import os
+import pathlib
+import subprocess
+import xml.etree.ElementTree as ET
+
+import benchlab
+import chaoslab
+
+DISK_SIZE = "64M"
+VAULT_SIZE = "256M"
+MONITOR_INTERVAL = 3  # seconds
+
+
+def run(*command):
+    """Runs a tool outside the nodes, as on a storage or backup server."""
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise benchlab.BenchError(f"{command}: {done.stderr} {done.stdout}")
+    return done.stdout
+
+
+class Volume:
+    """A LUN, or a file or directory on shared storage. `address` is its name
+    on the nodes, `path` is where the test finds its content."""
+
+    def __init__(self, lab, name, kind, size=DISK_SIZE):
+        self.name, self.kind = name, kind
+        self.format = "qcow2" if kind == "qcow2" else "raw"
+        if kind == "lun":
+            self.address = lab.lab("lun", "create", name, size)
+            self.path = pathlib.Path(lab.lab("lun", "path", name))
+        else:
+            self.address = f"{benchlab.SHARED}/{name}"
+            self.path = lab.dir / "shared" / name
+        if kind == "dir":
+            self.path.mkdir()
+
+    def create_image(self, *options):
+        if self.kind != "lun":
+            run("qemu-img", "create", "-f", self.format, *options, self.path,
+                DISK_SIZE)
+            self.path.chmod(0o666)
+        return self
+
+
+class Vm:
+    def __init__(self, lab, name, period):
+        self.lab, self.name = lab, name
+        self.period = period  # ms between the guest's ticks and disk writes
+        self.layers = []      # Volumes of vda, the base first
+        self.vault = None
+        self.tags = set()     # see sequence.py
+        self.node = lab.nodes[0]  # where it runs, or ran last
+
+    def volume(self, suffix, kind, size=DISK_SIZE):
+        return Volume(self.lab, f"{self.name}-{suffix}", kind, size)
+
+    def create_storage(self, disk, vault):
+        options = ()
+        self.tags.add(disk)
+        if disk == "chain":
+            self.layers.append(self.volume("base", "raw").create_image())
+            disk, options = "qcow2", ("-F", "raw", "-b", self.layers[0].name)
+        self.layers.append(self.volume("disk", disk).create_image(*options))
+        if disk == "qcow2":
+            run("qemu-img", "snapshot", "-c", "empty", self.layers[-1].path)
+        self.vault = self.volume("vault", vault, VAULT_SIZE)
+
+    def write_xml(self, disk=None, address=None):
+        """Returns the path of a domain XML with this Volume as vda."""
+        disk = disk or self.layers[-1]
+        text = self.lab.lab(
+            "vm-xml", self.name, "--disk-url" if disk.kind == "lun" else
+            "--disk-file", address or disk.address, "--memory", "96",
+            "--fill", "1", "--verify", "2", "--tick", str(self.period),
+            "--disk", str(self.period), "--agent", "--live-safe",
+            "--on-crash", "preserve")
+        text = text.replace("type='raw'",
+                            f"type='{disk.format}' error_policy='stop'")
+        text = text.replace("</devices>", "<panic model='isa'/></devices>")
+        return self.lab.write(f"{self.name}.xml", text)
+
+    def export_disk(self, path):
+        """Copies what the guest sees on vda into a raw file."""
+        image = None
+        for layer in self.layers:
+            below = {"backing": image} if image else {}
+            image = {"driver": layer.format, **below, "file": {
+                "driver": "file", "filename": str(layer.path),
+                "locking": "off"}}
+        run("qemu-img", "convert", f"json:{json.dumps(image)}", path)
+
+    def protect(self):
+        self.lab.on(self.node, "quickmig", "protect", self.name, "--vault",
+                    self.vault.address, "--xml", self.write_xml(), "--force")
+        self.tags.add("wanted")
+
+    def resource(self):
+        """Its element in the CIB, or None."""
+        return self.lab.configuration().find(
+            f".//primitive[@id='{self.name}']")
+
+    def setting(self, name):
+        """A parameter or meta attribute of its resource, or None."""
+        pair = self.lab.configuration().find(
+            f".//primitive[@id='{self.name}']//nvpair[@name='{name}']")
+        return None if pair is None else pair.get("value")
+
+    def shorten_monitor_interval(self):
+        monitor = self.resource().find(".//op[@name='monitor']")
+        monitor.set("interval", f"{MONITOR_INTERVAL}s")
+        monitor.set("timeout", f"{benchlab.patient(30)}s")
+        self.lab.on(self.node, "cibadmin", "--modify", "--xml-text",
+                    ET.tostring(monitor, encoding="unicode"))
+
+    def delete_resource(self):
+        mine = " or ".join(f"@{key}='{self.name}'"
+                           for key in ("rsc", "first", "then"))
+        for xpath in (f"//constraints/*[{mine}]",
+                      f"//primitive[@id='{self.name}']"):
+            self.lab.on(self.node, "cibadmin", "--delete-all", "--force",
+                        "--xpath", xpath)
+
+    def remove(self):
+        self.delete_resource()
+        self.lab.wait_idle()
+        for node in self.lab.copies(self):
+            self.lab.on(node, "virsh", "destroy", self.name, check=False)
+        self.lab.on(self.node, "crm_resource", "--cleanup")
+        self.lab.wait_idle()
+        for path in self.lab.dir.glob(f"luns/{self.name}-*.conf"):
+            self.lab.lab("lun", "delete", path.stem)
+        run("rm", "-rf", *self.lab.dir.glob(f"shared/{self.name}-*"))
+
+
+class AdminLab(chaoslab.ChaosLab):
+    """Has one VM of its own, the bystander, which no action may harm."""
+
+    def __init__(self, nodes, keep):
+        super().__init__(0, keep)
+        self.nodes = self.nodes[:nodes]
+        self.env.pop("TMPDIR", None)  # closed to the users of the nodes
+        self.bystander = Vm(self, "bystander", 1000)
+        self.machines = [self.bystander]
+        self.dc = self.nodes[0]
+
+    def set_up(self):
+        # A long token timeout: a busy machine must not look like a dead node.
+        self.bring_up("--token", str(min(benchlab.patient(3000), 10000)))
+        os.chmod(self.dir / "shared", 0o777)
+        self.bystander.create_storage("lun", "lun")
+        self.bystander.protect()
+
+    def write(self, name, text):
+        (self.dir / name).write_text(text)
+        return str(self.dir / name)
+
+    def configuration(self):
+        return ET.fromstring(self.ask("cibadmin", "-Q", "-o", "configuration"))
+
+    def is_idle(self):
+        for node in sorted(self.nodes, key=lambda node: node != self.dc):
+            if (state := self.says(node)) in chaoslab.LEADING:
+                self.dc = node
+                return state == "S_IDLE"
+        return False
+
+    def wait_idle(self):
+        """Two polls in a row: a transition may be about to start."""
+        polls = []
+
+        def idle_twice():
+            polls.append(self.is_idle())
+            return polls[-2:] == [True, True]
+
+        benchlab.wait_until(100, "an idle cluster", idle_twice, 0.4)
+
+    def set_lun(self, volume, parameter):
+        settings = dict(line.split("=", 1) for line in volume.path.with_suffix(
+            ".conf").read_text().splitlines())
+        self.on("sw", "tgtadm", "--lld", "iscsi", "--op", "update", "--mode",
+                "logicalunit", "--tid", settings["TID"], "--lun", "1",
+                "--params", parameter)
