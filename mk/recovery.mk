@@ -2,8 +2,11 @@
 # Copyright (C) 2026 the quickmig authors
 
 src_libqmcore_la_SOURCES += \
+	src/domain/domxml-direct.h \
 	src/engine/definition-sync.c \
 	src/engine/definition-sync.h \
+	src/engine/engine-direct.c \
+	src/engine/engine-direct.h \
 	src/engine/stop-request.c \
 	src/engine/stop-request.h \
 	src/vault/definition.c \

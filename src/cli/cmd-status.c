@@ -473,6 +473,11 @@ warn_of_devices(const cli_look *look)
         cli_warn("%s: %s. On %s: %s", look->info.name, text, note->node,
                  remedy);
     }
+    for (char **disk = note->direct;
+         *disk != NULL && note->looked == look->record.generation; disk++)
+        cli_warn("%s: disk %s bypasses its gate, and its LUN is not reserved, "
+                 "until the VM is moved or restarted",
+                 look->info.name, *disk);
     for (char **line = note->devices; *line != NULL; line++)
         cli_warn("%s: %s since it was started, and its next boot is as before. "
                  "To keep that, on %s: quickmig vault edit %s --from-running",

@@ -21,6 +21,7 @@
 #include "engine/firmware.h"
 #include "look.h"
 #include "on-node.h"
+#include "storage-owner.h"
 
 typedef struct {
     const cli_options *o;
@@ -342,6 +343,8 @@ check_storage(const rebuild *r, GError **error)
 
     o.allow_unfenced = r->target->unfenced;
     if (!cli_check_disks(&o, r->dom, r->url, &checks, error) ||
+        (!o.no_check &&
+         !cli_check_owner(&o, r->copy->xml, r->url->text, true, error)) ||
         !make_directory(r, error) ||
         !cli_check_size(&o, r->dom, r->url, &warning, error))
         return false;

@@ -198,20 +198,13 @@ check_new_xml(const cli_options *o, qm_vault *vault, const qm_domxml *dom,
 
 /* @ret_edit: a text that somebody has typed, until it is in the vault. */
 static bool
-new_xml(const cli_options *o, const cli_target *target, qm_vault *vault,
-        const char *old, char **ret, cli_edit **ret_edit, GError **error)
+new_xml(const cli_options *o, qm_vault *vault, const char *old, char **ret,
+        cli_edit **ret_edit, GError **error)
 {
     g_autoptr(qm_domxml) dom = NULL;
     g_autoptr(cli_edit) edit = NULL;
     g_autofree char *new = NULL;
 
-    if (o->from_running) {
-        if (!cli_xml_from_running(o, target, vault, old, &new, error) ||
-            !qm__domxml_parse(new, &dom, error))
-            return false;
-        *ret = g_steal_pointer(&new);
-        return true;
-    }
     if (o->xml != NULL) {
         if (!cli_load_xml(o->xml, &new, &dom, error) ||
             !check_new_xml(o, vault, dom, error))
@@ -262,6 +255,18 @@ report_edit(const cli_options *o, const qm_vault_info *info, const char *name,
     } else {
         g_string_append_printf(out, "XML of %s is unchanged.\n", name);
     }
+}
+
+static bool
+from_running(const cli_options *o, GString *out, GError **error)
+{
+    qm_vault_info info;
+    bool changed;
+
+    if (!cli_edit_from_running(o, &info, &changed, error))
+        return false;
+    report_edit(o, &info, info.name, changed, out);
+    return true;
 }
 
 /* --- new disks --- */
@@ -331,8 +336,11 @@ cli_vault_edit(const cli_options *o, GString *out, GError **error)
     qm_node self;
     bool changed;
 
-    if (!check_choice(o, error) ||
-        !cli_find_target(o, o->args[0], &target, error) ||
+    if (!check_choice(o, error))
+        return false;
+    if (o->from_running)
+        return from_running(o, out, error);
+    if (!cli_find_target(o, o->args[0], &target, error) ||
         !cli_self(&self, error) ||
         !cli_open(o, target, (uint16_t) self.id, &vault, error))
         return false;
@@ -346,7 +354,7 @@ cli_vault_edit(const cli_options *o, GString *out, GError **error)
         /* Refused later all the same; but not after an hour of editing. */
         !cli_may_change(&record, &self, error) ||
         !cli_read_xml(o, vault, &old, error) ||
-        !new_xml(o, target, vault, old, &new, &edit, error) ||
+        !new_xml(o, vault, old, &new, &edit, error) ||
         !qm__domxml_parse(new, &dom, error))
         return false;
     changed = g_strcmp0(old, new) != 0;

@@ -37,6 +37,12 @@ cli_devices_now(const qm_source_note *note, const qm_record *record)
 char *
 cli_disk_added_text(const qm_source_note *note, const qm_source *s)
 {
+    if (s->element != NULL)
+        return g_strdup_printf(
+            "disk %s (%s) was attached past quickmig and has no gate: if its "
+            "LUN is free, it joins the VM's definition at the next move, stop "
+            "or failover",
+            s->target, s->source);
     return g_strdup_printf(
         "disk %s (%s) was attached past quickmig%s%s%s: %sits next boot lacks "
         "it",

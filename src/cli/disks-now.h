@@ -26,10 +26,9 @@ bool cli_devices_now(const qm_source_note *note, const qm_record *record);
 /* "disk vdb (FILE) was attached past quickmig: …"; the caller frees. */
 char *cli_disk_added_text(const qm_source_note *note, const qm_source *source);
 
-/* vault edit --from-running: @old with what was changed in the running VM. */
-bool cli_xml_from_running(const cli_options *o, const cli_target *target,
-                          qm_vault *vault, const char *old, char **ret,
-                          GError **error);
+/* vault edit --from-running, for the VM that the command names. */
+bool cli_edit_from_running(const cli_options *o, qm_vault_info *ret_info,
+                           bool *ret_changed, GError **error);
 
 /* vault edit --old-disks, --noted-disks */
 bool cli_vault_settle_disks(const cli_options *o, qm_vault *vault, GString *out,

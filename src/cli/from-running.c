@@ -10,10 +10,13 @@
 #include "disks-now.h"
 #include "domain/devices.h"
 #include "domain/disk-edit.h"
+#include "engine/engine-sources.h"
 #include "guest/vm-busy.h"
+#include "on-node.h"
+#include "storage-owner.h"
 #include "xml-change.h"
 
-/* A LUN without a gate stays a mistake. */
+/* A LUN that is still listed here cannot get a gate. */
 static bool
 add_disks(const qm_source_note *note, const char *live, const char *vm,
           char **xml, GError **error)
@@ -61,32 +64,67 @@ move_disks(const qm_source_note *note, const char *vm, char **xml,
     return true;
 }
 
+/* The vault's note may be a monitor interval old, so this compares first. */
 static bool
-read_live(const cli_options *o, const cli_target *target, const uint8_t *uuid,
-          char **ret, GError **error)
+read_running(cli_on_node *node, char **ret_old, char **ret_new, GError **error)
 {
-    const char *uri = o->connect != NULL ? o->connect : target->hypervisor;
-    g_autoptr(qm_vm) vm = NULL;
+    qm_engine e = {.action = "edit"};
+    g_autofree char *live = NULL;
+    const char *vm = node->info.name;
+    bool ok = cli_on_node_engine(node, &e, error) &&
+              qm__engine_lock(&e, QM_WORKER_WAIT, e.t.work, error) &&
+              qm_vault_read_record(e.vault, &e.record, error) &&
+              cli_may_change(&e.record, &node->self, error) &&
+              qm__sources_adopt(&e, error) &&
+              qm__vm_live_xml(e.vm, cli_deadline(node->o), &live, error) &&
+              qm__devices_adopt(e.xml, live, ret_new, error) &&
+              add_disks(e.sources, live, vm, ret_new, error) &&
+              move_disks(e.sources, vm, ret_new, error);
 
-    return qm__vm_open(uri, uuid, cli_deadline(o), &vm, error) &&
-           qm__vm_live_xml(vm, cli_deadline(o), ret, error);
+    if (ok)
+        *ret_old = g_strdup(e.xml);
+    qm__engine_close(&e);
+    return ok;
+}
+
+/* For a vault that was named by its address. */
+static void
+find_resource(cli_on_node *node)
+{
+    qm_local local;
+
+    if (node->target->resource != NULL ||
+        !qm__local_find_vm(node->info.uuid, &local))
+        return;
+    node->target->resource = g_steal_pointer(&local.resource);
+    qm__local_clear(&local);
+}
+
+static bool
+edit(cli_on_node *node, bool *ret_changed, GError **error)
+{
+    g_autofree char *old = NULL, *new = NULL;
+
+    find_resource(node);
+    if (!read_running(node, &old, &new, error))
+        return false;
+    *ret_changed = strcmp(node->xml, new) != 0;
+    return strcmp(old, new) == 0 ||
+           (cli_check_owner(node->o, new, NULL, false, error) &&
+            cli_open(node->o, node->target, (uint16_t) node->self.id,
+                     &node->vault, error) &&
+            cli_change_xml(node->o, node->vault, old, new, error));
 }
 
 bool
-cli_xml_from_running(const cli_options *o, const cli_target *target,
-                     qm_vault *vault, const char *old, char **ret,
-                     GError **error)
+cli_edit_from_running(const cli_options *o, qm_vault_info *ret_info,
+                      bool *ret_changed, GError **error)
 {
-    const qm_vault_info *info = qm_vault_get_info(vault);
-    g_autoptr(qm_source_note) note = NULL;
-    g_autofree char *live = NULL, *xml = NULL;
+    cli_on_node node = {.o = o};
+    bool ok = cli_on_node_look(&node, error) && edit(&node, ret_changed, error);
 
-    if (!read_live(o, target, info->uuid, &live, error) ||
-        !qm__source_note_read(vault, &note, error) ||
-        !qm__devices_adopt(old, live, &xml, error) ||
-        !add_disks(note, live, info->name, &xml, error) ||
-        !move_disks(note, info->name, &xml, error))
-        return false;
-    *ret = g_steal_pointer(&xml);
-    return true;
+    if (ok)
+        *ret_info = node.info;
+    cli_on_node_clear(&node);
+    return ok;
 }

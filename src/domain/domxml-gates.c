@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include <libxml/xmlsave.h>
+#include "domxml-direct.h"
 #include "domxml-internal.h"
 #include "base/runtime.h"
 #include "tpm.h"
@@ -110,17 +111,18 @@ rewrite_driver(xmlNodePtr disk)
         set_attribute(driver, "rerror_policy", "stop");
 }
 
+/* @layer: the disk itself, or one of its backing stores. */
 static void
-rewrite_disk(xmlNodePtr disk, const uint8_t *uuid)
+rewrite_disk(xmlNodePtr disk, xmlNodePtr layer, const uint8_t *uuid)
 {
     xmlNodePtr target = qm__xml_find(disk->children, "target");
-    xmlNodePtr auth = qm__xml_find(disk->children, "auth");
+    xmlNodePtr auth = qm__xml_find(layer->children, "auth");
     g_autofree char *dev = qm__xml_attribute(target, "dev");
     g_autofree char *socket = qm__gate_socket(uuid, dev);
 
     if (auth != NULL)
         qm__walk_drop(auth);
-    rewrite_source(qm__xml_find(disk->children, "source"), socket);
+    rewrite_source(qm__xml_find(layer->children, "source"), socket);
     rewrite_driver(disk);
 }
 
@@ -154,10 +156,79 @@ qm__domxml_for_gates(const char *xml, char **ret_xml, GError **error)
         qm__xml_find(xmlDocGetRootElement(doc)->children, "devices")->children;
     while ((disk = qm__xml_find(disk, "disk")) != NULL) {
         if (qm__xml_is_gated(disk))
-            rewrite_disk(disk, d->uuid);
+            rewrite_disk(disk, disk, d->uuid);
         disk = disk->next;
     }
     (void) qm__tpm_keep(xmlDocGetRootElement(doc));
     *ret_xml = qm__domxml_text(doc);
     return true;
+}
+
+static bool
+is_on_lun(xmlNodePtr layer, const qm_url *lun)
+{
+    xmlNodePtr source = qm__walk_child(layer, "source");
+    xmlNodePtr host = source != NULL ? qm__walk_child(source, "host") : NULL;
+    g_autofree char *name = g_strdup_printf("%s/%d", lun->iqn, lun->lun);
+    g_autofree char *at = host != NULL ? qm__walk_get(host, "name") : NULL;
+    g_autofree char *portal = NULL, *is = NULL;
+
+    if (at == NULL || !qm__walk_has(source, "protocol", "iscsi"))
+        return false;
+    is = qm__walk_get(source, "name");
+    portal = g_strdup_printf(strchr(at, ':') != NULL ? "[%s]:" : "%s:", at);
+    return g_ascii_strncasecmp(lun->portal, portal, strlen(portal)) == 0 &&
+           is != NULL &&
+           (g_ascii_strcasecmp(is, name) == 0 ||
+            (lun->lun == 0 && g_ascii_strcasecmp(is, lun->iqn) == 0));
+}
+
+/* false: @element is another disk, or does not use the LUN directly. */
+static bool
+gate_direct(xmlNodePtr element, const qm_disk *disk, const uint8_t *uuid)
+{
+    xmlNodePtr target =
+        qm__walk_is(element, "disk") ? qm__walk_child(element, "target") : NULL;
+    xmlNodePtr layer = element;
+
+    if (target == NULL || !qm__walk_has(target, "dev", disk->target))
+        return false;
+    while (layer != NULL && !is_on_lun(layer, disk->url))
+        layer = qm__walk_child(layer, "backingStore");
+    if (layer != NULL)
+        rewrite_disk(element, layer, uuid);
+    return layer != NULL;
+}
+
+bool
+qm__domxml_gate_direct(const char *live, const qm_domxml *definition,
+                       char **ret_xml, GPtrArray *targets, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNodePtr devices;
+
+    if (!qm__walk_parse(live, "the domain's XML", &doc, error))
+        return false;
+    devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
+    for (guint i = 0; devices != NULL && i < definition->disks->len; i++) {
+        const qm_disk *disk = definition->disks->pdata[i];
+
+        for (xmlNodePtr n = devices->children; n != NULL; n = n->next)
+            if (gate_direct(n, disk, definition->uuid) && targets != NULL)
+                g_ptr_array_add(targets, g_strdup(disk->target));
+    }
+    *ret_xml = qm__domxml_text(doc);
+    return true;
+}
+
+const qm_disk *
+qm__gated_disk(const qm_domxml *dom, const char *target)
+{
+    for (guint i = 0; i < dom->disks->len; i++) {
+        const qm_disk *disk = dom->disks->pdata[i];
+
+        if (strcmp(disk->target, target) == 0)
+            return disk;
+    }
+    return NULL;
 }

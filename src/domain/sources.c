@@ -16,6 +16,7 @@ qm__source_free(void *data)
     g_free(s->target);
     g_free(s->source);
     g_free(s->disk);
+    g_free(s->element);
     g_free(s->proof);
     g_free(s);
 }
@@ -143,6 +144,18 @@ type_of(const xmlNode *disk)
     return type != NULL ? type : g_strdup("file");
 }
 
+/* A LUN that holds the whole disk, and that this VM alone writes to. */
+static bool
+can_be_gated(xmlNodePtr disk)
+{
+    xmlNodePtr below = qm__walk_child(disk, "backingStore");
+
+    return qm__xml_is_gated(disk) && qm__walk_child(disk, "readonly") == NULL &&
+           qm__walk_child(disk, "shareable") == NULL &&
+           qm__walk_child(disk, "mirror") == NULL &&
+           (below == NULL || qm__walk_child(below, "source") == NULL);
+}
+
 /* NULL: no hard disk, or one that cannot be compared; a transient one is
  * another file in each run, and forgets it. */
 static qm_source *
@@ -171,6 +184,8 @@ read_disk(xmlNodePtr disk)
     s->source = name;
     s->local = local;
     s->disk = describe(disk, type);
+    if (can_be_gated(disk))
+        s->element = qm__walk_text(disk->doc, disk);
     s->merging = mirror != NULL && qm__walk_has(mirror, "job", "active-commit");
     return s;
 }
@@ -366,6 +381,8 @@ replace(xmlNodePtr disk, const qm_source *s, GError **error)
     (void) xmlSetProp(disk, BAD_CAST "type", BAD_CAST type);
     (void) xmlSetProp(driver, BAD_CAST "type",
                       BAD_CAST(format != NULL ? format : "raw"));
+    if (!s->snapshot) /* the login of the storage that it has left */
+        qm__walk_drop(qm__walk_child(disk, "auth"));
     qm__walk_drop(qm__walk_child(disk, "source"));
     qm__walk_drop(qm__walk_child(disk, "backingStore"));
     add_copy(disk, qm__walk_child(root, "source"));

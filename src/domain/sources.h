@@ -21,6 +21,8 @@ typedef struct {
     char *source;  /* its file, device or address: for people, and to compare */
     char *disk;    /* XML by which libvirt opens it again: the source and what
                       lies below it */
+    char *element; /* the whole <disk> of a LUN that could get a gate; else
+                      NULL */
     bool local;    /* a file or device: @source is its path */
     bool snapshot; /* the disk that the VM was started with lies below it */
     bool shallow;  /* and something else below that, perhaps of other VMs, too:

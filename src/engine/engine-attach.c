@@ -11,6 +11,9 @@
 #include "base/crash.h"
 #include "definition-sync.h"
 #include "domain/disk-edit.h"
+#include "domain/domxml-direct.h"
+#include "engine-direct.h"
+#include "engine-sources.h"
 #include "engine-attach.h"
 #include "guest/vm-busy.h"
 #include "guest/vm-devices.h"
@@ -29,7 +32,7 @@ begin(qm_engine *e, GError **error)
         !qm__engine_need_xml(e, error))
         return false;
     if (e->record.state == QM_STATE_RUNNING)
-        return true;
+        return qm__sources_look(e, error);
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s is %s now",
                 qm_vault_get_info(e->vault)->name,
                 qm_state_name(e->record.state));
@@ -74,18 +77,6 @@ is_plugged(qm_engine *e, const char *target, bool *ret_plugged, GError **error)
     disk = qm__disk_text(live, target);
     *ret_plugged = disk != NULL;
     return true;
-}
-
-static const qm_disk *
-find_target(const qm_domxml *dom, const char *target)
-{
-    for (guint i = 0; i < dom->disks->len; i++) {
-        const qm_disk *disk = dom->disks->pdata[i];
-
-        if (strcmp(disk->target, target) == 0)
-            return disk;
-    }
-    return NULL;
 }
 
 /* --- attach -------------------------------------------------------------- */
@@ -289,8 +280,15 @@ check_size(const char *target, uint64_t size, uint64_t least, GError **error)
 static const qm_disk *
 need_lun(const qm_engine *e, const char *target, GError **error)
 {
-    const qm_disk *disk = find_target(e->dom, target);
+    const qm_disk *disk = qm__gated_disk(e->dom, target);
 
+    if (qm__disk_is_direct(e, target)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "disk %s bypasses its gate: use virsh blockresize, or move "
+                    "the VM first",
+                    target);
+        return NULL;
+    }
     if (disk == NULL)
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "it has no disk %s on an iSCSI LUN", target);
@@ -363,6 +361,19 @@ free_lun(qm_engine *e, const qm_disk *disk, GError **error)
     return ok;
 }
 
+void
+qm__disk_retire(qm_engine *e, const qm_disk *disk)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__gate_stop(qm__engine_uuid(e), disk->target,
+                       qm__engine_call(e, e->t.end), &why) ||
+        !qm__engine_note(e, e->record.generation, &why) ||
+        (!disk->read_only && !free_lun(e, disk, &why)))
+        qm__engine_report(e, "detach", "disk %s: its LUN is still reserved: %s",
+                          disk->target, why->message);
+}
+
 static bool
 may_go(const qm_engine *e, const char *target, GError **error)
 {
@@ -381,7 +392,6 @@ qm__engine_detach(qm_engine *e, const char *target, GError **error)
 {
     g_autoptr(qm_domxml) was = NULL;
     g_autoptr(qm_domxml) will = NULL;
-    g_autoptr(GError) why = NULL;
     g_autofree char *xml = NULL;
     const qm_disk *disk;
 
@@ -392,14 +402,8 @@ qm__engine_detach(qm_engine *e, const char *target, GError **error)
         !qm__domxml_parse(e->xml, &was, error) || !unplug(e, target, error) ||
         !use_xml(e, xml, error) || !write_xml(e, "detached", target, error))
         return false;
-    disk = find_target(was, target);
-    if (disk == NULL)
-        return true;
-    if (!qm__gate_stop(qm__engine_uuid(e), target, qm__engine_call(e, e->t.end),
-                       &why) ||
-        !qm__engine_note(e, e->record.generation, &why) ||
-        (!disk->read_only && !free_lun(e, disk, &why)))
-        qm__engine_report(e, "detach", "disk %s: its LUN is still reserved: %s",
-                          target, why->message);
+    disk = qm__gated_disk(was, target);
+    if (disk != NULL)
+        qm__disk_retire(e, disk);
     return true;
 }

@@ -10,7 +10,7 @@
 #include <string.h>
 #include "base/crash.h"
 #include "base/patience.h"
-#include "engine.h"
+#include "engine-direct.h"
 #include "engine-fingerprint.h"
 
 #define REVIVE_PAUSE (100 * QM_MS)
@@ -20,6 +20,13 @@ static const qm_disk *
 disk_at(const qm_engine *e, guint i)
 {
     return g_ptr_array_index(e->dom->disks, i);
+}
+
+/* Do the guest's writes go through this disk's gate? */
+static bool
+carries_writes(const qm_engine *e, const qm_disk *disk)
+{
+    return !disk->read_only && !qm__disk_is_direct(e, disk->target);
 }
 
 static bool
@@ -167,13 +174,38 @@ qm__disks_standby(qm_engine *e, int64_t deadline, GError **error)
     return true;
 }
 
+/* A monitor without the vault expects a gate for each disk of the node's note.
+ */
+void
+qm__disks_standby_direct(qm_engine *e)
+{
+    int64_t deadline = qm__engine_call(e, qm__engine_half(e));
+
+    for (guint i = 0; i < e->dom->disks->len; i++) {
+        const qm_disk *disk = disk_at(e, i);
+        g_autoptr(GError) why = NULL;
+        uid_t uid;
+        gid_t gid;
+
+        if (qm__disk_is_direct(e, disk->target) &&
+            (!qm__vm_qemu_user(e->vm, deadline, &uid, &gid, &why) ||
+             !try_gate(e, disk, uid, gid, deadline, &why) ||
+             !qm__engine_note(e, e->record.generation, &why) ||
+             !qm__disk_check_identity(e, disk, deadline, &why)))
+            qm__engine_report(e, "gate", "disk %s: %s", disk->target,
+                              why->message);
+    }
+    qm__disks_note_identity(e);
+}
+
 bool
 qm__disks_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
 {
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = disk_at(e, i);
 
-        if (!disk->read_only && !acquire_gate(e, disk, hold, deadline, error))
+        if (carries_writes(e, disk) &&
+            !acquire_gate(e, disk, hold, deadline, error))
             return about(disk, error);
         QM_CRASH_POINT("disk-acquired");
     }
@@ -189,7 +221,7 @@ qm__disks_open(qm_engine *e, int64_t deadline, GError **error)
     if (!qm__engine_need_xml(e, error))
         return false;
     for (guint i = 0; i < e->dom->disks->len; i++) {
-        if (!disk_at(e, i)->read_only &&
+        if (carries_writes(e, disk_at(e, i)) &&
             !qm__gate_open(qm__engine_uuid(e), disk_at(e, i)->target, deadline,
                            error))
             return about(disk_at(e, i), error);
@@ -203,7 +235,7 @@ bool
 qm__disks_drain(qm_engine *e, int64_t deadline, GError **error)
 {
     for (guint i = 0; i < e->dom->disks->len; i++) {
-        if (!disk_at(e, i)->read_only &&
+        if (carries_writes(e, disk_at(e, i)) &&
             !qm__gate_drain(qm__engine_uuid(e), disk_at(e, i)->target, deadline,
                             error))
             return about(disk_at(e, i), error);
@@ -254,6 +286,8 @@ mend_gate(qm_engine *e, const qm_disk *disk, int64_t deadline, bool *mended,
     g_autoptr(GError) why = NULL;
     qm_gate_status status;
 
+    if (qm__disk_is_direct(e, disk->target))
+        return true;
     if (ask_gate(e, disk, deadline, &status, &why))
         return disk->read_only || own_gate(e, disk, &status, deadline, error);
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
@@ -272,7 +306,7 @@ is_connected(qm_engine *e, const qm_disk *disk, int64_t deadline)
     g_autoptr(GError) ignored = NULL;
     qm_gate_status status;
 
-    return disk->read_only ||
+    return !carries_writes(e, disk) ||
            (qm__gate_get_status(qm__engine_uuid(e), disk->target, deadline,
                                 &status, &ignored) &&
             status.client_pid != 0);
@@ -342,7 +376,7 @@ bool
 qm__disks_await(qm_engine *e, int64_t deadline, GError **error)
 {
     for (guint i = 0; i < e->dom->disks->len; i++)
-        if (!disk_at(e, i)->read_only &&
+        if (carries_writes(e, disk_at(e, i)) &&
             !await_disk(e, disk_at(e, i), deadline, error))
             return false;
     return true;
@@ -429,6 +463,8 @@ qm__disks_check(qm_engine *e, uint64_t generation, int64_t deadline,
         const qm_disk *disk = disk_at(e, i);
         qm_gate_status status;
 
+        if (qm__disk_is_direct(e, disk->target))
+            continue;
         if (!qm__gate_get_status(qm__engine_uuid(e), disk->target, deadline,
                                  &status, error) ||
             !check_gate(disk, &status, generation, error))

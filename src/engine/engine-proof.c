@@ -15,20 +15,9 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "domain/domxml-direct.h"
 #include "engine-sources.h"
 #include "storage/reservation.h"
-
-static const qm_disk *
-gated_disk(const qm_engine *e, const char *target)
-{
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
-
-        if (strcmp(disk->target, target) == 0)
-            return disk;
-    }
-    return NULL;
-}
 
 /* Of a device nobody can tell. */
 static bool
@@ -84,7 +73,7 @@ compose(qm_engine *e, const qm_source *source, const qm_disk *disk,
 char *
 qm__proof_make(qm_engine *e, const qm_source *source)
 {
-    const qm_disk *disk = gated_disk(e, source->target);
+    const qm_disk *disk = qm__gated_disk(e->dom, source->target);
     g_autoptr(GError) ignored = NULL;
     uint64_t key = 0;
 
@@ -130,7 +119,7 @@ bool
 qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
                 GError **error)
 {
-    const qm_disk *disk = gated_disk(e, source->target);
+    const qm_disk *disk = qm__gated_disk(e->dom, source->target);
     g_autofree char *now = NULL;
     uint64_t key = 0;
 

@@ -19,6 +19,7 @@
 #include "definition-sync.h"
 #include "domain/devices.h"
 #include "engine-busy.h"
+#include "engine-direct.h"
 #include "engine-sources.h"
 #include "guest/vm-busy.h"
 #include "place.h"
@@ -32,7 +33,9 @@ count_ungated(qm_engine *e)
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
 
-        if (qm__sources_find(e->sources->disks, disk->target) == NULL)
+        if (qm__sources_find(e->sources->disks, disk->target) == NULL &&
+            !g_strv_contains((const char *const *) e->sources->direct,
+                             disk->target))
             continue;
         e->dom->n_disks++;
         e->dom->plain_disks = false;
@@ -58,9 +61,8 @@ qm__sources_need(qm_engine *e, GError **error)
     return true;
 }
 
-/* As the vault has it now. */
-static bool
-read_anew(qm_engine *e, GError **error)
+bool
+qm__sources_reload(qm_engine *e, GError **error)
 {
     g_clear_pointer(&e->dom, qm__domxml_free);
     g_clear_pointer(&e->xml, g_free);
@@ -89,16 +91,17 @@ complete(qm_engine *e, qm_source *s)
 
 /* @now: empty so far. */
 static bool
-find_changed(qm_engine *e, qm_source_note *now, GError **error)
+find_changed(qm_engine *e, const char *live, qm_source_note *now,
+             GError **error)
 {
     g_autoptr(GPtrArray) started = NULL;
     g_autoptr(GPtrArray) disks = NULL;
-    g_autofree char *gates = NULL, *live = NULL;
+    g_autofree char *gates = NULL, *next = NULL;
 
     if (!qm__domxml_for_gates(e->xml, &gates, error) ||
         !qm__sources_read(gates, &started, error) ||
-        !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
-        !qm__sources_read(live, &disks, error))
+        !qm__direct_find(e, live, now, &next, error) ||
+        !qm__sources_read(next, &disks, error))
         return false;
     g_ptr_array_unref(now->disks);
     now->disks = qm__sources_changed(started, disks);
@@ -178,26 +181,46 @@ qm__sources_age(const uint8_t *uuid)
                0);
 }
 
-bool
-qm__sources_look(qm_engine *e, GError **error)
+/* @plugged: see qm__direct_follow(). */
+static bool
+compare(qm_engine *e, bool plugged, GError **error)
 {
     g_autoptr(qm_source_note) now = qm__source_note_new();
+    uint64_t sequence = e->record.sequence;
+    g_autofree char *live = NULL;
 
-    if (!qm__engine_need_xml(e, error) || !find_changed(e, now, error))
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
+        !qm__direct_follow(e, live, plugged, error) ||
+        !find_changed(e, live, now, error))
         return false;
     sign(e, now);
-    if (!qm__source_note_same(now, e->sources) ||
+    if (e->record.sequence != sequence ||
+        !qm__source_note_same(now, e->sources) ||
         (!qm__source_note_empty(now) &&
          e->sources->generation < now->generation)) {
         if (!write_note(e, now, error))
             return false;
         tell(e, now);
         qm__definition_publish(e->vault, e->resource);
-        if (!read_anew(e, error))
+        if (!qm__sources_reload(e, error))
             return false;
+        qm__disks_standby_direct(e);
     }
     touch(qm__engine_uuid(e));
     return true;
+}
+
+bool
+qm__sources_look(qm_engine *e, GError **error)
+{
+    return compare(e, false, error);
+}
+
+bool
+qm__sources_adopt(qm_engine *e, GError **error)
+{
+    return compare(e, true, error);
 }
 
 void
@@ -234,7 +257,7 @@ may_leave(qm_engine *e, const GPtrArray *disks,
 bool
 qm__sources_may_move(qm_engine *e, GError **error)
 {
-    return qm__busy_wait(e, error) && qm__sources_look(e, error) &&
+    return qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
            may_leave(e, e->sources->disks, qm__source_remedy, error) &&
            may_leave(e, e->sources->added, qm__source_added_remedy, error);
 }
@@ -245,7 +268,7 @@ qm__sources_settle(qm_engine *e)
     g_autoptr(GError) why = NULL;
 
     qm__busy_end(e);
-    if (!qm__sources_look(e, &why))
+    if (!qm__sources_adopt(e, &why))
         qm__engine_report(e, "disks", "cannot compare them: %s", why->message);
 }
 
@@ -314,7 +337,7 @@ forget(qm_engine *e, GError **error)
     g_autoptr(qm_source_note) none = qm__source_note_new();
 
     none->generation = e->record.generation;
-    return write_note(e, none, error) && read_anew(e, error);
+    return write_note(e, none, error) && qm__sources_reload(e, error);
 }
 
 static bool
@@ -403,11 +426,12 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
         g_prefix_error(error, "nobody can tell which disks are the newest: ");
         return false;
     }
-    if (now->disks->len == 0 &&
+    if (now->disks->len == 0 && now->added->len == 0 &&
         (e->sources == NULL || e->sources->disks->len == 0))
         return true;
     /* What was prepared knows nothing of it. */
-    if (!qm__early_drop(e, error) || !read_anew(e, error))
+    if (!qm__early_drop(e, error) || !qm__sources_reload(e, error) ||
+        (boot && !qm__direct_before_boot(e, now, error)))
         return false;
     if (now->disks->len == 0)
         return true;

@@ -14,12 +14,16 @@
 /* Reads the vault's note along with its XML, and tells qm_engine.dom of disks
  * that have no gate any more. */
 bool qm__sources_need(qm_engine *e, GError **error);
+/* Reads XML and note again, as the vault has them now. */
+bool qm__sources_reload(qm_engine *e, GError **error);
 
 /* Looks at the domain that runs here; what has changed is noted in the vault
  * before this returns.  Under the VM's lock. */
 bool qm__sources_look(qm_engine *e, GError **error);
 /* The same, in passing: a failure is only reported. */
 void qm__sources_watch(qm_engine *e);
+/* As qm__sources_look(), and hot-plugged LUNs go into the vault's XML. */
+bool qm__sources_adopt(qm_engine *e, GError **error);
 /* Since the last look at a VM that runs on this node, µs; -1: not known. */
 int64_t qm__sources_age(const uint8_t *uuid);
 

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "domain/domxml-direct.h"
 #include "engine.h"
 #include "firmware.h"
 #include "hints/pace.h"
@@ -302,6 +303,16 @@ start_live(qm_engine *e, int64_t deadline, GError **error)
                           error);
 }
 
+static bool
+add_gates(void *engine, const char *xml, char **ret_xml, GError **error)
+{
+    const qm_engine *e = engine;
+
+    return e->adopted
+               ? qm__domxml_for_gates(xml, ret_xml, error)
+               : qm__domxml_gate_direct(xml, e->dom, ret_xml, NULL, error);
+}
+
 /* What libvirt writes before QEMU begins. */
 static bool
 take_head(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, int64_t deadline,
@@ -311,9 +322,9 @@ take_head(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, int64_t deadline,
 
     if (!qm__fifo_take(fifo, qm__vm_job_fd(job), deadline, header, error))
         return false;
-    if (e->adopted)
-        return qm__head_edit(qm__fifo_fd(fifo), header, qm__domxml_for_gates,
-                             deadline, ret, error);
+    if (e->adopted || e->sources->direct[0] != NULL)
+        return qm__head_edit(qm__fifo_fd(fifo), header, add_gates, e, deadline,
+                             ret, error);
     *ret = g_byte_array_append(g_byte_array_new(), header, sizeof header);
     return true;
 }

@@ -62,7 +62,7 @@ put(GByteArray *head, size_t at, size_t value)
 }
 
 bool
-qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit,
+qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit, void *opaque,
               int64_t deadline, GByteArray **ret_head, GError **error)
 {
     uint32_t length = get(header, QM__AT_DATA_LEN);
@@ -81,7 +81,7 @@ qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit,
     data = g_malloc(length + 1);
     data[length] = '\0';
     if (!read_all(fd, data, length, deadline, error) ||
-        !edit((const char *) data, &xml, error))
+        !edit(opaque, (const char *) data, &xml, error))
         return false;
     size = strlen(xml) + 1;
     head = g_byte_array_new();

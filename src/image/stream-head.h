@@ -10,12 +10,14 @@
 #include "stream.h"
 
 /* @ret_xml: caller's, g_free(). */
-typedef bool (*qm_head_edit)(const char *xml, char **ret_xml, GError **error);
+typedef bool (*qm_head_edit)(void *opaque, const char *xml, char **ret_xml,
+                             GError **error);
 
 /* Reads the rest of the head, whose first part is @header, from @fd
  * (non-blocking).  @ret_head: all of it, with what @edit makes of the XML.
  * IO, TIMEOUT, CORRUPT; @edit's error. */
-bool qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit,
-                   int64_t deadline, GByteArray **ret_head, GError **error);
+bool
+qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit, void *opaque,
+              int64_t deadline, GByteArray **ret_head, GError **error);
 
 #endif

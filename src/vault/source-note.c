@@ -22,6 +22,7 @@ qm__source_note_new(void)
     note->disks = g_ptr_array_new_with_free_func(qm__source_free);
     note->added = g_ptr_array_new_with_free_func(qm__source_free);
     note->devices = g_new0(char *, 1);
+    note->direct = g_new0(char *, 1);
     note->checkpoints = g_new0(char *, 1);
     return note;
 }
@@ -34,6 +35,7 @@ qm__source_note_free(qm_source_note *note)
     g_ptr_array_unref(note->disks);
     g_ptr_array_unref(note->added);
     g_strfreev(note->devices);
+    g_strfreev(note->direct);
     g_strfreev(note->checkpoints);
     g_free(note);
 }
@@ -56,6 +58,8 @@ disks_out(GKeyFile *file, const char *prefix, const GPtrArray *disks)
         g_key_file_set_string(file, group, "xml", s->disk);
         if (s->proof != NULL)
             g_key_file_set_string(file, group, "proof", s->proof);
+        if (s->element != NULL)
+            g_key_file_set_string(file, group, "element", s->element);
     }
 }
 
@@ -90,6 +94,7 @@ qm__source_note_out(const qm_source_note *note)
     g_key_file_set_uint64(file, HEAD, "ended", note->ended);
     g_key_file_set_uint64(file, HEAD, "looked", note->looked);
     lines_out(file, "devices", note->devices);
+    lines_out(file, "direct", note->direct);
     lines_out(file, "checkpoints", note->checkpoints);
     disks_out(file, DISK, note->disks);
     disks_out(file, ADDED, note->added);
@@ -109,6 +114,7 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
     s->source = g_key_file_get_string(file, group, "source", NULL);
     s->disk = g_key_file_get_string(file, group, "xml", NULL);
     s->proof = g_key_file_get_string(file, group, "proof", NULL);
+    s->element = g_key_file_get_string(file, group, "element", NULL);
     s->local = g_key_file_get_boolean(file, group, "local", NULL);
     s->snapshot = g_key_file_get_boolean(file, group, "snapshot", NULL);
     s->shallow = g_key_file_get_boolean(file, group, "shallow", NULL);
@@ -141,6 +147,7 @@ head_in(GKeyFile *file, qm_source_note *note, GError **error)
     note->ended = g_key_file_get_uint64(file, HEAD, "ended", NULL);
     note->looked = g_key_file_get_uint64(file, HEAD, "looked", NULL);
     lines_in(file, "devices", &note->devices);
+    lines_in(file, "direct", &note->direct);
     lines_in(file, "checkpoints", &note->checkpoints);
     return true;
 }
@@ -203,8 +210,10 @@ qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
 {
     return same_disks(a->disks, b->disks) && same_disks(a->added, b->added) &&
            same_lines(a->devices, b->devices) &&
+           same_lines(a->direct, b->direct) &&
            same_lines(a->checkpoints, b->checkpoints) &&
-           (a->checkpoints[0] == NULL || a->looked == b->looked) &&
+           ((a->checkpoints[0] == NULL && a->direct[0] == NULL) ||
+            a->looked == b->looked) &&
            (a->disks->len == 0 ||
             (a->node_id == b->node_id && a->ended == b->ended));
 }
@@ -213,7 +222,8 @@ bool
 qm__source_note_empty(const qm_source_note *note)
 {
     return note->disks->len == 0 && note->added->len == 0 &&
-           note->devices[0] == NULL && note->checkpoints[0] == NULL;
+           note->devices[0] == NULL && note->direct[0] == NULL &&
+           note->checkpoints[0] == NULL;
 }
 
 const qm_source *

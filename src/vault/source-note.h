@@ -15,12 +15,14 @@
 #include "vault-backend.h"
 
 typedef struct {
-    GPtrArray *disks;       /* qm_source; empty: all are as the XML says */
-    GPtrArray *added;       /* qm_source: attached past quickmig; of this
-                               generation only, as the next: */
-    GStrv devices;          /* other changes, a line each; never NULL */
-    GStrv checkpoints;      /* XML of each, parents first; never NULL */
-    uint64_t looked;        /* generation of the record at the last look */
+    GPtrArray *disks;  /* qm_source; empty: all are as the XML says */
+    GPtrArray *added;  /* qm_source: attached past quickmig; of this
+                          generation only, as the next: */
+    GStrv devices;     /* other changes, a line each; never NULL */
+    GStrv direct;      /* the XML's iSCSI disks that have no gate in generation
+                          @looked (engine-direct.h); never NULL */
+    GStrv checkpoints; /* XML of each, parents first; never NULL */
+    uint64_t looked;   /* generation of the record at the last look */
     char node[QM_NAME_MAX]; /* which saw it */
     uint32_t node_id;
     int64_t time_us;     /* when it was seen first, µs since 1970 */

@@ -19,7 +19,7 @@
 #define SOON      qm__deadline_in(QM_S)
 
 static bool
-longer(const char *xml, char **ret_xml, GError **error)
+longer(void *opaque, const char *xml, char **ret_xml, GError **error)
 {
     *ret_xml = g_strconcat(xml, " and more", NULL);
     return true;
@@ -58,7 +58,7 @@ edit(bool cookie)
     if (cookie)
         assert_int_equal(write(fds[1], COOKIE, sizeof COOKIE), sizeof COOKIE);
     assert_int_equal(write(fds[1], "QEVM", 4), 4);
-    CHECK_OK(qm__head_edit(fds[0], header, longer, SOON, &head, &err));
+    CHECK_OK(qm__head_edit(fds[0], header, longer, NULL, SOON, &head, &err));
     assert_string_equal(text(head, QM_SAVE_HEADER), "xml and more");
     assert_int_equal(get(head->data, QM__AT_DATA_LEN),
                      head->len - QM_SAVE_HEADER);
@@ -89,14 +89,14 @@ a_broken_head(void **state)
     int fds[2];
 
     assert_int_equal(pipe2(fds, O_NONBLOCK), 0);
-    CHECK_FAILS(qm__head_edit(fds[0], header, longer, SOON, &head, &err),
+    CHECK_FAILS(qm__head_edit(fds[0], header, longer, NULL, SOON, &head, &err),
                 QM_ERROR_CORRUPT);
     memcpy(header + QM__AT_DATA_LEN, &length, sizeof length);
-    CHECK_FAILS(qm__head_edit(fds[0], header, longer,
+    CHECK_FAILS(qm__head_edit(fds[0], header, longer, NULL,
                               qm__deadline_in(10 * QM_MS), &head, &err),
                 QM_ERROR_TIMEOUT);
     close(fds[1]);
-    CHECK_FAILS(qm__head_edit(fds[0], header, longer, SOON, &head, &err),
+    CHECK_FAILS(qm__head_edit(fds[0], header, longer, NULL, SOON, &head, &err),
                 QM_ERROR_IO);
     close(fds[0]);
 }

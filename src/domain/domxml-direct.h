@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_DOMXML_DIRECT_H
+#define QM_DOMXML_DIRECT_H
+
+/*
+ * Gates for LUNs that a running QEMU has opened itself.  Pure.
+ */
+#include "domxml.h"
+
+/* @live, with a gate wherever a disk or its backing chain uses the LUN that
+ * @definition names for that disk.  Other LUNs stay as they are.
+ * @targets (may be NULL) gets the names of the disks that were changed. */
+bool qm__domxml_gate_direct(const char *live, const qm_domxml *definition,
+                            char **ret_xml, GPtrArray *targets, GError **error);
+/* The iSCSI disk of this name; NULL: none. */
+const qm_disk *qm__gated_disk(const qm_domxml *dom, const char *target);
+
+#endif
