@@ -25,3 +25,9 @@ src_node_quickmigd_SOURCES += \
 	src/node/definitions.c \
 	src/node/definitions.h \
 	$(NULL)
+
+check_PROGRAMS += tests/unit/stop_request_test
+TESTS += tests/unit/stop_request_test
+tests_unit_stop_request_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+dist_doc_DATA += doc/recovery.md

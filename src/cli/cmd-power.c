@@ -275,26 +275,28 @@ forget_failures(const power *p, GError **error)
 static bool
 bring_up(power *p, GError **error)
 {
-    return (!is_nowhere(p) || forget_failures(p, error)) &&
-           cli_role_start(p->o, p->id, error) && await(p, runs, true, error);
+    qm_record was = p->record;
+
+    if ((is_nowhere(p) && !forget_failures(p, error)) ||
+        !cli_role_start(p->o, p->id, error) || !await(p, runs, true, error))
+        return false;
+    if (was.state == QM_STATE_SAVED)
+        cli_warn_cold_boot(p->o, p->target, was.sequence);
+    return true;
 }
 
 static bool
 start(power *p, GString *out, GError **error)
 {
     g_autofree char *text = NULL;
-    qm_record was;
     bool before;
 
     if (!begin(p, error))
         return false;
     before = runs(p);
-    was = p->record;
     if (!cli_role_withdraw(p->o, p->id, p->deadline, error) ||
         !bring_up(p, error))
         return false;
-    if (was.state == QM_STATE_SAVED)
-        cli_warn_cold_boot(p->o, p->target, was.sequence);
     text = g_strdup_printf("runs on %s%s", p->at.nodes[0],
                            before ? " already" : "");
     report(p, !before, text, out);

@@ -115,6 +115,41 @@ has_written() { # BLOCKS
     (($(guest_synced db) >= $1))
 }
 
+old_snapshot() {
+    say "--- rolled back to an earlier generation, with saved memory"
+    on n1 quickmig stop db
+    head -c 16M "$(lab lun path db-vault)" >"$QM_LAB_DIR/old-vault"
+    on n1 quickmig start db
+    set_title n1 db later-edit
+    overwrite_vault "$QM_LAB_DIR/old-vault"
+    monitored db
+    on n1 quickmig vault rebuild db
+    [[ $(vm_record db state) == RUNNING ]] || die "db is $(vm_record db state)"
+    [[ $(on n1 quickmig vault show db --xml) == *later-edit* ]] || die "old XML"
+    on n1 quickmig stop db
+    on n1 quickmig start db
+    vm_same_boot db
+}
+
+firmware() {
+    say "--- a paused guest with UEFI variables"
+    vm_create uefi file -- --nvram /var/lib/libvirt/qemu/nvram/uefi_VARS.fd
+    on n1 crm_resource --move -r uefi -N n1
+    vm_start uefi
+    on n1 virsh -q suspend uefi
+    rm -r "$QM_LAB_DIR/shared/uefi"
+    monitored uefi
+    rebuilt n1 uefi RUNNING uefi_VARS
+    [[ -s $QM_LAB_DIR/shared/uefi/nvram.0 ]] || die "the variables were not stored"
+    [[ $(on n1 virsh -q domstate uefi) == paused ]] || die "the guest was touched"
+
+    say "--- powered off without its vault, and rebuilt at another address"
+    rm -r "$QM_LAB_DIR/shared/uefi"
+    on n2 quickmig poweroff uefi --timeout "$(patient 30)"
+    on n1 crm_resource -r uefi -p vault -v "$SHARED/elsewhere"
+    rebuilt n1 uefi OFF uefi_VARS
+}
+
 lost_with_node() {
     say "--- the vault and the guest's node are lost together"
     node_daemons_up
@@ -133,5 +168,7 @@ lost_with_node() {
 cluster_up 3
 deleted_directory
 with_all lost_lun
+with_all old_snapshot
+with_all firmware
 with_all lost_with_node
 say ok
