@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
+#include "domain/genid.h"
 #include "memory.h"
 #include "send.h"
 #include "travel-xml.h"
@@ -92,22 +93,34 @@ written(const send_job *job, unsigned n)
 }
 
 static bool
-open_source(const send_job *job, const send_disk *d, unsigned n,
-            send_reader **ret, GError **error)
+open_file(const send_job *job, const send_disk *d, unsigned n,
+          send_reader **ret, GError **error)
 {
     g_autofree char *from = send_overlay(d, n);
     g_autoptr(virStorageVol) volume = NULL;
 
     if (job->note->from == NULL)
         return send_reader_file(from, n == 0 && d->flat, d->format, ret, error);
-    if (d->flat)
-        return cli_refuse(error,
-                          "%s can be made one file only on its own host: call "
-                          "quickmig there",
-                          d->path);
     volume = send_volume_at(job->here, from, error);
     return volume != NULL &&
            send_reader_volume(job->here, volume, d->size, ret, error);
+}
+
+/* What the volume at the destination has to contain. */
+static bool
+open_source(const send_job *job, const send_disk *d, unsigned n,
+            send_reader **ret, GError **error)
+{
+    if (!open_file(job, d, n, ret, error))
+        return false;
+    if (d->mirrored)
+        send_reader_limit(*ret, d->luks.payload);
+    if (n == 0 && d->keeps_backing) {
+        g_autofree char *backing = send_overlay_there(d->backing, 0);
+
+        send_reader_rebase(*ret, backing);
+    }
+    return true;
 }
 
 /* Both are read again. */
@@ -124,7 +137,7 @@ verify(send_job *job, const send_disk *d, unsigned n, virStorageVolPtr volume,
 }
 
 bool
-send_copy_file(send_job *job, const send_disk *d, unsigned n, GError **error)
+send_copy_file(send_job *job, send_disk *d, unsigned n, GError **error)
 {
     g_autofree char *to = send_volume_name(d, n);
     g_autoptr(virStorageVol) volume = NULL;
@@ -136,6 +149,8 @@ send_copy_file(send_job *job, const send_disk *d, unsigned n, GError **error)
                           n == 0 && d->device_there ? NULL : "raw", error))
         return false;
     QM_CRASH_POINT("send-volume");
+    if (n == 0)
+        d->uploaded = send_reader_size(from);
     volume = send_volume(job->there, send_pool_of(d, n), to, error);
     return volume != NULL &&
            send_upload(job->there, volume, from, send_tell_bytes, &job->tell,
@@ -148,7 +163,7 @@ static bool
 copy(send_job *job, unsigned n, GError **error)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        send_disk *d = job->note->disks->pdata[i];
 
         if ((n == 0 || !d->fixed) && !send_copy_file(job, d, n, error))
             return false;
@@ -196,6 +211,8 @@ copy_disks(send_job *job, virDomainPtr domain, GError **error)
     QM_CRASH_POINT("send-copied");
     rate =
         job->tell.done * QM_S / (uint64_t) MAX(qm__now() - job->tell.began, 1);
+    if (!send_flush(job, domain, error))
+        return false;
     while ((now = written(job, job->note->rounds)) >
                MAX(ENOUGH, rate * ENOUGH_IN) &&
            now < last && job->note->rounds < ROUNDS) {
@@ -239,12 +256,13 @@ load(send_job *job, virDomainPtr domain, const char *memory, GError **error)
     g_autofree char *path = g_build_filename(first->spool_dir, memory, NULL);
     g_autofree char *live =
         send_xml_there(job, domain, VIR_DOMAIN_XML_MIGRATABLE, error);
-    g_autofree char *defined = NULL;
+    g_autofree char *defined = NULL, *kept = NULL;
     g_autoptr(virDomain) made = NULL;
 
-    if (live == NULL)
+    if (live == NULL || !qm__genid_keep(live, &kept, error))
         return false;
-    if (virDomainRestoreFlags(job->there->conn, path, live,
+    if (virDomainRestoreFlags(job->there->conn, path,
+                              kept != NULL ? kept : live,
                               VIR_DOMAIN_SAVE_PAUSED) < 0)
         return send_failed(job->there, "loading the VM", error);
     QM_CRASH_POINT("send-loaded");

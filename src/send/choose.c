@@ -86,11 +86,11 @@ send_say_route(const send_job *job, GString *out)
         all += d->data;
         g_string_append_printf(out, "  %s  %s (%s of %s) -> %s/%s\n", d->target,
                                d->path, data, size, d->dir, d->name);
-        if (d->below != NULL)
+        if (d->backing != NULL && !d->keeps_backing)
             g_string_append_printf(out,
                                    "       with what it lies on (%s), as one "
                                    "file\n",
-                                   d->below);
+                                   d->backing->path);
     }
     for (guint i = 0; i < job->remarks->len; i++) {
         g_autofree char *text = g_strdup(job->remarks->pdata[i]);

@@ -247,6 +247,8 @@ send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid, GString *out,
     if (!confirm(job, error) || !carry_out(job, domain, error))
         return false;
     send_tell_end(&job->tell);
+    if (job->has_history)
+        cli_warn("%s: " SEND_HISTORY_STAYS, job->note->name);
     say_result(job, began, out);
     return !job->o->to_cluster || send_protect(job, out, error);
 }

@@ -136,16 +136,27 @@ stop_listening(const send_host *host, int id)
 
 /* --- libvirt's call ------------------------------------------------------ */
 
+/* Without it the copy of a disk never ends if the guest writes faster than the
+ * link carries.  libvirt has the flag since 8.0. */
+static unsigned
+synchronous_writes(const send_job *job)
+{
+    return send_libvirt_since(job->here, 8000000) &&
+                   send_libvirt_since(job->there, 8000000)
+               ? VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES
+               : 0;
+}
+
 static virDomainPtr
 migrate(const migration *m)
 {
     const send_job *job = m->job;
     const char *address =
         m->tunnel != NULL ? send_tunnel_memory(m->tunnel) : job->address;
-    const unsigned flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PERSIST_DEST |
-                           VIR_MIGRATE_PAUSED | VIR_MIGRATE_NON_SHARED_DISK |
-                           VIR_MIGRATE_ABORT_ON_ERROR |
-                           (job->tls ? VIR_MIGRATE_TLS : 0);
+    const unsigned flags =
+        VIR_MIGRATE_LIVE | VIR_MIGRATE_PERSIST_DEST | VIR_MIGRATE_PAUSED |
+        VIR_MIGRATE_NON_SHARED_DISK | VIR_MIGRATE_ABORT_ON_ERROR |
+        synchronous_writes(job) | (job->tls ? VIR_MIGRATE_TLS : 0);
     virTypedParameterPtr params = NULL;
     virDomainPtr made = NULL;
     int n = 0, max = 0;
@@ -412,10 +423,9 @@ prepare(send_job *job, GError **error)
     for (guint i = 0; i < job->note->disks->len; i++) {
         send_disk *d = job->note->disks->pdata[i];
 
-        if (d->fixed
+        if (d->fixed || send_keeps_luks_header(d)
                 ? !send_copy_file(job, d, 0, error)
-                : !send_volume_make(job->there, d->pool, d->name, d->capacity,
-                                    d->device_there ? NULL : d->format, error))
+                : !send_volume_make_for(job->there, d, error))
             return false;
     }
     return true;
@@ -424,6 +434,7 @@ prepare(send_job *job, GError **error)
 static bool
 run(migration *m, GError **error)
 {
+    const uint64_t uploaded = m->job->tell.sent;
     GThread *thread;
     bool ok;
 
@@ -437,8 +448,8 @@ run(migration *m, GError **error)
     if (!ok && m->news->why != NULL) {
         GError **why = m->given_up != NULL ? &m->given_up : &m->news->why;
 
-        m->job->no_way =
-            m->given_up == NULL && m->job->tell.sent == 0 && !m->news->there;
+        m->job->no_way = m->given_up == NULL && m->job->tell.sent == uploaded &&
+                         !m->news->there;
         g_clear_error(error);
         g_propagate_error(error, g_steal_pointer(why));
     }
@@ -465,7 +476,8 @@ open_way(migration *m, GError **error)
     send_job *job = m->job;
 
     job->no_way = job->ssh && !send_tunnel_open(job, &m->tunnel, error);
-    if (job->no_way || !prepare(job, error))
+    if (job->no_way || !prepare(job, error) ||
+        !send_flush(job, m->domain, error))
         return false;
     job->no_way = job->ssh && !send_tunnel_wait(m->tunnel, error);
     return !job->no_way;

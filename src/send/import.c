@@ -30,6 +30,7 @@
 
 #define LOOK    (120 * QM_S)
 #define PROTECT (3600 * QM_S)
+#define SLOWEST (UINT64_C(2) << 20) /* bytes/s, when reading an OVA */
 #define STARS   5
 #define VSOCK   "/dev/vhost-vsock"
 
@@ -127,6 +128,16 @@ name_of(const cli_options *o)
     if (dot != NULL && dot != base)
         *dot = '\0';
     return g_steal_pointer(&base);
+}
+
+/* virt-v2v unpacks and checksums a whole OVA before it prints anything. */
+static int64_t
+source_deadline(const importer *m)
+{
+    struct stat st;
+    uint64_t size = stat(m->o->args[0], &st) == 0 ? (uint64_t) st.st_size : 0;
+
+    return qm__deadline_in(LOOK + qm__transfer_time(size, SLOWEST));
 }
 
 /* --- where it goes ------------------------------------------------------- */
@@ -236,17 +247,24 @@ convert(importer *m, GError **error)
     g_strv_builder_add(argv, "virt-v2v");
     if (!add_source(m, argv, error))
         return false;
-    g_strv_builder_add_many(argv, "-o", "local", "-of", "qcow2", "-on", m->name,
-                            "-os", m->work, NULL);
+    g_strv_builder_add(argv, "-o");
+    g_strv_builder_add(argv, "local");
+    g_strv_builder_add(argv, "-of");
+    g_strv_builder_add(argv, "qcow2");
+    g_strv_builder_add(argv, "-on");
+    g_strv_builder_add(argv, m->name);
+    g_strv_builder_add(argv, "-os");
+    g_strv_builder_add(argv, m->work);
     all = g_strv_builder_end(argv);
     /* Its own way to start QEMU needs no libvirt that may read the files. */
     (void) g_setenv("LIBGUESTFS_BACKEND", "direct", FALSE);
     if (!g_spawn_sync(NULL, all, NULL,
                       G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN,
                       to_stderr, NULL, NULL, NULL, &status, &why) ||
-        !g_spawn_check_wait_status(status, &why)) {
+        status != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "virt-v2v could not convert it: %s", why->message);
+                    "virt-v2v could not convert it: %s",
+                    why != NULL ? why->message : "see its messages above");
         return false;
     }
     return send_go_on(error);
@@ -319,7 +337,7 @@ look_at_source(importer *m, char **ret_text, GError **error)
         return false;
     g_strv_builder_add(argv, "--print-source");
     all = g_strv_builder_end(argv);
-    if (!qm__spawn((const char *const *) all, qm__deadline_in(LOOK), &code,
+    if (!qm__spawn((const char *const *) all, source_deadline(m), &code,
                    ret_text, &why, error))
         return false;
     if (code != 0)
@@ -403,9 +421,13 @@ protect(const importer *m, GString *out, GError **error)
     g_autofree char *said = NULL, *text = NULL;
     int code;
 
-    g_strv_builder_add_many(argv, "/proc/self/exe", "protect", m->name, NULL);
-    if (m->o->vault != NULL)
-        g_strv_builder_add_many(argv, "--vault", m->o->vault, NULL);
+    g_strv_builder_add(argv, "/proc/self/exe");
+    g_strv_builder_add(argv, "protect");
+    g_strv_builder_add(argv, m->name);
+    if (m->o->vault != NULL) {
+        g_strv_builder_add(argv, "--vault");
+        g_strv_builder_add(argv, m->o->vault);
+    }
     if (m->o->force)
         g_strv_builder_add(argv, "--force");
     all = g_strv_builder_end(argv);

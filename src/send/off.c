@@ -55,7 +55,8 @@ send_carry_off(send_job *job, virDomainPtr domain, GError **error)
     g_autofree char *before = changed(job), *after = NULL, *xml = NULL;
     g_autoptr(virDomain) made = NULL;
 
-    if (!send_claim(job, error) || !copy_all(job, error))
+    if (!send_claim(job, error) || !copy_all(job, error) ||
+        !send_flush(job, domain, error))
         return false;
     after = changed(job);
     if (virDomainIsActive(domain) != 0 || strcmp(after, before) != 0)

@@ -12,6 +12,7 @@
 #include <json-glib/json-glib.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
+#include "disk-header.h"
 #include "reader.h"
 
 #define LOOK (600 * QM_S) /* at a large image */
@@ -29,6 +30,8 @@ struct send_reader {
     GArray *extents; /* NULL: the first file as it is */
     guint last;      /* extent that was read last */
     char *path;
+    char *backing;  /* see send_reader_rebase(); NULL: unchanged */
+    uint64_t limit; /* see send_reader_limit() */
     /* Of a volume: */
     const send_host *host;
     virStreamPtr stream;
@@ -38,6 +41,18 @@ uint64_t
 send_reader_size(const send_reader *r)
 {
     return r->size;
+}
+
+void
+send_reader_rebase(send_reader *r, const char *path)
+{
+    r->backing = g_strdup(path);
+}
+
+void
+send_reader_limit(send_reader *r, uint64_t length)
+{
+    r->limit = length;
 }
 
 void
@@ -54,6 +69,7 @@ send_reader_close(send_reader *r)
         (void) virStreamFree(r->stream);
     }
     g_free(r->path);
+    g_free(r->backing);
     g_free(r);
 }
 
@@ -183,6 +199,7 @@ new_reader(const char *path)
 
     r->files = g_array_new(FALSE, FALSE, sizeof(int));
     r->path = g_strdup(path);
+    r->limit = UINT64_MAX;
     return r;
 }
 
@@ -324,13 +341,29 @@ send_reader_next(send_reader *r, uint64_t at, char *buf, uint64_t *ret_length,
                  bool *ret_hole, GError **error)
 {
     uint64_t length;
-    bool ok = r->stream != NULL
-                  ? next_of_volume(r, buf, at, &length, ret_hole, error)
-              : r->extents != NULL
-                  ? next_of_image(r, at, buf, &length, ret_hole, error)
-                  : next_of_file(r, at, buf, &length, ret_hole, error);
+    bool ok;
 
-    if (ok)
-        *ret_length = MIN(length, r->size - at);
-    return ok;
+    if (at >= r->limit) {
+        *ret_hole = true;
+        *ret_length = r->size - at;
+        return true;
+    }
+    ok = r->stream != NULL
+             ? next_of_volume(r, buf, at, &length, ret_hole, error)
+         : r->extents != NULL
+             ? next_of_image(r, at, buf, &length, ret_hole, error)
+             : next_of_file(r, at, buf, &length, ret_hole, error);
+    if (!ok)
+        return false;
+    if (at == 0 && r->backing != NULL &&
+        (*ret_hole || !send_header_set_backing((uint8_t *) buf, (size_t) length,
+                                               r->backing))) {
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_REFUSED,
+            "the header of %s has no space for the backing file name %s",
+            r->path, r->backing);
+        return false;
+    }
+    *ret_length = MIN(length, MIN(r->size, r->limit) - at);
+    return true;
 }

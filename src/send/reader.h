@@ -25,6 +25,11 @@ bool send_reader_volume(const send_host *host, virStorageVolPtr volume,
 void send_reader_close(send_reader *r);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(send_reader, send_reader_close)
 
+/* The qcow2 header that is read names @path as its backing file. */
+void send_reader_rebase(send_reader *r, const char *path);
+/* Everything after the first @length bytes reads as a hole. */
+void send_reader_limit(send_reader *r, uint64_t length);
+
 uint64_t send_reader_size(const send_reader *r);
 /* What begins at @at, below the size: @ret_length bytes of a hole (@ret_hole),
  * or data in @buf, SEND_PIECE at most. */

@@ -11,6 +11,7 @@
 #include "base/timeouts.h"
 #include "domain/domxml.h"
 #include "domain/firmware.h"
+#include "disk-users.h"
 #include "send.h"
 #include "target-host.h"
 #include "travel-xml.h"
@@ -64,6 +65,15 @@ is_state(const send_disk *d)
     return strcmp(d->target, "nvram") == 0 || strcmp(d->target, "tpm") == 0;
 }
 
+/* Says in @error which disk it is about; false. */
+static bool
+disk_failed(const send_job *job, const send_disk *d, GError **error)
+{
+    g_prefix_error(error, "disk %s of %s cannot be sent: ", d->target,
+                   job->note->name);
+    return false;
+}
+
 static bool
 measure(const send_job *job, virDomainPtr domain, send_disk *d, GError **error)
 {
@@ -76,7 +86,11 @@ measure(const send_job *job, virDomainPtr domain, send_disk *d, GError **error)
     d->size = info.physical;
     d->data = MIN(info.allocation, info.physical);
     d->capacity = info.capacity;
-    return true;
+    if (d->ignores_flush && !d->fixed && !job->off && job->o->delete_disks)
+        return cli_refuse(error,
+                          "with cache='unsafe' QEMU never flushes its copy: "
+                          "omit --delete-disks, or use --offline");
+    return send_inspect(job, d, error);
 }
 
 /* What it will boot from next time is what it runs from. */
@@ -96,7 +110,8 @@ check_definition(send_job *job, virDomainPtr domain, GError **error)
         for (guint k = 0; k < job->note->disks->len; k++) {
             const send_disk *now = job->note->disks->pdata[k];
 
-            known = known || strcmp(now->path, d->path) == 0;
+            known = known || (strcmp(now->path, d->path) == 0 &&
+                              strcmp(now->target, d->target) == 0);
         }
         if (!known)
             return cli_refuse(error,
@@ -204,9 +219,14 @@ read_vm(send_job *job, virDomainPtr domain, int state, const char *xml,
     job->emulated = g_strcmp0(dom->type, "kvm") != 0;
     for (guint i = 0; i < note->disks->len; i++)
         if (!measure(job, domain, note->disks->pdata[i], error))
-            return false;
-    if (virDomainSnapshotNum(domain, 0) > 0)
-        remark(job, "libvirt's list of its snapshots stays behind");
+            return disk_failed(job, note->disks->pdata[i], error);
+    if (note->disks->len == 0)
+        return cli_refuse(error, "%s has no disk to send: use virsh migrate",
+                          note->name);
+    job->has_history = virDomainSnapshotNum(domain, 0) > 0 ||
+                       virDomainListAllCheckpoints(domain, NULL, 0) > 0;
+    if (job->has_history)
+        remark(job, SEND_HISTORY_STAYS);
     /* Those of a cluster have none; and from here it cannot be asked. */
     if (job->o->from != NULL && !note->persistent)
         return cli_refuse(error,
@@ -286,30 +306,10 @@ place_overlays(const GPtrArray *pools, send_disk *d)
     d->spool_dir = g_strdup(SEND_IMAGES);
 }
 
-/* One that lies on another file becomes one file, and a device holds what the
- * guest sees.  libvirt's own migration copies in no other way; else it is read
- * so. */
-static void
-choose_format(const send_job *job, send_disk *d)
-{
-    bool raw = strcmp(d->format, "raw") == 0;
-
-    d->flat = (d->below != NULL || (d->device_there && !raw)) &&
-              (d->fixed || job->way == SEND_BY_COPY);
-    if (raw || (!d->flat && !d->device_there))
-        return;
-    d->format_there = g_strdup("raw");
-    if (g_str_has_suffix(d->name, ".qcow2"))
-        memcpy(d->name + strlen(d->name) - strlen(".qcow2"), ".img",
-               sizeof ".img");
-}
-
 static bool
 use_pool(send_job *job, const GPtrArray *pools, const send_pool *p,
          send_disk *d, GError **error)
 {
-    bool taken;
-
     if (!p->active)
         return cli_refuse(error,
                           "the storage pool %s of %s is not active: virsh "
@@ -318,8 +318,18 @@ use_pool(send_job *job, const GPtrArray *pools, const send_pool *p,
     d->dir = g_strdup(p->dir);
     d->pool = g_strdup(p->name);
     d->device_there = p->devices;
-    choose_format(job, d);
     place_overlays(pools, d);
+    return true;
+}
+
+/* A directory that is no pool yet is checked by send_claim(). */
+static bool
+check_unused(const send_job *job, const send_disk *d, GError **error)
+{
+    bool taken;
+
+    if (d->made && !d->device_there)
+        return true;
     if (!send_volume_exists(job->there, d->pool, d->name, &taken, error))
         return false;
     return !taken || cli_refuse(error,
@@ -343,7 +353,6 @@ place_disk(send_job *job, const GPtrArray *pools, send_disk *d, GError **error)
                           job->there->name, job->o->pool);
     d->made = true;
     d->dir = d->device ? g_strdup(SEND_IMAGES) : g_path_get_dirname(d->path);
-    choose_format(job, d);
     d->pool = send_pool_name(d->dir);
     place_overlays(pools, d);
     return true;
@@ -402,10 +411,33 @@ place_disks(send_job *job, GError **error)
 
     if (!send_pools(job->there, &pools, error))
         return false;
-    for (guint i = 0; i < disks->len; i++)
-        if (!place_disk(job, pools, disks->pdata[i], error))
+    for (guint i = 0; i < disks->len; i++) {
+        send_disk *d = disks->pdata[i];
+
+        if (!d->is_backing && !place_disk(job, pools, d, error))
             return false;
+        if (!d->is_backing && !send_choose_method(job, d, error))
+            return disk_failed(job, d, error);
+        if (!check_unused(job, d, error))
+            return false;
+    }
     return check_names(disks, error) && check_space(job, pools, error);
+}
+
+/* For the plan only: the search is repeated before anything is deleted. */
+static void
+report_shared_disks(send_job *job)
+{
+    g_autoptr(send_users) users = send_users_find(job);
+
+    for (guint i = 0; i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+        g_autofree char *reason =
+            d->is_backing ? NULL : send_users_of(users, d->path);
+
+        if (reason != NULL)
+            remark(job, "%s will not be deleted: %s", d->path, reason);
+    }
 }
 
 static void
@@ -479,10 +511,13 @@ check_route(send_job *job, virDomainPtr domain, int state, const char *xml,
         return false;
     if (send_same_host(job->here, job->there))
         return cli_refuse(error, "%s is this very host", job->there->uri);
-    if (!check_free(job, error) || !send_choose_way(job, error) ||
-        !place_disks(job, error))
+    if (!check_free(job, error) ||
+        (!job->off && !send_check_host_cpu(job, xml, error)) ||
+        !send_choose_way(job, error) || !place_disks(job, error))
         return false;
     look_for_media(job, xml);
+    if (job->o->delete_disks)
+        report_shared_disks(job);
     return true;
 }
 

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include "base/timeouts.h"
+#include "disk-users.h"
 #include "guest/vm.h"
 #include "send.h"
 #include "travel-xml.h"
@@ -20,7 +21,7 @@ static const char head[] =
     "there() { virsh -q -c \"$uri\" \"$@\"; }\n"
     "# put FILE POOL NAME: a copy there\n"
     "put() {\n"
-    "    there vol-create-as \"$2\" \"$3\" \"$(stat -c %s \"$1\")\" "
+    "    there vol-create-as \"$2\" \"$3\" \"$(stat -Lc %s \"$1\")\" "
     "--format raw --allocation 0\n"
     "    there vol-upload --pool \"$2\" \"$3\" \"$1\" --sparse\n"
     "}\n"
@@ -110,6 +111,67 @@ merge(const send_job *job, GString *out)
     }
 }
 
+/* As in flush.c. */
+static void
+flush_disks(const send_job *job, GString *out)
+{
+    line(out, "\n# A paused QEMU without a guest flushes the copies.\n"
+              "there create \"$work/flush\" --paused");
+    for (guint i = 0; i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+        g_autofree char *path = send_overlay_there(d, 0);
+        g_autofree char *copy = g_shell_quote(path);
+        g_autofree char *original = g_shell_quote(d->path);
+
+        line(out, "there blockresize \"$flush\" %s \"$(stat -Lc %%s %s)B\"",
+             copy, original);
+    }
+    line(out, "there vol-create-as \"$pool\" \"$memory\" 0 --format raw\n"
+              "there save \"$flush\" \"$loaded\"\n"
+              "there vol-delete --pool \"$pool\" \"$memory\"");
+}
+
+static void
+delete_source(const send_job *job, virDomainPtr domain, GString *out)
+{
+    g_autoptr(send_users) users =
+        job->note->delete_disks ? send_users_find(job) : NULL;
+
+    line(out,
+         "here undefine \"$vm\" --snapshots-metadata --checkpoints-metadata "
+         "--%snvram",
+         send_may_delete_firmware(job, domain) ? "" : "keep-");
+    for (guint i = 0; users != NULL && i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+        g_autofree char *reason = send_users_of(users, d->path);
+        g_autofree char *path = g_shell_quote(d->path);
+
+        if (reason == NULL)
+            line(out, "rm -f %s", path);
+        else
+            cli_warn("the script does not delete %s: %s", d->path, reason);
+    }
+}
+
+/* The script can only upload files as they are. */
+static bool
+check_disks(const send_job *job, GError **error)
+{
+    if (job->off)
+        return cli_refuse(error, "--script is for a running VM");
+    for (guint i = 0; i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+
+        if (d->backing != NULL || d->device || d->flat)
+            return cli_refuse(
+                error,
+                "disk %s of %s is a device, has a backing file or "
+                "has to be converted: send it without --script",
+                d->target, job->note->name);
+    }
+    return true;
+}
+
 static void
 write_script(const send_job *job, const char *checkpoint, const char *xml,
              const char *definition, bool live, GString *out)
@@ -119,7 +181,6 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
     g_autofree char *here = g_build_filename(SEND_IMAGES, memory, NULL);
     g_autofree char *there = g_build_filename(first->spool_dir, memory, NULL);
 
-    g_string_append(out, head);
     set(out, "vm", job->note->name);
     set(out, "uri", job->there->uri);
     set(out, "pool", first->spool);
@@ -135,6 +196,7 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
     line(out, "here snapshot-create \"$vm\" \"$work/checkpoint\" --disk-only "
               "--atomic --no-metadata");
     put_disks(job, 0, out);
+    flush_disks(job, out);
     line(out, "\n# Its memory; then it is paused here, and virsh resume lets "
               "it go on.");
     line(out,
@@ -164,16 +226,6 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
               "there vol-delete --pool \"$pool\" \"$memory\"\n"
               "rm -f \"$file\"");
     merge(job, out);
-    if (job->note->undefine)
-        line(out, "here undefine \"$vm\" --%snvram",
-             job->note->delete_disks ? "" : "keep-");
-    for (guint i = 0; i < job->note->disks->len && job->note->delete_disks;
-         i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-        g_autofree char *path = g_shell_quote(d->path);
-
-        line(out, d->device ? "# its device stays: %s" : "rm -f %s", path);
-    }
 }
 
 bool
@@ -182,12 +234,14 @@ send_script(const send_job *job, virDomainPtr domain, GString *out,
 {
     g_autofree char *now = send_domain_xml(job->here, domain, 0, error);
     g_autofree char *checkpoint = NULL, *xml = NULL, *definition = NULL;
-    g_autofree char *why = NULL;
+    g_autofree char *why = NULL, *flush = NULL;
+    g_autofree char *flush_name = send_flush_name();
     qm_vm *vm;
     bool ok;
 
-    if (now == NULL || !qm__vm_open(job->here->uri, job->note->uuid,
-                                    qm__deadline_in(CALL), &vm, error))
+    if (now == NULL || !check_disks(job, error) ||
+        !qm__vm_open(job->here->uri, job->note->uuid, qm__deadline_in(CALL),
+                     &vm, error))
         return false;
     ok = qm__vm_check_live(vm, job->emulated, qm__deadline_in(CALL), &why,
                            error);
@@ -201,8 +255,15 @@ send_script(const send_job *job, virDomainPtr domain, GString *out,
         definition =
             send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
     job->note->rounds = 0;
-    if (definition == NULL)
+    if (definition != NULL)
+        flush = send_flush_xml(job, domain, flush_name, error);
+    if (flush == NULL)
         return false;
+    g_string_append(out, head);
+    set(out, "flush", flush_name);
+    text(out, "flush", flush);
     write_script(job, checkpoint, xml, definition, why == NULL, out);
+    if (job->note->undefine)
+        delete_source(job, domain, out);
     return true;
 }

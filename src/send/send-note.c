@@ -17,7 +17,9 @@
 #define GROUP  "send"
 #define DISK   "disk "
 #define FORMAT 1
-#define MOST   (1024 * 1024) /* bytes */
+/* With backing images, which a reader of FORMAT would delete like disks. */
+#define FORMAT_BACKING 2
+#define MOST           (1024 * 1024) /* bytes */
 
 send_note *
 send_note_new(void)
@@ -28,16 +30,15 @@ send_note_new(void)
     return note;
 }
 
-void
-send_disk_free(void *data)
+static void
+free_image(send_disk *d)
 {
-    send_disk *d = data;
-
     g_free(d->target);
     g_free(d->path);
     g_free(d->format);
     g_free(d->format_there);
-    g_free(d->below);
+    g_free(d->encryption);
+    send_header_clear(&d->header);
     g_free(d->overlay);
     g_free(d->pool);
     g_free(d->dir);
@@ -46,6 +47,17 @@ send_disk_free(void *data)
     g_free(d->spool);
     g_free(d->spool_dir);
     g_free(d);
+}
+
+void
+send_disk_free(void *data)
+{
+    send_disk *next;
+
+    for (send_disk *d = data; d != NULL; d = next) {
+        next = d->keeps_backing ? NULL : d->backing;
+        free_image(d);
+    }
 }
 
 void
@@ -144,6 +156,10 @@ put_disk(GKeyFile *file, const send_disk *d)
     g_key_file_set_boolean(file, group, "fixed", d->fixed);
     g_key_file_set_boolean(file, group, "made", d->made);
     g_key_file_set_boolean(file, group, "claimed", d->claimed);
+    g_key_file_set_boolean(file, group, "backing", d->is_backing);
+    g_key_file_set_boolean(file, group, "needs-secret", d->needs_secret);
+    if (d->is_backing)
+        g_key_file_set_integer(file, GROUP, "version", FORMAT_BACKING);
 }
 
 bool
@@ -166,6 +182,7 @@ send_note_write(const send_note *note, GError **error)
     g_key_file_set_boolean(file, GROUP, "autostart", note->autostart);
     g_key_file_set_boolean(file, GROUP, "undefine", note->undefine);
     g_key_file_set_boolean(file, GROUP, "delete-disks", note->delete_disks);
+    g_key_file_set_boolean(file, GROUP, "flushed", note->flushed);
     for (guint i = 0; i < note->disks->len; i++)
         put_disk(file, note->disks->pdata[i]);
     text = g_key_file_to_data(file, &length, NULL);
@@ -224,6 +241,8 @@ get_disk(GKeyFile *file, const char *group, send_note *note)
     d->fixed = get_flag(file, group, "fixed");
     d->made = get_flag(file, group, "made");
     d->claimed = get_flag(file, group, "claimed");
+    d->is_backing = get_flag(file, group, "backing");
+    d->needs_secret = get_flag(file, group, "needs-secret");
     return d->path != NULL && d->format != NULL && d->overlay != NULL &&
            d->pool != NULL && d->dir != NULL && d->name != NULL &&
            d->spool != NULL && d->spool_dir != NULL;
@@ -235,9 +254,10 @@ get_note(GKeyFile *file, send_note *note)
     g_autofree char *state = get(file, GROUP, "state");
     g_auto(GStrv) groups = g_key_file_get_groups(file, NULL);
     int rounds = g_key_file_get_integer(file, GROUP, "rounds", NULL);
+    int version = g_key_file_get_integer(file, GROUP, "version", NULL);
 
-    if (g_key_file_get_integer(file, GROUP, "version", NULL) != FORMAT ||
-        state == NULL || !send_state_parse(state, &note->state) || rounds < 0)
+    if ((version != FORMAT && version != FORMAT_BACKING) || state == NULL ||
+        !send_state_parse(state, &note->state) || rounds < 0)
         return false;
     note->name = get(file, GROUP, "name");
     note->from = get(file, GROUP, "from");
@@ -248,6 +268,7 @@ get_note(GKeyFile *file, send_note *note)
     note->autostart = get_flag(file, GROUP, "autostart");
     note->undefine = get_flag(file, GROUP, "undefine");
     note->delete_disks = get_flag(file, GROUP, "delete-disks");
+    note->flushed = get_flag(file, GROUP, "flushed");
     for (size_t i = 0; groups[i] != NULL; i++)
         if (g_str_has_prefix(groups[i], DISK) &&
             !get_disk(file, groups[i], note))

@@ -11,11 +11,12 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 #include <quickmig/record.h>
+#include "disk-header.h"
 #include "who-runs.h"
 
 /* A disk, and its place there.  Since the n-th checkpoint the guest writes to
  * send_overlay(disk, n). */
-typedef struct {
+typedef struct send_disk {
     char *target;       /* "vda" */
     char *path;         /* its file or device here */
     char *format;       /* "raw", "qcow2" */
@@ -32,14 +33,26 @@ typedef struct {
     bool made;    /* pools were made for this, and go afterwards */
     char *mark;   /* of its newest file there, before the guest was asked to
                      run; NULL: not yet */
+    bool is_backing;   /* a backing image of another entry: never deleted */
+    bool needs_secret; /* an image of its chain is encrypted */
 
     /* Not written down. */
-    char *below;       /* the file or device that it lies on; NULL: none */
-    bool network;      /* it is reached by its VM's QEMU only */
-    bool flat;         /* copied as the guest sees it */
-    uint64_t size;     /* bytes: the file's length, */
-    uint64_t data;     /* what of it is no hole, */
-    uint64_t capacity; /* and what the guest sees */
+    struct send_disk *backing; /* the next image of its chain; NULL: none */
+    bool keeps_backing; /* that is sent too, and owned by the list of disks */
+    bool chain_ends;    /* the XML says that there is no backing image */
+    bool overridden;    /* the XML and the header name different ones */
+    char *encryption;   /* its <encryption> element; NULL: none */
+    const char *encryption_there; /* that of its copy; owned by the chain */
+    send_header header;
+    send_luks luks;
+    uint64_t uploaded;  /* bytes: the length of its copy; 0: none yet */
+    bool ignores_flush; /* cache='unsafe' */
+    bool mirrored;      /* copied by QEMU, during a live migration */
+    bool network;       /* it is reached by its VM's QEMU only */
+    bool flat;          /* copied as the guest sees it */
+    uint64_t size;      /* bytes: the file's length, */
+    uint64_t data;      /* what of it is no hole, */
+    uint64_t capacity;  /* and what the guest sees */
 } send_disk;
 
 typedef struct {
@@ -53,6 +66,7 @@ typedef struct {
     bool autostart;    /* and started with the host */
     bool undefine;     /* its definition here goes in the end, */
     bool delete_disks; /* and its disks */
+    bool flushed;      /* the uploaded images are durable at the destination */
     GPtrArray *disks;  /* send_disk */
 } send_note;
 

@@ -8,6 +8,8 @@
  * share no storage.  Each file of this room does one part:
  *
  *   route.c      what travels, where to, and what speaks against it
+ *     inspect.c  what the disk images consist of
+ *     method.c   how each disk is transferred
  *   way.c        how it gets there; each up to the moment in which the other
  *                host has it all:
  *     carry.c    by copies, over nothing but libvirt's connection
@@ -15,6 +17,7 @@
  *     off.c      one that does not run
  *   settle.c     who runs it, and the tidying up: after a move, a failure, a
  *                cancel, and when an earlier command was cut off
+ *     delete.c   what is removed from the source host
  */
 #include "cli/cli.h"
 #include "rating/rating.h"
@@ -23,6 +26,9 @@
 #include "virt-host.h"
 
 #define SEND_HERE "qemu:///system"
+#define SEND_HISTORY_STAYS                                                     \
+    "libvirt's lists of its snapshots and checkpoints are not sent: the "      \
+    "next backup has to be a full one"
 
 typedef enum {
     SEND_BY_COPY, /* saved, copied over libvirt's connection, and loaded */
@@ -46,6 +52,7 @@ typedef struct {
     uint64_t memory;    /* bytes */
     GStrv media;        /* files in its drives that are not there */
     GPtrArray *remarks; /* char *: what is to be known before it begins */
+    bool has_history;   /* libvirt lists snapshots or checkpoints of it */
     bool no_way;        /* libvirt's own migration did not even begin, */
     bool no_direct;     /* and is not to be tried */
     int64_t paused_at;  /* monotonic µs; 0: not */
@@ -59,6 +66,58 @@ void send_job_clear(send_job *job);
 /* Fills in job->note and what else is to be known, and changes nothing.
  * @domain: here.  REFUSED: it cannot go there. */
 bool send_route(send_job *job, virDomainPtr domain, GError **error);
+
+/* --- inspect.c --- */
+
+/* Reads the headers of @disk and completes its backing chain.  REFUSED: an
+ * image is not understood, or the destination lacks its secret. */
+bool send_inspect(const send_job *job, send_disk *disk, GError **error);
+
+/* --- method.c --- */
+
+/* What a live migration would lose; NULL: nothing.  The caller frees. */
+char *send_mirror_obstacle(const send_job *job);
+/* @d has its pool.  May rename it, and append its backing images to the list of
+ * disks.  REFUSED: no method keeps all of it. */
+bool send_choose_method(send_job *job, send_disk *d, GError **error);
+/* Is @d mirrored into a copy of its own LUKS header? */
+bool send_keeps_luks_header(const send_disk *d);
+
+/* --- host-cpu.c --- */
+
+/* REFUSED: the running guest has the source's CPU, and the destination lacks
+ * some of it. */
+bool send_check_host_cpu(const send_job *job, const char *xml, GError **error);
+
+/* --- flush.c --- */
+
+/* Makes the uploaded images durable, before the VM opens them. */
+bool send_flush(send_job *job, virDomainPtr domain, GError **error);
+/* A new name for the domain that does it, and its XML (NULL: see @error). */
+char *send_flush_name(void);
+char *send_flush_xml(const send_job *job, virDomainPtr domain, const char *name,
+                     GError **error);
+
+/* --- destroy.c --- */
+
+typedef enum {
+    SEND_OLD_SOURCE,         /* the guest has run at the destination */
+    SEND_UNUSED_DESTINATION, /* the guest stays at the source */
+    SEND_DISK_HELPER,        /* we started it paused, to merge or flush disks */
+} send_destroy_reason;
+
+/* Ends a paused QEMU.  REFUSED: it runs, or @note contradicts @reason. */
+bool
+send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
+             send_destroy_reason reason, GError **error);
+
+/* --- delete.c --- */
+
+/* Undefines @domain (may be NULL) and, if requested, deletes its disks. */
+bool
+send_delete_source(const send_job *job, virDomainPtr domain, GError **error);
+/* May libvirt delete the UEFI variables and TPM state with the definition? */
+bool send_may_delete_firmware(const send_job *job, virDomainPtr domain);
 
 /* --- way.c --- */
 
@@ -88,8 +147,7 @@ bool send_carry(send_job *job, virDomainPtr domain, GError **error);
 bool send_claim(const send_job *job, GError **error);
 /* The file that the guest wrote to between two checkpoints, from @n on; 0: the
  * disk. */
-bool
-send_copy_file(send_job *job, const send_disk *d, unsigned n, GError **error);
+bool send_copy_file(send_job *job, send_disk *d, unsigned n, GError **error);
 /* Notes when each disk there was written last, before the guest may run there:
  * so it can be told whether it has. */
 bool send_mark(send_job *job, GError **error);

@@ -8,9 +8,7 @@
  * Invariant: the state is written down before what it allows is done.
  */
 #include "config.h"
-#include <errno.h>
 #include <string.h>
-#include <unistd.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "merge.h"
@@ -219,20 +217,52 @@ end_there(const send_job *job, const view *v, GError **error)
 
     bool defined = v->there != NULL && virDomainIsPersistent(v->there) > 0;
 
-    if (v->there != NULL && virDomainIsActive(v->there) > 0 &&
-        virDomainDestroy(v->there) < 0)
-        return send_failed(job->there, "ending the VM", error);
+    if (v->there != NULL && !send_destroy(job->note, job->there, v->there,
+                                          SEND_UNUSED_DESTINATION, error))
+        return false;
     return !defined || virDomainUndefineFlags(v->there, all) == 0 ||
            send_failed(job->there, "removing the VM's definition", error);
 }
 
-/* One that has ended there meanwhile is merged all the same: paused, it does
- * not run a single instruction. */
+/* A saved state refers to the overlays, and would be lost with them. */
+static bool
+check_not_saved(const send_job *job, const send_host *host, virDomainPtr domain,
+                GError **error)
+{
+    return virDomainHasManagedSaveImage(domain, 0) <= 0 ||
+           cli_refuse(error,
+                      "%s was saved on %s before its disks were merged: "
+                      "virsh start it there, then repeat the command",
+                      job->note->name, host->name);
+}
+
+/* A domain that is off is started for this: paused, it does not run a single
+ * instruction. */
+static bool
+merge_in_domain(const send_job *job, const send_host *host, virDomainPtr domain,
+                GError **error)
+{
+    bool off = virDomainIsActive(domain) == 0, ok = true;
+
+    if (off && !check_not_saved(job, host, domain, error))
+        return false;
+    if (off && virDomainCreateWithFlags(domain, VIR_DOMAIN_START_PAUSED) < 0)
+        return send_failed(host, "loading the VM to merge its disks", error);
+    for (guint i = 0; i < job->note->disks->len && ok; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+        g_autofree char *base =
+            host == job->there ? send_overlay_there(d, 0) : send_overlay(d, 0);
+
+        ok = d->fixed || send_merge(host, domain, d->target, base, error);
+    }
+    return (!off || send_destroy(job->note, host, domain, SEND_DISK_HELPER,
+                                 ok ? error : NULL)) &&
+           ok;
+}
+
 static bool
 merge_there(const send_job *job, virDomainPtr domain, GError **error)
 {
-    bool off = domain != NULL && virDomainIsActive(domain) == 0, ok = true;
-
     if (job->note->rounds == 0)
         return true;
     if (domain == NULL)
@@ -241,18 +271,7 @@ merge_there(const send_job *job, virDomainPtr domain, GError **error)
                           "there now: its newest data is in *.quickmig%u in "
                           "its storage pool",
                           job->note->name, job->there->name, job->note->rounds);
-    if (off && virDomainCreateWithFlags(domain, VIR_DOMAIN_START_PAUSED) < 0)
-        return send_failed(job->there, "loading the VM to merge its disks",
-                           error);
-    for (guint i = 0; i < job->note->disks->len && ok; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-        g_autofree char *base = send_overlay_there(d, 0);
-
-        ok = d->fixed || send_merge(job->there, domain, d->target, base, error);
-    }
-    if (off)
-        (void) virDomainDestroy(domain);
-    return ok;
+    return merge_in_domain(job, job->there, domain, error);
 }
 
 /* --- tidying up here ----------------------------------------------------- */
@@ -276,20 +295,33 @@ mend_definition(const send_job *job, virDomainPtr domain, GError **error)
 }
 
 static bool
+merge_stopped(const send_job *job, virDomainPtr domain, GError **error)
+{
+    const GPtrArray *disks = job->note->disks;
+
+    /* Only libvirt can hand a private secret to QEMU. */
+    for (guint i = 0; domain != NULL && i < disks->len; i++)
+        if (((const send_disk *) disks->pdata[i])->needs_secret)
+            return merge_in_domain(job, job->here, domain, error);
+    if (domain != NULL && !check_not_saved(job, job->here, domain, error))
+        return false;
+    for (guint i = 0; i < disks->len; i++)
+        if (!send_merge_offline(job->here, domain, disks->pdata[i],
+                                job->note->rounds, error))
+            return false;
+    return true;
+}
+
+static bool
 merge_here(const send_job *job, const view *v, GError **error)
 {
     const send_note *note = job->note;
     bool runs = v->here != NULL && virDomainIsActive(v->here) > 0;
 
-    for (guint i = 0; i < note->disks->len; i++) {
-        const send_disk *d = note->disks->pdata[i];
-
-        if (!d->fixed && note->rounds > 0 &&
-            !(runs ? send_merge(job->here, v->here, d->target, d->path, error)
-                   : send_merge_offline(job->here, v->here, d, note->rounds,
-                                        error)))
-            return false;
-    }
+    if (note->rounds > 0 &&
+        !(runs ? merge_in_domain(job, job->here, v->here, error)
+               : merge_stopped(job, v->here, error)))
+        return false;
     if (!runs && v->here != NULL && !mend_definition(job, v->here, error))
         return false;
     for (guint i = 0; i < note->disks->len; i++)
@@ -308,49 +340,19 @@ set_autostart(virDomainPtr domain, bool on)
         (void) virDomainSetAutostart(domain, 1);
 }
 
-/* A device goes if it is a logical volume that libvirt looks after. */
-static void
-delete_disk(const send_job *job, const send_disk *d)
-{
-    g_autoptr(virStorageVol) volume =
-        d->device ? virStorageVolLookupByPath(job->here->conn, d->path)
-        : job->note->from != NULL ? send_volume_at(job->here, d->path, NULL)
-                                  : NULL;
-
-    if (d->device || job->note->from != NULL
-            ? volume == NULL || virStorageVolDelete(volume, 0) < 0
-            : unlink(d->path) < 0 && errno != ENOENT)
-        cli_warn("%s is left on %s: it cannot be deleted", d->path,
-                 job->here->name);
-}
-
 /* What the move leaves behind here: nothing, or an old copy that does not start
  * by itself. */
 static bool
 clear_here(const send_job *job, const view *v, GError **error)
 {
-    const unsigned flags =
-        VIR_DOMAIN_UNDEFINE_MANAGED_SAVE |
-        VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |
-        (job->note->delete_disks ? VIR_DOMAIN_UNDEFINE_NVRAM
-                                 : VIR_DOMAIN_UNDEFINE_KEEP_NVRAM);
+    const send_note *note = job->note;
 
-    if (v->here != NULL && virDomainIsPersistent(v->here) > 0) {
-        if (job->note->undefine
-                ? virDomainUndefineFlags(v->here, flags) < 0 &&
-                      !send_failed(job->here, "removing the VM's definition",
-                                   error)
-                : !mend_definition(job, v->here, error))
-            return false;
-    }
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-
-        send_overlays_remove(d, job->note->rounds);
-        if (job->note->delete_disks)
-            delete_disk(job, d);
-    }
-    return true;
+    if (v->here != NULL && virDomainIsPersistent(v->here) > 0 &&
+        note->rounds > 0 && !mend_definition(job, v->here, error))
+        return false;
+    for (guint i = 0; i < note->disks->len; i++)
+        send_overlays_remove(note->disks->pdata[i], note->rounds);
+    return !note->undefine || send_delete_source(job, v->here, error);
 }
 
 /* --- actions ------------------------------------------------------------- */
@@ -409,8 +411,9 @@ finish(send_job *job, view *v, bool there, GError **error)
     if (!go_to(job, SEND_MOVED, error))
         return false;
     QM_CRASH_POINT("send-moved");
-    if (v->seen_here == SEND_PAUSED && virDomainDestroy(v->here) < 0)
-        return send_failed(job->here, "ending the VM here", error);
+    if (v->seen_here == SEND_PAUSED &&
+        !send_destroy(job->note, job->here, v->here, SEND_OLD_SOURCE, error))
+        return false;
     QM_CRASH_POINT("send-ended");
     if (!there) {
         cli_warn("%s does not answer: its disks there are merged, and what is "

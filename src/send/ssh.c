@@ -63,13 +63,18 @@ send_ssh(const char *uri, const char *const *options, const char *command)
 
         g_strv_builder_add(argv, port);
     }
-    if (g_uri_get_userinfo(u) != NULL)
-        g_strv_builder_add_many(argv, "-l", g_uri_get_userinfo(u), NULL);
-    if (key != NULL)
-        g_strv_builder_add_many(argv, "-i", key, NULL);
+    if (g_uri_get_userinfo(u) != NULL) {
+        g_strv_builder_add(argv, "-l");
+        g_strv_builder_add(argv, g_uri_get_userinfo(u));
+    }
+    if (key != NULL) {
+        g_strv_builder_add(argv, "-i");
+        g_strv_builder_add(argv, key);
+    }
     if (verify != NULL && strcmp(verify, "0") != 0)
         g_strv_builder_add(argv, "-oStrictHostKeyChecking=no");
-    g_strv_builder_add_many(argv, "--", g_uri_get_host(u), NULL);
+    g_strv_builder_add(argv, "--");
+    g_strv_builder_add(argv, g_uri_get_host(u));
     if (command != NULL)
         g_strv_builder_add(argv, command);
     return g_strv_builder_end(argv);

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/xml-walk.h"
+#include "disk-schema.h"
 #include "travel-xml.h"
 
 /* --- reading ------------------------------------------------------------- */
@@ -85,6 +86,8 @@ obstacle(const xmlNode *disk, const char *path, const char *format)
         return "is neither a file nor a device";
     if (strcmp(format, "raw") != 0 && strcmp(format, "qcow2") != 0)
         return "is neither raw nor qcow2";
+    if (qm__walk_has(disk, "device", "lun"))
+        return "passes SCSI commands through to a device";
     if (qm__walk_child(disk, "shareable") != NULL)
         return "is shared with other VMs";
     if (qm__walk_child(disk, "transient") != NULL)
@@ -94,40 +97,115 @@ obstacle(const xmlNode *disk, const char *path, const char *format)
     return NULL;
 }
 
-static bool
-read_disk(const xmlNode *disk, const char *vm, GPtrArray *disks, GError **error)
+/* libvirt accepts it in <source> and next to it. */
+static char *
+encryption_of(const xmlNode *image)
 {
-    g_autofree char *target = child_get(disk, "target", "dev");
-    g_autofree char *path = path_of(disk);
-    g_autofree char *format = child_get(disk, "driver", "type");
-    const xmlNode *below;
-    const char *why;
-    send_disk *d;
+    xmlNode *element =
+        qm__walk_child(qm__walk_child(image, "source"), "encryption");
+    g_autofree char *secret = NULL;
 
-    if (format == NULL)
-        format = g_strdup("raw");
-    why = obstacle(disk, path, format);
+    if (element == NULL)
+        element = qm__walk_child(image, "encryption");
+    if (element == NULL)
+        return NULL;
+    secret = qm__walk_text(element->doc, qm__walk_child(element, "secret"));
+    return g_strdup_printf("<encryption format='luks'>%s</encryption>", secret);
+}
+
+/* @node: a <disk> or a <backingStore>. */
+static bool
+read_image(xmlNode *node, send_disk *image, GError **error)
+{
+    g_autofree char *unknown = send_disk_unknown_part(node);
+    const char *why;
+
+    image->path = path_of(node);
+    image->format = child_get(
+        node, qm__walk_is(node, "disk") ? "driver" : "format", "type");
+    if (image->format == NULL)
+        image->format = g_strdup("raw");
+    why = obstacle(node, image->path, image->format);
     if (why != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s%s%s%s cannot be sent: it %s",
-                    target != NULL ? target : "?", path != NULL ? " (" : "",
-                    path != NULL ? path : "", path != NULL ? ")" : "", why);
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s %s",
+                    image->path != NULL ? image->path : "it", why);
         return false;
     }
-    d = g_new0(send_disk, 1);
-    d->target = g_steal_pointer(&target);
-    d->path = g_steal_pointer(&path);
-    d->format = g_steal_pointer(&format);
-    d->device = is_device(disk) || is_network(disk);
-    d->network = is_network(disk);
-    below = qm__walk_child(disk, "backingStore");
-    d->below = below != NULL ? path_of(below) : NULL;
+    if (unknown != NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "its XML has %s, which quickmig send does not support: "
+                    "detach the disk or copy it into a plain image",
+                    unknown);
+        return false;
+    }
+    image->network = is_network(node);
+    image->device = is_device(node) || image->network;
+    image->encryption = encryption_of(node);
+    return true;
+}
+
+static bool
+read_chain(xmlNode *node, send_disk *d, GError **error)
+{
+    for (send_disk *image = d; read_image(node, image, error);
+         image = image->backing) {
+        d->needs_secret |= image->encryption != NULL;
+        node = qm__walk_child(node, "backingStore");
+        image->chain_ends =
+            node != NULL && qm__walk_child(node, "source") == NULL;
+        if (node == NULL || image->chain_ends)
+            return true;
+        image->backing = g_new0(send_disk, 1);
+    }
+    return false;
+}
+
+static bool
+read_disk(xmlNode *disk, const char *vm, GPtrArray *disks, GError **error)
+{
+    g_autofree char *cache = child_get(disk, "driver", "cache");
+    send_disk *d = g_new0(send_disk, 1);
+
+    d->target = child_get(disk, "target", "dev");
+    if (!read_chain(disk, d, error)) {
+        g_prefix_error(error, "disk %s of %s cannot be sent: ",
+                       d->target != NULL ? d->target : "?", vm);
+        send_disk_free(d);
+        return false;
+    }
     /* Beside a device there is no room for files. */
     d->overlay = d->device
                      ? g_strdup_printf(SEND_IMAGES "/%s-%s", vm, d->target)
                      : g_strdup(d->path);
     d->fixed = qm__walk_child(disk, "readonly") != NULL;
+    d->ignores_flush = g_strcmp0(cache, "unsafe") == 0;
     g_ptr_array_add(disks, d);
+    return true;
+}
+
+/* Disks that libvirt does not know would stay behind unnoticed. */
+static bool
+check_command_line(xmlDoc *doc, const char *vm, GError **error)
+{
+    static const char *const options[] = {
+        "drive", "blockdev", "hda", "hdb", "hdc", "hdd", "snapshot", NULL};
+    const xmlNode *line =
+        qm__walk_child(xmlDocGetRootElement(doc), "commandline");
+
+    for (const xmlNode *n = line != NULL ? line->children : NULL; n != NULL;
+         n = n->next) {
+        g_autofree char *value =
+            qm__walk_is(n, "arg") ? qm__walk_get(n, "value") : NULL;
+
+        if (value != NULL && value[0] == '-' &&
+            g_strv_contains(options, value + strspn(value, "-"))) {
+            g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                        "%s cannot be sent: it has %s in <qemu:commandline>: "
+                        "define its disks with <disk>",
+                        vm, value);
+            return false;
+        }
+    }
     return true;
 }
 
@@ -143,7 +221,7 @@ send_xml_disks(const char *xml, GPtrArray *disks, GError **error)
     for (xmlNode *n = next_disk(doc, NULL); n != NULL; n = next_disk(doc, n))
         if (is_hard_disk(n) && !read_disk(n, vm, disks, error))
             return false;
-    return true;
+    return check_command_line(doc, vm, error);
 }
 
 GStrv
@@ -182,6 +260,17 @@ add(xmlNode *parent, const char *name)
     return node;
 }
 
+static void
+add_encryption(xmlNode *source, const char *xml)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (!qm__walk_parse(xml, "a disk's encryption", &doc, NULL) ||
+        xmlAddChild(source, xmlDocCopyNode(xmlDocGetRootElement(doc),
+                                           source->doc, 1)) == NULL)
+        g_error("out of memory"); /* encryption_of() has made the text */
+}
+
 /* <source> of overlay @n in @parent, and what kind of disk @disk is with it. */
 static void
 add_source(xmlNode *parent, const send_disk *d, const send_places *p,
@@ -190,9 +279,13 @@ add_source(xmlNode *parent, const send_disk *d, const send_places *p,
     g_autofree char *file =
         p->there ? send_overlay_there(d, n) : send_overlay(d, n);
     bool device = n == 0 && (p->there ? d->device_there : d->device);
+    const char *encryption = p->there ? d->encryption_there : d->encryption;
+    xmlNode *source = add(parent, "source");
 
     set(parent, "type", device ? "block" : "file");
-    set(add(parent, "source"), device ? "dev" : "file", file);
+    set(source, device ? "dev" : "file", file);
+    if (encryption != NULL)
+        add_encryption(source, encryption);
 }
 
 static const char *
@@ -208,10 +301,14 @@ format_of(const send_disk *d, const send_places *p, unsigned n)
 static void
 add_chain(xmlNode *parent, const send_disk *d, const send_places *p, unsigned n)
 {
-    for (; n > 0; n--) {
+    while (n > 0 || d->keeps_backing) {
+        if (n > 0)
+            n--;
+        else
+            d = d->backing;
         parent = add(parent, "backingStore");
-        set(add(parent, "format"), "type", format_of(d, p, n - 1));
-        add_source(parent, d, p, n - 1);
+        set(add(parent, "format"), "type", format_of(d, p, n));
+        add_source(parent, d, p, n);
     }
     (void) add(parent, "backingStore");
 }
@@ -228,24 +325,61 @@ is_file_of(const send_disk *d, const char *file)
             g_str_has_prefix(file + length, ".quickmig"));
 }
 
+/* Unlinks the <backingStore> in which libvirt keeps the original description of
+ * @path while overlays cover it; NULL: there is none. */
+static xmlNode *
+take_original(xmlNode *node, const char *path)
+{
+    while ((node = qm__walk_child(node, "backingStore")) != NULL) {
+        g_autofree char *file = path_of(node);
+
+        if (g_strcmp0(file, path) == 0)
+            break;
+    }
+    xmlUnlinkNode(node);
+    return node;
+}
+
+/* With its encryption, labels and backing chain.  Frees @original. */
+static void
+restore_original(xmlNode *disk, xmlNode *original)
+{
+    xmlNode *source = qm__walk_child(original, "source");
+    xmlNode *backing = qm__walk_child(original, "backingStore");
+
+    set(disk, "type", is_device(original) ? "block" : "file");
+    xmlUnlinkNode(source);
+    (void) xmlAddChild(disk, source); /* cannot fail within one document */
+    if (backing != NULL && qm__walk_child(backing, "source") != NULL) {
+        xmlUnlinkNode(backing);
+        (void) xmlAddChild(disk, backing);
+    }
+    xmlFreeNode(original);
+}
+
 static void
 place_disk(xmlNode *disk, const send_disk *d, const send_places *p)
 {
     static const char *const old[] = {"source", "backingStore", "mirror",
-                                      "auth"};
+                                      "auth", "encryption"};
     unsigned n = d->fixed ? 0 : p->rounds;
     xmlNode *driver = qm__walk_child(disk, "driver");
     g_autofree char *now = path_of(disk);
+    xmlNode *original;
 
     if (!is_file_of(d, now) ||
         (!p->there && n == 0 && strcmp(now, d->path) == 0))
         return; /* another one, or as it should be */
+    original = !p->there && n == 0 ? take_original(disk, d->path) : NULL;
     for (size_t i = 0; i < G_N_ELEMENTS(old); i++)
         qm__walk_drop(qm__walk_child(disk, old[i]));
     set(driver != NULL ? driver : add(disk, "driver"), "type",
         format_of(d, p, n));
-    add_source(disk, d, p, n);
-    if (n > 0)
+    if (original != NULL)
+        restore_original(disk, original);
+    else
+        add_source(disk, d, p, n);
+    if (n > 0 || (p->there && d->keeps_backing))
         add_chain(disk, d, p, n);
 }
 
@@ -346,12 +480,17 @@ send_xml_checkpoint(const char *xml, const GPtrArray *disks, unsigned round)
                 file != NULL
                     ? g_markup_printf_escaped(
                           "<disk name='%s' snapshot='external' type='file'>"
-                          "<driver type='qcow2'/><source file='%s'/></disk>",
+                          "<driver type='qcow2'/><source file='%s'>",
                           target, file)
                     : g_markup_printf_escaped("<disk name='%s' snapshot='no'/>",
                                               target != NULL ? target : "");
 
             g_string_append(out, line);
+            /* Otherwise the guest's writes would be stored as clear text. */
+            if (file != NULL)
+                g_string_append_printf(out, "%s</source></disk>",
+                                       d->encryption != NULL ? d->encryption
+                                                             : "");
         }
     g_string_append(out, "</disks></domainsnapshot>");
     return g_string_free(out, FALSE);

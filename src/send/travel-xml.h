@@ -12,8 +12,8 @@
 /* Where libvirt keeps disks that nobody has put elsewhere. */
 #define SEND_IMAGES "/var/lib/libvirt/images"
 
-/* The hard disks of a domain.  target, path, format, overlay, device, fixed,
- * below and network are set.
+/* The hard disks of a domain, with all that the XML says of them and of their
+ * backing chains.
  * REFUSED: one of them cannot travel. */
 bool send_xml_disks(const char *xml, GPtrArray *disks, GError **error);
 /* Files in its drives; never NULL. */

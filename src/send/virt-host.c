@@ -160,6 +160,15 @@ send_host_free(send_host *host)
 }
 
 bool
+send_libvirt_since(const send_host *host, unsigned long version)
+{
+    unsigned long actual;
+
+    return virConnectGetLibVersion(host->conn, &actual) == 0 &&
+           actual >= version;
+}
+
+bool
 send_failed(const send_host *host, const char *what, GError **error)
 {
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt on %s: %s: %s",

@@ -35,6 +35,9 @@ bool send_host_open(const char *uri, int64_t deadline, send_host **ret,
 void send_host_free(send_host *host);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(send_host, send_host_free)
 
+/* Is its libvirt at least @version?  8009000 is 8.9.0. */
+bool send_libvirt_since(const send_host *host, unsigned long version);
+
 /* IO: "libvirt on HOST: WHAT: its last words"; false. */
 bool send_failed(const send_host *host, const char *what, GError **error);
 

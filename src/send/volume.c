@@ -94,9 +94,9 @@ send_pool_name(const char *dir)
     return g_strdelimit(g_strconcat("quickmig", dir, NULL), "/", '-');
 }
 
-bool
-send_pool_make(const send_host *host, const char *name, const char *dir,
-               GError **error)
+static bool
+create_pool(const send_host *host, const char *name, const char *dir,
+            unsigned flags, GError **error)
 {
     g_autofree char *xml = g_markup_printf_escaped(
         "<pool type='dir'><name>%s</name><target><path>%s</path></target>"
@@ -108,9 +108,16 @@ send_pool_make(const send_host *host, const char *name, const char *dir,
 
     if (old != NULL && virStoragePoolIsActive(old) > 0)
         return true; /* of a move that was cut off */
-    pool = virStoragePoolCreateXML(host->conn, xml,
-                                   VIR_STORAGE_POOL_CREATE_WITH_BUILD);
+    pool = virStoragePoolCreateXML(host->conn, xml, flags);
     return pool != NULL || send_failed(host, "making a storage pool", error);
+}
+
+bool
+send_pool_make(const send_host *host, const char *name, const char *dir,
+               GError **error)
+{
+    return create_pool(host, name, dir, VIR_STORAGE_POOL_CREATE_WITH_BUILD,
+                       error);
 }
 
 void
@@ -169,10 +176,33 @@ send_volume_at(const send_host *host, const char *path, GError **error)
     g_autofree char *dir = g_path_get_dirname(path);
     g_autofree char *name = g_path_get_basename(path);
     g_autofree char *pool = send_pool_name(dir);
+    g_autoptr(virStoragePool) existing = NULL;
 
-    if (volume != NULL || !send_pool_make(host, pool, dir, error))
+    if (volume != NULL)
         return volume;
-    return send_volume(host, pool, name, error);
+    existing = virStoragePoolLookupByTargetPath(host->conn, dir);
+    if (existing == NULL)
+        return create_pool(host, pool, dir, 0, error)
+                   ? send_volume(host, pool, name, error)
+                   : NULL;
+    if (virStoragePoolRefresh(existing, 0) == 0)
+        return send_volume(host, virStoragePoolGetName(existing), name, error);
+    (void) send_failed(host, "refreshing a storage pool", error);
+    return NULL;
+}
+
+char *
+send_volume_path(const send_host *host, const char *pool_name, const char *name)
+{
+    g_autoptr(virStorageVol) volume = send_volume(host, pool_name, name, NULL);
+    g_autoptr(virStoragePool) pool = find_pool(host, pool_name, NULL);
+    g_autofree char *dir = NULL;
+    bool devices;
+
+    if (volume != NULL)
+        return virStorageVolGetPath(volume);
+    dir = pool != NULL ? directory_of(pool, &devices) : NULL;
+    return dir != NULL ? g_build_filename(dir, name, NULL) : NULL;
 }
 
 bool
@@ -187,27 +217,59 @@ send_volume_exists(const send_host *host, const char *pool, const char *name,
     return true;
 }
 
-bool
-send_volume_make(const send_host *host, const char *pool_name, const char *name,
-                 uint64_t size, const char *format, GError **error)
+/* @options: further elements of <target>. */
+static bool
+create_volume(const send_host *host, const char *pool_name, const char *name,
+              uint64_t size, const char *format, const char *options,
+              GError **error)
 {
-    g_autofree char *xml = NULL;
+    g_autofree char *head = NULL, *xml = NULL;
     g_autoptr(virStoragePool) pool = find_pool(host, pool_name, error);
     g_autoptr(virStorageVol) volume = NULL;
     g_autofree char *what = g_strdup_printf("making the volume %s", name);
 
     if (pool == NULL)
         return false;
-    xml = g_markup_printf_escaped(
+    head = g_markup_printf_escaped(
         "<volume type='%s'><name>%s</name>"
         "<capacity unit='bytes'>%" PRIu64 "</capacity>"
         "<allocation unit='bytes'>%" PRIu64 "</allocation>"
         "<target><format type='%s'/><permissions><mode>0600</mode>"
-        "</permissions></target></volume>",
+        "</permissions>",
         format == NULL ? "block" : "file", name, size,
         format == NULL ? size : 0, format != NULL ? format : "raw");
+    xml = g_strconcat(head, options, "</target></volume>", NULL);
     volume = virStorageVolCreateXML(pool, xml, 0);
     return volume != NULL || send_failed(host, what, error);
+}
+
+bool
+send_volume_make(const send_host *host, const char *pool, const char *name,
+                 uint64_t size, const char *format, GError **error)
+{
+    return create_volume(host, pool, name, size, format, "", error);
+}
+
+bool
+send_volume_make_for(const send_host *host, const send_disk *d, GError **error)
+{
+    const char *format = d->device_there ? NULL : d->format;
+    g_autoptr(GString) options = g_string_new(d->encryption_there);
+    const send_header *h = &d->header;
+
+    /* libvirt may default to version 2, which has no bitmaps. */
+    if (g_strcmp0(format, "qcow2") == 0) {
+        g_string_append_printf(options,
+                               "<compat>1.1</compat><features>%s%s</features>",
+                               h->lazy_refcounts ? "<lazy_refcounts/>" : "",
+                               h->extended_l2 ? "<extended_l2/>" : "");
+        if (h->cluster_size > 0)
+            g_string_append_printf(
+                options, "<clusterSize unit='B'>%" PRIu32 "</clusterSize>",
+                h->cluster_size);
+    }
+    return create_volume(host, d->pool, d->name, d->capacity, format,
+                         options->str, error);
 }
 
 bool

@@ -6,6 +6,7 @@
 /*
  * Files on the other host, by nothing but its libvirt's storage pools.
  */
+#include "send-note.h"
 #include "virt-host.h"
 
 typedef struct {
@@ -32,6 +33,13 @@ void send_pool_drop(const send_host *host, const char *name);
  * there is one of that name, or no room. */
 bool send_volume_make(const send_host *host, const char *pool, const char *name,
                       uint64_t size, const char *format, GError **error);
+/* An empty image for QEMU to mirror @d into, with its qcow2 options and its
+ * encryption. */
+bool
+send_volume_make_for(const send_host *host, const send_disk *d, GError **error);
+/* Also in a pool that is inactive or not refreshed; NULL: it has no path. */
+char *
+send_volume_path(const send_host *host, const char *pool, const char *name);
 /* None of that name: true. */
 bool send_volume_drop(const send_host *host, const char *pool, const char *name,
                       GError **error);

@@ -121,10 +121,11 @@ send_choose_way(send_job *job, GError **error)
     g_autofree char *why = NULL, *no_way = NULL;
 
     job->way = SEND_BY_COPY;
-    if (job->off || job->no_direct || job->o->verify ||
+    if (job->off || job->no_direct || job->o->verify || job->o->script ||
         g_strcmp0(mode, "quick") == 0)
         return check_copy(job, NULL, error);
-    if (!check_live(job, &why, error))
+    why = send_mirror_obstacle(job);
+    if (why == NULL && !check_live(job, &why, error))
         return false;
     no_way = look_for_direct(job);
     if (live && why != NULL)

@@ -147,7 +147,7 @@ test_checkpoint(void **state)
     assert_string_equal(
         text, "<domainsnapshot><disks><disk name='vda' snapshot='external' "
               "type='file'><driver type='qcow2'/><source "
-              "file='/a/vda.img.quickmig3'/></disk><disk name='vdb' "
+              "file='/a/vda.img.quickmig3'></source></disk><disk name='vdb' "
               "snapshot='no'/><disk name='sda' snapshot='no'/></disks>"
               "</domainsnapshot>");
 }

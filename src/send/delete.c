@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Removes a sent VM from the source host.
+ *
+ * Invariant: a file is deleted only if its copy is durable at the destination
+ * and nobody else uses it.  Whatever is kept is reported, with the reason.
+ */
+#include "config.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+#include "disk-users.h"
+#include "domain/firmware.h"
+#include "volume.h"
+
+/* QEMU and its tools lock the images that they have open.  This finds those
+ * that libvirt does not know, also on other clients of a file server. */
+static bool
+is_locked(const char *path)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    bool locked =
+        fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+
+    if (fd >= 0)
+        (void) close(fd); /* it was not written to */
+    return locked;
+}
+
+/* Older releases flushed nothing, and may have written the state file. */
+static bool
+is_durable(const send_note *note, const send_disk *d)
+{
+    bool mirrored = note->ran && note->rounds == 0 && !d->fixed;
+
+    return note->flushed || mirrored;
+}
+
+/* Querying a volume makes libvirt open it; a lookup may come from its cache. */
+static bool
+has_copy(const send_job *job, const send_disk *d)
+{
+    g_autoptr(virStorageVol) volume =
+        send_volume(job->there, d->pool, d->name, NULL);
+    virStorageVolInfo info;
+
+    return volume != NULL && virStorageVolGetInfo(volume, &info) == 0;
+}
+
+static char *
+reason_to_keep(const send_job *job, const send_users *users, const send_disk *d)
+{
+    char *reason = send_users_of(users, d->path);
+
+    if (reason != NULL)
+        return reason;
+    if (d->path[0] != '/')
+        return g_strdup("other hosts may use network storage");
+    if (job->note->from == NULL && is_locked(d->path))
+        return g_strdup("another process has it open");
+    if (!is_durable(job->note, d))
+        return g_strdup_printf(
+            "its copy was not flushed: run sync on %s before "
+            "you delete it",
+            job->there->name);
+    return NULL;
+}
+
+/* A device is deleted if it is a logical volume that libvirt manages. */
+static bool
+delete_disk(const send_job *job, const send_disk *d)
+{
+    g_autoptr(virStorageVol) volume = NULL;
+
+    if (!d->device && job->note->from == NULL)
+        return unlink(d->path) == 0 || errno == ENOENT;
+    volume = d->device ? virStorageVolLookupByPath(job->here->conn, d->path)
+                       : send_volume_at(job->here, d->path, NULL);
+    return volume != NULL && virStorageVolDelete(volume, 0) == 0;
+}
+
+static void
+delete_disks(const send_job *job, const send_users *users)
+{
+    for (guint i = 0; i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+        g_autofree char *reason = NULL;
+
+        if (d->is_backing)
+            continue;
+        reason = reason_to_keep(job, users, d);
+        if (reason != NULL || !delete_disk(job, d))
+            cli_warn("%s is left on %s: %s", d->path, job->here->name,
+                     reason != NULL ? reason : "it cannot be deleted");
+    }
+}
+
+bool
+send_may_delete_firmware(const send_job *job, virDomainPtr domain)
+{
+    g_autofree char *xml =
+        send_domain_xml(job->here, domain, VIR_DOMAIN_XML_INACTIVE, NULL);
+    g_autofree char *reason = NULL;
+    qm_firmware firmware = {0};
+
+    /* Those of a VM that was off were sent, and are deleted, like disks. */
+    if (!job->note->delete_disks || !job->note->ran || xml == NULL ||
+        !qm__firmware_parse(xml, &firmware, NULL))
+        return false;
+    if (firmware.nvram != NULL) {
+        g_autoptr(send_users) users = send_users_find(job);
+
+        reason = send_users_of(users, firmware.nvram);
+    }
+    if (reason != NULL)
+        cli_warn("%s is left on %s: %s", firmware.nvram, job->here->name,
+                 reason);
+    qm__firmware_clear(&firmware);
+    return reason == NULL;
+}
+
+static unsigned
+keep_firmware(const send_host *host)
+{
+#if LIBVIR_CHECK_VERSION(8, 9, 0)
+    if (send_libvirt_since(host, 8009000))
+        return VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_KEEP_TPM;
+#endif
+    return VIR_DOMAIN_UNDEFINE_KEEP_NVRAM;
+}
+
+static bool
+undefine(const send_job *job, virDomainPtr domain, GError **error)
+{
+    const unsigned flags = VIR_DOMAIN_UNDEFINE_MANAGED_SAVE |
+                           VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |
+                           VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA;
+    unsigned firmware = send_may_delete_firmware(job, domain)
+                            ? VIR_DOMAIN_UNDEFINE_NVRAM
+                            : keep_firmware(job->here);
+
+    return virDomainUndefineFlags(domain, flags | firmware) == 0 ||
+           send_failed(job->here, "removing the VM's definition", error);
+}
+
+bool
+send_delete_source(const send_job *job, virDomainPtr domain, GError **error)
+{
+    const send_note *note = job->note;
+    g_autoptr(send_users) users = NULL;
+
+    for (guint i = 0; i < note->disks->len; i++) {
+        const send_disk *d = note->disks->pdata[i];
+
+        if (!has_copy(job, d)) {
+            cli_warn("%s and its disks are left on %s: cannot find %s/%s on %s",
+                     note->name, job->here->name, d->dir, d->name,
+                     job->there->name);
+            return true;
+        }
+    }
+    if (domain != NULL && virDomainIsPersistent(domain) > 0 &&
+        !undefine(job, domain, error))
+        return false;
+    if (note->delete_disks) {
+        users = send_users_find(job);
+        delete_disks(job, users);
+    }
+    return true;
+}
