@@ -81,10 +81,10 @@ source_of(const send_note *note)
     return note->from != NULL ? note->from : SEND_HERE;
 }
 
-/* What is left of it is this command's. */
+/* What is left of it is this command's.  @ret_stays: it was undone. */
 static bool
 clear(const cli_options *o, const char *name, const uint8_t *uuid,
-      bool *ret_there, GError **error)
+      bool *ret_there, bool *ret_stays, GError **error)
 {
     send_job job = {.o = o, .tell = {.json = false, .vm = name}};
     g_autoptr(qm_lock) lock = NULL;
@@ -96,6 +96,7 @@ clear(const cli_options *o, const char *name, const uint8_t *uuid,
                 send_settle(&job, o->target_lost ? SEND_LOST : SEND_CANCEL,
                             ret_there, error)));
 
+    *ret_stays = job.note != NULL && !*ret_there;
     send_tell_end(&job.tell);
     send_job_clear(&job);
     return ok;
@@ -125,8 +126,8 @@ cli_cancel_any(const cli_options *o, GString *out, GError **error)
     if (!send_note_find(o->args[0], &note))
         return cli_cancel(o, out, error);
     ok = send_events_begin(error) && stop_sender(note, error) &&
-         clear(o, note->name, note->uuid, &there, error) &&
-         is_here(o, note, &here, error);
+         clear(o, note->name, note->uuid, &there, &here, error) &&
+         (here || is_here(o, note, &here, error));
     send_events_end();
     if (!ok)
         return false;

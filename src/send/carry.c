@@ -36,6 +36,7 @@ checkpoint(send_job *job, virDomainPtr domain, GError **error)
     g_autofree char *live = send_domain_xml(job->here, domain, 0, error);
     g_autofree char *xml = NULL;
     virDomainSnapshotPtr made;
+    unsigned attempts = 0;
 
     if (live == NULL)
         return false;
@@ -44,7 +45,9 @@ checkpoint(send_job *job, virDomainPtr domain, GError **error)
         return false;
     QM_CRASH_POINT("send-noted");
     xml = send_xml_checkpoint(live, job->note->disks, job->note->rounds);
-    made = virDomainSnapshotCreateXML(domain, xml, flags);
+    do
+        made = virDomainSnapshotCreateXML(domain, xml, flags);
+    while (made == NULL && send_retry_luks(&attempts));
     if (made == NULL)
         return send_failed(job->here, "making a checkpoint", error);
     (void) virDomainSnapshotFree(made);

@@ -15,6 +15,7 @@
 #include "base/xml-walk.h"
 #include "disk-users.h"
 #include "source-file.h"
+#include "vault/definition.h"
 #include "volume.h"
 
 #define MAX_IMAGES 1000 /* below one disk; a chain may be a loop */
@@ -126,6 +127,24 @@ add_directory(send_users *u, const char *dir)
         g_autofree char *path = g_build_filename(dir, name, NULL);
 
         add_image(u, path);
+    }
+}
+
+/* Whoever uses one does not name the file. */
+static void
+add_loop_devices(send_users *u)
+{
+    g_autoptr(GDir) devices = g_dir_open("/sys/block", 0, NULL);
+    const char *name;
+
+    while (devices != NULL && (name = g_dir_read_name(devices)) != NULL) {
+        g_autofree char *attribute =
+            g_strdup_printf("/sys/block/%s/loop/backing_file", name);
+        g_autofree char *device = g_strconcat("/dev/", name, NULL);
+        g_autofree char *path = NULL;
+
+        if (g_file_get_contents(attribute, &path, NULL, NULL))
+            add_file(u, g_strchomp(path), device);
     }
 }
 
@@ -278,6 +297,22 @@ add_domains(send_users *u)
     free(domains);
 }
 
+/* libvirt does not know a protected VM that is stopped or runs on another node.
+ */
+static void
+add_protected(send_users *u)
+{
+    g_autoptr(GPtrArray) definitions = qm__definitions();
+
+    for (guint i = 0; i < definitions->len; i++) {
+        const qm_definition *d = definitions->pdata[i];
+        g_autofree char *user = g_strconcat("the protected VM ", d->name, NULL);
+
+        if (memcmp(d->uuid, u->job->note->uuid, sizeof d->uuid) != 0)
+            add_xml(u, g_strdup(d->xml), user);
+    }
+}
+
 send_users *
 send_users_find(const send_job *job)
 {
@@ -286,6 +321,10 @@ send_users_find(const send_job *job)
     u->job = job;
     u->used = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     add_domains(u);
+    if (job->note->from == NULL) {
+        add_protected(u);
+        add_loop_devices(u);
+    }
     add_images(u);
     return u;
 }

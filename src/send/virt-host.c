@@ -16,6 +16,8 @@
 #define ALIVE_EVERY 3 /* seconds */
 #define ALIVE_LOST  4 /* so many without an answer: the host is gone */
 
+#define LUKS_ATTEMPTS 30
+
 typedef struct {
     char *uri;
     virConnectPtr conn;
@@ -174,6 +176,13 @@ send_failed(const send_host *host, const char *what, GError **error)
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt on %s: %s: %s",
                 host->name, what, last_words());
     return false;
+}
+
+bool
+send_retry_luks(unsigned *attempts)
+{
+    return strstr(last_words(), "Unable to get accurate CPU usage") != NULL &&
+           ++*attempts < LUKS_ATTEMPTS;
 }
 
 bool

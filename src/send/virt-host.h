@@ -41,6 +41,11 @@ bool send_libvirt_since(const send_host *host, unsigned long version);
 /* IO: "libvirt on HOST: WHAT: its last words"; false. */
 bool send_failed(const send_host *host, const char *what, GError **error);
 
+/* After a failed call that creates a LUKS header: should it be repeated?  QEMU
+ * gives up when its key derivation benchmark ends within one tick of the CPU
+ * clock.  @attempts starts at 0. */
+bool send_retry_luks(unsigned *attempts);
+
 /* The domain; NULL without an error: there is none. */
 bool send_find_domain(const send_host *host, const uint8_t *uuid,
                       virDomainPtr *ret, GError **error);

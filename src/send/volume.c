@@ -224,6 +224,7 @@ create_volume(const send_host *host, const char *pool_name, const char *name,
               GError **error)
 {
     g_autofree char *head = NULL, *xml = NULL;
+    unsigned attempts = 0;
     g_autoptr(virStoragePool) pool = find_pool(host, pool_name, error);
     g_autoptr(virStorageVol) volume = NULL;
     g_autofree char *what = g_strdup_printf("making the volume %s", name);
@@ -239,7 +240,9 @@ create_volume(const send_host *host, const char *pool_name, const char *name,
         format == NULL ? "block" : "file", name, size,
         format == NULL ? size : 0, format != NULL ? format : "raw");
     xml = g_strconcat(head, options, "</target></volume>", NULL);
-    volume = virStorageVolCreateXML(pool, xml, 0);
+    do
+        volume = virStorageVolCreateXML(pool, xml, 0);
+    while (volume == NULL && send_retry_luks(&attempts));
     return volume != NULL || send_failed(host, what, error);
 }
 
