@@ -17,3 +17,11 @@ src_cli_libqmcli_la_SOURCES += \
 	src/send/source-file.c \
 	src/send/source-file.h \
 	$(NULL)
+
+check_PROGRAMS += tests/unit/send_destroy_test
+TESTS += tests/unit/send_destroy_test
+tests_unit_send_destroy_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/send_header_test
+TESTS += tests/unit/send_header_test
+tests_unit_send_header_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

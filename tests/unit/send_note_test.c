@@ -92,6 +92,43 @@ test_damaged(void **state)
     send_note_remove(uuid);
 }
 
+/* As releases wrote it that knew neither backing images nor flushes. */
+static void
+test_older_release(void **state)
+{
+    static const char text[] =
+        "[send]\nversion=1\nstate=moved\nname=a\nto=b\nrounds=1\nran=true\n"
+        "persistent=true\nautostart=false\nundefine=true\ndelete-disks=true\n"
+        "[disk vda]\npath=/a/x\nformat=raw\noverlay=/a/x\npool=p\ndir=/b\n"
+        "name=x\nspool=p\nspool-dir=/b\nmark=1.5\ndevice=false\n"
+        "device-there=false\nfixed=false\nmade=false\nclaimed=true\n";
+    g_autoptr(send_note) note = example(), read = NULL;
+    g_auto(GStrv) all = NULL;
+    g_autofree char *path = NULL;
+
+    CHECK_OK(send_note_write(note, &err));
+    all = send_notes();
+    path = g_build_filename(getenv("QM_STATE_DIR"), "send", all[0], NULL);
+    assert_true(g_file_set_contents(path, text, -1, NULL));
+    CHECK_OK(send_note_read(uuid, &read, &err));
+    assert_int_equal(read->state, SEND_MOVED);
+    assert_true(read->delete_disks && !read->flushed);
+    assert_false(((send_disk *) read->disks->pdata[0])->is_backing);
+    send_note_remove(uuid);
+}
+
+static void
+test_backing_image(void **state)
+{
+    g_autoptr(send_note) note = example(), read = NULL;
+
+    ((send_disk *) note->disks->pdata[0])->is_backing = true;
+    CHECK_OK(send_note_write(note, &err));
+    CHECK_OK(send_note_read(uuid, &read, &err));
+    assert_true(((send_disk *) read->disks->pdata[0])->is_backing);
+    send_note_remove(uuid);
+}
+
 static int
 set_up(void **state)
 {
@@ -117,6 +154,8 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_written_and_read),
         cmocka_unit_test(test_damaged),
+        cmocka_unit_test(test_older_release),
+        cmocka_unit_test(test_backing_image),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

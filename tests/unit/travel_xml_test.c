@@ -102,6 +102,17 @@ test_refused(void **state)
         DOMAIN(DISK("file", "vda", "raw", "<shareable/>")),
         DOMAIN(DISK("file", "vda", "raw", "<transient/>")),
         DOMAIN(DISK("file", "vda", "raw", "<mirror/>")),
+        DOMAIN(DISK("file", "vda", "raw", "<invented/>")),
+        DOMAIN(DISK("file", "vda", "raw", "<encryption format='luks'/>")),
+        DOMAIN(DISK("file", "vda", "qcow2",
+                    "<encryption format='qcow'><secret/></encryption>")),
+        DOMAIN(DISK("file", "vda", "qcow2",
+                    "<backingStore type='file'><source file='/a/t'>"
+                    "<dataStore/></source></backingStore>")),
+        DOMAIN("<disk type='file'><source file='/a' fdgroup='g'/></disk>"),
+        DOMAIN("<disk type='block' device='lun'><source dev='/a'/></disk>"),
+        "<domain><name>vm1</name><commandline><arg value='-drive'/>"
+        "</commandline></domain>",
         DOMAIN("<disk type='nvme'><source type='pci' namespace='1'/>"
                "<target dev='vda'/></disk>"),
     };
