@@ -110,7 +110,9 @@ encryption_of(const xmlNode *image)
     if (element == NULL)
         return NULL;
     secret = qm__walk_text(element->doc, qm__walk_child(element, "secret"));
-    return g_strdup_printf("<encryption format='luks'>%s</encryption>", secret);
+    /* libvirt 9.0 cannot start a VM from an overlay that names no engine. */
+    return g_strdup_printf(
+        "<encryption format='luks' engine='qemu'>%s</encryption>", secret);
 }
 
 /* @node: a <disk> or a <backingStore>. */
