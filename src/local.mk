@@ -28,6 +28,8 @@ src_libqmcore_la_SOURCES = \
 	src/base/error.c \
 	src/base/harden.c \
 	src/base/harden.h \
+	src/base/kill.c \
+	src/base/kill.h \
 	src/base/log.c \
 	src/base/log.h \
 	src/base/node-state.c \
@@ -233,6 +235,8 @@ src_libqmcore_la_SOURCES = \
 	src/guest/vm-job.c \
 	src/guest/vm-live.c \
 	src/guest/vm-orphan.c \
+	src/guest/vm-states.c \
+	src/guest/vm-states.h \
 	src/guest/vm-tpm.c \
 	src/guest/vm-tpm.h \
 	src/guest/vm.c \
@@ -272,6 +276,8 @@ src_libqmcore_la_SOURCES = \
 	src/cluster/cluster.h \
 	src/cluster/fail-count.c \
 	src/cluster/fail-count.h \
+	src/cluster/failover.c \
+	src/cluster/failover.h \
 	src/cluster/placement.c \
 	src/cluster/placement.h \
 	src/cluster/rest.c \
@@ -327,6 +333,8 @@ src_libqmcore_la_SOURCES = \
 	src/engine/engine-proof.c \
 	src/engine/engine-queues.c \
 	src/engine/engine-receive.c \
+	src/engine/engine-reclaim.c \
+	src/engine/engine-reclaim.h \
 	src/engine/engine-restore.c \
 	src/engine/engine-save.c \
 	src/engine/engine-shutdown.c \

@@ -282,7 +282,8 @@ keep_saved(qm_engine *e, GError *why, GError **error)
     qm_decision d;
 
     if (e->record.state == QM_STATE_RESTORING &&
-        (!qm__engine_destroy(e, qm__engine_uuid(e), e->t.end, &also) ||
+        (!qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER, e->t.end,
+                             &also) ||
          !qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, &d, &also)))
         qm__engine_report(e, "leave", "%s", also->message);
     g_propagate_error(error, why);

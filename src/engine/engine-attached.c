@@ -277,7 +277,7 @@ qm__attached_end_stale(qm_engine *e)
     g_autoptr(GError) why = NULL;
 
     if (!qm__reserved_hold(uuid, qm__engine_call(e, e->t.end), &why) &&
-        qm__vm_kill(uuid) > 0)
+        qm__vm_kill(uuid, QM_KILL_NOT_OWNER) > 0)
         qm__engine_report(e, "fenced", "%s: QEMU killed", why->message);
 }
 

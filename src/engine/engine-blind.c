@@ -56,6 +56,19 @@ qm__engine_ended_here(qm_engine *e)
     return ended;
 }
 
+/* Running, or paused by an administrator.  After an interrupted action a paused
+ * domain may be the source of a committed save, which must never run again. */
+static bool
+is_live(const uint8_t *uuid, qm_vm_state state)
+{
+    g_autofree char *interrupted =
+        state == QM_VM_PAUSED ? qm__marker_get(uuid) : NULL;
+
+    return state == QM_VM_RUNNING ||
+           (state == QM_VM_PAUSED && interrupted == NULL &&
+            !qm__pause_is_ours(uuid));
+}
+
 /* The guest's memory is lost; its file systems need not be. */
 static void
 ask_guest(qm_engine *e, const uint8_t *uuid)
@@ -67,7 +80,7 @@ ask_guest(qm_engine *e, const uint8_t *uuid)
         return;
     if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.fallback), &state,
                           &why) ||
-        (state == QM_VM_RUNNING && !qm__engine_ask_off(e, uuid, &why)))
+        (is_live(uuid, state) && !qm__engine_ask_off(e, uuid, false, &why)))
         qm__engine_report(e, "stop", "the guest did not shut down (%s)",
                           why->message);
 }
@@ -78,7 +91,11 @@ end_blind(qm_engine *e, const qm_local *note, GError **error)
     qm_gate_status gate;
 
     ask_guest(e, note->uuid);
-    if (!qm__engine_destroy(e, note->uuid, e->t.end, error))
+    if (!qm__engine_destroy(e, note->uuid,
+                            e->params.stop_action == QM_STOP_POWEROFF
+                                ? QM_KILL_REQUESTED
+                                : QM_KILL_NO_STOP,
+                            e->t.end, error))
         return false;
     for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++) {
         if (qm__gate_get_status(note->uuid, *disk, qm__engine_call(e, e->t.end),
@@ -154,7 +171,7 @@ gate_vouches(qm_engine *e, const qm_local *note, const char *disk,
 }
 
 static bool
-vouch(qm_engine *e, const qm_local *note, GError **error)
+vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
 {
     qm_vm_state state;
 
@@ -166,7 +183,8 @@ vouch(qm_engine *e, const qm_local *note, GError **error)
             return false;
     if (!qm__reserved_hold(note->uuid, qm__engine_call(e, e->t.end), error))
         return false;
-    return state == QM_VM_RUNNING && note->generation != 0;
+    return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&
+           note->generation != 0;
 }
 
 void
@@ -197,7 +215,7 @@ qm__engine_seen_lately(qm_engine *e)
     if (!qm__local_read(e->params.vault, &note, NULL))
         return false;
     ok = note.disks != NULL && note.disks[0] != NULL &&
-         seen_ago(note.uuid) < SEEN_FOR && vouch(e, &note, NULL);
+         seen_ago(note.uuid) < SEEN_FOR && vouch(e, &note, false, NULL);
     qm__local_clear(&note);
     return ok;
 }
@@ -210,7 +228,7 @@ qm__engine_vouched(qm_engine *e, GError **error)
 
     if (!qm__local_read(e->params.vault, &note, error))
         return false;
-    ok = vouch(e, &note, error);
+    ok = vouch(e, &note, true, error);
     qm__local_clear(&note);
     return ok;
 }

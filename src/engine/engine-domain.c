@@ -66,13 +66,13 @@ qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
 /* The kernel takes its time to free hundreds of GiB, for longer than libvirt
  * waits. */
 static bool
-destroy_killed(qm_engine *e, const uint8_t *uuid, int64_t deadline,
-               GError **error)
+destroy_killed(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+               int64_t deadline, GError **error)
 {
     GError *why = NULL;
 
     while (!qm__engine_reconnect(e, uuid, &why) ||
-           !qm__vm_destroy(e->vm, qm__engine_call(e, deadline), &why)) {
+           !qm__vm_destroy(e->vm, reason, qm__engine_call(e, deadline), &why)) {
         if (qm__remaining(deadline) < AGAIN) {
             g_propagate_error(error, why);
             return false;
@@ -87,28 +87,36 @@ destroy_killed(qm_engine *e, const uint8_t *uuid, int64_t deadline,
  * disks do), and a call that hangs blocks its connection: so not for longer
  * than PATIENCE, then the process is killed and libvirt asked anew. */
 bool
-qm__engine_destroy(qm_engine *e, const uint8_t *uuid, int64_t deadline,
-                   GError **error)
+qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+                   int64_t deadline, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
-    if (qm__vm_destroy(e->vm, MIN(deadline, qm__deadline_in(PATIENCE)), &why))
+    if (reason != QM_KILL_LEFTOVER && qm__vm_started(uuid) != 0)
+        qm__engine_report(e, "destroy", "powering the guest off: %s",
+                          qm__kill_reason_text(reason));
+    if (qm__vm_destroy(e->vm, reason, MIN(deadline, qm__deadline_in(PATIENCE)),
+                       &why))
         return true;
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT) ||
         qm__passed(deadline)) {
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    if (qm__vm_kill(uuid) > 0)
+    if (qm__vm_kill(uuid, reason) > 0)
         qm__engine_report(e, "destroy", "%s: QEMU killed", why->message);
-    return destroy_killed(e, uuid, deadline, error);
+    return destroy_killed(e, uuid, reason, deadline, error);
 }
 
 bool
 qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
 {
     GArray *files = qm__files_hold(e);
-    bool ok = qm__engine_destroy(e, qm__engine_uuid(e), deadline, error);
+    bool elsewhere = e->record.state == QM_STATE_RUNNING &&
+                     !qm__right_own(&e->record, e, NULL);
+    bool ok = qm__engine_destroy(
+        e, qm__engine_uuid(e), elsewhere ? QM_KILL_NOT_OWNER : QM_KILL_LEFTOVER,
+        deadline, error);
 
     qm__files_let_go(e, files);
     if (!ok)

@@ -59,6 +59,14 @@ qm__engine_pause_ended(qm_engine *e)
         write_note(e, note, "no");
 }
 
+bool
+qm__pause_is_ours(const uint8_t *uuid)
+{
+    g_autofree char *note = qm__note_read(uuid, NOTE);
+
+    return note != NULL && strcmp(note, "no") != 0;
+}
+
 static bool
 is_suspended(qm_engine *e, qm_vm_state state)
 {

@@ -11,6 +11,8 @@
 #include "engine-turn.h"
 #include "firmware.h"
 #include "guest/vm-room.h"
+#include "engine-reclaim.h"
+#include "guest/vm-states.h"
 
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
@@ -50,7 +52,8 @@ waits_for_room(qm_engine *e)
 }
 
 static bool
-check_running(qm_engine *e, qm_vm_state state, bool locked, GError **error)
+check_running(qm_engine *e, const qm_state_row *row, bool locked,
+              GError **error)
 {
     if (e->record.state != QM_STATE_RUNNING) {
         if (!locked)
@@ -61,9 +64,9 @@ check_running(qm_engine *e, qm_vm_state state, bool locked, GError **error)
             qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
         return false;
     }
-    if (state == QM_VM_IO_ERROR && locked && waits_for_room(e))
+    if (row->monitor == QM_MONITOR_IO_ERROR && locked && waits_for_room(e))
         return true;
-    if (state == QM_VM_IO_ERROR) {
+    if (row->monitor == QM_MONITOR_IO_ERROR) {
         g_autofree char *why =
             qm__disks_trouble(e, qm__engine_call(e, e->t.end));
 
@@ -71,6 +74,11 @@ check_running(qm_engine *e, qm_vm_state state, bool locked, GError **error)
                     "VM %s is paused by an I/O error: %s",
                     qm_vault_get_info(e->vault)->name,
                     why != NULL ? why : "a disk failed");
+        return false;
+    }
+    if (row->monitor == QM_MONITOR_FAILED) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "VM %s is %s",
+                    qm_vault_get_info(e->vault)->name, row->name);
         return false;
     }
     /* While an action works on the VM its gates may be in any state. */
@@ -98,15 +106,12 @@ static bool
 refuse(qm_engine *e, bool probe, const qm_facts *facts, const qm_decision *d,
        GError **error)
 {
-    g_autoptr(GError) why = NULL;
-
-    if (probe && qm__engine_end_copy(e, facts, &why))
+    if (probe && qm__engine_end_copy(e, facts, NULL))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s: %s (%s, owner %s)",
+    /* BUSY: the owner's own probe may be about to find the guest gone. */
+    g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "VM %s: %s (%s, owner %s)",
                 qm_vault_get_info(e->vault)->name, d->row->why,
                 qm_state_name(e->record.state), e->record.owner.name);
-    if (why != NULL)
-        qm__engine_report(e, "copy", "not ended: %s", why->message);
     return false;
 }
 
@@ -116,7 +121,7 @@ static bool
 look(qm_engine *e, bool probe, bool *ret_running, GError **error)
 {
     bool locked = qm__engine_try_lock(e);
-    qm_vm_state state;
+    const qm_state_row *row;
     qm_facts facts;
     qm_decision d;
 
@@ -134,7 +139,8 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
         *ret_running = true;
         return true;
     }
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+    if ((locked && !qm__engine_reclaim(e, true, error)) ||
+        !qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error) ||
         !qm__engine_facts(e, &e->record, QM_EVENT_PROBE, &facts, error))
         return false;
     qm_lifecycle_decide(&e->record, QM_EVENT_PROBE, &facts, &d);
@@ -142,12 +148,12 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
         *ret_running = false;
         return refuse(e, probe, &facts, &d, error);
     }
-    if (facts.owner == QM_OWNER_SELF && state != QM_VM_NONE) {
+    if (facts.owner == QM_OWNER_SELF && row->monitor != QM_MONITOR_STOPPED) {
         *ret_running = true;
-        if (!check_running(e, state, locked, error))
+        if (!check_running(e, row, locked, error))
             return false;
         if (locked) {
-            qm__engine_note_pause(e, state);
+            qm__engine_note_pause(e, row->kind);
             qm__firmware_watch(e);
             if (e->record.state == QM_STATE_RUNNING && !e->record.suspended)
                 qm__engine_seen(e);

@@ -15,6 +15,8 @@
 #include "image/room.h"
 #include "worker.h"
 #include "engine-fingerprint.h"
+#include "engine-reclaim.h"
+#include "guest/vm-states.h"
 
 #define READY_AT_MOST  (3 * QM_S)  /* for the target to log in to the storage */
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
@@ -28,6 +30,7 @@ is_done(qm_engine *e, bool *ret_done, GError **error)
     qm_decision d;
 
     if (!qm_vault_read_record(e->vault, &e->record, error) ||
+        !qm__engine_reclaim(e, false, error) ||
         !qm__engine_facts(e, &e->record, QM_EVENT_MOVE, &facts, error))
         return false;
     qm_lifecycle_decide(&e->record, QM_EVENT_MOVE, &facts, &d);
@@ -38,6 +41,20 @@ is_done(qm_engine *e, bool *ret_done, GError **error)
                 qm_vault_get_info(e->vault)->name,
                 qm_state_name(e->record.state), d.row->why);
     return false;
+}
+
+static bool
+may_migrate(qm_engine *e, GError **error)
+{
+    const qm_state_row *row;
+
+    if (!qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error))
+        return false;
+    if (!row->migrates)
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "VM %s cannot migrate: it is %s; stop and start it instead",
+                    qm_vault_get_info(e->vault)->name, row->name);
+    return row->migrates;
 }
 
 /* Refuse before anything is touched. */
@@ -73,7 +90,8 @@ preflight(qm_engine *e, const qm_node *target, GError **error)
             qm_vault_get_url(e->vault));
         return false;
     }
-    return qm__disks_check(e, e->record.generation,
+    return may_migrate(e, error) &&
+           qm__disks_check(e, e->record.generation,
                            qm__engine_call(e, e->t.end), error) &&
            qm__sources_may_move(e, error);
 }

@@ -199,7 +199,8 @@ load_failed(qm_engine *e, qm_load *load, GError *why, GError **error)
         why = g_steal_pointer(&also);
     }
     load->fault = load->unread ? fault_of_vault(why) : qm__engine_fault(why);
-    (void) qm__engine_destroy(e, qm__engine_uuid(e), e->t.end, &ignored);
+    (void) qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER, e->t.end,
+                              &ignored);
     g_propagate_error(error, why);
     return false;
 }

@@ -12,6 +12,7 @@
 #include "base/patience.h"
 #include "base/urgent.h"
 #include "engine.h"
+#include "guest/vm-states.h"
 
 #define TARGET_FIRST QM_S /* how long a target that is taking over has */
 #define AGAIN_AFTER  (500 * QM_MS) /* a save that failed */
@@ -212,6 +213,7 @@ wake(qm_engine *e, bool again, GError **error)
 
     return qm__disks_mend(e, qm__engine_storage(e), error) &&
            qm__disks_await(e, qm__engine_storage(e), error) &&
+           qm__vm_wake(e->vm, qm__engine_call(e, e->t.end), error) &&
            qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
                             error) &&
            (state != QM_VM_PAUSED || (e->record.suspended && !again) ||

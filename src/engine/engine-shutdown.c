@@ -8,9 +8,12 @@
 #include "engine-shutdown.h"
 #include "guest/agent-reply.h"
 #include "guest/health.h"
+#include "cluster/failover.h"
+#include "stop-request.h"
 
 #define HUNG_TIME  (60 * QM_S) /* for a guest that does not answer any more */
 #define AGENT_TIME QM_S
+#define AGAIN      QM_S      /* after libvirt has failed */
 #define SLOW_RATE  100000000 /* bytes/s: what a save is thought to make */
 
 /* µs; 0: all that there are. */
@@ -38,15 +41,54 @@ ask_agent(const qm_engine *e, const uint8_t *uuid, int64_t limit)
         (void) qm__vm_agent(vm, QM_AGENT_SHUTDOWN, deadline, &reply, NULL);
 }
 
-bool
-qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, GError **error)
+typedef struct {
+    qm_engine *e;
+    bool yield;
+    unsigned rounds;
+} waiting;
+
+static bool
+keep_waiting(void *opaque, GError **error)
 {
+    waiting *w = opaque;
+    qm_engine *e = w->e;
+
+    if (++w->rounds % 3 == 0 && qm__stop_request_apply(e) &&
+        e->params.stop_action == QM_STOP_POWEROFF) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
+                    "poweroff was requested");
+        return false;
+    }
+    /* Pacemaker is asked once at first, then only after a node has left. */
+    return !w->yield ||
+           (w->rounds > 1 && qm__cluster_still_whole(e->cluster, NULL)) ||
+           qm__cluster_no_failover(qm__engine_call(e, e->t.fallback), error);
+}
+
+bool
+qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
+                   GError **error)
+{
+    waiting w = {e, yield && qm__cluster_remember(e->cluster, NULL), 0};
+    GError *why = NULL;
     int64_t time = allowed(e, uuid);
     int64_t limit =
         time > 0 ? MIN(e->t.fallback, qm__deadline_in(time)) : e->t.fallback;
 
     ask_agent(e, uuid, limit);
-    return qm__vm_shutdown(e->vm, limit, error);
+    while (!qm__vm_shutdown_while(e->vm, limit, keep_waiting, &w, &why)) {
+        if (why->code == QM_ERROR_REFUSED || why->code == QM_ERROR_CANCELLED ||
+            qm__remaining(limit) < 2 * AGAIN) {
+            g_propagate_error(error, why);
+            return false;
+        }
+        /* A libvirt that fails or hangs says nothing about the guest. */
+        g_clear_error(&why);
+        g_usleep(AGAIN);
+        (void) qm__engine_reconnect(e, uuid,
+                                    NULL); /* else the next try fails */
+    }
+    return true;
 }
 
 int64_t

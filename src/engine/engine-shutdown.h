@@ -8,9 +8,12 @@
  */
 #include "engine.h"
 
-/* Asks a guest that runs, and waits for its end; see qm__vm_shutdown().
- * TIMEOUT: its time, shutdown_timeout, is over. */
-bool qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, GError **error);
+/* Asks the guest, and waits for its end; see qm__vm_shutdown().  TIMEOUT: its
+ * time, shutdown_timeout, is over.  REFUSED: it cannot run.  CANCELLED:
+ * quickmig poweroff has overtaken it, or, with @yield, a failover waits for
+ * this stop. */
+bool qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
+                        GError **error);
 /* How long a save of so many @bytes should take.  @rate: bytes/s; 0: not
  * known. */
 int64_t qm__engine_save_time(uint64_t bytes, uint64_t rate);

@@ -12,6 +12,7 @@
 #include "engine-turn.h"
 #include "firmware.h"
 #include "engine-watermark.h"
+#include "engine-reclaim.h"
 
 #define MAX_ROUNDS 8
 
@@ -329,6 +330,7 @@ start_locked(qm_engine *e, bool migrating, GError **error)
     bool running;
 
     if (!qm_vault_read_record(e->vault, &e->record, error) ||
+        (!migrating && !qm__engine_reclaim(e, false, error)) ||
         !is_running_here(e, &running, error))
         return false;
     e->found = running;

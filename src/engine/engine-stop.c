@@ -17,6 +17,9 @@
 #include "storage/reservation.h"
 #include "engine-fingerprint.h"
 #include "engine-watermark.h"
+#include "engine-reclaim.h"
+#include "guest/vm-states.h"
+#include "stop-request.h"
 
 /* Off, disks flushed, and written so. */
 static bool
@@ -38,47 +41,48 @@ power_off(qm_engine *e, const char *cause, GError **error)
     return true;
 }
 
-/* A guest that a save left paused could not hear the request, and one whose
- * start was cut off could not write before it goes. */
+/* A guest whose start was interrupted cannot write before its gates open. */
 static bool
-ask_guest(qm_engine *e, GError **error)
-{
-    int64_t limit = e->t.fallback;
-    g_autoptr(GError) why = NULL;
-    qm_vm_state state;
-
-    qm__engine_report(e, "stop", "asking the guest to shut down");
-    if (!qm__disks_mend(e, qm__engine_call(e, limit), &why))
-        qm__engine_report(e, "stop", "%s", why->message);
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, limit), &state, error))
-        return false;
-    if (state == QM_VM_PAUSED) {
-        if (why != NULL) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
-        if (!qm__vm_resume(e->vm, qm__engine_call(e, limit), error))
-            return false;
-    }
-    return qm__engine_ask_off(e, qm__engine_uuid(e), error);
-}
-
-static bool
-shut_down(qm_engine *e, GError **error)
+ask_guest(qm_engine *e, bool yield, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
     qm__engine_end_turn(e);
-    if (e->params.stop_action != QM_STOP_POWEROFF) {
-        if (ask_guest(e, &why))
-            return power_off(e, "the guest shut down", error);
-        qm__engine_report(e, "stop",
-                          "the guest did not shut down (%s): "
-                          "powering it off",
-                          why->message);
+    qm__engine_report(e, "stop", "asking the guest to shut down");
+    if (!qm__disks_mend(e, qm__engine_call(e, e->t.fallback), &why)) {
+        qm_vm_state state;
+
+        qm__engine_report(e, "stop", "%s", why->message);
+        if (qm__vm_get_state(e->vm, qm__engine_call(e, e->t.fallback), &state,
+                             NULL) &&
+            state != QM_VM_RUNNING && state != QM_VM_NONE) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
     }
-    return qm__engine_destroy(e, qm__engine_uuid(e), e->t.end, error) &&
+    return qm__engine_ask_off(e, qm__engine_uuid(e), yield, error);
+}
+
+static bool
+force_off(qm_engine *e, qm_kill_reason reason, GError **error)
+{
+    if (e->params.stop_action == QM_STOP_POWEROFF)
+        reason = QM_KILL_REQUESTED;
+    return qm__engine_destroy(e, qm__engine_uuid(e), reason, e->t.end, error) &&
            power_off(e, "powered off", error);
+}
+
+/* The last attempt.  A guest that has failed does not hold up a failover. */
+static bool
+shut_down(qm_engine *e, qm_kill_reason or_else, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (ask_guest(e, or_else == QM_KILL_FAILED, &why))
+        return power_off(e, "the guest shut down", error);
+    qm__engine_report(e, "stop", "the guest did not shut down: %s",
+                      why->message);
+    return force_off(e, or_else, error);
 }
 
 /* As far as is known. */
@@ -186,15 +190,23 @@ has_turn(qm_engine *e)
     return false;
 }
 
+/* If libvirt does not answer now, save and shutdown are tried all the same. */
 static bool
-power_down(qm_engine *e, GError **error)
+has_crashed(qm_engine *e)
+{
+    const qm_state_row *row;
+
+    return qm__vm_get_row(e->vm, qm__engine_call(e, e->t.work), &row, NULL) &&
+           row->stop == QM_ON_STOP_POWER_OFF;
+}
+
+static bool
+save_or_shut_down(qm_engine *e, GError **error)
 {
     g_autoptr(GError) why = NULL;
     bool queues = qm__engine_need_xml(e, NULL) && qm__engine_has_queues(e);
 
-    qm__sources_settle(e);
-    if (e->params.stop_action == QM_STOP_SAVE && is_sound(e) && save_fits(e) &&
-        has_turn(e)) {
+    if (!has_crashed(e) && save_fits(e) && has_turn(e)) {
         if (save_patiently(e, &why)) {
             if (queues)
                 qm__disks_bar(e);
@@ -210,7 +222,40 @@ power_down(qm_engine *e, GError **error)
                           "down instead",
                           why->message);
     }
-    return shut_down(e, error);
+    return shut_down(e, QM_KILL_NO_STOP, error);
+}
+
+/* Pacemaker starts no failover before this stop has ended, and a guest that
+ * cannot run still has unwritten data in its memory. */
+static bool
+shut_down_or_save(qm_engine *e, bool requested, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (ask_guest(e, true, &why))
+        return power_off(e, "the guest shut down", error);
+    qm__engine_report(e, "stop", "the guest did not shut down: %s",
+                      why->message);
+    if (e->params.stop_action != QM_STOP_POWEROFF &&
+        (why->code == QM_ERROR_CANCELLED ||
+         (why->code == QM_ERROR_REFUSED && !requested)))
+        return save_or_shut_down(e, error);
+    return force_off(e, QM_KILL_NO_STOP, error);
+}
+
+static bool
+power_down(qm_engine *e, GError **error)
+{
+    bool requested = qm__stop_request_apply(e);
+
+    qm__sources_settle(e);
+    if (e->params.stop_action == QM_STOP_POWEROFF || has_crashed(e))
+        return force_off(e, QM_KILL_FAILED, error);
+    if (!is_sound(e))
+        return shut_down(e, QM_KILL_FAILED, error);
+    return e->params.stop_action == QM_STOP_SAVE
+               ? save_or_shut_down(e, error)
+               : shut_down_or_save(e, requested, error);
 }
 
 static bool
@@ -273,7 +318,8 @@ end_unknown(qm_engine *e, GError **error)
         !g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
         return true;
     qm__engine_report(e, "stop", "%s: killing it", why->message);
-    return qm__engine_destroy(e, qm__engine_uuid(e), e->t.end, error);
+    return qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_NO_STOP, e->t.end,
+                              error);
 }
 
 static bool
@@ -283,6 +329,7 @@ stop_locked(qm_engine *e, GError **error)
 
     if (!end_unknown(e, error) ||
         !qm_vault_read_record(e->vault, &e->record, error) ||
+        !qm__engine_reclaim(e, false, error) ||
         !qm__tombstone_set(qm__engine_uuid(e), e->record.image_id, error) ||
         !needs_barrier(e, &barrier, error))
         return false;
@@ -301,7 +348,9 @@ stop_without_vault(qm_engine *e, const GError *why, GError **error)
     qm_owner owner = qm_lifecycle_owner(&e->record, self, false);
 
     if (!qm__engine_started_here(e)) {
-        if (owner != QM_OWNER_SELF)
+        /* A QEMU that quickmig did not start may be the only copy. */
+        if (owner == QM_OWNER_ALIVE ||
+            (owner != QM_OWNER_SELF && qm__vm_started(qm__engine_uuid(e)) == 0))
             return qm__engine_clear(e, e->t.end, error);
         g_propagate_error(error, g_error_copy(why));
         return false;

@@ -379,6 +379,8 @@ bool qm__engine_pause_begins(qm_engine *e);
 void qm__engine_pause_ours(qm_engine *e);
 /* It runs again, or is gone. */
 void qm__engine_pause_ended(qm_engine *e);
+/* Has a save or start paused it, and not ended yet? */
+bool qm__pause_is_ours(const uint8_t *uuid);
 /* Has somebody else paused it? */
 bool qm__engine_see_pause(qm_engine *e, bool *ret_suspended, GError **error);
 /* A guest that was restored, and had been paused by somebody, is so again. */
@@ -395,9 +397,11 @@ void qm__engine_set_clock(qm_engine *e);
 /* --- parts of actions ---------------------------------------------------- */
 
 /* Destroys the domain; kills its QEMU where that hangs. */
-bool qm__engine_destroy(qm_engine *e, const uint8_t *uuid, int64_t deadline,
-                        GError **error);
-/* Destroys a domain that must not be here, and ends its gates. */
+bool
+qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+                   int64_t deadline, GError **error);
+/* Destroys a leftover, or a copy that this node does not own, and ends its
+ * gates.  qm__engine_reclaim() has ruled out a guest that is the only copy. */
 bool qm__engine_clear(qm_engine *e, int64_t deadline, GError **error);
 /* Record RUNNING is written: take the disks and boot. */
 bool qm__engine_boot(qm_engine *e, GError **error);

@@ -129,6 +129,6 @@ qm__reserved_end_stale(const uint8_t *uuid, int64_t deadline, GError **error)
         return false;
     if (qm__reserved_hold(uuid, deadline, error))
         return true;
-    (void) qm__vm_kill(uuid);
+    (void) qm__vm_kill(uuid, QM_KILL_NOT_OWNER);
     return false;
 }

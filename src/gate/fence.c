@@ -13,6 +13,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "fence.h"
+#include "base/kill.h"
 
 #ifndef SO_PEERPIDFD
 #define SO_PEERPIDFD 77 /* Linux 6.5 */
@@ -97,8 +98,7 @@ fence_process_free(fence_process *p)
 bool
 fence_kill(fence_process *p, GError **error)
 {
-    if (syscall(SYS_pidfd_send_signal, p->pidfd, SIGKILL, NULL, 0) == 0 ||
-        errno == ESRCH) {
+    if (qm__kill_qemu(p->pidfd, QM_KILL_NOT_OWNER) || errno == ESRCH) {
         p->killed = true;
         return true;
     }

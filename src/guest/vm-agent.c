@@ -41,5 +41,5 @@ qm__vm_agent(qm_vm *vm, const char *command, int64_t deadline, char **ret_reply,
     g_autofree char *in =
         g_strdup_printf("%d %s", (int) CLAMP(left, 1, 3600), command);
 
-    return qm__vm_call(vm, &op, in, deadline, ret_reply, NULL, error);
+    return qm__vm_query(vm, &op, in, deadline, ret_reply, NULL, error);
 }

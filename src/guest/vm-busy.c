@@ -128,7 +128,7 @@ qm__vm_busy(qm_vm *vm, int64_t deadline, char **ret_what, GError **error)
     static const qm__vm_op op = {"looking for jobs", run_busy, false};
 
     *ret_what = NULL;
-    return qm__vm_call(vm, &op, NULL, deadline, ret_what, NULL, error);
+    return qm__vm_query(vm, &op, NULL, deadline, ret_what, NULL, error);
 }
 
 /* One that has ended meanwhile is as good. */

@@ -19,13 +19,16 @@
 #include "base/urgent.h"
 
 #define MOMENT (250 * QM_MS) /* for a late call to come back */
+/* libvirtd serves five requests of a connection at a time. */
+#define LATE_QUERIES_MAX 3
 
 typedef struct {
     gatomicrefcount refs; /* the caller's and the worker's */
     qm_vm *vm;
     const qm__vm_op *op;
     qm__vm_args args;
-    GMutex mutex; /* for what follows */
+    unsigned *late; /* the counter of vm that it is in while it is late */
+    GMutex mutex;   /* for what follows */
     GCond ended;
     bool done;
     bool left; /* the caller has gone */
@@ -222,7 +225,7 @@ call_thread(void *data)
     c->done = true;
     if (c->left) {
         g_mutex_lock(&c->vm->mutex);
-        if (--c->vm->stuck == 0)
+        if (--*c->late == 0)
             g_cond_broadcast(&c->vm->unstuck);
         g_mutex_unlock(&c->vm->mutex);
     }
@@ -315,16 +318,17 @@ await(call *c, int64_t deadline)
     if (!done) {
         c->left = true;
         g_mutex_lock(&c->vm->mutex);
-        c->vm->stuck++;
+        ++*c->late;
         g_mutex_unlock(&c->vm->mutex);
     }
     g_mutex_unlock(&c->mutex);
     return done;
 }
 
-bool
-qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
-            char **ret_out, uint64_t *ret_number, GError **error)
+static bool
+call_until(qm_vm *vm, unsigned *late, const qm__vm_op *op, const char *in,
+           int64_t deadline, char **ret_out, uint64_t *ret_number,
+           GError **error)
 {
     call *c;
     bool ok = false;
@@ -334,6 +338,7 @@ qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
     if (qm__passed(deadline))
         return timed_out(vm, op->what, "not tried, no time is left", error);
     c = call_new(vm, op, in);
+    c->late = late;
     g_atomic_ref_count_inc(&c->refs);
     if (!qm__vm_thread(op->what, call_thread, c, error)) {
         call_unref(c);
@@ -354,4 +359,27 @@ qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
 out:
     call_unref(c);
     return ok;
+}
+
+bool
+qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
+            char **ret_out, uint64_t *ret_number, GError **error)
+{
+    return call_until(vm, &vm->stuck, op, in, deadline, ret_out, ret_number,
+                      error);
+}
+
+bool
+qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
+             char **ret_out, uint64_t *ret_number, GError **error)
+{
+    bool full;
+
+    g_mutex_lock(&vm->mutex);
+    full = vm->late_queries >= LATE_QUERIES_MAX;
+    g_mutex_unlock(&vm->mutex);
+    if (full)
+        return timed_out(vm, op->what, "earlier queries are unanswered", error);
+    return call_until(vm, &vm->late_queries, op, in, deadline, ret_out,
+                      ret_number, error);
 }

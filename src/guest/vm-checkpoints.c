@@ -50,7 +50,7 @@ qm__vm_checkpoints(qm_vm *vm, int64_t deadline, GStrv *ret, GError **error)
     static const qm__vm_op op = {"listing checkpoints", run_list, false};
     g_autofree char *text = NULL;
 
-    if (!qm__vm_call(vm, &op, NULL, deadline, &text, NULL, error))
+    if (!qm__vm_query(vm, &op, NULL, deadline, &text, NULL, error))
         return false;
     *ret = g_strsplit(text, BETWEEN, 0);
     return true;

@@ -216,5 +216,5 @@ qm__vm_free_memory(qm_vm *vm, int64_t deadline, uint64_t *ret_bytes,
                                  run_free_memory, false};
 
     return available_memory(ret_bytes) ||
-           qm__vm_call(vm, &op, NULL, deadline, NULL, ret_bytes, error);
+           qm__vm_query(vm, &op, NULL, deadline, NULL, ret_bytes, error);
 }

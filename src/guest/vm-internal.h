@@ -16,10 +16,11 @@ struct qm_vm {
     char *uri; /* NULL: qemu:///system */
     uint8_t uuid[QM_UUID_LEN];
     char uuid_text[37];
-    GMutex mutex;       /* for what follows; never held across a call */
-    virConnectPtr conn; /* NULL: none yet; one reference */
-    unsigned stuck;     /* calls that missed their deadline, still out */
-    GCond unstuck;      /* it is 0 again */
+    GMutex mutex;          /* for what follows; never held across a call */
+    virConnectPtr conn;    /* NULL: none yet; one reference */
+    unsigned stuck;        /* calls that missed their deadline, still out */
+    GCond unstuck;         /* it is 0 again */
+    unsigned late_queries; /* as stuck, of qm__vm_query() */
 };
 
 qm_vm *qm__vm_ref(qm_vm *vm);
@@ -49,6 +50,11 @@ typedef struct {
 bool
 qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
             char **ret_out, uint64_t *ret_number, GError **error);
+/* The same for what an action can do without, and what does not change the
+ * domain's state.  If it is late, other calls go ahead. */
+bool
+qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
+             char **ret_out, uint64_t *ret_number, GError **error);
 /* false + TIMEOUT when an earlier call hangs.  Gives it a moment, but not
  * beyond @deadline: it may be about to come back. */
 bool qm__vm_check_stuck(qm_vm *vm, const char *what, int64_t deadline,

@@ -260,7 +260,7 @@ clean_up(qm_vm_job *job, virConnectPtr conn, int64_t since)
     if (qm__vm_lookup(job->vm, conn, &domain, NULL) && domain != NULL &&
         virDomainGetState(domain, &state, NULL, 0) == 0 &&
         state == VIR_DOMAIN_PAUSED)
-        (void) virDomainDestroy(domain); /* else the next stop does it */
+        (void) qm__kill_domain(domain, QM_KILL_LEFTOVER); /* or the next stop */
     if (qm__vm_is_near(job->vm))
         (void) qm__vm_kill_orphans(job->vm->uuid_text, since);
 }

@@ -90,7 +90,7 @@ qm__vm_progress(qm_vm *vm, int64_t deadline, qm_vm_progress *ret_progress,
     qm_vm_progress p = {0};
     int active = 0;
 
-    if (!qm__vm_call(vm, &op, NULL, deadline, &text, NULL, error))
+    if (!qm__vm_query(vm, &op, NULL, deadline, &text, NULL, error))
         return false;
     if (sscanf(text,
                "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64
@@ -186,7 +186,7 @@ qm__vm_pause(qm_vm *vm, int64_t deadline, int64_t *ret_elapsed,
     g_autoptr(GError) ignored = NULL;
     g_autofree char *text = NULL;
 
-    return qm__vm_call(vm, &op, NULL, deadline, &text, NULL, &ignored) &&
+    return qm__vm_query(vm, &op, NULL, deadline, &text, NULL, &ignored) &&
            sscanf(text, "%" SCNi64 " %" SCNi64, ret_elapsed, ret_downtime) ==
                2 &&
            *ret_downtime > 0;
@@ -256,14 +256,14 @@ qm__vm_check_live(qm_vm *vm, bool emulated, int64_t deadline, char **ret_why,
     *ret_why = NULL;
     if (!emulated)
         return true;
-    if (!qm__vm_call(vm, &ask, "{\"execute\":\"query-version\"}", deadline,
-                     &about, NULL, error))
+    if (!qm__vm_query(vm, &ask, "{\"execute\":\"query-version\"}", deadline,
+                      &about, NULL, error))
         return false;
     version = qm__vm_version(about);
     if (version >= FIXED_VERSION)
         return true;
-    if (!qm__vm_call(vm, &ask, "{\"execute\":\"query-memory-size-summary\"}",
-                     deadline, &reply, NULL, error))
+    if (!qm__vm_query(vm, &ask, "{\"execute\":\"query-memory-size-summary\"}",
+                      deadline, &reply, NULL, error))
         return false;
     size = base_memory(reply);
     if (size == 0 || size % BITMAP_UNIT == 0)

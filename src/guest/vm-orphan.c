@@ -200,6 +200,19 @@ qm__vm_process(const char *uuid_text, pid_t *ret_pid, GError **error)
     return true;
 }
 
+int64_t
+qm__vm_started(const uint8_t *uuid)
+{
+    char text[UUID_STR_LEN], number[16];
+    pid_t pid;
+
+    uuid_unparse_lower(uuid, text);
+    if (!qm__vm_process(text, &pid, NULL) || pid == 0)
+        return 0;
+    g_snprintf(number, sizeof number, "%d", (int) pid);
+    return g_get_real_time() - (qm__boottime() - started(number));
+}
+
 int
 qm__vm_watch_process(const uint8_t *uuid)
 {
@@ -221,7 +234,8 @@ qm__vm_watch_process(const uint8_t *uuid)
 
 /* @since: 0: whenever it was started, and whatever it does. */
 static bool
-kill_if(const char *pid, const char *uuid_text, int64_t since)
+kill_if(const char *pid, const char *uuid_text, int64_t since,
+        qm_kill_reason reason)
 {
     const int64_t tick = QM_S / 100 + 1; /* start times are cut to ticks */
     int fd = (int) syscall(SYS_pidfd_open, atoi(pid), 0);
@@ -233,7 +247,7 @@ kill_if(const char *pid, const char *uuid_text, int64_t since)
     /* The pidfd is open: the number cannot have gone to another process. */
     killed = is_qemu(pid, uuid_text, since != 0) && is_near(pid) &&
              (since == 0 || started(pid) >= since - tick) &&
-             syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0) == 0;
+             qm__kill_qemu(fd, reason);
     if (killed)
         (void) poll(&p, 1, (int) (GONE_IN / QM_MS)); /* gone, or will be */
     (void) close(fd);
@@ -241,7 +255,7 @@ kill_if(const char *pid, const char *uuid_text, int64_t since)
 }
 
 static unsigned
-kill_all(const char *uuid_text, int64_t since)
+kill_all(const char *uuid_text, int64_t since, qm_kill_reason reason)
 {
     g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
     const char *name;
@@ -249,21 +263,21 @@ kill_all(const char *uuid_text, int64_t since)
 
     while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
         if (g_ascii_isdigit(name[0]))
-            killed += kill_if(name, uuid_text, since);
+            killed += kill_if(name, uuid_text, since, reason);
     return killed;
 }
 
 unsigned
 qm__vm_kill_orphans(const char *uuid_text, int64_t since)
 {
-    return kill_all(uuid_text, MAX(since, 1));
+    return kill_all(uuid_text, MAX(since, 1), QM_KILL_LEFTOVER);
 }
 
 unsigned
-qm__vm_kill(const uint8_t *uuid)
+qm__vm_kill(const uint8_t *uuid, qm_kill_reason reason)
 {
     char text[UUID_STR_LEN];
 
     uuid_unparse_lower(uuid, text);
-    return kill_all(text, 0);
+    return kill_all(text, 0, reason);
 }

@@ -45,5 +45,5 @@ qm__vm_no_room(qm_vm *vm, int64_t deadline, char **ret_disks, GError **error)
     static const qm__vm_op op = {"asking for its disks' errors", run_no_room,
                                  false};
 
-    return qm__vm_call(vm, &op, NULL, deadline, ret_disks, NULL, error);
+    return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);
 }

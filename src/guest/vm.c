@@ -14,6 +14,7 @@
 #include <libvirt/virterror.h>
 #include "vm-tpm.h"
 #include "base/timeouts.h"
+#include "vm-states.h"
 
 #define LOOK_AGAIN (20 * QM_MS) /* while waiting for a domain to end */
 #define ASK_AGAIN  (2 * QM_S)   /* a booting guest misses power buttons */
@@ -21,6 +22,7 @@
     (100 * QM_MS) /* no call is begun with less left: one                      \
                     that is late blocks the fallback */
 #define CLOSE_AT_MOST QM_S
+#define RESUME_TRIES  2 /* of a guest that is to shut down */
 /* How often libvirt and the processes may contradict each other: a QEMU comes
  * and goes a little before or after its domain. */
 #define LOOKS_MAX     100
@@ -40,58 +42,27 @@ qm__vm_lookup(qm_vm *vm, virConnectPtr conn, virDomainPtr *ret_domain,
     return true;
 }
 
-static bool
-to_state(const qm_vm *vm, int state, int reason, qm_vm_state *ret_state,
-         GError **error)
-{
-    switch (state) {
-    case VIR_DOMAIN_RUNNING:
-    case VIR_DOMAIN_BLOCKED:
-    case VIR_DOMAIN_PMSUSPENDED: /* the guest sleeps by its own will */
-        *ret_state = QM_VM_RUNNING;
-        return true;
-    case VIR_DOMAIN_PAUSED:
-        *ret_state = reason == VIR_DOMAIN_PAUSED_IOERROR ? QM_VM_IO_ERROR
-                     : reason == VIR_DOMAIN_PAUSED_SHUTTING_DOWN ||
-                             reason == VIR_DOMAIN_PAUSED_CRASHED
-                         ? QM_VM_ENDING
-                         : QM_VM_PAUSED;
-        return true;
-    case VIR_DOMAIN_SHUTDOWN:
-    case VIR_DOMAIN_CRASHED:
-        *ret_state = QM_VM_ENDING;
-        return true;
-    case VIR_DOMAIN_SHUTOFF:
-        *ret_state = QM_VM_NONE;
-        return true;
-    default:
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "domain %s: libvirt reports the unknown state %d",
-                    vm->uuid_text, state);
-        return false;
-    }
-}
-
 /* What libvirt says. */
 static bool
-ask_libvirt(qm_vm *vm, virConnectPtr conn, qm_vm_state *ret_state,
+ask_libvirt(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
             GError **error)
 {
     g_autoptr(virDomain) domain = NULL;
-    int state, reason;
+    int state = VIR_DOMAIN_SHUTOFF, reason = 0;
 
     if (!qm__vm_lookup(vm, conn, &domain, error))
         return false;
-    if (domain == NULL) {
-        *ret_state = QM_VM_NONE;
-        return true;
+    if (domain != NULL && virDomainGetState(domain, &state, &reason, 0) != 0) {
+        if (virGetLastErrorCode() != VIR_ERR_NO_DOMAIN)
+            return qm__vm_failed(vm, "asking for its state", error);
+        state = VIR_DOMAIN_SHUTOFF;
     }
-    if (virDomainGetState(domain, &state, &reason, 0) == 0)
-        return to_state(vm, state, reason, ret_state, error);
-    if (virGetLastErrorCode() != VIR_ERR_NO_DOMAIN)
-        return qm__vm_failed(vm, "asking for its state", error);
-    *ret_state = QM_VM_NONE;
-    return true;
+    *ret_row = qm__state_row(state, reason);
+    if (*ret_row == NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "domain %s: libvirt reports the unknown state %d",
+                    vm->uuid_text, state);
+    return *ret_row != NULL;
 }
 
 bool
@@ -100,18 +71,18 @@ qm__vm_is_near(const qm_vm *vm)
     return vm->uri == NULL || strstr(vm->uri, ":///") != NULL;
 }
 
-bool
-qm__vm_look(qm_vm *vm, virConnectPtr conn, qm_vm_state *ret_state,
-            GError **error)
+static bool
+find_row(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
+         GError **error)
 {
     pid_t pid = 0;
 
     for (int i = 0; i < LOOKS_MAX; i++) {
         if (i > 0)
             g_usleep(BETWEEN_LOOKS);
-        if (!ask_libvirt(vm, conn, ret_state, error))
+        if (!ask_libvirt(vm, conn, ret_row, error))
             return false;
-        if (*ret_state != QM_VM_NONE || !qm__vm_is_near(vm))
+        if ((*ret_row)->kind != QM_VM_NONE || !qm__vm_is_near(vm))
             return true;
         if (!qm__vm_process(vm->uuid_text, &pid, error))
             return false;
@@ -123,6 +94,18 @@ qm__vm_look(qm_vm *vm, virConnectPtr conn, qm_vm_state *ret_state,
                 "know it (its log says why); only stopping the VM ends it",
                 vm->uuid_text, (int) pid);
     return false;
+}
+
+bool
+qm__vm_look(qm_vm *vm, virConnectPtr conn, qm_vm_state *ret_state,
+            GError **error)
+{
+    const qm_state_row *row;
+
+    if (!find_row(vm, conn, &row, error))
+        return false;
+    *ret_state = row->kind;
+    return true;
 }
 
 virDomainPtr
@@ -159,11 +142,11 @@ run_close(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 static bool
 run_get_state(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    qm_vm_state state;
+    const qm_state_row *row;
 
-    if (!qm__vm_look(vm, conn, &state, error))
+    if (!find_row(vm, conn, &row, error))
         return false;
-    args->number = state;
+    args->number = (uintptr_t) row;
     return true;
 }
 
@@ -209,6 +192,15 @@ run_resume(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
            qm__vm_failed(vm, "resuming it", error);
 }
 
+static bool
+run_wake(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "waking it", error);
+
+    return domain != NULL && (virDomainPMWakeup(domain, 0) == 0 ||
+                              qm__vm_failed(vm, "waking it", error));
+}
+
 /* libvirtd 9.0 crashes where a domain is destroyed while it is still finishing
  * its restore, whoever began that.  Suspending a paused domain does nothing to
  * it, but waits for its turn. */
@@ -225,6 +217,7 @@ let_restore_end(virDomainPtr domain)
 static bool
 run_destroy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
+    qm_kill_reason reason = (qm_kill_reason) g_ascii_digit_value(args->in[0]);
     g_autoptr(virDomain) domain = NULL;
     int code;
 
@@ -233,8 +226,8 @@ run_destroy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (domain != NULL) {
         let_restore_end(domain);
         (void) qm__vm_tpm_hold(conn, domain);
-        code =
-            virDomainDestroy(domain) == 0 ? VIR_ERR_OK : virGetLastErrorCode();
+        code = qm__kill_domain(domain, reason) ? VIR_ERR_OK
+                                               : virGetLastErrorCode();
         if (code != VIR_ERR_OK && code != VIR_ERR_NO_DOMAIN &&
             code != VIR_ERR_OPERATION_INVALID) /* not active (any more) */
             return qm__vm_failed(vm, "destroying it", error);
@@ -243,7 +236,7 @@ run_destroy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
             return true;
     }
     if (qm__vm_is_near(vm))
-        (void) qm__vm_kill(vm->uuid); /* whoever waits sees if one is left */
+        (void) qm__vm_kill(vm->uuid, reason); /* the caller checks */
     return true;
 }
 
@@ -287,6 +280,7 @@ static const qm__vm_op op_create_paused = {"starting it", run_create_paused,
                                            true};
 static const qm__vm_op op_suspend = {"suspending it", run_suspend, false};
 static const qm__vm_op op_resume = {"resuming it", run_resume, false};
+static const qm__vm_op op_wake = {"waking it", run_wake, true};
 static const qm__vm_op op_destroy = {"destroying it", run_destroy, false};
 static const qm__vm_op op_shutdown = {"asking it to shut down", run_shutdown,
                                       false};
@@ -341,15 +335,44 @@ qm__vm_close(qm_vm *vm)
 }
 
 bool
+qm__vm_get_row(qm_vm *vm, int64_t deadline, const qm_state_row **ret_row,
+               GError **error)
+{
+    uint64_t row;
+
+    if (!qm__vm_call(vm, &op_get_state, NULL, deadline, NULL, &row, error))
+        return false;
+    *ret_row = (const qm_state_row *) (uintptr_t) row;
+    return true;
+}
+
+bool
 qm__vm_get_state(qm_vm *vm, int64_t deadline, qm_vm_state *ret_state,
                  GError **error)
 {
-    uint64_t state;
+    const qm_state_row *row;
 
-    if (!qm__vm_call(vm, &op_get_state, NULL, deadline, NULL, &state, error))
+    if (!qm__vm_get_row(vm, deadline, &row, error))
         return false;
-    *ret_state = (qm_vm_state) state;
+    *ret_state = row->kind;
     return true;
+}
+
+bool
+qm__vm_wake(qm_vm *vm, int64_t deadline, GError **error)
+{
+    const qm_state_row *row;
+
+    for (bool asked = false; qm__vm_get_row(vm, deadline, &row, error);
+         asked = true) {
+        if (row->stop != QM_ON_STOP_WAKE)
+            return true;
+        if (!asked &&
+            !qm__vm_call(vm, &op_wake, NULL, deadline, NULL, NULL, error))
+            break;
+        g_usleep(LOOK_AGAIN);
+    }
+    return false;
 }
 
 bool
@@ -390,11 +413,13 @@ wait_gone(qm_vm *vm, int64_t until, int64_t deadline, bool *ret_gone,
 }
 
 bool
-qm__vm_destroy(qm_vm *vm, int64_t deadline, GError **error)
+qm__vm_destroy(qm_vm *vm, qm_kill_reason reason, int64_t deadline,
+               GError **error)
 {
+    const char digit[] = {(char) ('0' + reason), '\0'};
     bool gone;
 
-    if (!qm__vm_call(vm, &op_destroy, NULL, deadline, NULL, NULL, error) ||
+    if (!qm__vm_call(vm, &op_destroy, digit, deadline, NULL, NULL, error) ||
         !wait_gone(vm, deadline - ONE_CALL, deadline, &gone, error))
         return false;
     if (!gone)
@@ -404,18 +429,53 @@ qm__vm_destroy(qm_vm *vm, int64_t deadline, GError **error)
     return gone;
 }
 
+/* Only a guest that runs can shut down.  @tries: in a row, to make it. */
+static bool
+make_it_run(qm_vm *vm, int64_t deadline, unsigned *tries, GError **error)
+{
+    const qm_state_row *row;
+
+    if (!qm__vm_get_row(vm, deadline, &row, error))
+        return false;
+    if (row->stop == QM_ON_STOP_NORMAL || row->stop == QM_ON_STOP_NOTHING) {
+        *tries = 0;
+        return true;
+    }
+    if (row->stop == QM_ON_STOP_POWER_OFF || ++*tries > RESUME_TRIES) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "domain %s cannot shut down: it is %s", vm->uuid_text,
+                    row->name);
+        return false;
+    }
+    /* The next round shows whether it has worked. */
+    (void) qm__vm_call(vm, row->stop == QM_ON_STOP_WAKE ? &op_wake : &op_resume,
+                       NULL, deadline, NULL, NULL, NULL);
+    return true;
+}
+
 bool
 qm__vm_shutdown(qm_vm *vm, int64_t deadline, GError **error)
 {
+    return qm__vm_shutdown_while(vm, deadline, NULL, NULL, error);
+}
+
+bool
+qm__vm_shutdown_while(qm_vm *vm, int64_t deadline,
+                      bool (*keep_waiting)(void *, GError **), void *opaque,
+                      GError **error)
+{
+    unsigned tries = 0;
     uint64_t holds;
     bool gone = false, held = false;
 
     while (!gone && qm__remaining(deadline) > ONE_CALL) {
         int64_t until = MIN(qm__deadline_in(ASK_AGAIN), deadline - ONE_CALL);
 
-        if (!qm__vm_call(vm, &op_shutdown, NULL, deadline, NULL, &holds,
+        if (!make_it_run(vm, deadline, &tries, error) ||
+            !qm__vm_call(vm, &op_shutdown, NULL, deadline, NULL, &holds,
                          error) ||
-            !wait_gone(vm, until, deadline, &gone, error))
+            !wait_gone(vm, until, deadline, &gone, error) ||
+            (!gone && keep_waiting != NULL && !keep_waiting(opaque, error)))
             return false;
         held |= holds != 0;
     }

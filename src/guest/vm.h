@@ -9,7 +9,8 @@
  * long as it is out, every other call fails with TIMEOUT within 250 ms, so
  * that a hung libvirtd is an error within the action's time, never a hang.  A
  * call that libvirtd had received by then may still take effect later: look
- * before you decide.
+ * before you decide.  Optional queries (guest agent, statistics) that come back
+ * late do not hold up other calls.
  *
  * Errors: NOT_FOUND (no such domain), TIMEOUT (see above), BUSY (the domain is
  * locked by another libvirt job), INVALID (libvirt refuses the XML),
@@ -19,6 +20,7 @@
 #include <sys/types.h>
 #include <quickmig/error.h>
 #include <quickmig/record.h>
+#include "base/kill.h"
 
 typedef struct qm_vm qm_vm;
 
@@ -46,11 +48,14 @@ bool qm__vm_suspend(qm_vm *vm, int64_t deadline, GError **error);
 bool qm__vm_resume(qm_vm *vm, int64_t deadline, GError **error);
 /* Destroys, also a QEMU that libvirt does not know, and waits until it is
  * gone.  No domain: true. */
-bool qm__vm_destroy(qm_vm *vm, int64_t deadline, GError **error);
+bool qm__vm_destroy(qm_vm *vm, qm_kill_reason reason, int64_t deadline,
+                    GError **error);
 /* The last resort when that hangs: SIGKILL to every QEMU of this VM, as its
  * command line tells.  Returns how many there were.  libvirt has to be asked
  * all the same, afterwards. */
-unsigned qm__vm_kill(const uint8_t *uuid);
+unsigned qm__vm_kill(const uint8_t *uuid, qm_kill_reason reason);
+/* When its QEMU on this host started, µs since 1970; 0: none is found. */
+int64_t qm__vm_started(const uint8_t *uuid);
 /* A pidfd of this VM's QEMU on this host: readable when it has ended, closed by
  * the caller.  -1: none is found. */
 int qm__vm_watch_process(const uint8_t *uuid);
@@ -63,8 +68,13 @@ bool qm__vm_processes(GArray **ret_uuids, GError **error);
 bool qm__vm_agent(qm_vm *vm, const char *command, int64_t deadline,
                   char **ret_reply, GError **error);
 /* Asks the guest to shut down, repeats the request, waits until it is off.
- * TIMEOUT when it did not obey. */
+ * A paused or sleeping guest is resumed first.  TIMEOUT when it did not obey;
+ * REFUSED, within seconds, when it cannot run. */
 bool qm__vm_shutdown(qm_vm *vm, int64_t deadline, GError **error);
+/* The same, but asks @keep_waiting every 2 s, and ends with its error. */
+bool qm__vm_shutdown_while(qm_vm *vm, int64_t deadline,
+                           bool (*keep_waiting)(void *, GError **),
+                           void *opaque, GError **error);
 
 /* --- save and restore through a FIFO, in the background --- */
 

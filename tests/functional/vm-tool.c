@@ -98,7 +98,7 @@ do_speed(step *s, GError **error)
 static bool
 do_destroy(step *s, GError **error)
 {
-    return qm__vm_destroy(s->vm, s->deadline, error);
+    return qm__vm_destroy(s->vm, QM_KILL_REQUESTED, s->deadline, error);
 }
 
 static bool

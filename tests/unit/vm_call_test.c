@@ -63,9 +63,9 @@ test_life(void **state)
     check_state(vm, QM_VM_PAUSED);
     CHECK_OK(qm__vm_resume(vm, late(), &err));
     check_state(vm, QM_VM_RUNNING);
-    CHECK_OK(qm__vm_destroy(vm, late(), &err));
+    CHECK_OK(qm__vm_destroy(vm, QM_KILL_REQUESTED, late(), &err));
     check_state(vm, QM_VM_NONE); /* defined, but not active */
-    CHECK_OK(qm__vm_destroy(vm, late(), &err));
+    CHECK_OK(qm__vm_destroy(vm, QM_KILL_REQUESTED, late(), &err));
 }
 
 static void
@@ -75,7 +75,7 @@ test_no_domain(void **state)
     qm_vm_job *job = NULL;
 
     check_state(vm, QM_VM_NONE);
-    CHECK_OK(qm__vm_destroy(vm, late(), &err));
+    CHECK_OK(qm__vm_destroy(vm, QM_KILL_REQUESTED, late(), &err));
     CHECK_OK(qm__vm_shutdown(vm, late(), &err));
     CHECK_FAILS(qm__vm_suspend(vm, late(), &err), QM_ERROR_NOT_FOUND);
     CHECK_FAILS(qm__vm_resume(vm, late(), &err), QM_ERROR_NOT_FOUND);

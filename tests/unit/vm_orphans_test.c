@@ -112,11 +112,11 @@ test_last_resort(void **state)
     loader = start(OURS, "-incoming");
     other = start(OTHERS, "-incoming");
     running = start(OURS, "-daemonize");
-    assert_int_equal(qm__vm_kill(uuid), 2);
+    assert_int_equal(qm__vm_kill(uuid, QM_KILL_REQUESTED), 2);
     assert_false(is_alive(loader));
     assert_false(is_alive(running));
     assert_true(is_alive(other));
-    assert_int_equal(qm__vm_kill(uuid), 0);
+    assert_int_equal(qm__vm_kill(uuid, QM_KILL_REQUESTED), 0);
     end(other);
 }
 
@@ -138,7 +138,7 @@ test_forgotten(void **state)
     CHECK_FAILS(qm__vm_get_state(vm, late, &now, &err), QM_ERROR_MISMATCH);
     assert_int_equal(now, QM_VM_ENDING);
     assert_true(is_alive(qemu));
-    CHECK_OK(qm__vm_destroy(vm, late, &err));
+    CHECK_OK(qm__vm_destroy(vm, QM_KILL_REQUESTED, late, &err));
     assert_false(is_alive(qemu));
     CHECK_OK(qm__vm_get_state(vm, late, &now, &err));
     assert_int_equal(now, QM_VM_NONE);

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_ENGINE_RECLAIM_H
+#define QM_ENGINE_RECLAIM_H
+
+/*
+ * A guest that runs on this node although the record does not say so.
+ */
+#include "engine.h"
+
+/* With the VM's lock, after e->record was read: if that guest is the only
+ * copy, the record becomes RUNNING on this node.  The guest is not touched.
+ * @monitor: REFUSED instead, while its resource is not managed. */
+bool qm__engine_reclaim(qm_engine *e, bool monitor, GError **error);
+
+#endif
