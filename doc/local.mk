@@ -25,6 +25,7 @@ dist_doc_DATA = \
 	doc/crash-report.md \
 	doc/faults.md \
 	doc/from-virtualdomain.md \
+	doc/guest-states.md \
 	doc/limits.md \
 	doc/metrics.md \
 	doc/model.md \

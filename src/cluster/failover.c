@@ -12,12 +12,15 @@ qm__cluster_no_failover(int64_t deadline, GError **error)
                                        "--output-as=xml", NULL};
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *text = NULL;
-    xmlNode *node = NULL;
+    xmlNode *dc, *node = NULL;
     int code;
 
     if (!qm__spawn(argv, deadline, &code, &text, NULL, NULL) || code != 0 ||
         !qm__walk_parse(text, "the cluster's state", &doc, NULL))
         return true;
+    dc = qm__cib_next(xmlDocGetRootElement(doc), NULL, "current_dc");
+    if (dc != NULL && qm__walk_has(dc, "with_quorum", "false"))
+        return true; /* this partition recovers nothing */
     while ((node = qm__cib_next_host(xmlDocGetRootElement(doc), node)) !=
            NULL) {
         g_autofree char *name = qm__walk_get(node, "name");

@@ -14,6 +14,7 @@
 #include "guest/agent-reply.h"
 #include "engine-busy.h"
 #include "guest/health.h"
+#include "guest/vm-states.h"
 
 #define LOOK_AGAIN (100 * QM_MS) /* whether the command has ended */
 
@@ -70,12 +71,12 @@ static bool
 is_undisturbed(qm_engine *e, uint64_t generation)
 {
     g_autoptr(GError) ignored = NULL;
-    qm_vm_state state;
+    const qm_state_row *row;
 
     return qm__engine_try_lock(e) &&
-           qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
-                            &ignored) &&
-           state == QM_VM_RUNNING &&
+           qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row,
+                          &ignored) &&
+           row->kind == QM_VM_RUNNING && row->stop != QM_ON_STOP_WAKE &&
            qm_vault_read_record(e->vault, &e->record, &ignored) &&
            e->record.state == QM_STATE_RUNNING &&
            e->record.generation == generation;

@@ -655,3 +655,7 @@ tests_unit_disk_fingerprint_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/ownership_test
 TESTS += tests/unit/ownership_test
 tests_unit_ownership_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/vm_states_test
+TESTS += tests/unit/vm_states_test
+tests_unit_vm_states_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

@@ -167,6 +167,17 @@ answer_freeze(const char *command, char *reply, size_t size)
     return true;
 }
 
+/* Returns after the wake-up. */
+static void
+suspend_to_ram(void)
+{
+    int fd = open("/sys/power/state", O_WRONLY | O_CLOEXEC);
+
+    if (write(fd, "mem", 3) != 3)
+        guest_print("AGENT cannot suspend\n");
+    (void) close(fd);
+}
+
 static void
 answer(int fd, const char *line)
 {
@@ -177,6 +188,10 @@ answer(int fd, const char *line)
     get(line, "execute", command, sizeof command);
     if (strcmp(command, "guest-shutdown") == 0) { /* qemu-ga is silent, too */
         guest_print("AGENT guest-shutdown\n");
+        return;
+    }
+    if (strcmp(command, "guest-suspend-ram") == 0) {
+        suspend_to_ram();
         return;
     }
     get(line, "id", number, sizeof number);

@@ -1,0 +1,81 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# shares: a cluster of three nodes
+# timeout: 600
+#
+# The only running copy of a VM is adopted when its record does not expect it.
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+
+qemu_pid() {
+    on "$HERE" pgrep -f 'guest=[w]eb,'
+}
+
+# The same QEMU, owned by its node; it can move on, and has a gate afterwards.
+adopted() { # PID
+    local other=n1
+    cluster_idle
+    [[ $(qemu_pid) == "$1" ]] || die "the guest was stopped"
+    [[ $(vm_record web cause) == adopted:* ]] || die "$(vm_record web cause)"
+    [[ $HERE != n1 ]] || other=n2
+    vm_move web "$other"
+    HERE=$other
+    vm_same_boot web
+    [[ $(on "$HERE" virsh dumpxml web) == */quickmig/gate/* ]] || die "no gate"
+}
+
+older_cib() {
+    local pid
+    say "--- unprotect, then a CIB that still has the VM"
+    on n1 cibadmin --query --scope resources >"$QM_LAB_DIR/resources.xml"
+    on "$HERE" quickmig unprotect web
+    cluster_idle
+    pid=$(qemu_pid)
+    on "$HERE" virsh -q undefine web
+    on n1 cibadmin --replace --scope resources -x "$QM_LAB_DIR/resources.xml"
+    adopted "$pid"
+}
+
+older_vault() { # COPY
+    local pid
+    say "--- the vault is rolled back to '$1' under the guest"
+    pid=$(qemu_pid)
+    rm -r "$VAULT"
+    cp -a "$VAULT.$1" "$VAULT.new"
+    mv "$VAULT.new" "$VAULT"
+    agent "$HERE" web monitor || die "the monitor fails"
+    adopted "$pid"
+}
+
+started_by_hand() {
+    local pid
+    say "--- started with virsh while the cluster has it saved"
+    on n1 quickmig stop web
+    cp -a "$VAULT" "$VAULT.saved"
+    on "$HERE" virsh -q create --paused "$QM_LAB_DIR/web.xml"
+    pid=$(qemu_pid)
+    agent "$HERE" web monitor || die "the probe fails"
+    on "$HERE" virsh -q resume web
+    vm_other_boot web
+    vm_remember web
+    on n1 crm_resource --move -r web -N "$HERE"
+    vm_start web
+    adopted "$pid"
+    older_vault saved
+}
+
+cluster_up 3
+VAULT=$QM_LAB_DIR/shared/web
+vm_create web dir --
+cp -a "$VAULT" "$VAULT.off"
+vm_start web
+vm_remember web
+HERE=$(vm_node web)
+cp -a "$VAULT" "$VAULT.running"
+older_cib
+older_vault running
+with_all older_vault off
+with_all started_by_hand
+say "ok"
