@@ -1,18 +1,17 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 900
-# all: it builds an earlier version, and moves VMs for minutes
+# timeout: 1500
 #
-# A cluster is upgraded from the first version, node after node, under VMs that run,
-# are saved, and move at that very moment; then it goes back.  VMs move both ways
-# between old and new nodes, saved ones start on either, each vault opens on all,
-# and a dead node's VM is booted by the other version.
+# Rolling upgrades from each earlier release.  VMs migrate both ways between old and
+# new nodes, saved VMs resume on either, every node reads every vault, and a failed
+# node's VMs boot on the other version.  With --all, three nodes are also upgraded
+# and downgraded one by one, in the middle of migrations.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
-unset QM_DISK_PROTOCOL # which that version does not know: vhost-old has it
-FIRST=eb2596c
+unset QM_DISK_PROTOCOL # which eb2596c does not know: vhost-old has it
+RELEASES=(eb2596c efcbd89)
 SECRET=5ca1ab1e-0000-4000-8000-00000000beef
 
 # With all that a package has.
@@ -33,8 +32,8 @@ XML
 # Each version has its own look at what the other one wrote.
 vaults_open() {
     local vm node state seen
-    for vm in vm1 vm2 vm3; do
-        state=$(vm_record $vm state)
+    for vm in "${!VM_VAULT[@]}"; do
+        state=$(vm_record "$vm" state)
         for node in $NODES; do
             seen=$(on "$node" quickmig status --json --vault "${VM_VAULT[$vm]}" |
                 jq -r '.vms[0].state')
@@ -62,7 +61,7 @@ travels_ahead() { # VM NODE...
     for node in "${@:2}"; do
         from=$(vm_node "$vm")
         say "$vm: quickmig move $from -> $node"
-        on n3 quickmig move "$vm" "$node" || die "quickmig move $vm $node"
+        on "${NODES##* }" quickmig move "$vm" "$node" || die "quickmig move $vm $node"
         vm_wait_node "$vm" "$node"
         vm_same_boot "$vm"
     done
@@ -91,7 +90,7 @@ upgraded_in_a_move() { # VM TO NODE DESTDIR
 }
 
 version_of() { # DESTDIR
-    [[ $1 == "$OLD" ]] && echo "$FIRST" || echo "today's version"
+    [[ $1 == "$OLD" ]] && echo "$RELEASE" || echo "today's version"
 }
 
 # Its files are these, and quickmigd runs.
@@ -142,45 +141,88 @@ dies() { # NODE DESTDIR VM...
     runs_version "$1" "$2"
 }
 
-OLD=$("$QM_SRC/tests/cluster/old-version" "$FIRST") || exit
+select_release() { # COMMIT
+    RELEASE=$1
+    OLD=$("$QM_SRC/tests/cluster/old-version" "$1") || exit
+}
+
+old_cluster_up() { # NODES
+    local node
+    QM_DEST=$OLD cluster_up "$1"
+    node_daemons_up
+    for node in $NODES; do set_secret "$node"; done
+    VAULT_SIZE=1G vm_create vm1 lun -- --ip 10.77.0.101 --live-safe
+    vm_create vm2 dir image_secret="$SECRET" -- --ip 10.77.0.102
+}
+
+start_all_on_n1() {
+    local vm
+    for vm in "${!VM_VAULT[@]}"; do
+        on n1 crm_resource --move -r "$vm" -N n1 --force
+        vm_start "$vm"
+        vm_remember "$vm"
+        on n1 crm_resource --clear -r "$vm"
+    done
+}
+
+# n2 is new, while n1 goes through the releases.  What the new version stored with
+# one saved state must not make it reject the next, saved by an old version.
+mixed_pair() (
+    local release
+    select_release "${RELEASES[0]}"
+    old_cluster_up 2
+    start_all_on_n1
+    gets n2 "$NEW"
+    for release in "${RELEASES[@]}"; do
+        select_release "$release"
+        [[ $release == "${RELEASES[0]}" ]] || gets n1 "$OLD"
+        travels_ahead vm1 n2 n1
+        saved vm2
+        restored_on vm2 n2
+        saved vm2
+        vaults_open
+        restored_on vm2 n1
+    done
+    dies n1 "$NEW" vm1 vm2
+)
+
+up_and_down() ( # COMMIT
+    select_release "$1"
+    old_cluster_up 3
+    vm_create vm3 lun mode=quick -- --ip 10.77.0.103
+    start_all_on_n1
+    saved vm2
+
+    say "--- up"
+    upgraded_in_a_move vm3 n3 n3 "$NEW"
+    vaults_open
+    travels vm1 n3 n2
+    travels_ahead vm1 n3 n1
+    restored_on vm2 n3
+    saved vm2
+    restored_on vm2 n2
+    travels vm3 n2
+    upgraded_in_a_move vm3 n1 n2 "$NEW"
+    dies n1 "$NEW" vm1 vm3
+    saved vm2
+    vaults_open
+
+    say "--- down"
+    gets n1 "$OLD"
+    vaults_open
+    restored_on vm2 n1
+    travels vm1 n1
+    travels vm3 n3
+    upgraded_in_a_move vm3 n2 n2 "$OLD"
+    saved vm3
+    gets n3 "$OLD"
+    restored_on vm3 n3
+    vaults_open
+)
+
 NEW=$(new_version)
-QM_DEST=$OLD cluster_up 3
-node_daemons_up
-for node in $NODES; do set_secret "$node"; done
-VAULT_SIZE=1G vm_create vm1 lun -- --ip 10.77.0.101 --live-safe
-vm_create vm2 dir image_secret="$SECRET" -- --ip 10.77.0.102
-vm_create vm3 lun mode=quick -- --ip 10.77.0.103
-for vm in vm1 vm2 vm3; do
-    on n1 crm_resource --move -r $vm -N n1 --force
-    vm_start $vm
-    vm_remember $vm
-    on n1 crm_resource --clear -r $vm
-done
-saved vm2
-
-say "--- up"
-upgraded_in_a_move vm3 n3 n3 "$NEW"
-vaults_open
-travels vm1 n3 n2
-travels_ahead vm1 n3 n1
-restored_on vm2 n3
-saved vm2
-restored_on vm2 n2
-travels vm3 n2
-upgraded_in_a_move vm3 n1 n2 "$NEW"
-dies n1 "$NEW" vm1 vm3
-saved vm2
-vaults_open
-
-say "--- down"
-gets n1 "$OLD"
-vaults_open
-restored_on vm2 n1
-travels vm1 n1
-travels vm3 n3
-upgraded_in_a_move vm3 n2 n2 "$OLD"
-saved vm3
-gets n3 "$OLD"
-restored_on vm3 n3
-vaults_open
+for release in "${RELEASES[@]}"; do select_release "$release"; done # builds them
+mixed_pair
+for release in "${RELEASES[@]}"; do with_all up_and_down "$release"; done
+echo "shown: upgrade: VMs keep their memory to and from nodes of ${RELEASES[*]}"
 say "ok"
