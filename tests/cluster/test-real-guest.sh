@@ -1,0 +1,186 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 1500
+#
+# A Debian guest with systemd, ext4, qemu-guest-agent and PostgreSQL, as virt-install
+# defines it, goes through daily administration and a node failure while a client
+# outside commits rows.  No acknowledged commit is lost, the guest reboots only when
+# it must, and pg_amcheck and e2fsck find no damage.
+#
+# usage: test-real-guest.sh [qcow2|lun]...
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+export LC_ALL=C
+DATABASE='host=10.77.0.101 user=postgres dbname=postgres'
+
+sql() {
+    on sw timeout "$(patient 120)" psql -XqAt -d "$DATABASE" -c "$1"
+}
+
+# It ends with the lab.  Without the timeout, TCP's backoff would delay it for
+# minutes after an outage.
+start_client() {
+    ACKNOWLEDGED=$QM_LAB_DIR/acknowledged ROLLED_BACK=$QM_LAB_DIR/rolled-back
+    touch "$ACKNOWLEDGED" "$ROLLED_BACK"
+    on sw setsid --fork "$QM_SRC/tests/cluster/ledger-client.py" \
+        "$DATABASE tcp_user_timeout=10000 keepalives_idle=5 keepalives_interval=2" \
+        >>"$ACKNOWLEDGED" 2>"$QM_LAB_DIR/console/client.log"
+}
+
+commits() {
+    wc -l <"$ACKNOWLEDGED"
+}
+
+commits_reach() {
+    [[ $(commits) -ge $1 ]]
+}
+
+wait_for_commits() {
+    LAB_POLL=0.5 lab_wait_until 150 commits_reach $(($(commits) + 20)) ||
+        die "the database accepts no commits"
+}
+
+check_ledger() {
+    local expected=$QM_LAB_DIR/expected stored=$QM_LAB_DIR/stored count
+    head -n "$(commits)" "$ACKNOWLEDGED" | sort | comm -23 - "$ROLLED_BACK" >"$expected"
+    sql 'TABLE ledger' | sort >"$stored"
+    count=$(comm -23 "$expected" "$stored" | wc -l)
+    [[ $count -eq 0 ]] || die "$count acknowledged commits are lost"
+    count=$(comm -12 "$ROLLED_BACK" "$stored" | wc -l)
+    # One commit may have been on the disk, but not yet acknowledged, at the backup.
+    [[ $count -le 1 ]] || die "$count rows are newer than the restored backup"
+}
+
+expect_guest() { # resumed|booted NODE
+    local previous=${BOOT_ID:-} seen=booted
+    wait_for_commits
+    BOOT_ID=$(sql "SELECT pg_read_file('/proc/sys/kernel/random/boot_id')")
+    [[ $BOOT_ID != "$previous" ]] || seen=resumed
+    [[ $seen == "$1" ]] || die "the guest $seen, but should have $1"
+    [[ $(on "$2" virsh -q domstate db) == running ]] || die "db does not run on $2"
+    [[ $(vm_copies db) == 1 ]] || die "db does not have exactly one copy"
+    check_ledger
+    say "db $seen on $2; $(commits) commits, none lost"
+}
+
+# These set VAULT, DISK (virt-install's option), DISK_FILE and PROTECT_OPTIONS.
+storage_qcow2() {
+    VAULT=$SHARED/db-vault DISK=$SHARED/db.qcow2 DISK_FILE=$QM_LAB_DIR/shared/db.qcow2
+    PROTECT_OPTIONS=(--force) # the lab's shared directory looks like local storage
+    on n1 mkdir "$VAULT"
+    qemu-img convert -f raw -O qcow2 "$IMAGE" "$DISK_FILE"
+}
+
+storage_lun() {
+    local url
+    VAULT=$(lab lun create db-vault 2G)
+    url=$(lab lun create db-disk 1G)
+    [[ $url =~ ^iscsi://([^:/]+):([0-9]+)/(.+)$ ]] || die "unexpected LUN URL: $url"
+    DISK=source.protocol=iscsi,source.host.name=${BASH_REMATCH[1]}
+    DISK+=,source.host.port=${BASH_REMATCH[2]},source.name=${BASH_REMATCH[3]}
+    DISK_FILE=$(lab lun path db-disk)
+    PROTECT_OPTIONS=()
+    cp --sparse=always "$IMAGE" "$DISK_FILE"
+}
+
+step_install() {
+    on n1 env XDG_CACHE_HOME=/var/cache virt-install --quiet --name db --memory 384 \
+        --vcpus 1 --osinfo debian11 --import --disk "$DISK" --network bridge=br0 \
+        --noautoconsole
+    start_client
+    expect_guest booted n1
+    LAB_POLL=1 lab_wait_until 60 on n1 virsh domtime db || die "no guest agent"
+}
+
+step_protect() {
+    on n1 quickmig protect db --vault "$VAULT" "${PROTECT_OPTIONS[@]}"
+    vm_wait_node db n1
+    expect_guest resumed n1
+}
+
+step_move() {
+    on n1 quickmig move db n2
+    vm_wait_node db n2
+    expect_guest resumed n2
+}
+
+step_standby() {
+    on n1 crm node standby n2
+    vm_wait_node db n1
+    expect_guest resumed n1
+    on n1 crm node online n2
+    cluster_idle
+}
+
+stop_vm() {
+    on n1 quickmig stop db
+    [[ $(vm_record db state) == SAVED ]] || die "db is not saved"
+    vm_is_gone db || die "db still runs"
+}
+
+# Reading the disk of a saved VM must not cost it its memory.
+step_stop_back_up_start() {
+    stop_vm
+    cp --sparse=always "$DISK_FILE" "$QM_LAB_DIR/backup"
+    BACKED_UP=$(commits)
+    on n1 quickmig start db
+    expect_guest resumed "$(vm_node db)"
+}
+
+# Commits since the backup are rolled back, and only those.
+step_restore_backup() {
+    stop_vm
+    tail -n "+$((BACKED_UP + 1))" "$ACKNOWLEDGED" | sort >"$ROLLED_BACK"
+    cp --sparse=always "$QM_LAB_DIR/backup" "$DISK_FILE"
+    on n1 quickmig start db
+    expect_guest booted "$(vm_node db)"
+}
+
+step_node_failure() {
+    local failed
+    failed=$(vm_node db)
+    SURVIVOR=n1
+    [[ $failed != n1 ]] || SURVIVOR=n2
+    lab kill "$failed"
+    LAB_POLL=1 lab_wait_until 90 on "$SURVIVOR" virsh domid db || die "no failover"
+    vm_wait_node db "$SURVIVOR"
+    expect_guest booted "$SURVIVOR"
+}
+
+step_check_database() {
+    local programs=(/usr/lib/postgresql/*/bin/pg_amcheck)
+    on sw "${programs[-1]}" --heapallindexed --parent-check "$DATABASE" ||
+        die "pg_amcheck found damage"
+}
+
+step_check_file_system() {
+    local raw=$QM_LAB_DIR/disk.raw superblock
+    on "$SURVIVOR" quickmig shutdown db
+    [[ $(vm_record db state) == OFF ]] || die "db is not off"
+    qemu-img convert -O raw "$DISK_FILE" "$raw"
+    superblock=$(dumpe2fs -h "$raw?offset=1048576")
+    [[ $superblock != *needs_recovery* ]] || die "the guest did not shut down cleanly"
+    [[ $superblock != *'FS Error count'* ]] || die "ext4 recorded errors: $superblock"
+    e2fsck -fn "$raw?offset=1048576" || die "e2fsck found damage"
+}
+
+run_on() ( # STORAGE
+    local step
+    cluster_up 2
+    "storage_$1"
+    for step in install protect move standby stop_back_up_start restore_backup \
+        node_failure check_database check_file_system; do
+        say "--- $1: ${step//_/ }"
+        "step_$step"
+    done
+    echo "shown: real-guest: $1: $(commits) PostgreSQL commits during protect, move," \
+        "standby, stop, restore and failover; none lost"
+)
+
+lab_requires
+IMAGE=$("$QM_SRC/tests/lab/debian-guest/build")
+[[ $# -gt 0 ]] || set -- qcow2 lun
+for storage; do run_on "$storage"; done
+say "ok"
