@@ -2,11 +2,16 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 #
-# For tests/run: builds the tree, its tests included, in $QM_BUILD and installs
-# it below $QM_DEST; "programs" builds and installs no more than what a cluster
-# runs; "sanitizers" builds unit tests and fuzzers in
-# $QM_BUILD/asan, "crash" the programs with crash points in $QM_BUILD/crash and
-# installs them over a copy of $QM_DEST.  Both with -O1: quicker to compile.
+# The builds that tests need.
+#
+#   build.sh               everything in $QM_BUILD, installed below $QM_DEST
+#   build.sh programs      only what a cluster runs
+#   build.sh crash         the programs with crash points in $QM_BUILD/crash,
+#                          installed over a copy of $QM_DEST
+#   build.sh sanitizers    everything with ASan and UBSan, and the fuzzer, in
+#                          $QM_BUILD/asan
+#   build.sh sanitizers TARGET...
+#                          only these, unoptimized, which compiles twice as fast
 set -euo pipefail
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?}" "${QM_DEST:?}"
 QM_BUILD=$(realpath -m "$QM_BUILD") QM_DEST=$(realpath -m "$QM_DEST")
@@ -28,6 +33,20 @@ install_programs() { # DESTDIR
         install-helperPROGRAMS install-sbinPROGRAMS install-binPROGRAMS
 }
 
+# Only a tenth of the sources mention crash points.  The others compile to the
+# same code with and without them, so their objects come from the plain build.
+reuse_plain_objects() {
+    local source object
+    make -C "$QM_BUILD" -j"$JOBS" src/libqmcore.la src/cli/libqmcli.la \
+        src/gate/libqmgate.la
+    (cd "$QM_SRC" && grep -L QM_CRASH_POINT src/*/*.c) |
+        while read -r source; do
+            object=${source%.c}
+            [[ ! -e $QM_BUILD/$object.lo ]] || printf '%s\n' "$object.lo" \
+                "${object%/*}/.libs/${object##*/}.o"
+        done | (cd "$QM_BUILD" && xargs cp --update --parents -t crash)
+}
+
 [[ -x $QM_SRC/configure && $QM_SRC/configure -nt $QM_SRC/configure.ac ]] ||
     "$QM_SRC/autogen.sh"
 if [[ ${1:-} == sanitizers ]]; then
@@ -39,10 +58,15 @@ if [[ ${1:-} == sanitizers ]]; then
     configure_in "$QM_BUILD/asan" CC=clang CFLAGS='-g -O1' \
         --disable-gcc-warnings \
         --with-sanitizers=address,undefined,fuzzer-no-link
-    make -j"$JOBS" check TESTS=
+    if [[ $# -gt 1 ]]; then
+        make -j"$JOBS" CFLAGS='-g1 -O0' "${@:2}"
+    else
+        make -j"$JOBS" check TESTS=
+    fi
 elif [[ ${1:-} == crash ]]; then
     configure_in "$QM_BUILD/crash" --enable-crash-points \
         --disable-gcc-warnings CFLAGS=-O1
+    reuse_plain_objects
     rm -rf dest
     cp -a "$QM_DEST" dest
     install_programs "$PWD/dest"

@@ -24,8 +24,8 @@
 #                                  boot id before; memory and disk after
 #   vm_disk_ok NAME [MIN_SEQ]      disk log unbroken
 #   vm_copies NAME / vm_is_gone NAME
-#                                  on how many nodes it has a QEMU / on none
-#   old_nexus_refused NODE NAME    the target refuses NODE's writes to the disk
+#                                  how many QEMUs it has on all nodes / none
+#   old_nexus_refused NODE NAME    no session of NODE can write to the disk
 #   slow_storage NODE              a save or restore there takes long enough to be
 #                                  seen; until "lab limit NODE none storage"
 #   cluster_idle [S]               no transition, no pending action
@@ -50,6 +50,7 @@ say() {
 
 die() {
     say "FAIL: $*" >&2
+    record_failure "$*"
     exit 1
 }
 
@@ -90,11 +91,12 @@ ask_cluster() { # COMMAND...
 cluster_down() {
     local code=$?
     trap - EXIT
+    no_failure_recorded || code=1
     if [[ $code -ne 0 && -n ${QM_LAB_DIR:-} ]]; then
-        cluster_diagnose || true
+        passes cluster_diagnose || true
     fi
     # In a shell of its own: where it gives up, the test has passed all the same.
-    if [[ $code -eq 0 && -n ${QM_LAB_SHARED:-} ]] && (cluster_empty); then
+    if [[ $code -eq 0 && -n ${QM_LAB_SHARED:-} ]] && passes cluster_empty; then
         say "the cluster is left to the next test"
     elif [[ -n ${QM_LAB_KEEP:-} ]]; then
         say "lab kept: $QM_LAB_DIR"
@@ -331,13 +333,16 @@ vm_disk_path() {
     fi
 }
 
-# As quickmigd does, which not every test runs; nodes that are up.
+# Not every test runs quickmigd.  Its survey publishes what the installed version
+# supports, on the nodes where Pacemaker is up.
 all_tell_vhost() {
     local node
     [[ -n ${QM_DISK_PROTOCOL:-} ]] || return 0
     for node in $NODES; do
-        on "$node" attrd_updater --name quickmig-facts \
-            --update '{"v":1,"vhost":1}' >/dev/null 2>&1 || true
+        on "$node" crm_mon -1 >/dev/null 2>&1 || continue
+        on "$node" attrd_updater --query --name quickmig-facts 2>/dev/null |
+            grep vhost >/dev/null || on "$node" quickmigd --survey ||
+            die "the survey fails on $node"
     done
 }
 
@@ -401,14 +406,29 @@ vm_record() {
     on "$(any_node)" quickmig status --json "$1" | jq -r ".vms[0].$2"
 }
 
-# How many nodes have a QEMU with the VM's name?  (Not through a pipe: virsh
-# would be told that grep has seen enough.)
+# Processes are counted, because a QEMU outlives its libvirtd.  A domain that
+# libvirt is still starting or cleaning up counts, too.
+_copies_on() { # NODE NAME
+    local arguments count code=0
+    # shellcheck disable=SC2016 # for the node's shell
+    arguments=$(on "$1" sh -c 'pids=$(pgrep qemu-system) || [ $? = 1 ] || exit 2
+        for pid in $pids; do tr "\0" "\n" <"/proc/$pid/cmdline"; done
+        exit 0' 2>/dev/null) || code=$?
+    case $code in
+    0) count=$(grep -cF -- "guest=${2//,/,,}," <<<"$arguments") ||
+        count=$(on "$1" timeout 10 virsh -q list --name 2>/dev/null |
+            grep -cxF -- "$2") || true ;;
+    125 | 137) count=0 ;; # the node is off, or has just lost its power
+    *) die "cannot list the processes of $1: exit code $code" ;;
+    esac
+    echo "$count"
+}
+
 vm_copies() {
-    local n copies=0
+    local n count copies=0
     for n in $NODES; do
-        if grep -qx "$1" <<<"$(on "$n" virsh -q list --name 2>/dev/null)"; then
-            copies=$((copies + 1))
-        fi
+        count=$(_copies_on "$n" "$1") || return 1
+        copies=$((copies + count))
     done
     echo "$copies"
 }
@@ -424,8 +444,9 @@ vm_remember() {
 }
 
 vm_disk_ok() {
-    disk_log_check "$(vm_disk_path "$1")" --min-seq "${2:-1}" \
-        >/dev/null || die "disk log of $1 is broken"
+    local result
+    result=$(disk_log_check "$(vm_disk_path "$1")" --min-seq "${2:-1}") ||
+        die "disk log of $1 is broken: $result"
 }
 
 vm_same_boot() {
@@ -442,19 +463,13 @@ vm_other_boot() {
     [[ $(vm_copies "$1") == 1 ]] || die "$(vm_copies "$1") copies of $1"
 }
 
-# The target knows a node by its initiator name.  Reading is allowed to
-# anybody, which shows that the disk is there.
+# The disk is reserved, and NODE has no registration left: see may-write.c.
 old_nexus_refused() {
-    local url image
-    url=$(lab lun url "$2-disk")
-    url=${url#iscsi://}
-    image="driver=iscsi,transport=tcp,lun=1,portal=${url%%/*}"
-    image+=",target=$(cut -d/ -f2 <<<"$url")"
-    image+=",initiator-name=iqn.2026-11.org.quickmig.lab:$1"
-    lab exec sw qemu-io --image-opts "$image" -c 'read 60M 4k' \
-        >/dev/null 2>&1 || die "the disk of $2 cannot be read"
-    ! lab exec sw qemu-io --image-opts "$image" -c 'write -P 0xee 60M 4k' \
-        >/dev/null 2>&1
+    local tool=$QM_LAB_DIR/may-write
+    [[ -x $tool ]] || gcc -Wall -Wextra -Werror -o "$tool" \
+        "$LAB_LIB_DIR/src/may-write.c" -liscsi || die "cannot build $tool"
+    is_false on sw "$tool" "$(lab lun url "$2-disk")" \
+        "iqn.2026-11.org.quickmig.lab:$1" "${1#n}"
 }
 
 # 80 Mbit/s, some seconds for a guest; less where those who look need more time.

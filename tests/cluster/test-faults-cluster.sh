@@ -43,11 +43,11 @@ back_up() { # NODE: it has no power
 }
 
 no_domain() { # NODE VM
-    ! on "$1" pgrep -f "qemu-system.*guest=$2,"
+    is_false on "$1" pgrep -f "qemu-system.*guest=$2,"
 }
 
 no_agent() { # NODE
-    ! on "$1" pgrep -x VirtualMachine
+    is_false on "$1" pgrep -x VirtualMachine
 }
 
 gate_log() { # NODE
@@ -149,6 +149,7 @@ no_quorum_stop() {
     on n1 crm configure property no-quorum-policy=stop
     scatter
     lab_wait_until 60 state_in_vault vm1 SAVED || die "it was not saved"
+    lab_wait_until 30 vm_is_gone vm1 || die "it runs without quorum"
     gather
     vm_same_boot vm1
     shown "no quorum, policy stop: saved, and continued when quorum is back"
@@ -201,6 +202,7 @@ fencing_lies() {
     mkdir -p "$QM_LAB_DIR/ping"
     watch_in_n1 10.77.0.101
     watch_in_n1 10.77.0.102
+    ! old_nexus_refused n1 vm1 || die "the owner counts as locked out"
     forsake
     lab fencing lie
     on n1 pkill -STOP pacemaker
@@ -430,7 +432,7 @@ if [[ ${#CASES[@]} -eq 0 && ${QM_ALL:-no} == yes ]]; then
     CASES=(no_quorum_freeze no_quorum_stop fencing_lies clock_ahead
         node_freezes_in_save no_power node_freezes owner_stays_off clock_behind)
 elif [[ ${#CASES[@]} -eq 0 ]]; then
-    CASES=(fencing_lies node_freezes_in_save)
+    CASES=(no_quorum_stop fencing_lies node_freezes_in_save)
 fi
 
 cluster_up 3

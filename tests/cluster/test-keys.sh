@@ -93,7 +93,7 @@ no_password_kept() {
     on n1 rm -f /run/quickmig/survey/vm1.xml # else read anew in a minute
     on n1 quickmigd --survey
     on n1 test -s /run/quickmig/survey/vm1.xml || die "the survey saw no vm1"
-    ! on n1 grep -rl "$PASSWORD" /run/quickmig /var/log/quickmig ||
+    is_false on n1 grep -rl -D skip "$PASSWORD" /run/quickmig /var/log/quickmig ||
         die "the display's password was kept"
     on n1 crm --force configure delete vm1 >/dev/null 2>&1 || die "delete"
     cluster_idle

@@ -51,6 +51,13 @@ watch_begin() {
     kill $!
 }
 
+# The lab's own files are below /dev/shm, where TMPDIR says so.
+search_files() { # NODE
+    on "$1" grep -rlaF -D skip -f "$QM_LAB_DIR/secrets" \
+        --exclude-dir="${QM_LAB_DIR##*/}" /run /var/log /var/lib/pacemaker \
+        /var/lib/libvirt /dev/shm >>"$QM_LAB_DIR/found" 2>"$QM_LAB_DIR/errors"
+}
+
 watch_end() {
     local n path cib
     kill -TERM "$WATCH"
@@ -58,20 +65,23 @@ watch_end() {
     say "watched: $(grep rounds "$QM_LAB_DIR/seen")"
     echo "shown: secrets: processes looked at in $(sed -n 's/^rounds //p' \
         "$QM_LAB_DIR/seen") rounds during moves with CHAP and encryption"
-    ! grep -v -e ^1 -e rounds "$QM_LAB_DIR/seen" || die "a secret was seen"
+    is_false grep -v -e ^1 -e rounds "$QM_LAB_DIR/seen" || die "a secret was seen"
     sed 1d "$QM_LAB_DIR/needles" >"$QM_LAB_DIR/secrets"
     for n in $NODES; do
-        # The lab's own files are below /dev/shm, where TMPDIR says so.
-        ! on "$n" grep -rlaF -D skip -f "$QM_LAB_DIR/secrets" \
-            --exclude-dir="${QM_LAB_DIR##*/}" /run /var/log \
-            /var/lib/pacemaker /var/lib/libvirt /dev/shm 2>/dev/null ||
-            die "a secret is in a file of $n"
+        on "$n" install -m 600 "$QM_LAB_DIR/secrets" /run/planted
+        : >"$QM_LAB_DIR/found"
+        # A file that vanishes during the search is an error: try again.
+        lab_wait_until 10 search_files "$n" || die "$(<"$QM_LAB_DIR/errors")"
+        [[ $(sort -u "$QM_LAB_DIR/found") == /run/planted ]] ||
+            die "secrets on $n, expected in /run/planted only:" \
+                "$(<"$QM_LAB_DIR/found")"
+        on "$n" rm /run/planted
     done
     for path in "$QM_LAB_DIR"/luns/*.img; do
-        ! grep -qaF -f "$QM_LAB_DIR/secrets" "$path" || die "it is on $path"
+        is_false grep -qaF -f "$QM_LAB_DIR/secrets" "$path" || die "it is on $path"
     done
     cib=$(on n1 cibadmin --query) || die "cibadmin"
-    ! grep -F -f "$QM_LAB_DIR/secrets" <<<"$cib" || die "CIB"
+    is_false grep -F -f "$QM_LAB_DIR/secrets" <<<"$cib" || die "CIB"
 }
 
 move_both_ways() {
@@ -87,7 +97,7 @@ move_both_ways() {
     vm_same_boot vm1 # reloaded, not restarted
     vm_move vm1 n2
     vm_same_boot vm1
-    ! in_the_clear || die "the saved state is in the clear"
+    is_false in_the_clear || die "the saved state is in the clear"
     on n1 crm_resource -r vm1 --set-parameter mode -v live >/dev/null
     cluster_idle
     with_all live_encrypted
@@ -98,7 +108,7 @@ live_encrypted() {
     vm_move vm1 n1
     vm_move vm1 n2
     vm_same_boot vm1
-    ! in_the_clear || die "the saved state is in the clear"
+    is_false in_the_clear || die "the saved state is in the clear"
     [[ $(logs | grep -c 'mode: live') -ge 1 ]] || die "not live"
     logs | grep 'resume: guest runs' | sed 's/^/  /'
 }
@@ -119,20 +129,21 @@ inherited() {
     # Not through a pipe: who writes would be told that grep has seen enough.
     grep -q 'precopy: saved: .* bytes' \
         "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log || die "not copied ahead"
-    ! in_the_clear || die "the saved state is in the clear"
+    is_false in_the_clear || die "the saved state is in the clear"
 }
 
 # A worker goes by the CIB, whatever else the message names.
 messages_name_nothing() {
     local uuid
     uuid=$(vm_record vm1 uuid)
-    ! on n3 quickmigd --receive >"$QM_LAB_DIR/out" 2>&1 <<JSON || die "received"
+    is_refused on n3 quickmigd --receive >"$QM_LAB_DIR/out" 2>&1 <<JSON || die "received"
 {"quickmig":1,"kind":"offer","uuid":"$uuid","side":"source","phase":"prepare",
  "resource":"vm1","image_id":7,"source":1,"target":3,"timeout_ms":20000,
  "vault":"/srv/bait","hypervisor":"test:///bait"}
 JSON
     logs | grep 'receive of' | tail -n 1
-    ! logs | grep 'bait' || die "it went by the message"
+    is_false grep bait "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log ||
+        die "it went by the message"
 }
 
 # The target cannot read it: this is found before the guest is paused, so that
@@ -223,7 +234,7 @@ deleted_while_running() {
     lab_wait_until 60 vm_is_gone vm1 || die "it still runs"
     [[ $(on n1 quickmig status --json --vault "${VM_VAULT[vm1]}" |
         jq -r '.vms[0].state') == SAVED ]] || die "not saved"
-    ! in_the_clear || die "the saved state is in the clear"
+    is_false in_the_clear || die "the saved state is in the clear"
     grep -q 'stop: saved' "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log ||
         die "no commit"
 }

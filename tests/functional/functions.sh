@@ -16,6 +16,7 @@
 #                                  found the machine slow)
 #   patient N                      N, of whatever, or more on a slow machine
 #   expect_exit CODE COMMAND...    fails unless it ends with CODE
+#   is_false, is_refused, passes   see tests/lab/checks.sh
 #   isolate "$@"                   runs the calling script again in network,
 #                                  mount, PID and IPC namespaces of its own,
 #                                  with private /run and /etc: everything in
@@ -45,9 +46,13 @@ export TGT_PORTAL=127.0.0.1:3260
 TGT_PID='' TGT_LINK=lo
 declare -a CLEANUP=()
 
+# shellcheck source=tests/lab/checks.sh
+. "$QM_SRC/tests/lab/checks.sh"
+
 run_cleanup() {
     local code=$? i
     trap - EXIT
+    no_failure_recorded || code=1
     for ((i = ${#CLEANUP[@]} - 1; i >= 0; i--)); do
         eval "${CLEANUP[i]}" || :
     done
@@ -67,6 +72,7 @@ skip() {
 
 fail() {
     echo "FAIL: $*" >&2
+    record_failure "$*"
     exit 1
 }
 
@@ -96,7 +102,7 @@ wait_until() {
     local seconds=$((${QM_PATIENCE:-3} * ${1%.*})) end
     shift
     end=$(($(date +%s%3N) + seconds * 1000))
-    until "$@" >/dev/null 2>&1; do
+    until attempt "$@" >/dev/null 2>&1; do
         [[ $(date +%s%3N) -lt $end ]] || {
             echo "waited $seconds s in vain for: $*" >&2
             return 1

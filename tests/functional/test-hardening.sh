@@ -60,7 +60,7 @@ echo "shown: hardening: $((n + 1)) programs and libraries PIE, RELRO, BIND_NOW,"
 echo 'int main(void) { return 0; }' >/run/soft.c
 gcc -no-pie -fno-stack-protector -Wl,-z,norelro,-z,lazy -o /run/soft /run/soft.c
 for check in hardened checked; do
-    (trap - EXIT; $check /run/soft) >/dev/null 2>&1 && fail "$check sees nothing"
+    passes $check /run/soft >/dev/null 2>&1 && fail "$check sees nothing"
 done
 
 step "no core dumps"
@@ -88,11 +88,11 @@ bad=$(grep -rnE '\b(mktemp|tempnam|tmpnam|fopen|creat|system|popen)\(' \
 
 step "secrets are in no argument: no program takes one"
 for program in src/gate/quickmig-gate src/node/quickmigd; do
-    ! grep -Eiq -e '--(secret|password)' <<<"$("$QM_BUILD/$program" --help)" ||
-        fail "$program"
+    help=$("$QM_BUILD/$program" --help) || fail "$program has no --help"
+    is_false grep -Ei -e '--(secret|password)' <<<"$help" || fail "$program"
 done
-! "$QM_BUILD/src/cli/quickmig" vault show --help |
-    grep -Ei -e '--(secret|password)[= ]' || fail "quickmig"
+help=$("$QM_BUILD/src/cli/quickmig" vault show --help) || fail "no --help"
+is_false grep -Ei -e '--(secret|password)[= ]' <<<"$help" || fail "quickmig"
 
 # A week is not over: the state says that the log was rotated just now.
 step "a large log is rotated at once, and its writer goes on"

@@ -23,9 +23,9 @@ import zlib
 failed = 0
 
 
-def block(seq, boot):
-    b = bytearray(struct.pack("<QQq40sII", 0x31474F4C4B534451, seq, seq * 1000,
-                              boot.encode(), 0, 0).ljust(4096, b"x"))
+def block(seq, boot, after=bytes(4096), time=0):
+    b = bytearray(struct.pack("<QQq40sI4s", 0x31474F4C4B534451, seq, time,
+                              boot.encode(), 0, after[64:68]).ljust(4096, b"x"))
     b[64:68] = struct.pack("<I", zlib.crc32(bytes(b)))
     return bytes(b)
 
@@ -36,7 +36,7 @@ def log(*boots, size=32):
     for boot, count in boots:
         for _ in range(count):
             seq += 1
-            disk[(seq - 1) % size] = block(seq, boot)
+            disk[(seq - 1) % size] = block(seq, boot, disk[(seq - 2) % size])
     return disk
 
 
@@ -58,6 +58,14 @@ def changed(disk, at, new):
     return disk[:at] + [new] + disk[at + 1:]
 
 
+def overwritten(disk, boot, first, count):
+    """A stale copy continues its own log."""
+    for seq in range(first, first + count):
+        disk = changed(disk, (seq - 1) % len(disk),
+                       block(seq, boot, disk[(seq - 2) % len(disk)], time=1))
+    return disk
+
+
 def damaged(b):
     return b[:2000] + b"?" + b[2001:]
 
@@ -72,11 +80,18 @@ expect("a hole", changed(two, 5, bytes(4096)), False)
 expect("a hole at the start", changed(two, 0, bytes(4096)), False)
 expect("a late write of boot A", changed(two, 12, block(13, "A")), False)
 expect("a late write behind the end", changed(two, 20, block(21, "A")), False)
+expect("late writes directly behind boot A's own",
+       overwritten(log(("A", 5), ("B", 25)), "A", 6, 21), False, last=26)
+expect("one such write", overwritten(two, "A", 11, 1), False, last=11)
+expect("a second copy of the same boot", overwritten(two, "B", 12, 2), False,
+       last=13)
 expect("an old block again", changed(two, 12, block(3, "A")), False)
 expect("a lost synced block", two, False, "--min-seq", "16")
 expect("all synced blocks", two, True, "--min-seq", "15")
 wrapped = log(("A", 40), ("B", 10))
 expect("a wrap", wrapped, True, first=19, last=50, blocks=32)
+expect("late writes after a wrap", overwritten(wrapped, "A", 41, 3), False,
+       last=43)
 expect("damage after a wrap", changed(wrapped, 3, damaged(wrapped[3])), False)
 expect("a torn block after a wrap", changed(wrapped, 18, damaged(wrapped[18])),
        True, last=50, torn_tail=True)

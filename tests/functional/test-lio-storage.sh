@@ -5,16 +5,16 @@
 # all: each of these is there with tgt, and the most important ones are in lio
 #
 # LIO: takeovers under load, nodes that take a LUN from each other, two paths, targets
-# that die, vaults; and who may write, with our own initiator, too.
+# that die, vaults; with libiscsi and with our own initiator.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 export QM_TARGET=lio
-for name in takeover race paths lost vault; do
+for name in reservation barrier takeover race paths lost vault; do
     echo "=== $name"
     TMPDIR=$(mktemp -d) "$here/test-storage-$name.sh"
 done
 export LUN_TOOL_OWN=1
-for name in reservation takeover race lost; do
+for name in takeover race lost; do
     echo "=== $name, our own initiator"
     TMPDIR=$(mktemp -d) "$here/test-storage-$name.sh"
 done

@@ -22,6 +22,7 @@
 #   ping_silence LOG [FROM_MS [TO_MS]]  longest silence in ms
 #   fence_count NODE                    completed fencings of NODE
 #   now_wall_ms                         for FROM_MS and TO_MS
+#   is_false, is_refused, passes        see checks.sh
 
 LAB_LIB_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 
@@ -29,6 +30,8 @@ LAB_LIB_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 LAB_SRC=$LAB_LIB_DIR
 # shellcheck source=tests/lab/cmd/exec.sh
 . "$LAB_LIB_DIR/cmd/exec.sh"
+# shellcheck source=tests/lab/checks.sh
+. "$LAB_LIB_DIR/checks.sh"
 
 # In a process of its own, but not in two.  What it starts belongs to the lab, not
 # to the test: that one's TMPDIR is closed to other users, and tests/run ends
@@ -66,7 +69,7 @@ now_wall_ms() {
 lab_wait_until() {
     local seconds=$((${1%.*} * LAB_PATIENCE)) now end=
     shift
-    until "$@" >/dev/null 2>&1; do
+    until attempt "$@" >/dev/null 2>&1; do
         read -r now _ </proc/uptime
         now=${now/./} # in hundredths
         : "${end:=$((now + seconds * 100))}"

@@ -1,7 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: minutes of searching, of use when the protocol changes
 #
 # The protocol's model: nothing wrong within small bounds, and without any one
 # of its safety steps something is.  doc/model.md.
@@ -12,4 +11,5 @@ command -v spin >/dev/null || {
     echo "SKIP: spin is missing"
     exit 77
 }
-exec "$QM_SRC/tests/model/run"
+[[ ${QM_ALL:-no} == yes ]] || set -- --short
+exec "$QM_SRC/tests/model/run" "$@"

@@ -5,6 +5,8 @@
  * next is written and before its number is shown on the console. So after any
  * failure the disk must hold an unbroken log up to at least the number last
  * seen there, and no block of an earlier boot after one of a later boot.
+ * Each block names its predecessor's checksum, so a block that another copy of
+ * the guest has replaced shows even if its number and boot id fit.
  * Block n of the log lies at block (n - 1) modulo the size of the disk.
  */
 #define _GNU_SOURCE
@@ -29,9 +31,9 @@ struct block {
     uint64_t magic;
     uint64_t seq; /* from 1 */
     int64_t mono_ns;
-    char boot_id[40]; /* text, zero-padded */
-    uint32_t crc;     /* CRC-32 of the block with this field zero */
-    uint32_t pad;
+    char boot_id[40];      /* text, zero-padded */
+    uint32_t crc;          /* CRC-32 of the block with this field zero */
+    uint32_t previous_crc; /* of block seq - 1; 0: none */
     uint64_t fill[(GUEST_BLOCK - 72) / 8];
 };
 _Static_assert(sizeof(struct block) == GUEST_BLOCK, "block layout");
@@ -43,6 +45,7 @@ struct disk {
     int64_t period_ns;
     struct block *buffer; /* SCAN_BLOCKS blocks, aligned for O_DIRECT */
     uint64_t next_seq;    /* owned by the disk's thread */
+    uint32_t last_crc;    /* of block next_seq - 1; same owner */
     uint64_t synced;      /* under the lock */
     bool writing;         /* under the lock */
 };
@@ -86,13 +89,14 @@ block_valid(const struct block *b)
 }
 
 static void
-block_make(struct block *b, uint64_t seq)
+block_make(struct block *b, uint64_t seq, uint32_t previous_crc)
 {
     size_t i;
 
     memset(b, 0, sizeof *b);
     b->magic = MAGIC;
     b->seq = seq;
+    b->previous_crc = previous_crc;
     b->mono_ns = guest_now_ns();
     memcpy(b->boot_id, guest_boot_id, sizeof guest_boot_id);
     for (i = 0; i < sizeof b->fill / sizeof b->fill[0]; i++)
@@ -118,6 +122,7 @@ find_end(struct disk *d)
             if (!block_valid(b) || (at > 0 && b->seq != last + 1))
                 goto out;
             last = b->seq;
+            d->last_crc = b->crc;
         }
     }
 out:
@@ -152,10 +157,11 @@ append(struct disk *d)
     off_t at = (off_t) ((d->next_seq - 1) % d->n_blocks * GUEST_BLOCK);
     ssize_t n;
 
-    block_make(d->buffer, d->next_seq);
+    block_make(d->buffer, d->next_seq, d->last_crc);
     errno = 0;
     n = pwrite(d->fd, d->buffer, GUEST_BLOCK, at);
     if (n == GUEST_BLOCK && fsync(d->fd) == 0) {
+        d->last_crc = d->buffer->crc;
         leave_write(d, true);
         return;
     }

@@ -32,6 +32,9 @@
 #define NODE_NAMESPACES                                                        \
     (CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWNET | CLONE_NEWPID)
 
+/* Exit code.  Not 1, which a test would take for the command's own "no". */
+#define CANNOT_ENTER 125
+
 static const char usage[] =
     "usage: labns spawn [--into PID] LOCKFILE CMD...\n"
     "         new namespaces (below those of PID) whose PID 1 runs CMD and\n"
@@ -125,9 +128,9 @@ enter(pid_t pid, int flags)
     int fd = pidfd_of(pid);
 
     if (fd < 0)
-        err(1, "process %d", (int) pid);
+        err(CANNOT_ENTER, "process %d", (int) pid);
     if (setns(fd, flags) < 0)
-        err(1, "entering the namespaces of %d", (int) pid);
+        err(CANNOT_ENTER, "entering the namespaces of %d", (int) pid);
     close(fd);
 }
 
@@ -220,7 +223,7 @@ pid_or_holder(const char *text)
         return parse_pid(text);
     pid = lock_holder(text);
     if (pid <= 0)
-        errx(1, "%s: not running", text);
+        errx(CANNOT_ENTER, "%s: not running", text);
     return pid;
 }
 
