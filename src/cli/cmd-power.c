@@ -258,11 +258,11 @@ report(const power *p, bool changed, const char *text, GString *out)
 /* --- start --------------------------------------------------------------- */
 
 /* Nodes on which it has failed are tried again: whoever starts it has mended
- * the cause. */
+ * the cause.  All are probed, in case somebody has started it by hand. */
 static bool
 forget_failures(const power *p, GError **error)
 {
-    const char *argv[] = {"crm_resource", "--cleanup", "--resource", p->id,
+    const char *argv[] = {"crm_resource", "--refresh", "--resource", p->id,
                           NULL};
     g_autofree char *out = NULL, *err = NULL;
     int code;

@@ -18,20 +18,20 @@
 #include "base/timeouts.h"
 #include "base/urgent.h"
 
-#define MOMENT (250 * QM_MS) /* for a late call to come back */
-/* libvirtd serves five requests of a connection at a time. */
-#define LATE_QUERIES_MAX 3
+#define LATE_QUERIES_MAX 3 /* each occupies a worker thread of libvirtd */
+#define MOMENT           (250 * QM_MS) /* for a late call to come back */
 
 typedef struct {
     gatomicrefcount refs; /* the caller's and the worker's */
     qm_vm *vm;
     const qm__vm_op *op;
+    bool optional;
     qm__vm_args args;
-    unsigned *late; /* the counter of vm that it is in while it is late */
-    GMutex mutex;   /* for what follows */
+    GMutex mutex; /* for what follows */
     GCond ended;
     bool done;
-    bool left; /* the caller has gone */
+    bool left;             /* the caller has gone */
+    virConnectPtr blocked; /* taken from the vm; the worker closes it */
     bool ok;
     GError *error;
 } call;
@@ -225,12 +225,16 @@ call_thread(void *data)
     c->done = true;
     if (c->left) {
         g_mutex_lock(&c->vm->mutex);
-        if (--*c->late == 0)
+        if (c->optional)
+            c->vm->late_queries--;
+        else if (--c->vm->stuck == 0)
             g_cond_broadcast(&c->vm->unstuck);
         g_mutex_unlock(&c->vm->mutex);
     }
     g_cond_signal(&c->ended);
     g_mutex_unlock(&c->mutex);
+    if (c->blocked != NULL)
+        (void) virConnectClose(c->blocked); /* nobody uses it any more */
     call_unref(c);
     return NULL;
 }
@@ -318,7 +322,12 @@ await(call *c, int64_t deadline)
     if (!done) {
         c->left = true;
         g_mutex_lock(&c->vm->mutex);
-        ++*c->late;
+        if (c->optional) {
+            c->vm->late_queries++;
+            c->blocked = g_steal_pointer(&c->vm->conn);
+        } else {
+            c->vm->stuck++;
+        }
         g_mutex_unlock(&c->vm->mutex);
     }
     g_mutex_unlock(&c->mutex);
@@ -326,9 +335,8 @@ await(call *c, int64_t deadline)
 }
 
 static bool
-call_until(qm_vm *vm, unsigned *late, const qm__vm_op *op, const char *in,
-           int64_t deadline, char **ret_out, uint64_t *ret_number,
-           GError **error)
+dispatch(qm_vm *vm, const qm__vm_op *op, bool optional, const char *in,
+         int64_t deadline, char **ret_out, uint64_t *ret_number, GError **error)
 {
     call *c;
     bool ok = false;
@@ -338,7 +346,7 @@ call_until(qm_vm *vm, unsigned *late, const qm__vm_op *op, const char *in,
     if (qm__passed(deadline))
         return timed_out(vm, op->what, "not tried, no time is left", error);
     c = call_new(vm, op, in);
-    c->late = late;
+    c->optional = optional;
     g_atomic_ref_count_inc(&c->refs);
     if (!qm__vm_thread(op->what, call_thread, c, error)) {
         call_unref(c);
@@ -365,21 +373,21 @@ bool
 qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
             char **ret_out, uint64_t *ret_number, GError **error)
 {
-    return call_until(vm, &vm->stuck, op, in, deadline, ret_out, ret_number,
-                      error);
+    return dispatch(vm, op, false, in, deadline, ret_out, ret_number, error);
 }
 
 bool
 qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
              char **ret_out, uint64_t *ret_number, GError **error)
 {
-    bool full;
+    unsigned late;
 
     g_mutex_lock(&vm->mutex);
-    full = vm->late_queries >= LATE_QUERIES_MAX;
+    late = vm->late_queries;
     g_mutex_unlock(&vm->mutex);
-    if (full)
-        return timed_out(vm, op->what, "earlier queries are unanswered", error);
-    return call_until(vm, &vm->late_queries, op, in, deadline, ret_out,
-                      ret_number, error);
+    if (late >= LATE_QUERIES_MAX)
+        return timed_out(vm, op->what,
+                         "not tried, earlier queries are still unanswered",
+                         error);
+    return dispatch(vm, op, true, in, deadline, ret_out, ret_number, error);
 }

@@ -20,7 +20,7 @@ struct qm_vm {
     virConnectPtr conn;    /* NULL: none yet; one reference */
     unsigned stuck;        /* calls that missed their deadline, still out */
     GCond unstuck;         /* it is 0 again */
-    unsigned late_queries; /* as stuck, of qm__vm_query() */
+    unsigned late_queries; /* timed out and still in progress */
 };
 
 qm_vm *qm__vm_ref(qm_vm *vm);
@@ -50,8 +50,8 @@ typedef struct {
 bool
 qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
             char **ret_out, uint64_t *ret_number, GError **error);
-/* The same for what an action can do without, and what does not change the
- * domain's state.  If it is late, other calls go ahead. */
+/* The same for an optional query (guest agent, statistics).  One that times out
+ * takes its connection with it, and later calls open a new one. */
 bool
 qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
              char **ret_out, uint64_t *ret_number, GError **error);

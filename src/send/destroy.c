@@ -10,6 +10,7 @@
 #include "config.h"
 #include <libvirt/virterror.h>
 #include "send.h"
+#include "base/kill.h"
 
 #define IN(state) (1u << (state))
 
@@ -46,5 +47,6 @@ send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
             "%s on %s: not %s, because it has been resumed: "
             "check both hosts with virsh list, then repeat the command",
             note->name, host->name, step);
-    return virDomainDestroy(domain) == 0 || send_failed(host, step, error);
+    return qm__kill_domain(domain, QM_KILL_LEFTOVER) ||
+           send_failed(host, step, error);
 }

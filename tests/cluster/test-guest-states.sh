@@ -85,7 +85,8 @@ io_error() {
 slow_shutdown() {
     local victim=n2
     say "--- a node fails while a guest ignores its shutdown"
-    create_on_n1 deaf 's|<acpi/>||' file stop_action=shutdown --
+    create_on_n1 deaf 's|<cmdline>|&module_blacklist=button |' \
+        file stop_action=shutdown --
     [[ $DC_LAST != n2 ]] || victim=n3 # a new DC would not wait for the stop
     on n1 crm_resource -r deaf --meta -p target-role -v Stopped
     lab_wait_until 30 logged "deaf.*asking the guest to shut down"
@@ -101,9 +102,14 @@ slow_shutdown() {
 
 LAB_UP_OPTIONS=(--auto-reboot)
 cluster_up 3
-create_on_n1 web "s|</devices>|<panic model='isa'/>&|" lun -- \
-    --agent --on-crash preserve
-for step in ${QM_STEPS:-sleeping_guest hanging_agent crashed_guest io_error slow_shutdown}; do
-    "$step"
-done
+# QEMU would load the unpacked kernel again at a wake-up, over the running one.
+cp "${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}"/guest/kernel/boot/vmlinuz-* \
+    "$QM_LAB_DIR/guest/vmlinuz"
+create_on_n1 web "s|</devices>|<panic model='isa'/>&|; s|/vmlinux|/vmlinuz|" \
+    lun -- --agent --on-crash preserve
+sleeping_guest
+hanging_agent
+crashed_guest
+io_error
+slow_shutdown
 say "ok"

@@ -52,8 +52,9 @@ killed_command() {
 }
 
 deaf_guest() {
-    say "--- shutdown of a guest without ACPI"
-    sed 's|<acpi/>||' "$QM_LAB_DIR/web.xml" | on n1 quickmig vault edit web --xml -
+    say "--- shutdown of a guest that ignores the power button"
+    sed 's|<cmdline>|&module_blacklist=button |' "$QM_LAB_DIR/web.xml" |
+        on n1 quickmig vault edit web --xml -
     on n1 crm_resource -r web -p shutdown_timeout -v 2
     vm_start web
     turns_off shutdown 'powered off'
