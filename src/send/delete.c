@@ -105,9 +105,9 @@ send_may_delete_firmware(const send_job *job, virDomainPtr domain)
     g_autofree char *reason = NULL;
     qm_firmware firmware = {0};
 
-    /* Those of a VM that was off were sent, and are deleted, like disks. */
-    if (!job->note->delete_disks || !job->note->ran || xml == NULL ||
-        !qm__firmware_parse(xml, &firmware, NULL))
+    /* Those of a running VM are sent with its memory, others like disks. */
+    if (!job->note->delete_disks || !(job->note->ran || job->note->flushed) ||
+        xml == NULL || !qm__firmware_parse(xml, &firmware, NULL))
         return false;
     if (firmware.nvram != NULL) {
         g_autoptr(send_users) users = send_users_find(job);

@@ -11,9 +11,30 @@
  * our connection at the latest.
  */
 #include "config.h"
+#include <string.h>
 #include "base/xml-walk.h"
 #include "send.h"
 #include "volume.h"
+
+static bool
+is_tpm(const send_disk *d)
+{
+    return strcmp(d->target, "tpm") == 0;
+}
+
+/* QEMU may not enter the directory of a TPM's state.  The file is small enough
+ * to be cloned twice instead, and libvirt flushes a clone. */
+static bool
+flush_tpm(const send_job *job, const send_disk *d, GError **error)
+{
+    const send_disk *first = job->note->disks->pdata[0];
+    g_autofree char *spare = send_memory_volume(job->note);
+
+    return send_volume_move(job->there, d->pool, d->name, first->spool, spare,
+                            error) &&
+           send_volume_move(job->there, first->spool, spare, d->pool, d->name,
+                            error);
+}
 
 static void
 append_disk(GString *xml, const send_disk *d, unsigned index)
@@ -61,7 +82,8 @@ send_flush_xml(const send_job *job, virDomainPtr domain, const char *name,
         "<controller type='usb' model='none'/><memballoon model='none'/>",
         job->emulated ? "qemu" : "kvm", name, machine, emulator);
     for (guint i = 0; i < job->note->disks->len; i++)
-        append_disk(xml, job->note->disks->pdata[i], i);
+        if (!is_tpm(job->note->disks->pdata[i]))
+            append_disk(xml, job->note->disks->pdata[i], i);
     g_string_append(xml, "</devices></domain>");
     return g_string_free(xml, FALSE);
 }
@@ -79,7 +101,7 @@ mark_modified(const send_job *job, virDomainPtr helper, GError **error)
         const send_disk *d = job->note->disks->pdata[i];
         g_autofree char *path = send_overlay_there(d, 0);
 
-        if (d->uploaded > 0 &&
+        if (d->uploaded > 0 && !is_tpm(d) &&
             virDomainBlockResize(helper, path, d->uploaded,
                                  VIR_DOMAIN_BLOCK_RESIZE_BYTES) < 0)
             return send_failed(job->there, "flushing the copied disks", error);
@@ -128,9 +150,13 @@ send_flush(send_job *job, virDomainPtr domain, GError **error)
 {
     bool needed = false;
 
-    /* QEMU flushes the target of a mirror itself. */
-    for (guint i = 0; i < job->note->disks->len; i++)
-        needed |= !((const send_disk *) job->note->disks->pdata[i])->mirrored;
+    for (guint i = 0; i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+
+        if (is_tpm(d) && !flush_tpm(job, d, error))
+            return false;
+        needed |= !d->mirrored; /* QEMU flushes the target of a mirror itself */
+    }
     if (needed && !run_helper(job, domain, error))
         return false;
     job->note->flushed = true;

@@ -276,6 +276,25 @@ send_volume_make_for(const send_host *host, const send_disk *d, GError **error)
 }
 
 bool
+send_volume_move(const send_host *host, const char *from_pool, const char *from,
+                 const char *to_pool, const char *to, GError **error)
+{
+    g_autofree char *xml =
+        g_markup_printf_escaped("<volume><name>%s</name></volume>", to);
+    g_autoptr(virStorageVol) original =
+        send_volume(host, from_pool, from, error);
+    g_autoptr(virStoragePool) pool =
+        original != NULL ? find_pool(host, to_pool, error) : NULL;
+    g_autoptr(virStorageVol) copy = NULL;
+
+    if (pool == NULL)
+        return false;
+    copy = virStorageVolCreateXMLFrom(pool, xml, original, 0);
+    return copy != NULL ? send_volume_drop(host, from_pool, from, error)
+                        : send_failed(host, "cloning a volume", error);
+}
+
+bool
 send_volume_drop(const send_host *host, const char *pool, const char *name,
                  GError **error)
 {

@@ -40,6 +40,10 @@ send_volume_make_for(const send_host *host, const send_disk *d, GError **error);
 /* Also in a pool that is inactive or not refreshed; NULL: it has no path. */
 char *
 send_volume_path(const send_host *host, const char *pool, const char *name);
+/* Clones a raw file, which makes it durable, and deletes the original. */
+bool
+send_volume_move(const send_host *host, const char *from_pool, const char *from,
+                 const char *to_pool, const char *to, GError **error);
 /* None of that name: true. */
 bool send_volume_drop(const send_host *host, const char *pool, const char *name,
                       GError **error);

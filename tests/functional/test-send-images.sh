@@ -159,6 +159,27 @@ failed_flush() {
     ! on n2 pgrep -a qemu-system || fail "a QEMU is left"
 }
 
+# Into a directory that only swtpm may enter, as an earlier visit leaves it.
+tpm_state() {
+    local dir sum
+    images n1 "truncate -s 1M a.img"
+    define vm1 "$(disk vda a.img raw)" \
+        "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>"
+    virsh_on n1 "start vm1; destroy vm1"
+    dir=/var/lib/libvirt/swtpm/$(virsh_on n1 domuuid vm1)/tpm2
+    sum=$(on n1 md5sum "$dir/tpm2-00.permall")
+    on n2 install -d -m 700 "$dir"
+    trace_libvirtd n2 "-y -e trace=fdatasync"
+    send n1 n2 --offline --delete-disks || fail "not sent"
+    end_trace n2
+    grep "fdatasync.*permall" "$QM_LAB_DIR/strace" || fail "not flushed"
+    on n2 md5sum -c <<<"$sum" || fail "its TPM has another state"
+    [[ $(on n2 stat -c %a "$dir/tpm2-00.permall") == 600 ]] || fail "its mode"
+    on n1 test ! -e "$dir" || fail "its TPM's directory is left"
+    nothing_left n2 a.img
+    virsh_on n2 start vm1
+}
+
 # libvirt on n2 is made to believe that its CPU lacks a feature.
 lesser_cpu() {
     images n1 "truncate -s 1M a.img"
@@ -172,9 +193,10 @@ lesser_cpu() {
     refused "uses the host CPU of n1.*popcnt"
 }
 
-requires strace
+requires strace swtpm
 cases=(unknown_features chains_offline chains_live_with_checkpoint
     internal_snapshot shared_disks failed_flush)
 [[ ${QM_ALL:-} != yes ]] || cases+=(chains_quick chains_from_elsewhere
-    shared_disks_from_elsewhere open_elsewhere synchronous_mirror lesser_cpu)
+    shared_disks_from_elsewhere open_elsewhere synchronous_mirror tpm_state
+    lesser_cpu)
 run_cases "${cases[@]}"
