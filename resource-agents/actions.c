@@ -323,6 +323,15 @@ qm__do_migrate_to(qm_agent *a)
 
 /* --- stop ---------------------------------------------------------------- */
 
+/* The vault was deleted, and the stop has no memory to put into it. */
+static bool
+is_pointless_to_wait(const qm_agent *a, const GError *why)
+{
+    return a->params.stop_action != QM_STOP_SAVE &&
+           (g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+            g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND));
+}
+
 /* A vault that is away, or a libvirtd that is restarted, may be back within
  * the action's time.  @ret_vouched (NULL: no matter): it is not, but libvirt
  * and the gates vouch for a VM that runs. */
@@ -343,6 +352,7 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
         /* A file system that Pacemaker has taken away does not come back before
          * this action has ended. */
         if (qm__passed(a->engine.t.work) || a->engine.unmounted ||
+            (ret_vouched == NULL && is_pointless_to_wait(a, why)) ||
             !qm__engine_started_here(&a->engine) ||
             qm__engine_ended_here(&a->engine)) {
             g_propagate_error(error, g_steal_pointer(&why));
