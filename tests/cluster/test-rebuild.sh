@@ -87,8 +87,9 @@ lost_lun() {
     head -c 16M "$(lab lun path db-vault)" >"$QM_LAB_DIR/old-vault"
     set_title n1 db first-edit
     overwrite_vault "$QM_LAB_DIR/old-vault"
+    on n1 quickmig vault rebuild db # unless a monitor has just repaired it
+    [[ $(on n1 quickmig vault show db --xml) == *first-edit* ]] || die "old XML"
     monitored db
-    rebuilt n1 db RUNNING first-edit
 
     say "--- overwritten"
     overwrite_vault /dev/urandom
