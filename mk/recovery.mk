@@ -2,6 +2,8 @@
 # Copyright (C) 2026 the quickmig authors
 
 src_libqmcore_la_SOURCES += \
+	src/domain/dac-label.c \
+	src/domain/dac-label.h \
 	src/domain/domxml-direct.h \
 	src/engine/definition-sync.c \
 	src/engine/definition-sync.h \

@@ -17,7 +17,7 @@
 #include <unistd.h>
 #include "base/topology.h"
 #include "domain/fit.h"
-#include "engine.h"
+#include "engine-sources.h"
 
 /* A drive of the host's own. */
 static bool
@@ -118,12 +118,18 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
                         .is_missing = is_missing,
                         .cpus = cpus,
                         .nodes = nodes};
+    char *labelled;
 
     if (!own_addresses(&addresses, error))
         return false;
     host.addresses = (const char *const *) addresses;
     if (!qm__fit(xml, &host, ret_xml, &changes, error))
         return false;
+    labelled = qm__files_claim(e, *ret_xml != NULL ? *ret_xml : xml);
+    if (labelled != NULL) {
+        g_free(*ret_xml);
+        *ret_xml = labelled;
+    }
     if (changes[0] != NULL)
         e->fitted = g_strjoinv("; ", changes);
     if (e->fitted != NULL && g_strcmp0(before, e->fitted) != 0)

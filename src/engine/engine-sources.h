@@ -53,6 +53,10 @@ void qm__checkpoints_look(qm_engine *e, qm_source_note *now);
 
 /* --- engine-files.c ------------------------------------------------------- */
 
+/* Gives the files of @xml's disks to QEMU's user.  Returns @xml with labels
+ * that keep libvirt from taking them back; NULL: unchanged.  The caller frees.
+ */
+char *qm__files_claim(qm_engine *e, const char *xml);
 /* Before a domain ends whose VM goes on elsewhere, and after that: files of its
  * disks keep their owner.  Never NULL. */
 GArray *qm__files_hold(qm_engine *e);

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A label that the administrator has set is never replaced.
+ */
+#include "config.h"
+#include "dac-label.h"
+#include "domxml-internal.h"
+
+static xmlNodePtr
+find_disk(xmlDocPtr doc, const char *target)
+{
+    xmlNodePtr devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
+
+    for (xmlNodePtr n = devices != NULL ? devices->children : NULL; n != NULL;
+         n = n->next) {
+        xmlNodePtr name =
+            qm__walk_is(n, "disk") ? qm__walk_child(n, "target") : NULL;
+
+        if (name != NULL && qm__walk_has(name, "dev", target))
+            return n;
+    }
+    return NULL;
+}
+
+/* A dynamic label is the default; one without a model may mean DAC. */
+static bool
+has_label(xmlNodePtr parent)
+{
+    for (xmlNodePtr n = parent != NULL ? parent->children : NULL; n != NULL;
+         n = n->next)
+        if (qm__walk_is(n, "seclabel") && !qm__walk_has(n, "type", "dynamic") &&
+            (qm__walk_has(n, "model", "dac") ||
+             xmlHasProp(n, BAD_CAST "model") == NULL))
+            return true;
+    return false;
+}
+
+bool
+qm__dac_is_default(const char *xml, const char *target)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNodePtr layer;
+
+    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL) ||
+        has_label(xmlDocGetRootElement(doc)))
+        return false;
+    layer = find_disk(doc, target);
+    /* libvirt creates and labels the overlay of a transient disk. */
+    if (layer == NULL || qm__walk_child(layer, "transient") != NULL)
+        return false;
+    for (; layer != NULL; layer = qm__walk_child(layer, "backingStore"))
+        if (has_label(qm__walk_child(layer, "source")))
+            return false;
+    return true;
+}
+
+char *
+qm__dac_no_relabel(const char *xml, const char *target)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNodePtr disk, source, label;
+
+    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
+        return NULL;
+    disk = find_disk(doc, target);
+    source = disk != NULL ? qm__walk_child(disk, "source") : NULL;
+    if (source == NULL || has_label(source))
+        return NULL;
+    label = xmlNewChild(source, NULL, BAD_CAST "seclabel", NULL);
+    if (label == NULL ||
+        xmlSetProp(label, BAD_CAST "model", BAD_CAST "dac") == NULL ||
+        xmlSetProp(label, BAD_CAST "relabel", BAD_CAST "no") == NULL)
+        g_error("out of memory");
+    return qm__domxml_text(doc);
+}
