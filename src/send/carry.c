@@ -231,6 +231,26 @@ copy_disks(send_job *job, virDomainPtr domain, GError **error)
 
 /* --- the guest ----------------------------------------------------------- */
 
+/* A disk that was attached during the copy has not been sent. */
+static bool
+check_no_new_disk(const send_job *job, const char *xml, GError **error)
+{
+    g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(send_disk_free);
+
+    if (!send_xml_disks(xml, disks, error))
+        return false;
+    for (guint i = 0; i < disks->len; i++) {
+        const send_disk *d = disks->pdata[i];
+
+        if (!send_is_sent(job->note->disks, d))
+            return cli_refuse(
+                error,
+                "disk %s (%s) was attached during the copy: repeat the command",
+                d->target, d->path);
+    }
+    return true;
+}
+
 /* As it runs, and as it is defined, on the other host. */
 char *
 send_xml_there(const send_job *job, virDomainPtr domain, unsigned flags,
@@ -246,7 +266,7 @@ send_xml_there(const send_job *job, virDomainPtr domain, unsigned flags,
         job->here, domain, flags | VIR_DOMAIN_XML_SECURE, error);
     char *placed = NULL;
 
-    if (xml != NULL)
+    if (xml != NULL && check_no_new_disk(job, xml, error))
         (void) send_xml_place(xml, &places, &placed, error);
     return placed;
 }

@@ -105,15 +105,8 @@ check_definition(send_job *job, virDomainPtr domain, GError **error)
         return false;
     for (guint i = 0; i < disks->len; i++) {
         const send_disk *d = disks->pdata[i];
-        bool known = false;
 
-        for (guint k = 0; k < job->note->disks->len; k++) {
-            const send_disk *now = job->note->disks->pdata[k];
-
-            known = known || (strcmp(now->path, d->path) == 0 &&
-                              strcmp(now->target, d->target) == 0);
-        }
-        if (!known)
+        if (!send_is_sent(job->note->disks, d))
             return cli_refuse(error,
                               "%s has a disk for its next boot that it does "
                               "not run with (%s): restart it first",

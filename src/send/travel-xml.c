@@ -409,6 +409,14 @@ find_disk(const GPtrArray *disks, const char *target)
     return NULL;
 }
 
+bool
+send_is_sent(const GPtrArray *disks, const send_disk *disk)
+{
+    const send_disk *sent = find_disk(disks, disk->target);
+
+    return sent != NULL && is_file_of(sent, disk->path);
+}
+
 const char *
 send_network(const char *const *networks, const char *name)
 {

@@ -22,7 +22,8 @@ run_cases() {
             # shellcheck disable=SC2016 # for the node's shell
             on $node sh -c 'for vm in $(virsh list --all --name); do
                 virsh -q "destroy $vm; undefine $vm --checkpoints-metadata"
-            done 2>/dev/null; rm -rf "$0"/*' $IMAGES
+            done 2>/dev/null; pkill -F /run/strace.pid -x strace 2>/dev/null
+            rm -rf "$0"/* /var/lib/quickmig/send' $IMAGES
         done
     done
     [[ -z $failed ]] || fail "cases:$failed"

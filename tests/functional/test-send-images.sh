@@ -109,6 +109,17 @@ shared_disks() { # [OPTION...]
     said "template is left on n1: the image $IMAGES/clone uses it"
 }
 
+attached_meanwhile() {
+    images n1 "head -c 16M /dev/urandom >a.img; truncate -s 1M b.img"
+    define vm1 "$(disk vda a.img raw)"
+    lab limit n1 2mbit cluster
+    refused "vdb .* was attached during the copy" --offline &
+    lab_wait_until 60 on n2 test -e $IMAGES/a.img || fail "it does not copy"
+    virsh_on n1 attach-disk vm1 $IMAGES/b.img vdb --config
+    lab limit n1 none cluster
+    wait $!
+}
+
 open_elsewhere() {
     images n1 "truncate -s 1M a.img
         qemu-nbd -r -f raw -k /run/nbd --fork --pid-file /run/nbd.pid a.img"
@@ -198,5 +209,5 @@ cases=(unknown_features chains_offline chains_live_with_checkpoint
     internal_snapshot shared_disks failed_flush)
 [[ ${QM_ALL:-} != yes ]] || cases+=(chains_quick chains_from_elsewhere
     shared_disks_from_elsewhere open_elsewhere synchronous_mirror tpm_state
-    lesser_cpu)
+    attached_meanwhile lesser_cpu)
 run_cases "${cases[@]}"
