@@ -66,12 +66,5 @@ include tests/fuzz/local.mk
 include doc/local.mk
 include examples/local.mk
 include contrib/local.mk
-include mk/guest.mk
-include mk/evidence.mk
-include mk/admin.mk
-include mk/compat.mk
-include mk/recovery.mk
-include mk/states.mk
-include mk/send.mk
 
 AM_DISTCHECK_CONFIGURE_FLAGS = --with-ocfdir='$${prefix}/lib/ocf/resource.d'

@@ -16,6 +16,7 @@ dist_doc_DATA = \
 	doc/architecture.md \
 	doc/backup.md \
 	doc/chaos-report.md \
+	doc/compatibility.md \
 	doc/console.md \
 	doc/console-history.png \
 	doc/console-moving.png \
@@ -30,6 +31,7 @@ dist_doc_DATA = \
 	doc/metrics.md \
 	doc/model.md \
 	doc/other-tools.md \
+	doc/recovery.md \
 	doc/security.md \
 	doc/packages.md \
 	doc/performance.md \
@@ -41,6 +43,7 @@ dist_doc_DATA = \
 	doc/tutorial.md \
 	doc/two-hosts.md \
 	doc/two-nodes-drbd.md \
+	doc/upgrading.md \
 	$(NULL)
 
 EXTRA_DIST += \

@@ -111,7 +111,10 @@ src_libqmcore_la_SOURCES = \
 	src/domain/cpu-check.h \
 	src/domain/cpuset.c \
 	src/domain/cpuset.h \
+	src/domain/dac-label.c \
+	src/domain/dac-label.h \
 	src/domain/domxml-bound.c \
+	src/domain/domxml-direct.h \
 	src/domain/domxml-gates.c \
 	src/domain/domxml-queues.c \
 	src/domain/domxml-queues.h \
@@ -128,6 +131,8 @@ src_libqmcore_la_SOURCES = \
 	src/domain/fit-pins.c \
 	src/domain/fit.c \
 	src/domain/fit.h \
+	src/domain/genid.c \
+	src/domain/genid.h \
 	src/domain/layers.c \
 	src/domain/layers.h \
 	src/domain/needs-copy.c \
@@ -147,6 +152,8 @@ src_libqmcore_la_SOURCES = \
 	src/domain/tpm.c \
 	src/domain/tpm.h \
 	src/vault/change-xml.c \
+	src/vault/definition.c \
+	src/vault/definition.h \
 	src/vault/disk-note.c \
 	src/vault/disk-note.h \
 	src/vault/part.c \
@@ -157,9 +164,11 @@ src_libqmcore_la_SOURCES = \
 	src/vault/source-note.h \
 	src/vault/store.h \
 	src/vault/vault-backend.h \
+	src/vault/vault-create.c \
 	src/vault/vault-dir.c \
 	src/vault/vault-format.c \
 	src/vault/vault-format.h \
+	src/vault/vault-internal.h \
 	src/vault/vault-lun-image.c \
 	src/vault/vault-lun-internal.h \
 	src/vault/vault-lun.c \
@@ -302,6 +311,8 @@ src_libqmcore_la_SOURCES = \
 	src/rating/verdict.c \
 	src/rating/verdict.h \
 	src/engine/adopt.h \
+	src/engine/definition-sync.c \
+	src/engine/definition-sync.h \
 	src/engine/engine-adopt.c \
 	src/engine/engine-attach.c \
 	src/engine/engine-attached.c \
@@ -310,6 +321,8 @@ src_libqmcore_la_SOURCES = \
 	src/engine/engine-busy.c \
 	src/engine/engine-busy.h \
 	src/engine/engine-checkpoints.c \
+	src/engine/engine-direct.c \
+	src/engine/engine-direct.h \
 	src/engine/engine-disks.c \
 	src/engine/engine-domain.c \
 	src/engine/engine-early.c \
@@ -367,6 +380,8 @@ src_libqmcore_la_SOURCES = \
 	src/engine/place.h \
 	src/engine/reserved.c \
 	src/engine/reserved.h \
+	src/engine/stop-request.c \
+	src/engine/stop-request.h \
 	src/engine/turn.c \
 	src/engine/turn.h \
 	src/engine/vm-layers.c \

@@ -37,6 +37,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-unprotect.c \
 	src/cli/cmd-vault-cpu.c \
 	src/cli/cmd-vault-create.c \
+	src/cli/cmd-vault-rebuild.c \
 	src/cli/cmd-vault.c \
 	src/cli/cluster-calls.c \
 	src/cli/cluster-calls.h \
@@ -98,6 +99,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/storage-owner.h \
 	src/cli/takeover.c \
 	src/cli/takeover.h \
+	src/cli/target-role.c \
+	src/cli/target-role.h \
 	src/cli/ties.c \
 	src/cli/ties.h \
 	src/cli/virtual-domain.c \
@@ -130,14 +133,26 @@ src_cli_libqmcli_la_SOURCES = \
 	src/send/carry.c \
 	src/send/choose.c \
 	src/send/cmd-send.c \
+	src/send/delete.c \
+	src/send/destroy.c \
 	src/send/direct.c \
+	src/send/disk-header.c \
+	src/send/disk-header.h \
+	src/send/disk-schema.c \
+	src/send/disk-schema.h \
+	src/send/disk-users.c \
+	src/send/disk-users.h \
+	src/send/flush.c \
+	src/send/host-cpu.c \
 	src/send/import.c \
 	src/send/import-xml.c \
 	src/send/import-xml.h \
+	src/send/inspect.c \
 	src/send/memory.c \
 	src/send/memory.h \
 	src/send/merge.c \
 	src/send/merge.h \
+	src/send/method.c \
 	src/send/off.c \
 	src/send/own-cluster.c \
 	src/send/protect-there.c \
@@ -149,6 +164,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/send/send-note.h \
 	src/send/send.h \
 	src/send/settle.c \
+	src/send/source-file.c \
+	src/send/source-file.h \
 	src/send/ssh.c \
 	src/send/ssh.h \
 	src/send/target-host.c \

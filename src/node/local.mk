@@ -5,6 +5,8 @@
 sbin_PROGRAMS += src/node/quickmigd
 src_node_quickmigd_SOURCES = \
 	src/node/balance.c \
+	src/node/definitions.c \
+	src/node/definitions.h \
 	src/node/events.c \
 	src/node/events.h \
 	src/node/examine.c \

@@ -599,6 +599,7 @@ check_PROGRAMS += tests/unit/survey_test
 TESTS += tests/unit/survey_test
 tests_unit_survey_test_SOURCES = \
 	tests/unit/survey_test.c \
+	src/node/definitions.c \
 	src/node/metrics.c \
 	src/node/survey-past.c \
 	src/node/survey-devices.c \
@@ -659,3 +660,19 @@ tests_unit_ownership_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/vm_states_test
 TESTS += tests/unit/vm_states_test
 tests_unit_vm_states_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/cib_read_test
+TESTS += tests/unit/cib_read_test
+tests_unit_cib_read_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/stop_request_test
+TESTS += tests/unit/stop_request_test
+tests_unit_stop_request_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/send_destroy_test
+TESTS += tests/unit/send_destroy_test
+tests_unit_send_destroy_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/send_header_test
+TESTS += tests/unit/send_header_test
+tests_unit_send_header_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

@@ -1,2 +1,0 @@
-# SPDX-License-Identifier: LGPL-2.1-or-later
-# Copyright (C) 2026 the quickmig authors

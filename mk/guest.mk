@@ -1,4 +1,0 @@
-# SPDX-License-Identifier: LGPL-2.1-or-later
-# Copyright (C) 2026 the quickmig authors
-
-dist_doc_DATA += doc/upgrading.md
