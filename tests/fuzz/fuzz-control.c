@@ -33,10 +33,10 @@ gate_drain(gate *g, bool *ret_ended, GError **error)
     return true;
 }
 
-pid_t
-clients_pid(const gate *g)
+bool
+gate_seal(gate *g, GError **error)
 {
-    return 0;
+    return true;
 }
 
 static void
