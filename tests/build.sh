@@ -39,6 +39,9 @@ reuse_plain_objects() {
     local source object
     make -C "$QM_BUILD" -j"$JOBS" src/libqmcore.la src/cli/libqmcli.la \
         src/gate/libqmgate.la
+    # Objects depend on these stamps, so they must not be newer.
+    (cd "$QM_BUILD" && cp --update --preserve=timestamps --parents -t crash \
+        src/*/.dirstamp src/*/.deps/.dirstamp)
     (cd "$QM_SRC" && grep -L QM_CRASH_POINT src/*/*.c) |
         while read -r source; do
             object=${source%.c}
