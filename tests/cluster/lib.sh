@@ -333,6 +333,14 @@ vm_disk_path() {
     fi
 }
 
+# The agent reads the CIB, where attributes arrive with a delay.
+_publishes_vhost() { # NODE
+    on "$1" attrd_updater --query --name quickmig-facts | grep vhost ||
+        on "$1" quickmigd --survey
+    on "$1" cibadmin --query --xpath \
+        "//node_state[@uname='$1']//nvpair[@name='quickmig-facts']" | grep vhost
+}
+
 # Not every test runs quickmigd.  Its survey publishes what the installed version
 # supports, on the nodes where Pacemaker is up.
 all_tell_vhost() {
@@ -340,9 +348,8 @@ all_tell_vhost() {
     [[ -n ${QM_DISK_PROTOCOL:-} ]] || return 0
     for node in $NODES; do
         on "$node" crm_mon -1 >/dev/null 2>&1 || continue
-        on "$node" attrd_updater --query --name quickmig-facts 2>/dev/null |
-            grep vhost >/dev/null || on "$node" quickmigd --survey ||
-            die "the survey fails on $node"
+        wait_for_cluster 60 _publishes_vhost "$node" ||
+            die "$node does not publish that it supports vhost-user"
     done
 }
 
