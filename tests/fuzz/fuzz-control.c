@@ -60,7 +60,7 @@ fuzz_control(const uint8_t *data, size_t size)
     control *c;
     talker *t = g_new0(talker, 1);
 
-    g.clients = clients;
+    g.clients = g.processes = clients; /* both stay empty */
     FUZZ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
     FUZZ_CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, nobody) == 0);
     c = control_new(&g, nobody[0]);
