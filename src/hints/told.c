@@ -169,7 +169,7 @@ const char *
 qm__told_get(const qm_told *t, const char *name, const char *prefix,
              const char *rest)
 {
-    const node *n = g_hash_table_lookup(t->nodes, name);
+    const node *n = name != NULL ? g_hash_table_lookup(t->nodes, name) : NULL;
     g_autofree char *key = g_strconcat(prefix, rest, NULL);
 
     return n != NULL ? g_hash_table_lookup(n->attributes, key) : NULL;
