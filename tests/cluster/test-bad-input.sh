@@ -124,7 +124,7 @@ bad_secrets() {
     define_secret wrong wrong-secret-12
     bad_vault 1 'CHAP|login|auth' "$url?secret=wrong"
     bad_vault 1 'CHAP|login|auth' "${url/joe@/}"
-    ! grep -rq 'wrong-secret-12' "$QM_LAB_DIR/nodes/n1/log" ||
+    is_false grep -rq 'wrong-secret-12' "$QM_LAB_DIR/nodes/n1/log" ||
         die "a secret is in a log"
 }
 

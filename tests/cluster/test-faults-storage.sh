@@ -55,7 +55,7 @@ failures() {
 unharmed() { # VM
     local n
     vm_same_boot "$1"
-    ! grep -aq DISKERR "$(guest_console "$1")" || die "the guest saw an error"
+    is_false grep -aq DISKERR "$(guest_console "$1")" || die "the guest saw an error"
     for n in $NODES; do
         [[ $(fence_count "$n") == 0 ]] || die "$n was fenced"
     done
@@ -248,7 +248,7 @@ disk_full() {
     faults
     succeeds monitor OCF_RESKEY_CRM_meta_interval=10000
     guest_wait_ticks vm2 5 30 || die "vm2 does not go on"
-    ! grep -aq DISKERR "$(guest_console vm2)" || die "the guest saw an error"
+    is_false grep -aq DISKERR "$(guest_console vm2)" || die "the guest saw an error"
     disk_log_check "$(lab lun path vm2-disk)" >/dev/null || die "disk log"
     succeeds stop OCF_RESKEY_stop_action=poweroff
     shown "target full (07/27): the VM is paused, the log says why; with room" \

@@ -118,7 +118,7 @@ booted_elsewhere() {
     [[ $(vm_node vm1) == "$to" ]] || die "vm1 is not on $to"
     has_variable "$to" BootOrder=8 || die "the variable is old"
     same_tpm "$to" "after a stop on $from"
-    ! on "$to" grep 'maybe old' /var/log/quickmig/quickmig.log ||
+    is_false on "$to" grep 'maybe old' /var/log/quickmig/quickmig.log ||
         die "it takes them for old"
     say "booted on $to"
 }

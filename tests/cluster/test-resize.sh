@@ -64,7 +64,7 @@ lab_wait_until 60 grown || die "not resized"
 has_capacity $((old + (16 << 20)))
 lab_wait_until 10 _guest_saw $((mib + 16)) || die "the guest does not see it"
 guest_wait_ticks web 5 30 || die "the guest stands still"
-! grep -a DISKERR "$(guest_console web)" || die "the guest saw an error"
+is_false grep -a DISKERR "$(guest_console web)" || die "the guest saw an error"
 on "$(vm_node web)" virsh blockresize web vda "$((mib + 16))M" ||
     die "virsh blockresize"
 

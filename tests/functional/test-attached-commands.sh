@@ -91,13 +91,13 @@ cluster "$FACTS"
 says "is the vault's LUN"
 quick vault create $VAULT_ID --xml /run/web.xml || fail "$(<out)"
 [[ $(grep -c "vault=$VAULT_ID reserve_disks=true" out) -eq 2 ]] || fail "$(<out)"
-! grep -q fencing out || fail "it can be reserved: $(<out)"
+is_false grep -q fencing out || fail "it can be reserved: $(<out)"
 
 step "a node with an earlier version"
 cluster '{"v":1}'
 quick vault create $VAULT_ID --xml /run/web.xml --force || fail "$(<out)"
 says "give the resource reserve_disks=true when all do"
-! grep -q "vault=$VAULT_ID reserve_disks=true" out || fail "$(<out)"
+is_false grep -q "vault=$VAULT_ID reserve_disks=true" out || fail "$(<out)"
 
 step "a look at it"
 quick status --vault $VAULT_ID --json || fail "$(<out)"

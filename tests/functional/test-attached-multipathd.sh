@@ -70,7 +70,7 @@ wait_until 60 disk_is 'paths=2 broken=0' ||
 step "it takes the key"
 inside "QM_RUN_DIR=/run/node1 $QM_BUILD/tests/functional/attached-vm \
     ${VAULT[1]} ${DEVICE[1]} 1 create own take" >out || fail "$(<out)"
-! grep multipathd out || fail "it does not"
+is_false grep multipathd out || fail "it does not"
 disk_is 'holder=1 joined=2 ' || fail "$(<out)"
 
 path_is() { # A|F

@@ -58,7 +58,7 @@ grep -q '^#define QM_CRASH_POINTS 1' "$QM_BUILD/config.h" ||
     for program in "$QM_DEST"/usr/libexec/quickmig/{VirtualMachine,quickmig-gate} \
         "$QM_DEST"/usr/sbin/quickmigd; do
         [[ -e $program ]] || complain "$program is missing"
-        ! grep -qa 'quickmig/crash.log\|record-half' "$program" ||
+        is_false grep -qa 'quickmig/crash.log\|record-half' "$program" ||
             complain "$program has crash points"
     done
 exit $code

@@ -80,7 +80,7 @@ apply() {
     [[ -n $text ]] || fail "no $TOOL commands in \"$HEAD\""
     CIB_file=$PWD/$CIB sh -e -c "$text" >out 2>&1 ||
         fail "$HEAD, $TOOL: $(<out)"
-    ! grep -E '^(ERROR|Error)' out || fail "$HEAD, $TOOL complains: $(<out)"
+    is_false grep -E '^(ERROR|Error)' out || fail "$HEAD, $TOOL complains: $(<out)"
 }
 
 attribute() { # NODE NAME VALUE: transient
@@ -151,7 +151,7 @@ after() {
     sed -n 's/.*Resource action: *\(web\|db\|db-needs-time\) *start on.*/\1/p' \
         simulated | xargs >order
     if [[ $1 == no ]]; then
-        ! grep -q needs-time order || fail "$HEAD: $(<order)"
+        is_false grep -q needs-time order || fail "$HEAD: $(<order)"
     else
         grep -qx "db db-needs-time web" order ||
             fail "$HEAD, $TOOL: the order is: $(<order): $(<simulated)"
@@ -197,7 +197,7 @@ hands() {
         grep -q "web *migrate_to on $WEB" simulated ||
             fail "$HEAD: no move: $(<simulated)"
     else
-        ! grep -q "Resource action: *web" simulated ||
+        is_false grep -q "Resource action: *web" simulated ||
             fail "$HEAD, $TOOL: touched: $(<simulated)"
     fi
 }

@@ -141,7 +141,7 @@ sleep 2 # how long it takes
 asked=$(($(fault_lines) - FAULT_SEEN))
 faults
 wait "$client" || fail "$(<out)"
-! grep -q failed out || fail "$(<out)"
+is_false grep -q failed out || fail "$(<out)"
 [[ $asked -ge 2 && $asked -le 50 ]] || fail "asked $asked times in 2 s"
 
 step "pings without an answer, while other answers come: no lost session"

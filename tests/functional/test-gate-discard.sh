@@ -71,7 +71,7 @@ for ((i = 0; i < 64; i++)); do
 done
 qemu-io -f raw -d unmap -t none "${args[@]}" -c aio_flush "$NBD" >out 2>&1 ||
     fail "$(<out)"
-! grep -q failed out || fail "$(grep failed out)"
+is_false grep -q failed out || fail "$(grep failed out)"
 python3 - <<'PYTHON' || fail "the LUN is not as it should be"
 with open("expected", "rb") as file:
     disk = bytearray(file.read())

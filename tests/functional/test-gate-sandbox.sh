@@ -92,7 +92,7 @@ wait_until 10 state reconnecting || fail "not noticed: $(field state)"
 tgt_start
 luns
 wait "$reader" || fail "not read after the target came back: $(cat io.out)"
-! grep -q "Pattern verification failed" io.out || fail "other data"
+is_false grep -q "Pattern verification failed" io.out || fail "other data"
 
 step "it drains, and quits"
 tool drain vda || fail "cannot drain"

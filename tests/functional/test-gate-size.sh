@@ -53,7 +53,7 @@ exec 7>&-
 wait "$client" || :
 [[ $(size) == 64 ]] || fail "$(size) MiB"
 io "write -P 0x62 60M 1M" "read -P 0x62 60M 1M" >out || fail "its new end"
-! grep -q failed out || fail "$(<out)"
+is_false grep -q failed out || fail "$(<out)"
 
 step "it shrinks: told, and served as before"
 faults "9e 0 always blocks=1024"

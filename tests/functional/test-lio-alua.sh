@@ -36,7 +36,7 @@ goes_by() {
 
 works() {
     io "write -P $1 0 4k" "read -P $1 0 4k" >out 2>&1 || fail "$(<out)"
-    ! grep -q failed out || fail "$(<out)"
+    is_false grep -q failed out || fail "$(<out)"
 }
 
 step "the portal that was named is second best"

@@ -197,7 +197,7 @@ for node in n1 n2 n3 n1 n2 n3; do
     expect_spread "$node tells as today" "10 10 10 0" 0
     [[ $node != n1 || -e mixed ]] || cp cib mixed
 done
-! grep -q 'name="quickmig-rating-[^>]*value="[^1]' cib ||
+is_false grep -q 'name="quickmig-rating-[^>]*value="[^1]' cib ||
     fail "still as if another version ran"
 cp mixed cib
 expect_spread "a node of the earlier version dies" "1[0-9] 0 1[0-9] 0" 0 -d n2

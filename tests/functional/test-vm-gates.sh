@@ -33,7 +33,7 @@ gate_is_gone() {
 sed -i '/<\/disk>/a <disk type="file" device="cdrom"><target dev="sda" bus="sata"/><readonly/></disk>' "$XML"
 SOCKET=/run/quickmig/gate/$UUID-vda.sock DISK=$(lab shared)/vm.img
 "$TOOL" gates "$XML" >"$XML.gates"
-! grep -q iscsi "$XML.gates" || fail "iSCSI is left in the XML"
+is_false grep -q iscsi "$XML.gates" || fail "iSCSI is left in the XML"
 # Not yet in the schema of libvirt 9.0, which ignores it.
 sed "s|<reconnect[^>]*>||" "$XML.gates" >"$XML.schema"
 virt-xml-validate "$XML.schema" domain
@@ -65,7 +65,7 @@ writes_again() {
 wait_until 20 writes_again || fail "the guest does not write"
 is running
 guest_goes_on
-! grep -a DISKERR "$(guest_console vm)" || fail "the guest saw an error"
+is_false grep -a DISKERR "$(guest_console vm)" || fail "the guest saw an error"
 vm shutdown
 no_qemu
 disk_log_check "$QM_LAB_DIR/shared/vm.img"
