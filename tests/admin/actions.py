@@ -211,6 +211,18 @@ def resume(s):
     return s.virsh("resume")
 
 
+def sleep(s):
+    if not s.virsh("dompmsuspend", "mem"):
+        return False
+    benchlab.wait_until(30, "the guest to sleep", lambda: s.oracle.observe(
+        s.vm) and "pmsuspended" in s.vm.tags, 0.5)
+    return True
+
+
+def wake(s):
+    return s.virsh("dompmwakeup")
+
+
 def panic(s):
     """Writes to the panic device's port, as a guest kernel does."""
     s.oracle.give_up_memory()

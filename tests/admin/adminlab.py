@@ -4,12 +4,15 @@
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import xml.etree.ElementTree as ET
 
 import benchlab
 import chaoslab
 
+CACHE = pathlib.Path(os.environ.get("QM_LAB_CACHE",
+                                    benchlab.SRC / "tests/lab/.cache"))
 DISK_SIZE = "64M"
 VAULT_SIZE = "256M"
 MONITOR_INTERVAL = 3  # seconds
@@ -53,6 +56,7 @@ class Vm:
         self.period = period  # ms between the guest's ticks and disk writes
         self.layers = []      # Volumes of vda, the base first
         self.vault = None
+        self.can_sleep = False
         self.tags = set()     # see sequence.py
         self.node = lab.nodes[0]  # where it runs, or ran last
 
@@ -82,6 +86,10 @@ class Vm:
         text = text.replace("type='raw'",
                             f"type='{disk.format}' error_policy='stop'")
         text = text.replace("</devices>", "<panic model='isa'/></devices>")
+        if self.can_sleep:
+            # Boots more slowly, but at a wake-up QEMU would load the unpacked
+            # kernel again, over the running one.
+            text = text.replace("/vmlinux", "/vmlinuz")
         return self.lab.write(f"{self.name}.xml", text)
 
     def export_disk(self, path):
@@ -152,6 +160,8 @@ class AdminLab(chaoslab.ChaosLab):
         # A long token timeout: a busy machine must not look like a dead node.
         self.bring_up("--token", str(min(benchlab.patient(3000), 10000)))
         os.chmod(self.dir / "shared", 0o777)
+        shutil.copy(max(CACHE.glob("guest/kernel/boot/vmlinuz-*")),
+                    self.dir / "guest/vmlinuz")
         self.bystander.create_storage("lun", "lun")
         self.bystander.protect()
 

@@ -54,6 +54,8 @@ ACTIONS = {
     # Guest states
     "suspend": Action(4, "running", "=paused +halted"),
     "resume": Action(8, "paused !io-error", "=running"),
+    "sleep": Action(3, "running !hung-agent !busy", "=pmsuspended +halted"),
+    "wake": Action(4, "pmsuspended", "=running"),
     "panic": Action(2, f"running {MANAGED}", "=crashed +halted"),
     "hang-agent": Action(6, "running !hung-agent", "+hung-agent"),
     "freeze": Action(2, "running !hung-agent", "+busy"),
@@ -100,6 +102,7 @@ REPAIRS = {
     "standby": "online:quickmig",
     "unmanaged": "manage",
     "paused": "resume",
+    "pmsuspended": "wake",
 }
 
 

@@ -1,16 +1,19 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: what is random finds its faults in many runs
 # timeout: 1500
 #
-# Two rounds of chaos in which a guest once lost its memory, as its stop had to
-# save without the storage for a while: the target restarts while the other two
-# nodes are off; a gate dies, and again in the middle of the stop.  Then two
-# minutes of random moves, kills, cuts and freezes, three VMs, and a watch over
-# all of it.  Longer, and with other seeds: tests/chaos/run.
+# Fixed rounds of tests/chaos/run: a migration's destination is fenced and a
+# gate is killed; quickmigd and a gate are killed during a pre-copy; all VMs
+# move at once.
+#
+# With --all, also two rounds in which a stop has to wait for its storage (the
+# iSCSI target restarts while two nodes are off; a gate dies twice), and two
+# minutes of another seed.
 set -euo pipefail
 chaos=$(dirname "$0")/../chaos/run
+"$chaos" --seed 5 --only 3,5,6 --minutes 60
+[[ ${QM_ALL:-no} == yes ]] || exit 0
 "$chaos" --seed 20261218 --vms 4 --only 6
 "$chaos" --seed 90210 --vms 4 --only 12
 exec "$chaos" --minutes 2 --seed "${1:-3}"

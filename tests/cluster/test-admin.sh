@@ -1,0 +1,13 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 1500
+#
+# A short form of tests/admin/run (doc/admin-test.md): one written round on
+# LUNs, then seeded rounds on a raw file, a qcow2 image and a backing chain.
+# With --all, every pair of disk and vault.
+set -euo pipefail
+rounds=1-3
+[[ ${QM_ALL:-no} != yes ]] || rounds=1-8
+exec "$(dirname "$0")/../admin/run" --seed 8 --steps 6 --only "$rounds" \
+    --do "lun/lun clone:alias hang-agent stop:quickmig restore-disk:overwrite"
