@@ -169,8 +169,9 @@ fi
 %files doc
 %license COPYING
 %doc README.md examples/cluster.crm examples/cluster.pcs.sh examples/vm.xml
-%{_docdir}/quickmig/*.md
-%{_docdir}/quickmig/*.png
+%{_docdir}/quickmig/guides
+%{_docdir}/quickmig/internals
+%{_docdir}/quickmig/reference
 
 %changelog
 * Tue Dec 22 2026 quickmig authors <authors@quickmig.invalid> - 0.1.0-1

@@ -12,57 +12,72 @@ dist_man_MANS = \
 	doc/quickmigd.8 \
 	$(NULL)
 
-dist_doc_DATA = \
-	doc/architecture.md \
-	doc/backup.md \
-	doc/chaos-report.md \
-	doc/compatibility.md \
-	doc/console.md \
-	doc/console-history.png \
-	doc/console-moving.png \
-	doc/console-nodes.png \
-	doc/console-target.png \
-	doc/console-vms.png \
-	doc/crash-report.md \
-	doc/faults.md \
-	doc/from-virtualdomain.md \
-	doc/guest-states.md \
-	doc/limits.md \
-	doc/metrics.md \
-	doc/model.md \
-	doc/other-tools.md \
-	doc/recovery.md \
-	doc/security.md \
-	doc/packages.md \
-	doc/performance.md \
-	doc/placement.md \
-	doc/policies.md \
-	doc/protocol.md \
-	doc/sbd.md \
-	doc/storage.md \
-	doc/tutorial.md \
-	doc/two-hosts.md \
-	doc/two-nodes-drbd.md \
-	doc/upgrading.md \
+guidesdir = $(docdir)/guides
+dist_guides_DATA = \
+	doc/guides/backup.md \
+	doc/guides/console-history.png \
+	doc/guides/console-moving.png \
+	doc/guides/console-nodes.png \
+	doc/guides/console-target.png \
+	doc/guides/console-vms.png \
+	doc/guides/console.md \
+	doc/guides/from-virtualdomain.md \
+	doc/guides/other-tools.md \
+	doc/guides/packages.md \
+	doc/guides/policies.md \
+	doc/guides/recovery.md \
+	doc/guides/sbd.md \
+	doc/guides/storage.md \
+	doc/guides/tutorial.md \
+	doc/guides/two-hosts.md \
+	doc/guides/two-nodes-drbd.md \
+	doc/guides/upgrading.md \
 	$(NULL)
 
-EXTRA_DIST += \
-	doc/ocf_quickmig_VirtualMachine.xsl \
-	doc/decisions/0001-nbd-gate.md \
-	doc/decisions/0002-vault-lun.md \
-	doc/decisions/0003-external-snapshot.md \
-	doc/decisions/0004-gerror.md \
-	doc/decisions/0005-directory-or-lun.md \
-	doc/decisions/0006-reservation-and-barrier.md \
-	doc/decisions/0007-record-and-membership.md \
-	doc/decisions/0008-one-source-of-truth.md \
-	doc/decisions/0009-hints-and-workers.md \
-	doc/decisions/0010-live-save.md \
-	doc/decisions/0011-crash-points.md \
-	doc/decisions/0012-which-image-was-loaded.md \
-	doc/decisions/0013-chaos.md \
-	doc/decisions/0014-monitors.md \
+referencedir = $(docdir)/reference
+dist_reference_DATA = \
+	doc/reference/compatibility.md \
+	doc/reference/faults.md \
+	doc/reference/guest-states.md \
+	doc/reference/limits.md \
+	doc/reference/metrics.md \
+	doc/reference/performance.md \
+	doc/reference/placement.md \
+	doc/reference/security.md \
 	$(NULL)
+
+internalsdir = $(docdir)/internals
+dist_internals_DATA = \
+	doc/internals/admin-test.md \
+	doc/internals/architecture.md \
+	doc/internals/chaos-tests.md \
+	doc/internals/crash-tests.md \
+	doc/internals/lifecycle.dot \
+	doc/internals/lifecycle.md \
+	doc/internals/model.md \
+	doc/internals/protocol.md \
+	$(NULL)
+
+decisionsdir = $(docdir)/internals/decisions
+dist_decisions_DATA = \
+	doc/internals/decisions/0001-nbd-gate.md \
+	doc/internals/decisions/0002-vault-lun.md \
+	doc/internals/decisions/0003-external-snapshot.md \
+	doc/internals/decisions/0004-gerror.md \
+	doc/internals/decisions/0005-directory-or-lun.md \
+	doc/internals/decisions/0006-reservation-and-barrier.md \
+	doc/internals/decisions/0007-record-and-membership.md \
+	doc/internals/decisions/0008-one-source-of-truth.md \
+	doc/internals/decisions/0009-hints-and-workers.md \
+	doc/internals/decisions/0010-live-save.md \
+	doc/internals/decisions/0011-crash-points.md \
+	doc/internals/decisions/0012-which-image-was-loaded.md \
+	doc/internals/decisions/0013-chaos.md \
+	doc/internals/decisions/0014-monitors.md \
+	doc/internals/decisions/0015-attached-luns.md \
+	$(NULL)
+
+EXTRA_DIST += doc/ocf_quickmig_VirtualMachine.xsl
 
 .PHONY: update-agent-man
 update-agent-man: resource-agents/VirtualMachine

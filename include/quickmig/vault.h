@@ -75,9 +75,9 @@ typedef bool (*qm_right_fn)(const qm_record *record, void *opaque,
                             GError **error);
 
 /**
- * Acquires the vault for writing: doc/protocol.md, "Acquire": afterwards no
- * write of an earlier holder can reach it.  @right is asked after the holder
- * was observed and before it is preempted, and once more at the end.
+ * Acquires the vault for writing: doc/internals/protocol.md, "Acquire":
+ * afterwards no write of an earlier holder can reach it.  @right is asked after
+ * the holder was observed and before it is preempted, and once more at the end.
  * Lost races are tried again until @deadline, with a random pause.
  * Errors: those of @right; QM_ERROR_TIMEOUT, LOST, IO, CONFLICT, FOREIGN
  * (reserved with a key that is not quickmig's), UNSUPPORTED, BUSY, AUTH.

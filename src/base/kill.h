@@ -5,8 +5,8 @@
 
 /*
  * The only way to end a QEMU, and the only reasons for it: invariant 8 of
- * doc/architecture.md.  tests/style/test-kill.sh keeps other code from doing
- * so.
+ * doc/internals/architecture.md.  tests/style/test-kill.sh keeps other code
+ * from doing so.
  */
 #include <stdbool.h>
 #include <libvirt/libvirt.h>

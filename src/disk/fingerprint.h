@@ -5,7 +5,8 @@
 
 /*
  * Evidence of what a disk contained when a guest's memory was saved.  Its cost
- * does not depend on the disk's size.  doc/backup.md lists what it detects.
+ * does not depend on the disk's size.  doc/guides/backup.md lists what it
+ * detects.
  */
 #include "recent-writes.h"
 

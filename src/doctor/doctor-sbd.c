@@ -297,5 +297,5 @@ cli_check_boards(cli_examination *x)
              g_strdup("nodes are fenced through their own management boards "
                       "alone: one that loses power together with its board "
                       "cannot be fenced, and its VMs stay down"),
-             g_strdup("add SBD as a second level: see doc/sbd.md"));
+             g_strdup("add SBD as a second level: see doc/guides/sbd.md"));
 }

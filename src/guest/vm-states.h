@@ -5,7 +5,7 @@
 
 /*
  * What monitor, stop and migration do in each of libvirt's domain states.
- * doc/guest-states.md shows the same table to administrators.
+ * doc/reference/guest-states.md shows the same table to administrators.
  */
 #include "vm.h"
 

@@ -5,8 +5,8 @@
  * textfile collector: written beside its place and renamed, so that it is
  * whole whenever it is read.
  *
- * A family is written in one piece, as the format wants it.  doc/metrics.md
- * tells what each is.
+ * A family is written in one piece, as the format wants it.
+ * doc/reference/metrics.md tells what each is.
  */
 #include "config.h"
 #include <errno.h>

@@ -133,11 +133,12 @@ login_refused(login *l, GError **error)
         break;
     case LOGIN_TOO_MANY:
     case LOGIN_NO_RESOURCES:
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "iSCSI target %s at %s has no room for another session "
-                    "(status %04x): each disk and each vault needs one; raise "
-                    "the target's limit, or see doc/limits.md, \"Storage\"",
-                    url->iqn, where(l), status);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_BUSY,
+            "iSCSI target %s at %s has no room for another session "
+            "(status %04x): each disk and each vault needs one; raise "
+            "the target's limit, or see doc/reference/limits.md, \"Storage\"",
+            url->iqn, where(l), status);
         break;
     default:
         g_set_error(error, QM_ERROR, QM_ERROR_IO,

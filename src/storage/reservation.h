@@ -5,7 +5,7 @@
 
 /*
  * SCSI-3 persistent reservations: who may write to a LUN
- * (doc/protocol.md, "Acquire").
+ * (doc/internals/protocol.md, "Acquire").
  * Keys: 0x514D ("QM") | node id (16 bits) | 32 random bits.
  */
 #include "lun.h"
@@ -34,14 +34,13 @@ void qm__pr_state_clear(qm_pr_state *state);
 typedef bool (*qm_pr_right)(void *opaque, GError **error);
 
 /*
- * Steps 1 to 6 of doc/protocol.md, "Acquire", on a session that is logged in
- * (WRITER nexus): draw a key, register, observe the holder, ask @right, reserve
- * or preempt(new <- observed), LUN RESET as barrier, absorb own unit
- * attentions, verify holder and keys, remove other registrants.  While other
- * nodes are about to take the LUN it waits, a second at most.
- * Errors: @right's; CONFLICT (lost the race: log in anew and try again), LOST,
- * FOREIGN (a holder that is not quickmig's, or another type), UNSUPPORTED,
- * TIMEOUT, IO.
+ * Steps 1 to 6 of doc/internals/protocol.md, "Acquire", on a session that is
+ * logged in (WRITER nexus): draw a key, register, observe the holder, ask
+ * @right, reserve or preempt(new <- observed), LUN RESET as barrier, absorb own
+ * unit attentions, verify holder and keys, remove other registrants.  While
+ * other nodes are about to take the LUN it waits, a second at most. Errors:
+ * @right's; CONFLICT (lost the race: log in anew and try again), LOST, FOREIGN
+ * (a holder that is not quickmig's, or another type), UNSUPPORTED, TIMEOUT, IO.
  */
 bool
 qm__pr_acquire(qm_lun *lun, uint16_t node_id, qm_pr_right right, void *opaque,

@@ -39,8 +39,9 @@ typedef struct {
     /* Needs acquire.  Durable when it returns.  CONFLICT, LOST, IO. */
     bool (*write)(qm_backend *b, qm_area area, unsigned copy, const void *buf,
                   size_t length, GError **error);
-    /* Steps 1 to 7 of doc/protocol.md, "Acquire"; @check is step 3, and the
-     * end of 7.  A lost race: CONFLICT or LOST; the caller tries again. */
+    /* Steps 1 to 7 of doc/internals/protocol.md, "Acquire"; @check is step 3,
+     * and the end of 7.  A lost race: CONFLICT or LOST; the caller tries again.
+     */
     bool (*acquire)(qm_backend *b, bool (*check)(void *, GError **),
                     void *opaque, int64_t deadline, GError **error);
     bool (*acquired)(qm_backend *b); /* still, as far as known */

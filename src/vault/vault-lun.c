@@ -377,8 +377,8 @@ lun_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
 
 /* --- the right to write -------------------------------------------------- */
 
-/* Steps 1 to 7 of doc/protocol.md, "Acquire", on a new session.  What was read
- * last counts only if that session was there until then. */
+/* Steps 1 to 7 of doc/internals/protocol.md, "Acquire", on a new session.  What
+ * was read last counts only if that session was there until then. */
 static bool
 acquire_anew(lun_backend *b, bool (*check)(void *, GError **), void *opaque,
              int64_t deadline, GError **error)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-"""Checks the invariants (doc/admin-test.md) after every action.
+"""Checks the invariants (doc/internals/admin-test.md) after every action.
 
 The evidence is the guests' consoles, their disks, the QEMU processes and the
 fence device's log. No message of quickmig is read. Actions only declare what

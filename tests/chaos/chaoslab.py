@@ -21,7 +21,7 @@ KINDS = (
     ("quick", "lun", "quick", []),
     ("dir", "dir", "auto", []),
 )
-# As doc/policies.md advises, but for the failure-timeout: a run has no ten
+# As doc/guides/policies.md advises, but for the failure-timeout: a run has no ten
 # minutes to wait.
 META = ("allow-migrate=true", "migration-threshold=3", "failure-timeout=30s",
         "target-role=Stopped")

@@ -3,7 +3,7 @@
 # Copyright (C) 2026 the quickmig authors
 # timeout: 1500
 #
-# A short form of tests/admin/run (doc/admin-test.md): one written round on
+# A short form of tests/admin/run (doc/internals/admin-test.md): one written round on
 # LUNs, then seeded rounds on a raw file, a qcow2 image and a backing chain.
 # With --all, every pair of disk and vault.
 set -euo pipefail

@@ -6,7 +6,7 @@
 # Faults of the cluster: partitions with and without quorum, fencing that lies,
 # nodes that freeze and come back, clocks that are wrong by an hour, the whole
 # cluster without power.  Each time one copy runs or a saved state is there,
-# disks and memory are intact, and nobody had to help (doc/faults.md).
+# disks and memory are intact, and nobody had to help (doc/reference/faults.md).
 #
 #   test-faults-cluster.sh [--all] [--frozen SECONDS] [CASE...]
 #       --all: every case, as with tests/run --all

@@ -8,7 +8,7 @@
 # action; a gate is killed under load; /run is full; memory and file
 # descriptors run out.  No action ever says "not running" while it is not sure,
 # and a stop and a start settle whatever was left: with the guest's memory,
-# unless its QEMU or its node was lost (doc/faults.md).
+# unless its QEMU or its node was lost (doc/reference/faults.md).
 #
 #   test-faults-local.sh [--all] [CASE...]
 #       --all: every case, each fault in each action, as with tests/run --all

@@ -4,7 +4,7 @@
 # timeout: 700
 # all: each fault has a test of its own; here they come together
 #
-# What always holds (doc/architecture.md), for a guest that writes all the time, with
+# What always holds (doc/internals/architecture.md), for a guest that writes all the time, with
 # disk and vault behind two portals: its target restarts in the middle of a move; the
 # fence device lies, so that the old copy runs on while another node takes over, by the
 # other path; and the same while the target restarts.

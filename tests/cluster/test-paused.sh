@@ -113,7 +113,7 @@ fail_count() {
     on n1 crm_mon -1rf | sed -n 's/.*vm1:.*fail-count=\([^ ]*\).*/\1/p'
 }
 
-# As doc/policies.md has it.
+# As doc/guides/policies.md has it.
 shut_down_from_inside() {
     local node i
     say "--- shut down from inside: twice it is booted there, then elsewhere"

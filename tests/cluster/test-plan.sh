@@ -110,7 +110,7 @@ lab_wait_until 60 counted || {
 
 say "--- the tutorial shows what the commands print"
 tutorial() { # COMMAND: what it says that it prints
-    sed -n "/^# $1\$/,/^\(#\|\`\`\`\)/p" "$QM_SRC/doc/tutorial.md" | sed '1d;$d'
+    sed -n "/^# $1\$/,/^\(#\|\`\`\`\)/p" "$QM_SRC/doc/guides/tutorial.md" | sed '1d;$d'
 }
 words() { # of the first line, and what the others begin with
     sed -e '1s/  */ /g' -e '1!s/^ *\([^ ]*\).*/\1/' | sed 's/ *$//'

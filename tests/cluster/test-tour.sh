@@ -5,7 +5,7 @@
 # all: a guest for each of virsh's commands takes minutes
 # timeout: 900
 #
-# The table of doc/other-tools.md, row by row: a VM for each, the command, a
+# The table of doc/guides/other-tools.md, row by row: a VM for each, the command, a
 # planned move, and the death of the node that all of them are on.
 #
 #   test-tour.sh [WORD...]   only rows with such a word
@@ -24,7 +24,7 @@ read_rows() { # WORD...
         i=$((i + 1))
         ROWS+=("t$i|${command/ web/ t$i}|$once|$move|$death")
     done < <(sed -nE 's/^\| `(virsh [^`]*)` \| (\w+) \| (\w+) \| (\w+) \|$/\1|\2|\3|\4/p' \
-        "$QM_SRC/doc/other-tools.md")
+        "$QM_SRC/doc/guides/other-tools.md")
     [[ $# -gt 0 || ${#ROWS[@]} -ge 16 ]] || die "${#ROWS[@]} rows in the table"
 }
 

@@ -157,11 +157,11 @@ sed -e "s,iscsi://127.0.0.1/$TARGET/2,iscsi://web-vault@192.0.2.10/$TARGET-vault
     s, hypervisor=$URI,," \
     out >real
 sed -n '/^# quickmig protect web .*--dry-run$/,/^```/p' \
-    "$QM_SRC/doc/tutorial.md" | sed '1d;$d' >shown
+    "$QM_SRC/doc/guides/tutorial.md" | sed '1d;$d' >shown
 diff shown real || fail "the tutorial shows something else"
 "$QUICKMIG" doctor >out 2>/dev/null || :
 checks=$(grep -o '^[0-9]* checks:' out)
-grep -q "^$checks 0 errors" "$QM_SRC/doc/tutorial.md" ||
+grep -q "^$checks 0 errors" "$QM_SRC/doc/guides/tutorial.md" ||
     fail "the doctor makes $checks, not as many as the tutorial says"
 
 echo "PASS"

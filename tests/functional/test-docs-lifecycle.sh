@@ -9,8 +9,8 @@ code=0
 
 check() { # KIND
     "$QM_BUILD/tests/unit/lifecycle-doc" "$1" |
-        diff -u "$QM_SRC/doc/lifecycle.$1" - || {
-        echo "doc/lifecycle.$1 is not what the table says:" \
+        diff -u "$QM_SRC/doc/internals/lifecycle.$1" - || {
+        echo "doc/internals/lifecycle.$1 is not what the table says:" \
             "run make update-lifecycle-doc"
         code=1
     }
@@ -19,6 +19,6 @@ check() { # KIND
 check md
 check dot
 if command -v dot >/dev/null; then
-    dot -Tsvg "$QM_SRC/doc/lifecycle.dot" >/dev/null || code=1
+    dot -Tsvg "$QM_SRC/doc/internals/lifecycle.dot" >/dev/null || code=1
 fi
 exit $code

@@ -3,7 +3,7 @@
 # Copyright (C) 2026 the quickmig authors
 # all: functional/examples-config checks what the examples build on
 #
-# Every example of doc/policies.md, by crmsh and by pcs, on examples/cluster.crm
+# Every example of doc/guides/policies.md, by crmsh and by pcs, on examples/cluster.crm
 # with three nodes; what Pacemaker makes of it is asked of crm_simulate, with
 # the example and, so that the check can fail, without.
 
@@ -71,7 +71,7 @@ commands() { # HEADING TOOL
         /^## / { here = ($0 == head) }
         here && $0 == open { on = 1; next }
         /^```$/ { on = 0 }
-        on' "$QM_SRC/doc/policies.md"
+        on' "$QM_SRC/doc/guides/policies.md"
 }
 
 apply() {
@@ -242,6 +242,6 @@ section "A node that is shut down" shutdown
 section "Hands off one VM" hands
 section "How much at a time" much
 [[ $(printf '%s\n' "${SECTIONS[@]}") == \
-    "$(sed -n 's/^## //p' "$QM_SRC/doc/policies.md")" ]] ||
+    "$(sed -n 's/^## //p' "$QM_SRC/doc/guides/policies.md")" ]] ||
     fail "a section has no check"
 echo "PASS"

@@ -22,7 +22,7 @@ refused() { # TEXT ARGUMENT...
 # What the tutorial has people type, in its order: the N-th command of quickmig.
 tutorial() { # N FROM TO
     local words
-    read -r -a words < <(sed -n 's/^    quickmig //p' "$QM_SRC/doc/two-hosts.md" |
+    read -r -a words < <(sed -n 's/^    quickmig //p' "$QM_SRC/doc/guides/two-hosts.md" |
         sed -n "$1p" | sed "s|web|vm1|; s|qemu+ssh://host2/system|$(uri "$3")|")
     step "quickmig ${words[*]}"
     on "$2" quickmig "${words[@]}" 2>&1 | tee "$QM_LAB_DIR/said"

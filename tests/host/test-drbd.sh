@@ -4,7 +4,7 @@
 # timeout: 2400
 # all: it boots two emulated hosts, three times
 #
-# Two Debian hosts as doc/two-nodes-drbd.md sets them up, by the commands of that
+# Two Debian hosts as doc/guides/two-nodes-drbd.md sets them up, by the commands of that
 # page: a VM on DRBD, and one in a volume group on a disk that both have.  Planned
 # moves keep the guests' memory; a node's death and a power cut do not hurt them.
 
@@ -12,7 +12,7 @@
 . "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
 isolate "$@"
 
-PAGE=two-nodes-drbd.md
+PAGE=guides/two-nodes-drbd.md
 VMS=(web db)
 # What is smaller here than on the page.
 SMALL='s/--size 30G/--size 500M/; s/ 20G$/ 64M/; s|/dev/disk/by-id/[^ ]*|/dev/vdd|'

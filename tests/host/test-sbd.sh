@@ -4,7 +4,7 @@
 # timeout: 1800
 # all: it boots an emulated host twice
 #
-# SBD as doc/sbd.md sets it up, on a Debian host with the kernel's softdog.  A node
+# SBD as doc/guides/sbd.md sets it up, on a Debian host with the kernel's softdog.  A node
 # that is gone together with its management board is fenced by the second level; one
 # that hangs, or is told so through the disk, resets itself; the doctor sees where
 # SBD does not run.

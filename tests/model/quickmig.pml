@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The safety model of quickmig: doc/protocol.md as it is built, for one VM,
+ * The safety model of quickmig: doc/internals/protocol.md as it is built, for one VM,
  * its vault, one or two disks, two or three nodes and whatever may go wrong.
- * doc/model.md says what is in it and what is not; tests/model/run runs it.
+ * doc/internals/model.md says what is in it and what is not; tests/model/run runs it.
  */
 #include "steps.h"
 #include "state.pml"

@@ -3,7 +3,7 @@
 /*
  * The protocol's safety steps, for "without this one": read by the model and
  * by the program around it.  What each one is: the place where it is asked
- * for, STEP(NAME), and doc/model.md.
+ * for, STEP(NAME), and doc/internals/model.md.
  */
 #ifndef QM_MODEL_STEPS_H
 #define QM_MODEL_STEPS_H

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * The target, and how a LUN is taken: src/storage/reservation.c, steps as in
- * doc/protocol.md.  Keys are not modelled as numbers: "the key that I observed
+ * doc/internals/protocol.md.  Keys are not modelled as numbers: "the key that I observed
  * is still the holder's" is the bit seen[], which every change of holder
  * clears.  "me" is the node that acts.
  */

@@ -3,7 +3,7 @@
 # Copyright (C) 2026 the quickmig authors
 #
 # The protocol's model: nothing wrong within small bounds, and without any one
-# of its safety steps something is.  doc/model.md.
+# of its safety steps something is.  doc/internals/model.md.
 # timeout: 600
 set -u
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?the build directory}"

@@ -3,7 +3,7 @@
 # Copyright (C) 2026 the quickmig authors
 #
 # Includes go down only: a file includes its own room and rooms on lower floors
-# of the table in doc/architecture.md.  A room or a public header that the
+# of the table in doc/internals/architecture.md.  A room or a public header that the
 # table does not know fails, too.
 # shellcheck source=tests/style/files.sh
 . "$(dirname "$0")/files.sh"
@@ -22,7 +22,7 @@ upward() {
         function complain(text) {
             print FILENAME ":" FNR ": " text
         }
-        FILENAME == "doc/architecture.md" {
+        FILENAME == "doc/internals/architecture.md" {
             if (split($0, cell, "|") == 6 && cell[2] ~ /^ [0-9]+ $/) {
                 gsub(/[` ]/, "", cell[3])
                 floor[cell[3]] = cell[2] + 0
@@ -36,7 +36,7 @@ upward() {
         FNR == 1 {
             own = room_of(FILENAME)
             if (!(own in floor))
-                complain("doc/architecture.md has no room for it")
+                complain("doc/internals/architecture.md has no room for it")
         }
         /^#[ \t]*include[ \t]*["<]/ {
             split($0, quoted, /["<>]/)
@@ -50,18 +50,18 @@ upward() {
             if (name ~ /\.\.\//)
                 complain(name ": name it from src/ on")
             else if (name ~ /^quickmig\// && !(room in floor))
-                complain(name ": doc/architecture.md has no room for it")
+                complain(name ": doc/internals/architecture.md has no room for it")
             else if (room in floor && room != own && floor[room] >= floor[own])
                 complain(name " is on floor " floor[room] ", " own \
                     " on floor " floor[own])
-        }' doc/architecture.md "$@"
+        }' doc/internals/architecture.md "$@"
 }
 
 # It sees what it is there for.
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
-mkdir -p "$work/doc" "$work"/src/{base,storage,domain,engine,node}
-cp doc/architecture.md "$work/doc"
+mkdir -p "$work/doc/internals" "$work"/src/{base,storage,domain,engine,node}
+cp doc/internals/architecture.md "$work/doc/internals"
 echo '#include "storage/lun.h"' >"$work/src/base/up.c"
 echo '#include "domain/cpu.h"' >"$work/src/storage/across.c"
 echo '#include <quickmig/vault.h>' >"$work/src/domain/public.c"

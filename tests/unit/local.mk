@@ -498,12 +498,11 @@ tests_unit_agent_codes_test_LDADD = \
 noinst_PROGRAMS += tests/unit/lifecycle-doc
 tests_unit_lifecycle_doc_SOURCES = tests/unit/lifecycle-doc.c
 tests_unit_lifecycle_doc_LDADD = src/libqmcore.la
-EXTRA_DIST += doc/lifecycle.dot doc/lifecycle.md
 
 .PHONY: update-lifecycle-doc
 update-lifecycle-doc: tests/unit/lifecycle-doc
-	tests/unit/lifecycle-doc md >$(srcdir)/doc/lifecycle.md
-	tests/unit/lifecycle-doc dot >$(srcdir)/doc/lifecycle.dot
+	tests/unit/lifecycle-doc md >$(srcdir)/doc/internals/lifecycle.md
+	tests/unit/lifecycle-doc dot >$(srcdir)/doc/internals/lifecycle.dot
 
 check_PROGRAMS += tests/unit/disk_note_test
 TESTS += tests/unit/disk_note_test
