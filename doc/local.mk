@@ -15,6 +15,7 @@ dist_man_MANS = \
 guidesdir = $(docdir)/guides
 dist_guides_DATA = \
 	doc/guides/backup.md \
+	doc/guides/cluster-setup.md \
 	doc/guides/console-history.png \
 	doc/guides/console-moving.png \
 	doc/guides/console-nodes.png \
@@ -22,12 +23,15 @@ dist_guides_DATA = \
 	doc/guides/console-vms.png \
 	doc/guides/console.md \
 	doc/guides/from-virtualdomain.md \
+	doc/guides/operations.md \
 	doc/guides/other-tools.md \
 	doc/guides/packages.md \
 	doc/guides/policies.md \
+	doc/guides/protect.md \
 	doc/guides/recovery.md \
 	doc/guides/sbd.md \
 	doc/guides/storage.md \
+	doc/guides/troubleshooting.md \
 	doc/guides/tutorial.md \
 	doc/guides/two-hosts.md \
 	doc/guides/two-nodes-drbd.md \
@@ -36,6 +40,7 @@ dist_guides_DATA = \
 
 referencedir = $(docdir)/reference
 dist_reference_DATA = \
+	doc/reference/c-api.md \
 	doc/reference/compatibility.md \
 	doc/reference/faults.md \
 	doc/reference/guest-states.md \

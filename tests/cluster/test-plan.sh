@@ -5,7 +5,7 @@
 # timeout: 400
 #
 # What is said before a move, and after it: the script of "plan" does what the
-# plan says; "move" without a node takes the best rated; metrics; the tutorial
+# plan says; "move" without a node takes the best rated; metrics; the guide
 # shows what the commands print.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
@@ -108,23 +108,23 @@ lab_wait_until 60 counted || {
     sed -n "s/.*value=\"\(.*\)\".*/\1/p" | sed 's/&quot;/"/g')") != 0 ]] ||
     die "no rate of the storage"
 
-say "--- the tutorial shows what the commands print"
-tutorial() { # COMMAND: what it says that it prints
-    sed -n "/^# $1\$/,/^\(#\|\`\`\`\)/p" "$QM_SRC/doc/guides/tutorial.md" | sed '1d;$d'
+say "--- the guide shows what the commands print"
+guide() { # COMMAND: what it says that it prints
+    sed -n "/^# $1\$/,/^\(#\|\`\`\`\)/p" "$QM_SRC/doc/guides/operations.md" | sed '1d;$d'
 }
 words() { # of the first line, and what the others begin with
     sed -e '1s/  */ /g' -e '1!s/^ *\([^ ]*\).*/\1/' | sed 's/ *$//'
 }
-heading=$(tutorial 'quickmig hosts web' | head -n 1 | words)
+heading=$(guide 'quickmig hosts web' | head -n 1 | words)
 [[ -n $heading && $(on n1 quickmig hosts small | tee "$QM_LAB_DIR/hosts" |
     head -n 1 | words) == "$heading" ]] ||
-    die "the tutorial's hosts: $heading; really: $(cat "$QM_LAB_DIR/hosts")"
+    die "the guide's hosts: $heading; really: $(cat "$QM_LAB_DIR/hosts")"
 cat "$QM_LAB_DIR/hosts"
 best=$(on n1 quickmig plan small --json | jq -r .to)
 on n1 quickmig plan small "$best" >"$QM_LAB_DIR/plan"
 cat "$QM_LAB_DIR/plan"
-diff <(tutorial 'quickmig plan web' | words | tail -n +2) \
-    <(words <"$QM_LAB_DIR/plan" | tail -n +2) || die "the tutorial's plan"
+diff <(guide 'quickmig plan web' | words | tail -n +2) \
+    <(words <"$QM_LAB_DIR/plan" | tail -n +2) || die "the guide's plan"
 
 say "--- a resource that is gone leaves nothing"
 on n1 crm --force configure delete huge >/dev/null 2>&1 ||

@@ -4,7 +4,7 @@
 #
 # quickmig protect without a cluster: what it refuses, and what a dry run
 # prints, with a CIB in a file, libvirt's test driver, and a real target.  The
-# tutorial shows the output as it is.
+# guides show the output as it is.
 
 # shellcheck source-path=SCRIPTDIR source=cli-functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/cli-functions.sh" || exit 1
@@ -150,15 +150,15 @@ fencing fencing-enabled true fine
 fencing fencing-enabled false error
 says "--name fencing-enabled --update true"
 
-step "the tutorial"
+step "the guides"
 cibadmin --empty >cib.xml
 expect 0 protect web --vault "$VAULT" --dry-run
 sed -e "s,iscsi://127.0.0.1/$TARGET/2,iscsi://web-vault@192.0.2.10/$TARGET-vault/1,
     s, hypervisor=$URI,," \
     out >real
 sed -n '/^# quickmig protect web .*--dry-run$/,/^```/p' \
-    "$QM_SRC/doc/guides/tutorial.md" | sed '1d;$d' >shown
-diff shown real || fail "the tutorial shows something else"
+    "$QM_SRC/doc/guides/protect.md" | sed '1d;$d' >shown
+diff shown real || fail "protect.md shows something else"
 "$QUICKMIG" doctor >out 2>/dev/null || :
 checks=$(grep -o '^[0-9]* checks:' out)
 grep -q "^$checks 0 errors" "$QM_SRC/doc/guides/tutorial.md" ||
