@@ -231,16 +231,16 @@ section() { # HEADING CHECK
 
 base
 SECTIONS=()
-section "Stay where it is" stay
-section "Home node" home
-section "The important ones first" first
-section "How often to try again" again
-section "A guest that shuts itself down" off
-section "One after the other, with a pause" after
-section "Apart" apart
-section "A node that is shut down" shutdown
-section "Hands off one VM" hands
-section "How much at a time" much
+section "Keep VMs on their current node" stay
+section "Preferred node and failback" home
+section "Priorities" first
+section "Restart attempts" again
+section "Shutdown from inside the guest" off
+section "Start order and delay" after
+section "Anti-affinity" apart
+section "Node shutdown and reboot" shutdown
+section "Unmanage a VM" hands
+section "Concurrent migrations" much
 [[ $(printf '%s\n' "${SECTIONS[@]}") == \
     "$(sed -n 's/^## //p' "$QM_SRC/doc/guides/policies.md")" ]] ||
     fail "a section has no check"
