@@ -45,7 +45,7 @@ wait_until 20 corosync-cmapctl -g nodelist.local_node_pos || fail "corosync: $(<
 V=/run/dir/web
 mkdir -p $V
 domain_xml web "$UUID_A" 64 >web.xml
-domain_xml db "$UUID_B" 64 >db.xml
+domain_xml db "$UUID_B" 64 | sed s/vda.img/db.img/ >db.xml
 expect 0 "$QUICKMIG" vault create $V --xml web.xml
 expect 0 "$QUICKMIG" vault create /run/dir/db --xml db.xml
 

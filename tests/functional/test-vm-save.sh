@@ -90,10 +90,11 @@ must_fail not-found 2000 suspend
 must_fail not-found 2000 resume
 must_fail not-found 2000 save "$RUN" "$IMAGE"
 
-# A guest that does not listen.
+# A paused guest is resumed to hear the request; this one ignores it.
+sed -i 's|<cmdline>|&module_blacklist=button |' "$XML"
 vm create "$XML"
 vm suspend
 STEP_MS=1500 must_fail timeout 2000 shutdown
-is paused
+is running
 vm destroy
 echo "PASS"
