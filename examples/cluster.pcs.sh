@@ -31,8 +31,8 @@ pcs -f "$cib" resource create db ocf:quickmig:VirtualMachine \
     migrate_to timeout=300s migrate_from timeout=180s \
     meta allow-migrate=true
 
-# Makes moves and the detection of failures faster; nothing depends on it, so
-# it is only ordered: before the VMs where it starts, after them when it stops.
+# Shortens downtime and detects failures sooner.  VMs also run without it, so it is
+# only ordered: before the VMs where it starts, after them when it stops.
 pcs -f "$cib" resource create quickmigd ocf:quickmig:Node \
     op start timeout=20s stop timeout=20s monitor interval=15s timeout=20s \
     clone interleave=true
