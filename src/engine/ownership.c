@@ -13,9 +13,10 @@
 #include <uuid/uuid.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "base/xml-walk.h"
 #include "cluster/cluster.h"
 #include "guest/disk-host.h"
-#include "guest/vm.h"
+#include "guest/vm-busy.h"
 #include "ownership.h"
 #include "vm-layers.h"
 
@@ -36,11 +37,13 @@ typedef struct {
 
 /* Another VM.  One thread fills it in. */
 typedef struct {
-    const qm_resource *resource;
+    const qm_resource *resource; /* NULL: a QEMU on this host */
+    char *name;
     bool listed_first; /* before the claim's resource in the CIB */
     bool unread;
     bool same_vm; /* it has the claim's UUID */
     bool same_vault;
+    uint8_t uuid[QM_UUID_LEN]; /* of a QEMU */
     qm_record record;
     char *conflict; /* message; NULL: none */
 } peer;
@@ -171,15 +174,36 @@ compare_layer(const search *s, peer *p, const qm_layer *l,
         p->same_vault = is_vault(own) && is_vault(l);
         p->conflict = g_strdup_printf(
             "%s is already %s of VM %s; give each VM its own (%s)", ours,
-            theirs, p->resource->id, own->name);
+            theirs, p->name, own->name);
     }
 }
 
 static void
-read_peer(void *data, void *opaque)
+read_domain(const search *s, peer *p)
 {
-    const search *s = opaque;
-    peer *p = data;
+    qm_disk_host host = qm__disk_host(s->claim->hypervisor, s->deadline);
+    g_autoptr(GString) lines = g_string_new(NULL);
+    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autoptr(qm_vm) vm = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *xml = NULL;
+
+    /* It may have ended, or belong to a user's own libvirt. */
+    if (!qm__vm_open(host.uri, p->uuid, s->deadline, &vm, NULL) ||
+        !qm__vm_live_xml(vm, s->deadline, &xml, NULL) ||
+        !qm__walk_parse(xml, "a domain's XML", &doc, NULL) ||
+        !qm__layers_of_domain(xml, layers, NULL))
+        return;
+    p->name =
+        qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
+    qm__disk_complete_chains(layers, &host);
+    for (guint i = 0; i < layers->len; i++)
+        compare_layer(s, p, layers->pdata[i], &host, lines);
+}
+
+static void
+read_resource(const search *s, peer *p)
+{
     qm_disk_host host = qm__disk_host(p->resource->hypervisor, s->deadline);
     g_autoptr(GString) lines = g_string_new(NULL);
     g_autoptr(qm_source_note) note = NULL;
@@ -211,6 +235,32 @@ read_peer(void *data, void *opaque)
         compare_layer(s, p, layers->pdata[i], &host, lines);
     if (s->cached)
         cache_store(p, lines->str);
+}
+
+static void
+read_peer(void *data, void *opaque)
+{
+    peer *p = data;
+
+    (p->resource != NULL ? read_resource : read_domain)(opaque, p);
+}
+
+/* VMs that libvirt runs here without the cluster.  Not for a start, which
+ * Pacemaker would only repeat on a node that cannot see them. */
+static void
+add_domains(const qm_claim *claim, GArray *peers)
+{
+    g_autoptr(GArray) uuids = NULL;
+
+    if (claim->record != NULL || !qm__vm_processes(&uuids, NULL))
+        return;
+    for (guint i = 0; i < uuids->len; i++) {
+        peer p = {0};
+
+        memcpy(p.uuid, uuids->data + i * QM_UUID_LEN, QM_UUID_LEN);
+        if (memcmp(p.uuid, claim->uuid, QM_UUID_LEN) != 0)
+            g_array_append_val(peers, p);
+    }
 }
 
 static bool
@@ -280,7 +330,10 @@ peer_wins(const qm_claim *c, const peer *p, bool listed)
 static void
 clear_peer(void *data)
 {
-    g_free(((peer *) data)->conflict);
+    peer *p = data;
+
+    g_free(p->name);
+    g_free(p->conflict);
 }
 
 bool
@@ -300,11 +353,14 @@ qm__ownership_check(const qm_claim *claim, const GPtrArray *resources,
     for (guint i = 0; i < resources->len; i++) {
         peer p = {.resource = resources->pdata[i], .listed_first = !listed};
 
-        if (g_strcmp0(p.resource->id, claim->resource) == 0)
+        if (g_strcmp0(p.resource->id, claim->resource) == 0) {
             listed = true;
-        else if (p.resource->vault != NULL)
+        } else if (p.resource->vault != NULL) {
+            p.name = g_strdup(p.resource->id);
             g_array_append_val(peers, p);
+        }
     }
+    add_domains(claim, peers);
     if (peers->len > 0 && !read_peers(&s, peers, error))
         return false;
     for (guint i = 0; i < peers->len; i++) {

@@ -5,7 +5,8 @@
 
 /*
  * A writable disk or a vault belongs to one VM of the cluster, by identity and
- * not by spelling.  The other VMs' vaults are the only register.
+ * not by spelling.  The other VMs' vaults are the only register; a new
+ * definition is also compared with the VMs that libvirt runs on this host.
  */
 #include <quickmig/record.h>
 #include "vault/source-note.h"

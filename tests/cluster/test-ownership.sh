@@ -41,6 +41,19 @@ commands_refuse() {
     on n1 virsh -q undefine clone
 }
 
+plain_vm_wins() {
+    say "a VM that libvirt runs without the cluster"
+    install -m 666 /dev/null "$QM_LAB_DIR/shared/plain.img"
+    truncate -s 1M "$QM_LAB_DIR/shared/plain.img"
+    ln -s plain.img "$QM_LAB_DIR/shared/link.img"
+    lab vm-xml plain --disk-file "$SHARED/plain.img" >"$QM_LAB_DIR/plain.xml"
+    on n1 virsh -q create --paused "$QM_LAB_DIR/plain.xml"
+    lab vm-xml new --disk-file "$SHARED/link.img" >"$QM_LAB_DIR/edited.xml"
+    refused "disk vda is already disk vda of VM plain" \
+        vault edit new --xml "$QM_LAB_DIR/edited.xml"
+    on n1 virsh -q destroy plain
+}
+
 start_refuses() {
     say "a vault that was created outside the cluster"
     on n1 env CIB_file=/dev/null quickmig vault create "$SHARED/clone" \
@@ -74,6 +87,7 @@ vm_remember web
 ALIAS=$(lab lun url web-disk)
 ALIAS=${ALIAS/10.78.0.254/10.77.0.253} # the target's second portal
 commands_refuse
+plain_vm_wins
 start_refuses
 second_resource
 vm_same_boot web
