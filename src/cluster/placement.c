@@ -324,6 +324,16 @@ qm__placement_forgive(const char *resource, int64_t deadline, GError **error)
     return true;
 }
 
+bool
+qm__placement_reprobe(const char *resource, int64_t deadline, GError **error)
+{
+    /* --force: this one alone, not the group that it is in. */
+    const char *argv[] = {"crm_resource", "--refresh", "--resource",
+                          resource,       "--force",   NULL};
+
+    return crm_resource(argv, "have the nodes look for it", deadline, error);
+}
+
 /* --- where things are ---------------------------------------------------- */
 
 static bool

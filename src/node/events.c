@@ -12,6 +12,10 @@
  * The next monitor would find the same.  Only that its guest has shut itself
  * down nobody else hears: such a VM may be one that is to stay off.
  *
+ * A VM that somebody migrated with libvirt has not ended.  A restart would be a
+ * second copy, so Pacemaker is made to probe for it, and its new node adopts
+ * it.
+ *
  * libvirtd may be away while a VM ends.  So all of them are looked at when it
  * is back.
  */
@@ -57,9 +61,11 @@ struct qm_events {
     bool connecting;
 };
 
+typedef enum { END_UNKNOWN, END_BY_GUEST, END_MIGRATED } ending;
+
 typedef struct {
     uint8_t uuid[QM_UUID_LEN];
-    bool by_guest; /* it has shut itself down */
+    ending how;
 } report;
 
 /* --- reporting, on a thread of the pool ---------------------------------- */
@@ -228,7 +234,7 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
         !has_ended(r->uuid, &how))
         return;
     g_clear_pointer(&lock, qm__lock_release);
-    if (r->by_guest && stays_off(events, note))
+    if (r->how == END_BY_GUEST && stays_off(events, note))
         return;
     qm__warning("VM %s %s unexpectedly: telling Pacemaker", note->name, how);
     if (!tell_pacemaker(events->node, note->resource, &why))
@@ -237,16 +243,33 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
 }
 
 static void
+follow_migration(const qm_local *note)
+{
+    g_autoptr(GError) why = NULL;
+
+    qm__warning(
+        "VM %s was migrated with libvirt: probing all nodes for it; use "
+        "quickmig move instead",
+        note->name);
+    if (!qm__placement_reprobe(note->resource, qm__deadline_in(CALL_LIMIT),
+                               &why))
+        qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
+                    why->message, note->resource);
+}
+
+static void
 look(gpointer data, gpointer user)
 {
     g_autofree report *r = data;
     qm_local note = {0};
 
-    if (!r->by_guest) /* its shutdown took longer than that */
+    if (r->how == END_UNKNOWN) /* it may be an action of ours */
         g_usleep(LOOK_AFTER);
     if (!qm__local_find_vm(r->uuid, &note))
         return; /* not ours, or stopped */
-    if (note.resource != NULL && note.generation != 0)
+    if (note.resource != NULL && r->how == END_MIGRATED)
+        follow_migration(&note);
+    else if (note.resource != NULL && note.generation != 0)
         report_if_lost(user, r, &note);
     qm__local_clear(&note);
 }
@@ -275,12 +298,12 @@ note_guest(qm_events *events, virDomainPtr domain, int event, int detail)
 
 /* It is queued also where no thread can be started now. */
 static void
-push(const qm_events *events, const uint8_t *uuid, bool by_guest)
+push(const qm_events *events, const uint8_t *uuid, ending how)
 {
     report *r = g_new0(report, 1);
 
     memcpy(r->uuid, uuid, sizeof r->uuid);
-    r->by_guest = by_guest;
+    r->how = how;
     (void) g_thread_pool_push(events->reporters, r, NULL);
 }
 
@@ -289,15 +312,19 @@ on_lifecycle(virConnectPtr conn, virDomainPtr domain, int event, int detail,
              void *opaque)
 {
     qm_events *events = opaque;
-    bool by_guest = note_guest(events, domain, event, detail);
+    ending how =
+        note_guest(events, domain, event, detail) ? END_BY_GUEST : END_UNKNOWN;
     uint8_t uuid[QM_UUID_LEN];
 
+    if (event == VIR_DOMAIN_EVENT_STOPPED &&
+        detail == VIR_DOMAIN_EVENT_STOPPED_MIGRATED)
+        how = END_MIGRATED;
     if ((event == VIR_DOMAIN_EVENT_STOPPED ||
          event == VIR_DOMAIN_EVENT_CRASHED ||
          (event == VIR_DOMAIN_EVENT_SUSPENDED &&
           detail == VIR_DOMAIN_EVENT_SUSPENDED_IOERROR)) &&
         virDomainGetUUID(domain, uuid) == 0)
-        push(events, uuid, by_guest);
+        push(events, uuid, how);
     return 0;
 }
 
@@ -313,7 +340,7 @@ look_at_all(const qm_events *events)
 
     while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
         if (uuid_parse(name, uuid) == 0)
-            push(events, uuid, false);
+            push(events, uuid, END_UNKNOWN);
 }
 
 /* A merge or a copy may have made a disk another one. */

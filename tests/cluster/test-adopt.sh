@@ -66,6 +66,31 @@ started_by_hand() {
     older_vault saved
 }
 
+libvirt_of() { # NODE
+    local init
+    read -r init _ <"$QM_LAB_DIR/nodes/$1/pid"
+    echo "qemu+unix:///system?socket=/proc/$init/root/run/libvirt/libvirt-sock"
+}
+
+# Only a VM without gates gets there.  A restart on its old node would be a second
+# copy wherever QEMU's image locks do not reach, as on RBD.
+migrated_by_hand() {
+    local to=n1
+    say "--- migrated with virsh"
+    node_daemons_up
+    vm_create db file -- --live-safe
+    vm_start db
+    vm_remember db
+    HERE=$(vm_node db)
+    [[ $HERE != n1 ]] || to=n2
+    virsh -q -c "$(libvirt_of "$HERE")" migrate db --live --unsafe \
+        "$(libvirt_of "$to")" "tcp://10.77.0.${to#n}"
+    vm_wait_node db "$to"
+    vm_same_boot db
+    [[ $(vm_record db generation) == 2 && $(vm_record db cause) == adopted:* ]] ||
+        die "a second start was attempted: $(on n1 quickmig history db)"
+}
+
 cluster_up 3
 VAULT=$QM_LAB_DIR/shared/web
 vm_create web dir --
@@ -78,4 +103,5 @@ older_cib
 older_vault running
 with_all older_vault off
 with_all started_by_hand
+migrated_by_hand
 say "ok"
