@@ -269,6 +269,28 @@ def virsh(s, command):
     return True
 
 
+def virsh_migrate(s):
+    """As virt-manager's Migrate button does, from outside the nodes."""
+    to = s.other_node()
+    s.may_stop()
+    return s.run_outside(
+        "virsh", "-c", s.lab.libvirt_uri(s.vm.node), "migrate", s.name,
+        "--live", "--unsafe", s.lab.libvirt_uri(to), f"tcp://10.77.0.{to[1:]}")
+
+
+def virsh_create(s):
+    """Starts the stopped VM by hand, then gives it back to the cluster."""
+    boot = s.oracle.console().boot
+    if not s.run("virsh", "create", s.vm.write_xml(), node=s.other_node()):
+        return False
+    s.oracle.give_up_memory()
+    s.oracle.wait(60, f"{s.name} does not boot", lambda:
+                  s.oracle.console().boot != boot)
+    if "lun" in s.vm.tags:  # a saved VM's reservation refuses its writes
+        s.oracle.give_up_memory()
+    return start(s, "quickmig")
+
+
 def snapshot(s):
     overlay = s.vm.volume(f"overlay{s.step}", "qcow2")
     if not s.virsh("snapshot-create-as", "--disk-only", "--no-metadata",
@@ -295,7 +317,7 @@ def blockcopy(s, kind):
                    "--reuse-external", "--transient-job", "--pivot"):
         return False
     s.vm.layers = [copy]
-    s.vm.tags.difference_update(DISKS)
+    s.vm.tags.difference_update(*DISKS.values())
     s.vm.tags.add(kind)
     s.let_monitor_run()
     edit(s, "from-running")
@@ -329,6 +351,10 @@ def attach(s):
                       s.vm.volume(f"data{s.step}", "lun").address)
 
 
+def detach(s):
+    return s.quickmig("detach", "vdb")
+
+
 def steal(s, how):
     """Mistakes a LUN of the bystander for a free one."""
     disk, vault = s.lab.bystander.layers[0], s.lab.bystander.vault
@@ -348,8 +374,8 @@ def _alias(volume, suffix):
     """Another address of the same storage: the second portal, or a link."""
     if volume.kind == "lun":
         return volume.address.replace("10.78.0.254", "10.77.0.253")
-    os.symlink(volume.name, f"{volume.path}-{suffix}")
-    return f"{volume.address}-{suffix}"
+    os.symlink(volume.address, f"{volume.path}-{suffix}")
+    return f"{benchlab.SHARED}/{volume.name}-{suffix}"
 
 
 def clone(s, how):

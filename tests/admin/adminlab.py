@@ -4,17 +4,20 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import xml.etree.ElementTree as ET
 
 import benchlab
 import chaoslab
+import sequence
 
 CACHE = pathlib.Path(os.environ.get("QM_LAB_CACHE",
                                     benchlab.SRC / "tests/lab/.cache"))
 DISK_SIZE = "64M"
 VAULT_SIZE = "256M"
+POOL = "shared"  # libvirt's name for the shared directory
 MONITOR_INTERVAL = 3  # seconds
 
 
@@ -27,12 +30,13 @@ def run(*command):
 
 
 class Volume:
-    """A LUN, or a file or directory on shared storage. `address` is its name
-    on the nodes, `path` is where the test finds its content."""
+    """A LUN, block device, file or directory that all nodes have. `address` is
+    its name on the nodes, `path` is where the test finds its content."""
 
     def __init__(self, lab, name, kind, size=DISK_SIZE):
         self.name, self.kind = name, kind
-        self.format = "qcow2" if kind == "qcow2" else "raw"
+        self.format = "qcow2" if "qcow2" in sequence.DISKS.get(kind, ()) \
+            else "raw"
         if kind == "lun":
             self.address = lab.lab("lun", "create", name, size)
             self.path = pathlib.Path(lab.lab("lun", "path", name))
@@ -47,7 +51,26 @@ class Volume:
             run("qemu-img", "create", "-f", self.format, *options, self.path,
                 DISK_SIZE)
             self.path.chmod(0o666)
+        if self.kind == "block":
+            self.attach_loop_device()
         return self
+
+    def attach_loop_device(self):
+        """The kernel frees it at the last close, however the test ends."""
+        self.address = run("losetup", "--find", "--show", self.path).strip()
+        self.device = open(self.address, "rb")
+        run("losetup", "--detach", self.address)
+
+    def retype(self, xml):
+        """Corrects a domain XML that names this Volume as a file."""
+        source = {"block": f"dev='{self.address}'",
+                  "volume": f"pool='{POOL}' volume='{self.name}'"}
+        if self.kind not in source or f"'{self.address}'" not in xml:
+            return xml
+        return re.sub(
+            r"<disk type='file'(.*?)<source file='[^']*'",
+            rf"<disk type='{self.kind}'\1<source {source[self.kind]}", xml,
+            count=1, flags=re.S)
 
 
 class Vm:
@@ -57,6 +80,7 @@ class Vm:
         self.layers = []      # Volumes of vda, the base first
         self.vault = None
         self.can_sleep = False
+        self.shares_memory = False  # vhost-user needs that
         self.tags = set()     # see sequence.py
         self.node = lab.nodes[0]  # where it runs, or ran last
 
@@ -65,13 +89,18 @@ class Vm:
 
     def create_storage(self, disk, vault):
         options = ()
-        self.tags.add(disk)
+        self.tags |= sequence.DISKS[disk]
+        self.shares_memory = disk == "vhost"
+        if disk == "vhost":
+            disk = "lun"
         if disk == "chain":
             self.layers.append(self.volume("base", "raw").create_image())
             disk, options = "qcow2", ("-F", "raw", "-b", self.layers[0].name)
         self.layers.append(self.volume("disk", disk).create_image(*options))
-        if disk == "qcow2":
+        if self.layers[-1].format == "qcow2":
             run("qemu-img", "snapshot", "-c", "empty", self.layers[-1].path)
+        if disk == "volume":
+            self.lab.on(self.node, "virsh", "pool-refresh", POOL)
         self.vault = self.volume("vault", vault, VAULT_SIZE)
 
     def write_xml(self, disk=None, address=None):
@@ -82,7 +111,8 @@ class Vm:
             "--disk-file", address or disk.address, "--memory", "96",
             "--fill", "1", "--verify", "2", "--tick", str(self.period),
             "--disk", str(self.period), "--agent", "--live-safe",
-            "--on-crash", "preserve")
+            "--on-crash", "preserve", *["--shared"] * self.shares_memory)
+        text = disk.retype(text)
         text = text.replace("type='raw'",
                             f"type='{disk.format}' error_policy='stop'")
         text = text.replace("</devices>", "<panic model='isa'/></devices>")
@@ -103,8 +133,14 @@ class Vm:
         run("qemu-img", "convert", f"json:{json.dumps(image)}", path)
 
     def protect(self):
+        vhost = "vhost" in self.tags
         self.lab.on(self.node, "quickmig", "protect", self.name, "--vault",
-                    self.vault.address, "--xml", self.write_xml(), "--force")
+                    self.vault.address, "--xml", self.write_xml(), "--force",
+                    *["--stopped"] * vhost)
+        if vhost:
+            self.lab.on(self.node, "crm_resource", "-r", self.name, "-p",
+                        "disk_protocol", "-v", "vhost-user")
+            self.lab.on(self.node, "quickmig", "start", self.name)
         self.tags.add("wanted")
 
     def resource(self):
@@ -162,12 +198,20 @@ class AdminLab(chaoslab.ChaosLab):
         os.chmod(self.dir / "shared", 0o777)
         shutil.copy(max(CACHE.glob("guest/kernel/boot/vmlinuz-*")),
                     self.dir / "guest/vmlinuz")
+        for node in self.nodes:
+            self.on(node, "virsh", f"pool-define-as {POOL} dir --target "
+                    f"{benchlab.SHARED}; pool-autostart {POOL}; "
+                    f"pool-start {POOL}")
         self.bystander.create_storage("lun", "lun")
         self.bystander.protect()
 
     def write(self, name, text):
         (self.dir / name).write_text(text)
         return str(self.dir / name)
+
+    def libvirt_uri(self, node):
+        return (f"qemu+unix:///system?socket=/proc/{self.init_of(node)}"
+                "/root/run/libvirt/libvirt-sock")
 
     def configuration(self):
         return ET.fromstring(self.ask("cibadmin", "-Q", "-o", "configuration"))

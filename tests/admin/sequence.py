@@ -11,7 +11,10 @@ useful actions: the oracle never compares the product with a prediction.
 import collections
 import random
 
-DISKS = ("lun", "raw", "qcow2", "chain")
+# Kinds of disk, and their tags.
+DISKS = {"lun": {"lun"}, "raw": {"raw"}, "qcow2": {"qcow2"},
+         "chain": {"chain"}, "vhost": {"lun", "vhost"},
+         "volume": {"qcow2", "volume"}, "block": {"block"}}
 VAULTS = ("lun", "dir")
 # Observed after every action. "up": the VM has a QEMU.
 STATES = {"up", "running", "paused", "crashed", "pmsuspended"}
@@ -23,7 +26,8 @@ MISTAKE = 0.05  # relative weight of an action that makes no sense now
 Action = collections.namedtuple("Action", "weight needs effects variants",
                                 defaults=("", "", ""))
 MANAGED = "!plain !unmanaged"
-OFFLINE = "!up !wanted !snapshot !no-disk"
+# A block device is only sampled, which misses most changes of the disk log.
+OFFLINE = "!up !wanted !snapshot !no-disk !block"
 TOOLS = "quickmig quickmig crm pcs"
 
 ACTIONS = {
@@ -63,6 +67,9 @@ ACTIONS = {
                         "destroy shutdown reset save"),
     # libvirt
     "virsh": Action(3, "up !plain", "", "managedsave undefine define dump"),
+    "virsh-migrate": Action(3, f"up {MANAGED} !standby"),
+    "virsh-create": Action(8, "!up !wanted !snapshot !no-disk !no-vault "
+                           f"{MANAGED}", "=running +wanted"),
     "snapshot": Action(4, "up !snapshot !plain", "+snapshot"),
     "blockcommit": Action(8, "up snapshot", "-snapshot"),
     "blockcopy": Action(3, "up !snapshot !plain !io-error", "", "lun raw"),
@@ -70,6 +77,7 @@ ACTIONS = {
     # Definitions
     "edit": Action(3, "!plain", "", "title from-running truncated"),
     "attach": Action(2, "!plain !attached", "+attached"),
+    "detach": Action(4, "!plain attached", "-attached"),
     "steal": Action(3, "!plain", "", "attach-disk attach-vault edit vault"),
     "clone": Action(4, "!plain !no-vault !no-disk", "",
                     "protect alias resource"),
@@ -149,12 +157,11 @@ def apply_effects(name, tags):
 
 
 def make_round(seed, number, length):
-    """Any eight consecutive rounds have every pair of disk and vault."""
+    """Any 14 consecutive rounds have every pair of disk and vault."""
     rng = random.Random(f"{seed}/{number}")
     turn = seed + number
-    disk = DISKS[turn % len(DISKS)]
-    vault = VAULTS[(turn + turn // len(DISKS)) % len(VAULTS)]
-    tags, steps, name = {disk, "up", "running", "wanted"}, [], None
+    disk, vault = list(DISKS)[turn % len(DISKS)], VAULTS[turn % len(VAULTS)]
+    tags, steps, name = DISKS[disk] | {"up", "running", "wanted"}, [], None
     for _ in range(length):
         names = [other for other in ACTIONS if other != name]
         name = rng.choices(names, [weight(n, tags) for n in names])[0]

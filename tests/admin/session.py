@@ -33,8 +33,14 @@ class Session:
         """True if it succeeds. Any command may fail, but quickmig may not
         crash or hang."""
         node = node or self.vm.node
+        return self._run(node, (benchlab.LAB, "exec", node), command)
+
+    def run_outside(self, *command):
+        return self._run("outside", (), command)
+
+    def _run(self, node, prefix, command):
         done = subprocess.run(
-            [benchlab.LAB, "exec", node, *command], env=self.lab.env,
+            [*prefix, *command], env=self.lab.env,
             stdin=subprocess.DEVNULL, capture_output=True, text=True,
             timeout=benchlab.patient(100), check=False)
         self.output, code = done.stdout, done.returncode
