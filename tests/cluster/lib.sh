@@ -335,7 +335,7 @@ vm_disk_path() {
 
 # The agent reads the CIB, where attributes arrive with a delay.
 _publishes_vhost() { # NODE
-    on "$1" attrd_updater --query --name quickmig-facts | grep vhost ||
+    on "$1" attrd_updater --query --node "$1" --name quickmig-facts | grep vhost ||
         on "$1" quickmigd --survey
     on "$1" cibadmin --query --xpath \
         "//node_state[@uname='$1']//nvpair[@name='quickmig-facts']" | grep vhost
