@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import stat
 import subprocess
 import xml.etree.ElementTree as ET
 
@@ -56,10 +57,15 @@ class Volume:
         return self
 
     def attach_loop_device(self):
-        """The kernel frees it at the last close, however the test ends."""
-        self.address = run("losetup", "--find", "--show", self.path).strip()
-        self.device = open(self.address, "rb")
-        run("losetup", "--detach", self.address)
+        """The kernel frees it at the last close, however the test ends.
+        Unlike real hosts, all nodes have one inode for it, so QEMU's access
+        must not depend on its owner."""
+        loop = run("losetup", "--find", "--show", self.path).strip()
+        self.device = open(loop, "rb")
+        run("losetup", "--detach", loop)
+        os.mknod(f"{self.path}.dev", stat.S_IFBLK, os.stat(loop).st_rdev)
+        os.chmod(f"{self.path}.dev", 0o666)
+        self.address += ".dev"
 
     def retype(self, xml):
         """Corrects a domain XML that names this Volume as a file."""
