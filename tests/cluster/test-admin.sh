@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 1500
+# timeout: 900
 #
 # A short form of tests/admin/run (doc/internals/admin-test.md): one written round on
 # LUNs, then seeded rounds on a raw file, a qcow2 image and a backing chain.
