@@ -104,7 +104,7 @@ lab_wait_until 60 counted || {
     select(.node == $n and .from == "RESTORING")] | last | .pause_us') == \
     $(metric 'quickmig_last_pause_seconds{resource="small"}' | tr -d . |
         sed 's/^0*//') ]] || die "the pause: $(cat "$QM_LAB_DIR/metrics")"
-[[ $(jq .storage_mbs <<<"$(on "$to" attrd_updater -n quickmig-facts -Q |
+[[ $(jq .storage_mbs <<<"$(on "$to" attrd_updater -N "$to" -n quickmig-facts -Q |
     sed -n "s/.*value=\"\(.*\)\".*/\1/p" | sed 's/&quot;/"/g')") != 0 ]] ||
     die "no rate of the storage"
 

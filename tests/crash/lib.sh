@@ -68,7 +68,7 @@ all_have_told() {
     local node
     [[ ${QM_DISK_PROTOCOL:-} == vhost-user ]] || return 0
     for node in $NODES; do
-        on "$node" attrd_updater --query --name quickmig-facts 2>/dev/null |
+        on "$node" attrd_updater --query --node "$node" --name quickmig-facts |
             grep -q vhost || return 1
     done
 }
