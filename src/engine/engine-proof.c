@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include "domain/domxml-direct.h"
 #include "engine-sources.h"
+#include "guest/disk-host.h"
 #include "storage/reservation.h"
 
 /* Of a device nobody can tell. */
@@ -33,25 +34,40 @@ add_file(GString *proof, const char *path)
     return true;
 }
 
+/* The path of the disk that the vault's XML names; NULL: it has none. */
+static char *
+defined_path(qm_engine *e, const char *target)
+{
+    qm_disk_host host =
+        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    g_autoptr(GPtrArray) named = NULL;
+    g_autoptr(GPtrArray) layers = qm__layers_new();
+    const qm_source *own;
+    qm_layer *top;
+
+    if (!qm__sources_read(e->xml, &named, NULL) ||
+        (own = qm__sources_find(named, target)) == NULL ||
+        !qm__layers_of_disk(own->disk, target, layers, NULL) ||
+        layers->len == 0)
+        return NULL;
+    top = layers->pdata[0];
+    if (top->pool != NULL) /* it stays without a path if this fails */
+        (void) host.volume_path(&host, top->pool, top->volume, &top->path,
+                                NULL);
+    return g_steal_pointer(&top->path);
+}
+
 /* The disk that the vault's XML names may lie below or, where it was copied
  * from, beside. */
 static bool
 add_files(qm_engine *e, const qm_source *source, bool gated, GString *proof)
 {
     g_auto(GStrv) below = qm__source_below(source);
-    g_autoptr(GPtrArray) named = NULL;
-    const qm_source *own = NULL;
-    bool ok = true;
+    g_autofree char *own = gated ? NULL : defined_path(e, source->target);
+    bool ok = gated || own != NULL;
 
-    if (!gated) {
-        if (!qm__sources_read(e->xml, &named, NULL))
-            return false;
-        own = qm__sources_find(named, source->target);
-        if (own == NULL || !own->local)
-            return false;
-        if (!g_strv_contains((const char *const *) below, own->source))
-            ok = add_file(proof, own->source);
-    }
+    if (own != NULL && !g_strv_contains((const char *const *) below, own))
+        ok = add_file(proof, own);
     for (char **path = below; ok && *path != NULL; path++)
         ok = add_file(proof, *path);
     return ok;
