@@ -323,12 +323,14 @@ qm__do_migrate_to(qm_agent *a)
 
 /* --- stop ---------------------------------------------------------------- */
 
-/* The vault was deleted, and the stop has no memory to put into it. */
+/* Storage that answers without a vault will not have one a minute later, and
+ * failovers wait for this stop.  A LUN may be missing while its target starts,
+ * which matters if there is memory to save. */
 static bool
 is_pointless_to_wait(const qm_agent *a, const GError *why)
 {
-    return a->params.stop_action != QM_STOP_SAVE &&
-           (g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+    return g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+           (a->params.stop_action != QM_STOP_SAVE &&
             g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND));
 }
 
