@@ -70,9 +70,11 @@ ACTIONS = {
     "virsh-migrate": Action(3, f"up {MANAGED} !standby"),
     "virsh-create": Action(8, "!up !wanted !snapshot !no-disk !no-vault "
                            f"{MANAGED}", "=running +wanted"),
-    "snapshot": Action(4, "up !snapshot !plain", "+snapshot"),
-    "blockcommit": Action(8, "up snapshot", "-snapshot"),
-    "blockcopy": Action(3, "up !snapshot !plain !io-error", "", "lun raw"),
+    # Without a vault nobody records that a disk has changed.
+    "snapshot": Action(4, "up !snapshot !plain !no-vault", "+snapshot"),
+    "blockcommit": Action(8, "up snapshot !no-vault", "-snapshot"),
+    "blockcopy": Action(3, "up !snapshot !plain !io-error !no-vault", "",
+                        "lun raw"),
     "backup-job": Action(2, "running", "+busy"),
     # Definitions
     "edit": Action(3, "!plain", "", "title from-running truncated"),
@@ -90,7 +92,7 @@ ACTIONS = {
     "grow-image": Action(3, f"{OFFLINE} !lun"),
     "hide-disk": Action(4, OFFLINE, "+no-disk"),
     "return-disk": Action(16, "no-disk", "-no-disk"),
-    "write-protect": Action(3, f"running lun !snapshot {MANAGED}",
+    "write-protect": Action(3, f"running lun !vhost !snapshot {MANAGED}",
                             "+io-error =paused"),
     "write-enable": Action(30, "io-error", "-io-error =running"),
     "restart-target": Action(1, "!io-error !no-disk !plain"),
