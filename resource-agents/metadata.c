@@ -9,12 +9,12 @@
 #include "agent.h"
 
 #define LONGDESC                                                               \
-    "A virtual machine (QEMU/KVM through libvirt) whose disks lie on shared "  \
-    "storage. A planned move saves the running VM to its vault on shared "     \
-    "storage, hands the storage over and restores it on the other node: the "  \
-    "guest pauses and is not rebooted. When a node dies, its VMs are booted "  \
-    "on another one, and SCSI persistent reservations keep the dead node's "   \
-    "writes out. Set meta allow-migrate=true, and configure fencing."
+    "Manages a highly available libvirt virtual machine (QEMU/KVM) on shared " \
+    "storage. A live migration copies the VM's memory through its vault on "   \
+    "the shared storage and hands its disks over to the destination node, "    \
+    "without a reboot. After a node failure the VM is booted on another "      \
+    "node, and SCSI persistent reservations block the failed node's writes. "  \
+    "Set the meta attribute allow-migrate=true, and configure fencing."
 
 static void add(GString *s, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
@@ -93,7 +93,7 @@ qm__metadata_text(void)
         "  <shortdesc lang=\"en\">%s</shortdesc>\n"
         "  <parameters>\n",
         PACKAGE_VERSION, LONGDESC,
-        "Highly available virtual machine with quick migration");
+        "Highly available virtual machine with live migration");
     for (size_t i = 0; i < n; i++)
         add_parameter(s, &p[i]);
     add(s, "  </parameters>\n  <actions>\n");

@@ -171,21 +171,21 @@ static const qm_parameter parameters[] = {
      .type = "string",
      .required = true,
      .unique = true,
-     .shortdesc = "where the VM's vault is",
+     .shortdesc = "location of the VM's vault",
      .longdesc =
-         "The VM's vault, created by \"quickmig vault create\": a small LUN, "
-         "iscsi://[user@]portal[:port]/iqn/lun[?secret=NAME], or one that "
-         "every "
-         "node has attached, /dev/disk/by-id/NAME, or a directory on a file "
-         "system that all nodes share. The CHAP secret of a user "
-         "comes from libvirt: NAME is its UUID or usage. The default is the "
-         "iscsi secret whose usage is the target's name.",
+         "The VM's vault, created by \"quickmig protect\" or \"quickmig vault "
+         "create\". It is an iSCSI LUN "
+         "(iscsi://[user@]portal[:port]/iqn/lun[?secret=NAME]), a LUN that is "
+         "attached to every node (/dev/disk/by-id/NAME), or a directory on a "
+         "shared file system. The CHAP password is the libvirt secret whose "
+         "UUID or usage is NAME, by default the iscsi secret whose usage is "
+         "the iSCSI target's IQN.",
      .set = set_vault},
     {.name = "hypervisor",
      .type = "string",
      .default_value = "qemu:///system",
-     .shortdesc = "libvirt's URI",
-     .longdesc = "The libvirt connection URI of the hypervisor on the node.",
+     .shortdesc = "libvirt connection URI",
+     .longdesc = "The libvirt connection URI of the hypervisor on each node.",
      .set = set_hypervisor},
     {.name = "stop_action",
      .type = "select",
@@ -194,24 +194,24 @@ static const qm_parameter parameters[] = {
      .reloadable = true,
      .shortdesc = "how the VM is stopped",
      .longdesc =
-         "save: the running state is saved in the vault, and the next start "
-         "continues it on any node. shutdown: the guest is asked to shut down, "
-         "and powered off if it does not in time. poweroff: at once. If a save "
-         "would take longer than the stop's timeout, the guest is shut down "
-         "instead, and the log says so.",
+         "save: save the VM's memory to the vault; the next start resumes it "
+         "on any node. shutdown: shut the guest down cleanly, and power it "
+         "off after shutdown_timeout. poweroff: power it off immediately. If "
+         "a save would exceed the stop timeout, the guest is shut down "
+         "instead, and this is logged.",
      .set = set_stop_action},
     {.name = "on_restore_failure",
      .type = "select",
      .default_value = "boot",
      .choices = "boot block",
      .reloadable = true,
-     .shortdesc = "what to do when a saved state cannot be restored",
+     .shortdesc = "what to do if the saved state cannot be restored",
      .longdesc =
-         "For a state that is damaged, or that QEMU has refused "
-         "restore_attempts times. boot: the VM is booted without its saved "
-         "memory. block: it is not started until you mend the cause or run "
-         "\"quickmig discard\". Where a node only lacks something that the VM "
-         "needs, the state is kept in any case, and the next node tries.",
+         "Applies if the saved state is damaged, or if QEMU has failed to "
+         "load it restore_attempts times. boot: discard it and cold-boot the "
+         "VM. block: do not start the VM until you fix the cause or run "
+         "\"quickmig discard\". If a node merely lacks something that the VM "
+         "needs, the saved state is always kept and the next node is tried.",
      .set = set_on_restore_failure},
     {.name = "restore_attempts",
      .type = "integer",
@@ -219,37 +219,38 @@ static const qm_parameter parameters[] = {
      .min = 1,
      .max = 100,
      .reloadable = true,
-     .shortdesc = "failed restores until on_restore_failure counts",
-     .longdesc = "How often QEMU may refuse the saved state, on all nodes "
-                 "together, before on_restore_failure applies.",
+     .shortdesc = "failed restores before on_restore_failure applies",
+     .longdesc =
+         "How many times QEMU may fail to load the saved state, counted "
+         "across all nodes, before on_restore_failure applies.",
      .set = set_restore_attempts},
     {.name = "on_lost_snapshot",
      .type = "select",
      .default_value = "block",
      .choices = "block boot",
      .reloadable = true,
-     .shortdesc = "what to do when a disk's newest data are out of reach",
+     .shortdesc = "what to do if an external snapshot is unavailable",
      .longdesc =
-         "After an external snapshot the guest writes to another file, often "
-         "on "
-         "one host only. If that host is lost, block: the VM is not started on "
-         "older data; it waits for the host, or for \"quickmig vault edit VM "
-         "--old-disks\". boot: it is booted on the disks of its domain XML, "
-         "without what was written since the snapshot.",
+         "After an external snapshot, the guest writes to an overlay file, "
+         "which often exists on one host only. This parameter applies if that "
+         "host fails. block: do not start the VM on outdated disks; wait for "
+         "the host, or for \"quickmig vault edit VM --old-disks\". boot: "
+         "cold-boot the VM from the disks in its domain XML, losing "
+         "everything written since the snapshot.",
      .set = set_on_lost_snapshot},
     {.name = "on_guest_shutdown",
      .type = "select",
      .default_value = "restart",
      .choices = "restart stop",
      .reloadable = true,
-     .shortdesc = "what to do when the guest shuts itself down",
+     .shortdesc = "what to do if the guest shuts itself down",
      .longdesc =
-         "restart: a VM whose guest was shut down from inside, or by \"virsh "
-         "shutdown\", has failed like one that crashed, and is booted again. "
-         "stop: it stays off. quickmigd, which hears of it from libvirt, sets "
-         "the resource's target-role to Stopped; without quickmigd it is "
-         "booted. Start it as any resource, \"crm resource start\" or \"pcs "
-         "resource enable\".",
+         "Applies to a shutdown from inside the guest or by \"virsh "
+         "shutdown\". restart: treat it as a failure, like a crash, and boot "
+         "the VM again. stop: leave the VM off by setting the resource's "
+         "target-role to Stopped. This requires quickmigd; without it the VM "
+         "is restarted. To start the VM again, use \"quickmig start\", \"crm "
+         "resource start\" or \"pcs resource enable\".",
      .set = set_on_guest_shutdown},
     {.name = "shutdown_timeout",
      .type = "integer",
@@ -257,30 +258,32 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 3600,
      .reloadable = true,
-     .shortdesc = "seconds a guest has to shut down",
+     .shortdesc = "seconds to wait for a guest to shut down",
      .longdesc =
-         "How many seconds the guest has to shut down before it is powered "
-         "off. 0: as long as the stop's own timeout allows, and 60 if it has "
-         "failed its health checks. A guest that installs updates when it "
-         "shuts down needs many minutes: raise the stop's timeout. A save that "
-         "takes far longer than it should is given up early enough to leave "
-         "the guest this time, up to half of the stop's.",
+         "How many seconds to wait for the guest to shut down before powering "
+         "it off. With 0, the limit is the stop timeout, or 60 seconds for a "
+         "guest that has failed its health checks. Raise the stop timeout for "
+         "guests that install updates at shutdown, which can take many "
+         "minutes. A save that is much slower than expected is aborted early "
+         "enough to leave this much time for a shutdown, up to half of the "
+         "stop timeout.",
      .set = set_shutdown_timeout},
     {.name = "mode",
      .type = "select",
      .default_value = "auto",
      .choices = "auto quick live",
      .reloadable = true,
-     .shortdesc = "how a planned move is made",
+     .shortdesc = "migration mode",
      .longdesc =
-         "live: the guest runs on while its memory is copied to the vault, as "
-         "often as needed for what it changes meanwhile, and is paused for the "
-         "last part only. quick: the guest runs on while its memory is "
-         "copied once, and is paused for what it changed meanwhile. That takes "
-         "a limited time, and at most twice the bytes. auto: live where QEMU "
-         "can do it safely and the vault is large enough: quickmig-vault(5) "
-         "says how large; else quick. A VM that cannot be moved live is moved "
-         "quick; the log says why.",
+         "live: live migration through the vault. Memory is copied while the "
+         "guest runs, changed pages are copied again until few remain, and "
+         "the guest is paused only for those. quick: memory is copied once "
+         "while the guest runs, and the guest is then paused while all "
+         "changed pages are copied. This takes a bounded time and transfers "
+         "at most twice the memory size, but the downtime can be longer. "
+         "auto: live if QEMU can do it safely and the vault is large enough "
+         "(see quickmig-vault(5)), otherwise quick. If live migration is not "
+         "possible, quick mode is used and the reason is logged.",
      .set = set_mode},
     {.name = "downtime_limit",
      .type = "integer",
@@ -288,11 +291,13 @@ static const qm_parameter parameters[] = {
      .min = 1,
      .max = 60000,
      .reloadable = true,
-     .shortdesc = "milliseconds a live move may pause the guest",
-     .longdesc = "A live move first aims at a pause of 20 ms. If the guest "
-                 "writes as fast as its memory can be copied, it allows longer "
-                 "pauses, up to this limit. If even that is not enough, the "
-                 "guest is paused for the rest.",
+     .shortdesc = "maximum live migration downtime in milliseconds",
+     .longdesc =
+         "The maximum downtime of a live migration, in milliseconds. A "
+         "migration starts with a goal of 20 ms, and raises it up to this "
+         "limit if the guest dirties memory as fast as it can be copied. If "
+         "the migration still does not converge, the guest is paused for the "
+         "rest of the copy, which exceeds the limit.",
      .set = set_downtime_limit},
     {.name = "compress",
      .type = "select",
@@ -300,8 +305,10 @@ static const qm_parameter parameters[] = {
      .choices = "auto none lz4",
      .reloadable = true,
      .shortdesc = "compression of the saved state",
-     .longdesc = "auto: each save measures whether lz4 makes it faster, and "
-                 "the log says what was decided. lz4: always. none: never.",
+     .longdesc =
+         "Whether to compress the saved state. auto: each save measures "
+         "whether LZ4 makes it faster, and logs the decision. lz4: always "
+         "compress. none: never compress.",
      .set = set_compress},
     {.name = "threads",
      .type = "integer",
@@ -309,33 +316,36 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 16,
      .reloadable = true,
-     .shortdesc = "threads that save or restore the memory",
-     .longdesc = "How many threads copy, compress and encrypt the saved state. "
-                 "0: as many as there are processors to spare, up to 7; on a "
-                 "node with fewer than four processors, one.",
+     .shortdesc = "number of threads for save and restore",
+     .longdesc =
+         "The number of threads that copy, compress and encrypt the saved "
+         "state. With 0, quickmig uses one per spare CPU, up to 7, or a "
+         "single thread on nodes with fewer than four CPUs.",
      .set = set_threads},
     {.name = "image_secret",
      .type = "uuid",
      .reloadable = true,
-     .shortdesc = "secret that encrypts the saved state",
+     .shortdesc = "libvirt secret that encrypts the saved state",
      .longdesc =
-         "The UUID of a libvirt secret of at least 32 bytes, the same on all "
-         "nodes. The saved state is encrypted with it (AES-256-GCM), and only "
-         "such a state is restored. On a node where the secret is missing, too "
-         "short or different, nothing is saved or restored; a stop shuts the "
-         "VM down, and a saved state is kept. Change it only while the VM "
-         "runs; it takes effect at the next save. Disks and the vault's domain "
-         "XML are not encrypted.",
+         "The UUID of a libvirt secret of at least 32 bytes, with the same "
+         "value on all nodes. It encrypts the saved state, the UEFI variables "
+         "and the TPM state with AES-256-GCM, and an unencrypted saved state "
+         "is then rejected. A node on which the secret is missing, too short "
+         "or different cannot save or restore the VM: a stop shuts the guest "
+         "down, and an existing saved state is kept. Change this parameter "
+         "only while the VM is running; it applies from the next save. Disks "
+         "and the domain XML are not encrypted.",
      .set = set_image_secret},
     {.name = "network_map",
      .type = "string",
      .reloadable = true,
      .check = check_network_map,
-     .shortdesc = "networks that have another name on some node",
+     .shortdesc = "per-node network names",
      .longdesc =
-         "A list of NODE:NETWORK=NAME_THERE. When the VM starts on NODE, or "
-         "moves there, its interfaces on that network, bridge or network "
-         "device use the other name. Takes effect at the next start or move.",
+         "A space-separated list of NODE:NETWORK=NAME entries, for networks "
+         "whose name differs between nodes. On NODE, interfaces on the "
+         "libvirt network, bridge or host interface NETWORK use NAME instead. "
+         "Takes effect at the next start or migration.",
      .set = set_network_map},
     {.name = "reconnect_limit",
      .type = "integer",
@@ -343,59 +353,60 @@ static const qm_parameter parameters[] = {
      .min = 5,
      .max = 3600,
      .reloadable = true,
-     .shortdesc = "seconds a disk may be away",
-     .longdesc = "While the storage does not answer, the guest's disk requests "
-                 "wait, and the guest sees no error. After this many seconds "
-                 "the guest is ended, so that it can be recovered on another "
-                 "node. Takes effect at the VM's next start or move.",
+     .shortdesc = "seconds that a disk may be unreachable",
+     .longdesc =
+         "While an iSCSI disk is unreachable, the guest's I/O stalls without "
+         "errors. After this many seconds the guest is powered off, so that "
+         "it can be recovered on another node. Takes effect at the next start "
+         "or migration.",
      .set = set_reconnect_limit},
     {.name = "allow_unfenced",
      .type = "select",
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
-     .shortdesc = "accept disks that cannot be reserved",
+     .shortdesc = "accept disks without persistent reservations",
      .longdesc =
-         "A disk whose target has no SCSI-3 persistent reservations is "
-         "refused, because nothing would keep a lost node's writes away. true: "
-         "it is accepted and protected by cluster fencing alone; \"quickmig "
-         "status\" and "
-         "\"quickmig doctor\" say so each time. Disks that can be reserved "
-         "still are. The vault itself always needs reservations, or must be a "
-         "directory. Takes effect at the VM's next start or move.",
+         "By default, a disk whose iSCSI target does not support SCSI-3 "
+         "persistent reservations is refused, because the storage could not "
+         "block a failed node's writes. true: accept such disks and rely on "
+         "node fencing alone; \"quickmig status\" and \"quickmig doctor\" "
+         "warn about this. Disks that support reservations are still "
+         "reserved. A vault on a LUN always needs reservations. Takes effect "
+         "at the next start or migration.",
      .set = set_allow_unfenced},
     {.name = "disk_protocol",
      .type = "select",
      .default_value = "nbd",
      .choices = "nbd vhost-user",
      .reloadable = true,
-     .shortdesc = "how QEMU reaches disks behind gates",
+     .shortdesc = "protocol between QEMU and the gates",
      .longdesc =
-         "nbd: QEMU asks the gate for each block. vhost-user: the gate serves "
-         "the guest's own queues in its memory, which QEMU shares. That is "
-         "faster, for disks on the bus virtio; others, and those with settings "
-         "that only QEMU knows (error_policy other than stop, iotune, "
-         "encryption ...), stay with nbd, and so does the VM while a node is "
-         "up whose quickmig cannot continue such a guest. libvirt makes no "
-         "snapshots and backups of such disks; a guest whose storage fails "
-         "sees the errors instead of being paused (where it is full, it "
-         "waits); and \"quickmig unprotect\" has to restart the VM. Takes "
-         "effect when the guest is booted next.",
+         "nbd: QEMU forwards each disk request to the gate. vhost-user: the "
+         "gate serves the guest's virtio queues directly from shared guest "
+         "memory, which is faster. It applies only to virtio disks without "
+         "settings that QEMU implements (an error_policy other than stop, "
+         "iotune, encryption and so on); other disks use nbd. So does the "
+         "whole VM while any online node runs a quickmig without vhost-user "
+         "support. With vhost-user, libvirt cannot take snapshots or backups "
+         "of the disk, storage errors reach the guest instead of pausing it "
+         "(if the storage is full, its I/O waits), and \"quickmig unprotect\" "
+         "has to reboot the VM. Takes effect at the next cold boot.",
      .set = set_disk_protocol},
     {.name = "reserve_disks",
      .type = "select",
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
-     .shortdesc = "reserve disks that the host has attached",
+     .shortdesc = "reserve host-attached LUNs",
      .longdesc =
-         "true: disks of type block that are whole SCSI LUNs (Fibre Channel, "
-         "SAS, open-iscsi, with or without multipath) are reserved for the "
-         "node that runs the VM, so that the storage refuses a lost node's "
-         "writes. What cannot be reserved (partitions, LVM, LUNs without "
-         "persistent reservations) is protected by cluster fencing alone. "
-         "Every node needs a quickmig that knows this parameter. Takes effect "
-         "at the VM's next start or move.",
+         "true: block disks that are whole SCSI LUNs (Fibre Channel, SAS or "
+         "open-iscsi, with or without multipath) get a persistent reservation "
+         "for the node that runs the VM, so that the storage rejects a failed "
+         "node's writes. Disks that cannot be reserved (partitions, logical "
+         "volumes, LUNs without persistent reservations) rely on node fencing "
+         "alone. All nodes must run a quickmig version that supports this "
+         "parameter. Takes effect at the next start or migration.",
      .set = set_reserve_disks},
     {.name = "health_misses",
      .type = "integer",
@@ -403,12 +414,13 @@ static const qm_parameter parameters[] = {
      .min = 1,
      .max = 1000,
      .reloadable = true,
-     .shortdesc = "health checks in a row that a guest may fail",
-     .longdesc = "A monitor with OCF_CHECK_LEVEL=10 also asks the QEMU guest "
-                 "agent whether the guest is alive. After this many checks in "
-                 "a row without a good answer the VM has failed: it is shut "
-                 "down or powered off, not saved, and booted again. A good "
-                 "answer, a start or a move resets the count.",
+     .shortdesc = "consecutive failed health checks before recovery",
+     .longdesc =
+         "A monitor operation with OCF_CHECK_LEVEL=10 checks the guest's "
+         "health through the QEMU guest agent. After this many consecutive "
+         "failed checks, the VM is reported as failed: it is shut down or "
+         "powered off, not saved, and booted again. A successful check, a "
+         "start or a migration resets the count.",
      .set = set_health_misses},
     {.name = "health_timeout",
      .type = "integer",
@@ -416,10 +428,11 @@ static const qm_parameter parameters[] = {
      .min = 1,
      .max = 600,
      .reloadable = true,
-     .shortdesc = "seconds a guest has for one health check",
-     .longdesc = "How many seconds the guest has to answer, health_command "
-                 "included. The monitor's own timeout has to be longer, by "
-                 "10 seconds at least.",
+     .shortdesc = "timeout of one health check in seconds",
+     .longdesc =
+         "How many seconds the guest has to pass a health check, including "
+         "health_command. The monitor operation's timeout must be at least 10 "
+         "seconds longer.",
      .set = set_health_timeout},
     {.name = "health_grace",
      .type = "integer",
@@ -427,21 +440,23 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 86400,
      .reloadable = true,
-     .shortdesc = "seconds until a guest must answer for the first time",
-     .longdesc = "A booting guest does not answer yet. Misses count after its "
-                 "first good answer, or this many seconds after the first "
-                 "health check since it was started or moved.",
+     .shortdesc = "grace period for a booting guest in seconds",
+     .longdesc =
+         "A booting guest cannot respond yet. Failed health checks are "
+         "therefore ignored until the first successful one, or until this "
+         "many seconds have passed since the first check after a start or "
+         "migration.",
      .set = set_health_grace},
     {.name = "health_command",
      .type = "string",
      .reloadable = true,
-     .shortdesc = "command in the guest that tells whether it is well",
+     .shortdesc = "health check command to run in the guest",
      .longdesc =
-         "A program in the guest, with its path and arguments; quotes group "
-         "words, there is no shell. Each health check runs it through the "
-         "guest agent (guest-exec must be allowed there), and is good if it "
-         "ends with exit code 0 within health_timeout. A program that takes "
-         "longer is not killed, so it should end by itself.",
+         "The path and arguments of a program in the guest. Quotes group "
+         "words, but no shell is involved. Each health check runs it through "
+         "the guest agent, which must allow guest-exec, and succeeds if it "
+         "exits with status 0 within health_timeout. A program that takes "
+         "longer is not killed, so it should limit its own run time.",
      .set = set_health_command},
 };
 
