@@ -29,7 +29,7 @@ ocf_quickmig_VirtualMachine \- </xsl:text>
 </xsl:call-template>
 <xsl:text>
 .SH PARAMETERS
-Those marked reloadable can be changed while the VM runs, without a restart.
+Reloadable parameters can be changed without restarting the VM.
 One exception: after
 .B crm resource cleanup
 or
@@ -39,9 +39,9 @@ The next change stops and starts the VM once; it is saved and restored.
 </xsl:text>
 <xsl:apply-templates select="parameters/parameter"/>
 <xsl:text>.SH ACTIONS
-With the timeouts that are advised for 4 GiB of memory at 100 MB/s;
+These timeouts are recommended for 4 GiB of memory at 100 MB/s;
 .B quickmig vault create
-prints them for your VM.
+calculates them for your VM.
 </xsl:text>
 <xsl:apply-templates select="actions/action"/>
 <xsl:text>.PP
@@ -49,17 +49,17 @@ At
 .B OCF_CHECK_LEVEL
 0
 .B validate\-all
-looks at the parameters only.
+checks only the parameters.
 At 10 it also reads the vault, checks that the VM's memory fits into it, and
 warns when the timeouts are too short at the throughput measured last.
 With
 .B health_command
-it fails (6) where the domain has no channel for the guest agent.
-.SH "HEALTH OF THE GUEST"
+it returns 6 if the domain has no channel for the guest agent.
+.SH "GUEST HEALTH CHECKS"
 A
 .B monitor
 at level 10 also asks the QEMU guest agent whether the guest is alive.
-Add it as a second operation, with another interval than the monitor at level 0:
+Add it as a second operation, with a different interval from the level 0 monitor:
 .PP
 .nf
 op monitor timeout=30s interval=30s OCF_CHECK_LEVEL=10
@@ -79,14 +79,14 @@ and Pacemaker stops the VM on all nodes.
 .PP
 The VM fails after
 .B health_misses
-misses in a row.
+consecutive failed checks.
 A failed guest is not saved, whatever
 .B stop_action
 says: it would hang again after the restore.
 It is asked to shut down, powered off after
 .BR shutdown_timeout ,
 and booted.
-Misses do not count while the VM is paused, saved or moved.
+Failed checks do not count while the VM is paused, saved or migrating.
 .B health_misses
 times the interval should be longer than a reboot of the guest takes.
 </xsl:text>
@@ -214,7 +214,7 @@ Without it: 60 s.
 .TP
 .B OCF_RESKEY_CRM_meta_migrate_target
 .BR migrate_to :
-the name of the node to move to.
+the destination node.
 .TP
 .B OCF_RESKEY_CRM_meta_interval
 .BR monitor :
