@@ -11,10 +11,10 @@ cd "${QM_SRC:?the source directory}"
 # or a sum of columns.  There, an empty first cell repeats the one above it.
 sources() {
     cat <<'TABLE'
-live migration downtime, idle guest;               VirtualDomain; 700 MB | VirtualDomain, live;          pause
-live migration downtime, idle guest;               quickmig;      700 MB | live;                         pause
-the same, guest rewrites 50 MB/s;                  VirtualDomain; 700 MB, writing | VirtualDomain, live; pause
-the same, guest rewrites 50 MB/s;                  quickmig;      700 MB, writing | live;                pause
+live migration downtime, idle guest;               VirtualDomain; 700 MB | VirtualDomain, live;          downtime
+live migration downtime, idle guest;               quickmig;      700 MB | live;                         downtime
+the same, guest rewrites 50 MB/s;                  VirtualDomain; 700 MB, writing | VirtualDomain, live; downtime
+the same, guest rewrites 50 MB/s;                  quickmig;      700 MB, writing | live;                downtime
 total migration time, idle guest;                  VirtualDomain; 700 MB | VirtualDomain, live;          total
 total migration time, idle guest;                  quickmig;      700 MB | live;                         total
 failover, from fencing to the guest's first reply; VirtualDomain; VirtualDomain; QEMU starts + guest answers
