@@ -242,17 +242,21 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
                     why->message);
 }
 
+/* The destination may be probed first, and adopts only a released VM. */
 static void
 follow_migration(const qm_local *note)
 {
+    int64_t deadline = qm__deadline_in(3 * CALL_LIMIT);
+    g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(GError) why = NULL;
 
-    qm__warning(
-        "VM %s was migrated with libvirt: probing all nodes for it; use "
-        "quickmig move instead",
-        note->name);
-    if (!qm__placement_reprobe(note->resource, qm__deadline_in(CALL_LIMIT),
-                               &why))
+    qm__warning("VM %s was migrated with libvirt: probing all nodes for it; "
+                "use quickmig move instead",
+                note->name);
+    if (!qm__cluster_open(deadline, &cluster, &why) ||
+        !qm__cluster_publish_released(cluster, note->uuid, note->generation,
+                                      deadline, &why) ||
+        !qm__placement_reprobe(note->resource, deadline, &why))
         qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
                     why->message, note->resource);
 }
@@ -267,10 +271,12 @@ look(gpointer data, gpointer user)
         g_usleep(LOOK_AFTER);
     if (!qm__local_find_vm(r->uuid, &note))
         return; /* not ours, or stopped */
-    if (note.resource != NULL && r->how == END_MIGRATED)
-        follow_migration(&note);
-    else if (note.resource != NULL && note.generation != 0)
-        report_if_lost(user, r, &note);
+    if (note.resource != NULL && note.generation != 0) {
+        if (r->how == END_MIGRATED)
+            follow_migration(&note);
+        else
+            report_if_lost(user, r, &note);
+    }
     qm__local_clear(&note);
 }
 

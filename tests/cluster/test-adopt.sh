@@ -74,21 +74,31 @@ libvirt_of() { # NODE
 
 # Only a VM without gates gets there.  A restart on its old node would be a second
 # copy wherever QEMU's image locks do not reach, as on RBD.
+migrate_by_hand() { # GENERATION
+    local from history to=n1
+    from=$(vm_node db)
+    [[ $from != n1 ]] || to=n2
+    virsh -q -c "$(libvirt_of "$from")" migrate db --live --unsafe \
+        "$(libvirt_of "$to")" "tcp://10.77.0.${to#n}"
+    vm_wait_node db "$to"
+    history=$(on n1 quickmig history db)
+    [[ $(vm_record db generation) == "$1" &&
+        $(grep -c adopted: <<<"$history") == $(($1 - 1)) ]] ||
+        die "a second start was attempted: $history"
+    HERE=$to
+}
+
 migrated_by_hand() {
-    local to=n1
-    say "--- migrated with virsh"
+    say "--- migrated with virsh, running and paused"
     node_daemons_up
     vm_create db file -- --live-safe
     vm_start db
     vm_remember db
-    HERE=$(vm_node db)
-    [[ $HERE != n1 ]] || to=n2
-    virsh -q -c "$(libvirt_of "$HERE")" migrate db --live --unsafe \
-        "$(libvirt_of "$to")" "tcp://10.77.0.${to#n}"
-    vm_wait_node db "$to"
+    migrate_by_hand 2
+    on "$HERE" virsh -q suspend db
+    migrate_by_hand 3
+    on "$HERE" virsh -q resume db
     vm_same_boot db
-    [[ $(vm_record db generation) == 2 && $(vm_record db cause) == adopted:* ]] ||
-        die "a second start was attempted: $(on n1 quickmig history db)"
 }
 
 cluster_up 3
