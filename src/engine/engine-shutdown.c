@@ -8,6 +8,7 @@
 #include "engine-shutdown.h"
 #include "guest/agent-reply.h"
 #include "guest/health.h"
+#include "guest/vm-states.h"
 #include "cluster/failover.h"
 #include "stop-request.h"
 
@@ -43,9 +44,26 @@ ask_agent(const qm_engine *e, const uint8_t *uuid, int64_t limit)
 
 typedef struct {
     qm_engine *e;
+    const uint8_t *uuid;
     bool yield;
+    bool agent_asked;
     unsigned rounds;
 } waiting;
+
+/* A paused or sleeping guest's agent hears nothing until the guest runs again.
+ */
+static void
+ask_agent_once(waiting *w, int64_t limit)
+{
+    const qm_state_row *row;
+
+    if (w->agent_asked ||
+        (qm__vm_get_row(w->e->vm, qm__engine_call(w->e, limit), &row, NULL) &&
+         row->stop != QM_ON_STOP_NORMAL))
+        return;
+    ask_agent(w->e, w->uuid, limit);
+    w->agent_asked = true;
+}
 
 static bool
 keep_waiting(void *opaque, GError **error)
@@ -53,6 +71,7 @@ keep_waiting(void *opaque, GError **error)
     waiting *w = opaque;
     qm_engine *e = w->e;
 
+    ask_agent_once(w, e->t.fallback);
     if (++w->rounds % 3 == 0 && qm__stop_request_apply(e) &&
         e->params.stop_action == QM_STOP_POWEROFF) {
         g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
@@ -69,13 +88,15 @@ bool
 qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
                    GError **error)
 {
-    waiting w = {e, yield && qm__cluster_remember(e->cluster, NULL), 0};
+    waiting w = {.e = e,
+                 .uuid = uuid,
+                 .yield = yield && qm__cluster_remember(e->cluster, NULL)};
     GError *why = NULL;
     int64_t time = allowed(e, uuid);
     int64_t limit =
         time > 0 ? MIN(e->t.fallback, qm__deadline_in(time)) : e->t.fallback;
 
-    ask_agent(e, uuid, limit);
+    ask_agent_once(&w, limit);
     while (!qm__vm_shutdown_while(e->vm, limit, keep_waiting, &w, &why)) {
         if (why->code == QM_ERROR_REFUSED || why->code == QM_ERROR_CANCELLED ||
             qm__remaining(limit) < 2 * AGAIN) {

@@ -43,12 +43,30 @@ tell_agent() { # JSON
     lab_wait_until 30 on n1 virsh qemu-agent-command web "$1"
 }
 
-sleeping_guest() {
-    say "--- suspended to RAM"
+put_to_sleep() {
     tell_agent '{"execute":"guest-ping"}'
     on n1 virsh dompmsuspend web mem
     lab_wait_until 30 is_in_state web pmsuspended
+}
+
+sleeping_guest() {
+    say "--- suspended to RAM"
+    put_to_sleep
     keeps_memory web
+}
+
+# Once it has slept, this guest has neither a power button nor a power switch.
+sleeping_guest_is_asked() {
+    say "--- suspended to RAM, then shut down"
+    put_to_sleep
+    on n1 quickmig shutdown web &
+    lab_wait_until 30 grep -aq 'AGENT guest-shutdown' "$(guest_console web)" ||
+        die "the guest's agent was not asked after the wake-up"
+    on n1 quickmig poweroff web
+    wait $! || true # it was overruled
+    on n1 quickmig start web
+    vm_other_boot web
+    vm_remember web
 }
 
 # A query of another client is stuck too, so libvirt queues ours behind it.
@@ -107,6 +125,7 @@ cp "${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}"/guest/kernel/boot/vmlinuz-* \
     "$QM_LAB_DIR/guest/vmlinuz"
 create_on_n1 web "s|</devices>|<panic model='isa'/>&|; s|/vmlinux|/vmlinuz|" \
     lun -- --agent --on-crash preserve
+sleeping_guest_is_asked
 sleeping_guest
 hanging_agent
 crashed_guest
