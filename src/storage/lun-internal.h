@@ -216,4 +216,7 @@ qm__put_be32(uint8_t *p, uint32_t v)
         p[i] = (uint8_t) v;
 }
 
+/* libiscsi's name for ASC and ASCQ, which it has only for some; never NULL. */
+const char *qm__ascq_text(int ascq);
+
 #endif

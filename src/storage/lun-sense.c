@@ -150,6 +150,14 @@ qm__scsi_judge(int status, const struct scsi_sense *sense, bool armed,
     }
 }
 
+const char *
+qm__ascq_text(int ascq)
+{
+    const char *text = scsi_sense_ascq_str(ascq);
+
+    return text != NULL ? text : "additional sense";
+}
+
 bool
 qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
               GError **error)
@@ -183,12 +191,12 @@ qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
                         what, lun->name);
             break;
         }
-        g_set_error(
-            error, QM_ERROR,
-            status->ascq == WRITE_PROTECTED ? QM_ERROR_READ_ONLY : QM_ERROR_IO,
-            "%s %s: the target says %s, %s (%x/%04x)", what, lun->name,
-            scsi_sense_key_str(status->key), scsi_sense_ascq_str(status->ascq),
-            status->key, status->ascq);
+        g_set_error(error, QM_ERROR,
+                    status->ascq == WRITE_PROTECTED ? QM_ERROR_READ_ONLY
+                                                    : QM_ERROR_IO,
+                    "%s %s: the target says %s, %s (%x/%04x)", what, lun->name,
+                    scsi_sense_key_str(status->key),
+                    qm__ascq_text(status->ascq), status->key, status->ascq);
     }
     return false;
 }

@@ -49,7 +49,7 @@ qm__lun_lost_error(const qm_lun *lun, const char *what, int64_t deadline,
     if (lun->unready.key != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
                     "%s %s: not ready in time: the target says %s (%x/%04x)",
-                    what, lun->name, scsi_sense_ascq_str(lun->unready.ascq),
+                    what, lun->name, qm__ascq_text(lun->unready.ascq),
                     lun->unready.key, lun->unready.ascq);
         return false;
     }
