@@ -173,7 +173,7 @@ def unprotect(s):
 def protect(s):
     if not s.quickmig("protect", "--vault", s.vm.vault.address, "--force"):
         return False
-    s.vm.shorten_monitor_interval()
+    s.vm.shorten_waits()
     return True
 
 

@@ -160,12 +160,15 @@ class Vm:
             f".//primitive[@id='{self.name}']//nvpair[@name='{name}']")
         return None if pair is None else pair.get("value")
 
-    def shorten_monitor_interval(self):
+    def shorten_waits(self):
         monitor = self.resource().find(".//op[@name='monitor']")
         monitor.set("interval", f"{MONITOR_INTERVAL}s")
         monitor.set("timeout", f"{benchlab.patient(30)}s")
         self.lab.on(self.node, "cibadmin", "--modify", "--xml-text",
                     ET.tostring(monitor, encoding="unicode"))
+        if self.can_sleep:  # after a wake-up this guest cannot power off
+            self.lab.on(self.node, "crm_resource", "-r", self.name, "-p",
+                        "shutdown_timeout", "-v", "20")
 
     def delete_resource(self):
         mine = " or ".join(f"@{key}='{self.name}'"
@@ -237,7 +240,10 @@ class AdminLab(chaoslab.ChaosLab):
             polls.append(self.is_idle())
             return polls[-2:] == [True, True]
 
-        benchlab.wait_until(100, "an idle cluster", idle_twice, 0.4)
+        # Each node in turn waits a minute for a LUN that is offline.
+        offline = any("no-disk" in vm.tags for vm in self.machines)
+        benchlab.wait_until(100 * (len(self.nodes) if offline else 1),
+                            "an idle cluster", idle_twice, 0.4)
 
     def set_lun(self, volume, parameter):
         settings = dict(line.split("=", 1) for line in volume.path.with_suffix(

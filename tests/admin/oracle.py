@@ -146,7 +146,7 @@ class Oracle:
         before = self.boot.get(vm, boot)
         self.boot[vm] = boot
         if boot != before:
-            vm.tags -= {"hung-agent", "busy"}
+            vm.tags -= {"hung-agent", "busy", "slept"}
         lost = boot != before or "up" not in vm.tags and not self.is_saved(vm)
         if lost and before not in self.given_up:
             which = "invariants 4, 6, 8" if vm is self.vm else "invariant 9"

@@ -58,7 +58,8 @@ ACTIONS = {
     # Guest states
     "suspend": Action(4, "running", "=paused +halted"),
     "resume": Action(8, "paused !io-error", "=running"),
-    "sleep": Action(3, "running !hung-agent !busy", "=pmsuspended +halted"),
+    "sleep": Action(3, "running !hung-agent !busy !slept",
+                    "=pmsuspended +halted +slept"),
     "wake": Action(4, "pmsuspended", "=running"),
     "panic": Action(2, f"running {MANAGED}", "=crashed +halted"),
     "hang-agent": Action(6, "running !hung-agent", "+hung-agent"),
@@ -67,11 +68,12 @@ ACTIONS = {
                         "destroy shutdown reset save"),
     # libvirt
     "virsh": Action(3, "up !plain", "", "managedsave undefine define dump"),
-    "virsh-migrate": Action(3, f"up {MANAGED} !standby"),
+    "virsh-migrate": Action(3, f"up {MANAGED} !standby !vhost"),
     "virsh-create": Action(8, "!up !wanted !snapshot !no-disk !no-vault "
                            f"{MANAGED}", "=running +wanted"),
     # Without a vault nobody records that a disk has changed.
-    "snapshot": Action(4, "up !snapshot !plain !no-vault", "+snapshot"),
+    # Over a block device, a cold boot needs "vault edit --noted-disks".
+    "snapshot": Action(4, "up !snapshot !plain !no-vault !block", "+snapshot"),
     "blockcommit": Action(8, "up snapshot !no-vault", "-snapshot"),
     "blockcopy": Action(3, "up !snapshot !plain !io-error !no-vault", "",
                         "lun raw"),

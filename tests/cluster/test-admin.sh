@@ -4,10 +4,10 @@
 # timeout: 900
 #
 # A short form of tests/admin/run (doc/internals/admin-test.md): one written round on
-# LUNs, then seeded rounds on a raw file, a qcow2 image and a backing chain.
+# LUNs, then seeded rounds on three other types of disk.
 # With --all, every pair of disk and vault.
 set -euo pipefail
 rounds=1-3
-[[ ${QM_ALL:-no} != yes ]] || rounds=1-8
-exec "$(dirname "$0")/../admin/run" --seed 8 --steps 6 --only "$rounds" \
+[[ ${QM_ALL:-no} != yes ]] || rounds=1-14
+exec "$(dirname "$0")/../admin/run" --seed 14 --steps 6 --only "$rounds" \
     --do "lun/lun clone:alias hang-agent stop:quickmig restore-disk:overwrite"
