@@ -132,8 +132,8 @@ cli_cancel_any(const cli_options *o, GString *out, GError **error)
     if (!ok)
         return false;
     if (there || !here)
-        return cli_refuse(error, "too late: %s has moved to %s", note->name,
-                          note->to);
+        return cli_refuse(error, "too late: %s has moved to %s%s", note->name,
+                          note->to, there ? "" : ", or has ended");
     if (!o->json) {
         g_string_append_printf(out, "%s stays on %s\n", note->name,
                                note->from != NULL ? note->from : "this host");

@@ -119,8 +119,8 @@ take_up(send_job *job, const uint8_t *uuid, bool *ret_there, GError **error)
     return send_settle(job, SEND_LOOK, ret_there, error);
 }
 
-/* Where libvirt's own migration cannot even begin, as it finds no port or no
- * certificate, what it has made is cleared, and the other way is taken. */
+/* Where libvirt's own migration finds no port or no certificate, or does not
+ * converge, what it has made is cleared, and the other way is taken. */
 static bool
 may_copy(send_job *job, virDomainPtr domain, GError **error)
 {

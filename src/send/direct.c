@@ -30,6 +30,7 @@
 #define LOOK      (200 * QM_MS)
 #define CALL      (30 * QM_S)
 #define AUTOSTART QM_SYSCONFDIR "/libvirt/qemu/autostart"
+#define PASSES    3   /* over the disks, until their copy counts as endless */
 #define FIRST_MS  50  /* pause that a migration may end with, */
 #define PAUSE_MS  300 /* and at last */
 #define SLOWEST                                                                \
@@ -136,27 +137,19 @@ stop_listening(const send_host *host, int id)
 
 /* --- libvirt's call ------------------------------------------------------ */
 
-/* Without it the copy of a disk never ends if the guest writes faster than the
- * link carries.  libvirt has the flag since 8.0. */
-static unsigned
-synchronous_writes(const send_job *job)
-{
-    return send_libvirt_since(job->here, 8000000) &&
-                   send_libvirt_since(job->there, 8000000)
-               ? VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES
-               : 0;
-}
-
+/* Never VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES.  If such a mirror is
+ * cancelled or fails during a write of the guest, QEMU (7.2, and unchanged in
+ * 10) uses freed memory and crashes, here at the source. */
 static virDomainPtr
 migrate(const migration *m)
 {
     const send_job *job = m->job;
     const char *address =
         m->tunnel != NULL ? send_tunnel_memory(m->tunnel) : job->address;
-    const unsigned flags =
-        VIR_MIGRATE_LIVE | VIR_MIGRATE_PERSIST_DEST | VIR_MIGRATE_PAUSED |
-        VIR_MIGRATE_NON_SHARED_DISK | VIR_MIGRATE_ABORT_ON_ERROR |
-        synchronous_writes(job) | (job->tls ? VIR_MIGRATE_TLS : 0);
+    const unsigned flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PERSIST_DEST |
+                           VIR_MIGRATE_PAUSED | VIR_MIGRATE_NON_SHARED_DISK |
+                           VIR_MIGRATE_ABORT_ON_ERROR |
+                           (job->tls ? VIR_MIGRATE_TLS : 0);
     virTypedParameterPtr params = NULL;
     virDomainPtr made = NULL;
     int n = 0, max = 0;
@@ -287,6 +280,21 @@ look_at_memory(migration *m, const virDomainJobInfo *info)
         steer(m);
 }
 
+/* Memory follows only when the copies of the disks have caught up. */
+static bool
+is_outrun(const send_job *job, uint64_t copied)
+{
+    uint64_t size = 0;
+
+    for (guint i = 0; i < job->note->disks->len; i++) {
+        const send_disk *d = job->note->disks->pdata[i];
+
+        if (d->mirrored)
+            size += d->capacity;
+    }
+    return size > 0 && copied / PASSES > size;
+}
+
 static void
 look(migration *m)
 {
@@ -309,6 +317,13 @@ look(migration *m)
                 g_error_new(QM_ERROR, QM_ERROR_IO, "%s does not answer",
                             job->there->name),
                 true);
+    else if (!m->memory && is_outrun(job, now))
+        give_up(
+            m,
+            g_error_new(QM_ERROR, QM_ERROR_BUSY,
+                        "live migration does not converge: the guest writes "
+                        "to its disks faster than they are copied"),
+            false);
     m->shown = MAX(now, m->shown);
 }
 
@@ -448,8 +463,11 @@ run(migration *m, GError **error)
     if (!ok && m->news->why != NULL) {
         GError **why = m->given_up != NULL ? &m->given_up : &m->news->why;
 
-        m->job->no_way = m->given_up == NULL && m->job->tell.sent == uploaded &&
-                         !m->news->there;
+        m->job->no_way =
+            !m->news->there &&
+            (m->given_up != NULL
+                 ? g_error_matches(m->given_up, QM_ERROR, QM_ERROR_BUSY)
+                 : m->job->tell.sent == uploaded);
         g_clear_error(error);
         g_propagate_error(error, g_steal_pointer(why));
     }

@@ -53,7 +53,7 @@ typedef struct {
     GStrv media;        /* files in its drives that are not there */
     GPtrArray *remarks; /* char *: what is to be known before it begins */
     bool has_history;   /* libvirt lists snapshots or checkpoints of it */
-    bool no_way;        /* libvirt's own migration did not even begin, */
+    bool no_way;        /* libvirt's own migration is of no use here, */
     bool no_direct;     /* and is not to be tried */
     int64_t paused_at;  /* monotonic µs; 0: not */
     int64_t pause;      /* how long it was, µs */

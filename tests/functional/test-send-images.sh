@@ -146,15 +146,29 @@ end_trace() { # NODE
     wait $! || :
 }
 
-synchronous_mirror() {
-    images n1 "truncate -s 1M a.img"
+# The guest rewrites its disk faster than the link carries it.
+outrun_mirror() {
+    local writer
+    images n1 "head -c 1M /dev/urandom >a.img"
     define vm1 "$(disk vda a.img raw)"
     virsh_on n1 start vm1
+    touch "$QM_LAB_DIR/writing"
+    while [[ -e $QM_LAB_DIR/writing ]]; do
+        guest_io n1 vda "write -q -P 65 0 1M" >/dev/null || :
+    done &
+    writer=$!
+    lab limit n1 2mbit cluster
     trace_libvirtd n1 "-e trace=write -s 500"
-    send n1 n2 --live || fail "not sent"
+    refused "does not converge" --live
     end_trace n1
-    grep "blockdev-mirror.*write-blocking" "$QM_LAB_DIR/strace" ||
-        fail "the guest's writes can outrun the mirror"
+    lab limit n1 none cluster
+    rm "$QM_LAB_DIR/writing"
+    wait $writer
+    grep blockdev-mirror "$QM_LAB_DIR/strace" || fail "no mirror was seen"
+    is_false grep write-blocking "$QM_LAB_DIR/strace" ||
+        fail "QEMU can crash when a synchronous mirror is cancelled"
+    send n1 n2 --live || fail "not sent"
+    holds n2 a.img 65 0
 }
 
 # The destination's disk fails the flush: strace makes that call return EIO.
@@ -208,6 +222,6 @@ requires strace swtpm
 cases=(unknown_features chains_offline chains_live_with_checkpoint
     internal_snapshot shared_disks failed_flush)
 [[ ${QM_ALL:-} != yes ]] || cases+=(chains_quick chains_from_elsewhere
-    shared_disks_from_elsewhere open_elsewhere synchronous_mirror tpm_state
+    shared_disks_from_elsewhere open_elsewhere outrun_mirror tpm_state
     attached_meanwhile lesser_cpu)
 run_cases "${cases[@]}"
