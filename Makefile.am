@@ -55,8 +55,21 @@ TESTS =
 dist_noinst_SCRIPTS =
 
 include src/local.mk
+include src/base/local.mk
+include src/storage/local.mk
+include src/domain/local.mk
+include src/vault/local.mk
+include src/disk/local.mk
+include src/image/local.mk
+include src/guest/local.mk
+include src/hints/local.mk
+include src/cluster/local.mk
+include src/rating/local.mk
+include src/engine/local.mk
 include src/gate/local.mk
 include src/cli/local.mk
+include src/doctor/local.mk
+include src/send/local.mk
 include src/node/local.mk
 include src/cockpit/local.mk
 include resource-agents/local.mk

@@ -18,6 +18,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/check.c \
 	src/cli/check.h \
 	src/cli/cli.h \
+	src/cli/cluster-calls.c \
+	src/cli/cluster-calls.h \
 	src/cli/cmd-attach.c \
 	src/cli/cmd-balance.c \
 	src/cli/cmd-capacity.c \
@@ -39,8 +41,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-vault-create.c \
 	src/cli/cmd-vault-rebuild.c \
 	src/cli/cmd-vault.c \
-	src/cli/cluster-calls.c \
-	src/cli/cluster-calls.h \
 	src/cli/command.c \
 	src/cli/constraints.c \
 	src/cli/disks-now.c \
@@ -82,13 +82,13 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/outlook.h \
 	src/cli/output.c \
 	src/cli/output.h \
+	src/cli/preview.c \
+	src/cli/preview.h \
 	src/cli/protect-rate.c \
 	src/cli/protect-report.c \
 	src/cli/protect-report.h \
 	src/cli/protect.c \
 	src/cli/protect.h \
-	src/cli/preview.c \
-	src/cli/preview.h \
 	src/cli/protection.c \
 	src/cli/protection.h \
 	src/cli/reach.c \
@@ -112,77 +112,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/weak-locks.h \
 	src/cli/xml-change.c \
 	src/cli/xml-change.h \
-	src/doctor/cmd-doctor.c \
-	src/doctor/doctor-all.c \
-	src/doctor/doctor-cluster.c \
-	src/doctor/doctor-files.c \
-	src/doctor/doctor-gather.c \
-	src/doctor/doctor-host.c \
-	src/doctor/doctor-load.c \
-	src/doctor/doctor-node.c \
-	src/doctor/doctor-disks.c \
-	src/doctor/doctor-peers.c \
-	src/doctor/doctor-sbd.c \
-	src/doctor/doctor-secret.c \
-	src/doctor/doctor-storage.c \
-	src/doctor/doctor-attached.c \
-	src/doctor/doctor-vm.c \
-	src/doctor/doctor.c \
-	src/doctor/doctor.h \
-	src/send/cancel-send.c \
-	src/send/carry.c \
-	src/send/choose.c \
-	src/send/cmd-send.c \
-	src/send/delete.c \
-	src/send/destroy.c \
-	src/send/direct.c \
-	src/send/disk-header.c \
-	src/send/disk-header.h \
-	src/send/disk-schema.c \
-	src/send/disk-schema.h \
-	src/send/disk-users.c \
-	src/send/disk-users.h \
-	src/send/flush.c \
-	src/send/host-cpu.c \
-	src/send/import.c \
-	src/send/import-xml.c \
-	src/send/import-xml.h \
-	src/send/inspect.c \
-	src/send/memory.c \
-	src/send/memory.h \
-	src/send/merge.c \
-	src/send/merge.h \
-	src/send/method.c \
-	src/send/off.c \
-	src/send/own-cluster.c \
-	src/send/protect-there.c \
-	src/send/reader.c \
-	src/send/reader.h \
-	src/send/route.c \
-	src/send/script.c \
-	src/send/send-note.c \
-	src/send/send-note.h \
-	src/send/send.h \
-	src/send/settle.c \
-	src/send/source-file.c \
-	src/send/source-file.h \
-	src/send/ssh.c \
-	src/send/ssh.h \
-	src/send/target-host.c \
-	src/send/target-host.h \
-	src/send/tell.c \
-	src/send/tell.h \
-	src/send/travel-xml.c \
-	src/send/travel-xml.h \
-	src/send/upload.c \
-	src/send/upload.h \
-	src/send/virt-host.c \
-	src/send/virt-host.h \
-	src/send/volume.c \
-	src/send/volume.h \
-	src/send/way.c \
-	src/send/who-runs.c \
-	src/send/who-runs.h \
 	$(NULL)
 src_cli_libqmcli_la_LIBADD = src/libqmcore.la
 

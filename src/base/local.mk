@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# Time, errors, logging, URLs, locks.
+
+src_libqmcore_la_SOURCES += \
+	src/base/boot.c \
+	src/base/boot.h \
+	src/base/bounded.c \
+	src/base/bounded.h \
+	src/base/clock.c \
+	src/base/codec.h \
+	src/base/crash.h \
+	src/base/crc32c.c \
+	src/base/crc32c.h \
+	src/base/error.c \
+	src/base/file-system.c \
+	src/base/file-system.h \
+	src/base/harden.c \
+	src/base/harden.h \
+	src/base/log.c \
+	src/base/log.h \
+	src/base/node-state.c \
+	src/base/node-state.h \
+	src/base/patience.c \
+	src/base/patience.h \
+	src/base/plain.c \
+	src/base/plain.h \
+	src/base/runtime.c \
+	src/base/runtime.h \
+	src/base/spawn.c \
+	src/base/spawn.h \
+	src/base/timeouts.c \
+	src/base/timeouts.h \
+	src/base/topology.c \
+	src/base/topology.h \
+	src/base/urgent.c \
+	src/base/urgent.h \
+	src/base/url.c \
+	src/base/url.h \
+	src/base/xml-walk.c \
+	src/base/xml-walk.h \
+	$(NULL)
+if CRASH_POINTS
+src_libqmcore_la_SOURCES += src/base/crash.c
+endif
+src_libqmcore_la_SOURCES += src/base/kill.c src/base/kill.h

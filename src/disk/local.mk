@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# Disk types.
+
+src_libqmcore_la_SOURCES += \
+	src/disk/chain.c \
+	src/disk/disk.c \
+	src/disk/disk.h \
+	src/disk/fingerprint-format.c \
+	src/disk/fingerprint.c \
+	src/disk/fingerprint.h \
+	src/disk/iscsi.c \
+	src/disk/network.c \
+	src/disk/path.c \
+	src/disk/recent-writes.h \
+	$(NULL)

@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# The checks of quickmig doctor.
+
+src_cli_libqmcli_la_SOURCES += \
+	src/doctor/cmd-doctor.c \
+	src/doctor/doctor-all.c \
+	src/doctor/doctor-attached.c \
+	src/doctor/doctor-cluster.c \
+	src/doctor/doctor-disks.c \
+	src/doctor/doctor-files.c \
+	src/doctor/doctor-gather.c \
+	src/doctor/doctor-host.c \
+	src/doctor/doctor-load.c \
+	src/doctor/doctor-node.c \
+	src/doctor/doctor-peers.c \
+	src/doctor/doctor-sbd.c \
+	src/doctor/doctor-secret.c \
+	src/doctor/doctor-storage.c \
+	src/doctor/doctor-vm.c \
+	src/doctor/doctor.c \
+	src/doctor/doctor.h \
+	$(NULL)

@@ -1,0 +1,23 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# Placement.
+
+src_libqmcore_la_SOURCES += \
+	src/rating/balance.c \
+	src/rating/balance.h \
+	src/rating/capacity.c \
+	src/rating/capacity.h \
+	src/rating/eligible.c \
+	src/rating/eligible.h \
+	src/rating/facts.c \
+	src/rating/facts.h \
+	src/rating/host.c \
+	src/rating/host.h \
+	src/rating/rating.c \
+	src/rating/rating.h \
+	src/rating/spread-read.c \
+	src/rating/spread.c \
+	src/rating/spread.h \
+	src/rating/verdict.c \
+	src/rating/verdict.h \
+	$(NULL)

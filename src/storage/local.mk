@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# LUNs and reservations.
+
+src_libqmcore_la_SOURCES += \
+	src/storage/alua.c \
+	src/storage/alua.h \
+	src/storage/attached-pr.c \
+	src/storage/attached.c \
+	src/storage/attached.h \
+	src/storage/barrier.c \
+	src/storage/iscsi-login.c \
+	src/storage/iscsi-login.h \
+	src/storage/iscsi-pdu.h \
+	src/storage/iscsi-text.c \
+	src/storage/iscsi-text.h \
+	src/storage/iscsi-wire-in.c \
+	src/storage/iscsi-wire-internal.h \
+	src/storage/iscsi-wire.c \
+	src/storage/iscsi-wire.h \
+	src/storage/lun-attached.c \
+	src/storage/lun-command.c \
+	src/storage/lun-internal.h \
+	src/storage/lun-lanes.c \
+	src/storage/lun-lanes.h \
+	src/storage/lun-libiscsi.c \
+	src/storage/lun-limits.c \
+	src/storage/lun-link.h \
+	src/storage/lun-lock.c \
+	src/storage/lun-lock.h \
+	src/storage/lun-login.c \
+	src/storage/lun-measure.c \
+	src/storage/lun-probe.c \
+	src/storage/lun-sense.c \
+	src/storage/lun-sg.c \
+	src/storage/lun-sync.c \
+	src/storage/lun-unmap.c \
+	src/storage/lun-watch.c \
+	src/storage/lun-watch.h \
+	src/storage/lun-wire.c \
+	src/storage/lun.c \
+	src/storage/lun.h \
+	src/storage/portals.c \
+	src/storage/portals.h \
+	src/storage/reservation.c \
+	src/storage/reservation.h \
+	src/storage/ways.c \
+	src/storage/ways.h \
+	$(NULL)

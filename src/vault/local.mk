@@ -1,0 +1,30 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# The record, its state table, vault backends.
+
+src_libqmcore_la_SOURCES += \
+	src/vault/change-xml.c \
+	src/vault/definition.c \
+	src/vault/definition.h \
+	src/vault/disk-note.c \
+	src/vault/disk-note.h \
+	src/vault/lifecycle.c \
+	src/vault/part.c \
+	src/vault/part.h \
+	src/vault/record.c \
+	src/vault/source-note.c \
+	src/vault/source-note.h \
+	src/vault/store.h \
+	src/vault/vault-backend.h \
+	src/vault/vault-create.c \
+	src/vault/vault-dir.c \
+	src/vault/vault-format.c \
+	src/vault/vault-format.h \
+	src/vault/vault-internal.h \
+	src/vault/vault-lun-image.c \
+	src/vault/vault-lun-internal.h \
+	src/vault/vault-lun.c \
+	src/vault/vault-name.c \
+	src/vault/vault-name.h \
+	src/vault/vault.c \
+	$(NULL)
