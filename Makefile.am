@@ -63,7 +63,7 @@ include src/disk/local.mk
 include src/image/local.mk
 include src/guest/local.mk
 include src/hints/local.mk
-include src/cluster/local.mk
+include src/pacemaker/local.mk
 include src/rating/local.mk
 include src/engine/local.mk
 include src/gate/local.mk

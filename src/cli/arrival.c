@@ -12,7 +12,7 @@
 #include "base/timeouts.h"
 #include "cli.h"
 #include "cluster-calls.h"
-#include "cluster/placement.h"
+#include "pacemaker/placement.h"
 #include "output.h"
 #include "preview.h"
 

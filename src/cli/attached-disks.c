@@ -7,7 +7,7 @@
 #include "base/node-state.h"
 #include "base/timeouts.h"
 #include "cli.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "protect.h"
 #include "rating/facts.h"
 #include "storage/attached.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include "away.h"
 #include "cli.h"
-#include "cluster/placement.h"
+#include "pacemaker/placement.h"
 #include "base/timeouts.h"
 #include "guest/state-file.h"
 #include "protect.h"

@@ -7,7 +7,7 @@
  * Vaults in file systems that one node has at a time: on the others nobody can
  * read them, and Pacemaker's word has to do.
  */
-#include "cluster/carrier.h"
+#include "pacemaker/carrier.h"
 #include "options.h"
 
 typedef struct {

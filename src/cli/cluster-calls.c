@@ -11,8 +11,8 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "cluster-calls.h"
-#include "cluster/cluster-internal.h"
-#include "cluster/rest.h"
+#include "pacemaker/internal.h"
+#include "pacemaker/rest.h"
 #include "interrupt.h"
 
 #define CALL    (20 * QM_S)

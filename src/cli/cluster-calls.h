@@ -7,7 +7,7 @@
  * What a command asks of the cluster in the middle of its work, when it can't
  * just end with an error: without an answer it asks again.
  */
-#include "cluster/placement.h"
+#include "pacemaker/placement.h"
 
 /* As qm__placement_look(). */
 bool cli_placement_look(const char *resource, const char *node,

@@ -7,8 +7,8 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "cluster/cib-read.h"
-#include "cluster/placement.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/placement.h"
 #include "editor.h"
 #include "fleet.h"
 #include "outlook.h"

@@ -17,7 +17,7 @@
 #include "arrival.h"
 #include "check.h"
 #include "cli.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "domain/fit.h"
 #include "domain/tpm.h"
 #include "firmware.h"

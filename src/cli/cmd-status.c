@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 #include "cli.h"
-#include "cluster/cib-read.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/cluster.h"
 #include "disks-now.h"
 #include "drained.h"
 #include "engine/engine-sources.h"

@@ -14,8 +14,8 @@
 #include <string.h>
 #include "advice.h"
 #include "cli.h"
-#include "cluster/cluster.h"
-#include "cluster/rest.h"
+#include "pacemaker/cluster.h"
+#include "pacemaker/rest.h"
 #include "disks-now.h"
 #include "domain/domxml-text.h"
 #include "firmware.h"

@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/internal.h"
 #include "domain/cpu.h"
 #include "hints/told.h"
 #include "xml-change.h"

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "protection.h"
 #include "ties.h"
 

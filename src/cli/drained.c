@@ -8,8 +8,8 @@
 #include <string.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cluster/cib-read.h"
-#include "cluster/placement.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/placement.h"
 #include "drained.h"
 
 #define ATTRIBUTE "quickmig-drained"

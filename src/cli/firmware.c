@@ -2,8 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "cli.h"
-#include "cluster/cib-given.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/cib-given.h"
+#include "pacemaker/internal.h"
 #include "engine/firmware.h"
 #include "firmware.h"
 

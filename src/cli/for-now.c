@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/internal.h"
 #include "for-now.h"
 #include "protect.h"
 #include "reach.h"

@@ -11,7 +11,7 @@
 #include <quickmig/vault.h>
 #include "advice.h"
 #include "base/url.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "former.h"
 
 #define DIRECTORY "/var/lib/pacemaker/cib"

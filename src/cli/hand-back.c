@@ -11,7 +11,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "cli.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "hand-back.h"
 #include "handover.h"
 #include "protect.h"

@@ -5,8 +5,8 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "cli.h"
-#include "cluster/cib-read.h"
-#include "cluster/rest.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/rest.h"
 #include "handover.h"
 #include "protect.h"
 

@@ -8,7 +8,7 @@
  * share.
  */
 #include "cli.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/internal.h"
 #include "reach.h"
 #include "engine/engine.h"
 

@@ -3,8 +3,8 @@
 #include "config.h"
 #include <string.h>
 #include "base/plain.h"
-#include "cluster/cib-read.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/cluster.h"
 #include "outage.h"
 
 /* --- failures ------------------------------------------------------------ */

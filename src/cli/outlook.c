@@ -2,8 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "cluster/cluster-internal.h"
-#include "cluster/placement.h"
+#include "pacemaker/internal.h"
+#include "pacemaker/placement.h"
 #include "domain/fit.h"
 #include "outlook.h"
 #include "output.h"

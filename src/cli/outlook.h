@@ -7,7 +7,7 @@
  * What can be said of a VM's moves before they are made: from what the nodes
  * have told (src/hints/told.h), from its vault, and from its last moves.
  */
-#include "cluster/carrier.h"
+#include "pacemaker/carrier.h"
 #include "domain/needs.h"
 #include "options.h"
 #include "rating/spread.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "cli.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/internal.h"
 #include "preview.h"
 #include "base/spawn.h"
 #include "base/xml-walk.h"

@@ -6,7 +6,7 @@
  * one.
  */
 #include "config.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "advice.h"
 #include "base/timeouts.h"
 #include "domain/needs.h"

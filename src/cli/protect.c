@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
-#include "cluster/cib-read.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/internal.h"
 #include "cli.h"
 #include "cluster-calls.h"
 #include "protect.h"

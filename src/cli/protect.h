@@ -7,7 +7,7 @@
  * What protect and unprotect share: changes of the CIB, and waiting for what
  * Pacemaker makes of them.
  */
-#include "cluster/placement.h"
+#include "pacemaker/placement.h"
 #include "protection.h"
 #include "reach.h"
 

@@ -14,8 +14,8 @@
 #include <quickmig/error.h>
 #include "advice.h"
 #include "base/timeouts.h"
-#include "cluster/cib-given.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-given.h"
+#include "pacemaker/cib-read.h"
 #include "former.h"
 #include "protection.h"
 #include "ties.h"

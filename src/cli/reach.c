@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "base/boot.h"
 #include "base/url.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "base/timeouts.h"
 #include "guest/vm.h"
 #include "away.h"

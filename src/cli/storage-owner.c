@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "cli.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "domain/domxml.h"
 #include "engine/ownership.h"
 #include "output.h"

@@ -10,8 +10,8 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "cli.h"
-#include "cluster/cib-read.h"
-#include "cluster/placement.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/placement.h"
 #include "check.h"
 #include "engine/adopt.h"
 #include "firmware.h"

@@ -8,8 +8,8 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "cluster/cib-read.h"
-#include "cluster/rest.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/rest.h"
 #include "engine/stop-request.h"
 #include "for-now.h"
 #include "protect.h"

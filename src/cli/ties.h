@@ -6,7 +6,7 @@
 /*
  * What binds a VM to storage that Pacemaker moves: a colocation, and an order.
  */
-#include "cluster/carrier.h"
+#include "pacemaker/carrier.h"
 #include "hardware.h"
 
 typedef struct {

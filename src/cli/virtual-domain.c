@@ -8,7 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "domain/domxml-text.h"
 #include "virtual-domain.h"
 

@@ -12,7 +12,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "cli.h"
-#include "cluster/cib-news.h"
+#include "pacemaker/cib-news.h"
 #include "hints/peer.h"
 #include "status.h"
 #include "watch.h"

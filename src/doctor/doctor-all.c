@@ -10,8 +10,8 @@
 #include <poll.h>
 #include <string.h>
 #include "base/timeouts.h"
-#include "cluster/cib-read.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/internal.h"
 #include "doctor.h"
 #include "hints/peer.h"
 #include "hints/told.h"

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "rating/capacity.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "doctor.h"
 
 #define CLUSTER     "cluster"

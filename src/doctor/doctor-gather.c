@@ -9,8 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/timex.h>
-#include "cluster/cib-read.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/cluster.h"
 #include "doctor.h"
 #include "storage/lun.h"
 #include "cli/protect.h"

@@ -12,7 +12,7 @@
 #include "base/timeouts.h"
 #include "cli/advice.h"
 #include "cli/protection.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "rating/facts.h"
 

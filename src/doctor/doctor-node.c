@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli/advice.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "domain/tpm.h"
 

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/timeouts.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "hints/clocks.h"
 #include "rating/facts.h"

@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "doctor.h"
 
 #define CALL     (10 * QM_S)

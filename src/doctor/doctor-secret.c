@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include "doctor.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "image/image-crypt.h"
 #include "guest/vm.h"
 

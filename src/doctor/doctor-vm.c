@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "cli/advice.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "image/room.h"
 #include "storage/reservation.h"

@@ -11,7 +11,7 @@
 #include <uuid/uuid.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "definition-sync.h"
 #include "hints/hints.h"
 #include "local.h"

@@ -12,8 +12,8 @@
  */
 #include "config.h"
 #include "base/url.h"
-#include "cluster/carrier.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/carrier.h"
+#include "pacemaker/internal.h"
 #include "engine.h"
 #include "guest/state-file.h"
 

@@ -13,8 +13,8 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include "cluster/cib-read.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/internal.h"
 #include "definition-sync.h"
 #include "engine-direct.h"
 #include "engine-reclaim.h"

@@ -9,7 +9,7 @@
 #include "guest/agent-reply.h"
 #include "guest/health.h"
 #include "guest/vm-states.h"
-#include "cluster/failover.h"
+#include "pacemaker/failover.h"
 #include "stop-request.h"
 
 #define HUNG_TIME  (60 * QM_S) /* for a guest that does not answer any more */

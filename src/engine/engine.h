@@ -8,7 +8,7 @@
  * vault, the libvirt domain, the gates and the cluster, brought together
  * under the lifecycle table.  One engine serves one action.
  */
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "domain/domxml.h"
 #include "gate-client.h"
 #include "hints/hints.h"

@@ -14,7 +14,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "guest/disk-host.h"
 #include "guest/vm-busy.h"
 #include "ownership.h"

@@ -8,8 +8,8 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "cluster/cib-read.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/internal.h"
 #include "stop-request.h"
 
 #define VALID_S    900 /* Pacemaker may have other work to finish first */

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/boot.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "right.h"
 #include "base/timeouts.h"
 

@@ -10,7 +10,7 @@
 #include <utime.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "definitions.h"
 #include "vault/definition.h"
 

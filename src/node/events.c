@@ -35,9 +35,9 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "cluster/cluster-internal.h"
-#include "cluster/fail-count.h"
-#include "cluster/placement.h"
+#include "pacemaker/internal.h"
+#include "pacemaker/fail-count.h"
+#include "pacemaker/placement.h"
 #include "guest/vm-room.h"
 
 #define URI         "qemu:///system"

@@ -15,7 +15,7 @@
 #include "base/log.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "hints/told.h"
 #include "node.h"
 

@@ -19,7 +19,7 @@
 #include <crm/stonith-ng.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "node.h"
 
 #define FENCED     "st_notify_fence" /* T_STONITH_NOTIFY_FENCE */

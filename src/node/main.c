@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <glib-unix.h>
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "definitions.h"
 #include "events.h"
 #include "hints/clocks.h"

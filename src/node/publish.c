@@ -8,7 +8,7 @@
 #include "config.h"
 #include <sys/sysinfo.h>
 #include "rating/capacity.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "base/log.h"
 #include "node.h"
 #include "base/timeouts.h"

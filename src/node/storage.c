@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "engine/gate-client.h"
 #include "hints/storage-word.h"
 #include "node.h"

@@ -22,8 +22,8 @@
 #include <string.h>
 #include <glib/gstdio.h>
 #include <quickmig/vault.h>
-#include "cluster/carrier.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/carrier.h"
+#include "pacemaker/internal.h"
 #include "engine/local.h"
 #include "domain/needs-copy.h"
 #include "domain/netmap.h"

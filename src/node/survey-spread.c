@@ -8,9 +8,9 @@
 #include "config.h"
 #include <stdlib.h>
 #include "base/log.h"
-#include "cluster/cib-read.h"
-#include "cluster/cluster-internal.h"
-#include "cluster/placement.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/internal.h"
+#include "pacemaker/placement.h"
 #include "node.h"
 #include "rating/spread.h"
 #include "survey.h"

@@ -8,7 +8,7 @@
  * files below /run/quickmig/survey.
  */
 #include <quickmig/vault.h>
-#include "cluster/cib-given.h"
+#include "pacemaker/cib-given.h"
 #include "rating/facts.h"
 #include "engine/local.h"
 #include "domain/needs.h"

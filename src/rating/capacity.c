@@ -11,7 +11,7 @@
 #include "config.h"
 #include <string.h>
 #include "capacity.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 
 #define MIB          UINT64_C(1048576)
 #define VCPUS_A_CPU  4 /* guests seldom all compute at the same time */

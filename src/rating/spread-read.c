@@ -8,7 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "spread.h"
 
 #define INFINITE (-(int64_t) QM_SPREAD_NEVER)

@@ -8,7 +8,7 @@
  * nodes tell Pacemaker so that it does the same.  Pure.
  */
 #include "capacity.h"
-#include "cluster/cib-given.h"
+#include "pacemaker/cib-given.h"
 #include "hints/told.h"
 #include "rating.h"
 

@@ -10,7 +10,7 @@
 #include "cli/look.h"
 #include "cli/protect.h"
 #include "cli/virtual-domain.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "send.h"
 
 static bool

@@ -22,7 +22,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <uuid/uuid.h>
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "base/timeouts.h"
 
 typedef struct {

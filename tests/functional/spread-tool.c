@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "rating/spread.h"
 
 static xmlDoc *

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <cmocka.h>
 #include "rating/capacity.h"
-#include "cluster/cib-read.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/internal.h"
 
 typedef struct {
     int64_t memory; /* of nodes; of VMs what they need */

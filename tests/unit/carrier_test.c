@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "unit.h"
 #include <glib/gstdio.h>
-#include "cluster/carrier.h"
+#include "pacemaker/carrier.h"
 
 #define PAIR(name, value)                                                      \
     "<nvpair id='" name value "' name='" name "' value='" value "'/>"

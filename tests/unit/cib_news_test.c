@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cluster/cib-news.h"
+#include "pacemaker/cib-news.h"
 #include "unit.h"
 
 #define PATH(path) "/cib/status/node_state[@id=&apos;1&apos;]" path

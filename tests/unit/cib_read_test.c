@@ -4,7 +4,7 @@
  * Which of several sets in a CIB gives a value.
  */
 #include "config.h"
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "unit.h"
 
 #define PAIR(value) "<nvpair id='" value "' name='x' value='" value "'/>"

@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include <quickmig/error.h>
-#include "cluster/cib-read.h"
+#include "pacemaker/cib-read.h"
 #include "src/cli/attached-disks.h"
 #include "src/cli/former.h"
 #include "src/cli/protect.h"

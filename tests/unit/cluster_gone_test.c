@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <setjmp.h>
 #include <cmocka.h>
-#include "cluster/cluster-internal.h"
+#include "pacemaker/internal.h"
 #include "base/timeouts.h"
 
 #define T (INT64_C(1800000000) * QM_S) /* the record's time */

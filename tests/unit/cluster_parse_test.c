@@ -12,7 +12,7 @@
 #include <regex.h>
 #include <string.h>
 #include "base/boot.h"
-#include "cluster/cluster-internal.h"
+#include "pacemaker/internal.h"
 
 #define PRINTED(attributes)                                                    \
     "<pacemaker-result api-version=\"2.38\" request=\"attrd_updater\">"        \

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "unit.h"
-#include "cluster/rest.h"
+#include "pacemaker/rest.h"
 
 #define CIB(ops)                                                               \
     "<cib><status><node_state uname='n1'><lrm><lrm_resources>"                 \

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "base/timeouts.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "engine/ownership.h"
 #include "scratch_dir.h"
 

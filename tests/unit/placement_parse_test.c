@@ -10,8 +10,8 @@
 #include <setjmp.h>
 #include <cmocka.h>
 #include <string.h>
-#include "cluster/placement.h"
-#include "cluster/settle.h"
+#include "pacemaker/placement.h"
+#include "pacemaker/settle.h"
 #include "base/timeouts.h"
 
 static const char cib[] =

@@ -7,7 +7,7 @@
 #include <string.h>
 #include "cli/look.h"
 #include "cli/protect.h"
-#include "cluster/cluster.h"
+#include "pacemaker/cluster.h"
 #include "send/send.h"
 #include "unit.h"
 

@@ -19,7 +19,7 @@
 #include <string.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "cluster-internal.h"
+#include "internal.h"
 
 #define BOOT   "boot"
 #define FENCED "fenced"

@@ -33,7 +33,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "cib-read.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
 

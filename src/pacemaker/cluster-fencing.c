@@ -9,7 +9,7 @@
 #include <crm/crm.h>
 #include <crm/stonith-ng.h>
 #include "base/bounded.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "base/timeouts.h"
 
 #define FENCER_LIMIT_S 20 /* the deadline proper is the bounded call's */

@@ -8,7 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cluster-internal.h"
+#include "internal.h"
 #include "placement.h"
 #include "base/node-state.h"
 #include "base/spawn.h"

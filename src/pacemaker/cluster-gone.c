@@ -34,7 +34,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cluster-internal.h"
+#include "internal.h"
 #include "placement.h"
 #include "base/timeouts.h"
 

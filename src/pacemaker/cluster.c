@@ -16,7 +16,7 @@
 #include "base/boot.h"
 #include "base/bounded.h"
 #include "cib-read.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "base/timeouts.h"
 
 #define NODE_ID_MAX      65535u     /* what fits into a reservation key */

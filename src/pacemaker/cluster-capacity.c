@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "cib-read.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "base/spawn.h"
 
 #define ATTRIBUTE_CAPACITY "quickmig-capacity"

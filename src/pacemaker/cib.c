@@ -8,7 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include "cib-read.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "base/spawn.h"
 #include "base/xml-walk.h"
 

@@ -15,7 +15,7 @@
 #include "base/xml-walk.h"
 #include "cib-given.h"
 #include "cib-read.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "rest.h"
 
 #define LOOK_MS 700 /* a look costs some 50 ms of CPU */

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <corosync/cpg.h>
 #include "base/bounded.h"
-#include "cluster-internal.h"
+#include "internal.h"
 
 #define GROUP "attrd" /* Pacemaker counts the NUL, too */
 

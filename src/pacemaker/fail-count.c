@@ -4,7 +4,7 @@
 #include <poll.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cluster-internal.h"
+#include "internal.h"
 #include "fail-count.h"
 
 #define COUNTED (3 * QM_S) /* for Pacemaker to count it */
