@@ -17,7 +17,7 @@
 #include "agent.h"
 #include "base/harden.h"
 #include "base/log.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "engine/adopt.h"
 
 #define GATES_AT_MOST (15 * QM_S)

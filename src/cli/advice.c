@@ -97,24 +97,6 @@ cli_resource_id(const char *vm_name)
 }
 
 char *
-cli_quoted(const char *word)
-{
-    for (const char *p = word; *p != '\0'; p++)
-        if (!g_ascii_isalnum(*p) && (unsigned char) *p < 0x80 &&
-            strchr("._-/:@,+", *p) == NULL)
-            return g_shell_quote(word);
-    return *word != '\0' ? g_strdup(word) : g_strdup("''");
-}
-
-char *
-cli_assignment(const char *name, const char *value)
-{
-    g_autofree char *quoted = cli_quoted(value);
-
-    return g_strconcat(name, "=", quoted, NULL);
-}
-
-char *
 cli_bound_text(const char *why)
 {
     return g_strdup_printf(
@@ -124,51 +106,33 @@ cli_bound_text(const char *why)
         why);
 }
 
-static char *
-parameters(const cli_new_resource *r)
+static qm_vm_config
+config_of(const cli_new_resource *r)
 {
-    g_autofree char *vault = cli_assignment("vault", r->vault);
-    g_autofree char *hypervisor =
-        r->hypervisor != NULL ? cli_assignment("hypervisor", r->hypervisor)
-                              : NULL;
-
-    return g_strconcat(vault, r->bound ? " stop_action=shutdown" : "",
-                       r->reserve ? " reserve_disks=true" : "",
-                       hypervisor != NULL ? " " : NULL, hypervisor, NULL);
+    return (qm_vm_config){
+        .id = (char *) r->id,
+        .vault = (char *) r->vault,
+        .hypervisor = (char *) r->hypervisor,
+        .start = cli_transfer_timeout(r->memory, START_TIMEOUT),
+        .stop = cli_transfer_timeout(r->memory, STOP_TIMEOUT),
+        .bound = r->bound,
+        .unfenced = r->unfenced,
+        .reserve = r->reserve,
+    };
 }
 
 char *
 cli_crm_command(const cli_new_resource *r)
 {
-    g_autofree char *params = parameters(r);
-    unsigned start = cli_transfer_timeout(r->memory, START_TIMEOUT);
-    unsigned stop = cli_transfer_timeout(r->memory, STOP_TIMEOUT);
+    const qm_vm_config config = config_of(r);
 
-    return g_strdup_printf(
-        "crm configure primitive %s ocf:quickmig:VirtualMachine \\\n"
-        "    params %s \\\n"
-        "    op start timeout=%us interval=0 \\\n"
-        "    op stop timeout=%us interval=0 \\\n"
-        "    op monitor timeout=30s interval=10s \\\n"
-        "    op migrate_to timeout=%us interval=0 \\\n"
-        "    op migrate_from timeout=%us interval=0 \\\n"
-        "    meta allow-migrate=%s\n",
-        r->id, params, start, stop, stop, start, r->bound ? "false" : "true");
+    return qm__primitive_crm(&config);
 }
 
 char *
 cli_pcs_command(const cli_new_resource *r)
 {
-    g_autofree char *params = parameters(r);
-    unsigned start = cli_transfer_timeout(r->memory, START_TIMEOUT);
-    unsigned stop = cli_transfer_timeout(r->memory, STOP_TIMEOUT);
+    const qm_vm_config config = config_of(r);
 
-    return g_strdup_printf(
-        "pcs resource create %s ocf:quickmig:VirtualMachine \\\n"
-        "    %s \\\n"
-        "    op start timeout=%us stop timeout=%us \\\n"
-        "    monitor interval=10s timeout=30s \\\n"
-        "    migrate_to timeout=%us migrate_from timeout=%us \\\n"
-        "    meta allow-migrate=%s\n",
-        r->id, params, start, stop, stop, start, r->bound ? "false" : "true");
+    return qm__primitive_pcs(&config);
 }

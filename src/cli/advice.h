@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
+#include "pacemaker/vm-config.h"
 
 /* Timeout for an action that moves the VM's memory, seconds; @advised: what
  * the agent's meta-data advises for a VM that is small. */
@@ -26,12 +27,6 @@ cli_transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate);
  * the user wants; below 0: nothing. */
 int cli_move_time(int asked, uint64_t memory, uint64_t rate);
 
-/* A word of a command that people copy, quoted where the shell needs it, and
- * only there; caller frees. */
-char *cli_quoted(const char *word);
-/* NAME=VALUE, quoted where the shell needs it; caller frees. */
-char *cli_assignment(const char *name, const char *value);
-
 /* A resource id made from a VM's name; caller frees. */
 char *cli_resource_id(const char *vm_name);
 
@@ -45,6 +40,7 @@ typedef struct {
     uint64_t memory;        /* bytes */
     bool bound;             /* its memory cannot be saved */
     bool reserve;           /* reserve_disks=true */
+    bool unfenced;          /* allow_unfenced=true */
 } cli_new_resource;
 
 /* The command that makes it; the caller frees. */

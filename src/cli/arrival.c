@@ -14,7 +14,7 @@
 #include "cluster-calls.h"
 #include "pacemaker/placement.h"
 #include "output.h"
-#include "preview.h"
+#include "pacemaker/preview.h"
 
 #define CALL    (20 * QM_S)
 #define TRIES   3
@@ -87,14 +87,14 @@ cli_arrival_clear(cli_arrival *arrival)
 static bool
 would_leave(const char *resource, const char *node)
 {
-    cli_preview next = {0};
+    qm_preview next = {0};
     bool leaves;
 
     for (unsigned i = 0; i < TRIES; i++) {
-        if (cli_preview_release(resource, node, qm__deadline_in(CALL), &next,
+        if (qm__preview_release(resource, node, qm__deadline_in(CALL), &next,
                                 NULL)) {
             leaves = next.leaves;
-            cli_preview_clear(&next);
+            qm__preview_clear(&next);
             return leaves;
         }
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */

@@ -113,9 +113,9 @@ more_will_tell(xmlNode *cib)
 
 /* Of what the first VM of a cluster brings, nothing but quickmigd. */
 char *
-cli_attached_daemon(const cli_protection *plan, GError **error)
+cli_attached_daemon(const qm_vm_config *plan, GError **error)
 {
-    g_autofree char *all = cli_protection_xml(plan, true), *clone = NULL;
+    g_autofree char *all = qm__vm_config_xml(plan, true), *clone = NULL;
     g_autoptr(xmlDoc) doc = NULL;
 
     if (!qm__walk_parse(all, "the new resources", &doc, error))
@@ -128,13 +128,13 @@ cli_attached_daemon(const cli_protection *plan, GError **error)
 }
 
 static bool
-bring_daemon(const cli_options *o, cli_protection *plan, GError **error)
+bring_daemon(const cli_options *o, qm_vm_config *plan, GError **error)
 {
     g_autofree char *xml = cli_attached_daemon(plan, error);
 
     if (!o->json)
         g_printerr("Asking the nodes whether they can reserve its disks\n");
-    if (xml == NULL || !cli_cib_apply(xml, error))
+    if (xml == NULL || !qm__cib_apply(xml, error))
         return false;
     plan->daemon = false;
     plan->daemon_made = true;
@@ -143,7 +143,7 @@ bring_daemon(const cli_options *o, cli_protection *plan, GError **error)
 
 bool
 cli_attached_plan(const cli_options *o, const qm_domxml *dom,
-                  cli_protection *plan, GError **error)
+                  qm_vm_config *plan, GError **error)
 {
     unsigned luns = plan->reserve ? 0 : cli_attached_count(dom);
     bool brings = luns > 0 && plan->daemon && !o->dry_run;
@@ -157,7 +157,7 @@ cli_attached_plan(const cli_options *o, const qm_domxml *dom,
         xmlNode *root;
 
         (void) poll(NULL, 0, LOOK_MS);
-        if (!cli_cib_read(o, &doc, &root, error))
+        if (!qm__cib_load(cli_deadline(o), &doc, &root, error))
             return false;
         plan->reserve = cli_attached_reservable(root, dom);
         brings = more_will_tell(root);

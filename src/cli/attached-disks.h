@@ -23,9 +23,9 @@ char *cli_attached_warning(unsigned luns);
 /* Shall the new resource reserve them?  Where the cluster has no quickmigd yet,
  * this makes its clone, and waits for what the nodes say. */
 bool cli_attached_plan(const cli_options *o, const qm_domxml *dom,
-                       cli_protection *plan, GError **error);
+                       qm_vm_config *plan, GError **error);
 /* For that: <configuration> with the clone alone. */
-char *cli_attached_daemon(const cli_protection *plan, GError **error);
+char *cli_attached_daemon(const qm_vm_config *plan, GError **error);
 /* INVALID: the vault would lie on one of them. */
 bool
 cli_attached_apart(const qm_domxml *dom, const qm_url *vault, GError **error);

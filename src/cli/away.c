@@ -124,7 +124,8 @@ cli_carriers(const cli_options *o)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    return cli_cib_read(o, &doc, &cib, NULL) ? qm__carriers(cib) : NULL;
+    return qm__cib_load(cli_deadline(o), &doc, &cib, NULL) ? qm__carriers(cib)
+                                                           : NULL;
 }
 
 bool
@@ -134,7 +135,7 @@ cli_carriers_of(const cli_options *o, const char *resource, GPtrArray **ret,
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    if (!cli_cib_read(o, &doc, &cib, error))
+    if (!qm__cib_load(cli_deadline(o), &doc, &cib, error))
         return false;
     *ret = qm__carriers_of(cib, resource);
     return true;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "cluster-calls.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "pacemaker/rest.h"
 #include "interrupt.h"
 

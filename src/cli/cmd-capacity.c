@@ -133,8 +133,8 @@ cli_capacity(const cli_options *o, GString *out, GError **error)
     g_autoptr(qm_capacity) c = NULL;
     xmlNode *cib_root, *monitor_root;
 
-    if (!cli_cib_read(o, &cib, &cib_root, error) ||
-        !cli_monitor_read(o, &monitor, &monitor_root, error))
+    if (!qm__cib_load(cli_deadline(o), &cib, &cib_root, error) ||
+        !qm__status_load(cli_deadline(o), &monitor, &monitor_root, error))
         return false;
     c = qm__capacity_read(cib_root, monitor_root);
     if (o->json)

@@ -12,9 +12,9 @@
 #include "advice.h"
 #include "cli.h"
 #include "cluster-calls.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
-#include "drained.h"
+#include "pacemaker/drain-record.h"
 #include "editor.h"
 #include "fleet.h"
 #include "look.h"
@@ -145,7 +145,7 @@ add_unknown(const drain *d, GPtrArray *resources)
         char *id = look->target->resource;
 
         if (!is_unknown(look) ||
-            cli_where_is(state, id, d->node) != CLI_IS_THERE)
+            qm__resource_location(state, id, d->node) != QM_IS_THERE)
             continue;
         g_ptr_array_add(resources, id);
         g_ptr_array_add(d->moved, g_strdup(id));
@@ -162,7 +162,7 @@ move_all(drain *d, GError **error)
     xmlNode *cib;
     bool done;
 
-    if (!cli_cib_read(d->o, &doc, &cib, error))
+    if (!qm__cib_load(cli_deadline(d->o), &doc, &cib, error))
         return false;
     for (guint i = 0; i < d->here->len; i++) {
         const char *id =
@@ -176,7 +176,7 @@ move_all(drain *d, GError **error)
             cli_fleet_add(&d->fleet, id, NULL);
     }
     add_unknown(d, resources);
-    if (!cli_drained_note(cib, d->node, resources, false, error))
+    if (!qm__drain_record_write(cib, d->node, resources, false, error))
         return false;
     done = cli_fleet_go(&d->fleet, cli_fleet_parallel(d->o));
     for (guint i = 0; i < d->fleet.trips->len; i++) {
@@ -306,7 +306,7 @@ time_to_rest(const drain *d)
 static bool
 close_node(drain *d, const cli_look **ret_unknown, GError **error)
 {
-    bool closed = cli_set_standby(d->node, true, error);
+    bool closed = qm__node_set_standby(d->node, true, error);
     bool rests =
         closed && cli_await_rest(qm__deadline_in(d->rest * QM_S), error);
 

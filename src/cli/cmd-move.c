@@ -16,7 +16,7 @@
 #include "away.h"
 #include "cli.h"
 #include "cluster-calls.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "disks-now.h"
 #include "editor.h"
 #include "interrupt.h"

@@ -13,7 +13,7 @@
 #include "hardware.h"
 #include "image/room.h"
 #include "outlook.h"
-#include "preview.h"
+#include "pacemaker/preview.h"
 #include "base/timeouts.h"
 
 #define PREVIEW (20 * QM_S)
@@ -29,7 +29,7 @@ typedef struct {
     const char *target;
     GArray *checks; /* check */
     cli_forecast forecast;
-    cli_preview preview;
+    qm_preview preview;
     GError *blind; /* why there is no preview */
 } plan;
 
@@ -69,7 +69,7 @@ check_preview(plan *p)
 {
     const char *resource = p->l.target->resource;
 
-    if (!cli_preview_move(resource, p->target, qm__deadline_in(PREVIEW),
+    if (!qm__preview_move(resource, p->target, qm__deadline_in(PREVIEW),
                           &p->preview, &p->blind))
         return;
     if (p->preview.own == NULL && !all_ok(p))
@@ -361,7 +361,7 @@ static void
 clear(plan *p)
 {
     g_array_unref(p->checks);
-    cli_preview_clear(&p->preview);
+    qm__preview_clear(&p->preview);
     g_clear_error(&p->blind);
     cli_outlook_clear(&p->l);
 }

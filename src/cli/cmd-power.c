@@ -6,21 +6,20 @@
  *
  * A reboot is a clean shutdown and a cold boot on the same node: so it takes up
  * what was changed in the VM's XML, and works from any node.  Pacemaker is told
- * so for a limited time (for-now.h): if this command dies half-way, the VM is
- * started all the same.
+ * so for a limited time (pacemaker/temporary.h): if this command dies half-way,
+ * the VM is started all the same.
  */
 #include "config.h"
 #include <poll.h>
 #include <string.h>
 #include "advice.h"
-#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "cli.h"
 #include "cluster-calls.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
 #include "engine/stop-request.h"
-#include "for-now.h"
+#include "pacemaker/temporary.h"
 #include "interrupt.h"
 #include "move-along.h"
 #include "protect.h"
@@ -262,14 +261,7 @@ report(const power *p, bool changed, const char *text, GString *out)
 static bool
 forget_failures(const power *p, GError **error)
 {
-    const char *argv[] = {"crm_resource", "--refresh", "--resource", p->id,
-                          NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    return qm__spawn(argv, qm__deadline_in(CALL), &code, &out, &err, error) &&
-           (code == 0 ||
-            qm__spawn_failed(argv[0], "forget old failures", code, err, error));
+    return qm__resource_refresh(p->id, qm__deadline_in(CALL), error);
 }
 
 static bool
@@ -303,6 +295,12 @@ start(power *p, GString *out, GError **error)
     return true;
 }
 
+static bool
+set_temporary(const power *p, unsigned what, const char *node, GError **error)
+{
+    return qm__temporary_set(p->id, what, node, cli_deadline(p->o), error);
+}
+
 /* --- stop ---------------------------------------------------------------- */
 
 static bool
@@ -312,7 +310,7 @@ has_stop_action(const power *p, const char *value)
     g_autofree char *action = NULL;
     xmlNode *cib, *primitive;
 
-    if (!cli_cib_read(p->o, &doc, &cib, NULL))
+    if (!qm__cib_load(cli_deadline(p->o), &doc, &cib, NULL))
         return false;
     primitive = qm__walk_find(cib, "primitive", p->id);
     if (primitive != NULL)
@@ -362,7 +360,7 @@ stop(power *p, GString *out, GError **error)
         return false;
     before = is_nowhere(p);
     if (!cli_role_withdraw(p->o, p->id, p->deadline, error) ||
-        !cli_resource_set(p->id, true, "target-role", "Stopped", error) ||
+        !qm__resource_set(p->id, true, "target-role", "Stopped", error) ||
         !await_stop(p, error))
         return false;
     if (!before && p->known && p->record.state == QM_STATE_OFF &&
@@ -398,8 +396,8 @@ warn_if_forced(const power *p)
 static bool
 request_stop(power *p, qm_stop action, bool override, GError **error)
 {
-    unsigned how = action == QM_STOP_SHUTDOWN ? CLI_FOR_NOW_SHUTDOWN
-                                              : CLI_FOR_NOW_POWEROFF;
+    unsigned how = action == QM_STOP_SHUTDOWN ? QM_TEMPORARY_SHUTDOWN
+                                              : QM_TEMPORARY_POWEROFF;
     g_autofree char *request = NULL;
 
     if (action == QM_STOP_SHUTDOWN && is_saved(p)) {
@@ -410,10 +408,10 @@ request_stop(power *p, qm_stop action, bool override, GError **error)
         }
     }
     if (override && !is_nowhere(p) &&
-        (!cli_for_now(p->o, p->id, how | CLI_FOR_NOW_BRIEF, NULL, error) ||
+        (!set_temporary(p, how | QM_TEMPORARY_BRIEF, NULL, error) ||
          !qm__cluster_await_rest_of(
              p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error))) {
-        (void) cli_for_now(p->o, p->id, 0, NULL, NULL); /* else it expires */
+        (void) set_temporary(p, 0, NULL, NULL); /* else it expires */
         return false;
     }
     if (p->known && !is_nowhere(p))
@@ -483,14 +481,14 @@ turn_off_at_once(power *p, GString *out, GError **error)
 static bool
 shut_down(power *p, const char *node, GError **error)
 {
-    unsigned how = CLI_FOR_NOW_SHUTDOWN | CLI_FOR_NOW_HERE;
+    unsigned how = QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_HERE;
 
     say(p, "the guest is asked to shut down");
     /* A stop goes by what its resource was told before. */
-    if (!cli_for_now(p->o, p->id, how, node, error) ||
+    if (!set_temporary(p, how, node, error) ||
         !qm__cluster_await_rest_of(
             p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error) ||
-        !cli_for_now(p->o, p->id, how | CLI_FOR_NOW_STOPPED, node, error) ||
+        !set_temporary(p, how | QM_TEMPORARY_STOPPED, node, error) ||
         !await(p, is_nowhere, false, error))
         return false;
     warn_if_forced(p);
@@ -504,7 +502,7 @@ boot(power *p, const char *node, GError **error)
     uint64_t generation = p->record.generation;
     bool saved = is_saved(p);
 
-    if (!cli_for_now(p->o, p->id, CLI_FOR_NOW_HERE, node, error) ||
+    if (!set_temporary(p, QM_TEMPORARY_HERE, node, error) ||
         !await(p, runs, true, error))
         return false;
     if (saved)
@@ -531,7 +529,7 @@ reboot(power *p, GString *out, GError **error)
                           p->id);
     node = g_strdup(p->at.nodes[0]);
     ok = shut_down(p, node, error) && boot(p, node, error);
-    if (!cli_for_now(p->o, p->id, 0, NULL, &why))
+    if (!set_temporary(p, 0, NULL, &why))
         cli_warn("settings of this reboot stay for some minutes: %s",
                  why->message);
     if (!ok)

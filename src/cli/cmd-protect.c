@@ -156,7 +156,7 @@ look_at_cluster(protection *p, const char *name, GError **error)
 
     if (!cli_self(&p->self, error))
         return false;
-    if (cli_cib_read(p->o, &doc, &root, NULL)) {
+    if (qm__cib_load(cli_deadline(p->o), &doc, &root, NULL)) {
         p->before = cli_vd_find(root, name, cli_vd_name_of);
         p->carriers = qm__carriers(root);
     }
@@ -191,7 +191,7 @@ static bool
 check_libvirt(const protection *p, GError **error)
 {
     const char *name = p->dom->name;
-    g_autofree char *quoted = cli_quoted(name);
+    g_autofree char *quoted = qm__shell_word(name);
 
     if (p->defined & QM_DEFINED_MANAGED_SAVE)
         return cli_refuse(
@@ -286,7 +286,7 @@ make_plan(protection *p, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!cli_cib_read(p->o, &doc, &root, error))
+    if (!qm__cib_load(cli_deadline(p->o), &doc, &root, error))
         return false;
     p->rate = cli_protection_known_rate(root);
     if (!(p->before != NULL
@@ -311,7 +311,7 @@ check_cluster(const cli_options *o, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    return cli_cib_read(o, &doc, &root, error) &&
+    return qm__cib_load(cli_deadline(o), &doc, &root, error) &&
            cli_protection_managed(root, error);
 }
 
@@ -443,7 +443,7 @@ release(const protection *p, int64_t deadline, GError **error)
     const char *id = p->plan->id;
 
     if (cli_await_probes(p->o, id, deadline, error) &&
-        cli_resource_unset(id, "is-managed", error))
+        qm__resource_unset(id, "is-managed", error))
         return true;
     return cli_takeover_later(id, error);
 }
@@ -492,14 +492,14 @@ hand_in_firmware(const protection *p, GError **error)
 static bool
 hand_over(const protection *p, GError **error)
 {
-    g_autofree char *xml = cli_protection_xml(p->plan, true);
+    g_autofree char *xml = qm__vm_config_xml(p->plan, true);
 
     if (is_live(p) || p->before != NULL)
         return take_over(p, error);
     if (!shut_down(p, error) || !hand_in_firmware(p, error) ||
         !qm__vm_undefine(p->vm, cli_deadline(p->o), error))
         return false;
-    if (!cli_cib_apply(xml, error)) {
+    if (!qm__cib_apply(xml, error)) {
         give_back(p);
         return false;
     }
@@ -543,7 +543,7 @@ find_former(const protection *p)
     g_autofree char *text = NULL, *line = NULL;
 
     cli_former_find(p->plan, NULL);
-    text = cli_former_text(p->plan);
+    text = qm__vm_config_extra(p->plan);
     line = g_strconcat("It keeps what its deleted resource had:", text, NULL);
     if (*text != '\0')
         say(p, line);

@@ -12,7 +12,7 @@
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "disks-now.h"
-#include "drained.h"
+#include "pacemaker/drain-record.h"
 #include "engine/engine-sources.h"
 #include "hints/storage-word.h"
 #include "protect.h"
@@ -119,8 +119,9 @@ cli_scene_read(const cli_options *o, cli_scene *ret, GError **error)
 {
     *ret = (cli_scene){.storage = g_hash_table_new_full(g_str_hash, g_str_equal,
                                                         g_free, g_free)};
-    if (cli_cib_read(o, &ret->cib_doc, &ret->cib, error) &&
-        cli_monitor_read(o, &ret->monitor_doc, &ret->monitor, error))
+    if (qm__cib_load(cli_deadline(o), &ret->cib_doc, &ret->cib, error) &&
+        qm__status_load(cli_deadline(o), &ret->monitor_doc, &ret->monitor,
+                        error))
         return true;
     cli_scene_clear(ret);
     return false;
@@ -397,7 +398,7 @@ static void
 add_node(JsonBuilder *b, const cli_scene *scene, const xmlNode *n)
 {
     g_autofree char *name = qm__walk_get(n, "name");
-    g_auto(GStrv) returns = cli_drained_read(scene->cib, name);
+    g_auto(GStrv) returns = qm__drain_record_read(scene->cib, name);
     bool online = is_so(n, "online");
 
     json_builder_begin_object(b);

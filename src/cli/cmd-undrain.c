@@ -8,13 +8,12 @@
 #include "config.h"
 #include <string.h>
 #include "advice.h"
-#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "cli.h"
 #include "pacemaker/carrier.h"
 #include "pacemaker/placement.h"
 #include "pacemaker/rest.h"
-#include "drained.h"
+#include "pacemaker/drain-record.h"
 #include "fleet.h"
 #include "protect.h"
 #include "standby.h"
@@ -33,20 +32,6 @@ typedef struct {
     unsigned moved;
     bool up; /* it can take VMs now, as far as was asked */
 } undrain;
-
-bool
-cli_set_standby(const char *node, bool on, GError **error)
-{
-    const char *argv[] = {
-        "crm_attribute", "--type",  "nodes",    "--node",          node,
-        "--name",        "standby", "--update", on ? "on" : "off", NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    return qm__spawn(argv, qm__deadline_in(CALL), &code, &out, &err, error) &&
-           (code == 0 ||
-            qm__spawn_failed(argv[0], "change its standby", code, err, error));
-}
 
 static bool
 is_up(const undrain *u, const char *state)
@@ -79,7 +64,7 @@ plan(undrain *u, xmlNode *cib, const char *state)
     for (char **id = u->noted; *id != NULL; id++) {
         g_autoptr(GPtrArray) carriers = NULL;
 
-        if (cli_where_is(state, *id, u->node) != CLI_IS_ELSEWHERE)
+        if (qm__resource_location(state, *id, u->node) != QM_IS_ELSEWHERE)
             continue;
         carriers = qm__carriers_of(cib, *id);
         if (carriers->len > 0)
@@ -100,7 +85,8 @@ bring_back(undrain *u, xmlNode *cib, GError **error)
         return false;
     u->up = is_up(u, before);
     if (!u->up) {
-        (void) cli_drained_back(u->noted, u->node, before, before, u->stayed);
+        (void) qm__drain_count_returned(u->noted, u->node, before, before,
+                                        u->stayed);
         return true;
     }
     /* If it does not come to rest, the moves will say what is wrong. */
@@ -113,8 +99,9 @@ bring_back(undrain *u, xmlNode *cib, GError **error)
            cli_fleet_go(&u->along, 1);
     if (!qm__placement_query(qm__deadline_in(CALL), &after, error))
         return false;
-    u->moved = cli_drained_back(u->noted, u->node, before, after, u->stayed);
-    if (!cli_drained_note(cib, u->node, u->stayed, true, error))
+    u->moved =
+        qm__drain_count_returned(u->noted, u->node, before, after, u->stayed);
+    if (!qm__drain_record_write(cib, u->node, u->stayed, true, error))
         return false;
     if (done)
         return true;
@@ -176,11 +163,12 @@ carry_out(undrain *u, GString *out, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    if (!cli_cib_read(u->o, &doc, &cib, error))
+    if (!qm__cib_load(cli_deadline(u->o), &doc, &cib, error))
         return false;
-    u->noted = cli_drained_read(cib, u->node);
-    if (u->o->stay ? !cli_drained_note(cib, u->node, u->stayed, true, error)
-                   : u->noted[0] != NULL && !bring_back(u, cib, error))
+    u->noted = qm__drain_record_read(cib, u->node);
+    if (u->o->stay
+            ? !qm__drain_record_write(cib, u->node, u->stayed, true, error)
+            : u->noted[0] != NULL && !bring_back(u, cib, error))
         return false;
     print(u, out);
     return judge(u, error);
@@ -192,7 +180,8 @@ cli_undrain(const cli_options *o, GString *out, GError **error)
     undrain u = {.o = o, .node = o->args[0], .up = true};
     bool ok;
 
-    if (!cli_check_node(o, error) || !cli_set_standby(u.node, false, error))
+    if (!cli_check_node(o, error) ||
+        !qm__node_set_standby(u.node, false, error))
         return false;
     u.stayed = g_ptr_array_new();
     cli_fleet_init(&u.fleet, o);

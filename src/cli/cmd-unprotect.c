@@ -19,7 +19,7 @@
 #include "disks-now.h"
 #include "domain/domxml-text.h"
 #include "firmware.h"
-#include "for-now.h"
+#include "pacemaker/temporary.h"
 #include "hand-back.h"
 #include "handover.h"
 #include "storage/attached.h"
@@ -170,7 +170,7 @@ check_cluster(removal *r, GError **error)
     g_autofree char *list = NULL;
     xmlNode *root, *primitive;
 
-    if (!cli_cib_read(r->o, &doc, &root, error))
+    if (!qm__cib_load(cli_deadline(r->o), &doc, &root, error))
         return false;
     r->held = cli_is_held(root, id);
     r->before = cli_vd_before(root, id);
@@ -263,9 +263,11 @@ have_it_shut_down(const removal *r, int64_t deadline, GError **error)
     if (!r->running)
         return true;
     say(r, "Asking the guest to shut down");
-    return cli_for_now(r->o, id, CLI_FOR_NOW_SHUTDOWN, NULL, error) &&
+    return qm__temporary_set(id, QM_TEMPORARY_SHUTDOWN, NULL,
+                             cli_deadline(r->o), error) &&
            qm__cluster_await_rest(deadline, error) &&
-           cli_for_now(r->o, id, CLI_FOR_NOW_SHUTDOWN, NULL, error);
+           qm__temporary_set(id, QM_TEMPORARY_SHUTDOWN, NULL,
+                             cli_deadline(r->o), error);
 }
 
 static bool
@@ -295,11 +297,11 @@ stop(removal *r, GError **error)
     int64_t deadline = qm__deadline_in(r->o->move_timeout * QM_S);
 
     if (have_it_shut_down(r, deadline, error) &&
-        cli_resource_set(id, true, "target-role", "Stopped", error) &&
+        qm__resource_set(id, true, "target-role", "Stopped", error) &&
         await_stop(r, deadline, error))
         return true;
     if (r->running) /* it would end by itself */
-        (void) cli_for_now(r->o, id, 0, NULL, NULL);
+        (void) qm__temporary_set(id, 0, NULL, cli_deadline(r->o), NULL);
     return false;
 }
 
@@ -309,9 +311,9 @@ forget(void *opaque, GError **error)
     const removal *r = opaque;
 
     for (char **id = r->own; *id != NULL; id++)
-        if (!cli_cib_remove("constraints/*", *id, error))
+        if (!qm__cib_remove("constraints/*", *id, error))
             return false;
-    return cli_cib_remove("primitive", r->target->resource, error);
+    return qm__cib_remove("primitive", r->target->resource, error);
 }
 
 static bool
@@ -462,7 +464,7 @@ return_stopped(removal *r, GError **error)
 
     return cli_hand_back_off(&l, error) &&
            (!r->running || r->o->stopped ||
-            cli_resource_unset(r->target->resource, "target-role", error));
+            qm__resource_unset(r->target->resource, "target-role", error));
 }
 
 static bool
@@ -487,7 +489,7 @@ static void
 warn_of_ties(const removal *r)
 {
     for (guint i = 0; r->ties != NULL && i < r->ties->len; i++) {
-        const cli_tie *t = r->ties->pdata[i];
+        const qm_storage_dep *t = r->ties->pdata[i];
 
         cli_warn("disks of %s are on the %s, and Pacemaker can still stop or "
                  "move that (resource %s).  Outside of the cluster nothing "
@@ -566,7 +568,7 @@ print_json(const removal *r, GString *out)
     json_builder_begin_array(b);
     for (guint i = 0; r->ties != NULL && i < r->ties->len; i++)
         json_builder_add_string_value(
-            b, ((const cli_tie *) r->ties->pdata[i])->id);
+            b, ((const qm_storage_dep *) r->ties->pdata[i])->id);
     json_builder_end_array(b);
     json_builder_end_object(b);
     cli_json_print(b, out);

@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "domain/cpu.h"
 #include "hints/told.h"
 #include "xml-change.h"

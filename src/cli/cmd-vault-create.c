@@ -51,7 +51,7 @@ settle_reservations(const cli_options *o, creation *c, unsigned luns)
 
     if (luns == 0)
         return;
-    c->reserve = cli_cib_read(o, &doc, &root, NULL) &&
+    c->reserve = qm__cib_load(cli_deadline(o), &doc, &root, NULL) &&
                  cli_attached_reservable(root, c->dom);
     if (!c->reserve)
         g_ptr_array_add(c->warnings, cli_attached_warning(luns));
@@ -263,6 +263,15 @@ print_json(const creation *c, const char *id, const char *crm, const char *pcs,
     cli_json_print(b, out);
 }
 
+static bool
+has_unfenced_disk(const creation *c)
+{
+    for (guint i = 0; i < c->checks->len; i++)
+        if (((const cli_disk_check *) c->checks->pdata[i])->unfenced)
+            return true;
+    return false;
+}
+
 static void
 report(const cli_options *o, const creation *c, GString *out)
 {
@@ -272,7 +281,8 @@ report(const cli_options *o, const creation *c, GString *out)
                                 .hypervisor = o->connect,
                                 .memory = c->dom->memory,
                                 .bound = c->dom->bound != NULL,
-                                .reserve = c->reserve};
+                                .reserve = c->reserve,
+                                .unfenced = has_unfenced_disk(c)};
     g_autofree char *crm = cli_crm_command(&r);
     g_autofree char *pcs = cli_pcs_command(&r);
 

@@ -3,7 +3,7 @@
 #include "config.h"
 #include "cli.h"
 #include "pacemaker/cib-given.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "engine/firmware.h"
 #include "firmware.h"
 

@@ -100,7 +100,7 @@ find_resource(xmlNode *cib, const char *vault)
 }
 
 static bool
-is_given(const cli_protection *p, const char *name)
+is_given(const qm_vm_config *p, const char *name)
 {
     return strcmp(name, "vault") == 0 ||
            (p->hypervisor != NULL && strcmp(name, "hypervisor") == 0) ||
@@ -112,7 +112,7 @@ is_given(const cli_protection *p, const char *name)
 /* What hangs on a rule is not the same everywhere: that is left to whoever
  * wrote it. */
 static GStrv
-read_params(const cli_protection *p, xmlNode *resource)
+read_params(const qm_vm_config *p, xmlNode *resource)
 {
     g_autoptr(GStrvBuilder) all = g_strv_builder_new();
 
@@ -135,7 +135,7 @@ read_params(const cli_protection *p, xmlNode *resource)
 }
 
 void
-cli_former_find(cli_protection *p, const char *dir)
+cli_former_find(qm_vm_config *p, const char *dir)
 {
     g_autoptr(GPtrArray) archives =
         find_archives(dir != NULL ? dir : DIRECTORY);
@@ -154,17 +154,4 @@ cli_former_find(cli_protection *p, const char *dir)
         if (resource != NULL)
             p->more = read_params(p, resource);
     }
-}
-
-char *
-cli_former_text(const cli_protection *p)
-{
-    GString *text = g_string_new(NULL);
-
-    for (char **m = p->more; m != NULL && *m != NULL; m += 2) {
-        g_autofree char *one = cli_assignment(m[0], m[1]);
-
-        g_string_append_printf(text, " %s", one);
-    }
-    return g_string_free(text, FALSE);
 }

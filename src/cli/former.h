@@ -11,9 +11,6 @@
 
 /* What the last resource with @p's vault had beside what @p gives it anyway:
  * @p->more.  @dir: NULL: Pacemaker's. */
-void cli_former_find(cli_protection *p, const char *dir);
-
-/* " NAME=VALUE" for each, quoted for a shell; the caller frees. */
-char *cli_former_text(const cli_protection *p);
+void cli_former_find(qm_vm_config *p, const char *dir);
 
 #endif

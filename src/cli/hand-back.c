@@ -64,13 +64,13 @@ restore_resource(const cli_leaving *l, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!cli_cib_read(l->o, &doc, &root, error))
+    if (!qm__cib_load(cli_deadline(l->o), &doc, &root, error))
         return false;
     before = qm__walk_text(doc, root);
     if (!cli_vd_restore(root, l->target->resource, error))
         return false;
     after = qm__walk_text(doc, root);
-    return cli_cib_change(before, after, error);
+    return qm__cib_patch(before, after, error);
 }
 
 /* @node: where it runs; NULL: nowhere. */
@@ -203,7 +203,8 @@ cli_hand_back_finish(const cli_options *o, const char *name, bool *ret_done,
     bool runs;
 
     *ret_done = false;
-    if (!cli_cib_read(o, &doc, &root, NULL)) /* who needs it will say so */
+    if (!qm__cib_load(cli_deadline(o), &doc, &root,
+                      NULL)) /* who needs it will say so */
         return true;
     vd = cli_vd_find(root, name, cli_vd_name_of);
     if (vd == NULL || vd->vm == NULL || !cli_is_held(root, vd->id))

@@ -82,11 +82,11 @@ cli_hold(const cli_options *o, const char *id, int64_t deadline, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!cli_cib_read(o, &doc, &root, error))
+    if (!qm__cib_load(cli_deadline(o), &doc, &root, error))
         return false;
     if (cli_is_held(root, id))
         return true;
-    if (!cli_resource_set(id, true, "maintenance", "true", error))
+    if (!qm__resource_set(id, true, "maintenance", "true", error))
         return false;
     if (qm__cluster_await_rest(deadline, error))
         return true;
@@ -101,7 +101,7 @@ cli_hold(const cli_options *o, const char *id, int64_t deadline, GError **error)
 bool
 cli_release(const char *id, GError **error)
 {
-    return cli_resource_unset(id, "maintenance", error);
+    return qm__resource_unset(id, "maintenance", error);
 }
 
 /* While nothing is known of a resource, Pacemaker stops those that need it: in
@@ -121,22 +121,7 @@ calm_others(GError **error)
         "value=\"false\"/></meta_attributes></rsc_defaults></configuration>",
         text);
 
-    return cli_cib_apply(xml, error);
-}
-
-static bool
-refresh(const char *id, int64_t deadline, GError **error)
-{
-    /* --force: this one alone, not the group that it is in. */
-    const char *argv[] = {"crm_resource", "--refresh", "--resource", id,
-                          "--force",      NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    return qm__spawn(argv, MIN(deadline, qm__deadline_in(CALL)), &code, &out,
-                     &err, error) &&
-           (code == 0 || qm__spawn_failed(argv[0], "have the nodes look for it",
-                                          code, err, error));
+    return qm__cib_apply(xml, error);
 }
 
 bool
@@ -149,9 +134,10 @@ cli_look_anew(const cli_options *o, const char *id, const char *provider,
 
     if (node != NULL && !calm_others(error))
         return false;
-    ok = refresh(id, deadline, error) &&
-         cli_await_sight(o, &sight, deadline, error);
-    if (node != NULL && !cli_cib_remove("meta_attributes", CALM, &why))
+    ok =
+        qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
+        cli_await_sight(o, &sight, deadline, error);
+    if (node != NULL && !qm__cib_remove("meta_attributes", CALM, &why))
         cli_warn("%s; in a minute it ends by itself", why->message);
     return ok;
 }

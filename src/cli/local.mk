@@ -45,16 +45,12 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/constraints.c \
 	src/cli/disks-now.c \
 	src/cli/disks-now.h \
-	src/cli/drained.c \
-	src/cli/drained.h \
 	src/cli/editor.c \
 	src/cli/editor.h \
 	src/cli/firmware.c \
 	src/cli/firmware.h \
 	src/cli/fleet.c \
 	src/cli/fleet.h \
-	src/cli/for-now.c \
-	src/cli/for-now.h \
 	src/cli/former.c \
 	src/cli/former.h \
 	src/cli/from-running.c \
@@ -82,8 +78,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/outlook.h \
 	src/cli/output.c \
 	src/cli/output.h \
-	src/cli/preview.c \
-	src/cli/preview.h \
 	src/cli/protect-rate.c \
 	src/cli/protect-report.c \
 	src/cli/protect-report.h \

@@ -81,7 +81,9 @@ cli_configured_memory(const cli_options *o, const char *resource)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    return cli_cib_read(o, &doc, &cib, NULL) ? memory_of(cib, resource) : 0;
+    return qm__cib_load(cli_deadline(o), &doc, &cib, NULL)
+               ? memory_of(cib, resource)
+               : 0;
 }
 
 static int
@@ -90,7 +92,7 @@ time_for(const along *a)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    if (!cli_cib_read(a->o, &doc, &cib, NULL))
+    if (!qm__cib_load(cli_deadline(a->o), &doc, &cib, NULL))
         return cli_move_time(a->o->move_timeout, 0, 0);
     return cli_move_time(a->o->move_timeout,
                          memory_of(cib, a->target->resource),

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <quickmig/lifecycle.h>
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "on-node.h"
 #include "xml-change.h"
 

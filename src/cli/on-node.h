@@ -8,7 +8,7 @@
  * share.
  */
 #include "cli.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "reach.h"
 #include "engine/engine.h"
 

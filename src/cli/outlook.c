@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
 #include "domain/fit.h"
 #include "outlook.h"

@@ -11,7 +11,7 @@ static void
 print_ties(const cli_protecting *p, GString *out)
 {
     for (guint i = 0; p->plan->ties != NULL && i < p->plan->ties->len; i++) {
-        const cli_tie *t = p->plan->ties->pdata[i];
+        const qm_storage_dep *t = p->plan->ties->pdata[i];
 
         g_string_append_printf(
             out,
@@ -105,7 +105,7 @@ print_json(const cli_protecting *p, const char *crm, const char *pcs,
            GString *out)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autofree char *xml = cli_protection_xml(p->plan, false);
+    g_autofree char *xml = qm__vm_config_xml(p->plan, false);
 
     json_builder_begin_object(b);
     cli_json_string(b, "vm", p->dom->name);
@@ -136,8 +136,8 @@ cli_protect_report(const cli_protecting *p, GString *out)
     g_autofree char *crm = NULL, *pcs = NULL;
 
     p->plan->daemon |= p->plan->daemon_made;
-    crm = cli_protection_crm(p->plan);
-    pcs = cli_protection_pcs(p->plan);
+    crm = qm__vm_config_crm(p->plan);
+    pcs = qm__vm_config_pcs(p->plan);
     if (p->o->json)
         print_json(p, crm, pcs, out);
     else

@@ -28,7 +28,7 @@ typedef struct {
     cli_vd *before; /* its resource under VirtualDomain; NULL: none */
     qm_node self;
     uint64_t rate; /* of its last save, bytes a second; 0: not known */
-    cli_protection *plan;
+    qm_vm_config *plan;
     char *node; /* where it was started */
 } cli_protecting;
 

@@ -1,212 +1,24 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The CIB is changed with Pacemaker's own tool, which checks what it is given;
- * what comes of a change is looked at until it is there.
+ * Polls the cluster until a change has taken effect.
  */
 #include "config.h"
-#include <errno.h>
 #include <poll.h>
 #include <string.h>
-#include <unistd.h>
-#include <glib/gstdio.h>
 #include "pacemaker/cib-read.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "cli.h"
 #include "cluster-calls.h"
 #include "protect.h"
 #include "base/node-state.h"
-#include "base/spawn.h"
 #include "base/timeouts.h"
 
-#define CALL    (30 * QM_S)
 #define LOOK_MS 300
 
 /* OCF 1.1 */
 #define OCF_ERR_INSTALLED 5
 #define OCF_NOT_RUNNING   7
-
-#define NO_SUCH    105 /* CRM_EX_NOSUCH */
-#define NO_SUCH_XP 6   /* ENXIO, as cibadmin 2.1 has it */
-
-bool
-cli_cib_read(const cli_options *o, xmlDoc **ret_doc, xmlNode **ret_root,
-             GError **error)
-{
-    g_autofree char *text = NULL;
-
-    if (!qm__cib_query(cli_deadline(o), &text, error) ||
-        !qm__walk_parse(text, "the cluster's configuration", ret_doc, error))
-        return false;
-    *ret_root = xmlDocGetRootElement(*ret_doc);
-    return true;
-}
-
-bool
-cli_monitor_read(const cli_options *o, xmlDoc **ret_doc, xmlNode **ret_root,
-                 GError **error)
-{
-    static const char *const argv[] = {"crm_mon", "--one-shot",
-                                       "--output-as=xml", "--inactive", NULL};
-    g_autofree char *text = NULL;
-    int code;
-
-    if (!qm__spawn(argv, cli_deadline(o), &code, &text, NULL, error))
-        return false;
-    if (code != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "Pacemaker does not answer on this node (crm_mon, exit "
-                    "%d)",
-                    code);
-        return false;
-    }
-    if (!qm__walk_parse(text, "the cluster's state", ret_doc, error))
-        return false;
-    *ret_root = xmlDocGetRootElement(*ret_doc);
-    return true;
-}
-
-static bool
-run(const char *const *argv, int64_t deadline, bool may_be_gone,
-    const char *what, GError **error)
-{
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    if (!qm__spawn(argv, deadline, &code, &out, &err, error)) {
-        g_prefix_error(error, "cannot %s: ", what);
-        return false;
-    }
-    if (code == 0 || (may_be_gone && (code == NO_SUCH || code == NO_SUCH_XP)))
-        return true;
-    return qm__spawn_failed(argv[0], what, code, err, error);
-}
-
-static bool
-change(const char *const *argv, bool may_be_gone, const char *what,
-       GError **error)
-{
-    return run(argv, qm__deadline_in(CALL), may_be_gone, what, error);
-}
-
-bool
-cli_cib_apply(const char *xml, GError **error)
-{
-    const char *argv[] = {"cibadmin",
-                          "--modify",
-                          "--allow-create",
-                          "--scope",
-                          "configuration",
-                          "--sync-call",
-                          "--xml-text",
-                          xml,
-                          NULL};
-
-    return change(argv, false, "change the cluster's configuration", error);
-}
-
-/* crm_diff reads files.  There may be passwords of fence devices in them. */
-static bool
-write_down(const char *text, char **ret_path, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-    int fd = g_file_open_tmp("quickmig-cib-XXXXXX", ret_path, &why);
-
-    if (fd >= 0 && close(fd) == 0 &&
-        g_file_set_contents_full(*ret_path, text, -1,
-                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot write down the cluster's configuration: %s",
-                why != NULL ? why->message : g_strerror(errno));
-    return false;
-}
-
-static bool
-make_patch(const char *before, const char *after, char **ret_patch,
-           GError **error)
-{
-    const char *argv[] = {"crm_diff", "--original",   before, "--new",
-                          after,      "--no-version", NULL};
-    g_autofree char *err = NULL;
-    int code;
-
-    if (!qm__spawn(argv, qm__deadline_in(CALL), &code, ret_patch, &err, error))
-        return false;
-    return code == 0 || code == 1 || /* there is a difference */
-           qm__spawn_failed(argv[0], "compare configurations", code, err,
-                            error);
-}
-
-static bool
-apply_patch(const char *patch, GError **error)
-{
-    static const char *const argv[] = {"cibadmin", "--patch", "--xml-pipe",
-                                       "--sync-call", NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    if (!qm__spawn_fed(argv, patch, qm__deadline_in(CALL), &code, &out, &err,
-                       error))
-        return false;
-    return code == 0 ||
-           qm__spawn_failed(argv[0], "change the cluster's configuration", code,
-                            err, error);
-}
-
-bool
-cli_cib_change(const char *before, const char *after, GError **error)
-{
-    g_autofree char *old = NULL, *new = NULL, *patch = NULL;
-    bool ok = write_down(before, &old, error) &&
-              write_down(after, &new, error) &&
-              make_patch(old, new, &patch, error) && apply_patch(patch, error);
-
-    if (old != NULL)
-        (void) g_unlink(old); /* at worst a private file stays */
-    if (new != NULL)
-        (void) g_unlink(new);
-    return ok;
-}
-
-bool
-cli_cib_remove(const char *element, const char *id, GError **error)
-{
-    g_autofree char *path =
-        g_strdup_printf("/cib/configuration//%s[@id='%s']", element, id);
-    const char *argv[] = {"cibadmin", "--delete",    "--force", "--xpath",
-                          path,       "--sync-call", NULL};
-
-    return change(argv, true, "remove it from the cluster's configuration",
-                  error);
-}
-
-bool
-cli_resource_set(const char *id, bool meta, const char *name, const char *value,
-                 GError **error)
-{
-    const char *argv[] = {"crm_resource",
-                          "--resource",
-                          id,
-                          "--set-parameter",
-                          name,
-                          "--parameter-value",
-                          value,
-                          meta ? "--meta" : NULL,
-                          NULL};
-
-    return change(argv, false, "set a parameter of the resource", error);
-}
-
-bool
-cli_resource_unset(const char *id, const char *name, GError **error)
-{
-    const char *argv[] = {
-        "crm_resource", "--resource", id,  "--delete-parameter",
-        name,           "--meta",     NULL};
-
-    return change(argv, false, "remove a parameter of the resource", error);
-}
 
 /* --- probes -------------------------------------------------------------- */
 
@@ -298,7 +110,7 @@ cli_await_sight(const cli_options *o, const cli_sight *sight, int64_t deadline,
         g_autoptr(xmlDoc) doc = NULL;
         xmlNode *root;
 
-        if (!cli_cib_read(o, &doc, &root, error) ||
+        if (!qm__cib_load(cli_deadline(o), &doc, &root, error) ||
             !cli_judge_sight(root, sight, &done, error))
             return false;
     } while (!done && !qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);

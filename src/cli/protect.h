@@ -7,30 +7,11 @@
  * What protect and unprotect share: changes of the CIB, and waiting for what
  * Pacemaker makes of them.
  */
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
 #include "protection.h"
 #include "reach.h"
-
-/* The CIB as it is.  @ret_doc owns @ret_root. */
-bool cli_cib_read(const cli_options *o, xmlDoc **ret_doc, xmlNode **ret_root,
-                  GError **error);
-/* What crm_mon sees. */
-bool cli_monitor_read(const cli_options *o, xmlDoc **ret_doc,
-                      xmlNode **ret_root, GError **error);
-/* Adds and changes what <configuration> in @xml has: one change. */
-bool cli_cib_apply(const char *xml, GError **error);
-/* Changes the configuration from @before to @after, both as cli_cib_read() had
- * it: one change, which takes nothing back that others do meanwhile. */
-bool cli_cib_change(const char *before, const char *after, GError **error);
-/* Removes one element of the configuration; gone already: success. */
-bool cli_cib_remove(const char *element, const char *id, GError **error);
-
-/* A parameter, or a meta attribute, of a resource. */
-bool cli_resource_set(const char *id, bool meta, const char *name,
-                      const char *value, GError **error);
-
-/* Removes a meta attribute. */
-bool cli_resource_unset(const char *id, const char *name, GError **error);
 
 /* What nodes have to see of a resource. */
 typedef struct {

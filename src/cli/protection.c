@@ -1,13 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * One description of a protected VM, printed three times.  A test applies the
- * commands to an empty CIB and compares.
- *
- * Location: a node that cannot run the VM (quickmig-eligible-RES is "no") is
- * out; among the others what quickmigd tells (src/rating/spread.h), so that
- * with no quickmigd anywhere the VM may run everywhere.  A stickiness above
- * the highest rating keeps it where it is.
+ * Plans a VM's resource from what the CIB already contains.
  */
 #include "config.h"
 #include <string.h>
@@ -20,10 +14,6 @@
 #include "protection.h"
 #include "ties.h"
 
-#define MIB        UINT64_C(1048576)
-#define STICKINESS 200 /* a rating is 0 to 100 */
-#define DAEMON     "quickmigd"
-#define CLONE      DAEMON "-clone"
 #define PROPERTIES "cib-bootstrap-options" /* as everybody calls that set */
 
 #define GIVEN_AT_MOST (20 * QM_S)
@@ -33,7 +23,7 @@
 #define STOP_TIMEOUT  300
 
 void
-cli_protection_free(cli_protection *p)
+cli_protection_free(qm_vm_config *p)
 {
     if (p == NULL)
         return;
@@ -137,8 +127,9 @@ default_is_sticky(xmlNode *cib)
     g_autofree char *value =
         qm__cib_default(cib, "rsc_defaults", "resource-stickiness");
 
-    return value != NULL && (strstr(value, "INFINITY") == value ||
-                             g_ascii_strtoll(value, NULL, 10) > STICKINESS / 2);
+    return value != NULL &&
+           (strstr(value, "INFINITY") == value ||
+            g_ascii_strtoll(value, NULL, 10) > QM_STICKINESS / 2);
 }
 
 /* The clone's id; NULL: there is none. */
@@ -187,7 +178,7 @@ nodes_of(xmlNode *cib, const char *clone)
 /* With symmetric-cluster=false nothing runs where it is not allowed: a VM goes
  * where quickmigd does. */
 static bool
-find_allowed(xmlNode *cib, cli_protection *p, GError **error)
+find_allowed(xmlNode *cib, qm_vm_config *p, GError **error)
 {
     g_autofree char *symmetric = qm__cib_property(cib, "symmetric-cluster");
 
@@ -201,16 +192,17 @@ find_allowed(xmlNode *cib, cli_protection *p, GError **error)
         "symmetric-cluster is false, and no constraint allows quickmigd on any "
         "node; VMs run where it does.  Nothing was changed.  First: %scrm "
         "configure location quickmigd-on-NODE %s 0: NODE   # for each node",
-        p->daemon ? "crm configure primitive " DAEMON " ocf:quickmig:Node op "
-                    "monitor interval=15s timeout=20s; crm configure "
-                    "clone " CLONE " " DAEMON " meta interleave=true; "
-                  : "",
+        p->daemon
+            ? "crm configure primitive " QM_DAEMON_ID " ocf:quickmig:Node op "
+              "monitor interval=15s timeout=20s; crm configure "
+              "clone " QM_CLONE_ID " " QM_DAEMON_ID " meta interleave=true; "
+            : "",
         p->clone);
     return false;
 }
 
 void
-cli_protection_set_rate(cli_protection *p, uint64_t rate)
+cli_protection_set_rate(qm_vm_config *p, uint64_t rate)
 {
     p->start = cli_transfer_timeout_at(p->memory, START_TIMEOUT, rate);
     p->stop = cli_transfer_timeout_at(p->memory, STOP_TIMEOUT, rate);
@@ -248,9 +240,9 @@ cli_protection_managed(xmlNode *cib, GError **error)
 bool
 cli_protection_plan_for(xmlNode *cib, const char *id, const char *vault,
                         const char *hypervisor, unsigned vcpus, uint64_t memory,
-                        bool stopped, cli_protection **ret, GError **error)
+                        bool stopped, qm_vm_config **ret, GError **error)
 {
-    g_autoptr(cli_protection) p = g_new0(cli_protection, 1);
+    g_autoptr(qm_vm_config) p = g_new0(qm_vm_config, 1);
 
     if (!check_vault(cib, vault, error))
         return false;
@@ -266,8 +258,9 @@ cli_protection_plan_for(xmlNode *cib, const char *id, const char *vault,
     p->clone = find_clone(cib);
     p->daemon = p->clone == NULL;
     if (p->daemon) {
-        p->clone = g_strdup(CLONE);
-        if (!check_free(cib, DAEMON, error) || !check_free(cib, CLONE, error))
+        p->clone = g_strdup(QM_CLONE_ID);
+        if (!check_free(cib, QM_DAEMON_ID, error) ||
+            !check_free(cib, QM_CLONE_ID, error))
             return false;
     }
     if (!find_allowed(cib, p, error))
@@ -279,319 +272,11 @@ cli_protection_plan_for(xmlNode *cib, const char *id, const char *vault,
 bool
 cli_protection_plan(xmlNode *cib, const char *vm_name, const char *vault,
                     const char *hypervisor, unsigned vcpus, uint64_t memory,
-                    bool stopped, cli_protection **ret, GError **error)
+                    bool stopped, qm_vm_config **ret, GError **error)
 {
     g_autofree char *id = choose_id(cib, vm_name);
 
     return check_vault(cib, vault, error) && check_free(cib, id, error) &&
            cli_protection_plan_for(cib, id, vault, hypervisor, vcpus, memory,
                                    stopped, ret, error);
-}
-
-static uint64_t
-mib(const cli_protection *p)
-{
-    return (p->memory + MIB - 1) / MIB;
-}
-
-/* --- XML ----------------------------------------------------------------- */
-
-static void add(GString *out, const char *format, ...) G_GNUC_PRINTF(2, 3);
-
-/* Values are escaped. */
-static void
-add(GString *out, const char *format, ...)
-{
-    g_autofree char *text = NULL;
-    va_list ap;
-
-    va_start(ap, format);
-    text = g_markup_vprintf_escaped(format, ap);
-    va_end(ap);
-    g_string_append(out, text);
-}
-
-static void
-add_pair(GString *out, const char *set, const char *name, const char *value)
-{
-    add(out, "<nvpair id=\"%s-%s\" name=\"%s\" value=\"%s\"/>", set, name, name,
-        value);
-}
-
-static void
-add_op(GString *out, const char *id, const char *name, const char *interval,
-       unsigned timeout)
-{
-    add(out,
-        "<op id=\"%s-%s-%s\" name=\"%s\" interval=\"%s\" timeout=\"%us\"/>", id,
-        name, interval, name, interval, timeout);
-}
-
-static void
-add_daemon(GString *out)
-{
-    add(out,
-        "<clone id=\"%s\"><meta_attributes id=\"%s-meta_attributes\">"
-        "<nvpair id=\"%s-interleave\" name=\"interleave\" value=\"true\"/>"
-        "</meta_attributes><primitive id=\"%s\" class=\"ocf\" "
-        "provider=\"quickmig\" type=\"Node\"><operations>",
-        CLONE, CLONE, CLONE, DAEMON);
-    add_op(out, DAEMON, "start", "0", 20);
-    add_op(out, DAEMON, "stop", "0", 20);
-    add_op(out, DAEMON, "monitor", "15s", 20);
-    g_string_append(out, "</operations></primitive></clone>");
-}
-
-/* Storage that moves is stopped and started, and so is the VM on it: saved and
- * restored.  Pacemaker is not to look for a way around that. */
-static bool
-may_migrate(const cli_protection *p)
-{
-    return !p->bound && (p->ties == NULL || p->ties->len == 0);
-}
-
-static void
-add_sets(const cli_protection *p, bool guarded, GString *out)
-{
-    g_autofree char *set = g_strconcat(p->id, "-instance_attributes", NULL);
-    g_autofree char *meta = g_strconcat(p->id, "-meta_attributes", NULL);
-    g_autofree char *use = g_strconcat(p->id, "-utilization", NULL);
-    g_autofree char *cpu = g_strdup_printf("%u", p->vcpus);
-    g_autofree char *memory = g_strdup_printf("%" G_GUINT64_FORMAT, mib(p));
-
-    add(out, "<instance_attributes id=\"%s\">", set);
-    add_pair(out, set, "vault", p->vault);
-    if (p->hypervisor != NULL)
-        add_pair(out, set, "hypervisor", p->hypervisor);
-    if (p->unfenced)
-        add_pair(out, set, "allow_unfenced", "true");
-    if (p->reserve)
-        add_pair(out, set, "reserve_disks", "true");
-    if (p->bound)
-        add_pair(out, set, "stop_action", "shutdown");
-    for (char **more = p->more; more != NULL && *more != NULL; more += 2)
-        add_pair(out, set, more[0], more[1]);
-    add(out, "</instance_attributes><meta_attributes id=\"%s\">", meta);
-    add_pair(out, meta, "allow-migrate", may_migrate(p) ? "true" : "false");
-    if (p->stickiness)
-        add_pair(out, meta, "resource-stickiness", G_STRINGIFY(STICKINESS));
-    if (p->stopped)
-        add_pair(out, meta, "target-role", "Stopped");
-    if (guarded)
-        add_pair(out, meta, "is-managed", "false");
-    add(out, "</meta_attributes><utilization id=\"%s\">", use);
-    add_pair(out, use, "cpu", cpu);
-    add_pair(out, use, "memory", memory);
-    g_string_append(out, "</utilization>");
-}
-
-static void
-add_vm(const cli_protection *p, bool guarded, GString *out)
-{
-    add(out,
-        "<primitive id=\"%s\" class=\"ocf\" provider=\"quickmig\" "
-        "type=\"VirtualMachine\">",
-        p->id);
-    add_sets(p, guarded, out);
-    g_string_append(out, "<operations>");
-    add_op(out, p->id, "start", "0", p->start);
-    add_op(out, p->id, "stop", "0", p->stop);
-    add_op(out, p->id, "monitor", "10s", 30);
-    add_op(out, p->id, "migrate_to", "0", p->stop);
-    add_op(out, p->id, "migrate_from", "0", p->start);
-    g_string_append(out, "</operations></primitive>");
-}
-
-static void
-add_location(const cli_protection *p, GString *out)
-{
-    const char *id = p->id;
-
-    /* Pacemaker 3 takes one rule in a constraint, no more. */
-    add(out,
-        "<rsc_location id=\"quickmig-%s-never\" rsc=\"%s\">"
-        "<rule id=\"quickmig-%s-eligible\" score=\"-INFINITY\">"
-        "<expression id=\"quickmig-%s-eligible-is\" "
-        "attribute=\"quickmig-eligible-%s\" operation=\"eq\" value=\"no\"/>"
-        "</rule></rsc_location>",
-        id, id, id, id, id);
-    add(out,
-        "<rsc_location id=\"quickmig-%s\" rsc=\"%s\">"
-        "<rule id=\"quickmig-%s-rating\" "
-        "score-attribute=\"quickmig-rating-%s\">"
-        "<expression id=\"quickmig-%s-rating-is\" "
-        "attribute=\"quickmig-rating-%s\" operation=\"defined\"/></rule>"
-        "</rsc_location>",
-        id, id, id, id, id, id);
-    for (char **node = p->allowed; node != NULL && *node != NULL; node++)
-        add(out,
-            "<rsc_location id=\"quickmig-%s-on-%s\" rsc=\"%s\" node=\"%s\" "
-            "score=\"0\"/>",
-            id, *node, id, *node);
-}
-
-static void
-add_orders(const cli_protection *p, GString *out)
-{
-    add(out,
-        "<rsc_order id=\"%s-before-%s\" kind=\"Optional\" first=\"%s\" "
-        "first-action=\"start\" then=\"%s\" then-action=\"start\" "
-        "symmetrical=\"false\"/>",
-        DAEMON, p->id, p->clone, p->id);
-    add(out,
-        "<rsc_order id=\"%s-after-%s\" kind=\"Mandatory\" first=\"%s\" "
-        "first-action=\"stop\" then=\"%s\" then-action=\"stop\" "
-        "symmetrical=\"false\"/>",
-        DAEMON, p->id, p->id, p->clone);
-}
-
-char *
-cli_protection_xml(const cli_protection *p, bool guarded)
-{
-    GString *out = g_string_new("<configuration>");
-
-    if (p->properties != NULL) {
-        add(out, "<crm_config><cluster_property_set id=\"%s\">", p->properties);
-        add_pair(out, p->properties, "load-threshold", CLI_LOAD_THRESHOLD);
-        g_string_append(out, "</cluster_property_set></crm_config>");
-    }
-    g_string_append(out, "<resources>");
-    if (p->daemon)
-        add_daemon(out);
-    add_vm(p, guarded, out);
-    g_string_append(out, "</resources><constraints>");
-    add_location(p, out);
-    add_orders(p, out);
-    cli_ties_xml(p->ties, p->id, out);
-    g_string_append(out, "</constraints></configuration>");
-    return g_string_free(out, FALSE);
-}
-
-/* --- commands ------------------------------------------------------------ */
-
-static char *
-parameters(const cli_protection *p)
-{
-    g_autofree char *vault = cli_assignment("vault", p->vault);
-    g_autofree char *hypervisor =
-        p->hypervisor != NULL ? cli_assignment("hypervisor", p->hypervisor)
-                              : NULL;
-    g_autofree char *more = cli_former_text(p);
-
-    return g_strconcat(vault, hypervisor != NULL ? " " : "",
-                       hypervisor != NULL ? hypervisor : "",
-                       p->unfenced ? " allow_unfenced=true" : "",
-                       p->reserve ? " reserve_disks=true" : "",
-                       p->bound ? " stop_action=shutdown" : "", more, NULL);
-}
-
-static char *
-meta(const cli_protection *p)
-{
-    return g_strconcat(
-        may_migrate(p) ? "allow-migrate=true" : "allow-migrate=false",
-        p->stickiness ? " resource-stickiness=" G_STRINGIFY(STICKINESS) : "",
-        p->stopped ? " target-role=Stopped" : "", NULL);
-}
-
-char *
-cli_protection_crm(const cli_protection *p)
-{
-    GString *out = g_string_new(NULL);
-    g_autofree char *params = parameters(p), *metas = meta(p);
-    const char *id = p->id;
-
-    if (p->properties != NULL)
-        g_string_append(
-            out,
-            "crm configure property load-threshold=" CLI_LOAD_THRESHOLD "\n");
-    if (p->daemon)
-        g_string_append(out, "crm configure primitive " DAEMON
-                             " ocf:quickmig:Node \\\n"
-                             "    op start timeout=20s interval=0 \\\n"
-                             "    op stop timeout=20s interval=0 \\\n"
-                             "    op monitor timeout=20s interval=15s\n"
-                             "crm configure clone " CLONE " " DAEMON
-                             " meta interleave=true\n");
-    g_string_append_printf(
-        out,
-        "crm configure primitive %s ocf:quickmig:VirtualMachine \\\n"
-        "    params %s \\\n"
-        "    op start timeout=%us interval=0 \\\n"
-        "    op stop timeout=%us interval=0 \\\n"
-        "    op monitor timeout=30s interval=10s \\\n"
-        "    op migrate_to timeout=%us interval=0 \\\n"
-        "    op migrate_from timeout=%us interval=0 \\\n"
-        "    meta %s \\\n"
-        "    utilization cpu=%u memory=%" G_GUINT64_FORMAT "\n",
-        id, params, p->start, p->stop, p->stop, p->start, metas, p->vcpus,
-        mib(p));
-    g_string_append_printf(
-        out,
-        "crm configure location quickmig-%s-never %s \\\n"
-        "    rule -inf: quickmig-eligible-%s eq no\n"
-        "crm configure location quickmig-%s %s \\\n"
-        "    rule quickmig-rating-%s: defined quickmig-rating-%s\n",
-        id, id, id, id, id, id, id);
-    for (char **node = p->allowed; node != NULL && *node != NULL; node++)
-        g_string_append_printf(
-            out, "crm configure location quickmig-%s-on-%s %s 0: %s\n", id,
-            *node, id, *node);
-    g_string_append_printf(out,
-                           "crm configure order " DAEMON "-before-%s \\\n"
-                           "    Optional: %s:start %s:start symmetrical=false\n"
-                           "crm configure order " DAEMON "-after-%s \\\n"
-                           "    Mandatory: %s:stop %s:stop symmetrical=false\n",
-                           id, p->clone, id, id, id, p->clone);
-    cli_ties_crm(p->ties, id, out);
-    return g_string_free(out, FALSE);
-}
-
-char *
-cli_protection_pcs(const cli_protection *p)
-{
-    GString *out = g_string_new(NULL);
-    g_autofree char *params = parameters(p), *metas = meta(p);
-    const char *id = p->id;
-
-    if (p->properties != NULL)
-        g_string_append(
-            out, "pcs property set load-threshold=" CLI_LOAD_THRESHOLD "\n");
-    if (p->daemon)
-        g_string_append(out,
-                        "pcs resource create " DAEMON " ocf:quickmig:Node \\\n"
-                        "    op start timeout=20s stop timeout=20s \\\n"
-                        "    monitor interval=15s timeout=20s \\\n"
-                        "    clone " CLONE " interleave=true\n");
-    g_string_append_printf(
-        out,
-        "pcs resource create %s ocf:quickmig:VirtualMachine \\\n"
-        "    %s \\\n"
-        "    op start timeout=%us stop timeout=%us \\\n"
-        "    monitor interval=10s timeout=30s \\\n"
-        "    migrate_to timeout=%us migrate_from timeout=%us \\\n"
-        "    meta %s\n"
-        "pcs resource utilization %s cpu=%u memory=%" G_GUINT64_FORMAT "\n",
-        id, params, p->start, p->stop, p->stop, p->start, metas, id, p->vcpus,
-        mib(p));
-    g_string_append_printf(
-        out,
-        "pcs constraint location %s rule constraint-id=quickmig-%s-never \\\n"
-        "    score=-INFINITY quickmig-eligible-%s eq no\n"
-        "pcs constraint location %s rule constraint-id=quickmig-%s \\\n"
-        "    score-attribute=quickmig-rating-%s defined quickmig-rating-%s\n",
-        id, id, id, id, id, id, id);
-    for (char **node = p->allowed; node != NULL && *node != NULL; node++)
-        g_string_append_printf(
-            out, "pcs constraint location add quickmig-%s-on-%s %s %s 0\n", id,
-            *node, id, *node);
-    g_string_append_printf(
-        out,
-        "pcs constraint order start %s then start %s \\\n"
-        "    kind=Optional symmetrical=false id=" DAEMON "-before-%s\n"
-        "pcs constraint order stop %s then stop %s \\\n"
-        "    kind=Mandatory symmetrical=false id=" DAEMON "-after-%s\n",
-        p->clone, id, id, id, p->clone, id);
-    cli_ties_pcs(p->ties, id, out);
-    return g_string_free(out, FALSE);
 }

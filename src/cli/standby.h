@@ -8,9 +8,9 @@
  */
 #include <quickmig/error.h>
 #include "options.h"
+#include "pacemaker/change.h"
 
 /* Has the cluster a node that is called as the first argument?  NOT_FOUND. */
 bool cli_check_node(const cli_options *o, GError **error);
-bool cli_set_standby(const char *node, bool on, GError **error);
 
 #endif

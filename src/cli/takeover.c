@@ -131,7 +131,7 @@ static bool
 hand_over(const cli_takeover *t, const char *action, cli_guest *ret_guest,
           GError **error)
 {
-    const cli_protection *p = t->plan;
+    const qm_vm_config *p = t->plan;
     g_autofree char *vault = g_strconcat("vault=", p->vault, NULL);
     g_autofree char *hypervisor =
         p->hypervisor != NULL ? g_strconcat("hypervisor=", p->hypervisor, NULL)
@@ -244,16 +244,16 @@ make_resource(const cli_takeover *t, GError **error)
     const char *id = t->plan->id;
     const cli_sight sight = {
         .id = id, .provider = "quickmig", .node = place(t)};
-    g_autofree char *xml = cli_protection_xml(t->plan, true);
+    g_autofree char *xml = qm__vm_config_xml(t->plan, true);
     GError *why = NULL;
     cli_guest guest;
 
     if (!take_guest(t, &guest, error))
         return false;
-    if (!cli_cib_apply(xml, &why))
+    if (!qm__cib_apply(xml, &why))
         return undo(t, &guest, why, error);
     return (cli_await_sight(t->o, &sight, deadline_of(t->o), error) &&
-            cli_resource_unset(id, "is-managed", error)) ||
+            qm__resource_unset(id, "is-managed", error)) ||
            cli_takeover_later(id, error);
 }
 
@@ -264,13 +264,13 @@ replace_resource(const cli_takeover *t, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!cli_cib_read(t->o, &doc, &root, error))
+    if (!qm__cib_load(cli_deadline(t->o), &doc, &root, error))
         return false;
     before = qm__walk_text(doc, root);
     if (!cli_vd_replace(root, t->plan, error))
         return false;
     after = qm__walk_text(doc, root);
-    return cli_cib_change(before, after, error);
+    return qm__cib_patch(before, after, error);
 }
 
 /* VirtualDomain would boot a guest whose memory is in its vault. */
@@ -323,7 +323,7 @@ find_held(const cli_options *o, const char *vault, GError **error)
     xmlNode *root;
 
     if (!cli_all_targets(o, &targets, error) ||
-        !cli_cib_read(o, &doc, &root, error))
+        !qm__cib_load(cli_deadline(o), &doc, &root, error))
         return NULL;
     for (guint i = 0; i < targets->len; i++) {
         const cli_target *t = targets->pdata[i];
@@ -359,7 +359,7 @@ cli_takeover_finish(const cli_options *o, const char *vault, char **ret_id,
         !cli_look_anew(o, id, "quickmig",
                        guest == CLI_GUEST_GATED ? self.name : NULL,
                        deadline_of(o), error) ||
-        !cli_release(id, error) || !cli_resource_unset(id, "is-managed", error))
+        !cli_release(id, error) || !qm__resource_unset(id, "is-managed", error))
         return false;
     *ret_id = g_steal_pointer(&id);
     return true;

@@ -16,7 +16,7 @@
 
 typedef struct {
     const cli_options *o;
-    const cli_protection *plan;
+    const qm_vm_config *plan;
     const char *node; /* this one */
     qm_vm *vm;
     const char *xml;      /* its definition, with secrets */

@@ -11,7 +11,7 @@
 #include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
 #include "engine/stop-request.h"
-#include "for-now.h"
+#include "pacemaker/temporary.h"
 #include "protect.h"
 #include "target-role.h"
 
@@ -21,7 +21,7 @@ static bool
 read_resource(const cli_options *o, const char *resource, xmlDoc **ret_doc,
               xmlNode **ret_cib, xmlNode **ret_primitive, GError **error)
 {
-    if (!cli_cib_read(o, ret_doc, ret_cib, error))
+    if (!qm__cib_load(cli_deadline(o), ret_doc, ret_cib, error))
         return false;
     *ret_primitive = qm__walk_find(*ret_cib, "primitive", resource);
     return *ret_primitive != NULL ||
@@ -108,8 +108,8 @@ cli_role_start(const cli_options *o, const char *resource, GError **error)
     own = drop_meta(primitive, ROLE);
     inherited = qm__cib_meta(cib, primitive, ROLE);
     if (inherited != NULL && g_ascii_strcasecmp(inherited, "Stopped") == 0)
-        return cli_resource_set(resource, true, ROLE, "Started", error);
-    return !own || cli_resource_unset(resource, ROLE, error);
+        return qm__resource_set(resource, true, ROLE, "Started", error);
+    return !own || qm__resource_unset(resource, ROLE, error);
 }
 
 static bool
@@ -123,7 +123,7 @@ update(const cli_options *o, const char *resource, bool stop,
     if (!read_resource(o, resource, &doc, &cib, &primitive, error))
         return false;
     before = qm__walk_text(doc, cib);
-    if (!cli_for_now_edit(cib, resource, 0, NULL, NULL, error))
+    if (!qm__temporary_edit(cib, resource, 0, NULL, NULL, error))
         return false;
     role = qm__cib_value(cib, primitive, "meta_attributes", ROLE);
     if (stop && g_strcmp0(role, "Stopped") != 0)
@@ -131,7 +131,7 @@ update(const cli_options *o, const char *resource, bool stop,
     set_meta(primitive, QM_STOP_REQUEST, request);
     after = qm__walk_text(doc, cib);
     *ret_changed = strcmp(before, after) != 0;
-    return !*ret_changed || cli_cib_change(before, after, error);
+    return !*ret_changed || qm__cib_patch(before, after, error);
 }
 
 bool

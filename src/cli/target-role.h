@@ -10,8 +10,9 @@
 
 bool cli_role_start(const cli_options *o, const char *resource, GError **error);
 /* One CIB update sets the role and @request (engine/stop-request.h; NULL:
- * none), and ends all temporary settings (for-now.h).  The stop still gets
- * those: Pacemaker passes it the parameters of the last start or reload. */
+ * none), and ends all temporary settings (pacemaker/temporary.h).  The stop
+ * still gets those: Pacemaker passes it the parameters of the last start or
+ * reload. */
 bool cli_role_stop(const cli_options *o, const char *resource,
                    const char *request, GError **error);
 /* Removes the request and temporary settings of an earlier command, and waits

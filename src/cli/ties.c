@@ -61,7 +61,7 @@ cli_ties_paths(const cli_hardware *hardware, const char *vault)
 static void
 free_tie(gpointer p)
 {
-    cli_tie *t = p;
+    qm_storage_dep *t = p;
 
     g_free(t->id);
     g_free(t->text);
@@ -86,7 +86,7 @@ static bool
 is_known(const GPtrArray *ties, const char *id)
 {
     for (guint i = 0; i < ties->len; i++)
-        if (strcmp(((const cli_tie *) ties->pdata[i])->id, id) == 0)
+        if (strcmp(((const qm_storage_dep *) ties->pdata[i])->id, id) == 0)
             return true;
     return false;
 }
@@ -101,12 +101,12 @@ cli_ties_find(xmlNode *cib, const char *resource, const char *const *paths)
         const qm_carrier *c =
             qm__carrier_of_path(carriers, *paths, QM_DRBD_LINKS);
         bool with, after;
-        cli_tie *t;
+        qm_storage_dep *t;
 
         if (c == NULL || is_known(ties, c->id))
             continue;
         qm__carrier_ties(cib, c, resource, &with, &after);
-        t = g_new0(cli_tie, 1);
+        t = g_new0(qm_storage_dep, 1);
         t->id = g_strdup(c->id);
         t->text = qm__carrier_text(c);
         t->role = c->promoted ? promoted_role(cib) : NULL;
@@ -127,80 +127,6 @@ cli_ties_for(xmlNode *cib, const char *resource, const cli_hardware *hardware,
 }
 
 /* --- constraints --------------------------------------------------------- */
-
-static const char *
-first_action(const cli_tie *t)
-{
-    return t->role != NULL ? "promote" : "start";
-}
-
-/* None of the ids has a letter that XML would mind. */
-void
-cli_ties_xml(const GPtrArray *ties, const char *resource, GString *out)
-{
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const cli_tie *t = ties->pdata[i];
-
-        if (t->with)
-            g_string_append_printf(
-                out,
-                "<rsc_colocation id=\"quickmig-%s-with-%s\" rsc=\"%s\" "
-                "with-rsc=\"%s\"%s%s%s score=\"INFINITY\"/>",
-                resource, t->id, resource, t->id,
-                t->role != NULL ? " with-rsc-role=\"" : "",
-                t->role != NULL ? t->role : "", t->role != NULL ? "\"" : "");
-        if (t->after)
-            g_string_append_printf(
-                out,
-                "<rsc_order id=\"quickmig-%s-after-%s\" kind=\"Mandatory\" "
-                "first=\"%s\" first-action=\"%s\" then=\"%s\" "
-                "then-action=\"start\"/>",
-                resource, t->id, t->id, first_action(t), resource);
-    }
-}
-
-void
-cli_ties_crm(const GPtrArray *ties, const char *resource, GString *out)
-{
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const cli_tie *t = ties->pdata[i];
-
-        if (t->with)
-            g_string_append_printf(
-                out,
-                "crm configure colocation quickmig-%s-with-%s inf: %s %s%s%s\n",
-                resource, t->id, resource, t->id, t->role != NULL ? ":" : "",
-                t->role != NULL ? t->role : "");
-        if (t->after)
-            g_string_append_printf(out,
-                                   "crm configure order quickmig-%s-after-%s "
-                                   "\\\n    Mandatory: %s:%s %s:start\n",
-                                   resource, t->id, t->id, first_action(t),
-                                   resource);
-    }
-}
-
-void
-cli_ties_pcs(const GPtrArray *ties, const char *resource, GString *out)
-{
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const cli_tie *t = ties->pdata[i];
-
-        if (t->with)
-            g_string_append_printf(
-                out,
-                "pcs constraint colocation add %s with %s%s%s INFINITY \\\n"
-                "    id=quickmig-%s-with-%s\n",
-                resource, t->role != NULL ? t->role : "",
-                t->role != NULL ? " " : "", t->id, resource, t->id);
-        if (t->after)
-            g_string_append_printf(
-                out,
-                "pcs constraint order %s %s then start %s \\\n"
-                "    kind=Mandatory id=quickmig-%s-after-%s\n",
-                first_action(t), t->id, resource, resource, t->id);
-    }
-}
 
 bool
 cli_ties_made(const char *constraint, const char *resource)

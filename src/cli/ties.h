@@ -8,19 +8,13 @@
  */
 #include "pacemaker/carrier.h"
 #include "hardware.h"
-
-typedef struct {
-    char *id;         /* of the storage's resource, as constraints name it */
-    char *text;       /* "file system /vm" */
-    const char *role; /* it has to have there; NULL: to be started will do */
-    bool with, after; /* these constraints are missing */
-} cli_tie;
+#include "pacemaker/vm-config.h"
 
 /* Files and devices that the VM needs; @vault: directory, or NULL.  With the
  * names that they have where links lead. */
 GStrv cli_ties_paths(const cli_hardware *hardware, const char *vault);
 /* Those of @resource, which need not be there yet, by @paths; GPtrArray of
- * cli_tie. */
+ * qm_storage_dep. */
 GPtrArray *
 cli_ties_find(xmlNode *cib, const char *resource, const char *const *paths);
 
@@ -28,10 +22,6 @@ cli_ties_find(xmlNode *cib, const char *resource, const char *const *paths);
 GPtrArray *cli_ties_for(xmlNode *cib, const char *resource,
                         const cli_hardware *hardware, const char *vault);
 
-/* The constraints that are missing. */
-void cli_ties_xml(const GPtrArray *ties, const char *resource, GString *out);
-void cli_ties_crm(const GPtrArray *ties, const char *resource, GString *out);
-void cli_ties_pcs(const GPtrArray *ties, const char *resource, GString *out);
 /* Is the constraint one of these? */
 bool cli_ties_made(const char *constraint, const char *resource);
 

@@ -279,10 +279,10 @@ put_aside(xmlNode *cib, xmlNode *resource, const char *id)
 }
 
 bool
-cli_vd_replace(xmlNode *cib, const cli_protection *plan, GError **error)
+cli_vd_replace(xmlNode *cib, const qm_vm_config *plan, GError **error)
 {
     static const char *const must[] = {"allow-migrate", "target-role", NULL};
-    g_autofree char *text = cli_protection_xml(plan, false);
+    g_autofree char *text = qm__vm_config_xml(plan, false);
     xmlNode *resource = find_resource(cib, plan->id, error), *root, *new;
     /* Pacemaker has one, for its own version. */
     xmlNode *properties = qm__cib_next(cib, NULL, "cluster_property_set");

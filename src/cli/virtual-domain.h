@@ -27,7 +27,7 @@ void cli_vd_free(cli_vd *vd);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_vd, cli_vd_free)
 
 /* Makes resource @plan->id what @plan says.  REFUSED: it cannot be done. */
-bool cli_vd_replace(xmlNode *cib, const cli_protection *plan, GError **error);
+bool cli_vd_replace(xmlNode *cib, const qm_vm_config *plan, GError **error);
 
 /* What resource @id was; NULL: nothing that is known. */
 cli_vd *cli_vd_before(xmlNode *cib, const char *id);

@@ -11,7 +11,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "pacemaker/cib-read.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "doctor.h"
 #include "hints/peer.h"
 #include "hints/told.h"

@@ -12,10 +12,10 @@
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "doctor.h"
+#include "pacemaker/fence-devices.h"
 #include "storage/lun.h"
 #include "cli/protect.h"
 #include "storage/reservation.h"
-#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "guest/vm.h"
 
@@ -25,23 +25,12 @@
 /* --- the cluster --------------------------------------------------------- */
 
 static bool
-run(const char *const *argv, char **ret_out, int *ret_code, GError **error)
-{
-    g_autofree char *out = NULL, *err = NULL;
-
-    if (!qm__spawn(argv, qm__deadline_in(CALL), ret_code, &out, &err, error))
-        return false;
-    *ret_out = g_steal_pointer(&out);
-    return true;
-}
-
-static bool
 ask_cluster(const cli_options *o, cli_patient *p, GError **error)
 {
     xmlNode *cib, *monitor;
 
-    if (!cli_cib_read(o, &p->cib_doc, &cib, error) ||
-        !cli_monitor_read(o, &p->monitor_doc, &monitor, error))
+    if (!qm__cib_load(cli_deadline(o), &p->cib_doc, &cib, error) ||
+        !qm__status_load(cli_deadline(o), &p->monitor_doc, &monitor, error))
         return false;
     p->cib = cib;
     p->monitor = monitor;
@@ -61,16 +50,6 @@ ask_corosync(cli_patient *p)
                                           NULL); /* NULL: not known */
 }
 
-/* stonith_admin lists devices as items. */
-static bool
-lists_nothing(const char *xml)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-
-    return qm__walk_parse(xml, "fence devices", &doc, NULL) &&
-           qm__cib_next(xmlDocGetRootElement(doc), NULL, "item") == NULL;
-}
-
 /* Which nodes can no device fence? */
 static void
 ask_fencing(cli_patient *p)
@@ -79,16 +58,9 @@ ask_fencing(cli_patient *p)
 
     p->unfenced = g_ptr_array_new_with_free_func(g_free);
     while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *name = NULL, *out = NULL;
-        const char *argv[] = {"stonith_admin", "--output-as=xml", "--list",
-                              NULL, NULL};
-        int code;
+        g_autofree char *name = qm__walk_get(n, "name");
 
-        name = qm__walk_get(n, "name");
-        argv[3] = name;
-        if (name == NULL || !run(argv, &out, &code, NULL))
-            continue;
-        if (code != 0 || lists_nothing(out))
+        if (name != NULL && qm__lacks_fence_device(name, qm__deadline_in(CALL)))
             g_ptr_array_add(p->unfenced, g_steal_pointer(&name));
     }
 }

@@ -206,7 +206,7 @@ check_escalation(cli_examination *x, const load *l)
 static void
 check_threshold(cli_examination *x, const load *l)
 {
-    unsigned usual = (unsigned) g_ascii_strtoull(CLI_LOAD_THRESHOLD, NULL, 10);
+    unsigned usual = (unsigned) g_ascii_strtoull(QM_LOAD_THRESHOLD, NULL, 10);
     unsigned set = limit_of(x->patient, "load-threshold");
 
     if (set == 0)
@@ -220,7 +220,7 @@ check_threshold(cli_examination *x, const load *l)
                  "as many VMs at a time as there are nodes",
                  l->busy / 100.0, THROTTLED * set / 100.0),
              g_strdup("crm_attribute --type crm_config --name load-threshold "
-                      "--update " CLI_LOAD_THRESHOLD));
+                      "--update " QM_LOAD_THRESHOLD));
 }
 
 void

@@ -214,7 +214,7 @@ look_for(const cli_patient *p, const uint8_t *uuid)
 static char *
 undefine_command(const cli_patient *p, const qm_inventory_domain *d)
 {
-    g_autofree char *name = cli_quoted(d->name);
+    g_autofree char *name = qm__shell_word(d->name);
     g_autofree char *kept = NULL;
 
     if (p->host->libvirt >= KNOWS_KEEP_TPM)
@@ -237,7 +237,7 @@ check_copy(cli_examination *x, const cli_look *look,
 {
     const qm_record *r = &look->record;
     const char *self = cli_self_name(x->patient);
-    g_autofree char *name = cli_quoted(d->name);
+    g_autofree char *name = qm__shell_word(d->name);
 
     if (r->state == QM_STATE_OFF)
         cli_find(x, CLI_ERROR, look->target->resource,

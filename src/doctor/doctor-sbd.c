@@ -9,10 +9,10 @@
 #include "config.h"
 #include <string.h>
 #include <unistd.h>
-#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
+#include "pacemaker/fence-devices.h"
 
 #define CALL     (10 * QM_S)
 #define PID_FILE "/run/sbd.pid"
@@ -74,18 +74,13 @@ look_at_disks(cli_sbd *s, const char *list)
     g_auto(GStrv) paths = g_strsplit(list, ";", -1);
 
     for (char **path = paths; *path != NULL; path++) {
-        const char *argv[] = {"sbd", "-d", g_strstrip(*path), "dump", NULL};
-        g_autofree char *out = NULL;
         cli_sbd_disk *d;
-        int code;
 
-        if (**path == '\0')
+        if (*g_strstrip(*path) == '\0')
             continue;
         d = g_new0(cli_sbd_disk, 1);
         d->path = g_strdup(*path);
-        if (qm__spawn(argv, qm__deadline_in(CALL), &code, &out, NULL, NULL) &&
-            code == 0)
-            d->header = g_steal_pointer(&out);
+        d->header = qm__sbd_header(*path, qm__deadline_in(CALL));
         g_ptr_array_add(s->disks, d);
     }
 }

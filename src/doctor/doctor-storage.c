@@ -22,11 +22,11 @@ examine(cli_examination *x, const cli_target *target)
     g_autoptr(GPtrArray) ties =
         cli_ties_find(x->patient->cib, target->resource, paths);
     g_autoptr(GString) commands = g_string_new(NULL);
-    const cli_tie *t = ties->len > 0 ? ties->pdata[0] : NULL;
+    const qm_storage_dep *t = ties->len > 0 ? ties->pdata[0] : NULL;
 
     if (t == NULL || (!t->with && !t->after))
         return;
-    cli_ties_crm(ties, target->resource, commands);
+    qm__storage_deps_crm(ties, target->resource, commands);
     cli_find(x, CLI_ERROR, target->resource,
              g_strdup_printf("its vault is in the %s, and Pacemaker moves %s "
                              "without it",

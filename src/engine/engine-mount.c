@@ -13,7 +13,7 @@
 #include "config.h"
 #include "base/url.h"
 #include "pacemaker/carrier.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "engine.h"
 #include "guest/state-file.h"
 

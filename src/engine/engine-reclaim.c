@@ -14,7 +14,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include "pacemaker/cib-read.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "definition-sync.h"
 #include "engine-direct.h"
 #include "engine-reclaim.h"

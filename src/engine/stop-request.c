@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "pacemaker/cib-read.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "stop-request.h"
 
 #define VALID_S    900 /* Pacemaker may have other work to finish first */

@@ -23,9 +23,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <crm/crm.h>
-#include <crm/common/ipc.h>
-#include <crm/common/ipc_controld.h>
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 #include <uuid/uuid.h>
@@ -35,7 +32,8 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
 #include "guest/vm-room.h"
@@ -47,7 +45,6 @@
 #define KEEPALIVE_S 5
 #define KEEPALIVES  3
 #define REPORTERS   4
-#define POLL_MS     100
 #define HEARD       2 /* kinds of events */
 
 struct qm_events {
@@ -70,82 +67,6 @@ typedef struct {
 
 /* --- reporting, on a thread of the pool ---------------------------------- */
 
-typedef struct {
-    char *node, *resource;
-    int64_t deadline;
-    bool answered, lost;
-} failure;
-
-static void
-failure_clear(void *data)
-{
-    failure *f = data;
-
-    g_free(f->node);
-    g_free(f->resource);
-}
-
-static void
-on_reply(pcmk_ipc_api_t *api, enum pcmk_ipc_event event, crm_exit_t status,
-         void *data, void *opaque)
-{
-    failure *f = opaque;
-
-    f->lost |= event == pcmk_ipc_event_disconnect;
-    f->answered |= event == pcmk_ipc_event_reply;
-}
-
-static bool
-controller_failed(int rc, GError **error)
-{
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "Pacemaker's controller: %s",
-                pcmk_rc_str(rc));
-    return false;
-}
-
-static bool
-send_failure(void *box, GError **error)
-{
-    failure *f = box;
-    pcmk_ipc_api_t *api = NULL;
-    int rc = pcmk_new_ipc_api(&api, pcmk_ipc_controld);
-
-    if (rc != pcmk_rc_ok)
-        return controller_failed(rc, error);
-    pcmk_register_ipc_callback(api, on_reply, f);
-    rc = pcmk_connect_ipc(api, pcmk_ipc_dispatch_poll);
-    if (rc == pcmk_rc_ok)
-        rc = pcmk_controld_api_fail(api, f->node, f->node, f->resource, NULL,
-                                    "ocf", "quickmig", "VirtualMachine");
-    while (rc == pcmk_rc_ok && !f->answered && !f->lost &&
-           !qm__passed(f->deadline)) {
-        int polled = pcmk_poll_ipc(api, POLL_MS);
-
-        if (polled == pcmk_rc_ok)
-            pcmk_dispatch_ipc(api);
-        else if (polled != EAGAIN && polled != EINTR)
-            rc = polled;
-    }
-    pcmk_register_ipc_callback(api, NULL, NULL);
-    pcmk_free_ipc_api(api);
-    return rc == pcmk_rc_ok || controller_failed(rc, error);
-}
-
-static bool
-tell_failure(const char *node, const char *resource, GError **error)
-{
-    failure *f = g_atomic_rc_box_new0(failure);
-    bool ok;
-
-    f->node = g_strdup(node);
-    f->resource = g_strdup(resource);
-    f->deadline = qm__deadline_in(CALL_LIMIT);
-    ok = qm__bounded("reporting a failure to Pacemaker", send_failure, f,
-                     failure_clear, f->deadline, error);
-    g_atomic_rc_box_release_full(f, failure_clear);
-    return ok;
-}
-
 /* That it is counted once matters less than that it is told. */
 static bool
 tell_pacemaker(const char *node, const char *resource, GError **error)
@@ -154,7 +75,7 @@ tell_pacemaker(const char *node, const char *resource, GError **error)
     int before;
     bool counted = qm__fail_count_begin(
         resource, node, qm__deadline_in(CALL_LIMIT), &before, &why);
-    bool told = tell_failure(node, resource, error);
+    bool told = qm__resource_fail(node, resource, error);
 
     if (!counted || !qm__fail_count_end(resource, node, told, before,
                                         qm__deadline_in(CALL_LIMIT), &why))

@@ -10,7 +10,6 @@ src_node_quickmigd_SOURCES = \
 	src/node/events.c \
 	src/node/events.h \
 	src/node/examine.c \
-	src/node/fencing.c \
 	src/node/main.c \
 	src/node/metrics.c \
 	src/node/firmware.c \

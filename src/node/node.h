@@ -10,6 +10,7 @@
 #include "engine/engine.h"
 #include "engine/local.h"
 #include "hints/peer.h"
+#include "pacemaker/fence-watch.h"
 
 /* --- process.c --- */
 
@@ -57,13 +58,6 @@ void qm__survey_end(void);
 
 /* What `quickmigd --spread` does; see there. */
 int qm__spread_main(void);
-
-/* --- fencing.c: in the daemon --- */
-
-/* From now on fencings are noted.  Returns what to give to: */
-int qm__fencing_watch(void);
-/* A node has come: look which boot it is in. */
-void qm__fencing_look(int wake);
 
 /* --- examine.c: for quickmig doctor --all --- */
 

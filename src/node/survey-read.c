@@ -23,7 +23,7 @@
 #include <glib/gstdio.h>
 #include <quickmig/vault.h>
 #include "pacemaker/carrier.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "engine/local.h"
 #include "domain/needs-copy.h"
 #include "domain/netmap.h"

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include "base/log.h"
 #include "pacemaker/cib-read.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
 #include "node.h"
 #include "rating/spread.h"

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "domain/cpu.h"
 #include "rating/eligible.h"
 #include "rating/host.h"

@@ -19,7 +19,7 @@
 #include <libvirt/virterror.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "domain/sources.h"
 #include "engine/local.h"
 #include "engine/reserved.h"

@@ -17,7 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "node.h"
 #include "resource-agents/agent.h"
 

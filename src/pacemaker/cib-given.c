@@ -15,9 +15,9 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/spawn.h"
 #include "cib-given.h"
 #include "cib-read.h"
+#include "internal.h"
 
 #define CIB_TEXT   "the cluster's configuration as printed by cibadmin"
 #define GRAPH_TEXT "what Pacemaker would do, as printed by crm_simulate"
@@ -178,7 +178,7 @@ qm__cib_graph(const char *cib, int64_t deadline, char **ret_graph,
     g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (!qm__spawn_fed(argv, cib, deadline, &code, &out, &err, error))
+    if (!qm__tool_run(argv, cib, deadline, &code, &out, &err, error))
         return false;
     if (code == 0) {
         *ret_graph = g_steal_pointer(&out);

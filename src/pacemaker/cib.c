@@ -9,7 +9,6 @@
 #include <string.h>
 #include "cib-read.h"
 #include "internal.h"
-#include "base/spawn.h"
 #include "base/xml-walk.h"
 
 #define CIB_TEXT "the cluster's configuration as printed by cibadmin"
@@ -85,7 +84,7 @@ qm__cib_query(int64_t deadline, char **ret_xml, GError **error)
     g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, &out, &err, error))
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     if (code != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,

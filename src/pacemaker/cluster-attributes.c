@@ -34,7 +34,6 @@
 #include <uuid/uuid.h>
 #include "cib-read.h"
 #include "internal.h"
-#include "base/spawn.h"
 #include "base/timeouts.h"
 
 #define ATTRIBUTE_BOOT     "quickmig-boot"
@@ -64,7 +63,7 @@ run_tool(const char *const *argv, const char *what, int64_t deadline,
     g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, &out, &err, error))
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     /* In XML what went wrong is on standard output. */
     if (ret_out != NULL && (says_no_such(code, err) || says_no_such(code, out)))

@@ -13,19 +13,13 @@
 #include <string.h>
 #include "cib-read.h"
 #include "internal.h"
-#include "base/spawn.h"
 
 #define ATTRIBUTE_CAPACITY "quickmig-capacity"
 
 static bool
 run(const char *const *argv, const char *what, int64_t deadline, GError **error)
 {
-    g_autofree char *err = NULL;
-    int code;
-
-    if (!qm__spawn(argv, deadline, &code, NULL, &err, error))
-        return false;
-    return code == 0 || qm__spawn_failed(argv[0], what, code, err, error);
+    return qm__tool_check(argv, NULL, what, deadline, error);
 }
 
 static bool

@@ -2,7 +2,6 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <poll.h>
-#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "internal.h"
 #include "fail-count.h"
@@ -33,7 +32,7 @@ get(const char *name, const char *node, int64_t deadline, int *ret,
     gint64 number = 0;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, &out, NULL, error))
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, NULL, error))
         return false;
     if (code == 0 && qm__attribute_value(out, &value) &&
         !g_ascii_string_to_signed(value, 10, G_MININT, G_MAXINT, &number,
@@ -52,12 +51,8 @@ set(const char *name, const char *node, int value, int64_t deadline,
     g_autofree char *text = g_strdup_printf("%d", value);
     const char *argv[] = {"attrd_updater", "--update", text, "--name", name,
                           "--node",        node,       NULL};
-    g_autofree char *err = NULL;
-    int code;
 
-    return qm__spawn(argv, deadline, &code, NULL, &err, error) &&
-           (code == 0 ||
-            qm__spawn_failed(argv[0], "set a fail count", code, err, error));
+    return qm__tool_check(argv, NULL, "set a fail count", deadline, error);
 }
 
 bool

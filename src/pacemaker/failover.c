@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include "base/spawn.h"
 #include "cib-read.h"
 #include "failover.h"
+#include "internal.h"
 
 bool
 qm__cluster_no_failover(int64_t deadline, GError **error)
@@ -15,8 +15,8 @@ qm__cluster_no_failover(int64_t deadline, GError **error)
     xmlNode *dc, *node = NULL;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, &text, NULL, NULL) || code != 0 ||
-        !qm__walk_parse(text, "the cluster's state", &doc, NULL))
+    if (!qm__tool_run(argv, NULL, deadline, &code, &text, NULL, NULL) ||
+        code != 0 || !qm__walk_parse(text, "the cluster's state", &doc, NULL))
         return true;
     dc = qm__cib_next(xmlDocGetRootElement(doc), NULL, "current_dc");
     if (dc != NULL && qm__walk_has(dc, "with_quorum", "false"))

@@ -4,11 +4,10 @@
 #define QM_CLUSTER_INTERNAL_H
 
 /*
- * Shared by cluster*.c only.
+ * Private to src/pacemaker and its unit tests.
  */
-#include "base/timeouts.h"
-#include "cib-given.h"
-#include "cluster.h"
+#include "base/spawn.h"
+#include "cib.h"
 
 #define CLOCK_SKEW (5 * QM_S) /* what clocks of two nodes may be apart */
 
@@ -81,14 +80,13 @@ char *qm__capacity_value(int64_t cpu, int64_t memory);
 bool qm__capacity_is_ours(const char *cpu, const char *memory, const char *ours,
                           const char *now);
 
-/* cib.c.  The whole CIB, as this node has it. */
-bool qm__cib_query(int64_t deadline, char **ret_xml, GError **error);
-/* The same, and what all agents are told on @node (NULL: this one).  @ret_xml
- * may be NULL. */
-bool qm__cluster_given(const char *node, int64_t deadline, char **ret_xml,
-                       qm_given **ret, GError **error);
-/* The VMs in it.  Pure. */
-bool qm__cib_parse(const char *xml, const qm_given *given, GPtrArray **ret,
-                   GError **error);
+/* tool.c: the only place that starts Pacemaker's tools. */
+/* As qm__spawn_fed(); @input may be NULL. */
+bool
+qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
+             int *ret_exit, char **ret_out, char **ret_err, GError **error);
+/* The same for a tool that must exit with 0.  @what: "set a fail count". */
+bool qm__tool_check(const char *const *argv, const char *input,
+                    const char *what, int64_t deadline, GError **error);
 
 #endif

@@ -11,7 +11,6 @@
 #include "internal.h"
 #include "placement.h"
 #include "base/node-state.h"
-#include "base/spawn.h"
 #include "base/xml-walk.h"
 
 #define EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH */
@@ -164,7 +163,7 @@ crm_resource(const char *const *argv, const char *what, int64_t deadline,
     g_autoptr(GError) why = NULL;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, &out, &err, error))
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     if (code == 0 || qm__spawn_failed(argv[0], what, code, err, &why))
         return true;
@@ -431,7 +430,7 @@ qm__placement_query(int64_t deadline, char **ret_xml, GError **error)
     g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, &out, &err, error))
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     if (code != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,

@@ -30,7 +30,7 @@ send_check_cluster(const cli_options *o, const char *name, GError **error)
     g_autoptr(GError) why = NULL;
     xmlNode *root;
 
-    if (!cli_cib_read(o, &cib, &root, &why))
+    if (!qm__cib_load(cli_deadline(o), &cib, &root, &why))
         return !is_member(o) ||
                cli_refuse(error,
                           "this host belongs to a cluster, which does not say "

@@ -8,7 +8,7 @@
 #include "unit.h"
 #include <string.h>
 #include "base/timeouts.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 
 #define SECRET "5ca1ab1e-0000-4000-8000-00000000beef"
 

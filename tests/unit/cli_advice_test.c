@@ -147,6 +147,18 @@ commands_for_luns_of_the_hosts(void **state)
 }
 
 static void
+commands_for_disks_without_reservations(void **state)
+{
+    const cli_new_resource r = {
+        .id = "web", .vault = "/srv/v", .memory = GIB, .unfenced = true};
+    g_autofree char *crm = cli_crm_command(&r);
+    g_autofree char *pcs = cli_pcs_command(&r);
+
+    assert_non_null(strstr(crm, "vault=/srv/v allow_unfenced=true"));
+    assert_non_null(strstr(pcs, "vault=/srv/v allow_unfenced=true"));
+}
+
+static void
 commands_are_quoted_for_the_shell(void **state)
 {
     const cli_new_resource r = {
@@ -175,6 +187,7 @@ main(void)
         cmocka_unit_test(commands_name_everything),
         cmocka_unit_test(commands_for_one_that_is_only_restarted),
         cmocka_unit_test(commands_for_luns_of_the_hosts),
+        cmocka_unit_test(commands_for_disks_without_reservations),
         cmocka_unit_test(commands_are_quoted_for_the_shell),
     };
 

@@ -10,7 +10,7 @@
 #include "base/timeouts.h"
 #include "cli/cluster-calls.h"
 #include "cli/interrupt.h"
-#include "pacemaker/internal.h"
+#include "pacemaker/cib.h"
 #include "unit.h"
 
 #define CIB                                                                    \

@@ -8,8 +8,8 @@
 #include <string.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cli/drained.h"
-#include "cli/for-now.h"
+#include "pacemaker/drain-record.h"
+#include "pacemaker/temporary.h"
 #include "unit.h"
 
 #define END "2026-12-23T20:00:00Z"
@@ -22,8 +22,8 @@
 static char *
 edit(xmlDoc *doc, unsigned what, const char *node)
 {
-    CHECK_OK(cli_for_now_edit(xmlDocGetRootElement(doc), "vm1", what, node, END,
-                              &err));
+    CHECK_OK(qm__temporary_edit(xmlDocGetRootElement(doc), "vm1", what, node,
+                                END, &err));
     return qm__walk_text(doc, xmlDocGetRootElement(doc));
 }
 
@@ -34,14 +34,14 @@ they_come_and_go(void **state)
     g_autofree char *all = NULL, *here = NULL, *none = NULL;
 
     CHECK_OK(qm__walk_parse(CIB, "it", &doc, &err));
-    all =
-        edit(doc, CLI_FOR_NOW_SHUTDOWN | CLI_FOR_NOW_STOPPED | CLI_FOR_NOW_HERE,
-             "n&2");
+    all = edit(doc,
+               QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_STOPPED | QM_TEMPORARY_HERE,
+               "n&2");
     assert_non_null(strstr(all, "name=\"stop_action\" value=\"shutdown\""));
     assert_non_null(strstr(all, "name=\"target-role\" value=\"Stopped\""));
     assert_non_null(strstr(all, "value=\"n&amp;2\""));
     assert_non_null(strstr(all, "end=\"" END "\""));
-    here = edit(doc, CLI_FOR_NOW_HERE, "n1");
+    here = edit(doc, QM_TEMPORARY_HERE, "n1");
     assert_null(strstr(here, "Stopped"));
     assert_null(strstr(here, "shutdown"));
     assert_null(strstr(here, "n&amp;2"));
@@ -84,7 +84,7 @@ they_end(void **state)
     g_autofree char *text = NULL, *before = NULL, *after = NULL;
 
     CHECK_OK(qm__walk_parse(cib, "it", &doc, &err));
-    text = edit(doc, CLI_FOR_NOW_STOPPED | CLI_FOR_NOW_HERE, "n1");
+    text = edit(doc, QM_TEMPORARY_STOPPED | QM_TEMPORARY_HERE, "n1");
     before = ask_pacemaker(text, "2026-12-23 19:59:00Z");
     after = ask_pacemaker(text, "2026-12-23 20:01:00Z");
     assert_null(strstr(before, "Start "));
@@ -97,9 +97,9 @@ its_resource_is_gone(void **state)
     g_autoptr(xmlDoc) doc = NULL;
 
     CHECK_OK(qm__walk_parse(CIB, "it", &doc, &err));
-    CHECK_FAILS(
-        cli_for_now_edit(xmlDocGetRootElement(doc), "vm2", 0, NULL, END, &err),
-        QM_ERROR_NOT_FOUND);
+    CHECK_FAILS(qm__temporary_edit(xmlDocGetRootElement(doc), "vm2", 0, NULL,
+                                   END, &err),
+                QM_ERROR_NOT_FOUND);
 }
 
 static void
@@ -128,7 +128,7 @@ what_ran_there(void **state)
 
         for (char **id = words; *id != NULL; id++)
             g_ptr_array_add(ids, *id);
-        text = cli_drained_text(table[i].before, ids, 100000);
+        text = qm__drain_record_text(table[i].before, ids, 100000);
         if (g_strcmp0(text, table[i].text) != 0)
             fail_msg("%zu: %s", i, text);
     }
@@ -160,8 +160,9 @@ who_came_back(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
         g_autoptr(GPtrArray) stayed = g_ptr_array_new();
 
-        assert_int_equal(cli_drained_back((GStrv) ids, "n2", table[i].before,
-                                          table[i].after, stayed),
+        assert_int_equal(qm__drain_count_returned((GStrv) ids, "n2",
+                                                  table[i].before,
+                                                  table[i].after, stayed),
                          table[i].back);
         assert_int_equal(stayed->len, *table[i].stayed != '\0');
         if (stayed->len > 0)

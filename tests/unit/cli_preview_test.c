@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "unit.h"
-#include "src/cli/preview.h"
+#include "pacemaker/preview.h"
 
 /* The transition names the same resource again, and is not what is asked for.
  */
@@ -18,15 +18,15 @@
     "<status code='0' message='OK'/></pacemaker-result>"
 
 static void
-read_it(const char *xml, cli_preview *ret)
+read_it(const char *xml, qm_preview *ret)
 {
-    CHECK_OK(cli_preview_parse(xml, "web", "n2", ret, &err));
+    CHECK_OK(qm__preview_parse(xml, "web", "n2", ret, &err));
 }
 
 static void
 it_migrates_alone(void **state)
 {
-    cli_preview p;
+    qm_preview p;
 
     read_it(SIMULATED("<rsc_action action='migrate' resource='web' "
                       "source='n1' dest='n2'/>"),
@@ -35,7 +35,7 @@ it_migrates_alone(void **state)
     assert_false(p.leaves);
     assert_string_equal(p.own, "Migrate web ( n1 -> n2 )");
     assert_int_equal(p.others->len, 0);
-    cli_preview_clear(&p);
+    qm__preview_clear(&p);
 }
 
 static void
@@ -45,7 +45,7 @@ others_are_told_of(void **state)
         "Fence (reboot) n3 'peer is gone'", "Move db ( n2 -> n3 )",
         "Migrate web2 ( n1 -> n2 )", "Restart ip ( n2 ) due to required db",
         "Start x ( n2 ) due to no quorum (blocked)"};
-    cli_preview p;
+    qm_preview p;
 
     read_it(SIMULATED("<node_action task='Fence (reboot)' node='n3' "
                       "reason='peer is gone'/>"
@@ -65,20 +65,20 @@ others_are_told_of(void **state)
     assert_int_equal(p.others->len, G_N_ELEMENTS(others));
     for (size_t i = 0; i < G_N_ELEMENTS(others); i++)
         assert_string_equal(p.others->pdata[i], others[i]);
-    cli_preview_clear(&p);
+    qm__preview_clear(&p);
 }
 
 static void
 elsewhere_is_not_there(void **state)
 {
-    cli_preview p;
+    qm_preview p;
 
     read_it(SIMULATED("<rsc_action action='migrate' resource='web' "
                       "source='n1' dest='n22'/>"),
             &p);
     assert_false(p.arrives);
     assert_non_null(p.own);
-    cli_preview_clear(&p);
+    qm__preview_clear(&p);
 }
 
 /* Asked of the node where it is. */
@@ -104,11 +104,11 @@ it_would_go_home(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        cli_preview p;
+        qm_preview p;
 
         read_it(cases[i].xml, &p);
         assert_int_equal(p.leaves, cases[i].leaves);
-        cli_preview_clear(&p);
+        qm__preview_clear(&p);
     }
 }
 
@@ -119,22 +119,22 @@ nothing_would_happen(void **state)
                                         SIMULATED("<rsc_action/><other/>")};
 
     for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
-        cli_preview p;
+        qm_preview p;
 
         read_it(texts[i], &p);
         assert_false(p.arrives);
         assert_null(p.own);
-        cli_preview_clear(&p);
+        qm__preview_clear(&p);
     }
 }
 
 static void
 no_xml(void **state)
 {
-    cli_preview p = {0};
+    qm_preview p = {0};
 
     CHECK_FAILS(
-        cli_preview_parse("Transition Summary:\n", "web", "n2", &p, &err),
+        qm__preview_parse("Transition Summary:\n", "web", "n2", &p, &err),
         QM_ERROR_CORRUPT);
 }
 

@@ -33,12 +33,12 @@ parse(const char *text, xmlDoc **doc)
 }
 
 /* NULL: refused. */
-static cli_protection *
+static qm_vm_config *
 plan(const char *cib, const char *name)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GError) error = NULL;
-    cli_protection *p = NULL;
+    qm_vm_config *p = NULL;
 
     if (!cli_protection_plan(parse(cib, &doc), name, "/srv/v&1", NULL, 2,
                              4 * GIB, false, &p, &error))
@@ -55,10 +55,10 @@ has(const char *text, const char *what)
 static void
 into_an_empty_cluster(void **state)
 {
-    g_autoptr(cli_protection) p = plan(BARE, "web");
-    g_autofree char *xml = cli_protection_xml(p, false);
-    g_autofree char *crm = cli_protection_crm(p);
-    g_autofree char *pcs = cli_protection_pcs(p);
+    g_autoptr(qm_vm_config) p = plan(BARE, "web");
+    g_autofree char *xml = qm__vm_config_xml(p, false);
+    g_autofree char *crm = qm__vm_config_crm(p);
+    g_autofree char *pcs = qm__vm_config_pcs(p);
     g_autoptr(xmlDoc) doc = NULL;
 
     assert_true(p->daemon && p->stickiness);
@@ -78,7 +78,7 @@ into_an_empty_cluster(void **state)
 static void
 quickmigd_ahead_of_the_vm(void **state)
 {
-    g_autoptr(cli_protection) p = plan(BARE, "web");
+    g_autoptr(qm_vm_config) p = plan(BARE, "web");
     g_autofree char *xml = cli_attached_daemon(p, NULL);
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root = parse(xml, &doc);
@@ -92,10 +92,10 @@ quickmigd_ahead_of_the_vm(void **state)
 static void
 one_rule_a_constraint(void **state)
 {
-    g_autoptr(cli_protection) p = plan(BARE, "web");
-    g_autofree char *xml = cli_protection_xml(p, false);
-    g_autofree char *crm = cli_protection_crm(p);
-    g_autofree char *pcs = cli_protection_pcs(p);
+    g_autoptr(qm_vm_config) p = plan(BARE, "web");
+    g_autofree char *xml = qm__vm_config_xml(p, false);
+    g_autofree char *crm = qm__vm_config_crm(p);
+    g_autofree char *pcs = qm__vm_config_pcs(p);
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root = parse(xml, &doc), *n = NULL;
     unsigned locations = 0;
@@ -120,8 +120,8 @@ what_is_there_is_used(void **state)
         "<rsc_defaults><meta_attributes id='r'><nvpair id='s' "
         "name='resource-stickiness' value='INFINITY'/></meta_attributes>"
         "</rsc_defaults></configuration></cib>";
-    g_autoptr(cli_protection) p = plan(cib, "web");
-    g_autofree char *xml = cli_protection_xml(p, false);
+    g_autoptr(qm_vm_config) p = plan(cib, "web");
+    g_autofree char *xml = qm__vm_config_xml(p, false);
 
     assert_false(p->daemon || p->stickiness);
     assert_true(has(xml, "first=\"mine\""));
@@ -155,8 +155,8 @@ names_that_look_alike(void **state)
         "id='Mueller-2'/></resources></configuration></cib>";
     g_autofree char *other = g_strdup_printf(taken, "Moeller");
     g_autofree char *same = g_strdup_printf(taken, "Mueller");
-    g_autoptr(cli_protection) a = plan(other, "M\303\274ller");
-    g_autoptr(cli_protection) b = plan(same, "M\303\274ller");
+    g_autoptr(qm_vm_config) a = plan(other, "M\303\274ller");
+    g_autoptr(qm_vm_config) b = plan(same, "M\303\274ller");
 
     assert_string_equal(a->id, "Mueller");
     assert_string_equal(b->id, "Mueller-3");
@@ -166,13 +166,13 @@ names_that_look_alike(void **state)
 static void
 one_that_cannot_be_saved(void **state)
 {
-    g_autoptr(cli_protection) p = plan(BARE, "web");
+    g_autoptr(qm_vm_config) p = plan(BARE, "web");
     g_autofree char *xml = NULL, *crm = NULL, *pcs = NULL;
 
     p->bound = true;
-    xml = cli_protection_xml(p, false);
-    crm = cli_protection_crm(p);
-    pcs = cli_protection_pcs(p);
+    xml = qm__vm_config_xml(p, false);
+    crm = qm__vm_config_crm(p);
+    pcs = qm__vm_config_pcs(p);
     assert_true(has(xml, "name=\"allow-migrate\" value=\"false\""));
     assert_true(has(xml, "name=\"stop_action\" value=\"shutdown\""));
     assert_true(has(crm, "allow-migrate=false") &&
@@ -193,7 +193,7 @@ an_inherited_vault_is_taken(void **state)
         "type='VirtualMachine'/></group></resources></configuration></cib>";
     g_autofree char *same = g_strdup_printf(cib, "/srv/v&amp;1");
     g_autofree char *other = g_strdup_printf(cib, "/srv/v2");
-    g_autoptr(cli_protection) p = plan(other, "web");
+    g_autoptr(qm_vm_config) p = plan(other, "web");
 
     assert_non_null(p);
     assert_null(plan(same, "web"));
@@ -209,15 +209,15 @@ an_inherited_vault_is_taken(void **state)
 static void
 opt_in_clusters(void **state)
 {
-    g_autoptr(cli_protection) p =
+    g_autoptr(qm_vm_config) p =
         plan(OPT_IN "<rsc_location id='a' rsc='mine' node='n1' score='0'/>"
                     "<rsc_location id='b' rsc='mine' node='n2' score='-1'/>"
                     "<rsc_location id='c' rsc='x' node='n3' score='0'/>"
                     "</constraints></configuration></cib>",
              "web");
-    g_autofree char *xml = cli_protection_xml(p, false);
-    g_autofree char *crm = cli_protection_crm(p);
-    g_autofree char *pcs = cli_protection_pcs(p);
+    g_autofree char *xml = qm__vm_config_xml(p, false);
+    g_autofree char *crm = qm__vm_config_crm(p);
+    g_autofree char *pcs = qm__vm_config_pcs(p);
 
     assert_true(has(xml, "rsc=\"web\" node=\"n1\" score=\"0\""));
     assert_false(has(xml, "node=\"n2\"") || has(xml, "node=\"n3\""));
@@ -229,7 +229,7 @@ opt_in_clusters(void **state)
 static void
 timeouts_follow_what_was_measured(void **state)
 {
-    g_autoptr(cli_protection) p = plan(BARE, "web");
+    g_autoptr(qm_vm_config) p = plan(BARE, "web");
 
     assert_int_equal(p->stop, 300);
     p->memory = 64 * GIB;
@@ -406,8 +406,8 @@ former_parameters(void **state)
 {
     static const char *const files[] = {"cib-9.raw", "cib-1.raw", "cib-2.raw",
                                         "cib-3.raw", "cib-9.raw.sig"};
-    g_autoptr(cli_protection) p = plan(BARE, "web");
-    g_autoptr(cli_protection) other = plan(BARE, "web");
+    g_autoptr(qm_vm_config) p = plan(BARE, "web");
+    g_autoptr(qm_vm_config) other = plan(BARE, "web");
     g_autofree char *dir = g_dir_make_tmp("former.XXXXXX", NULL);
     g_autofree char *xml = NULL, *crm = NULL, *pcs = NULL;
 
@@ -429,9 +429,9 @@ former_parameters(void **state)
     }
     assert_int_equal(rmdir(dir), 0);
     assert_null(other->more);
-    xml = cli_protection_xml(p, false);
-    crm = cli_protection_crm(p);
-    pcs = cli_protection_pcs(p);
+    xml = qm__vm_config_xml(p, false);
+    crm = qm__vm_config_crm(p);
+    pcs = qm__vm_config_pcs(p);
     assert_true(has(xml, "name=\"compress\" value=\"lz4\""));
     assert_true(has(crm, "image_secret='a b' compress=lz4 "));
     assert_true(has(pcs, "image_secret='a b' compress=lz4 "));

@@ -46,9 +46,9 @@ both_are_made(void **state)
     g_autoptr(xmlDoc) doc = NULL;
 
     assert_int_equal(ties->len, 1);
-    cli_ties_xml(ties, "web", xml);
-    cli_ties_crm(ties, "web", crm);
-    cli_ties_pcs(ties, "web", pcs);
+    qm__storage_deps_xml(ties, "web", xml);
+    qm__storage_deps_crm(ties, "web", crm);
+    qm__storage_deps_pcs(ties, "web", pcs);
     g_string_append(xml, "</constraints>");
     CHECK_OK(qm__walk_parse(xml->str, "xml", &doc, &err));
     assert_true(
@@ -82,10 +82,10 @@ the_promoted_one(void **state)
     g_autoptr(GString) xml = g_string_new(NULL), crm = g_string_new(NULL);
     g_autoptr(GString) pcs = g_string_new(NULL), before = g_string_new(NULL);
 
-    cli_ties_xml(new, "web", xml);
-    cli_ties_crm(new, "web", crm);
-    cli_ties_pcs(new, "web", pcs);
-    cli_ties_xml(old, "web", before);
+    qm__storage_deps_xml(new, "web", xml);
+    qm__storage_deps_crm(new, "web", crm);
+    qm__storage_deps_pcs(new, "web", pcs);
+    qm__storage_deps_xml(old, "web", before);
     assert_true(has(xml->str, "with-rsc=\"ms\" with-rsc-role=\"Promoted\""));
     assert_true(has(xml->str, "first=\"ms\" first-action=\"promote\""));
     assert_true(has(crm->str, "inf: web ms:Promoted\n"));
@@ -105,7 +105,7 @@ what_is_there_is_not_made_again(void **state)
              paths);
     g_autoptr(GString) xml = g_string_new(NULL);
 
-    cli_ties_xml(ties, "web", xml);
+    qm__storage_deps_xml(ties, "web", xml);
     assert_false(has(xml->str, "rsc_colocation"));
     assert_true(has(xml->str, "rsc_order"));
 }
@@ -118,7 +118,7 @@ it_is_stopped_and_started(void **state)
     static const char cib[] =
         "<cib><configuration>" RESOURCES "</configuration></cib>";
     g_autoptr(xmlDoc) doc = NULL;
-    g_autoptr(cli_protection) p = NULL;
+    g_autoptr(qm_vm_config) p = NULL;
     g_autofree char *xml = NULL, *crm = NULL, *pcs = NULL;
 
     CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
@@ -126,9 +126,9 @@ it_is_stopped_and_started(void **state)
                                  "/no/vm/vault", NULL, 1, 1 << 30, false, &p,
                                  &err));
     p->ties = find(cib, paths);
-    xml = cli_protection_xml(p, false);
-    crm = cli_protection_crm(p);
-    pcs = cli_protection_pcs(p);
+    xml = qm__vm_config_xml(p, false);
+    crm = qm__vm_config_crm(p);
+    pcs = qm__vm_config_pcs(p);
     assert_true(has(xml, "name=\"allow-migrate\" value=\"false\""));
     assert_true(has(xml, "id=\"quickmig-web-with-fs\""));
     assert_false(has(xml, "stop_action"));

@@ -66,7 +66,7 @@ found_by_both_names(void **state)
 static void
 replace(xmlNode *cib)
 {
-    g_autoptr(cli_protection) plan = NULL;
+    g_autoptr(qm_vm_config) plan = NULL;
 
     assert_true(cli_protection_plan_for(cib, "vm-web", "/srv/v", NULL, 2,
                                         UINT64_C(1) << 30, false, &plan, NULL));

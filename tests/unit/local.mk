@@ -641,7 +641,7 @@ check_PROGRAMS += tests/unit/send_cluster_test
 TESTS += tests/unit/send_cluster_test
 tests_unit_send_cluster_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 tests_unit_send_cluster_test_LDFLAGS = $(AM_LDFLAGS) \
-	-Wl,--wrap=cli_cib_read -Wl,--wrap=qm__cluster_open \
+	-Wl,--wrap=qm__cib_load -Wl,--wrap=qm__cluster_open \
 	-Wl,--wrap=cli_find_target
 
 check_PROGRAMS += tests/unit/send_note_test

@@ -11,8 +11,8 @@
 #include "send/send.h"
 #include "unit.h"
 
-bool __wrap_cli_cib_read(const cli_options *o, xmlDoc **ret_doc,
-                         xmlNode **ret_root, GError **error);
+bool __wrap_qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
+                         GError **error);
 bool
 __wrap_qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error);
 bool __wrap_cli_find_target(const cli_options *o, const char *what,
@@ -30,7 +30,7 @@ fails(qm_error_code code, GError **error)
 }
 
 bool
-__wrap_cli_cib_read(const cli_options *o, xmlDoc **ret_doc, xmlNode **ret_root,
+__wrap_qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
                     GError **error)
 {
     if (cib == NULL)

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Notes fencings when they happen: Pacemaker's history may be cleaned before
- * the VMs of the node that was fenced are started (cluster/cluster-noted.c).
+ * Records fencings as they happen: Pacemaker's history may be cleared before
+ * the fenced node's VMs are started (cluster-noted.c).
  *
- * On a thread of its own, which waits for the fencer.  What it has not seen is
- * in the history, or is not known; nothing else depends on it.  A fencing is
- * noted before the nodes' boots are looked at again, so that it is held
- * against the boot that was there before.
+ * Runs on its own thread, which waits for the fencer.  A missed event is in the
+ * history or stays unknown; nothing else depends on it.  A fencing is recorded
+ * before the boot ids are polled again, so it applies to the previous boot.
  */
 #include "config.h"
 #include <errno.h>
@@ -19,11 +18,11 @@
 #include <crm/stonith-ng.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "pacemaker/cluster.h"
-#include "node.h"
+#include "cluster.h"
+#include "fence-watch.h"
 
 #define FENCED     "st_notify_fence" /* T_STONITH_NOTIFY_FENCE */
-#define LOOK_MS    30000             /* between looks at the boots */
+#define LOOK_MS    30000             /* between polls of the boot ids */
 #define AGAIN      (2 * QM_S)        /* while there is no fencer */
 #define CALL_LIMIT (5 * QM_S)
 

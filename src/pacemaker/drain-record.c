@@ -6,11 +6,11 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "base/spawn.h"
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
-#include "pacemaker/placement.h"
-#include "drained.h"
+#include "cib-read.h"
+#include "internal.h"
+#include "placement.h"
+#include "drain-record.h"
 
 #define ATTRIBUTE "quickmig-drained"
 #define LATELY    86400 /* seconds */
@@ -37,7 +37,7 @@ parse(const char *text, int64_t *ret_since)
 }
 
 GStrv
-cli_drained_read(xmlNode *cib, const char *node)
+qm__drain_record_read(xmlNode *cib, const char *node)
 {
     g_autofree char *text = text_of(cib, node);
     int64_t since;
@@ -46,7 +46,8 @@ cli_drained_read(xmlNode *cib, const char *node)
 }
 
 char *
-cli_drained_text(const char *before, const GPtrArray *resources, int64_t now_s)
+qm__drain_record_text(const char *before, const GPtrArray *resources,
+                      int64_t now_s)
 {
     GString *text = g_string_new(NULL);
     g_autoptr(GPtrArray) all = g_ptr_array_new();
@@ -68,12 +69,12 @@ cli_drained_text(const char *before, const GPtrArray *resources, int64_t now_s)
 }
 
 bool
-cli_drained_note(xmlNode *cib, const char *node, const GPtrArray *resources,
-                 bool anew, GError **error)
+qm__drain_record_write(xmlNode *cib, const char *node,
+                       const GPtrArray *resources, bool anew, GError **error)
 {
     g_autofree char *before = text_of(cib, node);
-    g_autofree char *text = cli_drained_text(anew ? NULL : before, resources,
-                                             g_get_real_time() / QM_S);
+    g_autofree char *text = qm__drain_record_text(
+        anew ? NULL : before, resources, g_get_real_time() / QM_S);
     const char *argv[] = {"crm_attribute",
                           "--type",
                           "nodes",
@@ -84,44 +85,42 @@ cli_drained_note(xmlNode *cib, const char *node, const GPtrArray *resources,
                           text != NULL ? "--update" : "--delete",
                           text,
                           NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
 
     if (text == NULL && before == NULL)
         return true;
-    return qm__spawn(argv, qm__deadline_in(CALL), &code, &out, &err, error) &&
-           (code == 0 || qm__spawn_failed(argv[0], "note what ran on the node",
-                                          code, err, error));
+    return qm__tool_check(argv, NULL, "note what ran on the node",
+                          qm__deadline_in(CALL), error);
 }
 
 /* --- coming back --------------------------------------------------------- */
 
-cli_whereabouts
-cli_where_is(const char *state, const char *resource, const char *node)
+qm_location
+qm__resource_location(const char *state, const char *resource, const char *node)
 {
-    cli_whereabouts where = CLI_IS_NOWHERE;
+    qm_location where = QM_IS_NOWHERE;
     qm_placement at = {0};
     qm_place place = {0};
 
     if (qm__placement_parse_status(state, resource, node, &at, &place, NULL) &&
         at.nodes != NULL && at.nodes[0] != NULL)
-        where =
-            strcmp(at.nodes[0], node) == 0 ? CLI_IS_THERE : CLI_IS_ELSEWHERE;
+        where = strcmp(at.nodes[0], node) == 0 ? QM_IS_THERE : QM_IS_ELSEWHERE;
     qm__placement_clear_look(&at);
     return where;
 }
 
 unsigned
-cli_drained_back(const GStrv noted, const char *node, const char *before,
-                 const char *after, GPtrArray *stayed)
+qm__drain_count_returned(const GStrv noted, const char *node,
+                         const char *before, const char *after,
+                         GPtrArray *stayed)
 {
     unsigned back = 0;
 
     for (char **id = noted; *id != NULL; id++) {
-        bool was_away = cli_where_is(before, *id, node) == CLI_IS_ELSEWHERE;
-        cli_whereabouts now = cli_where_is(after, *id, node);
+        bool was_away =
+            qm__resource_location(before, *id, node) == QM_IS_ELSEWHERE;
+        qm_location now = qm__resource_location(after, *id, node);
 
-        if (now == CLI_IS_ELSEWHERE || (was_away && now == CLI_IS_NOWHERE))
+        if (now == QM_IS_ELSEWHERE || (was_away && now == QM_IS_NOWHERE))
             g_ptr_array_add(stayed, *id);
         else
             back += was_away;

@@ -4,11 +4,9 @@
  * Each is a set of its own with a rule for the time, and outweighs the others.
  */
 #include "config.h"
-#include "cli.h"
-#include "pacemaker/internal.h"
-#include "for-now.h"
-#include "protect.h"
-#include "reach.h"
+#include "change.h"
+#include "internal.h"
+#include "temporary.h"
 
 /* Longer than a guest usually takes to shut down; if it takes longer, it is
  * started again all the same. */
@@ -84,8 +82,8 @@ add_place(xmlNode *cib, const char *id, const char *resource, const char *node,
 }
 
 bool
-cli_for_now_edit(xmlNode *cib, const char *resource, unsigned what,
-                 const char *node, const char *end, GError **error)
+qm__temporary_edit(xmlNode *cib, const char *resource, unsigned what,
+                   const char *node, const char *end, GError **error)
 {
     xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
     g_autofree char *shutdown = id_of(resource, 0);
@@ -98,33 +96,33 @@ cli_for_now_edit(xmlNode *cib, const char *resource, unsigned what,
         return false;
     }
     drop(cib, resource);
-    return ((what & (CLI_FOR_NOW_SHUTDOWN | CLI_FOR_NOW_POWEROFF)) == 0 ||
+    return ((what & (QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_POWEROFF)) == 0 ||
             add_value(primitive, "instance_attributes", shutdown, "stop_action",
-                      what & CLI_FOR_NOW_POWEROFF ? "poweroff" : "shutdown",
+                      what & QM_TEMPORARY_POWEROFF ? "poweroff" : "shutdown",
                       end, error)) &&
-           ((what & CLI_FOR_NOW_STOPPED) == 0 ||
+           ((what & QM_TEMPORARY_STOPPED) == 0 ||
             add_value(primitive, "meta_attributes", stopped, "target-role",
                       "Stopped", end, error)) &&
-           ((what & CLI_FOR_NOW_HERE) == 0 ||
+           ((what & QM_TEMPORARY_HERE) == 0 ||
             add_place(cib, here, resource, node, end, error));
 }
 
 bool
-cli_for_now(const cli_options *o, const char *resource, unsigned what,
-            const char *node, GError **error)
+qm__temporary_set(const char *resource, unsigned what, const char *node,
+                  int64_t deadline, GError **error)
 {
     g_autoptr(GDateTime) now = g_date_time_new_now_utc();
     g_autoptr(GDateTime) end = g_date_time_add_seconds(
-        now, what & CLI_FOR_NOW_BRIEF ? BRIEF_S : LASTS_S);
+        now, what & QM_TEMPORARY_BRIEF ? BRIEF_S : LASTS_S);
     g_autofree char *until = g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
     g_autofree char *before = NULL, *after = NULL;
     g_autoptr(xmlDoc) doc = NULL;
 
-    if (!qm__cib_query(cli_deadline(o), &before, error) ||
+    if (!qm__cib_query(deadline, &before, error) ||
         !qm__walk_parse(before, "the cluster's configuration", &doc, error) ||
-        !cli_for_now_edit(xmlDocGetRootElement(doc), resource, what, node,
-                          until, error))
+        !qm__temporary_edit(xmlDocGetRootElement(doc), resource, what, node,
+                            until, error))
         return false;
     after = qm__walk_text(doc, xmlDocGetRootElement(doc));
-    return cli_cib_change(before, after, error);
+    return qm__cib_patch(before, after, error);
 }

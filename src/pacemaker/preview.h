@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_CLI_PREVIEW_H
-#define QM_CLI_PREVIEW_H
+#ifndef QM_PACEMAKER_PREVIEW_H
+#define QM_PACEMAKER_PREVIEW_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,18 +14,18 @@ typedef struct {
     bool restarts;     /* it would be stopped, and started there */
     char *own;         /* what would become of it; NULL: nothing */
     GPtrArray *others; /* char *: what would become of others, a line each */
-} cli_preview;
+} qm_preview;
 
 /* Asks Pacemaker's simulator, on a copy of the CIB; nothing is changed.  IO,
  * TIMEOUT. */
-bool cli_preview_move(const char *resource, const char *node, int64_t deadline,
-                      cli_preview *ret, GError **error);
+bool qm__preview_move(const char *resource, const char *node, int64_t deadline,
+                      qm_preview *ret, GError **error);
 /* The same of the end of a move's constraint, @resource being on @node. */
-bool cli_preview_release(const char *resource, const char *node,
-                         int64_t deadline, cli_preview *ret, GError **error);
-void cli_preview_clear(cli_preview *preview);
+bool qm__preview_release(const char *resource, const char *node,
+                         int64_t deadline, qm_preview *ret, GError **error);
+void qm__preview_clear(qm_preview *preview);
 /* Reads the simulator's XML.  CORRUPT. */
-bool cli_preview_parse(const char *xml, const char *resource, const char *node,
-                       cli_preview *ret, GError **error);
+bool qm__preview_parse(const char *xml, const char *resource, const char *node,
+                       qm_preview *ret, GError **error);
 
 #endif

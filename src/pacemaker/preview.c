@@ -8,10 +8,8 @@
 #include "config.h"
 #include <string.h>
 #include <unistd.h>
-#include "cli.h"
-#include "pacemaker/internal.h"
+#include "internal.h"
 #include "preview.h"
-#include "base/spawn.h"
 #include "base/xml-walk.h"
 
 /* "Migrate web ( n1 -> n2 )", as people know it from crm_simulate.  Of
@@ -52,8 +50,8 @@ of_a_node(const xmlNode *action)
 }
 
 bool
-cli_preview_parse(const char *xml, const char *resource, const char *node,
-                  cli_preview *ret, GError **error)
+qm__preview_parse(const char *xml, const char *resource, const char *node,
+                  qm_preview *ret, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     const xmlNode *actions;
@@ -61,7 +59,7 @@ cli_preview_parse(const char *xml, const char *resource, const char *node,
     if (!qm__walk_parse(xml, "what would follow, as printed by crm_simulate",
                         &doc, error))
         return false;
-    *ret = (cli_preview){.others = g_ptr_array_new_with_free_func(g_free)};
+    *ret = (qm_preview){.others = g_ptr_array_new_with_free_func(g_free)};
     actions = qm__walk_child(xmlDocGetRootElement(doc), "actions");
     for (const xmlNode *n = actions != NULL ? actions->children : NULL;
          n != NULL; n = n->next) {
@@ -92,7 +90,7 @@ run(const char *const *argv, int64_t deadline, char **ret_out, GError **error)
     g_autofree char *err = NULL;
     int code;
 
-    if (!qm__spawn(argv, deadline, &code, ret_out, &err, error))
+    if (!qm__tool_run(argv, NULL, deadline, &code, ret_out, &err, error))
         return false;
     if (code == 0)
         return true;
@@ -119,7 +117,7 @@ simulate(const char *file, const char *what, const char *resource,
 
 static bool
 preview(const char *what, const char *resource, const char *node,
-        int64_t deadline, cli_preview *ret, GError **error)
+        int64_t deadline, qm_preview *ret, GError **error)
 {
     g_autofree char *xml = NULL, *file = NULL, *text = NULL;
     int fd;
@@ -135,25 +133,25 @@ preview(const char *what, const char *resource, const char *node,
                                   error) &&
          simulate(file, what, resource, node, deadline, &text, error);
     (void) unlink(file);
-    return ok && cli_preview_parse(text, resource, node, ret, error);
+    return ok && qm__preview_parse(text, resource, node, ret, error);
 }
 
 bool
-cli_preview_move(const char *resource, const char *node, int64_t deadline,
-                 cli_preview *ret, GError **error)
+qm__preview_move(const char *resource, const char *node, int64_t deadline,
+                 qm_preview *ret, GError **error)
 {
     return preview("--move", resource, node, deadline, ret, error);
 }
 
 bool
-cli_preview_release(const char *resource, const char *node, int64_t deadline,
-                    cli_preview *ret, GError **error)
+qm__preview_release(const char *resource, const char *node, int64_t deadline,
+                    qm_preview *ret, GError **error)
 {
     return preview("--clear", resource, node, deadline, ret, error);
 }
 
 void
-cli_preview_clear(cli_preview *preview)
+qm__preview_clear(qm_preview *preview)
 {
     g_clear_pointer(&preview->own, g_free);
     g_clear_pointer(&preview->others, g_ptr_array_unref);

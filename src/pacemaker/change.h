@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_PACEMAKER_CHANGE_H
+#define QM_PACEMAKER_CHANGE_H
+
+/*
+ * Changing the cluster's configuration and the state of its resources.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <quickmig/error.h>
+
+/* Adds or updates what the <configuration> in @xml contains. */
+bool qm__cib_apply(const char *xml, GError **error);
+/* Applies the difference between two copies of the CIB, so that concurrent
+ * changes by others are kept. */
+bool qm__cib_patch(const char *before, const char *after, GError **error);
+/* Removes one element of the configuration; succeeds if it is missing. */
+bool qm__cib_remove(const char *element, const char *id, GError **error);
+
+/* Sets a parameter or a meta attribute of a resource. */
+bool qm__resource_set(const char *id, bool meta, const char *name,
+                      const char *value, GError **error);
+/* Removes a meta attribute. */
+bool qm__resource_unset(const char *id, const char *name, GError **error);
+/* Clears the history and failures of a resource and its group; all nodes probe
+ * them again. */
+bool qm__resource_refresh(const char *id, int64_t deadline, GError **error);
+/* The same for this resource only, not for its group. */
+bool qm__resource_reprobe(const char *id, int64_t deadline, GError **error);
+/* Marks the resource as failed on @node. */
+bool qm__resource_fail(const char *node, const char *resource, GError **error);
+
+bool qm__node_set_standby(const char *node, bool on, GError **error);
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The CIB and the cluster's status as XML trees.
+ */
+#include "config.h"
+#include "internal.h"
+
+bool
+qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
+             GError **error)
+{
+    g_autofree char *text = NULL;
+
+    if (!qm__cib_query(deadline, &text, error) ||
+        !qm__walk_parse(text, "the cluster's configuration", ret_doc, error))
+        return false;
+    *ret_root = xmlDocGetRootElement(*ret_doc);
+    return true;
+}
+
+bool
+qm__status_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
+                GError **error)
+{
+    static const char *const argv[] = {"crm_mon", "--one-shot",
+                                       "--output-as=xml", "--inactive", NULL};
+    g_autofree char *text = NULL;
+    int code;
+
+    if (!qm__tool_run(argv, NULL, deadline, &code, &text, NULL, error))
+        return false;
+    if (code != 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "Pacemaker does not answer on this node (crm_mon, exit "
+                    "%d)",
+                    code);
+        return false;
+    }
+    if (!qm__walk_parse(text, "the cluster's state", ret_doc, error))
+        return false;
+    *ret_root = xmlDocGetRootElement(*ret_doc);
+    return true;
+}

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_PACEMAKER_FENCE_DEVICES_H
+#define QM_PACEMAKER_FENCE_DEVICES_H
+
+/*
+ * Queries about fence devices and SBD disks.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Can no device fence @node?  False if the fencer cannot be queried. */
+bool qm__lacks_fence_device(const char *node, int64_t deadline);
+/* The output of "sbd dump"; NULL: unreadable.  The caller frees. */
+char *qm__sbd_header(const char *device, int64_t deadline);
+
+#endif

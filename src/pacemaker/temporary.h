@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_PACEMAKER_TEMPORARY_H
+#define QM_PACEMAKER_TEMPORARY_H
+
+/*
+ * Settings of a VM's resource that end by themselves: whatever becomes of the
+ * command that made them, or of its host, Pacemaker soon goes by what the
+ * administrator has configured again.
+ */
+#include <stdint.h>
+#include "base/xml-walk.h"
+
+typedef enum {
+    QM_TEMPORARY_SHUTDOWN = 1 << 0, /* a stop shuts the guest down */
+    QM_TEMPORARY_STOPPED = 1 << 1,
+    QM_TEMPORARY_HERE = 1 << 2,     /* it is started on one node */
+    QM_TEMPORARY_POWEROFF = 1 << 3, /* a stop powers the guest off */
+    QM_TEMPORARY_BRIEF = 1 << 4,    /* only for as long as a reload may take */
+} qm_temporary_bit;
+
+/* @what: qm_temporary_bit; those that are not in it end now.  @node: HERE. */
+bool qm__temporary_set(const char *resource, unsigned what, const char *node,
+                       int64_t deadline, GError **error);
+/* The pure part: changes @cib.  @end: in UTC, as Pacemaker writes it. */
+bool qm__temporary_edit(xmlNode *cib, const char *resource, unsigned what,
+                        const char *node, const char *end, GError **error);
+
+#endif
