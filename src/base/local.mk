@@ -7,6 +7,8 @@ src_libqmcore_la_SOURCES += \
 	src/base/boot.h \
 	src/base/bounded.c \
 	src/base/bounded.h \
+	src/base/cause.c \
+	src/base/cause.h \
 	src/base/clock.c \
 	src/base/codec.h \
 	src/base/crash.h \

@@ -58,10 +58,8 @@ knows(xmlNode *cib, const char *node)
 {
     g_autofree char *text =
         node != NULL ? qm__cib_transient(cib, node, ATTRIBUTE) : NULL;
-    g_autoptr(qm_node_facts) facts = NULL;
 
-    return text != NULL && qm__facts_from_json(text, &facts, NULL) &&
-           facts->reserves != 0;
+    return qm__facts_have(text, QM_FEATURE_RESERVES);
 }
 
 bool

@@ -13,6 +13,7 @@
 #include <poll.h>
 #include <string.h>
 #include "advice.h"
+#include "base/cause.h"
 #include "base/timeouts.h"
 #include "cli.h"
 #include "cluster-calls.h"
@@ -385,7 +386,7 @@ static void
 warn_if_forced(const power *p)
 {
     if (p->known && p->record.state == QM_STATE_OFF &&
-        g_str_has_prefix(p->record.cause, "powered off"))
+        qm__cause_of_record(p->record.cause) == QM_CAUSE_POWERED_OFF)
         cli_warn("%s: the guest did not shut down in its time, and was "
                  "switched off",
                  p->name);

@@ -25,10 +25,10 @@ add_disks(const qm_source_note *note, const char *live, const char *vm,
         const qm_source *s = note->added->pdata[i];
         g_autofree char *remedy = qm__source_added_remedy(s, vm);
         g_autofree char *disk = qm__disk_text(live, s->target);
+        g_autofree char *lun = qm__source_lun(s);
         char *next;
 
-        if (s->kind == QM_SOURCE_HOST ||
-            strstr(remedy, "--from-running") == NULL)
+        if (s->kind != QM_SOURCE_SHARED || lun != NULL)
             return cli_refuse(error, "disk %s, %s, cannot stay as it is: %s",
                               s->target, s->source, remedy);
         if (disk == NULL)

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/cause.h"
 #include "base/plain.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
@@ -40,12 +41,12 @@ has_node(const GPtrArray *failures, const char *node)
     return false;
 }
 
-/* As a start that failed writes it (engine-start.c). */
 static bool
 is_failure(const qm_history *h)
 {
-    return g_str_has_prefix(h->cause, "restore on ") ||
-           g_str_has_prefix(h->cause, "boot on ");
+    qm_cause cause = qm__cause_of_record(h->cause);
+
+    return cause == QM_CAUSE_RESTORE_FAILED || cause == QM_CAUSE_BOOT_FAILED;
 }
 
 GPtrArray *

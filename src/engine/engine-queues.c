@@ -11,8 +11,7 @@
 #include "domain/domxml-queues.h"
 #include "engine.h"
 #include "hints/told.h"
-
-#define KNOWS "\"vhost\":1" /* in what a node tells of itself */
+#include "rating/facts.h"
 
 static bool
 can_serve(void *opaque, const char *target)
@@ -45,7 +44,7 @@ all_know(qm_engine *e, char **ret_why)
     }
     g_hash_table_iter_init(&i, told);
     while (g_hash_table_iter_next(&i, NULL, &text))
-        n += strstr(text, KNOWS) != NULL;
+        n += qm__facts_have(text, QM_FEATURE_VHOST);
     if (n >= nodes->len)
         return true;
     *ret_why = g_strdup_printf("%u of %u nodes do not say that they could "
@@ -83,7 +82,7 @@ qm__engine_target_knows(qm_engine *e, const qm_node *target, GError **error)
         return true;
     }
     text = g_hash_table_lookup(told, target->name);
-    if (text != NULL && strstr(text, KNOWS) != NULL)
+    if (qm__facts_have(text, QM_FEATURE_VHOST))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
                 "the guest was started with disk_protocol=vhost-user, and %s "

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/cause.h"
 #include "base/crash.h"
 #include "engine-sources.h"
 #include "engine-turn.h"
@@ -93,11 +94,11 @@ resume_here(qm_engine *e, GError **error)
     return qm__engine_pause_again(e, error);
 }
 
-/* For the record: "restore on n2: …".  "quickmig status" knows it by that. */
+/* For the record: "restore on n2: …". */
 static char *
-failure(const qm_engine *e, const char *what, const GError *why)
+failure(const qm_engine *e, qm_cause cause, const GError *why)
 {
-    return g_strdup_printf("%s on %s: %s", what,
+    return g_strdup_printf("%s%s: %s", qm__cause_text(cause),
                            qm__cluster_self(e->cluster)->name,
                            qm__engine_reason(why));
 }
@@ -110,7 +111,7 @@ static bool
 restore_failed(qm_engine *e, uint64_t image_id, qm_fault fault, GError *why,
                GError **error)
 {
-    g_autofree char *cause = failure(e, "restore", why);
+    g_autofree char *cause = failure(e, QM_CAUSE_RESTORE_FAILED, why);
     qm_figures figures = {.cause = cause,
                           .image_id = image_id,
                           .uncounted = fault == QM_FAULT_HOST};
@@ -152,7 +153,7 @@ restore_failed(qm_engine *e, uint64_t image_id, qm_fault fault, GError *why,
 static bool
 boot_failed(qm_engine *e, GError *why, GError **error)
 {
-    g_autofree char *cause = failure(e, "boot", why);
+    g_autofree char *cause = failure(e, QM_CAUSE_BOOT_FAILED, why);
     qm_figures figures = {.cause = cause};
     g_autoptr(GError) also = NULL;
     qm_decision d;

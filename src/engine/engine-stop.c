@@ -9,6 +9,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/cause.h"
 #include "base/crash.h"
 #include "engine-shutdown.h"
 #include "engine-sources.h"
@@ -69,7 +70,7 @@ force_off(qm_engine *e, qm_kill_reason reason, GError **error)
     if (e->params.stop_action == QM_STOP_POWEROFF)
         reason = QM_KILL_REQUESTED;
     return qm__engine_destroy(e, qm__engine_uuid(e), reason, e->t.end, error) &&
-           power_off(e, "powered off", error);
+           power_off(e, qm__cause_text(QM_CAUSE_POWERED_OFF), error);
 }
 
 /* The last attempt.  A guest that has failed does not hold up a failover. */

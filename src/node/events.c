@@ -34,6 +34,7 @@
 #include "base/timeouts.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/change.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
 #include "guest/vm-room.h"
@@ -177,7 +178,7 @@ follow_migration(const qm_local *note)
     if (!qm__cluster_open(deadline, &cluster, &why) ||
         !qm__cluster_publish_released(cluster, note->uuid, note->generation,
                                       deadline, &why) ||
-        !qm__placement_reprobe(note->resource, deadline, &why))
+        !qm__resource_reprobe(note->resource, deadline, &why))
         qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
                     why->message, note->resource);
 }

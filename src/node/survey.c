@@ -122,7 +122,7 @@ examine(const survey *s, guint i, char **ret_why)
                       .storage_problem = vm->problem};
     bool certain;
 
-    *ret_why = qm__ineligible(&c, &certain);
+    *ret_why = qm__ineligible(&c, &certain, NULL);
     if (*ret_why == NULL)
         return QM_FINDING_NOTHING;
     g_strdelimit(qm__one_line(*ret_why), "\t\"", ' ');
@@ -363,9 +363,7 @@ qm__survey_main(void)
     ok = look(&s, &error);
     if (ok) {
         s.view->facts->quickmig = g_strdup(PACKAGE_VERSION);
-        s.view->facts->yields = 1; /* see reconsider() */
-        s.view->facts->vhost = 1;
-        s.view->facts->reserves = 1;
+        s.view->facts->features = QM_FEATURES;
         s.view->facts->storage_us = survey_latency(s.vms, s.dir);
         s.view->facts->storage_mbs = survey_rate(s.vms, s.dir);
         survey_network(s.dir, s.view->facts);

@@ -34,6 +34,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/cause.h"
 #include "internal.h"
 #include "placement.h"
 #include "base/timeouts.h"
@@ -159,10 +160,10 @@ explain(const qm_record *record, const qm_seen *seen, qm_gone gone)
     if (seen->fencing)
         return g_strdup_printf("fencing of %s is under way", name);
     if (seen->member)
-        return g_strdup_printf("%s " QM_STILL_RUNS
-                               ": it is in the cluster, and was neither fenced "
-                               "nor rebooted since %s",
-                               name, since);
+        return g_strdup_printf(
+            "%s %s: it is in the cluster, and was neither fenced "
+            "nor rebooted since %s",
+            name, qm__cause_text(QM_CAUSE_OWNER_ALIVE), since);
     return g_strdup_printf("%s is lost, but was not fenced since %s: "
                            "stonith_admin --fence %s, or if it is surely off, "
                            "--confirm %s",

@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/cause.h"
 #include "internal.h"
 #include "placement.h"
 #include "base/node-state.h"
@@ -290,7 +291,7 @@ was_refused(xmlNode *state, const char *resource,
                                    : NULL;
 
         if (why != NULL && qm__walk_has(op, "operation", "start") &&
-            strstr(why, QM_STILL_RUNS) != NULL)
+            qm__cause_of_exit(why) == QM_CAUSE_OWNER_ALIVE)
             return true;
     }
     return false;
@@ -321,16 +322,6 @@ qm__placement_forgive(const char *resource, int64_t deadline, GError **error)
             return false;
     }
     return true;
-}
-
-bool
-qm__placement_reprobe(const char *resource, int64_t deadline, GError **error)
-{
-    /* --force: this one alone, not the group that it is in. */
-    const char *argv[] = {"crm_resource", "--refresh", "--resource",
-                          resource,       "--force",   NULL};
-
-    return crm_resource(argv, "have the nodes look for it", deadline, error);
 }
 
 /* --- where things are ---------------------------------------------------- */

@@ -55,14 +55,6 @@ bool qm__placement_parse_arrivals(const char *xml, const char *resource,
                                   const char *self, GStrv *ret_nodes,
                                   GError **error);
 
-/* In the reason for which a start was refused: a member of the cluster owns the
- * VM. */
-#define QM_STILL_RUNS "may still run it"
-
-/* Has every node probe @resource again, which also forgets its failures. */
-bool
-qm__placement_reprobe(const char *resource, int64_t deadline, GError **error);
-
 /* A VM that is moved in a direction that it has taken before, and whose move
  * Pacemaker interrupts, counts as stopped (2.1 and 3.0: the last time's
  * migrate_from passes for this one's), and is started where it does not run.

@@ -237,44 +237,50 @@ without_hooks(const qm_candidate *c)
 static const struct {
     char *(*find)(const qm_candidate *c);
     bool (*is_certain)(const qm_candidate *c);
+    bool network; /* a bridge, network or network device is missing */
 } checks[] = {
-    {check_storage, always},
-    {check_type, always},
-    {check_machine, always},
-    {check_cpu, as_libvirt_checks},
-    {check_bridges, without_hooks},
-    {check_devices, without_hooks},
-    {check_networks, without_hooks},
-    {check_pages, without_hooks},
-    {check_vendor, never},
-    {check_running_machine, never},
-    {check_nodes, never},
-    {check_cpus, never},
-    {check_free_pages, never}, /* last: they change most */
-    {check_memory, never},
+    {check_storage, always, false},
+    {check_type, always, false},
+    {check_machine, always, false},
+    {check_cpu, as_libvirt_checks, false},
+    {check_bridges, without_hooks, true},
+    {check_devices, without_hooks, true},
+    {check_networks, without_hooks, true},
+    {check_pages, without_hooks, false},
+    {check_vendor, never, false},
+    {check_running_machine, never, false},
+    {check_nodes, never, false},
+    {check_cpus, never, false},
+    {check_free_pages, never, false}, /* last: they change most */
+    {check_memory, never, false},
 };
 
 /* The first that is as certain as that. */
 static char *
-find(const qm_candidate *c, bool certain)
+find(const qm_candidate *c, bool certain, bool *ret_network)
 {
-    char *why = NULL;
+    for (size_t i = 0; i < G_N_ELEMENTS(checks); i++) {
+        char *why =
+            checks[i].is_certain(c) == certain ? checks[i].find(c) : NULL;
 
-    for (size_t i = 0; i < G_N_ELEMENTS(checks) && why == NULL; i++)
-        if (checks[i].is_certain(c) == certain)
-            why = checks[i].find(c);
-    return why;
+        if (why != NULL) {
+            *ret_network = checks[i].network;
+            return why;
+        }
+    }
+    return NULL;
 }
 
 char *
-qm__ineligible(const qm_candidate *c, bool *ret_certain)
+qm__ineligible(const qm_candidate *c, bool *ret_certain, bool *ret_network)
 {
-    char *why;
+    bool network = false;
+    char *why = c->here ? NULL : find(c, true, &network); /* here: so it can */
 
-    *ret_certain = false;
-    if (c->here) /* so it can */
-        return NULL;
-    why = find(c, true);
     *ret_certain = why != NULL;
-    return why != NULL ? why : find(c, false);
+    if (why == NULL && !c->here)
+        why = find(c, false, &network);
+    if (ret_network != NULL)
+        *ret_network = network;
+    return why;
 }

@@ -43,7 +43,9 @@ typedef struct {
 } qm_candidate;
 
 /* Why not, in one line; NULL: it can.  What is not known does not count.
- * @ret_certain: a start would fail. */
-char *qm__ineligible(const qm_candidate *c, bool *ret_certain);
+ * @ret_certain: a start would fail.  @ret_network (may be NULL): the host
+ * lacks a bridge, network or network device. */
+char *
+qm__ineligible(const qm_candidate *c, bool *ret_certain, bool *ret_network);
 
 #endif

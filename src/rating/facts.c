@@ -39,9 +39,16 @@ static const field fields[] = {
     FIELD(net_mbs, 10000000),
     FIELD(libvirt, UINT64_C(1) << 40),
     FIELD(qemu, UINT64_C(1) << 40),
-    FIELD(yields, 1),
-    FIELD(vhost, 1),
-    FIELD(reserves, 1),
+};
+
+/* Each is a member of its own, 0 or 1, as earlier releases expect. */
+static const struct {
+    const char *name;
+    qm_feature bit;
+} features[] = {
+    {"yields", QM_FEATURE_YIELDS},
+    {"vhost", QM_FEATURE_VHOST},
+    {"reserves", QM_FEATURE_RESERVES},
 };
 
 static uint64_t
@@ -89,6 +96,10 @@ qm__facts_to_json(const qm_node_facts *facts)
         json_builder_set_member_name(b, fields[i].name);
         json_builder_add_int_value(b, (gint64) get(facts, &fields[i]));
     }
+    for (size_t i = 0; i < G_N_ELEMENTS(features); i++) {
+        json_builder_set_member_name(b, features[i].name);
+        json_builder_add_int_value(b, (facts->features & features[i].bit) != 0);
+    }
     json_builder_end_object(b);
     root = json_builder_get_root(b);
     return json_to_string(root, FALSE);
@@ -130,8 +141,21 @@ qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error)
         if (value > 0 && (uint64_t) value <= fields[i].max)
             set(facts, &fields[i], (uint64_t) value);
     }
+    for (size_t i = 0; i < G_N_ELEMENTS(features); i++)
+        if (json_object_get_int_member_with_default(object, features[i].name,
+                                                    0) == 1)
+            facts->features |= features[i].bit;
     *ret = facts;
     return true;
+}
+
+bool
+qm__facts_have(const char *text, qm_feature feature)
+{
+    g_autoptr(qm_node_facts) facts = NULL;
+
+    return text != NULL && qm__facts_from_json(text, &facts, NULL) &&
+           (facts->features & feature) != 0;
 }
 
 void
@@ -153,7 +177,7 @@ is_other_host(const qm_node_facts *a, const qm_node_facts *b)
            g_strcmp0(a->cpu_model, b->cpu_model) != 0 || a->cpus != b->cpus ||
            a->memory != b->memory || a->libvirt != b->libvirt ||
            a->qemu != b->qemu || a->link_mbs != b->link_mbs ||
-           a->yields != b->yields || a->reserves != b->reserves;
+           a->features != b->features;
 }
 
 /* Does it say how fast the storage is, for the first time? */

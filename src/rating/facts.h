@@ -11,6 +11,14 @@
 #include <glib.h>
 #include <quickmig/error.h>
 
+/* What a node's release can do.  Earlier releases publish fewer of them. */
+typedef enum {
+    QM_FEATURE_YIELDS = 1 << 0,   /* lifts its ban if no other node is left */
+    QM_FEATURE_VHOST = 1 << 1,    /* resumes guests with vhost-user disks */
+    QM_FEATURE_RESERVES = 1 << 2, /* supports reserve_disks */
+} qm_feature;
+#define QM_FEATURES (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES)
+
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */
     char *cpu_vendor, *cpu_model; /* NULL: libvirt does not know */
@@ -22,10 +30,7 @@ typedef struct {
     uint32_t link_mbs, net_mbs; /* MB/s: what the links can, and carry; 0:
                                    unknown */
     uint64_t libvirt, qemu;     /* versions, as libvirt counts them */
-    unsigned yields; /* 1: its "no" ends when no other node is left (verdict.h);
-                        0: it is of a version whose "no" does not */
-    unsigned vhost;  /* 1: it can continue guests whose own queues are served */
-    unsigned reserves; /* 1: it knows reserve_disks; 0: an earlier version */
+    unsigned features;          /* qm_feature */
 } qm_node_facts;
 
 /* One line of JSON; the caller frees. */
@@ -33,6 +38,8 @@ char *qm__facts_to_json(const qm_node_facts *facts);
 /* CORRUPT: not such a text.  Fields that it does not know are left out, and
  * what is missing is 0. */
 bool qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error);
+/* Do the published facts @text (may be NULL or unreadable) list @feature? */
+bool qm__facts_have(const char *text, qm_feature feature);
 void qm__facts_free(qm_node_facts *facts);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_node_facts, qm__facts_free)
 

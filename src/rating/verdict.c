@@ -22,11 +22,8 @@ is(const char *said, const char *value)
 static bool
 yields(const qm_told *told, const char *node)
 {
-    const char *text = qm__told_get(told, node, QM_TOLD_FACTS, NULL);
-    g_autoptr(qm_node_facts) facts = NULL;
-
-    return text != NULL && qm__facts_from_json(text, &facts, NULL) &&
-           facts->yields != 0;
+    return qm__facts_have(qm__told_get(told, node, QM_TOLD_FACTS, NULL),
+                          QM_FEATURE_YIELDS);
 }
 
 /* May @self leave the VM to that node? */

@@ -307,12 +307,10 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
         !send_fit_look(m->here, mine, false, qm__deadline_in(LOOK), &fit,
                        error))
         return false;
-    ok = fit.obstacle == NULL ||
-         cli_refuse(error, "%s cannot run here: %s%s", m->name, fit.obstacle,
-                    strstr(fit.obstacle, "network") != NULL ||
-                            strstr(fit.obstacle, "bridge") != NULL
-                        ? " (--network OLD=NEW takes another one)"
-                        : "");
+    ok =
+        fit.obstacle == NULL ||
+        cli_refuse(error, "%s cannot run here: %s%s", m->name, fit.obstacle,
+                   fit.network ? " (--network OLD=NEW takes another one)" : "");
     if (ok)
         *ret_xml = g_steal_pointer(&mine);
     g_free(m->doubt);

@@ -481,13 +481,11 @@ end_look(send_job *job, send_looking *looking, bool ok, GError **error)
         send_fit_clear(&fit);
         return false;
     }
-    ok = fit.obstacle == NULL ||
-         cli_refuse(error, "%s cannot run on %s: %s%s", job->note->name,
-                    job->there->name, fit.obstacle,
-                    strstr(fit.obstacle, "network") != NULL ||
-                            strstr(fit.obstacle, "bridge") != NULL
-                        ? " (--network OLD=NEW takes another one)"
-                        : "");
+    ok =
+        fit.obstacle == NULL ||
+        cli_refuse(error, "%s cannot run on %s: %s%s", job->note->name,
+                   job->there->name, fit.obstacle,
+                   fit.network ? " (--network OLD=NEW takes another one)" : "");
     if (ok && fit.doubt != NULL)
         remark(job, "%s", fit.doubt);
     job->rating = fit.rating;

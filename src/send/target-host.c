@@ -103,7 +103,7 @@ send_fit_look(const send_host *host, const char *xml, bool running,
     c.host = &view->host;
     c.facts = view->facts;
     c.cpu = view->cpu_problems->pdata[0];
-    ret->doubt = qm__ineligible(&c, &certain);
+    ret->doubt = qm__ineligible(&c, &certain, &ret->network);
     /* A guest that goes on needs the very CPU that it has got. */
     if (certain || (running && c.cpu != NULL))
         ret->obstacle = g_steal_pointer(&ret->doubt);

@@ -13,6 +13,7 @@
 typedef struct {
     char *obstacle; /* NULL: none */
     char *doubt;    /* what may speak against it; NULL: nothing */
+    bool network;   /* either is about a missing bridge or network */
     qm_rating rating;
 } send_fit;
 

@@ -62,7 +62,8 @@ static void
 expect(const scene *s, surety sure, const char *part)
 {
     bool certain;
-    g_autofree char *why = qm__ineligible(&s->c, &certain);
+    bool network;
+    g_autofree char *why = qm__ineligible(&s->c, &certain, &network);
 
     if (sure == FINE && why != NULL)
         fail_msg("\"%s\", but it can run", why);
@@ -70,6 +71,8 @@ expect(const scene *s, surety sure, const char *part)
         fail_msg("\"%s\" does not say \"%s\"", why, part);
     if (certain != (sure == CERTAIN))
         fail_msg("\"%s\" is %s", why, certain ? "certain" : "a doubt");
+    assert_int_equal(network, why != NULL && (strstr(why, "network") != NULL ||
+                                              strstr(why, "bridge") != NULL));
 }
 
 static void

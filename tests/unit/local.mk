@@ -675,3 +675,7 @@ tests_unit_send_destroy_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/send_header_test
 TESTS += tests/unit/send_header_test
 tests_unit_send_header_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/cause_test
+TESTS += tests/unit/cause_test
+tests_unit_cause_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The only place that interprets stored English.
+ */
+#include "config.h"
+#include <stdbool.h>
+#include <string.h>
+#include "cause.h"
+
+static const struct {
+    const char *text;
+    bool exit_reason; /* anywhere in one; else at the start of a record's cause
+                       */
+} causes[] = {
+    [QM_CAUSE_POWERED_OFF] = {"powered off", false},
+    [QM_CAUSE_RESTORE_FAILED] = {"restore on ", false},
+    [QM_CAUSE_BOOT_FAILED] = {"boot on ", false},
+    [QM_CAUSE_OWNER_ALIVE] = {"may still run it", true},
+};
+
+const char *
+qm__cause_text(qm_cause cause)
+{
+    return causes[cause].text;
+}
+
+qm_cause
+qm__cause_of_record(const char *text)
+{
+    for (size_t i = QM_CAUSE_OTHER + 1; i < G_N_ELEMENTS(causes); i++)
+        if (!causes[i].exit_reason && g_str_has_prefix(text, causes[i].text))
+            return (qm_cause) i;
+    return QM_CAUSE_OTHER;
+}
+
+qm_cause
+qm__cause_of_exit(const char *reason)
+{
+    for (size_t i = QM_CAUSE_OTHER + 1; i < G_N_ELEMENTS(causes); i++)
+        if (causes[i].exit_reason && strstr(reason, causes[i].text) != NULL)
+            return (qm_cause) i;
+    return QM_CAUSE_OTHER;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_BASE_CAUSE_H
+#define QM_BASE_CAUSE_H
+
+/*
+ * Codes for the causes that code has to recognize.  Records, history entries
+ * and Pacemaker's exit reasons store only text, which nodes of other releases
+ * write and read.  So these texts are a format: never change them.
+ */
+#include <glib.h>
+
+typedef enum {
+    QM_CAUSE_OTHER,
+    QM_CAUSE_POWERED_OFF,    /* a stop powered the guest off */
+    QM_CAUSE_RESTORE_FAILED, /* a start could not restore the memory */
+    QM_CAUSE_BOOT_FAILED,    /* a start could not boot the guest */
+    QM_CAUSE_OWNER_ALIVE,    /* a start was refused: a member owns the VM */
+} qm_cause;
+
+/* The words by which @cause is recognized; not for QM_CAUSE_OTHER. */
+const char *qm__cause_text(qm_cause cause);
+/* The cause in a record or history entry. */
+qm_cause qm__cause_of_record(const char *text);
+/* The cause in the exit reason of a Pacemaker action. */
+qm_cause qm__cause_of_exit(const char *reason);
+
+#endif
