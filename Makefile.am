@@ -68,6 +68,8 @@ include src/rating/local.mk
 include src/engine/local.mk
 include src/gate/local.mk
 include src/cli/local.mk
+include src/ops/local.mk
+include src/terminal/local.mk
 include src/doctor/local.mk
 include src/send/local.mk
 include src/node/local.mk

@@ -35,6 +35,8 @@ src_libqmcore_la_SOURCES += \
 	src/base/timeouts.h \
 	src/base/topology.c \
 	src/base/topology.h \
+	src/base/units.c \
+	src/base/units.h \
 	src/base/urgent.c \
 	src/base/urgent.h \
 	src/base/url.c \

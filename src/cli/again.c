@@ -10,20 +10,20 @@
 #include <sys/stat.h>
 #include "again.h"
 #include "base/timeouts.h"
-#include "cli.h"
 #include "domain/sources.h"
 
 #define CLOCK_SKEW (5 * QM_S) /* of a file server */
 
 bool
-cli_again_read(const cli_options *o, const qm_url *url, const char *name,
+cli_again_read(const qm_op_context *ctx, const qm_url *url, const char *name,
                const GError *missing, char **ret_xml, GError **error)
 {
-    g_autoptr(cli_target) target = cli_target_new(NULL, url->text, o->connect);
+    g_autoptr(cli_target) target =
+        cli_target_new(NULL, url->text, ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (cli_open(o, target, 0, &vault, &why) &&
+    if (cli_open(ctx, target, 0, &vault, &why) &&
         strcmp(qm_vault_get_info(vault)->name, name) == 0)
         return qm_vault_read_xml(vault, ret_xml, error);
     if (why != NULL && !g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED))
@@ -63,20 +63,20 @@ touched(const qm_source *s, const cli_disk_check *check, int64_t saved_us)
 }
 
 bool
-cli_again_fits(const cli_options *o, const qm_record *record, const char *xml,
-               const GPtrArray *checks, GError **error)
+cli_again_fits(const qm_record *record, const char *xml,
+               const GPtrArray *checks, bool force, GError **error)
 {
     g_autoptr(GPtrArray) sources = NULL;
 
     if (!qm__sources_read(xml, &sources, error))
         return false;
-    for (guint i = 0; i < sources->len && !o->force; i++) {
+    for (guint i = 0; i < sources->len && !force; i++) {
         const qm_source *s = sources->pdata[i];
         const char *why =
             touched(s, check_of(checks, s->target), record->time_us);
 
         if (why != NULL)
-            return cli_refuse(
+            return qm__refuse(
                 error,
                 "the vault has its saved memory, but disk %s may have been "
                 "written to since (%s).  If nobody has started the VM "

@@ -8,16 +8,18 @@
  * any more, but its vault has its XML, and the memory that the last stop saved.
  */
 #include "check.h"
+#include "ops/op.h"
 #include "reach.h"
 
 /* The XML of VM @name, out of the vault at @url.  Free with qm__secret_free().
  * @missing: what libvirt has said; the error where the vault is of no help. */
-bool cli_again_read(const cli_options *o, const qm_url *url, const char *name,
-                    const GError *missing, char **ret_xml, GError **error);
+bool
+cli_again_read(const qm_op_context *ctx, const qm_url *url, const char *name,
+               const GError *missing, char **ret_xml, GError **error);
 
 /* Does its saved memory still fit?  REFUSED where a disk may have been written
  * to since, unless --force.  @checks: of cli_check_disks(). */
-bool cli_again_fits(const cli_options *o, const qm_record *record,
-                    const char *xml, const GPtrArray *checks, GError **error);
+bool cli_again_fits(const qm_record *record, const char *xml,
+                    const GPtrArray *checks, bool force, GError **error);
 
 #endif

@@ -6,14 +6,11 @@
  */
 #include "config.h"
 #include <poll.h>
-#include <stdlib.h>
 #include <string.h>
 #include "arrival.h"
 #include "base/timeouts.h"
-#include "cli.h"
 #include "cluster-calls.h"
 #include "pacemaker/placement.h"
-#include "output.h"
 #include "pacemaker/preview.h"
 
 #define CALL    (20 * QM_S)
@@ -21,13 +18,13 @@
 #define LOOK_MS 700
 
 bool
-cli_arrival_confirm(const cli_options *o, const cli_target *target,
+cli_arrival_confirm(const qm_op_context *ctx, const cli_target *target,
                     const char *node, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
     qm_record r;
 
-    if (!cli_open(o, target, 0, &vault, error) ||
+    if (!cli_open(ctx, target, 0, &vault, error) ||
         !qm_vault_read_record(vault, &r, error))
         return false;
     if (r.state == QM_STATE_RUNNING && strcmp(r.owner.name, node) == 0)
@@ -41,8 +38,8 @@ cli_arrival_confirm(const cli_options *o, const cli_target *target,
 }
 
 static bool
-judge(const cli_options *o, const cli_target *target, const qm_placement *at,
-      cli_arrival *ret, GError **error)
+judge(const qm_op_context *ctx, const cli_target *target,
+      const qm_placement *at, cli_arrival *ret, GError **error)
 {
     guint n = at->nodes != NULL ? g_strv_length(at->nodes) : 0;
 
@@ -56,13 +53,13 @@ judge(const cli_options *o, const cli_target *target, const qm_placement *at,
     if (at->pending != NULL || at->failed)
         return true;
     ret->nowhere = n == 0;
-    if (n == 1 && cli_arrival_confirm(o, target, at->nodes[0], NULL))
+    if (n == 1 && cli_arrival_confirm(ctx, target, at->nodes[0], NULL))
         ret->node = g_strdup(at->nodes[0]);
     return true;
 }
 
 bool
-cli_arrival_look(const cli_options *o, const cli_target *target,
+cli_arrival_look(const qm_op_context *ctx, const cli_target *target,
                  cli_arrival *ret, GError **error)
 {
     qm_placement at = {0};
@@ -72,7 +69,7 @@ cli_arrival_look(const cli_options *o, const cli_target *target,
     memset(ret, 0, sizeof *ret);
     if (!cli_placement_look(target->resource, "", &at, &place, error))
         return false;
-    ok = judge(o, target, &at, ret, error);
+    ok = judge(ctx, target, &at, ret, error);
     qm__placement_clear_look(&at);
     return ok;
 }
@@ -84,8 +81,8 @@ cli_arrival_clear(cli_arrival *arrival)
     arrival->nowhere = false;
 }
 
-static bool
-would_leave(const char *resource, const char *node)
+bool
+qm__arrival_would_leave(const char *resource, const char *node)
 {
     qm_preview next = {0};
     bool leaves;
@@ -100,16 +97,4 @@ would_leave(const char *resource, const char *node)
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
     return false;
-}
-
-bool
-cli_arrival_is_held(const cli_target *target, const char *vm, const char *node)
-{
-    bool held = would_leave(target->resource, node);
-
-    if (held && getenv(CLI_DRAINS) == NULL)
-        cli_warn("%s is kept on %s, which it would leave again by its other "
-                 "constraints, until: crm_resource --clear --resource %s",
-                 vm, node, target->resource);
-    return held;
 }

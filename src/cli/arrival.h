@@ -7,6 +7,7 @@
  * Where a VM has come to rest: only what Pacemaker and the vault both say
  * counts.
  */
+#include "ops/op.h"
 #include "reach.h"
 
 typedef struct {
@@ -15,18 +16,16 @@ typedef struct {
 } cli_arrival;
 
 /* One look.  REFUSED: Pacemaker has given it up (blocked). */
-bool cli_arrival_look(const cli_options *o, const cli_target *target,
+bool cli_arrival_look(const qm_op_context *ctx, const cli_target *target,
                       cli_arrival *ret, GError **error);
 void cli_arrival_clear(cli_arrival *arrival);
 
 /* Does the vault say that the VM runs on @node?  REFUSED: what it says. */
-bool cli_arrival_confirm(const cli_options *o, const cli_target *target,
+bool cli_arrival_confirm(const qm_op_context *ctx, const cli_target *target,
                          const char *node, GError **error);
 
-/* Would it leave @node, where it was moved to, as soon as the move's constraint
- * is gone, for the home that others give it?  Says so, but not to a drain.  Not
- * known: no. */
-bool
-cli_arrival_is_held(const cli_target *target, const char *vm, const char *node);
+/* Would other constraints move it off @node once the move's constraint is
+ * removed?  False if unknown. */
+bool qm__arrival_would_leave(const char *resource, const char *node);
 
 #endif

@@ -6,7 +6,6 @@
 #include "attached-disks.h"
 #include "base/node-state.h"
 #include "base/timeouts.h"
-#include "cli.h"
 #include "pacemaker/cib-read.h"
 #include "protect.h"
 #include "rating/facts.h"
@@ -126,12 +125,11 @@ cli_attached_daemon(const qm_vm_config *plan, GError **error)
 }
 
 static bool
-bring_daemon(const cli_options *o, qm_vm_config *plan, GError **error)
+bring_daemon(const qm_op_context *ctx, qm_vm_config *plan, GError **error)
 {
     g_autofree char *xml = cli_attached_daemon(plan, error);
 
-    if (!o->json)
-        g_printerr("Asking the nodes whether they can reserve its disks\n");
+    qm__op_progress(ctx, "Asking the nodes whether they can reserve its disks");
     if (xml == NULL || !qm__cib_apply(xml, error))
         return false;
     plan->daemon = false;
@@ -140,22 +138,22 @@ bring_daemon(const cli_options *o, qm_vm_config *plan, GError **error)
 }
 
 bool
-cli_attached_plan(const cli_options *o, const qm_domxml *dom,
+cli_attached_plan(const qm_op_context *ctx, const qm_domxml *dom, bool dry_run,
                   qm_vm_config *plan, GError **error)
 {
     unsigned luns = plan->reserve ? 0 : cli_attached_count(dom);
-    bool brings = luns > 0 && plan->daemon && !o->dry_run;
+    bool brings = luns > 0 && plan->daemon && !dry_run;
     int64_t deadline = qm__deadline_in(TOLD);
     g_autofree char *warning = NULL;
 
-    if (brings && !bring_daemon(o, plan, error))
+    if (brings && !bring_daemon(ctx, plan, error))
         return false;
     while (brings && !plan->reserve && !qm__passed(deadline)) {
         g_autoptr(xmlDoc) doc = NULL;
         xmlNode *root;
 
         (void) poll(NULL, 0, LOOK_MS);
-        if (!qm__cib_load(cli_deadline(o), &doc, &root, error))
+        if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
             return false;
         plan->reserve = cli_attached_reservable(root, dom);
         brings = more_will_tell(root);
@@ -163,7 +161,7 @@ cli_attached_plan(const cli_options *o, const qm_domxml *dom,
     if (luns == 0 || plan->reserve)
         return true;
     warning = cli_attached_warning(luns);
-    cli_warn("%s", warning);
+    qm__op_warn(ctx, "%s", warning);
     return true;
 }
 

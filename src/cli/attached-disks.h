@@ -10,6 +10,7 @@
 #include "domain/domxml.h"
 #include "base/url.h"
 #include "hardware.h"
+#include "ops/op.h"
 #include "protection.h"
 
 /* A whole LUN is no obstacle: it is reserved for the node that runs the VM. */
@@ -22,8 +23,8 @@ bool cli_attached_reservable(xmlNode *cib, const qm_domxml *dom);
 char *cli_attached_warning(unsigned luns);
 /* Shall the new resource reserve them?  Where the cluster has no quickmigd yet,
  * this makes its clone, and waits for what the nodes say. */
-bool cli_attached_plan(const cli_options *o, const qm_domxml *dom,
-                       qm_vm_config *plan, GError **error);
+bool cli_attached_plan(const qm_op_context *ctx, const qm_domxml *dom,
+                       bool dry_run, qm_vm_config *plan, GError **error);
 /* For that: <configuration> with the clone alone. */
 char *cli_attached_daemon(const qm_vm_config *plan, GError **error);
 /* INVALID: the vault would lie on one of them. */

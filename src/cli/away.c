@@ -3,7 +3,6 @@
 #include "config.h"
 #include <string.h>
 #include "away.h"
-#include "cli.h"
 #include "pacemaker/placement.h"
 #include "base/timeouts.h"
 #include "guest/state-file.h"
@@ -60,7 +59,7 @@ cli_away_read(const qm_carrier *missing, const char *resource,
 /* Many vaults are looked at together, and each asks for all of the cluster's
  * configuration.  What is mounted is looked up every time. */
 static GPtrArray *
-carriers_now(const cli_options *o)
+carriers_now(const qm_op_context *ctx)
 {
     static GMutex lock;
     static GPtrArray *known; /* NULL: the cluster did not answer */
@@ -70,7 +69,7 @@ carriers_now(const cli_options *o)
     g_mutex_lock(&lock);
     if (until == 0 || qm__passed(until)) {
         g_clear_pointer(&known, g_ptr_array_unref);
-        known = cli_carriers(o);
+        known = cli_carriers(ctx);
         until = qm__deadline_in(FRESH);
     }
     carriers = known != NULL ? g_ptr_array_ref(known) : NULL;
@@ -79,7 +78,7 @@ carriers_now(const cli_options *o)
 }
 
 cli_away *
-cli_away_find(const cli_options *o, const char *resource, const char *vault)
+cli_away_find(const qm_op_context *ctx, const char *resource, const char *vault)
 {
     g_autoptr(GPtrArray) carriers = NULL;
     g_autofree char *monitor = NULL;
@@ -87,12 +86,12 @@ cli_away_find(const cli_options *o, const char *resource, const char *vault)
 
     if (vault == NULL || vault[0] != '/' || qm__state_is_shared(vault))
         return NULL;
-    carriers = carriers_now(o);
+    carriers = carriers_now(ctx);
     missing = carriers != NULL ? qm__carrier_missing(carriers, vault) : NULL;
     if (missing == NULL)
         return NULL;
     /* Else it is not known where it is, only that it is not here. */
-    (void) qm__placement_query(cli_deadline(o), &monitor, NULL);
+    (void) qm__placement_query(qm__op_deadline(ctx), &monitor, NULL);
     return cli_away_read(missing, resource, monitor);
 }
 
@@ -100,42 +99,43 @@ static bool
 refuse(const cli_away *away, const char *vault, GError **error)
 {
     if (away->node != NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s is in the file system %s, which %s has now "
                           "(resource %s): run this there",
                           vault, away->mount, away->node, away->carrier);
-    return cli_refuse(error,
+    return qm__refuse(error,
                       "%s is in the file system %s, which is not mounted here: "
                       "resource %s has to be started first",
                       vault, away->mount, away->carrier);
 }
 
 bool
-cli_away_check(const cli_options *o, const char *vault, GError **error)
+cli_away_check(const qm_op_context *ctx, const char *vault, GError **error)
 {
-    g_autoptr(cli_away) away = cli_away_find(o, NULL, vault);
+    g_autoptr(cli_away) away = cli_away_find(ctx, NULL, vault);
 
     return away == NULL || refuse(away, vault, error);
 }
 
 GPtrArray *
-cli_carriers(const cli_options *o)
+cli_carriers(const qm_op_context *ctx)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    return qm__cib_load(cli_deadline(o), &doc, &cib, NULL) ? qm__carriers(cib)
-                                                           : NULL;
+    return qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL)
+               ? qm__carriers(cib)
+               : NULL;
 }
 
 bool
-cli_carriers_of(const cli_options *o, const char *resource, GPtrArray **ret,
+cli_carriers_of(const qm_op_context *ctx, const char *resource, GPtrArray **ret,
                 GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib;
 
-    if (!qm__cib_load(cli_deadline(o), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
         return false;
     *ret = qm__carriers_of(cib, resource);
     return true;

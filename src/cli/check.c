@@ -7,24 +7,21 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 #include "attached-disks.h"
+#include "base/units.h"
 #include "base/url.h"
 #include "check.h"
-#include "cli.h"
 #include "domain/domxml-text.h"
 #include "image/room.h"
 #include "storage/lun.h"
-#include "output.h"
 #include "reach.h"
 #include "storage/reservation.h"
 #include "guest/vm.h"
 
 #define XML_MAX  (512 * 1024)
-#define FILE_MAX (4 * XML_MAX)     /* in the widest encoding */
 #define MIN_DISK UINT64_C(1048576) /* bytes */
 
 const char *
@@ -35,40 +32,15 @@ cli_disk_result_name(cli_disk_result result)
     return names[result];
 }
 
-static bool
-read_stdin(char **ret, gsize *ret_length, GError **error)
-{
-    g_autoptr(GString) text = g_string_new(NULL);
-    char buf[4096];
-    size_t n;
-
-    while ((n = fread(buf, 1, sizeof buf, stdin)) > 0) {
-        g_string_append_len(text, buf, (gssize) n);
-        if (text->len > FILE_MAX)
-            break;
-    }
-    if (ferror(stdin)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the domain XML from standard input");
-        return false;
-    }
-    *ret_length = text->len;
-    *ret = g_string_free(g_steal_pointer(&text), FALSE);
-    return true;
-}
-
 bool
-cli_load_xml(const char *file, char **ret_xml, qm_domxml **ret_dom,
-             GError **error)
+qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
+                    GError **error)
 {
-    g_autofree char *data = NULL, *xml = NULL;
+    g_autofree char *data = NULL;
     g_autoptr(GError) e = NULL;
     gsize length;
 
-    if (strcmp(file, "-") == 0) {
-        if (!read_stdin(&data, &length, error))
-            return false;
-    } else if (!g_file_get_contents(file, &data, &length, &e)) {
+    if (!g_file_get_contents(file, &data, &length, &e)) {
         g_set_error(error, QM_ERROR,
                     g_error_matches(e, G_FILE_ERROR, G_FILE_ERROR_NOENT)
                         ? QM_ERROR_NOT_FOUND
@@ -76,7 +48,16 @@ cli_load_xml(const char *file, char **ret_xml, qm_domxml **ret_dom,
                     "cannot read the domain XML: %s", e->message);
         return false;
     }
-    if (length > FILE_MAX) {
+    return qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);
+}
+
+bool
+qm__domain_xml_decode(const char *file, const char *data, gsize length,
+                      char **ret_xml, qm_domxml **ret_dom, GError **error)
+{
+    g_autofree char *xml = NULL;
+
+    if (length > QM_XML_FILE_MAX) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
                     "%s: larger than %d KiB: that is no domain XML", file,
                     XML_MAX / 1024);
@@ -92,17 +73,17 @@ cli_load_xml(const char *file, char **ret_xml, qm_domxml **ret_dom,
 }
 
 static bool
-open_lun(const cli_options *o, const qm_url *url, bool own, qm_lun **ret,
+open_lun(const qm_op_context *ctx, const qm_url *url, bool own, qm_lun **ret,
          GError **error)
 {
     qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(o, url, NULL, own, &secret, error))
+    if (!cli_secret(ctx, url, NULL, own, &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm__lun_open(&params, cli_deadline(o), ret, error);
+    ok = qm__lun_open(&params, qm__op_deadline(ctx), ret, error);
     qm__secret_free(secret);
     return ok;
 }
@@ -136,13 +117,13 @@ check_geometry(const qm_lun_info *info, GError **error)
 }
 
 static bool
-check_reservation(const cli_options *o, qm_lun *lun, uint32_t *ret_keys,
+check_reservation(const qm_op_context *ctx, qm_lun *lun, uint32_t *ret_keys,
                   bool *ret_held, GError **error)
 {
     qm_pr_state state = {0};
     bool ok;
 
-    if (!qm__pr_read(lun, cli_deadline(o), &state, error))
+    if (!qm__pr_read(lun, qm__op_deadline(ctx), &state, error))
         return false;
     *ret_keys = state.keys != NULL ? state.keys->len : 0;
     *ret_held = qm__key_is_ours(state.holder);
@@ -164,8 +145,8 @@ is_same_lun(const qm_url *a, const qm_url *b)
 }
 
 static bool
-check_disk(const cli_options *o, cli_disk_check *check, const qm_url *vault,
-           GError **error)
+check_disk(const qm_op_context *ctx, unsigned flags, cli_disk_check *check,
+           const qm_url *vault, GError **error)
 {
     const qm_disk *disk = check->disk;
     g_autoptr(qm_lun) lun = NULL;
@@ -176,11 +157,11 @@ check_disk(const cli_options *o, cli_disk_check *check, const qm_url *vault,
                     "it is the vault's LUN: a vault needs a LUN of its own");
         return false;
     }
-    if (o->no_check || disk->read_only) {
+    if ((flags & QM_PREFLIGHT_SKIP) || disk->read_only) {
         check->result = CLI_DISK_SKIPPED;
         return true;
     }
-    if (!open_lun(o, disk->url, false, &lun, &e)) {
+    if (!open_lun(ctx, disk->url, false, &lun, &e)) {
         if (!is_unreachable(e)) {
             g_propagate_error(error, g_steal_pointer(&e));
             return false;
@@ -193,14 +174,15 @@ check_disk(const cli_options *o, cli_disk_check *check, const qm_url *vault,
     check->size = qm__lun_info(lun)->size;
     if (!check_geometry(qm__lun_info(lun), error))
         return false;
-    if (check_reservation(o, lun, &check->keys, &check->held, &e))
+    if (check_reservation(ctx, lun, &check->keys, &check->held, &e))
         return true;
-    check->unfenced =
-        o->allow_unfenced && g_error_matches(e, QM_ERROR, QM_ERROR_UNSUPPORTED);
+    check->unfenced = (flags & QM_PREFLIGHT_UNFENCED) &&
+                      g_error_matches(e, QM_ERROR, QM_ERROR_UNSUPPORTED);
     if (check->unfenced) {
-        cli_warn("disk %s UNFENCED: its target knows no reservations: only "
-                 "fencing keeps a lost node's writes away",
-                 disk->target);
+        qm__op_warn(ctx,
+                    "disk %s UNFENCED: its target knows no reservations: only "
+                    "fencing keeps a lost node's writes away",
+                    disk->target);
         return true;
     }
     g_propagate_error(error, g_steal_pointer(&e));
@@ -217,8 +199,8 @@ free_check(gpointer p)
 }
 
 bool
-cli_check_disks(const cli_options *o, const qm_domxml *dom, const qm_url *vault,
-                GPtrArray **ret_checks, GError **error)
+cli_check_disks(const qm_op_context *ctx, unsigned flags, const qm_domxml *dom,
+                const qm_url *vault, GPtrArray **ret_checks, GError **error)
 {
     g_autoptr(GPtrArray) checks = g_ptr_array_new_with_free_func(free_check);
 
@@ -229,7 +211,7 @@ cli_check_disks(const cli_options *o, const qm_domxml *dom, const qm_url *vault,
 
         check->disk = dom->disks->pdata[i];
         g_ptr_array_add(checks, check);
-        if (!check_disk(o, check, vault, error)) {
+        if (!check_disk(ctx, flags, check, vault, error)) {
             g_prefix_error(error, "disk %s (%s, LUN %d): ", check->disk->target,
                            check->disk->url->iqn, check->disk->url->lun);
             return false;
@@ -256,8 +238,8 @@ live_warning(const qm_domxml *dom, uint64_t has, uint64_t before)
 }
 
 static bool
-check_lun_size(const cli_options *o, const qm_domxml *dom, const qm_url *vault,
-               char **ret_warning, GError **error)
+check_lun_size(const qm_op_context *ctx, const qm_domxml *dom,
+               const qm_url *vault, char **ret_warning, GError **error)
 {
     uint64_t needed = qm__room_to_save(dom->memory) + QM_ROOM_BEFORE;
     g_autofree char *has = NULL, *memory = NULL, *wants = NULL;
@@ -265,11 +247,11 @@ check_lun_size(const cli_options *o, const qm_domxml *dom, const qm_url *vault,
     uint32_t keys;
     bool held;
 
-    if (!open_lun(o, vault, true, &lun, error)) {
+    if (!open_lun(ctx, vault, true, &lun, error)) {
         g_prefix_error(error, "vault %s: ", vault->text);
         return false;
     }
-    if (!check_reservation(o, lun, &keys, &held, error)) {
+    if (!check_reservation(ctx, lun, &keys, &held, error)) {
         g_prefix_error(error, "vault %s: ", vault->text);
         return false;
     }
@@ -312,14 +294,14 @@ check_free_space(const qm_domxml *dom, const qm_url *vault, char **ret_warning)
 }
 
 bool
-cli_check_size(const cli_options *o, const qm_domxml *dom, const qm_url *vault,
-               char **ret_warning, GError **error)
+cli_check_size(const qm_op_context *ctx, unsigned flags, const qm_domxml *dom,
+               const qm_url *vault, char **ret_warning, GError **error)
 {
     *ret_warning = NULL;
-    if (o->no_check)
+    if (flags & QM_PREFLIGHT_SKIP)
         return true;
     if (vault->dir == NULL || qm__url_is_device(vault))
-        return check_lun_size(o, dom, vault, ret_warning, error);
+        return check_lun_size(ctx, dom, vault, ret_warning, error);
     check_free_space(dom, vault, ret_warning);
     return true;
 }

@@ -7,7 +7,7 @@
  * Checks made before a vault is formatted or its XML replaced.
  */
 #include "domain/domxml.h"
-#include "options.h"
+#include "ops/op.h"
 
 typedef enum {
     CLI_DISK_CHECKED,     /* reachable, sane, can be reserved */
@@ -27,9 +27,19 @@ typedef struct {
 
 const char *cli_disk_result_name(cli_disk_result result);
 
-/* Reads an XML (- is standard input) and parses it. */
-bool cli_load_xml(const char *file, char **ret_xml, qm_domxml **ret_dom,
-                  GError **error);
+#define QM_XML_FILE_MAX (4 * 512 * 1024) /* bytes, in the widest encoding */
+
+/* Reads a domain XML file and parses it. */
+bool qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
+                         GError **error);
+/* The same for the contents of @file. */
+bool qm__domain_xml_decode(const char *file, const char *data, gsize length,
+                           char **ret_xml, qm_domxml **ret_dom, GError **error);
+
+typedef enum {
+    QM_PREFLIGHT_SKIP = 1 << 0,     /* do not access the storage */
+    QM_PREFLIGHT_UNFENCED = 1 << 1, /* accept disks without reservations */
+} qm_preflight_flag;
 
 /*
  * Looks at every disk's LUN without registering: a LUN that is not there,
@@ -39,13 +49,14 @@ bool cli_load_xml(const char *file, char **ret_xml, qm_domxml **ret_dom,
  * @ret_checks: GPtrArray of cli_disk_check, pointing into @dom.
  */
 bool
-cli_check_disks(const cli_options *o, const qm_domxml *dom, const qm_url *vault,
-                GPtrArray **ret_checks, GError **error);
+cli_check_disks(const qm_op_context *ctx, unsigned flags, const qm_domxml *dom,
+                const qm_url *vault, GPtrArray **ret_checks, GError **error);
 
 /* Is the vault large enough for the VM's memory?  A directory's free space
  * is only warned about, and so is what is too little for live moves:
  * *@ret_warning (caller frees; NULL: fine). */
-bool cli_check_size(const cli_options *o, const qm_domxml *dom,
-                    const qm_url *vault, char **ret_warning, GError **error);
+bool
+cli_check_size(const qm_op_context *ctx, unsigned flags, const qm_domxml *dom,
+               const qm_url *vault, char **ret_warning, GError **error);
 
 #endif

@@ -7,7 +7,7 @@
  * The program quickmig without its main().
  */
 #include "options.h"
-#include "output.h"
+#include "terminal/output.h"
 
 /* Exit codes; see quickmig(8). */
 enum {
@@ -29,10 +29,6 @@ GQuark cli_findings_quark(void);
 int cli_run(char **argv);
 /* The exit code for @error; NULL: success. */
 int cli_exit_code(const GError *error);
-/* "quickmig: warning: …" on standard error. */
-void cli_warn(const char *format, ...) G_GNUC_PRINTF(1, 2);
-/* REFUSED, with this message; false. */
-bool cli_refuse(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
 extern const cli_command cli_commands[];
 extern const size_t cli_n_commands;
@@ -58,6 +54,8 @@ bool cli_plan(const cli_options *o, GString *out, GError **error);
 bool cli_plan_confirm(const cli_options *o, GError **error);
 bool cli_jobs(const cli_options *o, GString *out, GError **error);
 bool cli_cancel(const cli_options *o, GString *out, GError **error);
+/* The same, also of what quickmig send does. */
+bool cli_cancel_any(const cli_options *o, GString *out, GError **error);
 bool cli_move_vm(const cli_options *o, GString *out, GError **error);
 #define CLI_DRAINS "QM_DRAINS" /* in its environment: by a drain, for that */
 bool cli_attach(const cli_options *o, GString *out, GError **error);
@@ -68,10 +66,6 @@ bool cli_unprotect(const cli_options *o, GString *out, GError **error);
 bool cli_capacity(const cli_options *o, GString *out, GError **error);
 bool cli_doctor(const cli_options *o, GString *out, GError **error);
 bool cli_discover(const cli_options *o, GString *out, GError **error);
-/* The same, also of what quickmig send does. */
-bool cli_cancel_any(const cli_options *o, GString *out, GError **error);
-bool cli_import(const cli_options *o, GString *out, GError **error);
-bool cli_send(const cli_options *o, GString *out, GError **error);
 bool cli_discard(const cli_options *o, GString *out, GError **error);
 
 #endif

@@ -13,7 +13,6 @@
 #include "cluster-calls.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/rest.h"
-#include "interrupt.h"
 
 #define CALL    (20 * QM_S)
 #define SILENCE (10 * QM_S) /* of a cluster that is there */
@@ -55,9 +54,9 @@ cli_placement_look(const char *resource, const char *node,
 /* --- rest ---------------------------------------------------------------- */
 
 static bool
-may_wait(int64_t deadline, GError **error)
+may_wait(const qm_op_context *ctx, int64_t deadline, GError **error)
 {
-    if (cli_interrupted()) {
+    if (qm__op_cancelled(ctx)) {
         g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "interrupted");
         return false;
     }
@@ -70,7 +69,7 @@ may_wait(int64_t deadline, GError **error)
 }
 
 bool
-cli_await_rest(int64_t deadline, GError **error)
+cli_await_rest(const qm_op_context *ctx, int64_t deadline, GError **error)
 {
     int64_t until = 0;
     bool rest = false;
@@ -82,10 +81,10 @@ cli_await_rest(int64_t deadline, GError **error)
             until = 0;
             if (rest)
                 return true;
-            if (!may_wait(deadline, error))
+            if (!may_wait(ctx, deadline, error))
                 return false;
             (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
-        } else if (!may_wait(deadline, error)) {
+        } else if (!may_wait(ctx, deadline, error)) {
             return false;
         } else if (!may_ask_again(&until, why)) {
             g_propagate_error(error, g_steal_pointer(&why));
@@ -129,8 +128,9 @@ withdraw_all(const GPtrArray *resources, const char *from, const char *to,
 }
 
 bool
-cli_withdraw_moves(const GPtrArray *resources, const char *from, const char *to,
-                   int64_t deadline, GError **error)
+cli_withdraw_moves(const qm_op_context *ctx, const GPtrArray *resources,
+                   const char *from, const char *to, int64_t deadline,
+                   GError **error)
 {
     while (resources->len > 0) {
         g_autoptr(GError) why = NULL;
@@ -138,7 +138,7 @@ cli_withdraw_moves(const GPtrArray *resources, const char *from, const char *to,
         if (withdraw_all(resources, from, to, deadline, &why))
             break;
         if (qm__remaining(deadline) < LOOK_MS * QM_MS ||
-            cli_interrupted() > 1) {
+            qm__op_abandoned(ctx)) {
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }

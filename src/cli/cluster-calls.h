@@ -7,6 +7,7 @@
  * What a command asks of the cluster in the middle of its work, when it can't
  * just end with an error: without an answer it asks again.
  */
+#include "ops/op.h"
 #include "pacemaker/placement.h"
 
 /* As qm__placement_look(). */
@@ -15,12 +16,13 @@ bool cli_placement_look(const char *resource, const char *node,
                         GError **error);
 
 /* As qm__cluster_await_rest().  CANCELLED: an interrupt (interrupt.h). */
-bool cli_await_rest(int64_t deadline, GError **error);
+bool cli_await_rest(const qm_op_context *ctx, int64_t deadline, GError **error);
 
 /* Takes back what a move has asked for: that @resources (char *) leave @from
  * for @to; NULL: for any node.  Bans stay.  Interrupted twice, it tries once.
  */
-bool cli_withdraw_moves(const GPtrArray *resources, const char *from,
-                        const char *to, int64_t deadline, GError **error);
+bool cli_withdraw_moves(const qm_op_context *ctx, const GPtrArray *resources,
+                        const char *from, const char *to, int64_t deadline,
+                        GError **error);
 
 #endif

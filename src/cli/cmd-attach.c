@@ -6,23 +6,24 @@
  */
 #include "config.h"
 #include <string.h>
-#include "check.h"
+#include "input.h"
 #include "cli.h"
 #include "domain/disk-edit.h"
 #include "engine/engine-attach.h"
 #include "on-node.h"
+#include "print.h"
 #include "xml-change.h"
 #include "storage-owner.h"
 
 /* --- attach -------------------------------------------------------------- */
 
 static bool
-may_take(const cli_on_node *j, const cli_disk_check *check, GError **error)
+may_take(const cli_options *o, const cli_disk_check *check, GError **error)
 {
     if (check->result == CLI_DISK_UNREACHABLE)
         return cli_refuse(error, "disk %s: its LUN cannot be reached: %s",
                           check->disk->target, check->why);
-    return check->keys == 0 || j->o->force ||
+    return check->keys == 0 || o->force ||
            cli_refuse(error,
                       "somebody uses this LUN, or has: %u hosts are registered "
                       "there. If it is free: --force",
@@ -32,8 +33,8 @@ may_take(const cli_on_node *j, const cli_disk_check *check, GError **error)
 /* Before anything is touched: does the LUN look right, and free?  One that the
  * VM has already is completed. */
 static bool
-check_lun(const cli_on_node *j, const char *xml, const char *target,
-          GError **error)
+check_lun(const cli_options *o, const cli_on_node *j, const char *xml,
+          const char *target, GError **error)
 {
     g_autoptr(qm_domxml) dom = NULL;
     g_autoptr(qm_url) vault = NULL;
@@ -41,14 +42,15 @@ check_lun(const cli_on_node *j, const char *xml, const char *target,
 
     if (!qm__domxml_parse(xml, &dom, error) ||
         !qm_url_parse(j->target->vault, &vault, error) ||
-        !cli_check_owner(j->o, xml, NULL, false, error) ||
-        !cli_check_disks(j->o, dom, vault, &checks, error))
+        !cli_check_owner(&o->op, xml, NULL, false, error) ||
+        !cli_check_disks(&o->op, cli_preflight_flags(o), dom, vault, &checks,
+                         error))
         return false;
     for (guint i = 0; i < checks->len; i++) {
         const cli_disk_check *check = checks->pdata[i];
 
         if (strcmp(check->disk->target, target) == 0)
-            return may_take(j, check, error);
+            return may_take(o, check, error);
     }
     return true;
 }
@@ -71,7 +73,8 @@ has_lun(const char *xml, const qm_url *url)
 }
 
 static bool
-attach(cli_on_node *j, const qm_url *url, char **ret_target, GError **error)
+attach(const cli_options *o, cli_on_node *j, const qm_url *url,
+       char **ret_target, GError **error)
 {
     g_autofree char *xml = NULL, *target = NULL;
     qm_engine e = {.action = "attach"};
@@ -79,13 +82,13 @@ attach(cli_on_node *j, const qm_url *url, char **ret_target, GError **error)
 
     if (!has_lun(j->xml, url)) {
         if (!qm__disk_add(j->xml, url, &xml, &target, error) ||
-            !check_lun(j, xml, target, error))
+            !check_lun(o, j, xml, target, error))
             return false;
     } else if (j->record.state == QM_STATE_OFF) {
         return cli_refuse(error, "it has this LUN already");
     }
     if (j->record.state == QM_STATE_OFF) {
-        if (!cli_change_xml(j->o, j->vault, j->xml, xml, error))
+        if (!cli_change_xml(j->ctx, 0, j->vault, j->xml, xml, error))
             return false;
         *ret_target = g_steal_pointer(&target);
         return true;
@@ -99,7 +102,7 @@ attach(cli_on_node *j, const qm_url *url, char **ret_target, GError **error)
 bool
 cli_attach(const cli_options *o, GString *out, GError **error)
 {
-    cli_on_node j = {.o = o};
+    cli_on_node j = {.ctx = &o->op};
     g_autoptr(qm_url) url = NULL;
     g_autofree char *target = NULL, *text = NULL;
     bool ok;
@@ -116,13 +119,14 @@ cli_attach(const cli_options *o, GString *out, GError **error)
                     "attach: a disk is an iSCSI LUN: iscsi://host/iqn/lun");
         return false;
     }
-    ok = cli_on_node_look(&j, error) && attach(&j, url, &target, error);
+    ok = cli_on_node_look(&j, o->args[0], error) &&
+         attach(o, &j, url, &target, error);
     if (ok) {
         text = g_strdup_printf(j.record.state == QM_STATE_OFF
                                    ? "its next start has disk %s"
                                    : "disk %s attached",
                                target);
-        cli_on_node_report(&j, target, text, out);
+        cli_on_node_report(o, &j, target, text, out);
     }
     cli_on_node_clear(&j);
     return ok;
@@ -140,7 +144,7 @@ detach(cli_on_node *j, const char *target, GError **error)
     if (!qm__disk_remove(j->xml, target, &xml, error))
         return false;
     if (j->record.state == QM_STATE_OFF)
-        return cli_change_xml(j->o, j->vault, j->xml, xml, error);
+        return cli_change_xml(j->ctx, 0, j->vault, j->xml, xml, error);
     ok = cli_on_node_engine(j, &e, error) &&
          qm__engine_detach(&e, target, error);
     qm__engine_close(&e);
@@ -151,13 +155,14 @@ bool
 cli_detach(const cli_options *o, GString *out, GError **error)
 {
     const char *target = o->args[1];
-    cli_on_node j = {.o = o};
-    bool ok = cli_on_node_look(&j, error) && detach(&j, target, error);
+    cli_on_node j = {.ctx = &o->op};
+    bool ok =
+        cli_on_node_look(&j, o->args[0], error) && detach(&j, target, error);
 
     if (ok) {
         g_autofree char *text = g_strdup_printf("disk %s detached", target);
 
-        cli_on_node_report(&j, target, text, out);
+        cli_on_node_report(o, &j, target, text, out);
     }
     cli_on_node_clear(&j);
     return ok;

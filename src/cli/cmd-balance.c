@@ -84,8 +84,8 @@ make_plan(balance *b, GError **error)
     g_autofree bool *fixed = NULL;
     cli_scene scene;
 
-    if (!cli_spread_read(b->o, &b->spread, error) ||
-        !cli_scene_read(b->o, &scene, error))
+    if (!cli_spread_read(&b->o->op, &b->spread, error) ||
+        !cli_scene_read(&b->o->op, &scene, error))
         return false;
     tied = find_tied(scene.cib);
     fixed = g_new0(bool, b->spread->c->users->len + 1);

@@ -75,14 +75,14 @@ look_at_cluster(const cli_options *o, discovery *d)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(o, &targets, &d->cluster))
+    if (!cli_all_targets(&o->op, &targets, &d->cluster))
         return;
-    d->carriers = cli_carriers(o);
+    d->carriers = cli_carriers(&o->op);
     d->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
     while (targets->len > 0)
         g_ptr_array_add(d->looks,
                         cli_look_new(g_ptr_array_steal_index(targets, 0)));
-    cli_look_all(o, d->looks);
+    cli_look_all(&o->op, d->looks);
 }
 
 /* A file of another host cannot be seen. */
@@ -417,7 +417,8 @@ cli_discover(const cli_options *o, GString *out, GError **error)
     bool ok;
 
     if (o->args[0] == NULL)
-        look_at_hypervisor(o, o->connect != NULL ? o->connect : LOCAL_URI, &d);
+        look_at_hypervisor(o, o->op.connect != NULL ? o->op.connect : LOCAL_URI,
+                           &d);
     for (char **uri = o->args; *uri != NULL; uri++)
         look_at_hypervisor(o, *uri, &d);
     look_at_cluster(o, &d);

@@ -70,13 +70,13 @@ look_around(drain *d, const cli_look **ret_unknown, GError **error)
 
     g_ptr_array_set_size(d->here, 0);
     g_clear_pointer(&d->looks, g_ptr_array_unref);
-    if (!cli_all_targets(d->o, &targets, error))
+    if (!cli_all_targets(&d->o->op, &targets, error))
         return false;
     d->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
     while (targets->len > 0)
         g_ptr_array_add(d->looks,
                         cli_look_new(g_ptr_array_steal_index(targets, 0)));
-    cli_look_all(d->o, d->looks);
+    cli_look_all(&d->o->op, d->looks);
     *ret_unknown = NULL;
     for (guint i = 0; i < d->looks->len; i++) {
         const cli_look *look = d->looks->pdata[i];
@@ -115,7 +115,7 @@ target_of(const cli_fleet *fleet, const cli_trip *next)
     g_autoptr(GError) why = NULL;
     g_autoptr(qm_spread) s = NULL;
 
-    if (!cli_spread_read(fleet->o, &s, &why)) {
+    if (!cli_spread_read(&fleet->o->op, &s, &why)) {
         cli_warn("%s is moved without a plan for all VMs: %s", next->resource,
                  why->message);
         return NULL;
@@ -279,7 +279,7 @@ release(const drain *d)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!cli_withdraw_moves(d->moved, d->node, NULL,
+    if (!cli_withdraw_moves(&d->o->op, d->moved, d->node, NULL,
                             qm__deadline_in(STANDBY + d->moved->len * QM_S),
                             &why))
         cli_warn("constraints of moves may be left, see quickmig doctor: %s",
@@ -295,11 +295,12 @@ time_to_rest(const drain *d)
     for (guint i = 0; i < d->here->len; i++) {
         const cli_look *look = d->here->pdata[i];
 
-        memory += look->dom != NULL
-                      ? look->dom->memory
-                      : cli_configured_memory(d->o, look->target->resource);
+        memory +=
+            look->dom != NULL
+                ? look->dom->memory
+                : cli_configured_memory(&d->o->op, look->target->resource);
     }
-    return cli_move_time(d->o->move_timeout, memory, 0);
+    return cli_move_time(d->o->op.move_timeout, memory, 0);
 }
 
 /* Nothing comes back to it, and nothing is left there. */
@@ -308,7 +309,8 @@ close_node(drain *d, const cli_look **ret_unknown, GError **error)
 {
     bool closed = qm__node_set_standby(d->node, true, error);
     bool rests =
-        closed && cli_await_rest(qm__deadline_in(d->rest * QM_S), error);
+        closed &&
+        cli_await_rest(&d->o->op, qm__deadline_in(d->rest * QM_S), error);
 
     release(d);
     if (rests && look_around(d, ret_unknown, error))

@@ -200,7 +200,7 @@ history_of(const cli_options *o, GString *out, GError **error)
     g_autoptr(JsonBuilder) b = json_builder_new();
     past *p;
 
-    if (!cli_find_target(o, o->args[0], &target, error))
+    if (!cli_find_target(&o->op, o->args[0], &target, error))
         return false;
     p = past_new(target);
     g_ptr_array_add(pasts, p);
@@ -225,7 +225,7 @@ history_of_all(const cli_options *o, GString *out, GError **error)
     g_autoptr(GPtrArray) pasts = g_ptr_array_new_with_free_func(past_free);
     unsigned failed = 0;
 
-    if (!cli_all_targets(o, &targets, error))
+    if (!cli_all_targets(&o->op, &targets, error))
         return false;
     for (guint i = 0; i < targets->len; i++)
         g_ptr_array_add(pasts, past_new(targets->pdata[i]));

@@ -181,7 +181,7 @@ cli_hosts(const cli_options *o, GString *out, GError **error)
 {
     g_autoptr(GArray) hosts = g_array_new(FALSE, FALSE, sizeof(host));
     cli_outlook l;
-    bool ok = cli_outlook_read(o, o->args[0], &l, error);
+    bool ok = cli_outlook_read(&o->op, o->args[0], &l, error);
 
     if (ok) {
         const char *const *nodes = qm__told_nodes(l.told);

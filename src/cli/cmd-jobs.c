@@ -11,6 +11,7 @@
 #include "cli.h"
 #include "moves.h"
 #include "reach.h"
+#include "send/commands.h"
 #include "watch.h"
 #include "base/timeouts.h"
 
@@ -333,4 +334,13 @@ cli_cancel(const cli_options *o, GString *out, GError **error)
     if (!cli_moves_hear(moves, peer, cli_deadline(o), is_decided, &w, error))
         return false;
     return say_how_it_ended(o, cli_moves_find(moves, w.name), out, error);
+}
+
+bool
+cli_cancel_any(const cli_options *o, GString *out, GError **error)
+{
+    bool found;
+
+    return send_cancel(o, &found, out, error) &&
+           (found || cli_cancel(o, out, error));
 }

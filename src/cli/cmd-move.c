@@ -19,7 +19,7 @@
 #include "pacemaker/cib.h"
 #include "disks-now.h"
 #include "editor.h"
-#include "interrupt.h"
+#include "terminal/interrupt.h"
 #include "move-along.h"
 #include "moves.h"
 #include "outlook.h"
@@ -161,10 +161,10 @@ identify(mover *v, GError **error)
     g_autoptr(qm_source_note) note = NULL;
     const qm_vault_info *info;
 
-    if (!cli_open(v->o, v->target, 0, &vault, error) ||
+    if (!cli_open(&v->o->op, v->target, 0, &vault, error) ||
         !qm__source_note_read(vault, &note, error))
         return false;
-    v->deadline = v->began + cli_vault_time(v->o, vault) * QM_S;
+    v->deadline = v->began + cli_vault_time(&v->o->op, vault) * QM_S;
     info = qm_vault_get_info(vault);
     if (!cli_disks_now_movable(note, info->name, error))
         return false;
@@ -310,8 +310,8 @@ clear(mover *v)
     if (!v->constrained)
         return;
     g_ptr_array_add(own, v->target->resource);
-    if (!cli_withdraw_moves(own, v->job.source_name, v->job.target_name,
-                            qm__deadline_in(CALL), &why))
+    if (!cli_withdraw_moves(&v->o->op, own, v->job.source_name,
+                            v->job.target_name, qm__deadline_in(CALL), &why))
         cli_warn("the move's constraint is left (%s): crm_resource --clear "
                  "--resource %s",
                  why->message, v->target->resource);
@@ -381,6 +381,7 @@ has_ended(mover *v, const cli_move *m, const cli_arrival *at)
     if (v->rested || v->cancelled != NULL || (there && !v->tied))
         return true;
     v->rested = cli_await_rest(
+        &v->o->op,
         there ? v->deadline : MIN(v->deadline, qm__deadline_in(REST)), NULL);
     if (v->rested || !there)
         return false; /* look again */
@@ -420,7 +421,7 @@ follow(mover *v, char **ret_node, GError **error)
         look_at = qm__deadline_in(v->done ? LOOK_SOON : LOOK_EVERY);
         if (v->cancelled != NULL)
             tell_cancelled(v); /* the source may have begun since */
-        if (!cli_arrival_look(v->o, v->target, &at, error))
+        if (!cli_arrival_look(&v->o->op, v->target, &at, error))
             return false;
         if (has_ended(v, m, &at)) {
             *ret_node = at.node;
@@ -517,7 +518,7 @@ choose(mover *v, char **ret_node, GError **error)
     *ret_node = g_strdup(v->o->args[1]);
     if (*ret_node != NULL || resource == NULL)
         return true;
-    if (!cli_next_node(v->o, resource, &best, error))
+    if (!cli_next_node(&v->o->op, resource, &best, error))
         return false;
     if (best == NULL)
         return cli_refuse(error, "no other node can run %s: see quickmig hosts",
@@ -553,7 +554,7 @@ cli_move_vm(const cli_options *o, GString *out, GError **error)
 
     v.began = qm__now();
     v.deadline = INT64_MAX; /* until it is known how much is to be moved */
-    if (!cli_find_target(o, o->args[0], &target, error) ||
+    if (!cli_find_target(&o->op, o->args[0], &target, error) ||
         !qm__cluster_open(cli_deadline(o), &cluster, error) ||
         !qm__peer_open(false, cli_deadline(o), &peer, error))
         return false;
@@ -566,7 +567,7 @@ cli_move_vm(const cli_options *o, GString *out, GError **error)
         cli_move_none(o->args[0], node, o->json, out);
         return true;
     }
-    if (!cli_carriers_of(o, target->resource, &carriers, error))
+    if (!cli_carriers_of(&o->op, target->resource, &carriers, error))
         return false;
     if (carriers->len > 0)
         return cli_move_along(o, target, v.job.source_name, v.job.target_name,

@@ -349,7 +349,8 @@ make(plan *p, const cli_options *o, bool *ret_ok, GError **error)
 {
     p->checks = g_array_new(FALSE, FALSE, sizeof(check));
     g_array_set_clear_func(p->checks, free_check);
-    if (!cli_outlook_read(o, o->args[0], &p->l, error) || !choose(p, o, error))
+    if (!cli_outlook_read(&o->op, o->args[0], &p->l, error) ||
+        !choose(p, o, error))
         return false;
     check_all(p);
     cli_outlook_forecast(&p->l, p->target, &p->forecast);

@@ -15,7 +15,7 @@
 #include "advice.h"
 #include "again.h"
 #include "arrival.h"
-#include "check.h"
+#include "input.h"
 #include "cli.h"
 #include "pacemaker/cluster.h"
 #include "domain/fit.h"
@@ -58,7 +58,7 @@ ask_libvirt(protection *p, const char *name, GError **error)
     int64_t deadline = cli_deadline(p->o);
     g_autoptr(qm_vm) vm = NULL;
 
-    return qm__vm_open(p->o->connect, no_vm, deadline, &vm, error) &&
+    return qm__vm_open(p->o->op.connect, no_vm, deadline, &vm, error) &&
            qm__vm_find(vm, name, deadline, &p->xml, &p->defined, error);
 }
 
@@ -140,10 +140,10 @@ find_xml(protection *p, const char *name, GError **error)
         return false;
     }
     if (p->before != NULL)
-        p->xml = cli_takeover_xml(p->o, p->before, p->url->text, name);
+        p->xml = cli_takeover_xml(&p->o->op, p->before, p->url->text, name);
     if (p->xml != NULL)
         return true;
-    p->again = cli_again_read(p->o, p->url, name, why, &p->xml, error);
+    p->again = cli_again_read(&p->o->op, p->url, name, why, &p->xml, error);
     return p->again;
 }
 
@@ -161,7 +161,7 @@ look_at_cluster(protection *p, const char *name, GError **error)
         p->carriers = qm__carriers(root);
     }
     return p->before == NULL ||
-           cli_takeover_check(p->o, p->before, p->self.name, error);
+           cli_takeover_check(&p->o->op, p->before, p->self.name, error);
 }
 
 /* The XML, from libvirt or a file; and what libvirt here has of this VM. */
@@ -183,7 +183,8 @@ look(protection *p, const char *name, GError **error)
         return cli_refuse(error, "%s is the XML of %s, not of %s", p->o->xml,
                           p->dom->name, name);
     tell_displays(p);
-    return qm__vm_open(p->o->connect, p->dom->uuid, deadline, &p->vm, error) &&
+    return qm__vm_open(p->o->op.connect, p->dom->uuid, deadline, &p->vm,
+                       error) &&
            qm__vm_defined(p->vm, deadline, &p->defined, error);
 }
 
@@ -225,12 +226,12 @@ static bool
 check_vault(protection *p, GError **error)
 {
     g_autoptr(cli_target) target =
-        cli_target_new(NULL, p->url->text, p->o->connect);
+        cli_target_new(NULL, p->url->text, p->o->op.connect);
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
     uint64_t own_rate;
 
-    if (!cli_open(p->o, target, 0, &vault, &why)) {
+    if (!cli_open(&p->o->op, target, 0, &vault, &why)) {
         if (why->domain == QM_ERROR && why->code == QM_ERROR_UNFORMATTED)
             return true;
         g_propagate_error(error, g_steal_pointer(&why));
@@ -268,16 +269,18 @@ check_storage(protection *p, GError **error)
     char *warning = NULL;
 
     if (!check_vault(p, error) ||
-        !cli_check_owner(p->o, p->xml, p->url->text, false, error) ||
-        !cli_check_size(p->o, p->dom, p->url, &warning, error))
+        !cli_check_owner(&p->o->op, p->xml, p->url->text, false, error) ||
+        !cli_check_size(&p->o->op, cli_preflight_flags(p->o), p->dom, p->url,
+                        &warning, error))
         return false;
     if (warning != NULL)
         cli_warn("%s", warning);
     g_free(warning);
-    cli_weak_warn(p->dom->name, p->xml, p->url->dir);
-    return cli_check_disks(p->o, p->dom, p->url, &p->checks, error) &&
+    cli_weak_warn(&p->o->op, p->dom->name, p->xml, p->url->dir);
+    return cli_check_disks(&p->o->op, cli_preflight_flags(p->o), p->dom, p->url,
+                           &p->checks, error) &&
            (p->record.state != QM_STATE_SAVED || p->kept ||
-            cli_again_fits(p->o, &p->record, p->xml, p->checks, error));
+            cli_again_fits(&p->record, p->xml, p->checks, p->o->force, error));
 }
 
 static bool
@@ -291,11 +294,11 @@ make_plan(protection *p, GError **error)
     p->rate = cli_protection_known_rate(root);
     if (!(p->before != NULL
               ? cli_protection_plan_for(root, p->before->id, p->url->text,
-                                        p->o->connect, p->dom->vcpus,
+                                        p->o->op.connect, p->dom->vcpus,
                                         p->dom->memory, p->o->stopped, &p->plan,
                                         error)
               : cli_protection_plan(root, p->dom->name, p->url->text,
-                                    p->o->connect, p->dom->vcpus,
+                                    p->o->op.connect, p->dom->vcpus,
                                     p->dom->memory, p->o->stopped, &p->plan,
                                     error)))
         return false;
@@ -338,13 +341,13 @@ static bool
 update_vault(const protection *p, uint16_t node_id, GError **error)
 {
     g_autoptr(cli_target) target =
-        cli_target_new(NULL, p->url->text, p->o->connect);
+        cli_target_new(NULL, p->url->text, p->o->op.connect);
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
-    return cli_lock_vm(p->o, p->dom->uuid, &lock, error) &&
-           cli_open(p->o, target, node_id, &vault, error) &&
+    return cli_lock_vm(&p->o->op, p->dom->uuid, &lock, error) &&
+           cli_open(&p->o->op, target, node_id, &vault, error) &&
            qm_vault_acquire(vault, is_off, NULL, cli_deadline(p->o), &record,
                             error) &&
            qm_vault_write_xml(vault, p->xml, error) &&
@@ -358,7 +361,7 @@ format_vault(const protection *p, uint16_t node_id, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(p->o, p->url, p->o->connect, true, &secret, error))
+    if (!cli_secret(&p->o->op, p->url, p->o->op.connect, true, &secret, error))
         return false;
     params.chap_secret = secret;
     ok = qm_vault_format(&params, p->dom->uuid, p->dom->name, p->xml,
@@ -372,12 +375,12 @@ static bool
 check_written(const protection *p, GError **error)
 {
     g_autoptr(cli_target) target =
-        cli_target_new(NULL, p->url->text, p->o->connect);
+        cli_target_new(NULL, p->url->text, p->o->op.connect);
     g_autoptr(qm_vault) vault = NULL;
     char *back = NULL;
     bool ok;
 
-    if (!cli_open(p->o, target, 0, &vault, error) ||
+    if (!cli_open(&p->o->op, target, 0, &vault, error) ||
         !qm_vault_read_xml(vault, &back, error))
         return false;
     ok = strcmp(back, p->xml) == 0 ||
@@ -407,7 +410,7 @@ shut_down(const protection *p, GError **error)
     if (!(p->defined & QM_DEFINED_ACTIVE))
         return true;
     say(p, "Asking the guest to shut down");
-    if (!qm__vm_shutdown(p->vm, qm__deadline_in(p->o->move_timeout * QM_S),
+    if (!qm__vm_shutdown(p->vm, qm__deadline_in(p->o->op.move_timeout * QM_S),
                          error)) {
         g_prefix_error(
             error, "%s was not protected, it stays as it is: ", p->dom->name);
@@ -442,7 +445,7 @@ release(const protection *p, int64_t deadline, GError **error)
 {
     const char *id = p->plan->id;
 
-    if (cli_await_probes(p->o, id, deadline, error) &&
+    if (cli_await_probes(&p->o->op, id, deadline, error) &&
         qm__resource_unset(id, "is-managed", error))
         return true;
     return cli_takeover_later(id, error);
@@ -453,9 +456,9 @@ static bool
 confirm(const protection *p, GError **error)
 {
     g_autoptr(cli_target) target =
-        cli_target_new(p->plan->id, p->url->text, p->o->connect);
+        cli_target_new(p->plan->id, p->url->text, p->o->op.connect);
 
-    return cli_arrival_confirm(p->o, target, p->node, error);
+    return cli_arrival_confirm(&p->o->op, target, p->node, error);
 }
 
 static bool
@@ -467,7 +470,7 @@ is_live(const protection *p)
 static bool
 take_over(const protection *p, GError **error)
 {
-    const cli_takeover t = {.o = p->o,
+    const cli_takeover t = {.ctx = &p->o->op,
                             .plan = p->plan,
                             .node = p->self.name,
                             .vm = p->vm,
@@ -475,7 +478,8 @@ take_over(const protection *p, GError **error)
                             .dom = p->dom,
                             .defined = p->defined,
                             .before = p->before,
-                            .live = is_live(p)};
+                            .live = is_live(p),
+                            .stopped = p->o->stopped};
 
     return cli_take_over(&t, error);
 }
@@ -486,7 +490,7 @@ static bool
 hand_in_firmware(const protection *p, GError **error)
 {
     return (p->formatted && p->defined == 0) ||
-           cli_firmware_hand_in(p->o, p->url->text, p->dom, p->xml, error);
+           cli_firmware_hand_in(&p->o->op, p->url->text, p->dom, p->xml, error);
 }
 
 static bool
@@ -503,13 +507,13 @@ hand_over(const protection *p, GError **error)
         give_back(p);
         return false;
     }
-    return release(p, qm__deadline_in(p->o->move_timeout * QM_S), error);
+    return release(p, qm__deadline_in(p->o->op.move_timeout * QM_S), error);
 }
 
 static bool
 await_start(protection *p, GError **error)
 {
-    int64_t deadline = qm__deadline_in(p->o->move_timeout * QM_S);
+    int64_t deadline = qm__deadline_in(p->o->op.move_timeout * QM_S);
 
     /* One that VirtualDomain did not run stays as it was, too. */
     p->off = p->o->stopped || (p->before != NULL && !p->kept &&
@@ -527,7 +531,7 @@ static bool
 finish(protection *p, char *id, GString *out, GError **error)
 {
     g_autofree char *resource = id;
-    int64_t deadline = qm__deadline_in(p->o->move_timeout * QM_S);
+    int64_t deadline = qm__deadline_in(p->o->op.move_timeout * QM_S);
 
     if (!p->o->stopped &&
         !cli_await_resource(id, CLI_AWAIT_STARTED, deadline, &p->node, error))
@@ -563,9 +567,10 @@ cli_protect(const cli_options *o, GString *out, GError **error)
                     "for the VM's record and saved memory");
         return false;
     }
-    timed.move_timeout = cli_move_time(o->move_timeout, 0, 0);
+    timed.op.move_timeout = cli_move_time(o->op.move_timeout, 0, 0);
     if (!cli_parse_address(o->vault, &p.url, error) ||
-        (!o->dry_run && !cli_takeover_finish(&timed, p.url->text, &id, error)))
+        (!o->dry_run &&
+         !cli_takeover_finish(&timed.op, p.url->text, &id, error)))
         goto out;
     if (id != NULL) {
         ok = finish(&p, id, out, error);
@@ -575,14 +580,15 @@ cli_protect(const cli_options *o, GString *out, GError **error)
         !check_libvirt(&p, error) || !check_storage(&p, error))
         goto out;
     cli_protection_set_rate(p.plan, p.rate);
-    timed.move_timeout = cli_move_time(o->move_timeout, p.dom->memory, p.rate);
+    timed.op.move_timeout =
+        cli_move_time(o->op.move_timeout, p.dom->memory, p.rate);
     for (guint i = 0; i < p.checks->len; i++)
         p.plan->unfenced |=
             ((const cli_disk_check *) p.checks->pdata[i])->unfenced;
     if (p.again)
         find_former(&p);
     if ((!o->dry_run && !check_cluster(o, error)) ||
-        !cli_attached_plan(o, p.dom, p.plan, error) ||
+        !cli_attached_plan(&o->op, p.dom, o->dry_run, p.plan, error) ||
         (!o->dry_run && (!make_vault(&p, error) || !hand_over(&p, error) ||
                          !await_start(&p, error))))
         goto out;

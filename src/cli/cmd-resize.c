@@ -5,8 +5,10 @@
  */
 #include "config.h"
 #include <string.h>
+#include "cli.h"
 #include "engine/engine-attach.h"
 #include "on-node.h"
+#include "print.h"
 
 /* "20G", "20GiB", "20480M", bytes without a unit. */
 static bool
@@ -54,19 +56,20 @@ bool
 cli_resize(const cli_options *o, GString *out, GError **error)
 {
     const char *target = o->args[1];
-    cli_on_node j = {.o = o};
+    cli_on_node j = {.ctx = &o->op};
     uint64_t least = 0, size;
     bool ok;
 
     if (o->args[2] != NULL && !parse_size(o->args[2], &least, error))
         return false;
-    ok = cli_on_node_look(&j, error) && resize(&j, target, least, &size, error);
+    ok = cli_on_node_look(&j, o->args[0], error) &&
+         resize(&j, target, least, &size, error);
     if (ok) {
         g_autofree char *text = g_strdup_printf(
             "the guest sees %" G_GUINT64_FORMAT " bytes of disk %s", size,
             target);
 
-        cli_on_node_report(&j, target, text, out);
+        cli_on_node_report(o, &j, target, text, out);
     }
     cli_on_node_clear(&j);
     return ok;

@@ -15,6 +15,7 @@
 #include "pacemaker/drain-record.h"
 #include "engine/engine-sources.h"
 #include "hints/storage-word.h"
+#include "print.h"
 #include "protect.h"
 #include "status.h"
 
@@ -24,7 +25,7 @@ add_target(const cli_options *o, const char *what, GPtrArray *looks,
 {
     cli_target *target;
 
-    if (!cli_find_target(o, what, &target, error))
+    if (!cli_find_target(&o->op, what, &target, error))
         return false;
     g_ptr_array_add(looks, cli_look_new(target));
     return true;
@@ -35,7 +36,7 @@ add_all(const cli_options *o, GPtrArray *looks, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(o, &targets, error)) {
+    if (!cli_all_targets(&o->op, &targets, error)) {
         g_prefix_error(error, "no vault was named, and: ");
         return false;
     }
@@ -114,76 +115,6 @@ or_dash(const char *text)
 
 /* --- Pacemaker's word ---------------------------------------------------- */
 
-bool
-cli_scene_read(const cli_options *o, cli_scene *ret, GError **error)
-{
-    *ret = (cli_scene){.storage = g_hash_table_new_full(g_str_hash, g_str_equal,
-                                                        g_free, g_free)};
-    if (qm__cib_load(cli_deadline(o), &ret->cib_doc, &ret->cib, error) &&
-        qm__status_load(cli_deadline(o), &ret->monitor_doc, &ret->monitor,
-                        error))
-        return true;
-    cli_scene_clear(ret);
-    return false;
-}
-
-void
-cli_scene_clear(cli_scene *scene)
-{
-    g_clear_pointer(&scene->cib_doc, xmlFreeDoc);
-    g_clear_pointer(&scene->monitor_doc, xmlFreeDoc);
-    g_clear_pointer(&scene->storage, g_hash_table_unref);
-    scene->cib = scene->monitor = NULL;
-}
-
-/* Its node's gates know; each node is looked up once. */
-static const char *
-storage_of(const cli_scene *scene, const cli_look *look)
-{
-    const char *node = look->record.owner.name;
-    gpointer told;
-
-    if (scene->cib == NULL || look->error != NULL || look->dom == NULL ||
-        look->dom->disks->len == 0 || look->record.state != QM_STATE_RUNNING)
-        return NULL;
-    if (!g_hash_table_lookup_extended(scene->storage, node, NULL, &told)) {
-        told = qm__cib_transient(scene->cib, node, QM_ATTRIBUTE_STORAGE);
-        g_hash_table_insert(scene->storage, g_strdup(node), told);
-    }
-    return qm__storage_name(qm__storage_find(told, look->target->resource));
-}
-
-void
-cli_standing_read(const cli_scene *scene, const cli_look *look,
-                  int64_t deadline, cli_standing *ret)
-{
-    const char *resource = look->target->resource;
-    const xmlNode *n = scene->monitor != NULL && resource != NULL
-                           ? qm__walk_find(scene->monitor, "resource", resource)
-                           : NULL;
-
-    *ret = (cli_standing){.down = cli_outage_new(scene->cib, scene->monitor,
-                                                 resource, look->failures)};
-    if (resource != NULL)
-        ret->storage = storage_of(scene, look);
-    if (ret->down != NULL && scene->monitor != NULL)
-        cli_outage_complete(ret->down, deadline);
-    if (n == NULL)
-        return;
-    ret->known = true;
-    ret->wanted = !qm__walk_has(n, "target_role", "Stopped");
-    ret->doing = qm__placement_under_way(n);
-    if (ret->doing != NULL)
-        ret->doing[0] = g_ascii_tolower(ret->doing[0]);
-}
-
-void
-cli_standing_clear(cli_standing *standing)
-{
-    g_clear_pointer(&standing->down, cli_outage_free);
-    g_clear_pointer(&standing->doing, g_free);
-}
-
 /* One for each look. */
 static GArray *
 ask_cluster(const cli_options *o, const GPtrArray *looks)
@@ -196,7 +127,8 @@ ask_cluster(const cli_options *o, const GPtrArray *looks)
     for (guint i = 0; i < looks->len; i++)
         any |= ((const cli_look *) looks->pdata[i])->target->resource != NULL;
     if (any)
-        (void) cli_scene_read(o, &scene, NULL); /* then the vaults have to do */
+        (void) cli_scene_read(&o->op, &scene,
+                              NULL); /* then the vaults have to do */
     for (guint i = 0; i < looks->len; i++) {
         cli_standing standing;
 
@@ -529,7 +461,7 @@ cli_status(const cli_options *o, GString *out, GError **error)
         return cli_status_watch(o, error);
     if (!cli_status_choose(o, looks, error))
         return false;
-    cli_look_all(o, looks);
+    cli_look_all(&o->op, looks);
     standings = ask_cluster(o, looks);
     if (o->json)
         print_json(looks, standings, out);

@@ -22,6 +22,7 @@
 #include "pacemaker/temporary.h"
 #include "hand-back.h"
 #include "handover.h"
+#include "print.h"
 #include "storage/attached.h"
 #include "base/url.h"
 #include "storage/lun.h"
@@ -103,13 +104,13 @@ read_vault(removal *r, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
 
-    if (!cli_open(r->o, r->target, 0, &vault, error) ||
+    if (!cli_open(&r->o->op, r->target, 0, &vault, error) ||
         !qm_vault_read_record(vault, &r->record, error))
         return false;
     if (r->xml == NULL && !read_xml(r, vault, error))
         return false;
     r->info = *qm_vault_get_info(vault);
-    r->time = cli_vault_time(r->o, vault);
+    r->time = cli_vault_time(&r->o->op, vault);
     return check_disks(r, vault, error);
 }
 
@@ -235,7 +236,7 @@ look(removal *r, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
 
-    if (!cli_find_target(r->o, r->o->args[0], &r->target, error))
+    if (!cli_find_target(&r->o->op, r->o->args[0], &r->target, error))
         return false;
     if (r->target->resource == NULL)
         return cli_refuse(error, "%s is not a resource of this cluster",
@@ -245,7 +246,7 @@ look(removal *r, GError **error)
     r->self = *qm__cluster_self(cluster);
     if (!read_vault(r, error) || !check_cluster(r, error) ||
         !check_record(r, error) || !check_placement(r, error) ||
-        !cli_firmware_key(r->o, r->target, r->xml, &r->key, error))
+        !cli_firmware_key(&r->o->op, r->target, r->xml, &r->key, error))
         return false;
     r->running = r->held || r->record.state == QM_STATE_RUNNING;
     return true;
@@ -294,7 +295,7 @@ static bool
 stop(removal *r, GError **error)
 {
     const char *id = r->target->resource;
-    int64_t deadline = qm__deadline_in(r->o->move_timeout * QM_S);
+    int64_t deadline = qm__deadline_in(r->o->op.move_timeout * QM_S);
 
     if (have_it_shut_down(r, deadline, error) &&
         qm__resource_set(id, true, "target-role", "Stopped", error) &&
@@ -333,7 +334,8 @@ release_lun(const removal *r, const qm_url *url, bool vault, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(r->o, url, r->target->hypervisor, vault, &secret, error))
+    if (!cli_secret(&r->o->op, url, r->target->hypervisor, vault, &secret,
+                    error))
         return false;
     params.chap_secret = secret;
     ok = qm__pr_give_up(&params, cli_deadline(r->o), error);
@@ -381,11 +383,12 @@ release(const removal *r, GError **error)
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
-    if (!cli_lock_vm(r->o, r->info.uuid, &lock, error) ||
-        !cli_open(r->o, r->target, (uint16_t) r->self.id, &vault, error) ||
+    if (!cli_lock_vm(&r->o->op, r->info.uuid, &lock, error) ||
+        !cli_open(&r->o->op, r->target, (uint16_t) r->self.id, &vault, error) ||
         !qm_vault_acquire(vault, is_off, NULL, cli_deadline(r->o), &record,
                           error) ||
-        !cli_firmware_hand_out(vault, &record, &r->self, r->xml, r->key, error))
+        !cli_firmware_hand_out(&r->o->op, vault, &record, &r->self, r->xml,
+                               r->key, error))
         return false;
     for (guint i = 0; i < r->dom->disks->len; i++) {
         const qm_disk *disk = r->dom->disks->pdata[i];
@@ -407,8 +410,8 @@ static bool
 give_back(removal *r, GError **error)
 {
     const char *uri =
-        r->o->connect != NULL ? r->o->connect : r->target->hypervisor;
-    int64_t deadline = qm__deadline_in(r->o->move_timeout * QM_S);
+        r->o->op.connect != NULL ? r->o->op.connect : r->target->hypervisor;
+    int64_t deadline = qm__deadline_in(r->o->op.move_timeout * QM_S);
     g_autoptr(qm_vm) vm = NULL;
 
     if (!qm__vm_open(uri, r->info.uuid, deadline, &vm, error) ||
@@ -433,7 +436,7 @@ give_back(removal *r, GError **error)
 static cli_leaving
 leaving(const removal *r)
 {
-    return (cli_leaving){.o = r->o,
+    return (cli_leaving){.ctx = &r->o->op,
                          .target = r->target,
                          .node = r->self.name,
                          .name = r->info.name,
@@ -579,17 +582,21 @@ cli_unprotect(const cli_options *o, GString *out, GError **error)
 {
     cli_options timed = *o;
     removal r = {.o = &timed};
-    bool done = false, ok;
+    qm_handed_back done = {0};
+    bool ok;
 
-    timed.move_timeout = cli_move_time(o->move_timeout, 0, 0);
+    timed.op.move_timeout = cli_move_time(o->op.move_timeout, 0, 0);
     if (!o->dry_run &&
-        !cli_hand_back_finish(&timed, o->args[0], &done, out, error))
+        !cli_hand_back_finish(&timed.op, o->args[0], &done, error))
         return false;
-    if (done)
+    if (done.vd != NULL) {
+        cli_print_handed_back(o, &done, out);
+        cli_vd_free(done.vd);
         return true;
-    timed.move_timeout = o->move_timeout;
+    }
+    timed.op.move_timeout = o->op.move_timeout;
     ok = look(&r, error);
-    timed.move_timeout = r.time;
+    timed.op.move_timeout = r.time;
     ok = ok && (o->dry_run || hand_over(&r, error));
     if (ok && o->json)
         print_json(&r, out);

@@ -140,7 +140,7 @@ set_cpu(const cli_options *o, const cli_target *target, const qm_told *told,
     bool changed;
 
     if (!cli_self(&self, error) ||
-        !cli_open(o, target, (uint16_t) self.id, &vault, error) ||
+        !cli_open(&o->op, target, (uint16_t) self.id, &vault, error) ||
         !qm_vault_read_record(vault, &record, error) ||
         !cli_may_change(&record, &self, error) ||
         !qm_vault_read_xml(vault, &old, error) ||
@@ -151,7 +151,7 @@ set_cpu(const cli_options *o, const cli_target *target, const qm_told *told,
         !qm__cpu_set(old, b->cpu_xml, &new, error))
         return false;
     changed = strcmp(old, new) != 0;
-    if (changed && !cli_change_xml(o, vault, old, new, error))
+    if (changed && !cli_change_xml(&o->op, 0, vault, old, new, error))
         return false;
     report(o, qm_vault_get_info(vault), b, changed, out);
     return true;
@@ -173,7 +173,7 @@ cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
                     "vault set-cpu: --baseline is missing; see quickmig vault "
                     "set-cpu --help");
     else
-        ok = cli_find_target(o, o->args[0], &target, error) &&
+        ok = cli_find_target(&o->op, o->args[0], &target, error) &&
              qm__cib_query(cli_deadline(o), &cib, error) &&
              qm__told_parse(cib, &told, error) &&
              set_cpu(o, target, told, &b, out, error);

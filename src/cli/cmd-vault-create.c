@@ -11,7 +11,7 @@
 #include "advice.h"
 #include "attached-disks.h"
 #include "away.h"
-#include "check.h"
+#include "input.h"
 #include "cli.h"
 #include "cluster-calls.h"
 #include "protect.h"
@@ -127,7 +127,7 @@ check_unused(const cli_options *o, const qm_url *vault, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(o, &targets, NULL))
+    if (!cli_all_targets(&o->op, &targets, NULL))
         return true; /* no cluster runs here */
     for (guint i = 0; i < targets->len; i++) {
         const cli_target *t = targets->pdata[i];
@@ -146,13 +146,15 @@ prepare(const cli_options *o, creation *c, GError **error)
 {
     char *size_warning = NULL;
 
-    if (!cli_away_check(o, c->url->dir, error) ||
+    if (!cli_away_check(&o->op, c->url->dir, error) ||
         !check_unused(o, c->url, error) ||
         !cli_load_xml(o->xml, &c->xml, &c->dom, error) ||
-        !cli_check_owner(o, c->xml, c->url->text, true, error) ||
-        !cli_check_size(o, c->dom, c->url, &size_warning, error))
+        !cli_check_owner(&o->op, c->xml, c->url->text, true, error) ||
+        !cli_check_size(&o->op, cli_preflight_flags(o), c->dom, c->url,
+                        &size_warning, error))
         return false;
-    if (!cli_check_disks(o, c->dom, c->url, &c->checks, error)) {
+    if (!cli_check_disks(&o->op, cli_preflight_flags(o), c->dom, c->url,
+                         &c->checks, error)) {
         g_free(size_warning);
         return false;
     }
@@ -164,7 +166,7 @@ static bool
 format(const cli_options *o, creation *c, GError **error)
 {
     g_autoptr(cli_target) target =
-        cli_target_new(NULL, c->url->text, o->connect);
+        cli_target_new(NULL, c->url->text, o->op.connect);
     qm_vault_params params = {.url = c->url->text};
     g_autoptr(qm_vault) vault = NULL;
     char *secret = NULL;
@@ -172,7 +174,7 @@ format(const cli_options *o, creation *c, GError **error)
     bool ok;
 
     if (!cli_self(&self, error) ||
-        !cli_secret(o, c->url, NULL, true, &secret, error))
+        !cli_secret(&o->op, c->url, NULL, true, &secret, error))
         return false;
     params.node_id = (uint16_t) self.id;
     params.chap_secret = secret;
@@ -180,7 +182,7 @@ format(const cli_options *o, creation *c, GError **error)
                          cli_deadline(o), error);
     qm__secret_free(secret);
     /* Reading it back is the proof that it can be used. */
-    if (!ok || !cli_open(o, target, 0, &vault, error))
+    if (!ok || !cli_open(&o->op, target, 0, &vault, error))
         return false;
     c->info = *qm_vault_get_info(vault);
     return true;
@@ -278,7 +280,7 @@ report(const cli_options *o, const creation *c, GString *out)
     g_autofree char *id = cli_resource_id(c->dom->name);
     const cli_new_resource r = {.id = id,
                                 .vault = c->url->text,
-                                .hypervisor = o->connect,
+                                .hypervisor = o->op.connect,
                                 .memory = c->dom->memory,
                                 .bound = c->dom->bound != NULL,
                                 .reserve = c->reserve,

@@ -13,7 +13,8 @@
 #include <sys/stat.h>
 #include "away.h"
 #include "base/url.h"
-#include "check.h"
+#include "cli.h"
+#include "input.h"
 #include "cluster-calls.h"
 #include "domain/firmware.h"
 #include "engine/definition-sync.h"
@@ -56,16 +57,17 @@ find_resource(rebuild *r, GError **error)
     g_autoptr(GPtrArray) copies = qm__definitions();
     const char *what = r->o->args[0];
 
-    if (!cli_is_address(what) && cli_find_target(r->o, what, &r->target, NULL))
+    if (!cli_is_address(what) &&
+        cli_find_target(&r->o->op, what, &r->target, NULL))
         return true;
     for (guint i = 0; i < copies->len; i++) {
         const qm_definition *d = copies->pdata[i];
 
         if ((strcmp(d->name, what) == 0 || strcmp(d->vault, what) == 0) &&
-            cli_find_target(r->o, d->resource, &r->target, NULL))
+            cli_find_target(&r->o->op, d->resource, &r->target, NULL))
             return true;
     }
-    return cli_find_target(r->o, what, &r->target, error);
+    return cli_find_target(&r->o->op, what, &r->target, error);
 }
 
 static bool
@@ -80,7 +82,7 @@ begin(rebuild *r, GError **error)
     (void) qm__local_read(r->target->vault, &r->local, NULL); /* may be none */
     r->copy = qm__definition_find(r->target->vault, r->target->resource);
     return cli_parse_address(r->target->vault, &r->url, error) &&
-           cli_away_check(r->o, r->url->dir, error) &&
+           cli_away_check(&r->o->op, r->url->dir, error) &&
            qm__cluster_open(cli_deadline(r->o), &r->cluster, error);
 }
 
@@ -98,7 +100,7 @@ read_intact(const rebuild *r)
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_definition) now = NULL;
 
-    if (!cli_open(r->o, r->target, 0, &vault, NULL) ||
+    if (!cli_open(&r->o->op, r->target, 0, &vault, NULL) ||
         !qm__definition_read(vault, NULL, &now, NULL) ||
         is_behind(r, &now->record) ||
         (r->copy != NULL && memcmp(now->uuid, r->copy->uuid, QM_UUID_LEN) != 0))
@@ -261,11 +263,11 @@ static bool
 plan_record(rebuild *r, bool managed, GError **error)
 {
     const char *uri =
-        r->o->connect != NULL ? r->o->connect : r->target->hypervisor;
+        r->o->op.connect != NULL ? r->o->op.connect : r->target->hypervisor;
     g_autoptr(qm_vm) vm = NULL;
     qm_vm_state state;
 
-    if (!cli_lock_vm(r->o, r->dom->uuid, &r->lock, error) ||
+    if (!cli_lock_vm(&r->o->op, r->dom->uuid, &r->lock, error) ||
         !qm__vm_open(uri, r->dom->uuid, cli_deadline(r->o), &vm, error) ||
         !qm__vm_get_state(vm, cli_deadline(r->o), &state, error))
         return false;
@@ -342,11 +344,13 @@ check_storage(const rebuild *r, GError **error)
     cli_options o = *r->o;
 
     o.allow_unfenced = r->target->unfenced;
-    if (!cli_check_disks(&o, r->dom, r->url, &checks, error) ||
+    if (!cli_check_disks(&o.op, cli_preflight_flags(&o), r->dom, r->url,
+                         &checks, error) ||
         (!o.no_check &&
-         !cli_check_owner(&o, r->copy->xml, r->url->text, true, error)) ||
+         !cli_check_owner(&o.op, r->copy->xml, r->url->text, true, error)) ||
         !make_directory(r, error) ||
-        !cli_check_size(&o, r->dom, r->url, &warning, error))
+        !cli_check_size(&o.op, cli_preflight_flags(&o), r->dom, r->url,
+                        &warning, error))
         return false;
     if (warning != NULL)
         cli_warn("%s", warning);
@@ -367,7 +371,8 @@ write_vault(rebuild *r, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(r->o, r->url, r->target->hypervisor, true, &secret, error))
+    if (!cli_secret(&r->o->op, r->url, r->target->hypervisor, true, &secret,
+                    error))
         return false;
     params.chap_secret = secret;
     ok = qm__vault_rebuild(&params, &how, cli_deadline(r->o), error);
@@ -379,7 +384,7 @@ write_vault(rebuild *r, GError **error)
 static bool
 complete(rebuild *r, GError **error)
 {
-    cli_on_node node = {.o = r->o, .target = cli_target_copy(r->target)};
+    cli_on_node node = {.ctx = &r->o->op, .target = cli_target_copy(r->target)};
     qm_engine e = {.action = "rebuild", .lock = g_steal_pointer(&r->lock)};
     bool ok;
 

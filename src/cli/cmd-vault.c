@@ -8,7 +8,7 @@
 #include <uuid/uuid.h>
 #include <quickmig/lifecycle.h>
 #include "advice.h"
-#include "check.h"
+#include "input.h"
 #include "cli.h"
 #include "disks-now.h"
 #include "vault/disk-note.h"
@@ -138,8 +138,8 @@ cli_vault_show(const cli_options *o, GString *out, GError **error)
     g_autofree char *xml = NULL;
     contents c = {0};
 
-    if (!cli_find_target(o, o->args[0], &target, error) ||
-        !cli_open(o, target, 0, &vault, error) ||
+    if (!cli_find_target(&o->op, o->args[0], &target, error) ||
+        !cli_open(&o->op, target, 0, &vault, error) ||
         !qm_vault_read_xml(vault, &xml, error))
         return false;
     if (o->show_xml && !o->json) {
@@ -263,7 +263,7 @@ from_running(const cli_options *o, GString *out, GError **error)
     qm_vault_info info;
     bool changed;
 
-    if (!cli_edit_from_running(o, &info, &changed, error))
+    if (!cli_edit_from_running(&o->op, o->args[0], &info, &changed, error))
         return false;
     report_edit(o, &info, info.name, changed, out);
     return true;
@@ -294,7 +294,7 @@ forget_disks(const cli_options *o, qm_vault *vault, GString *out,
     g_autoptr(qm_lock) lock = NULL;
     qm_record record;
 
-    if (!cli_lock_vm(o, info->uuid, &lock, error) ||
+    if (!cli_lock_vm(&o->op, info->uuid, &lock, error) ||
         !qm_vault_acquire(vault, may_forget, NULL, cli_deadline(o), &record,
                           error) ||
         !qm__disk_notes_write(vault, none, error))
@@ -324,6 +324,71 @@ check_choice(const cli_options *o, GError **error)
     return false;
 }
 
+static bool
+settle_disks(const cli_options *o, qm_vault *vault, GString *out,
+             GError **error)
+{
+    const char *vm = qm_vault_get_info(vault)->name;
+    bool any;
+
+    if (!qm__disk_overrides_resolve(&o->op, vault, o->old_disks, &any, error))
+        return false;
+    if (o->json) {
+        g_autoptr(JsonBuilder) b = json_builder_new();
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "vm", vm);
+        cli_json_uuid(b, "uuid", qm_vault_get_info(vault)->uuid);
+        cli_json_bool(b, "changed", any);
+        json_builder_end_object(b);
+        cli_json_print(b, out);
+    } else {
+        g_string_append_printf(out, "%s starts on the disks %s.\n", vm,
+                               !any || o->old_disks ? "of its domain XML"
+                                                    : "that were noted last");
+    }
+    return true;
+}
+
+static void
+print_firmware_reset(const cli_options *o, const qm_vault_info *info,
+                     GString *out)
+{
+    g_autoptr(JsonBuilder) b = NULL;
+
+    if (!o->json) {
+        g_string_append_printf(out,
+                               "%s begins its next boot with the UEFI "
+                               "variables and the TPM that its node has, or "
+                               "with new ones.\n",
+                               info->name);
+        return;
+    }
+    b = json_builder_new();
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", info->name);
+    cli_json_uuid(b, "uuid", info->uuid);
+    cli_json_bool(b, "changed", true);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+static bool
+reset_firmware(const cli_options *o, qm_vault *vault, GString *out,
+               GError **error)
+{
+    if (!cli_firmware_forget(&o->op, vault, error))
+        return false;
+    print_firmware_reset(o, qm_vault_get_info(vault), out);
+    return true;
+}
+
+static unsigned
+xml_flags(const cli_options *o)
+{
+    return o->xml != NULL ? QM_XML_REPAIR : 0;
+}
+
 bool
 cli_vault_edit(const cli_options *o, GString *out, GError **error)
 {
@@ -340,26 +405,27 @@ cli_vault_edit(const cli_options *o, GString *out, GError **error)
         return false;
     if (o->from_running)
         return from_running(o, out, error);
-    if (!cli_find_target(o, o->args[0], &target, error) ||
+    if (!cli_find_target(&o->op, o->args[0], &target, error) ||
         !cli_self(&self, error) ||
-        !cli_open(o, target, (uint16_t) self.id, &vault, error))
+        !cli_open(&o->op, target, (uint16_t) self.id, &vault, error))
         return false;
     if (o->old_disks || o->noted_disks)
-        return cli_vault_settle_disks(o, vault, out, error);
+        return settle_disks(o, vault, out, error);
     if (o->new_disks)
         return forget_disks(o, vault, out, error);
     if (o->new_firmware)
-        return cli_firmware_forget(o, vault, out, error);
+        return reset_firmware(o, vault, out, error);
     if (!qm_vault_read_record(vault, &record, error) ||
         /* Refused later all the same; but not after an hour of editing. */
         !cli_may_change(&record, &self, error) ||
-        !cli_read_xml(o, vault, &old, error) ||
+        !cli_read_xml(&o->op, xml_flags(o), vault, &old, error) ||
         !new_xml(o, vault, old, &new, &edit, error) ||
         !qm__domxml_parse(new, &dom, error))
         return false;
     changed = g_strcmp0(old, new) != 0;
-    if (changed && (!cli_check_owner(o, new, NULL, false, error) ||
-                    !cli_change_xml(o, vault, old, new, error)))
+    if (changed &&
+        (!cli_check_owner(&o->op, new, NULL, false, error) ||
+         !cli_change_xml(&o->op, xml_flags(o), vault, old, new, error)))
         return false;
     if (edit != NULL)
         cli_edit_done(edit);

@@ -12,6 +12,7 @@
 #include <quickmig/error.h>
 #include "base/plain.h"
 #include "cli.h"
+#include "send/commands.h"
 
 #define REACH (CLI_OPT_CONNECT | CLI_OPT_SECRET_FILE | CLI_OPT_TIMEOUT)
 #define POWER                                                                  \
@@ -209,30 +210,6 @@ const size_t cli_n_commands = G_N_ELEMENTS(cli_commands);
 
 G_DEFINE_QUARK(quickmig - findings - quark, cli_findings)
 
-void
-cli_warn(const char *format, ...)
-{
-    g_autofree char *text = NULL;
-    va_list ap;
-
-    va_start(ap, format);
-    text = g_strdup_vprintf(format, ap);
-    va_end(ap);
-    g_printerr("quickmig: warning: %s\n", qm__one_line(text));
-}
-
-bool
-cli_refuse(GError **error, const char *format, ...)
-{
-    va_list ap;
-
-    va_start(ap, format);
-    if (error != NULL)
-        *error = g_error_new_valist(QM_ERROR, QM_ERROR_REFUSED, format, ap);
-    va_end(ap);
-    return false;
-}
-
 int
 cli_exit_code(const GError *error)
 {
@@ -311,6 +288,7 @@ run_command(const cli_command *command, char **argv, GString *out,
         cli_help_command(command, out);
         return;
     }
+    cli_connect_terminal(options);
     if (command->handler(options, out, &e))
         return;
     if (options->json && out->len == 0)

@@ -15,6 +15,7 @@
 #include <quickmig/error.h>
 #include "base/plain.h"
 #include "editor.h"
+#include "terminal/terminal.h"
 
 struct cli_edit {
     char *path;
@@ -110,23 +111,6 @@ cli_edit_run(cli_edit *edit, char **ret_text, GError **error)
         return false;
     }
     return true;
-}
-
-bool
-cli_can_ask(void)
-{
-    return isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
-}
-
-bool
-cli_ask(const char *question)
-{
-    char answer[16];
-
-    g_printerr("%s [y/N] ", question);
-    if (fgets(answer, sizeof answer, stdin) == NULL)
-        return false;
-    return answer[0] == 'y' || answer[0] == 'Y';
 }
 
 bool

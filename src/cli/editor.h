@@ -24,9 +24,4 @@ void cli_edit_done(cli_edit *edit);
 void cli_edit_free(cli_edit *edit);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_edit, cli_edit_free)
 
-/* Asks on standard error, reads standard input: does it begin with y? */
-bool cli_ask(const char *question);
-/* Can anybody answer? */
-bool cli_can_ask(void);
-
 #endif

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include "cli.h"
 #include "pacemaker/cib-given.h"
 #include "pacemaker/cib.h"
 #include "engine/firmware.h"
@@ -33,8 +32,8 @@ set_last(qm_vault *vault, const qm_record *record, const qm_node *self,
 }
 
 static bool
-store(qm_vault *vault, const qm_record *record, const qm_fw_item *item,
-      GError **error)
+store(const qm_op_context *ctx, qm_vault *vault, const qm_record *record,
+      const qm_fw_item *item, GError **error)
 {
     g_autoptr(GBytes) data = NULL;
     g_autoptr(GError) why = NULL;
@@ -50,7 +49,7 @@ store(qm_vault *vault, const qm_record *record, const qm_fw_item *item,
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    cli_warn("%s: they stay on this host", why->message);
+    qm__op_warn(ctx, "%s: they stay on this host", why->message);
     return qm__fw_outdate(vault, item->part, record->generation, error);
 }
 
@@ -58,31 +57,32 @@ static bool
 is_off(const qm_record *record, void *opaque, GError **error)
 {
     return record->state == QM_STATE_OFF ||
-           cli_refuse(error, "its vault says %s on %s",
+           qm__refuse(error, "its vault says %s on %s",
                       qm_state_name(record->state), record->owner.name);
 }
 
 static bool
-store_all(const cli_options *o, const char *url, const qm_domxml *dom,
+store_all(const qm_op_context *ctx, const char *url, const qm_domxml *dom,
           const qm_fw_item items[QM_FW_ITEMS], GError **error)
 {
-    g_autoptr(cli_target) target = cli_target_new(NULL, url, o->connect);
+    g_autoptr(cli_target) target = cli_target_new(NULL, url, ctx->connect);
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
     qm_node self;
 
-    return cli_self(&self, error) && cli_lock_vm(o, dom->uuid, &lock, error) &&
-           cli_open(o, target, (uint16_t) self.id, &vault, error) &&
-           qm_vault_acquire(vault, is_off, NULL, cli_deadline(o), &record,
+    return cli_self(&self, error) &&
+           cli_lock_vm(ctx, dom->uuid, &lock, error) &&
+           cli_open(ctx, target, (uint16_t) self.id, &vault, error) &&
+           qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), &record,
                             error) &&
            set_last(vault, &record, &self, error) &&
-           store(vault, &record, &items[0], error) &&
-           store(vault, &record, &items[1], error);
+           store(ctx, vault, &record, &items[0], error) &&
+           store(ctx, vault, &record, &items[1], error);
 }
 
 bool
-cli_firmware_hand_in(const cli_options *o, const char *url,
+cli_firmware_hand_in(const qm_op_context *ctx, const char *url,
                      const qm_domxml *dom, const char *xml, GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS];
@@ -93,7 +93,7 @@ cli_firmware_hand_in(const cli_options *o, const char *url,
         return false;
     qm__fw_items(&files, items);
     ok = (files.nvram == NULL && files.tpm == NULL) ||
-         store_all(o, url, dom, items, error);
+         store_all(ctx, url, dom, items, error);
     if (!ok)
         g_prefix_error(error, "%s is off, and was not protected: ", dom->name);
     qm__firmware_clear(&files);
@@ -102,7 +102,8 @@ cli_firmware_hand_in(const cli_options *o, const char *url,
 
 /* What libvirt's guest changes here no vault will hear of. */
 static bool
-fetch(const qm_fw_fetch *f, const qm_fw_item *item, GError **error)
+fetch(const qm_op_context *ctx, const qm_fw_fetch *f, const qm_fw_item *item,
+      GError **error)
 {
     g_autofree char *text = NULL;
     bool doubt;
@@ -112,14 +113,14 @@ fetch(const qm_fw_fetch *f, const qm_fw_item *item, GError **error)
     if (!qm__fw_fetch(f, item, &doubt, &text, error))
         return false;
     if (doubt)
-        cli_warn("%s", text);
+        qm__op_warn(ctx, "%s", text);
     return qm__fw_outdate(f->vault, item->part, f->record.generation, error);
 }
 
 bool
-cli_firmware_hand_out(qm_vault *vault, const qm_record *record,
-                      const qm_node *self, const char *xml,
-                      const qm_image_key *key, GError **error)
+cli_firmware_hand_out(const qm_op_context *ctx, qm_vault *vault,
+                      const qm_record *record, const qm_node *self,
+                      const char *xml, const qm_image_key *key, GError **error)
 {
     /* libvirt gives the file to QEMU when it starts it. */
     const qm_fw_fetch f = {
@@ -131,19 +132,20 @@ cli_firmware_hand_out(qm_vault *vault, const qm_record *record,
     if (!qm__firmware_parse(xml, &files, error))
         return false;
     qm__fw_items(&files, items);
-    ok = (files.nvram == NULL && files.tpm == NULL) ||
-         (fetch(&f, &items[0], error) && fetch(&f, &items[1], error) &&
-          set_last(vault, record, self, error));
+    ok =
+        (files.nvram == NULL && files.tpm == NULL) ||
+        (fetch(ctx, &f, &items[0], error) && fetch(ctx, &f, &items[1], error) &&
+         set_last(vault, record, self, error));
     qm__firmware_clear(&files);
     return ok;
 }
 
 bool
-cli_firmware_key(const cli_options *o, const cli_target *target,
+cli_firmware_key(const qm_op_context *ctx, const cli_target *target,
                  const char *xml, qm_image_key **ret, GError **error)
 {
     static const uint8_t nobody[QM_UUID_LEN];
-    const char *uri = o->connect != NULL ? o->connect : target->hypervisor;
+    const char *uri = ctx->connect != NULL ? ctx->connect : target->hypervisor;
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_vm) vm = NULL;
     const char *name;
@@ -153,13 +155,13 @@ cli_firmware_key(const cli_options *o, const cli_target *target,
     *ret = NULL;
     if (!cli_firmware_is_there(xml))
         return true;
-    if (!qm__cluster_given(NULL, cli_deadline(o), NULL, &given, error))
+    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), NULL, &given, error))
         return false;
     name = qm__given_get(given, target->resource, "image_secret");
     if (name == NULL)
         return true;
-    ok = qm__vm_open(uri, nobody, cli_deadline(o), &vm, error) &&
-         qm__vm_secret(vm, name, cli_deadline(o), &secret, error) &&
+    ok = qm__vm_open(uri, nobody, qm__op_deadline(ctx), &vm, error) &&
+         qm__vm_secret(vm, name, qm__op_deadline(ctx), &secret, error) &&
          qm__image_key_new(secret, ret, error);
     qm__secret_free(secret);
     return ok;
@@ -180,35 +182,12 @@ may_forget(const qm_record *record, void *cluster, GError **error)
         !qm__cluster_is_member(cluster, record->owner.id, &there, error))
         return false;
     return (!there && cluster != NULL && record->state == QM_STATE_RUNNING) ||
-           cli_refuse(error, "the VM is %s on %s: stop it first",
+           qm__refuse(error, "the VM is %s on %s: stop it first",
                       qm_state_name(record->state), record->owner.name);
 }
 
-static void
-report(const cli_options *o, const qm_vault_info *info, GString *out)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-
-    if (!o->json) {
-        g_string_append_printf(out,
-                               "%s begins its next boot with the UEFI "
-                               "variables and the TPM that its node has, or "
-                               "with new ones.\n",
-                               info->name);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", info->name);
-    cli_json_uuid(b, "uuid", info->uuid);
-    cli_json_bool(b, "changed", true);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
-}
-
 bool
-cli_firmware_forget(const cli_options *o, qm_vault *vault, GString *out,
-                    GError **error)
+cli_firmware_forget(const qm_op_context *ctx, qm_vault *vault, GError **error)
 {
     const qm_vault_info *info = qm_vault_get_info(vault);
     g_autoptr(qm_cluster) cluster = NULL;
@@ -216,14 +195,13 @@ cli_firmware_forget(const cli_options *o, qm_vault *vault, GString *out,
     qm_record record;
 
     /* Without a cluster nobody can tell whether it runs. */
-    (void) qm__cluster_open(cli_deadline(o), &cluster, NULL);
-    if (!cli_lock_vm(o, info->uuid, &lock, error) ||
-        !qm_vault_acquire(vault, may_forget, cluster, cli_deadline(o), &record,
-                          error) ||
+    (void) qm__cluster_open(qm__op_deadline(ctx), &cluster, NULL);
+    if (!cli_lock_vm(ctx, info->uuid, &lock, error) ||
+        !qm_vault_acquire(vault, may_forget, cluster, qm__op_deadline(ctx),
+                          &record, error) ||
         !qm__part_write(vault, QM_PART_NVRAM, NULL, 0, record.generation,
                         error) ||
         !qm__part_write(vault, QM_PART_TPM, NULL, 0, record.generation, error))
         return false;
-    report(o, info, out);
     return true;
 }

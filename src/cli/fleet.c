@@ -9,7 +9,7 @@
 #include "cli.h"
 #include "engine/turn.h"
 #include "fleet.h"
-#include "interrupt.h"
+#include "terminal/interrupt.h"
 
 #define LOOK_MS 100
 
@@ -71,17 +71,18 @@ command_of(const cli_fleet *fleet, const cli_trip *t)
 {
     GPtrArray *argv = g_ptr_array_new_with_free_func(g_free);
     /* Without one each knows by itself how long it may take. */
-    g_autofree char *limit = fleet->o->move_timeout > 0
-                                 ? g_strdup_printf("%d", fleet->o->move_timeout)
-                                 : NULL;
+    g_autofree char *limit =
+        fleet->o->op.move_timeout > 0
+            ? g_strdup_printf("%d", fleet->o->op.move_timeout)
+            : NULL;
 
     g_ptr_array_add(argv, g_strdup("/proc/self/exe"));
     g_ptr_array_add(argv, g_strdup("quickmig"));
     g_ptr_array_add(argv, g_strdup("move"));
     g_ptr_array_add(argv, g_strdup("--yes"));
     add_option(argv, "timeout", limit);
-    add_option(argv, "connect", fleet->o->connect);
-    add_option(argv, "secret-file", fleet->o->secret_file);
+    add_option(argv, "connect", fleet->o->op.connect);
+    add_option(argv, "secret-file", fleet->o->op.secret_file);
     g_ptr_array_add(argv, g_strdup("--"));
     g_ptr_array_add(argv, g_strdup(t->resource));
     if (t->target != NULL)

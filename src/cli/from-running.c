@@ -6,7 +6,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cli.h"
 #include "disks-now.h"
 #include "domain/devices.h"
 #include "domain/disk-edit.h"
@@ -29,7 +28,7 @@ add_disks(const qm_source_note *note, const char *live, const char *vm,
         char *next;
 
         if (s->kind != QM_SOURCE_SHARED || lun != NULL)
-            return cli_refuse(error, "disk %s, %s, cannot stay as it is: %s",
+            return qm__refuse(error, "disk %s, %s, cannot stay as it is: %s",
                               s->target, s->source, remedy);
         if (disk == NULL)
             continue; /* it has gone meanwhile */
@@ -53,7 +52,7 @@ move_disks(const qm_source_note *note, const char *vm, char **xml,
         g_autofree char *text = cli_disks_now_text(note, s, vm);
 
         if (s->kind == QM_SOURCE_HOST || s->snapshot)
-            return cli_refuse(error, "%s", text);
+            return qm__refuse(error, "%s", text);
     }
     if (note->disks->len == 0)
         return true;
@@ -76,7 +75,7 @@ read_running(cli_on_node *node, char **ret_old, char **ret_new, GError **error)
               qm_vault_read_record(e.vault, &e.record, error) &&
               cli_may_change(&e.record, &node->self, error) &&
               qm__sources_adopt(&e, error) &&
-              qm__vm_live_xml(e.vm, cli_deadline(node->o), &live, error) &&
+              qm__vm_live_xml(e.vm, qm__op_deadline(node->ctx), &live, error) &&
               qm__devices_adopt(e.xml, live, ret_new, error) &&
               add_disks(e.sources, live, vm, ret_new, error) &&
               move_disks(e.sources, vm, ret_new, error);
@@ -110,18 +109,21 @@ edit(cli_on_node *node, bool *ret_changed, GError **error)
         return false;
     *ret_changed = strcmp(node->xml, new) != 0;
     return strcmp(old, new) == 0 ||
-           (cli_check_owner(node->o, new, NULL, false, error) &&
-            cli_open(node->o, node->target, (uint16_t) node->self.id,
+           (cli_check_owner(node->ctx, new, NULL, false, error) &&
+            cli_open(node->ctx, node->target, (uint16_t) node->self.id,
                      &node->vault, error) &&
-            cli_change_xml(node->o, node->vault, old, new, error));
+            cli_change_xml(node->ctx, QM_XML_FROM_RUNNING, node->vault, old,
+                           new, error));
 }
 
 bool
-cli_edit_from_running(const cli_options *o, qm_vault_info *ret_info,
-                      bool *ret_changed, GError **error)
+cli_edit_from_running(const qm_op_context *ctx, const char *vm,
+                      qm_vault_info *ret_info, bool *ret_changed,
+                      GError **error)
 {
-    cli_on_node node = {.o = o};
-    bool ok = cli_on_node_look(&node, error) && edit(&node, ret_changed, error);
+    cli_on_node node = {.ctx = ctx};
+    bool ok =
+        cli_on_node_look(&node, vm, error) && edit(&node, ret_changed, error);
 
     if (ok)
         *ret_info = node.info;

@@ -10,7 +10,6 @@
 #include "config.h"
 #include <string.h>
 #include "base/timeouts.h"
-#include "cli.h"
 #include "pacemaker/cib-read.h"
 #include "hand-back.h"
 #include "handover.h"
@@ -19,7 +18,7 @@
 static int64_t
 deadline_of(const cli_leaving *l)
 {
-    return qm__deadline_in(l->o->move_timeout * QM_S);
+    return qm__deadline_in(l->ctx->move_timeout * QM_S);
 }
 
 /* --- libvirt ------------------------------------------------------------- */
@@ -28,8 +27,8 @@ static bool
 define(const cli_leaving *l, GError **error)
 {
     const char *uri =
-        l->o->connect != NULL ? l->o->connect : l->target->hypervisor;
-    int64_t deadline = cli_deadline(l->o);
+        l->ctx->connect != NULL ? l->ctx->connect : l->target->hypervisor;
+    int64_t deadline = qm__op_deadline(l->ctx);
     g_autoptr(qm_vm) vm = NULL;
 
     return qm__vm_open(uri, l->uuid, deadline, &vm, error) &&
@@ -48,11 +47,12 @@ need_config(const cli_leaving *l)
         return;
     if (g_file_set_contents_full(config, l->xml, -1,
                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        cli_warn("%s was gone, and is made anew: copy it to the other nodes",
-                 config);
+        qm__op_warn(l->ctx,
+                    "%s was gone, and is made anew: copy it to the other nodes",
+                    config);
     else
-        cli_warn("VirtualDomain needs %s on every node: %s", config,
-                 why->message);
+        qm__op_warn(l->ctx, "VirtualDomain needs %s on every node: %s", config,
+                    why->message);
 }
 
 /* --- the resource -------------------------------------------------------- */
@@ -64,7 +64,7 @@ restore_resource(const cli_leaving *l, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!qm__cib_load(cli_deadline(l->o), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, error))
         return false;
     before = qm__walk_text(doc, root);
     if (!cli_vd_restore(root, l->target->resource, error))
@@ -79,7 +79,7 @@ return_resource(const cli_leaving *l, const char *node, GError **error)
 {
     need_config(l);
     return restore_resource(l, error) &&
-           cli_look_anew(l->o, l->target->resource, "heartbeat", node,
+           cli_look_anew(l->ctx, l->target->resource, "heartbeat", node,
                          deadline_of(l), error) &&
            cli_release(l->target->resource, error);
 }
@@ -109,7 +109,7 @@ step(const cli_leaving *l, const char *action, GError **error)
 {
     cli_guest guest;
 
-    return cli_handover(l->o, action, l->target->resource, NULL, &guest,
+    return cli_handover(l->ctx, action, l->target->resource, NULL, &guest,
                         error) ||
            tell(l, guest, error);
 }
@@ -122,13 +122,14 @@ put_by(const cli_leaving *l, GError **error)
     const char *id = l->target->resource;
     cli_guest guest;
 
-    if (!cli_handover(l->o, "look", id, NULL, &guest, error))
+    if (!cli_handover(l->ctx, "look", id, NULL, &guest, error))
         return tell(l, guest, error);
     if (guest == CLI_GUEST_PLAIN)
         return true;
     return step(l, "put-by", error) &&
            (l->before != NULL ||
-            cli_look_anew(l->o, id, "quickmig", NULL, deadline_of(l), error) ||
+            cli_look_anew(l->ctx, id, "quickmig", NULL, deadline_of(l),
+                          error) ||
             tell(l, CLI_GUEST_SAVED, error));
 }
 
@@ -137,11 +138,11 @@ cli_hand_back(const cli_leaving *l,
               bool (*forget)(void *opaque, GError **error), void *opaque,
               GError **error)
 {
-    if (!cli_hold(l->o, l->target->resource, deadline_of(l), error))
+    if (!cli_hold(l->ctx, l->target->resource, deadline_of(l), error))
         return false;
-    if (!l->o->json)
-        g_printerr("Saving the guest, to go on under libvirt.  Should this "
-                   "command be cut off: give it again\n");
+    qm__op_progress(l->ctx,
+                    "Saving the guest, to go on under libvirt.  Should this "
+                    "command be cut off: give it again");
     if (!put_by(l, error) || !step(l, "let-go", error))
         return false;
     if (l->before != NULL ? return_resource(l, l->node, error)
@@ -153,46 +154,16 @@ cli_hand_back(const cli_leaving *l,
 bool
 cli_hand_back_off(const cli_leaving *l, GError **error)
 {
-    return cli_hold(l->o, l->target->resource, deadline_of(l), error) &&
+    return cli_hold(l->ctx, l->target->resource, deadline_of(l), error) &&
            return_resource(l, NULL, error);
 }
 
-/* Its vault is not named any more. */
-static void
-tell_finished(const cli_options *o, const cli_vd *vd, const char *node,
-              bool runs, GString *out)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-
-    if (!o->json) {
-        g_string_append_printf(out, "%s is VirtualDomain's again.\n", vd->vm);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", vd->vm);
-    cli_json_string(b, "uuid", NULL);
-    cli_json_string(b, "resource", vd->id);
-    cli_json_string(b, "vault", NULL);
-    cli_json_bool(b, "dry_run", false);
-    cli_json_string(b, "node", node);
-    cli_json_bool(b, "started", runs);
-    json_builder_set_member_name(b, "constraints");
-    json_builder_begin_array(b);
-    json_builder_end_array(b);
-    json_builder_set_member_name(b, "storage");
-    json_builder_begin_array(b);
-    json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
-}
-
 bool
-cli_hand_back_finish(const cli_options *o, const char *name, bool *ret_done,
-                     GString *out, GError **error)
+cli_hand_back_finish(const qm_op_context *ctx, const char *name,
+                     qm_handed_back *ret, GError **error)
 {
     static const uint8_t no_vm[QM_UUID_LEN];
-    int64_t deadline = qm__deadline_in(o->move_timeout * QM_S);
+    int64_t deadline = qm__deadline_in(ctx->move_timeout * QM_S);
     g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(cli_vd) vd = NULL;
     g_autoptr(qm_vm) vm = NULL;
@@ -202,24 +173,23 @@ cli_hand_back_finish(const cli_options *o, const char *name, bool *ret_done,
     qm_node self;
     bool runs;
 
-    *ret_done = false;
-    if (!qm__cib_load(cli_deadline(o), &doc, &root,
+    *ret = (qm_handed_back){0};
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root,
                       NULL)) /* who needs it will say so */
         return true;
     vd = cli_vd_find(root, name, cli_vd_name_of);
     if (vd == NULL || vd->vm == NULL || !cli_is_held(root, vd->id))
         return true;
     if (!cli_self(&self, error) ||
-        !qm__vm_open(o->connect, no_vm, cli_deadline(o), &vm, error))
+        !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))
         return false;
-    if (qm__vm_find(vm, vd->vm, cli_deadline(o), &xml, &defined, NULL))
+    if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))
         qm__secret_free(xml);
     runs = defined & QM_DEFINED_ACTIVE;
-    if (!cli_look_anew(o, vd->id, "heartbeat", runs ? self.name : NULL,
+    if (!cli_look_anew(ctx, vd->id, "heartbeat", runs ? self.name : NULL,
                        deadline, error) ||
         !cli_release(vd->id, error))
         return false;
-    *ret_done = true;
-    tell_finished(o, vd, self.name, runs, out);
+    *ret = (qm_handed_back){g_steal_pointer(&vd), self, runs};
     return true;
 }

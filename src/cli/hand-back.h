@@ -9,11 +9,12 @@
  * given again.
  */
 #include "guest/vm-define.h"
+#include "ops/op.h"
 #include "reach.h"
 #include "virtual-domain.h"
 
 typedef struct {
-    const cli_options *o;
+    const qm_op_context *ctx;
     const cli_target *target; /* its resource */
     const char *node;         /* this one */
     const char *name;         /* the VM's */
@@ -28,10 +29,16 @@ typedef struct {
 bool cli_hand_back(const cli_leaving *l,
                    bool (*forget)(void *opaque, GError **error), void *opaque,
                    GError **error);
-/* Was it cut off when the resource of VM @name was VirtualDomain's already?
- * Then the rest is done, and told.  @ret_done: yes. */
-bool cli_hand_back_finish(const cli_options *o, const char *name,
-                          bool *ret_done, GString *out, GError **error);
+typedef struct {
+    cli_vd *vd; /* the caller frees; NULL: there was nothing to finish */
+    qm_node node;
+    bool runs;
+} qm_handed_back;
+
+/* Finishes a hand-back of VM @name that was interrupted after its resource had
+ * become a VirtualDomain again. */
+bool cli_hand_back_finish(const qm_op_context *ctx, const char *name,
+                          qm_handed_back *ret, GError **error);
 /* A VM that is off, and whose disks are free: its resource is VirtualDomain's
  * again. */
 bool cli_hand_back_off(const cli_leaving *l, GError **error);

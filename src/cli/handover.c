@@ -4,7 +4,6 @@
 #include <string.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cli.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
 #include "handover.h"
@@ -35,13 +34,13 @@ parse(const char *text)
 }
 
 bool
-cli_handover(const cli_options *o, const char *action, const char *resource,
+cli_handover(const qm_op_context *ctx, const char *action, const char *resource,
              const char *const *params, cli_guest *ret_guest, GError **error)
 {
-    g_autofree char *seconds = g_strdup_printf("%d", o->move_timeout);
+    g_autofree char *seconds = g_strdup_printf("%d", ctx->move_timeout);
     g_autoptr(GPtrArray) argv = g_ptr_array_new();
     g_autofree char *out = NULL, *err = NULL;
-    int64_t most = (int64_t) STEPS * o->move_timeout + MARGIN;
+    int64_t most = (int64_t) STEPS * ctx->move_timeout + MARGIN;
     int code;
 
     *ret_guest = CLI_GUEST_UNKNOWN;
@@ -56,7 +55,7 @@ cli_handover(const cli_options *o, const char *action, const char *resource,
                    qm__deadline_in(most * QM_S), &code, &out, &err, error))
         return false;
     *ret_guest = parse(out);
-    return code == 0 || cli_refuse(error, "%s", g_strstrip(err));
+    return code == 0 || qm__refuse(error, "%s", g_strstrip(err));
 }
 
 /* --- its resource -------------------------------------------------------- */
@@ -76,13 +75,14 @@ cli_is_held(xmlNode *cib, const char *id)
 /* Pacemaker does not come to rest while it misses a guest that it may not
  * start: a command that goes on need not wait for that. */
 bool
-cli_hold(const cli_options *o, const char *id, int64_t deadline, GError **error)
+cli_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
+         GError **error)
 {
     g_autoptr(GError) why = NULL;
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!qm__cib_load(cli_deadline(o), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
         return false;
     if (cli_is_held(root, id))
         return true;
@@ -92,9 +92,11 @@ cli_hold(const cli_options *o, const char *id, int64_t deadline, GError **error)
         return true;
     /* Or nobody would look after the guest. */
     if (!cli_release(id, &why))
-        cli_warn("Pacemaker leaves %s alone until: crm_resource --resource %s "
-                 "--meta --delete-parameter maintenance (%s)",
-                 id, id, why->message);
+        qm__op_warn(
+            ctx,
+            "Pacemaker leaves %s alone until: crm_resource --resource %s "
+            "--meta --delete-parameter maintenance (%s)",
+            id, id, why->message);
     return false;
 }
 
@@ -125,7 +127,7 @@ calm_others(GError **error)
 }
 
 bool
-cli_look_anew(const cli_options *o, const char *id, const char *provider,
+cli_look_anew(const qm_op_context *ctx, const char *id, const char *provider,
               const char *node, int64_t deadline, GError **error)
 {
     const cli_sight sight = {.id = id, .provider = provider, .node = node};
@@ -136,8 +138,8 @@ cli_look_anew(const cli_options *o, const char *id, const char *provider,
         return false;
     ok =
         qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
-        cli_await_sight(o, &sight, deadline, error);
+        cli_await_sight(ctx, &sight, deadline, error);
     if (node != NULL && !qm__cib_remove("meta_attributes", CALM, &why))
-        cli_warn("%s; in a minute it ends by itself", why->message);
+        qm__op_warn(ctx, "%s; in a minute it ends by itself", why->message);
     return ok;
 }

@@ -9,7 +9,7 @@
  * becomes of this command; the same command then finds what it left.
  */
 #include "base/xml-walk.h"
-#include "options.h"
+#include "ops/op.h"
 
 typedef enum {
     CLI_GUEST_UNKNOWN, /* it could not be asked */
@@ -22,7 +22,7 @@ typedef enum {
 /* @action: see resource-agents/handover.c.  @params: "NAME=VALUE"; NULL: those
  * of the resource.  @ret_guest: where it is afterwards, also if that failed. */
 bool
-cli_handover(const cli_options *o, const char *action, const char *resource,
+cli_handover(const qm_op_context *ctx, const char *action, const char *resource,
              const char *const *params, cli_guest *ret_guest, GError **error);
 
 /* --- its resource meanwhile ---------------------------------------------- */
@@ -31,12 +31,13 @@ cli_handover(const cli_options *o, const char *action, const char *resource,
 bool cli_is_held(xmlNode *cib, const char *id);
 /* Pacemaker neither starts, stops nor monitors it, and has nothing under way:
  * until cli_release().  Failed: it is as before. */
-bool cli_hold(const cli_options *o, const char *id, int64_t deadline,
+bool cli_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
               GError **error);
 bool cli_release(const char *id, GError **error);
 /* Pacemaker forgets what it knew, and every node looks anew with the agent of
  * @provider: it has to be on @node only; NULL: nowhere. */
-bool cli_look_anew(const cli_options *o, const char *id, const char *provider,
-                   const char *node, int64_t deadline, GError **error);
+bool
+cli_look_anew(const qm_op_context *ctx, const char *id, const char *provider,
+              const char *node, int64_t deadline, GError **error);
 
 #endif

@@ -20,11 +20,14 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cli.h \
 	src/cli/cluster-calls.c \
 	src/cli/cluster-calls.h \
+	src/cli/cluster-status.c \
+	src/cli/cluster-status.h \
 	src/cli/cmd-attach.c \
 	src/cli/cmd-balance.c \
 	src/cli/cmd-capacity.c \
 	src/cli/cmd-discard.c \
 	src/cli/cmd-discover.c \
+	src/cli/cmd-doctor.c \
 	src/cli/cmd-drain.c \
 	src/cli/cmd-history.c \
 	src/cli/cmd-hosts.c \
@@ -43,6 +46,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-vault.c \
 	src/cli/command.c \
 	src/cli/constraints.c \
+	src/cli/discard.c \
+	src/cli/discard.h \
 	src/cli/disks-now.c \
 	src/cli/disks-now.h \
 	src/cli/editor.c \
@@ -60,8 +65,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/handover.h \
 	src/cli/hardware.c \
 	src/cli/hardware.h \
-	src/cli/interrupt.c \
-	src/cli/interrupt.h \
+	src/cli/input.c \
+	src/cli/input.h \
 	src/cli/look.c \
 	src/cli/look.h \
 	src/cli/move-along.c \
@@ -76,8 +81,10 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/outage.h \
 	src/cli/outlook.c \
 	src/cli/outlook.h \
-	src/cli/output.c \
-	src/cli/output.h \
+	src/cli/power.c \
+	src/cli/power.h \
+	src/cli/print.c \
+	src/cli/print.h \
 	src/cli/protect-rate.c \
 	src/cli/protect-report.c \
 	src/cli/protect-report.h \

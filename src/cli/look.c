@@ -7,11 +7,8 @@
 #include "config.h"
 #include <string.h>
 #include "base/timeouts.h"
-#include "cli.h"
 #include "look.h"
-#include "output.h"
 #include "storage/attached.h"
-#include "output.h"
 
 #define AT_ONCE   8          /* vaults read in parallel */
 #define GATE_WAIT (1 * QM_S) /* for a gate's answer */
@@ -141,12 +138,12 @@ look_at_failures(cli_look *look, qm_vault *vault)
 }
 
 static bool
-look_at(const cli_options *o, cli_look *look, GError **error)
+look_at(const qm_op_context *ctx, cli_look *look, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autofree char *xml = NULL;
 
-    if (!cli_open(o, look->target, 0, &vault, error) ||
+    if (!cli_open(ctx, look->target, 0, &vault, error) ||
         !qm_vault_read_record(vault, &look->record, error) ||
         !qm_vault_read_xml(vault, &xml, error) ||
         !qm__domxml_parse(xml, &look->dom, error) ||
@@ -172,15 +169,15 @@ work(gpointer data, gpointer user_data)
 }
 
 void
-cli_look_all(const cli_options *o, GPtrArray *looks)
+cli_look_all(const qm_op_context *ctx, GPtrArray *looks)
 {
     GThreadPool *pool;
 
     if (looks->len == 1) {
-        work(looks->pdata[0], (gpointer) o);
+        work(looks->pdata[0], (gpointer) ctx);
         return;
     }
-    pool = g_thread_pool_new(work, (gpointer) o, AT_ONCE, FALSE, NULL);
+    pool = g_thread_pool_new(work, (gpointer) ctx, AT_ONCE, FALSE, NULL);
     for (guint i = 0; i < looks->len; i++)
         (void) g_thread_pool_push(pool, looks->pdata[i], NULL);
     g_thread_pool_free(pool, FALSE, TRUE);
@@ -202,7 +199,7 @@ choose_by_name(const GPtrArray *looks, const char *name, cli_look **ret,
         else if (strcmp(look->info.name, name) != 0)
             continue;
         else if (*ret != NULL)
-            return cli_refuse(error,
+            return qm__refuse(error,
                               "two VMs are called %s: say which resource it "
                               "is, %s or %s",
                               name, (*ret)->target->resource,
@@ -214,7 +211,7 @@ choose_by_name(const GPtrArray *looks, const char *name, cli_look **ret,
 }
 
 static bool
-find_by_vm_name(const cli_options *o, GPtrArray *targets, const char *name,
+find_by_vm_name(const qm_op_context *ctx, GPtrArray *targets, const char *name,
                 cli_target **ret, GError **error)
 {
     g_autoptr(GPtrArray) looks =
@@ -225,7 +222,7 @@ find_by_vm_name(const cli_options *o, GPtrArray *targets, const char *name,
     for (guint i = 0; i < targets->len; i++)
         g_ptr_array_add(looks,
                         cli_look_new(cli_target_copy(targets->pdata[i])));
-    cli_look_all(o, looks);
+    cli_look_all(ctx, looks);
     if (!choose_by_name(looks, name, &found, &unread, error))
         return false;
     if (found != NULL) {
@@ -246,7 +243,7 @@ find_by_vm_name(const cli_options *o, GPtrArray *targets, const char *name,
 }
 
 bool
-cli_find_target(const cli_options *o, const char *what, cli_target **ret,
+cli_find_target(const qm_op_context *ctx, const char *what, cli_target **ret,
                 GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
@@ -255,10 +252,10 @@ cli_find_target(const cli_options *o, const char *what, cli_target **ret,
     if (cli_is_address(what)) {
         if (!cli_parse_address(what, &url, error))
             return false;
-        *ret = cli_target_new(NULL, what, o->connect);
+        *ret = cli_target_new(NULL, what, ctx->connect);
         return true;
     }
-    if (!cli_all_targets(o, &targets, error)) {
+    if (!cli_all_targets(ctx, &targets, error)) {
         g_prefix_error(error,
                        "%s is no vault address, so it was looked for in the "
                        "cluster: ",
@@ -273,17 +270,17 @@ cli_find_target(const cli_options *o, const char *what, cli_target **ret,
             return true;
         }
     }
-    return find_by_vm_name(o, targets, what, ret, error);
+    return find_by_vm_name(ctx, targets, what, ret, error);
 }
 
 void
-cli_warn_cold_boot(const cli_options *o, const cli_target *target,
+cli_warn_cold_boot(const qm_op_context *ctx, const cli_target *target,
                    uint64_t sequence)
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GArray) entries = NULL;
 
-    if (!cli_open(o, target, 0, &vault, NULL) ||
+    if (!cli_open(ctx, target, 0, &vault, NULL) ||
         !qm_vault_read_history(vault, &entries, NULL))
         return;
     for (guint i = 1; i < entries->len; i++) {
@@ -291,7 +288,7 @@ cli_warn_cold_boot(const cli_options *o, const cli_target *target,
 
         if (h->sequence > sequence && h->from == QM_STATE_SAVED &&
             h->to == QM_STATE_RUNNING)
-            cli_warn("%s was booted without its saved memory: %s",
-                     qm_vault_get_info(vault)->name, h[-1].cause);
+            qm__op_warn(ctx, "%s was booted without its saved memory: %s",
+                        qm_vault_get_info(vault)->name, h[-1].cause);
     }
 }

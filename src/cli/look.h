@@ -9,6 +9,7 @@
 #include "away.h"
 #include "domain/domxml.h"
 #include "engine/gate-client.h"
+#include "ops/op.h"
 #include "outage.h"
 #include "reach.h"
 #include "vault/source-note.h"
@@ -41,18 +42,18 @@ void cli_look_free(cli_look *look);
 /* Asks this node's gates again, and no vault.  Are they as before? */
 bool cli_look_at_gates(cli_look *look);
 /* Reads several vaults, some at a time, so that dead ones cost little. */
-void cli_look_all(const cli_options *o, GPtrArray *looks);
+void cli_look_all(const qm_op_context *ctx, GPtrArray *looks);
 
 /* A domain XML's disks that are files or devices of this host; NULL. */
 GStrv cli_list_files(const char *xml);
 
 /* The one that @what names: address, resource id or VM name.  NOT_FOUND. */
-bool cli_find_target(const cli_options *o, const char *what, cli_target **ret,
-                     GError **error);
+bool cli_find_target(const qm_op_context *ctx, const char *what,
+                     cli_target **ret, GError **error);
 
 /* Warns, with the reason, if the VM was booted instead of resumed since its
  * record had this @sequence. */
-void cli_warn_cold_boot(const cli_options *o, const cli_target *target,
+void cli_warn_cold_boot(const qm_op_context *ctx, const cli_target *target,
                         uint64_t sequence);
 
 #endif

@@ -17,13 +17,12 @@
 #include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
 #include "editor.h"
-#include "interrupt.h"
+#include "terminal/interrupt.h"
 #include "move-along.h"
 #include "moves.h"
 #include "protect.h"
 
 #define CALL (20 * QM_S)
-#define MIB  UINT64_C(1048576)
 
 typedef struct {
     const cli_options *o;
@@ -58,32 +57,11 @@ confirm(const along *a, GError **error)
     planned.args = args;
     if (a->o->yes || !cli_can_ask())
         return true;
-    away = cli_away_find(a->o, a->target->resource, a->target->vault);
+    away = cli_away_find(&a->o->op, a->target->resource, a->target->vault);
     if (away == NULL)
         return cli_plan_confirm(&planned, error);
     question = g_strdup_printf("Move %s to %s?", a->o->args[0], a->to);
     return cli_ask(question) || cli_refuse(error, "not confirmed");
-}
-
-static uint64_t
-memory_of(xmlNode *cib, const char *id)
-{
-    const xmlNode *resource = qm__walk_find(cib, "primitive", id);
-    g_autofree char *mib =
-        resource != NULL ? qm__cib_utilization(cib, resource, "memory") : NULL;
-
-    return mib != NULL ? g_ascii_strtoull(mib, NULL, 10) * MIB : 0;
-}
-
-uint64_t
-cli_configured_memory(const cli_options *o, const char *resource)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
-
-    return qm__cib_load(cli_deadline(o), &doc, &cib, NULL)
-               ? memory_of(cib, resource)
-               : 0;
 }
 
 static int
@@ -93,9 +71,9 @@ time_for(const along *a)
     xmlNode *cib;
 
     if (!qm__cib_load(cli_deadline(a->o), &doc, &cib, NULL))
-        return cli_move_time(a->o->move_timeout, 0, 0);
-    return cli_move_time(a->o->move_timeout,
-                         memory_of(cib, a->target->resource),
+        return cli_move_time(a->o->op.move_timeout, 0, 0);
+    return cli_move_time(a->o->op.move_timeout,
+                         qm__cib_vm_memory(cib, a->target->resource),
                          cli_protection_known_rate(cib));
 }
 
@@ -107,7 +85,8 @@ clear(const along *a)
     g_autoptr(GError) why = NULL;
 
     g_ptr_array_add(own, a->target->resource);
-    if (!cli_withdraw_moves(own, a->from, a->to, qm__deadline_in(CALL), &why))
+    if (!cli_withdraw_moves(&a->o->op, own, a->from, a->to,
+                            qm__deadline_in(CALL), &why))
         cli_warn("the move's constraint is left (%s): crm_resource --clear "
                  "--resource %s",
                  why->message, a->target->resource);
@@ -137,7 +116,7 @@ carry_out(const along *a, char **ret_node, GError **error)
     if (!qm__placement_move(a->target->resource, a->to, qm__deadline_in(CALL),
                             error))
         return false;
-    rested = cli_await_rest(a->deadline, NULL);
+    rested = cli_await_rest(&a->o->op, a->deadline, NULL);
     known = look(a, &node, error);
     if (!rested || g_strcmp0(node, a->to) != 0 ||
         !cli_arrival_is_held(a->target, a->o->args[0], a->to))
@@ -166,7 +145,7 @@ measure(const along *a, cli_move *ret)
     g_autoptr(GArray) entries = NULL;
 
     memset(ret, 0, sizeof *ret);
-    if (!cli_open(a->o, a->target, 0, &vault, NULL) ||
+    if (!cli_open(&a->o->op, a->target, 0, &vault, NULL) ||
         !qm_vault_read_history(vault, &entries, NULL) || entries->len == 0)
         return;
     for (guint i = 0; i < entries->len; i++) {

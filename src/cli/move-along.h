@@ -17,7 +17,4 @@ bool cli_move_along(const cli_options *o, const cli_target *target,
                     const char *from, const char *to, const GPtrArray *carriers,
                     GString *out, GError **error);
 
-/* Of a VM whose vault cannot be read here, bytes; 0: not known. */
-uint64_t cli_configured_memory(const cli_options *o, const char *resource);
-
 #endif

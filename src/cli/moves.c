@@ -9,8 +9,11 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
+#include <stdlib.h>
+#include "arrival.h"
+#include "cli.h"
 #include "moves.h"
-#include "output.h"
+#include "terminal/output.h"
 #include "base/timeouts.h"
 
 #define BAR 20 /* characters */
@@ -279,4 +282,16 @@ cli_move_none(const char *vm, const char *node, bool json, GString *out)
         cli_move_result(NULL, vm, node, false, 0, true, out);
     else
         g_string_append_printf(out, "%s runs on %s already\n", vm, node);
+}
+
+bool
+cli_arrival_is_held(const cli_target *target, const char *vm, const char *node)
+{
+    bool held = qm__arrival_would_leave(target->resource, node);
+
+    if (held && getenv(CLI_DRAINS) == NULL)
+        cli_warn("%s is kept on %s, which it would leave again by its other "
+                 "constraints, until: crm_resource --clear --resource %s",
+                 vm, node, target->resource);
+    return held;
 }

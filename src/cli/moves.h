@@ -8,6 +8,7 @@
  */
 #include <json-glib/json-glib.h>
 #include "hints/peer.h"
+#include "reach.h"
 
 /* One move: what its two sides told last. */
 typedef struct {
@@ -49,5 +50,11 @@ void cli_move_result(const cli_move *m, const char *vm, const char *node,
                      bool moved, int64_t took, bool json, GString *out);
 /* There was nothing to move: @vm runs on @node already. */
 void cli_move_none(const char *vm, const char *node, bool json, GString *out);
+
+/* Would it leave @node, where it was moved to, as soon as the move's constraint
+ * is gone, for the home that others give it?  Says so, but not to a drain.  Not
+ * known: no. */
+bool
+cli_arrival_is_held(const cli_target *target, const char *vm, const char *node);
 
 #endif

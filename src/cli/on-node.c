@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <quickmig/lifecycle.h>
+#include "ops/op.h"
 #include "pacemaker/cib.h"
 #include "on-node.h"
 #include "xml-change.h"
@@ -18,11 +19,11 @@ cli_on_node_clear(cli_on_node *j)
 }
 
 bool
-cli_on_node_look(cli_on_node *j, GError **error)
+cli_on_node_look(cli_on_node *j, const char *vm, GError **error)
 {
-    if (!cli_find_target(j->o, j->o->args[0], &j->target, error) ||
+    if (!cli_find_target(j->ctx, vm, &j->target, error) ||
         !cli_self(&j->self, error) ||
-        !cli_open(j->o, j->target, (uint16_t) j->self.id, &j->vault, error) ||
+        !cli_open(j->ctx, j->target, (uint16_t) j->self.id, &j->vault, error) ||
         !qm_vault_read_record(j->vault, &j->record, error) ||
         !qm_vault_read_xml(j->vault, &j->xml, error))
         return false;
@@ -37,8 +38,7 @@ on_report(void *opaque, const char *step, const char *text)
 {
     const cli_on_node *j = opaque;
 
-    if (!j->o->json)
-        g_printerr("%s: %s\n", step, text);
+    qm__op_progress(j->ctx, "%s: %s", step, text);
 }
 
 bool
@@ -47,9 +47,10 @@ cli_on_node_engine(cli_on_node *j, qm_engine *e, GError **error)
     const char *id = j->target->resource, *limit;
 
     if (id == NULL)
-        return cli_refuse(error, "%s: name its resource, not its vault",
+        return qm__refuse(error, "%s: name its resource, not its vault",
                           j->info.name);
-    if (!qm__cluster_given(NULL, cli_deadline(j->o), NULL, &j->given, error))
+    if (!qm__cluster_given(NULL, qm__op_deadline(j->ctx), NULL, &j->given,
+                           error))
         return false;
     g_clear_pointer(&j->vault, qm_vault_close);
     limit = qm__given_get(j->given, id, "reconnect_limit");
@@ -67,25 +68,4 @@ cli_on_node_engine(cli_on_node *j, qm_engine *e, GError **error)
     e->began = qm__now();
     qm__timeouts_for(ACTION_MS, e->began, &e->t);
     return qm__engine_open(e, error);
-}
-
-/* --- telling ------------------------------------------------------------- */
-
-void
-cli_on_node_report(const cli_on_node *j, const char *disk, const char *text,
-                   GString *out)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-
-    if (!j->o->json) {
-        g_string_append_printf(out, "%s: %s\n", j->info.name, text);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", j->info.name);
-    cli_json_uuid(b, "uuid", j->info.uuid);
-    cli_json_string(b, "disk", disk);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
 }

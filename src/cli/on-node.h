@@ -7,13 +7,13 @@
  * A VM that runs on this node, or is off: what the commands for its disks
  * share.
  */
-#include "cli.h"
+#include "ops/op.h"
 #include "pacemaker/cib.h"
 #include "reach.h"
 #include "engine/engine.h"
 
 typedef struct {
-    const cli_options *o;
+    const qm_op_context *ctx;
     cli_target *target;
     qm_vault *vault; /* for a look; closed before it is written */
     qm_vault_info info;
@@ -24,13 +24,10 @@ typedef struct {
 } cli_on_node;
 
 /* Finds the VM that is named first.  REFUSED: it is elsewhere. */
-bool cli_on_node_look(cli_on_node *j, GError **error);
+bool cli_on_node_look(cli_on_node *j, const char *vm, GError **error);
 /* The engine has its own view of the VM, from the beginning, and under the VM's
  * lock.  @e is to be closed in any case. */
 bool cli_on_node_engine(cli_on_node *j, qm_engine *e, GError **error);
-/* @text: what became of @disk. */
-void cli_on_node_report(const cli_on_node *j, const char *disk,
-                        const char *text, GString *out);
 void cli_on_node_clear(cli_on_node *j);
 
 #endif

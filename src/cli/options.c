@@ -8,13 +8,11 @@
 #include "config.h"
 #include <string.h>
 #include "options.h"
-#include "output.h"
+#include "terminal/output.h"
 
 #define DEFAULT_TIMEOUT 10    /* seconds */
 #define MAX_TIMEOUT     86400 /* seconds */
 #define NOT_SET         (-1)
-
-G_DEFINE_QUARK(quickmig - usage - quark, cli_usage)
 
 /* Every option there is. */
 static const struct {
@@ -41,15 +39,16 @@ static const struct {
      "print only the last N entries"},
     {CLI_OPT_VAULT, "vault", 0, G_OPTION_ARG_STRING, FIELD(vault), "VAULT",
      "look at this vault, not at those of the cluster's resources"},
-    {CLI_OPT_CONNECT, "connect", 'c', G_OPTION_ARG_STRING, FIELD(connect),
+    {CLI_OPT_CONNECT, "connect", 'c', G_OPTION_ARG_STRING, FIELD(op.connect),
      "URI", "libvirt that keeps the CHAP secrets (qemu:///system)"},
     {CLI_OPT_SECRET_FILE, "secret-file", 0, G_OPTION_ARG_FILENAME,
-     FIELD(secret_file), "FILE",
+     FIELD(op.secret_file), "FILE",
      "file with the vault's CHAP secret, instead of libvirt's"},
-    {CLI_OPT_TIMEOUT, "timeout", 0, G_OPTION_ARG_INT, FIELD(timeout), "SECONDS",
-     "give up on a vault after this time (10)"},
-    {CLI_OPT_MOVE_TIMEOUT, "timeout", 0, G_OPTION_ARG_INT, FIELD(move_timeout),
-     "SECONDS", "give up after this time (by the VM's memory, 600 at least)"},
+    {CLI_OPT_TIMEOUT, "timeout", 0, G_OPTION_ARG_INT, FIELD(op.timeout),
+     "SECONDS", "give up on a vault after this time (10)"},
+    {CLI_OPT_MOVE_TIMEOUT, "timeout", 0, G_OPTION_ARG_INT,
+     FIELD(op.move_timeout), "SECONDS",
+     "give up after this time (by the VM's memory, 600 at least)"},
     {CLI_OPT_WATCH, "watch", 'w', G_OPTION_ARG_NONE, FIELD(watch), NULL,
      "go on showing them until interrupted"},
     {CLI_OPT_UNTIL_DONE, "until-done", 0, G_OPTION_ARG_NONE, FIELD(until_done),
@@ -123,7 +122,7 @@ static const struct {
     {CLI_OPT_IMPORT, "network", 0, G_OPTION_ARG_STRING_ARRAY, FIELD(networks),
      "MAP", "as OLD=NEW: another network or bridge here; may be repeated"},
     {CLI_OPT_IMPORT, "password-file", 0, G_OPTION_ARG_FILENAME,
-     FIELD(secret_file), "FILE", "with the other hypervisor's password"},
+     FIELD(op.secret_file), "FILE", "with the other hypervisor's password"},
     {CLI_OPT_IMPORT, "protect", 0, G_OPTION_ARG_NONE, FIELD(to_cluster), NULL,
      "hand it to the cluster"},
     {CLI_OPT_IMPORT, "dry-run", 0, G_OPTION_ARG_NONE, FIELD(dry_run), NULL,
@@ -144,10 +143,10 @@ cli_options_free(cli_options *options)
     if (options == NULL)
         return;
     g_free(options->xml);
-    g_free(options->connect);
+    g_free(options->op.connect);
     g_free(options->vault);
     g_free(options->disk);
-    g_free(options->secret_file);
+    g_free(options->op.secret_file);
     g_free(options->mode);
     g_free(options->pool);
     g_free(options->from);
@@ -261,9 +260,9 @@ check_values(const cli_command *command, const cli_options *options,
     if (n > command->max_args)
         return usage(error, "%s: one argument too many: %s", command->name,
                      options->args[command->max_args]);
-    if (options->timeout < 1 || options->timeout > MAX_TIMEOUT ||
-        options->move_timeout == 0 || options->move_timeout < NOT_SET ||
-        options->move_timeout > MAX_TIMEOUT)
+    if (options->op.timeout < 1 || options->op.timeout > MAX_TIMEOUT ||
+        options->op.move_timeout == 0 || options->op.move_timeout < NOT_SET ||
+        options->op.move_timeout > MAX_TIMEOUT)
         return usage(error, "%s: --timeout takes 1 to %d seconds",
                      command->name, MAX_TIMEOUT);
     if (options->mode != NULL && strcmp(options->mode, "quick") != 0 &&
@@ -287,8 +286,8 @@ cli_parse_options(const cli_command *command, char **argv,
     g_autoptr(GPtrArray) args = g_ptr_array_new();
     g_auto(GStrv) rest = NULL;
 
-    options->timeout = DEFAULT_TIMEOUT;
-    options->move_timeout = NOT_SET;
+    options->op.timeout = DEFAULT_TIMEOUT;
+    options->op.move_timeout = NOT_SET;
     g_option_context_set_help_enabled(context, FALSE);
     g_option_context_set_main_group(context, build_group(command, options));
     /* GLib takes the first argument for the program's name. */

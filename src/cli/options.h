@@ -9,53 +9,7 @@
  */
 #include <stdbool.h>
 #include <glib.h>
-
-/* What went wrong on the command line: exit code 2. */
-#define CLI_USAGE (cli_usage_quark())
-GQuark cli_usage_quark(void);
-
-/* Values of all options; each command uses its own. */
-typedef struct {
-    gboolean help;
-    gboolean json;
-    gboolean force;    /* format over something */
-    gboolean no_check; /* skip the checks of LUNs and sizes */
-    gboolean yes;      /* do not ask */
-    gboolean show_xml;
-    gboolean dry_run, restart, stopped;
-    gboolean baseline;       /* of all nodes\' CPUs */
-    gboolean all;            /* what is fine, too */
-    gboolean allow_unfenced; /* disks that cannot be reserved are taken */
-    gboolean new_disks;      /* the disks' LUNs are others, and that is meant */
-    gboolean old_disks;      /* without what was written to a snapshot */
-    gboolean noted_disks;    /* with it, whatever was merged since */
-    gboolean from_running;   /* as the VM runs now */
-    char *disk;              /* address of a LUN to attach */
-    gboolean new_firmware; /* the vault's UEFI variables and TPM are dropped */
-    char *xml;             /* file with a domain XML */
-    char *connect;         /* libvirt URI; NULL: qemu:///system */
-    char *vault;         /* vault address instead of the cluster's resources */
-    char *secret_file;   /* file with the vault's CHAP secret */
-    gint limit;          /* entries; 0: all */
-    gint timeout;        /* seconds for each vault */
-    gint move_timeout;   /* seconds for a whole move; below 0: not given */
-    gboolean watch;      /* go on showing */
-    gboolean until_done; /* … until no move is left */
-    char *mode;          /* of a move; NULL: as configured */
-    gboolean no_precopy;
-    gint parallel;   /* moves at a time; 0: default */
-    gboolean stay;   /* do not bring back what a drain took away */
-    gboolean script; /* print the commands that do the same */
-    char *pool;      /* storage pool on the other host */
-    GStrv networks;  /* "OLD=NEW" */
-    gboolean undefine, delete_disks;
-    gboolean offline, live;
-    char *from;      /* libvirt URI of the host that has it; NULL: this one */
-    gboolean verify; /* read back what was copied */
-    gboolean to_cluster;  /* protect it there */
-    gboolean target_lost; /* the other host never comes back */
-    GStrv args;           /* what is no option */
-} cli_options;
+#include "terminal/terminal.h"
 
 void cli_options_free(cli_options *options);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_options, cli_options_free)

@@ -10,8 +10,6 @@
  * no cluster answers.
  */
 #include <quickmig/vault.h>
-#include "options.h"
-#include "output.h"
 #include "base/xml-walk.h"
 
 typedef struct {
@@ -47,9 +45,6 @@ GStrv cli_outage_lines(const cli_outage *down);
 char *cli_outage_text(const cli_outage *down);
 /* What to do about it; the caller frees. */
 char *cli_outage_mend(const cli_outage *down);
-/* For people.  @state: of @vm's record. */
-void cli_outage_print(const cli_outage *down, const char *vm, qm_state state,
-                      GString *out);
 /* Has fencing of @node failed last time? */
 bool cli_cannot_fence(xmlNode *monitor, const char *node);
 

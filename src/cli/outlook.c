@@ -6,7 +6,6 @@
 #include "pacemaker/placement.h"
 #include "domain/fit.h"
 #include "outlook.h"
-#include "output.h"
 #include "base/timeouts.h"
 
 #define USUAL_RATE                                                             \
@@ -73,14 +72,14 @@ take_storage(cli_outlook *l, const char *cib, GError **error)
 /* --- where to ------------------------------------------------------------ */
 
 static bool
-plan(const cli_options *o, const char *cib, const qm_told *told,
+plan(const qm_op_context *ctx, const char *cib, const qm_told *told,
      const qm_given *given, qm_spread **ret, GError **error)
 {
     g_autofree char *state = NULL;
     g_autoptr(xmlDoc) cib_doc = NULL;
     g_autoptr(xmlDoc) state_doc = NULL;
 
-    if (!qm__placement_query(cli_deadline(o), &state, error) ||
+    if (!qm__placement_query(qm__op_deadline(ctx), &state, error) ||
         !qm__walk_parse(cib, "the cluster's configuration", &cib_doc, error) ||
         !qm__walk_parse(state, "the cluster's state", &state_doc, error))
         return false;
@@ -90,24 +89,24 @@ plan(const cli_options *o, const char *cib, const qm_told *told,
 }
 
 bool
-cli_spread_read(const cli_options *o, qm_spread **ret, GError **error)
+cli_spread_read(const qm_op_context *ctx, qm_spread **ret, GError **error)
 {
     g_autofree char *cib = NULL;
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_told) told = NULL;
 
-    return qm__cluster_given(NULL, cli_deadline(o), &cib, &given, error) &&
+    return qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error) &&
            qm__told_parse(cib, &told, error) &&
-           plan(o, cib, told, given, ret, error);
+           plan(ctx, cib, told, given, ret, error);
 }
 
 bool
-cli_next_node(const cli_options *o, const char *resource, char **ret_node,
+cli_next_node(const qm_op_context *ctx, const char *resource, char **ret_node,
               GError **error)
 {
     g_autoptr(qm_spread) s = NULL;
 
-    if (!cli_spread_read(o, &s, error))
+    if (!cli_spread_read(ctx, &s, error))
         return false;
     *ret_node = g_strdup(qm__spread_alone(s, resource));
     return true;
@@ -116,7 +115,7 @@ cli_next_node(const cli_options *o, const char *resource, char **ret_node,
 /* --- one look ------------------------------------------------------------ */
 
 static bool
-read_vm(const cli_options *o, const char *vm, const char *cib,
+read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
         const qm_given *given, cli_outlook *l, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
@@ -125,8 +124,8 @@ read_vm(const cli_options *o, const char *vm, const char *cib,
     g_autoptr(qm_source_note) note = NULL;
     g_autofree char *xml = NULL;
 
-    if (!cli_find_target(o, vm, &l->target, error) ||
-        !cli_open(o, l->target, 0, &vault, error) ||
+    if (!cli_find_target(ctx, vm, &l->target, error) ||
+        !cli_open(ctx, l->target, 0, &vault, error) ||
         !qm_vault_read_record(vault, &l->record, error) ||
         !qm_vault_read_xml(vault, &xml, error) ||
         !qm__needs_parse(xml, &l->needs, error) ||
@@ -143,28 +142,28 @@ read_vm(const cli_options *o, const char *vm, const char *cib,
     if (l->target->resource == NULL)
         return true;
     if (!take_storage(l, cib, error) ||
-        !plan(o, cib, l->told, given, &spread, error))
+        !plan(ctx, cib, l->told, given, &spread, error))
         return false;
     l->next = g_strdup(qm__spread_alone(spread, l->target->resource));
     return true;
 }
 
 bool
-cli_outlook_read(const cli_options *o, const char *vm, cli_outlook *ret,
+cli_outlook_read(const qm_op_context *ctx, const char *vm, cli_outlook *ret,
                  GError **error)
 {
     g_autoptr(qm_given) given = NULL;
     g_autofree char *cib = NULL;
 
     memset(ret, 0, sizeof *ret);
-    if (!qm__cluster_given(NULL, cli_deadline(o), &cib, &given, error) ||
+    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error) ||
         !qm__told_parse(cib, &ret->told, error))
         return false;
     if (!qm__rating_rules_parse(qm__given_setting(given, "policy"),
                                 qm__given_setting(given, "weights"),
                                 &ret->rules, NULL))
         ret->rules = qm__rating_rules_default;
-    return vm == NULL || read_vm(o, vm, cib, given, ret, error);
+    return vm == NULL || read_vm(ctx, vm, cib, given, ret, error);
 }
 
 void

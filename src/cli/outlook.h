@@ -7,9 +7,9 @@
  * What can be said of a VM's moves before they are made: from what the nodes
  * have told (src/hints/told.h), from its vault, and from its last moves.
  */
+#include "ops/op.h"
 #include "pacemaker/carrier.h"
 #include "domain/needs.h"
-#include "options.h"
 #include "rating/spread.h"
 #include "look.h"
 #include "hints/told.h"
@@ -37,16 +37,16 @@ typedef struct {
 } cli_outlook;
 
 /* @vm NULL: of the nodes alone. */
-bool cli_outlook_read(const cli_options *o, const char *vm, cli_outlook *ret,
-                      GError **error);
+bool cli_outlook_read(const qm_op_context *ctx, const char *vm,
+                      cli_outlook *ret, GError **error);
 void cli_outlook_clear(cli_outlook *outlook);
 
 /* The cluster as it is. */
-bool cli_spread_read(const cli_options *o, qm_spread **ret, GError **error);
+bool cli_spread_read(const qm_op_context *ctx, qm_spread **ret, GError **error);
 /* The node that @resource is moved to when nobody names one; NULL: no other may
  * have it. */
-bool cli_next_node(const cli_options *o, const char *resource, char **ret_node,
-                   GError **error);
+bool cli_next_node(const qm_op_context *ctx, const char *resource,
+                   char **ret_node, GError **error);
 
 /* What a node told; NULL: nothing; the caller frees. */
 qm_node_facts *cli_outlook_facts(const cli_outlook *outlook, const char *node);

@@ -10,6 +10,7 @@
 #include "advice.h"
 #include "base/timeouts.h"
 #include "domain/needs.h"
+#include "pacemaker/cib.h"
 #include "rating/facts.h"
 #include "protection.h"
 
@@ -56,13 +57,35 @@ cli_vault_rate(qm_vault *vault)
 }
 
 int
-cli_vault_time(const cli_options *o, qm_vault *vault)
+cli_vault_time(const qm_op_context *ctx, qm_vault *vault)
 {
     g_autoptr(qm_needs) needs = NULL;
     g_autofree char *xml = NULL;
 
     if (!qm_vault_read_xml(vault, &xml, NULL) ||
         !qm__needs_parse(xml, &needs, NULL))
-        return cli_move_time(o->move_timeout, 0, 0);
-    return cli_move_time(o->move_timeout, needs->memory, cli_vault_rate(vault));
+        return cli_move_time(ctx->move_timeout, 0, 0);
+    return cli_move_time(ctx->move_timeout, needs->memory,
+                         cli_vault_rate(vault));
+}
+
+uint64_t
+qm__cib_vm_memory(xmlNode *cib, const char *id)
+{
+    const xmlNode *resource = qm__walk_find(cib, "primitive", id);
+    g_autofree char *mib =
+        resource != NULL ? qm__cib_utilization(cib, resource, "memory") : NULL;
+
+    return mib != NULL ? g_ascii_strtoull(mib, NULL, 10) * 1024 * 1024 : 0;
+}
+
+uint64_t
+cli_configured_memory(const qm_op_context *ctx, const char *resource)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    return qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL)
+               ? qm__cib_vm_memory(cib, resource)
+               : 0;
 }

@@ -3,7 +3,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "firmware.h"
-#include "output.h"
+#include "terminal/output.h"
 #include "protect-report.h"
 #include "ties.h"
 
@@ -149,12 +149,12 @@ static void
 rest_json(const cli_protecting *p, const char *id, GString *out)
 {
     g_autoptr(cli_target) target =
-        cli_target_new(id, p->url->text, p->o->connect);
+        cli_target_new(id, p->url->text, p->o->op.connect);
     g_autoptr(JsonBuilder) b = json_builder_new();
     g_autoptr(qm_vault) vault = NULL;
 
     json_builder_begin_object(b);
-    if (cli_open(p->o, target, 0, &vault, NULL)) {
+    if (cli_open(&p->o->op, target, 0, &vault, NULL)) {
         cli_json_string(b, "vm", qm_vault_get_info(vault)->name);
         cli_json_uuid(b, "uuid", qm_vault_get_info(vault)->uuid);
     }

@@ -8,6 +8,7 @@
  */
 #include "domain/domxml.h"
 #include "hardware.h"
+#include "options.h"
 #include "takeover.h"
 
 typedef struct {

@@ -8,7 +8,6 @@
 #include <string.h>
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
-#include "cli.h"
 #include "cluster-calls.h"
 #include "protect.h"
 #include "base/node-state.h"
@@ -57,7 +56,7 @@ judge_probe(const xmlNode *probe, const char *node, bool expected,
 
     if (expected ? qm__walk_has(probe, "rc-code", "0") : is_nowhere(probe))
         return true;
-    return cli_refuse(error,
+    return qm__refuse(error,
                       expected ? "its agent does not find it on %s: %s"
                                : "it may run on %s already: %s",
                       node,
@@ -101,8 +100,8 @@ cli_judge_probes(xmlNode *cib, const char *id, bool *ret_done, GError **error)
 }
 
 bool
-cli_await_sight(const cli_options *o, const cli_sight *sight, int64_t deadline,
-                GError **error)
+cli_await_sight(const qm_op_context *ctx, const cli_sight *sight,
+                int64_t deadline, GError **error)
 {
     bool done = false;
 
@@ -110,7 +109,7 @@ cli_await_sight(const cli_options *o, const cli_sight *sight, int64_t deadline,
         g_autoptr(xmlDoc) doc = NULL;
         xmlNode *root;
 
-        if (!qm__cib_load(cli_deadline(o), &doc, &root, error) ||
+        if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root, error) ||
             !cli_judge_sight(root, sight, &done, error))
             return false;
     } while (!done && !qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);
@@ -121,12 +120,12 @@ cli_await_sight(const cli_options *o, const cli_sight *sight, int64_t deadline,
 }
 
 bool
-cli_await_probes(const cli_options *o, const char *id, int64_t deadline,
+cli_await_probes(const qm_op_context *ctx, const char *id, int64_t deadline,
                  GError **error)
 {
     const cli_sight sight = {.id = id};
 
-    return cli_await_sight(o, &sight, deadline, error);
+    return cli_await_sight(ctx, &sight, deadline, error);
 }
 
 /* --- waiting ------------------------------------------------------------- */

@@ -7,6 +7,7 @@
  * What protect and unprotect share: changes of the CIB, and waiting for what
  * Pacemaker makes of them.
  */
+#include "ops/op.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
@@ -22,14 +23,14 @@ typedef struct {
 
 /* Until every node that is online has looked for the resource.  REFUSED: it is
  * not so, with the node and what it said. */
-bool cli_await_sight(const cli_options *o, const cli_sight *sight,
+bool cli_await_sight(const qm_op_context *ctx, const cli_sight *sight,
                      int64_t deadline, GError **error);
 /* The pure part.  @ret_done: all have looked. */
 bool cli_judge_sight(xmlNode *cib, const cli_sight *sight, bool *ret_done,
                      GError **error);
 /* The same, of one that must be nowhere. */
-bool cli_await_probes(const cli_options *o, const char *id, int64_t deadline,
-                      GError **error);
+bool cli_await_probes(const qm_op_context *ctx, const char *id,
+                      int64_t deadline, GError **error);
 bool
 cli_judge_probes(xmlNode *cib, const char *id, bool *ret_done, GError **error);
 

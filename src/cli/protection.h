@@ -12,8 +12,8 @@
 #include <stdint.h>
 #include <quickmig/vault.h>
 #include "base/xml-walk.h"
-#include "options.h"
 #include "pacemaker/vm-config.h"
+#include "ops/op.h"
 
 /*
  * What is to be made on top of @cib.  REFUSED: the resource is there already,
@@ -42,8 +42,12 @@ uint64_t cli_protection_known_rate(xmlNode *cib);
 
 /* What the last save into this vault made, likewise. */
 uint64_t cli_vault_rate(qm_vault *vault);
+/* A VM's memory by its resource's utilization, bytes; 0: unknown. */
+uint64_t qm__cib_vm_memory(xmlNode *cib, const char *id);
+/* The same from the current CIB, for a VM whose vault cannot be read here. */
+uint64_t cli_configured_memory(const qm_op_context *ctx, const char *resource);
 /* How long to wait for its VM to be moved, seconds. */
-int cli_vault_time(const cli_options *o, qm_vault *vault);
+int cli_vault_time(const qm_op_context *ctx, qm_vault *vault);
 
 /*
  * What belongs to resource @id besides itself: ids of constraints, those that

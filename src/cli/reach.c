@@ -16,7 +16,6 @@
 #include "base/timeouts.h"
 #include "guest/vm.h"
 #include "away.h"
-#include "cli.h"
 #include "reach.h"
 
 #define SECRET_MAX 4096 /* bytes of a secret's file */
@@ -82,20 +81,14 @@ cli_parse_address(const char *text, qm_url **ret, GError **error)
     return false;
 }
 
-int64_t
-cli_deadline(const cli_options *o)
-{
-    return qm__deadline_in(o->timeout * QM_S);
-}
-
 bool
-cli_all_targets(const cli_options *o, GPtrArray **ret, GError **error)
+cli_all_targets(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 {
     g_autoptr(GPtrArray) resources = NULL;
     g_autoptr(GPtrArray) targets =
         g_ptr_array_new_with_free_func((GDestroyNotify) cli_target_free);
 
-    if (!qm__cluster_resources(NULL, cli_deadline(o), &resources, error)) {
+    if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, error)) {
         g_prefix_error(error, "cannot read the cluster's resources: ");
         return false;
     }
@@ -113,7 +106,7 @@ cli_all_targets(const cli_options *o, GPtrArray **ret, GError **error)
 
 /* Once a command: one may log in to several LUNs. */
 static void
-warn_if_open(const char *path, int fd)
+warn_if_open(const qm_op_context *ctx, const char *path, int fd)
 {
     static bool warned;
     struct stat st;
@@ -122,14 +115,15 @@ warn_if_open(const char *path, int fd)
         (st.st_mode & 077) == 0)
         return;
     warned = true;
-    cli_warn("%s: others than its owner may reach this secret (mode %04o): "
-             "chmod 600 %s",
-             path, (unsigned) st.st_mode & 07777u, path);
+    qm__op_warn(ctx,
+                "%s: others than its owner may reach this secret (mode %04o): "
+                "chmod 600 %s",
+                path, (unsigned) st.st_mode & 07777u, path);
 }
 
 /* All of it, or what fits into @buf; -1: errno tells. */
 static ssize_t
-read_file(const char *path, char *buf, size_t size)
+read_file(const qm_op_context *ctx, const char *path, char *buf, size_t size)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), saved;
     size_t length = 0;
@@ -137,7 +131,7 @@ read_file(const char *path, char *buf, size_t size)
 
     if (fd < 0)
         return -1;
-    warn_if_open(path, fd);
+    warn_if_open(ctx, path, fd);
     do {
         n = read(fd, buf + length, size - length);
         length += n > 0 ? (size_t) n : 0;
@@ -149,10 +143,11 @@ read_file(const char *path, char *buf, size_t size)
 }
 
 static bool
-secret_from_file(const char *path, char **ret, GError **error)
+secret_from_file(const qm_op_context *ctx, const char *path, char **ret,
+                 GError **error)
 {
     char text[SECRET_MAX + 2] = {0};
-    ssize_t length = read_file(path, text, sizeof text - 1);
+    ssize_t length = read_file(ctx, path, text, sizeof text - 1);
     bool ok;
 
     if (length < 0) {
@@ -177,21 +172,21 @@ secret_from_file(const char *path, char **ret, GError **error)
 }
 
 bool
-cli_secret(const cli_options *o, const qm_url *url, const char *hypervisor,
+cli_secret(const qm_op_context *ctx, const qm_url *url, const char *hypervisor,
            bool own, char **ret, GError **error)
 {
     static const uint8_t no_vm[QM_UUID_LEN];
-    const char *uri = o->connect != NULL ? o->connect : hypervisor;
+    const char *uri = ctx->connect != NULL ? ctx->connect : hypervisor;
     const char *name = url->secret != NULL ? url->secret : url->iqn;
-    int64_t deadline = cli_deadline(o);
+    int64_t deadline = qm__op_deadline(ctx);
     g_autoptr(qm_vm) vm = NULL;
 
     if (url->user == NULL) {
         *ret = NULL;
         return true;
     }
-    if (own && o->secret_file != NULL)
-        return secret_from_file(o->secret_file, ret, error);
+    if (own && ctx->secret_file != NULL)
+        return secret_from_file(ctx, ctx->secret_file, ret, error);
     if (!qm__vm_open(uri, no_vm, deadline, &vm, error) ||
         !qm__vm_secret(vm, name, deadline, ret, error)) {
         g_prefix_error(error, "CHAP secret of user %s for %s: ", url->user,
@@ -218,7 +213,7 @@ advise_rebuild(const cli_target *t, GError *error)
 }
 
 bool
-cli_open(const cli_options *o, const cli_target *t, uint16_t node_id,
+cli_open(const qm_op_context *ctx, const cli_target *t, uint16_t node_id,
          qm_vault **ret, GError **error)
 {
     g_autoptr(qm_url) url = NULL;
@@ -233,11 +228,11 @@ cli_open(const cli_options *o, const cli_target *t, uint16_t node_id,
         return false;
     }
     if (!qm_url_parse(t->vault, &url, error) ||
-        (url->dir != NULL && !cli_away_check(o, url->dir, error)) ||
-        !cli_secret(o, url, t->hypervisor, true, &secret, error))
+        (url->dir != NULL && !cli_away_check(ctx, url->dir, error)) ||
+        !cli_secret(ctx, url, t->hypervisor, true, &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm_vault_open(&params, cli_deadline(o), ret, error);
+    ok = qm_vault_open(&params, qm__op_deadline(ctx), ret, error);
     qm__secret_free(secret);
     if (!ok && error != NULL)
         advise_rebuild(t, *error);
@@ -260,11 +255,19 @@ cli_self(qm_node *ret_self, GError **error)
 }
 
 bool
-cli_lock_vm(const cli_options *o, const uint8_t *uuid, qm_lock **ret,
+cli_lock_vm(const qm_op_context *ctx, const uint8_t *uuid, qm_lock **ret,
             GError **error)
 {
     g_autofree char *path = qm__vm_path(uuid, "lock");
 
     return qm__runtime_prepare(uuid, error) &&
-           qm__lock_take(path, "quickmig", cli_deadline(o), ret, error);
+           qm__lock_take(path, "quickmig", qm__op_deadline(ctx), ret, error);
+}
+
+bool
+cli_has_owner(const qm_record *record)
+{
+    return record->state == QM_STATE_RUNNING ||
+           record->state == QM_STATE_SAVING ||
+           record->state == QM_STATE_RESTORING;
 }

@@ -8,7 +8,7 @@
  */
 #include <quickmig/vault.h>
 #include "base/runtime.h"
-#include "options.h"
+#include "ops/op.h"
 
 /*
  * Node id in reservation keys and history when quickmig writes on a host
@@ -38,22 +38,24 @@ bool cli_is_device(const char *address);
 /* As qm_url_parse(), but a wrong one is a wrong command line. */
 bool cli_parse_address(const char *text, qm_url **ret, GError **error);
 /* Every resource of the cluster, as GPtrArray of cli_target. */
-bool cli_all_targets(const cli_options *o, GPtrArray **ret, GError **error);
+bool cli_all_targets(const qm_op_context *ctx, GPtrArray **ret, GError **error);
 
 /* The CHAP secret for @url, NULL when it needs none.  Free with
  * qm__secret_free().  @own: it is the vault's (--secret-file counts). */
-bool cli_secret(const cli_options *o, const qm_url *url, const char *hypervisor,
-                bool own, char **ret, GError **error);
+bool cli_secret(const qm_op_context *ctx, const qm_url *url,
+                const char *hypervisor, bool own, char **ret, GError **error);
 
 /* Opens; @node_id 0: for reading. */
-bool cli_open(const cli_options *o, const cli_target *t, uint16_t node_id,
+bool cli_open(const qm_op_context *ctx, const cli_target *t, uint16_t node_id,
               qm_vault **ret, GError **error);
 /* Who this host is; the administrator where no cluster runs. */
 bool cli_self(qm_node *ret_self, GError **error);
-int64_t cli_deadline(const cli_options *o);
 /* Keeps the agent and the node's daemon off the VM while its vault is
  * written from here. */
-bool cli_lock_vm(const cli_options *o, const uint8_t *uuid, qm_lock **ret,
+bool cli_lock_vm(const qm_op_context *ctx, const uint8_t *uuid, qm_lock **ret,
                  GError **error);
+
+/* Does the state have an owner (or is it only the last one)? */
+bool cli_has_owner(const qm_record *record);
 
 #endif

@@ -6,31 +6,10 @@
 /*
  * What there is to say of a VM: its vault's word, and Pacemaker's.
  */
+#include "cluster-status.h"
 #include "look.h"
-#include "output.h"
-
-/* The cluster as it is at one moment. */
-typedef struct {
-    xmlDoc *cib_doc, *monitor_doc;
-    xmlNode *cib, *monitor; /* both NULL: it does not answer */
-    GHashTable *storage;    /* node -> what it tells of its VMs' disks */
-} cli_scene;
-
-bool cli_scene_read(const cli_options *o, cli_scene *ret, GError **error);
-void cli_scene_clear(cli_scene *scene);
-
-/* Pacemaker's word, and that of the VM's node. */
-typedef struct {
-    cli_outage *down;    /* why it is; NULL: it is not, or nobody knows */
-    char *doing;         /* "starting" …; NULL: nothing */
-    bool known;          /* else the next one says nothing */
-    bool wanted;         /* false: somebody has stopped it */
-    const char *storage; /* "open" …; NULL: not known, or it does not run */
-} cli_standing;
-
-void cli_standing_read(const cli_scene *scene, const cli_look *look,
-                       int64_t deadline, cli_standing *ret);
-void cli_standing_clear(cli_standing *standing);
+#include "options.h"
+#include "terminal/output.h"
 
 /* An object.  @steady: without what changes all the time. */
 void cli_status_json(JsonBuilder *b, const cli_look *look,

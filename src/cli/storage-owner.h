@@ -6,11 +6,11 @@
 /*
  * engine/ownership.h, for commands that store a definition.
  */
-#include "options.h"
+#include "ops/op.h"
 
 /* REFUSED, also with --force: a disk of @xml, or @vault, belongs to another VM
  * of the cluster.  @replace: the VM in @vault is overwritten on purpose. */
-bool cli_check_owner(const cli_options *o, const char *xml, const char *vault,
-                     bool replace, GError **error);
+bool cli_check_owner(const qm_op_context *ctx, const char *xml,
+                     const char *vault, bool replace, GError **error);
 
 #endif

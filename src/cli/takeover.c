@@ -9,7 +9,6 @@
 #include "config.h"
 #include <string.h>
 #include "base/timeouts.h"
-#include "cli.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
 #include "check.h"
@@ -20,36 +19,35 @@
 #include "takeover.h"
 
 static int64_t
-deadline_of(const cli_options *o)
+deadline_of(const qm_op_context *ctx)
 {
-    return qm__deadline_in(o->move_timeout * QM_S);
+    return qm__deadline_in(ctx->move_timeout * QM_S);
 }
 
 static void
 say(const cli_takeover *t, const char *what)
 {
-    if (!t->o->json)
-        g_printerr("%s\n", what);
+    qm__op_progress(t->ctx, "%s", what);
 }
 
 /* --- before -------------------------------------------------------------- */
 
 bool
-cli_takeover_check(const cli_options *o, const cli_vd *before, const char *node,
-                   GError **error)
+cli_takeover_check(const qm_op_context *ctx, const cli_vd *before,
+                   const char *node, GError **error)
 {
     qm_placement at = {0};
     qm_place place = {0};
     bool ok = true;
 
-    if (!qm__placement_look(before->id, node, cli_deadline(o), &at, &place,
+    if (!qm__placement_look(before->id, node, qm__op_deadline(ctx), &at, &place,
                             error))
         return false;
     if (at.pending != NULL)
-        ok = cli_refuse(error, "%s is busy: %s", before->id, at.pending);
+        ok = qm__refuse(error, "%s is busy: %s", before->id, at.pending);
     for (char **n = at.nodes; ok && n != NULL && *n != NULL; n++)
         if (strcmp(*n, node) != 0)
-            ok = cli_refuse(error,
+            ok = qm__refuse(error,
                             "%s runs on %s: run quickmig protect there, or "
                             "move it here first",
                             before->vm, *n);
@@ -69,22 +67,22 @@ cli_takeover_begun(const qm_record *record, const uint8_t *uuid)
 }
 
 char *
-cli_takeover_xml(const cli_options *o, const cli_vd *before, const char *vault,
-                 const char *name)
+cli_takeover_xml(const qm_op_context *ctx, const cli_vd *before,
+                 const char *vault, const char *name)
 {
-    g_autoptr(cli_target) target = cli_target_new(NULL, vault, o->connect);
+    g_autoptr(cli_target) target = cli_target_new(NULL, vault, ctx->connect);
     g_autoptr(qm_vault) opened = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     char *xml = NULL;
     qm_record record;
 
-    if (cli_open(o, target, 0, &opened, NULL) &&
+    if (cli_open(ctx, target, 0, &opened, NULL) &&
         strcmp(qm_vault_get_info(opened)->name, name) == 0 &&
         qm_vault_read_record(opened, &record, NULL) &&
         record.state != QM_STATE_OFF && qm_vault_read_xml(opened, &xml, NULL))
         return xml;
     if (before != NULL && before->config != NULL)
-        (void) cli_load_xml(before->config, &xml, &dom, NULL);
+        (void) qm__domain_xml_load(before->config, &xml, &dom, NULL);
     return xml;
 }
 
@@ -103,12 +101,13 @@ undefine(const cli_takeover *t, GError **error)
         return true;
     if (config != NULL)
         (void) g_file_get_contents(config, &text, &length, NULL);
-    if (!qm__vm_undefine(t->vm, cli_deadline(t->o), error))
+    if (!qm__vm_undefine(t->vm, qm__op_deadline(t->ctx), error))
         return false;
     if (text != NULL && !g_file_test(config, G_FILE_TEST_EXISTS) &&
         !g_file_set_contents_full(config, text, (gssize) length,
                                   G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        cli_warn("%s went with libvirt's definition: %s", config, why->message);
+        qm__op_warn(t->ctx, "%s went with libvirt's definition: %s", config,
+                    why->message);
     return true;
 }
 
@@ -118,11 +117,13 @@ define_again(const cli_takeover *t)
     g_autoptr(GError) why = NULL;
 
     if (t->defined & QM_DEFINED_PERSISTENT &&
-        !qm__vm_define_again(t->vm, t->xml, t->defined, cli_deadline(t->o),
+        !qm__vm_define_again(t->vm, t->xml, t->defined, qm__op_deadline(t->ctx),
                              &why))
-        cli_warn("libvirt does not take its definition back (%s): it is in the "
-                 "vault, quickmig vault show %s --xml",
-                 why->message, t->plan->vault);
+        qm__op_warn(
+            t->ctx,
+            "libvirt does not take its definition back (%s): it is in the "
+            "vault, quickmig vault show %s --xml",
+            why->message, t->plan->vault);
 }
 
 /* --- the guest ----------------------------------------------------------- */
@@ -145,7 +146,7 @@ hand_over(const cli_takeover *t, const char *action, cli_guest *ret_guest,
         params[n++] = "allow_unfenced=true";
     if (p->reserve)
         params[n++] = "reserve_disks=true";
-    return cli_handover(t->o, action, p->id, params, ret_guest, error);
+    return cli_handover(t->ctx, action, p->id, params, ret_guest, error);
 }
 
 /* How it is after a failure, before the reason. */
@@ -175,7 +176,7 @@ undo(const cli_takeover *t, cli_guest *ret_guest, GError *why, GError **error)
     g_autoptr(GError) also = NULL;
 
     if (t->live && !hand_over(t, "let-go", ret_guest, &also))
-        cli_warn("%s", also->message);
+        qm__op_warn(t->ctx, "%s", also->message);
     g_propagate_error(error, why);
     return tell(t, *ret_guest, error);
 }
@@ -190,8 +191,7 @@ take_guest(const cli_takeover *t, cli_guest *ret_guest, GError **error)
         return true;
     say(t, "Saving the guest, to go on behind gates.  Should this command be "
            "cut off: give it again");
-    return hand_over(t, t->o->stopped ? "put-by" : "take-in", ret_guest,
-                     error) ||
+    return hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error) ||
            tell(t, *ret_guest, error);
 }
 
@@ -201,7 +201,7 @@ shut_down(const cli_takeover *t, GError **error)
     if (t->live || !(t->defined & QM_DEFINED_ACTIVE))
         return true;
     say(t, "Asking the guest to shut down");
-    return qm__vm_shutdown(t->vm, deadline_of(t->o), error);
+    return qm__vm_shutdown(t->vm, deadline_of(t->ctx), error);
 }
 
 /* Those of a guest that is saved go into the vault with its memory. */
@@ -211,18 +211,19 @@ hand_in_firmware(const cli_takeover *t, GError **error)
     if (t->live)
         return true;
     if (!(t->defined & QM_DEFINED_ACTIVE) && cli_firmware_is_there(t->xml))
-        cli_warn("%s is off: it gets the UEFI variables and the TPM that %s "
-                 "has.  If it ran on another node last, they may be old: "
-                 "unprotect it, and protect it there",
-                 t->before->vm, t->node);
-    return cli_firmware_hand_in(t->o, t->plan->vault, t->dom, t->xml, error);
+        qm__op_warn(t->ctx,
+                    "%s is off: it gets the UEFI variables and the TPM that %s "
+                    "has.  If it ran on another node last, they may be old: "
+                    "unprotect it, and protect it there",
+                    t->before->vm, t->node);
+    return cli_firmware_hand_in(t->ctx, t->plan->vault, t->dom, t->xml, error);
 }
 
 /* Where Pacemaker has to find it. */
 static const char *
 place(const cli_takeover *t)
 {
-    return t->live && !t->o->stopped ? t->node : NULL;
+    return t->live && !t->stopped ? t->node : NULL;
 }
 
 /* --- its resource -------------------------------------------------------- */
@@ -252,7 +253,7 @@ make_resource(const cli_takeover *t, GError **error)
         return false;
     if (!qm__cib_apply(xml, &why))
         return undo(t, &guest, why, error);
-    return (cli_await_sight(t->o, &sight, deadline_of(t->o), error) &&
+    return (cli_await_sight(t->ctx, &sight, deadline_of(t->ctx), error) &&
             qm__resource_unset(id, "is-managed", error)) ||
            cli_takeover_later(id, error);
 }
@@ -264,7 +265,7 @@ replace_resource(const cli_takeover *t, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!qm__cib_load(cli_deadline(t->o), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &root, error))
         return false;
     before = qm__walk_text(doc, root);
     if (!cli_vd_replace(root, t->plan, error))
@@ -280,9 +281,11 @@ give_up(const cli_takeover *t, cli_guest guest)
     g_autoptr(GError) why = NULL;
 
     if (guest == CLI_GUEST_PLAIN && !cli_release(t->plan->id, &why))
-        cli_warn("Pacemaker leaves %s alone until: crm_resource --resource %s "
-                 "--meta --delete-parameter maintenance (%s)",
-                 t->plan->id, t->plan->id, why->message);
+        qm__op_warn(
+            t->ctx,
+            "Pacemaker leaves %s alone until: crm_resource --resource %s "
+            "--meta --delete-parameter maintenance (%s)",
+            t->plan->id, t->plan->id, why->message);
     return false;
 }
 
@@ -293,14 +296,15 @@ take_in_place(const cli_takeover *t, GError **error)
     cli_guest guest = CLI_GUEST_PLAIN;
     GError *why = NULL;
 
-    if (!cli_hold(t->o, id, deadline_of(t->o), error) || !shut_down(t, error) ||
-        !hand_in_firmware(t, error) || !take_guest(t, &guest, error))
+    if (!cli_hold(t->ctx, id, deadline_of(t->ctx), error) ||
+        !shut_down(t, error) || !hand_in_firmware(t, error) ||
+        !take_guest(t, &guest, error))
         return give_up(t, guest);
     if (!replace_resource(t, &why)) {
         (void) undo(t, &guest, why, error); /* it fails as this did */
         return give_up(t, guest);
     }
-    return (cli_look_anew(t->o, id, "quickmig", place(t), deadline_of(t->o),
+    return (cli_look_anew(t->ctx, id, "quickmig", place(t), deadline_of(t->ctx),
                           error) &&
             cli_release(id, error)) ||
            cli_takeover_later(id, error);
@@ -316,14 +320,14 @@ cli_take_over(const cli_takeover *t, GError **error)
 /* --- the rest of one that was cut off ------------------------------------ */
 
 static char *
-find_held(const cli_options *o, const char *vault, GError **error)
+find_held(const qm_op_context *ctx, const char *vault, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!cli_all_targets(o, &targets, error) ||
-        !qm__cib_load(cli_deadline(o), &doc, &root, error))
+    if (!cli_all_targets(ctx, &targets, error) ||
+        !qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
         return NULL;
     for (guint i = 0; i < targets->len; i++) {
         const cli_target *t = targets->pdata[i];
@@ -342,7 +346,7 @@ find_held(const cli_options *o, const char *vault, GError **error)
 }
 
 bool
-cli_takeover_finish(const cli_options *o, const char *vault, char **ret_id,
+cli_takeover_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
                     GError **error)
 {
     g_autofree char *id = NULL;
@@ -351,14 +355,14 @@ cli_takeover_finish(const cli_options *o, const char *vault, char **ret_id,
     qm_node self;
 
     *ret_id = NULL;
-    id = find_held(o, vault, &why);
+    id = find_held(ctx, vault, &why);
     if (id == NULL)
         return true; /* whoever needs the cluster will say so */
     if (!cli_self(&self, error) ||
-        !cli_handover(o, "look", id, NULL, &guest, error) ||
-        !cli_look_anew(o, id, "quickmig",
+        !cli_handover(ctx, "look", id, NULL, &guest, error) ||
+        !cli_look_anew(ctx, id, "quickmig",
                        guest == CLI_GUEST_GATED ? self.name : NULL,
-                       deadline_of(o), error) ||
+                       deadline_of(ctx), error) ||
         !cli_release(id, error) || !qm__resource_unset(id, "is-managed", error))
         return false;
     *ret_id = g_steal_pointer(&id);

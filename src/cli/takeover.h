@@ -10,12 +10,13 @@
  */
 #include "domain/domxml.h"
 #include "guest/vm-define.h"
+#include "ops/op.h"
 #include "protection.h"
 #include "reach.h"
 #include "virtual-domain.h"
 
 typedef struct {
-    const cli_options *o;
+    const qm_op_context *ctx;
     const qm_vm_config *plan;
     const char *node; /* this one */
     qm_vm *vm;
@@ -24,17 +25,18 @@ typedef struct {
     unsigned defined;     /* qm_defined */
     const cli_vd *before; /* its resource under VirtualDomain; NULL: none */
     bool live;            /* it has its memory, here or in its vault */
+    bool stopped;         /* leave it saved */
 } cli_takeover;
 
 /* Is VirtualDomain's VM here, or nowhere?  REFUSED: it is elsewhere, or
  * something is done to it. */
-bool cli_takeover_check(const cli_options *o, const cli_vd *before,
+bool cli_takeover_check(const qm_op_context *ctx, const cli_vd *before,
                         const char *node, GError **error);
 /* Of a record that this node owned last: was a takeover cut off here? */
 bool cli_takeover_begun(const qm_record *record, const uint8_t *uuid);
 /* The XML of a VM that libvirt here does not know: VirtualDomain's, or that of
  * a takeover that was cut off.  NULL: there is none. */
-char *cli_takeover_xml(const cli_options *o, const cli_vd *before,
+char *cli_takeover_xml(const qm_op_context *ctx, const cli_vd *before,
                        const char *vault, const char *name);
 
 /* Its vault is ready.  Afterwards its resource is there, and Pacemaker's.
@@ -45,7 +47,7 @@ bool cli_take_over(const cli_takeover *t, GError **error);
 bool cli_takeover_later(const char *id, GError **error);
 /* Was it cut off when the resource was there already?  Then the rest is done.
  * @ret_id NULL: no. */
-bool cli_takeover_finish(const cli_options *o, const char *vault, char **ret_id,
-                         GError **error);
+bool cli_takeover_finish(const qm_op_context *ctx, const char *vault,
+                         char **ret_id, GError **error);
 
 #endif

@@ -7,7 +7,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cli.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
 #include "engine/stop-request.h"
@@ -18,14 +17,14 @@
 #define ROLE "target-role"
 
 static bool
-read_resource(const cli_options *o, const char *resource, xmlDoc **ret_doc,
+read_resource(const qm_op_context *ctx, const char *resource, xmlDoc **ret_doc,
               xmlNode **ret_cib, xmlNode **ret_primitive, GError **error)
 {
-    if (!qm__cib_load(cli_deadline(o), ret_doc, ret_cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), ret_doc, ret_cib, error))
         return false;
     *ret_primitive = qm__walk_find(*ret_cib, "primitive", resource);
     return *ret_primitive != NULL ||
-           cli_refuse(error, "%s is not a resource any more", resource);
+           qm__refuse(error, "%s is not a resource any more", resource);
 }
 
 /* From all of its own sets.  false: it had none. */
@@ -96,14 +95,14 @@ set_meta(xmlNode *primitive, const char *name, const char *value)
 /* Without a role of its own it follows its group's again, unless that is the
  * one that has stopped it. */
 bool
-cli_role_start(const cli_options *o, const char *resource, GError **error)
+cli_role_start(const qm_op_context *ctx, const char *resource, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *inherited = NULL;
     xmlNode *cib, *primitive;
     bool own;
 
-    if (!read_resource(o, resource, &doc, &cib, &primitive, error))
+    if (!read_resource(ctx, resource, &doc, &cib, &primitive, error))
         return false;
     own = drop_meta(primitive, ROLE);
     inherited = qm__cib_meta(cib, primitive, ROLE);
@@ -113,14 +112,14 @@ cli_role_start(const cli_options *o, const char *resource, GError **error)
 }
 
 static bool
-update(const cli_options *o, const char *resource, bool stop,
+update(const qm_op_context *ctx, const char *resource, bool stop,
        const char *request, bool *ret_changed, GError **error)
 {
     g_autofree char *before = NULL, *after = NULL, *role = NULL;
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib, *primitive;
 
-    if (!read_resource(o, resource, &doc, &cib, &primitive, error))
+    if (!read_resource(ctx, resource, &doc, &cib, &primitive, error))
         return false;
     before = qm__walk_text(doc, cib);
     if (!qm__temporary_edit(cib, resource, 0, NULL, NULL, error))
@@ -135,20 +134,20 @@ update(const cli_options *o, const char *resource, bool stop,
 }
 
 bool
-cli_role_stop(const cli_options *o, const char *resource, const char *request,
-              GError **error)
+cli_role_stop(const qm_op_context *ctx, const char *resource,
+              const char *request, GError **error)
 {
     bool changed;
 
-    return update(o, resource, true, request, &changed, error);
+    return update(ctx, resource, true, request, &changed, error);
 }
 
 bool
-cli_role_withdraw(const cli_options *o, const char *resource, int64_t deadline,
-                  GError **error)
+cli_role_withdraw(const qm_op_context *ctx, const char *resource,
+                  int64_t deadline, GError **error)
 {
     bool changed;
 
-    return update(o, resource, false, NULL, &changed, error) &&
+    return update(ctx, resource, false, NULL, &changed, error) &&
            (!changed || qm__cluster_await_rest_of(resource, deadline, error));
 }

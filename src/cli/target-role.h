@@ -6,18 +6,19 @@
 /*
  * Asking Pacemaker to start or stop a VM's resource.
  */
-#include "options.h"
+#include "ops/op.h"
 
-bool cli_role_start(const cli_options *o, const char *resource, GError **error);
+bool
+cli_role_start(const qm_op_context *ctx, const char *resource, GError **error);
 /* One CIB update sets the role and @request (engine/stop-request.h; NULL:
  * none), and ends all temporary settings (pacemaker/temporary.h).  The stop
  * still gets those: Pacemaker passes it the parameters of the last start or
  * reload. */
-bool cli_role_stop(const cli_options *o, const char *resource,
+bool cli_role_stop(const qm_op_context *ctx, const char *resource,
                    const char *request, GError **error);
 /* Removes the request and temporary settings of an earlier command, and waits
  * until the resource has its configured parameters again. */
-bool cli_role_withdraw(const cli_options *o, const char *resource,
+bool cli_role_withdraw(const qm_op_context *ctx, const char *resource,
                        int64_t deadline, GError **error);
 
 #endif

@@ -7,7 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cli.h"
+#include "ops/op.h"
 #include "pacemaker/cib-read.h"
 #include "domain/domxml-text.h"
 #include "virtual-domain.h"
@@ -247,7 +247,7 @@ find_resource(xmlNode *cib, const char *id, GError **error)
     xmlNode *resource = qm__walk_find(cib, "primitive", id);
 
     if (resource == NULL)
-        (void) cli_refuse(error, "resource %s is gone", id);
+        (void) qm__refuse(error, "resource %s is gone", id);
     return resource;
 }
 
@@ -292,7 +292,7 @@ cli_vd_replace(xmlNode *cib, const qm_vm_config *plan, GError **error)
         !qm__walk_parse(text, "the new resource", &doc, error))
         return false;
     if (xmlHasProp(resource, BAD_CAST "template") != NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "resource %s has its agent from a template: give it "
                           "one of its own first (crm configure edit %s)",
                           plan->id, plan->id);
@@ -343,7 +343,7 @@ cli_vd_restore(xmlNode *cib, const char *id, GError **error)
     if (resource == NULL)
         return false;
     if (before == NULL)
-        return cli_refuse(error, "nobody knows what resource %s was before",
+        return qm__refuse(error, "nobody knows what resource %s was before",
                           id);
     for (xmlNode *n = resource->children; n != NULL; n = next) {
         next = n->next;

@@ -142,7 +142,7 @@ find_vms(watch *w, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(w->o, &targets, error))
+    if (!cli_all_targets(&w->o->op, &targets, error))
         return false;
     for (guint i = w->entries->len; i-- > 0;) {
         entry *e = w->entries->pdata[i];
@@ -205,7 +205,7 @@ read_vaults(watch *w, const cli_options *o, guint most)
         g_ptr_array_add(of, e);
     }
     if (looks->len > 0)
-        cli_look_all(o, looks);
+        cli_look_all(&o->op, looks);
     for (guint i = 0; i < looks->len; i++)
         take(of->pdata[i], looks->pdata[i]);
 }
@@ -395,7 +395,7 @@ look_at_cluster(watch *w, GError **error)
     if (w->configured && !find_vms(w, error))
         return false;
     read_vaults(w, &w->hasty, BATCH);
-    if (!cli_scene_read(w->o, &scene, error))
+    if (!cli_scene_read(&w->o->op, &scene, error))
         return false;
     changed = compare(w, &scene);
     nodes = cli_status_nodes(&scene);
@@ -574,7 +574,7 @@ cli_status_watch(const cli_options *o, GError **error)
     watch w = {.o = o, .hasty = *o, .all = o->args[0] == NULL};
     bool ok;
 
-    w.hasty.timeout = MIN(o->timeout, READ_S);
+    w.hasty.op.timeout = MIN(o->op.timeout, READ_S);
     w.entries = g_ptr_array_new_with_free_func(entry_free);
     w.removed = g_ptr_array_new_with_free_func(g_free);
     w.phases = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);

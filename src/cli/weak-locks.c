@@ -2,7 +2,6 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "cli.h"
 #include "look.h"
 #include "weak-locks.h"
 
@@ -103,10 +102,11 @@ cli_weak_texts(const char *vm, const char *xml, const char *vault)
 }
 
 void
-cli_weak_warn(const char *vm, const char *xml, const char *vault)
+cli_weak_warn(const qm_op_context *ctx, const char *vm, const char *xml,
+              const char *vault)
 {
     g_autoptr(GPtrArray) texts = cli_weak_texts(vm, xml, vault);
 
     for (guint i = 0; i < texts->len; i++)
-        cli_warn("%s", (const char *) texts->pdata[i]);
+        qm__op_warn(ctx, "%s", (const char *) texts->pdata[i]);
 }

@@ -8,6 +8,7 @@
  * started twice, and a dead node's have to be given back.
  */
 #include "base/file-system.h"
+#include "ops/op.h"
 
 /* A mount whose locks do not do what QEMU and the vaults count on. */
 typedef struct {
@@ -30,6 +31,7 @@ const char *cli_weak_mend(const cli_weak_mount *m);
  * a LUN. */
 GPtrArray *cli_weak_texts(const char *vm, const char *xml, const char *vault);
 /* The same, as warnings. */
-void cli_weak_warn(const char *vm, const char *xml, const char *vault);
+void cli_weak_warn(const qm_op_context *ctx, const char *vm, const char *xml,
+                   const char *vault);
 
 #endif

@@ -40,13 +40,15 @@ cli_may_change(const qm_record *record, void *opaque, GError **error)
 }
 
 bool
-cli_read_xml(const cli_options *o, qm_vault *vault, char **ret, GError **error)
+cli_read_xml(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
+             char **ret, GError **error)
 {
     g_autoptr(GError) e = NULL;
 
     if (qm_vault_read_xml(vault, ret, &e))
         return true;
-    if (o->xml == NULL || !g_error_matches(e, QM_ERROR, QM_ERROR_CORRUPT)) {
+    if (!(flags & QM_XML_REPAIR) ||
+        !g_error_matches(e, QM_ERROR, QM_ERROR_CORRUPT)) {
         g_propagate_error(error, g_steal_pointer(&e));
         return false;
     }
@@ -118,8 +120,8 @@ check_name(const qm_record *record, const char *was, const char *will,
 }
 
 bool
-cli_change_xml(const cli_options *o, qm_vault *vault, const char *old,
-               const char *xml, GError **error)
+cli_change_xml(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
+               const char *old, const char *xml, GError **error)
 {
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_domxml) dom = NULL;
@@ -128,17 +130,18 @@ cli_change_xml(const cli_options *o, qm_vault *vault, const char *old,
     qm_node self;
 
     if (!cli_self(&self, error) ||
-        !cli_lock_vm(o, qm_vault_get_info(vault)->uuid, &lock, error) ||
-        !qm_vault_acquire(vault, cli_may_change, &self, cli_deadline(o),
+        !cli_lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) ||
+        !qm_vault_acquire(vault, cli_may_change, &self, qm__op_deadline(ctx),
                           &record, error) ||
-        !cli_read_xml(o, vault, &now, error))
+        !cli_read_xml(ctx, flags, vault, &now, error))
         return false;
     if (g_strcmp0(now, old) != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
                     "somebody else changed the XML meanwhile: edit it again");
         return false;
     }
-    if ((!o->from_running && !check_disks(&record, now, xml, error)) ||
+    if ((!(flags & QM_XML_FROM_RUNNING) &&
+         !check_disks(&record, now, xml, error)) ||
         !qm__domxml_parse(xml, &dom, error) ||
         !check_name(&record, qm_vault_get_info(vault)->name, dom->name,
                     error) ||

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
+#include <json-glib/json-glib.h>
 #include "base/timeouts.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"

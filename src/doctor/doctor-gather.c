@@ -25,12 +25,13 @@
 /* --- the cluster --------------------------------------------------------- */
 
 static bool
-ask_cluster(const cli_options *o, cli_patient *p, GError **error)
+ask_cluster(const qm_op_context *ctx, cli_patient *p, GError **error)
 {
     xmlNode *cib, *monitor;
 
-    if (!qm__cib_load(cli_deadline(o), &p->cib_doc, &cib, error) ||
-        !qm__status_load(cli_deadline(o), &p->monitor_doc, &monitor, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &p->cib_doc, &cib, error) ||
+        !qm__status_load(qm__op_deadline(ctx), &p->monitor_doc, &monitor,
+                         error))
         return false;
     p->cib = cib;
     p->monitor = monitor;
@@ -68,21 +69,21 @@ ask_fencing(cli_patient *p)
 /* --- vaults and LUNs ----------------------------------------------------- */
 
 static void
-look_at_vaults(const cli_options *o, cli_patient *p)
+look_at_vaults(const qm_op_context *ctx, cli_patient *p)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(o, &targets, &p->looks_error))
+    if (!cli_all_targets(ctx, &targets, &p->looks_error))
         return;
     p->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
     while (targets->len > 0)
         g_ptr_array_add(p->looks,
                         cli_look_new(g_ptr_array_steal_index(targets, 0)));
-    cli_look_all(o, p->looks);
+    cli_look_all(ctx, p->looks);
 }
 
 static void
-look_for_down(const cli_options *o, cli_patient *p)
+look_for_down(const qm_op_context *ctx, cli_patient *p)
 {
     p->downs = g_ptr_array_new_with_free_func((GDestroyNotify) cli_outage_free);
     for (guint i = 0; i < p->looks->len; i++) {
@@ -92,7 +93,7 @@ look_for_down(const cli_options *o, cli_patient *p)
 
         if (down == NULL)
             continue;
-        cli_outage_complete(down, cli_deadline(o));
+        cli_outage_complete(down, qm__op_deadline(ctx));
         g_ptr_array_add(p->downs, down);
     }
 }
@@ -110,7 +111,7 @@ free_lun(gpointer data)
 }
 
 typedef struct {
-    const cli_options *o;
+    const qm_op_context *ctx;
     const cli_look *look;
     const qm_url *url;
     cli_lun *lun;
@@ -122,13 +123,13 @@ look_at_lun(const lun_job *job, GError **error)
     qm_lun_params params = {.url = job->url,
                             .nexus = QM_NEXUS_READER,
                             .own_session = !job->lun->vault}; /* as gates */
-    int64_t deadline = cli_deadline(job->o);
+    int64_t deadline = qm__op_deadline(job->ctx);
     g_autoptr(qm_lun) lun = NULL;
     qm_pr_state state = {0};
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(job->o, job->url, job->look->target->hypervisor,
+    if (!cli_secret(job->ctx, job->url, job->look->target->hypervisor,
                     job->lun->vault, &secret, error))
         return false;
     params.chap_secret = secret;
@@ -154,12 +155,12 @@ work(gpointer data, gpointer user_data)
 }
 
 static void
-add_lun(const cli_options *o, cli_patient *p, GThreadPool *pool,
+add_lun(const qm_op_context *ctx, cli_patient *p, GThreadPool *pool,
         const cli_look *look, const char *what, const qm_url *url)
 {
     lun_job *job = g_new0(lun_job, 1);
 
-    job->o = o;
+    job->ctx = ctx;
     job->look = look;
     job->url = url;
     job->lun = g_new0(cli_lun, 1);
@@ -173,7 +174,7 @@ add_lun(const cli_options *o, cli_patient *p, GThreadPool *pool,
 }
 
 static void
-look_at_luns(const cli_options *o, cli_patient *p)
+look_at_luns(const qm_op_context *ctx, cli_patient *p)
 {
     g_autoptr(GPtrArray) urls =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm_url_free);
@@ -189,13 +190,13 @@ look_at_luns(const cli_options *o, cli_patient *p)
         if (qm_url_parse(look->target->vault, &url, NULL)) {
             g_ptr_array_add(urls, url);
             if (url->iqn != NULL)
-                add_lun(o, p, pool, look, "vault", url);
+                add_lun(ctx, p, pool, look, "vault", url);
         }
         for (guint k = 0; k < look->dom->disks->len; k++) {
             const qm_disk *disk = look->dom->disks->pdata[k];
             g_autofree char *what = g_strconcat("disk ", disk->target, NULL);
 
-            add_lun(o, p, pool, look, what, disk->url);
+            add_lun(ctx, p, pool, look, what, disk->url);
         }
     }
     g_thread_pool_free(pool, FALSE, TRUE);
@@ -293,22 +294,22 @@ look_at_clock(cli_patient *p)
 }
 
 void
-cli_patient_gather(const cli_options *o, cli_patient *p)
+cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
 {
     ask_corosync(p);
-    if (ask_cluster(o, p, &p->cluster_error)) {
+    if (ask_cluster(ctx, p, &p->cluster_error)) {
         ask_fencing(p);
-        look_at_vaults(o, p);
-        cli_patient_secrets(o, p);
+        look_at_vaults(ctx, p);
+        cli_patient_secrets(ctx, p);
     }
     if (p->looks != NULL) {
-        look_for_down(o, p);
-        look_at_luns(o, p);
+        look_for_down(ctx, p);
+        look_at_luns(ctx, p);
         p->weak_mounts = cli_weak_mounts(p->looks, NULL);
         cli_patient_attached(p);
     }
-    (void) qm__inventory_read(o->connect, true, cli_deadline(o), &p->host,
-                              &p->host_error);
+    (void) qm__inventory_read(ctx->connect, true, qm__op_deadline(ctx),
+                              &p->host, &p->host_error);
     (void) qm__initiator_name(&p->initiator, &p->initiator_error);
     look_at_paths(p);
     look_at_clock(p);

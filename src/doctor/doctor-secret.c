@@ -23,7 +23,7 @@ free_secret(gpointer data)
 
 /* Is it here, and can it be a key?  What it is, is for nobody to see. */
 static bool
-look_at(const cli_options *o, const qm_resource *r, GError **error)
+look_at(const qm_op_context *ctx, const qm_resource *r, GError **error)
 {
     static const uint8_t no_vm[QM_UUID_LEN];
     g_autoptr(qm_image_key) key = NULL;
@@ -31,20 +31,21 @@ look_at(const cli_options *o, const qm_resource *r, GError **error)
     char *value = NULL;
     bool ok;
 
-    ok = qm__vm_open(r->hypervisor, no_vm, cli_deadline(o), &vm, error) &&
-         qm__vm_secret(vm, r->image_secret, cli_deadline(o), &value, error) &&
+    ok = qm__vm_open(r->hypervisor, no_vm, qm__op_deadline(ctx), &vm, error) &&
+         qm__vm_secret(vm, r->image_secret, qm__op_deadline(ctx), &value,
+                       error) &&
          qm__image_key_new(value, &key, error);
     qm__secret_free(value);
     return ok;
 }
 
 void
-cli_patient_secrets(const cli_options *o, cli_patient *p)
+cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
 {
     g_autoptr(GPtrArray) resources = NULL;
 
     p->secrets = g_ptr_array_new_with_free_func(free_secret);
-    if (!qm__cluster_resources(NULL, cli_deadline(o), &resources, NULL))
+    if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return; /* the check "cluster" says so */
     for (guint i = 0; i < resources->len; i++) {
         const qm_resource *r = resources->pdata[i];
@@ -55,7 +56,7 @@ cli_patient_secrets(const cli_options *o, cli_patient *p)
         s = g_new0(cli_image_secret, 1);
         s->resource = g_strdup(r->id);
         s->uuid = g_strdup(r->image_secret);
-        (void) look_at(o, r, &s->error);
+        (void) look_at(ctx, r, &s->error);
         g_ptr_array_add(p->secrets, s);
     }
 }

@@ -8,10 +8,9 @@
  * (doctor-gather.c); then pure checks say what they find in it, each a row of
  * the table in doctor.c.
  */
+#include "base/units.h"
 #include "domain/domxml.h"
 #include "guest/inventory.h"
-#include "cli/options.h"
-#include "cli/output.h"
 #include "cli/outage.h"
 #include "cli/look.h"
 #include "cli/weak-locks.h"
@@ -127,9 +126,9 @@ typedef struct {
     const char *libvirt_conf; /* where that is set */
 } cli_patient;
 
-void cli_patient_gather(const cli_options *o, cli_patient *p);
+void cli_patient_gather(const qm_op_context *ctx, cli_patient *p);
 /* doctor-secret.c: part of it */
-void cli_patient_secrets(const cli_options *o, cli_patient *p);
+void cli_patient_secrets(const qm_op_context *ctx, cli_patient *p);
 /* doctor-attached.c: likewise */
 void cli_patient_attached(cli_patient *p);
 /* doctor-host.c: likewise */

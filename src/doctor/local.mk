@@ -3,7 +3,6 @@
 # The checks of quickmig doctor.
 
 src_cli_libqmcli_la_SOURCES += \
-	src/doctor/cmd-doctor.c \
 	src/doctor/doctor-all.c \
 	src/doctor/doctor-attached.c \
 	src/doctor/doctor-cluster.c \

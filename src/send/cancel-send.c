@@ -88,7 +88,7 @@ clear(const cli_options *o, const char *name, const uint8_t *uuid,
 {
     send_job job = {.o = o, .tell = {.json = false, .vm = name}};
     g_autoptr(qm_lock) lock = NULL;
-    bool ok = cli_lock_vm(o, uuid, &lock, error) &&
+    bool ok = cli_lock_vm(&o->op, uuid, &lock, error) &&
               send_note_read(uuid, &job.note, error) &&
               (job.note == NULL ||
                (send_host_open(source_of(job.note), cli_deadline(o), &job.here,
@@ -117,14 +117,15 @@ is_here(const cli_options *o, const send_note *note, bool *ret, GError **error)
 }
 
 bool
-cli_cancel_any(const cli_options *o, GString *out, GError **error)
+send_cancel(const cli_options *o, bool *ret_found, GString *out, GError **error)
 {
     g_autoptr(send_note) note = NULL;
     g_autoptr(JsonBuilder) b = NULL;
     bool there = false, here = false, ok;
 
-    if (!send_note_find(o->args[0], &note))
-        return cli_cancel(o, out, error);
+    *ret_found = send_note_find(o->args[0], &note);
+    if (!*ret_found)
+        return true;
     ok = send_events_begin(error) && stop_sender(note, error) &&
          clear(o, note->name, note->uuid, &there, &here, error) &&
          (here || is_here(o, note, &here, error));

@@ -8,7 +8,6 @@
 #include <string.h>
 #include "base/plain.h"
 #include "base/timeouts.h"
-#include "cli/editor.h"
 #include "send.h"
 #include "upload.h"
 #include "volume.h"

@@ -12,7 +12,6 @@
 #include "base/plain.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "cli/editor.h"
 #include "cli/reach.h"
 #include "send.h"
 
@@ -264,7 +263,7 @@ cli_send(const cli_options *o, GString *out, GError **error)
               send_host_open(o->from != NULL ? o->from : SEND_HERE,
                              cli_deadline(o), &job.here, error) &&
               identify(&job, &domain, uuid, error) &&
-              cli_lock_vm(o, uuid, &lock, error) &&
+              cli_lock_vm(&o->op, uuid, &lock, error) &&
               send_vm(&job, domain, uuid, out, error);
 
     send_tell_end(&job.tell);

@@ -20,7 +20,6 @@
 #include "base/plain.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cli/editor.h"
 #include "cli/reach.h"
 #include "import-xml.h"
 #include "send.h"
@@ -85,9 +84,9 @@ add_source(const importer *m, GStrvBuilder *argv, GError **error)
             return cli_refuse(error, "which VM of %s? name it, too", from);
         g_strv_builder_add(argv, "-ic");
         g_strv_builder_add(argv, from);
-        if (m->o->secret_file != NULL) {
+        if (m->o->op.secret_file != NULL) {
             g_strv_builder_add(argv, "-ip");
-            g_strv_builder_add(argv, m->o->secret_file);
+            g_strv_builder_add(argv, m->o->op.secret_file);
         }
         g_strv_builder_add(argv, vm);
         return true;

@@ -7,6 +7,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/send/carry.c \
 	src/send/choose.c \
 	src/send/cmd-send.c \
+	src/send/commands.h \
 	src/send/delete.c \
 	src/send/destroy.c \
 	src/send/direct.c \

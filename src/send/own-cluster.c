@@ -6,7 +6,7 @@
  * answer is another matter than none.
  */
 #include "config.h"
-#include "cli/cli.h"
+#include "commands.h"
 #include "cli/look.h"
 #include "cli/protect.h"
 #include "cli/virtual-domain.h"
@@ -42,7 +42,7 @@ send_check_cluster(const cli_options *o, const char *name, GError **error)
                           "Pacemaker runs %s here (resource %s), and would "
                           "start it again: delete that resource first",
                           name, other->id);
-    if (cli_find_target(o, name, &own, &why))
+    if (cli_find_target(&o->op, name, &own, &why))
         return cli_refuse(error,
                           "the cluster runs %s (resource %s), and would start "
                           "it again: quickmig unprotect it first",

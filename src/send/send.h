@@ -19,7 +19,7 @@
  *                cancel, and when an earlier command was cut off
  *     delete.c   what is removed from the source host
  */
-#include "cli/cli.h"
+#include "commands.h"
 #include "rating/rating.h"
 #include "send-note.h"
 #include "tell.h"

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "cli/interrupt.h"
-#include "cli/output.h"
+#include "terminal/interrupt.h"
+#include "terminal/output.h"
 #include "tell.h"
 
 #define SHOW_EVERY (500 * QM_MS)

@@ -9,7 +9,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "cli/cluster-calls.h"
-#include "cli/interrupt.h"
+#include "terminal/terminal.h"
 #include "pacemaker/cib.h"
 #include "unit.h"
 
@@ -107,6 +107,8 @@ fail_for(unsigned n, qm_error_code with)
     code = with;
 }
 
+static cli_options options;
+
 static void
 a_look_is_repeated(void **state)
 {
@@ -131,13 +133,15 @@ rest_is_awaited(void **state)
 {
     graph = CALM;
     fail_for(2, QM_ERROR_IO);
-    CHECK_OK(cli_await_rest(now + 60 * QM_S, &err));
+    CHECK_OK(cli_await_rest(&options.op, now + 60 * QM_S, &err));
     graph = BUSY;
     fail_for(0, QM_ERROR_IO);
-    CHECK_FAILS(cli_await_rest(now + 60 * QM_S, &err), QM_ERROR_TIMEOUT);
+    CHECK_FAILS(cli_await_rest(&options.op, now + 60 * QM_S, &err),
+                QM_ERROR_TIMEOUT);
     assert_true(asked > 10);
     fail_for(G_MAXUINT, QM_ERROR_IO);
-    CHECK_FAILS(cli_await_rest(now + 60 * QM_S, &err), QM_ERROR_IO);
+    CHECK_FAILS(cli_await_rest(&options.op, now + 60 * QM_S, &err),
+                QM_ERROR_IO);
 }
 
 static void
@@ -150,13 +154,16 @@ constraints_go(void **state)
     g_ptr_array_add(both, vm2);
     cleared = g_string_new(NULL);
     fail_for(2, QM_ERROR_IO);
-    CHECK_OK(cli_withdraw_moves(both, "n1", NULL, now + 20 * QM_S, &err));
+    CHECK_OK(cli_withdraw_moves(&options.op, both, "n1", NULL, now + 20 * QM_S,
+                                &err));
     assert_string_equal(cleared->str, "cli-prefer-vm1 cli-prefer-vm2 ");
     g_string_truncate(cleared, 0);
-    CHECK_OK(cli_withdraw_moves(both, "n1", "n3", now + 20 * QM_S, &err));
+    CHECK_OK(cli_withdraw_moves(&options.op, both, "n1", "n3", now + 20 * QM_S,
+                                &err));
     assert_string_equal(cleared->str, "cli-prefer-vm2 ");
     fail_for(G_MAXUINT, QM_ERROR_IO);
-    CHECK_FAILS(cli_withdraw_moves(both, "n1", NULL, now + 20 * QM_S, &err),
+    CHECK_FAILS(cli_withdraw_moves(&options.op, both, "n1", NULL,
+                                   now + 20 * QM_S, &err),
                 QM_ERROR_IO);
     (void) g_string_free(cleared, TRUE);
 }
@@ -165,11 +172,13 @@ constraints_go(void **state)
 static void
 an_interrupt_ends_the_wait(void **state)
 {
-    cli_interrupt_mind();
+    cli_connect_terminal(&options);
+    qm__op_begin_changes(&options.op);
     (void) raise(SIGINT);
     graph = BUSY;
     fail_for(0, QM_ERROR_IO);
-    CHECK_FAILS(cli_await_rest(now + 60 * QM_S, &err), QM_ERROR_CANCELLED);
+    CHECK_FAILS(cli_await_rest(&options.op, now + 60 * QM_S, &err),
+                QM_ERROR_CANCELLED);
     assert_int_equal(asked, 1);
 }
 

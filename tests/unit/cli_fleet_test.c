@@ -14,13 +14,13 @@
 #include <unistd.h>
 #include "base/timeouts.h"
 #include "cli/fleet.h"
-#include "cli/interrupt.h"
+#include "terminal/interrupt.h"
 #include "unit.h"
 
 #define PATIENCE (20 * QM_S)
 #define AGAIN    (QM_S) /* for an interrupt that is told twice */
 
-static const cli_options options = {.move_timeout = -1};
+static const cli_options options = {.op.move_timeout = -1};
 
 static unsigned
 await_interrupts(unsigned n, int64_t us)

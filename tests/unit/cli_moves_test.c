@@ -12,7 +12,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "src/cli/moves.h"
-#include "src/cli/output.h"
+#include "terminal/output.h"
 #include "base/timeouts.h"
 
 bool __wrap_qm__peer_next(qm_peer *peer, qm_message *ret_message);

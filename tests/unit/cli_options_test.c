@@ -115,7 +115,7 @@ parses_options(void **state)
     assert_string_equal(o->xml, "vm.xml");
     assert_true(o->force);
     assert_false(o->json);
-    assert_int_equal(o->timeout, 3);
+    assert_int_equal(o->op.timeout, 3);
     assert_string_equal(o->args[0], "/v");
     assert_null(o->args[1]);
 }
@@ -158,7 +158,7 @@ defaults(void **state)
     g_autoptr(cli_options) o = NULL;
 
     assert_true(parse(2, "", &o, NULL));
-    assert_int_equal(o->timeout, 10);
+    assert_int_equal(o->op.timeout, 10);
     assert_int_equal(o->limit, 0);
     assert_null(o->args[0]);
 }
@@ -172,12 +172,12 @@ options_of_a_move(void **state)
     assert_true(
         parse(3, "vm n2 --mode quick --timeout 30 --no-precopy", &o, NULL));
     assert_string_equal(o->mode, "quick");
-    assert_int_equal(o->move_timeout, 30);
-    assert_int_equal(o->timeout, 10); /* of a vault: another one */
+    assert_int_equal(o->op.move_timeout, 30);
+    assert_int_equal(o->op.timeout, 10); /* of a vault: another one */
     assert_true(o->no_precopy);
     assert_true(parse(3, "vm n2", &plain, NULL));
     assert_null(plain->mode);
-    assert_true(plain->move_timeout < 0); /* as long as it takes */
+    assert_true(plain->op.move_timeout < 0); /* as long as it takes */
     assert_false(plain->no_precopy);
 }
 

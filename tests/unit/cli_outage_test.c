@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "cli/print.h"
 #include "src/cli/outage.h"
 #include "unit.h"
 

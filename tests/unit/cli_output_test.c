@@ -13,7 +13,7 @@
 #include <cmocka.h>
 #include <quickmig/error.h>
 #include "src/cli/options.h"
-#include "src/cli/output.h"
+#include "terminal/output.h"
 
 /* Two columns each on a terminal; an accent has none. */
 static void

@@ -15,7 +15,7 @@ bool __wrap_qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
                          GError **error);
 bool
 __wrap_qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error);
-bool __wrap_cli_find_target(const cli_options *o, const char *what,
+bool __wrap_cli_find_target(const qm_op_context *ctx, const char *what,
                             cli_target **ret, GError **error);
 
 static const char *cib; /* NULL: Pacemaker does not answer */
@@ -47,8 +47,8 @@ __wrap_qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error)
 }
 
 bool
-__wrap_cli_find_target(const cli_options *o, const char *what, cli_target **ret,
-                       GError **error)
+__wrap_cli_find_target(const qm_op_context *ctx, const char *what,
+                       cli_target **ret, GError **error)
 {
     if (found != 0)
         return fails(found, error);
@@ -63,7 +63,7 @@ __wrap_cli_find_target(const cli_options *o, const char *what, cli_target **ret,
 static void
 a_silent_cluster_is_one(void **state)
 {
-    static const cli_options o = {.timeout = 1};
+    static const cli_options o = {.op.timeout = 1};
 
     cib = NULL;
     member = false;
@@ -75,7 +75,7 @@ a_silent_cluster_is_one(void **state)
 static void
 whose_vm(void **state)
 {
-    static const cli_options o = {.timeout = 1};
+    static const cli_options o = {.op.timeout = 1};
 
     member = true;
     cib = VIRTUAL_DOMAIN;

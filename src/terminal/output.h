@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <json-glib/json-glib.h>
 #include <quickmig/record.h>
+#include "base/units.h"
 
 /* --- tables --- */
 
@@ -27,16 +28,6 @@ void cli_table_row(cli_table *t, ...) G_GNUC_NULL_TERMINATED;
 void cli_table_print(const cli_table *t, GString *out);
 void cli_table_free(cli_table *t);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_table, cli_table_free)
-
-/* --- units, for people; the caller frees --- */
-
-char *cli_bytes(uint64_t bytes);                       /* "1.5 GiB" */
-char *cli_duration(uint64_t us);                       /* "20 ms"; 0: "-" */
-char *cli_speed(uint64_t bytes, uint64_t duration_us); /* "312 MB/s"; "-" */
-char *cli_local_time(int64_t time_us);                 /* 2026-11-23 06:21:07 */
-
-/* Does the state have an owner (or is it only the last one)? */
-bool cli_has_owner(const qm_record *record);
 
 /* --- JSON --- */
 

@@ -6,8 +6,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cli/cli.h"
-#include "doctor.h"
+#include "cli.h"
+#include "doctor/doctor.h"
 
 static cli_severity
 worst_of(const GPtrArray *findings, const cli_check *check)
@@ -235,7 +235,7 @@ cli_doctor(const cli_options *o, GString *out, GError **error)
     unsigned skipped;
     bool ok;
 
-    cli_patient_gather(o, &patient);
+    cli_patient_gather(&o->op, &patient);
     findings = cli_examine(&patient, &skipped);
     if (others != NULL)
         nodes = cli_round_end(others, &patient, findings);

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "print.h"
+
+static void
+disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
+           const GPtrArray *disks)
+{
+    json_builder_set_member_name(b, name);
+    json_builder_begin_array(b);
+    for (guint i = 0; i < disks->len; i++) {
+        const qm_source *s = disks->pdata[i];
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "disk", s->target);
+        cli_json_string(b, "source", s->source);
+        cli_json_string(b, "only_on",
+                        s->kind == QM_SOURCE_HOST ? note->node : NULL);
+        cli_json_bool(b, "snapshot", s->snapshot);
+        cli_json_number(b, "since_us", (uint64_t) MAX(note->time_us, 0));
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+}
+
+void
+cli_disks_now_json(JsonBuilder *b, const qm_source_note *note)
+{
+    disks_json(b, "disks_now", note, note->disks);
+    disks_json(b, "disks_added", note, note->added);
+    json_builder_set_member_name(b, "devices_changed");
+    json_builder_begin_array(b);
+    for (char **line = note->devices; *line != NULL; line++)
+        json_builder_add_string_value(b, *line);
+    json_builder_end_array(b);
+}
+
+void
+cli_on_node_report(const cli_options *o, const cli_on_node *j, const char *disk,
+                   const char *text, GString *out)
+{
+    g_autoptr(JsonBuilder) b = NULL;
+
+    if (!o->json) {
+        g_string_append_printf(out, "%s: %s\n", j->info.name, text);
+        return;
+    }
+    b = json_builder_new();
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", j->info.name);
+    cli_json_uuid(b, "uuid", j->info.uuid);
+    cli_json_string(b, "disk", disk);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+static void
+print_line(cli_table *t, const char *format, ...) G_GNUC_PRINTF(2, 3);
+
+/* Nothing in it may reach the terminal as anything but text. */
+static void
+print_line(cli_table *t, const char *format, ...)
+{
+    g_autofree char *text = NULL;
+    va_list ap;
+
+    va_start(ap, format);
+    text = g_strdup_vprintf(format, ap);
+    va_end(ap);
+    cli_table_row(t, text, NULL);
+}
+
+void
+cli_outage_print(const cli_outage *down, const char *vm, qm_state state,
+                 GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_auto(GStrv) lines = cli_outage_lines(down);
+    g_autofree char *mend = cli_outage_mend(down);
+
+    print_line(t, "%s is down:", vm);
+    for (char **line = lines; *line != NULL; line++)
+        print_line(t, "  %s", *line);
+    print_line(t, "  mend: %s", mend);
+    if (state == QM_STATE_SAVED)
+        print_line(t,
+                   "  its memory is kept; to boot it without: quickmig discard "
+                   "%s, then the same",
+                   down->resource != NULL ? down->resource : vm);
+    g_string_append_c(out, '\n');
+    cli_table_print(t, out);
+}
+
+void
+cli_print_handed_back(const cli_options *o, const qm_handed_back *done,
+                      GString *out)
+{
+    g_autoptr(JsonBuilder) b = NULL;
+
+    if (!o->json) {
+        g_string_append_printf(out, "%s is VirtualDomain's again.\n",
+                               done->vd->vm);
+        return;
+    }
+    b = json_builder_new();
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", done->vd->vm);
+    cli_json_string(b, "uuid", NULL);
+    cli_json_string(b, "resource", done->vd->id);
+    cli_json_string(b, "vault", NULL);
+    cli_json_bool(b, "dry_run", false);
+    cli_json_string(b, "node", done->node.name);
+    cli_json_bool(b, "started", done->runs);
+    json_builder_set_member_name(b, "constraints");
+    json_builder_begin_array(b);
+    json_builder_end_array(b);
+    json_builder_set_member_name(b, "storage");
+    json_builder_begin_array(b);
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}

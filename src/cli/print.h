@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CLI_PRINT_H
+#define QM_CLI_PRINT_H
+
+/*
+ * Output for results of src/ops that several commands show.
+ */
+#include "hand-back.h"
+#include "on-node.h"
+#include "outage.h"
+#include "terminal/terminal.h"
+#include "vault/source-note.h"
+
+/* Adds "disks_now" and its siblings to the object that is open. */
+void cli_disks_now_json(JsonBuilder *b, const qm_source_note *note);
+/* @text: what happened to @disk. */
+void cli_on_node_report(const cli_options *o, const cli_on_node *j,
+                        const char *disk, const char *text, GString *out);
+/* @state: of @vm's record. */
+void cli_outage_print(const cli_outage *down, const char *vm, qm_state state,
+                      GString *out);
+void cli_print_handed_back(const cli_options *o, const qm_handed_back *done,
+                           GString *out);
+
+#endif
