@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 # Time, errors, logging, URLs, locks.
 
-src_libqmcore_la_SOURCES += \
+src_libqmvault_la_SOURCES += \
 	src/base/boot.c \
 	src/base/boot.h \
 	src/base/bounded.c \
@@ -19,6 +19,8 @@ src_libqmcore_la_SOURCES += \
 	src/base/file-system.h \
 	src/base/harden.c \
 	src/base/harden.h \
+	src/base/kill.c \
+	src/base/kill.h \
 	src/base/log.c \
 	src/base/log.h \
 	src/base/node-state.c \
@@ -45,6 +47,5 @@ src_libqmcore_la_SOURCES += \
 	src/base/xml-walk.h \
 	$(NULL)
 if CRASH_POINTS
-src_libqmcore_la_SOURCES += src/base/crash.c
+src_libqmvault_la_SOURCES += src/base/crash.c
 endif
-src_libqmcore_la_SOURCES += src/base/kill.c src/base/kill.h

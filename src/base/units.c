@@ -4,7 +4,7 @@
 #include "units.h"
 
 char *
-cli_bytes(uint64_t bytes)
+qm__bytes(uint64_t bytes)
 {
     static const char *const units[] = {"KiB", "MiB", "GiB", "TiB"};
     double value = (double) bytes;
@@ -22,7 +22,7 @@ cli_bytes(uint64_t bytes)
 }
 
 char *
-cli_duration(uint64_t us)
+qm__duration(uint64_t us)
 {
     if (us == 0)
         return g_strdup("-");
@@ -36,7 +36,7 @@ cli_duration(uint64_t us)
 }
 
 char *
-cli_speed(uint64_t bytes, uint64_t duration_us)
+qm__speed(uint64_t bytes, uint64_t duration_us)
 {
     if (bytes == 0 || duration_us == 0)
         return g_strdup("-");
@@ -45,7 +45,7 @@ cli_speed(uint64_t bytes, uint64_t duration_us)
 }
 
 char *
-cli_local_time(int64_t time_us)
+qm__local_time(int64_t time_us)
 {
     g_autoptr(GDateTime) t = g_date_time_new_from_unix_local(time_us / 1000000);
 

@@ -9,9 +9,9 @@
 #include <stdint.h>
 #include <glib.h>
 
-char *cli_bytes(uint64_t bytes);                       /* "1.5 GiB" */
-char *cli_duration(uint64_t us);                       /* "20 ms"; 0: "-" */
-char *cli_speed(uint64_t bytes, uint64_t duration_us); /* "312 MB/s"; "-" */
-char *cli_local_time(int64_t time_us);                 /* 2026-11-23 06:21:07 */
+char *qm__bytes(uint64_t bytes);                       /* "1.5 GiB" */
+char *qm__duration(uint64_t us);                       /* "20 ms"; 0: "-" */
+char *qm__speed(uint64_t bytes, uint64_t duration_us); /* "312 MB/s"; "-" */
+char *qm__local_time(int64_t time_us);                 /* 2026-11-23 06:21:07 */
 
 #endif

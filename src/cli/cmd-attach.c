@@ -10,17 +10,17 @@
 #include "cli.h"
 #include "domain/disk-edit.h"
 #include "engine/engine-attach.h"
-#include "on-node.h"
+#include "ops/local-vm.h"
 #include "print.h"
-#include "xml-change.h"
-#include "storage-owner.h"
+#include "ops/xml-change.h"
+#include "ops/storage-owner.h"
 
 /* --- attach -------------------------------------------------------------- */
 
 static bool
-may_take(const cli_options *o, const cli_disk_check *check, GError **error)
+may_take(const cli_options *o, const qm_disk_check *check, GError **error)
 {
-    if (check->result == CLI_DISK_UNREACHABLE)
+    if (check->result == QM_DISK_UNREACHABLE)
         return cli_refuse(error, "disk %s: its LUN cannot be reached: %s",
                           check->disk->target, check->why);
     return check->keys == 0 || o->force ||
@@ -33,7 +33,7 @@ may_take(const cli_options *o, const cli_disk_check *check, GError **error)
 /* Before anything is touched: does the LUN look right, and free?  One that the
  * VM has already is completed. */
 static bool
-check_lun(const cli_options *o, const cli_on_node *j, const char *xml,
+check_lun(const cli_options *o, const qm_local_vm *j, const char *xml,
           const char *target, GError **error)
 {
     g_autoptr(qm_domxml) dom = NULL;
@@ -42,12 +42,12 @@ check_lun(const cli_options *o, const cli_on_node *j, const char *xml,
 
     if (!qm__domxml_parse(xml, &dom, error) ||
         !qm_url_parse(j->target->vault, &vault, error) ||
-        !cli_check_owner(&o->op, xml, NULL, false, error) ||
-        !cli_check_disks(&o->op, cli_preflight_flags(o), dom, vault, &checks,
-                         error))
+        !qm__check_owner(&o->op, xml, NULL, false, error) ||
+        !qm__preflight_disks(&o->op, cli_preflight_flags(o), dom, vault,
+                             &checks, error))
         return false;
     for (guint i = 0; i < checks->len; i++) {
-        const cli_disk_check *check = checks->pdata[i];
+        const qm_disk_check *check = checks->pdata[i];
 
         if (strcmp(check->disk->target, target) == 0)
             return may_take(o, check, error);
@@ -73,7 +73,7 @@ has_lun(const char *xml, const qm_url *url)
 }
 
 static bool
-attach(const cli_options *o, cli_on_node *j, const qm_url *url,
+attach(const cli_options *o, qm_local_vm *j, const qm_url *url,
        char **ret_target, GError **error)
 {
     g_autofree char *xml = NULL, *target = NULL;
@@ -88,12 +88,12 @@ attach(const cli_options *o, cli_on_node *j, const qm_url *url,
         return cli_refuse(error, "it has this LUN already");
     }
     if (j->record.state == QM_STATE_OFF) {
-        if (!cli_change_xml(j->ctx, 0, j->vault, j->xml, xml, error))
+        if (!qm__xml_change(j->ctx, 0, j->vault, j->xml, xml, error))
             return false;
         *ret_target = g_steal_pointer(&target);
         return true;
     }
-    ok = cli_on_node_engine(j, &e, error) &&
+    ok = qm__local_vm_engine(j, &e, error) &&
          qm__engine_attach(&e, url, ret_target, error);
     qm__engine_close(&e);
     return ok;
@@ -102,24 +102,24 @@ attach(const cli_options *o, cli_on_node *j, const qm_url *url,
 bool
 cli_attach(const cli_options *o, GString *out, GError **error)
 {
-    cli_on_node j = {.ctx = &o->op};
+    qm_local_vm j = {.ctx = &o->op};
     g_autoptr(qm_url) url = NULL;
     g_autofree char *target = NULL, *text = NULL;
     bool ok;
 
     if (o->disk == NULL) {
-        g_set_error(error, CLI_USAGE, 0,
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "attach: --disk is missing; see quickmig attach --help");
         return false;
     }
-    if (!cli_parse_address(o->disk, &url, error))
+    if (!qm__parse_address(o->disk, &url, error))
         return false;
     if (url->iqn == NULL) {
-        g_set_error(error, CLI_USAGE, 0,
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "attach: a disk is an iSCSI LUN: iscsi://host/iqn/lun");
         return false;
     }
-    ok = cli_on_node_look(&j, o->args[0], error) &&
+    ok = qm__local_vm_open(&j, o->args[0], error) &&
          attach(o, &j, url, &target, error);
     if (ok) {
         text = g_strdup_printf(j.record.state == QM_STATE_OFF
@@ -128,14 +128,14 @@ cli_attach(const cli_options *o, GString *out, GError **error)
                                target);
         cli_on_node_report(o, &j, target, text, out);
     }
-    cli_on_node_clear(&j);
+    qm__local_vm_clear(&j);
     return ok;
 }
 
 /* --- detach -------------------------------------------------------------- */
 
 static bool
-detach(cli_on_node *j, const char *target, GError **error)
+detach(qm_local_vm *j, const char *target, GError **error)
 {
     g_autofree char *xml = NULL;
     qm_engine e = {.action = "detach"};
@@ -144,8 +144,8 @@ detach(cli_on_node *j, const char *target, GError **error)
     if (!qm__disk_remove(j->xml, target, &xml, error))
         return false;
     if (j->record.state == QM_STATE_OFF)
-        return cli_change_xml(j->ctx, 0, j->vault, j->xml, xml, error);
-    ok = cli_on_node_engine(j, &e, error) &&
+        return qm__xml_change(j->ctx, 0, j->vault, j->xml, xml, error);
+    ok = qm__local_vm_engine(j, &e, error) &&
          qm__engine_detach(&e, target, error);
     qm__engine_close(&e);
     return ok;
@@ -155,15 +155,15 @@ bool
 cli_detach(const cli_options *o, GString *out, GError **error)
 {
     const char *target = o->args[1];
-    cli_on_node j = {.ctx = &o->op};
+    qm_local_vm j = {.ctx = &o->op};
     bool ok =
-        cli_on_node_look(&j, o->args[0], error) && detach(&j, target, error);
+        qm__local_vm_open(&j, o->args[0], error) && detach(&j, target, error);
 
     if (ok) {
         g_autofree char *text = g_strdup_printf("disk %s detached", target);
 
         cli_on_node_report(o, &j, target, text, out);
     }
-    cli_on_node_clear(&j);
+    qm__local_vm_clear(&j);
     return ok;
 }

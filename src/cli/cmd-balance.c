@@ -11,7 +11,7 @@
 #include "pacemaker/placement.h"
 #include "editor.h"
 #include "fleet.h"
-#include "outlook.h"
+#include "ops/forecast.h"
 #include "rating/balance.h"
 #include "status.h"
 
@@ -82,17 +82,17 @@ make_plan(balance *b, GError **error)
 {
     g_autoptr(GHashTable) tied = NULL;
     g_autofree bool *fixed = NULL;
-    cli_scene scene;
+    qm_snapshot scene;
 
-    if (!cli_spread_read(&b->o->op, &b->spread, error) ||
-        !cli_scene_read(&b->o->op, &scene, error))
+    if (!qm__spread_query(&b->o->op, &b->spread, error) ||
+        !qm__snapshot_read(&b->o->op, &scene, error))
         return false;
     tied = find_tied(scene.cib);
     fixed = g_new0(bool, b->spread->c->users->len + 1);
     for (guint i = 0; i < b->spread->c->users->len; i++)
         fixed[i] = g_hash_table_contains(tied, user_name(b, i)) ||
                    !is_calm(scene.monitor, user_name(b, i));
-    cli_scene_clear(&scene);
+    qm__snapshot_clear(&scene);
     if (b->spread->rules.policy == QM_POLICY_CONSOLIDATE)
         return cli_refuse(error,
                           "the policy is consolidate: one node is filled "

@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include "rating/capacity.h"
 #include "cli.h"
-#include "protect.h"
+#include "ops/resource-wait.h"
 
 #define MIB UINT64_C(1048576)
 
@@ -24,7 +24,7 @@ size(int64_t mib)
 {
     return mib == QM_CAPACITY_UNKNOWN ? g_strdup("?")
            : mib == 0                 ? g_strdup("0")
-                                      : cli_bytes((uint64_t) mib * MIB);
+                                      : qm__bytes((uint64_t) mib * MIB);
 }
 
 static char *

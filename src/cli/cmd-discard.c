@@ -5,13 +5,13 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "discard.h"
+#include "ops/discard.h"
 
 static void
 report(const cli_options *o, const qm_vault_info *info,
        const qm_record *dropped, GString *out)
 {
-    g_autofree char *size = cli_bytes(dropped->image_length);
+    g_autofree char *size = qm__bytes(dropped->image_length);
 
     if (o->json) {
         g_autoptr(JsonBuilder) b = json_builder_new();

@@ -10,10 +10,10 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "cli.h"
-#include "hardware.h"
+#include "ops/hardware.h"
 #include "guest/inventory.h"
-#include "look.h"
-#include "ties.h"
+#include "ops/vm-report.h"
+#include "ops/storage-deps.h"
 
 #define LOCAL_URI "qemu:///system"
 
@@ -33,8 +33,8 @@ typedef struct {
 /* A VM of a hypervisor, with what is known of it. */
 typedef struct {
     const qm_inventory_domain *domain;
-    cli_hardware *hardware; /* NULL: its XML cannot be read */
-    const cli_look *look;   /* its vault; NULL: not protected, or unknown */
+    qm_hardware *hardware;    /* NULL: its XML cannot be read */
+    const qm_vm_report *look; /* its vault; NULL: not protected, or unknown */
 } vm;
 
 static void
@@ -75,21 +75,22 @@ look_at_cluster(const cli_options *o, discovery *d)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(&o->op, &targets, &d->cluster))
+    if (!qm__vm_refs_all(&o->op, &targets, &d->cluster))
         return;
-    d->carriers = cli_carriers(&o->op);
-    d->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+    d->carriers = qm__storage_resources(&o->op);
+    d->looks =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     while (targets->len > 0)
         g_ptr_array_add(d->looks,
-                        cli_look_new(g_ptr_array_steal_index(targets, 0)));
-    cli_look_all(&o->op, d->looks);
+                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
+    qm__vm_reports_read(&o->op, d->looks);
 }
 
 /* A file of another host cannot be seen. */
-static cli_file_place_fn
+static qm_file_place_fn
 place_for(const char *uri)
 {
-    return strstr(uri, ":///") != NULL ? cli_file_place_here : NULL;
+    return strstr(uri, ":///") != NULL ? qm__file_place_here : NULL;
 }
 
 static void
@@ -97,10 +98,10 @@ fill(const discovery *d, const hypervisor *h, const qm_inventory_domain *domain,
      vm *ret)
 {
     *ret = (vm){.domain = domain};
-    if (cli_hardware_read(domain->xml, place_for(h->uri), &ret->hardware, NULL))
-        cli_ties_settle(ret->hardware, d->carriers);
+    if (qm__hardware_read(domain->xml, place_for(h->uri), &ret->hardware, NULL))
+        qm__storage_deps_accept(ret->hardware, d->carriers);
     for (guint i = 0; d->looks != NULL && i < d->looks->len; i++) {
-        const cli_look *look = d->looks->pdata[i];
+        const qm_vm_report *look = d->looks->pdata[i];
 
         if (look->error == NULL &&
             memcmp(look->info.uuid, domain->uuid, QM_UUID_LEN) == 0)
@@ -121,12 +122,12 @@ version(uint64_t v)
 }
 
 static char *
-describe_disks(const cli_hardware *h)
+describe_disks(const qm_hardware *h)
 {
     g_autoptr(GString) text = g_string_new(NULL);
 
     for (guint i = 0; i < h->disks->len; i++) {
-        const cli_hw_disk *d = h->disks->pdata[i];
+        const qm_hw_disk *d = h->disks->pdata[i];
 
         if (d->source != NULL || !d->drive)
             g_string_append_printf(text, "%s%s %s", text->len > 0 ? ", " : "",
@@ -136,12 +137,12 @@ describe_disks(const cli_hardware *h)
 }
 
 static char *
-describe_nics(const cli_hardware *h)
+describe_nics(const qm_hardware *h)
 {
     g_autoptr(GString) text = g_string_new(NULL);
 
     for (guint i = 0; i < h->nics->len; i++) {
-        const cli_hw_nic *n = h->nics->pdata[i];
+        const qm_hw_nic *n = h->nics->pdata[i];
 
         g_string_append_printf(text, "%s%s", text->len > 0 ? ", " : "",
                                n->source != NULL ? n->source : n->kind);
@@ -156,14 +157,14 @@ answer(const discovery *d, const vm *v)
         return v->look->target->resource;
     if (v->hardware == NULL)
         return "?";
-    switch (cli_hardware_worst(v->hardware)) {
-    case CLI_OBSTACLE_BLOCK:
+    switch (qm__hardware_worst(v->hardware)) {
+    case QM_OBSTACLE_BLOCK:
         return "no: not possible";
-    case CLI_OBSTACLE_RESTART:
+    case QM_OBSTACLE_RESTART:
         return "no: restart only";
-    case CLI_OBSTACLE_DOUBT:
+    case QM_OBSTACLE_DOUBT:
         return "no: doubtful";
-    case CLI_OBSTACLE_NOTE:
+    case QM_OBSTACLE_NOTE:
         break;
     }
     return d->looks == NULL ? "?" : "no";
@@ -172,7 +173,7 @@ answer(const discovery *d, const vm *v)
 static void
 print_vm(cli_table *t, const discovery *d, const vm *v)
 {
-    const cli_hardware *h = v->hardware;
+    const qm_hardware *h = v->hardware;
     g_autofree char *cpus = NULL, *memory = NULL, *disks = NULL, *nics = NULL;
 
     if (h == NULL) {
@@ -180,7 +181,7 @@ print_vm(cli_table *t, const discovery *d, const vm *v)
         return;
     }
     cpus = g_strdup_printf("%u", h->vcpus);
-    memory = cli_bytes(h->memory);
+    memory = qm__bytes(h->memory);
     disks = describe_disks(h);
     nics = describe_nics(h);
     cli_table_row(t, v->domain->name, v->domain->active ? "running" : "off",
@@ -202,12 +203,12 @@ print_obstacles(const discovery *d, const hypervisor *h, GString *out)
         for (guint k = 0; v.look == NULL && v.hardware != NULL &&
                           k < v.hardware->obstacles->len;
              k++) {
-            const cli_obstacle *o = v.hardware->obstacles->pdata[k];
+            const qm_obstacle *o = v.hardware->obstacles->pdata[k];
 
             g_string_append_printf(out, "  %s: %s: %s\n", v.domain->name,
-                                   cli_obstacle_name(o->kind), o->text);
+                                   qm__obstacle_name(o->kind), o->text);
         }
-        cli_hardware_free(v.hardware);
+        qm__hardware_free(v.hardware);
     }
 }
 
@@ -223,8 +224,8 @@ print_hypervisor(const discovery *d, const hypervisor *h, GString *out)
         g_string_append_printf(out, "%s: %s\n", h->uri, h->error->message);
         return;
     }
-    memory = cli_bytes(h->inventory->memory);
-    unused = cli_bytes(h->inventory->memory_free);
+    memory = qm__bytes(h->inventory->memory);
+    unused = qm__bytes(h->inventory->memory_free);
     libvirt = version(h->inventory->libvirt);
     qemu = version(h->inventory->qemu);
     g_string_append_printf(
@@ -238,7 +239,7 @@ print_hypervisor(const discovery *d, const hypervisor *h, GString *out)
 
         fill(d, h, h->inventory->domains->pdata[i], &v);
         print_vm(t, d, &v);
-        cli_hardware_free(v.hardware);
+        qm__hardware_free(v.hardware);
     }
     if (h->inventory->domains->len == 0)
         g_string_append(out, "no VM\n");
@@ -270,7 +271,7 @@ begin_array(JsonBuilder *b, const char *key)
 }
 
 static void
-json_hardware(JsonBuilder *b, const cli_hardware *h)
+json_hardware(JsonBuilder *b, const qm_hardware *h)
 {
     cli_json_string(b, "type", h->type);
     cli_json_string(b, "machine", h->machine);
@@ -280,7 +281,7 @@ json_hardware(JsonBuilder *b, const cli_hardware *h)
     cli_json_number(b, "memory", h->memory);
     begin_array(b, "disks");
     for (guint i = 0; i < h->disks->len; i++) {
-        const cli_hw_disk *d = h->disks->pdata[i];
+        const qm_hw_disk *d = h->disks->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "target", d->target);
@@ -293,7 +294,7 @@ json_hardware(JsonBuilder *b, const cli_hardware *h)
     json_builder_end_array(b);
     begin_array(b, "networks");
     for (guint i = 0; i < h->nics->len; i++) {
-        const cli_hw_nic *n = h->nics->pdata[i];
+        const qm_hw_nic *n = h->nics->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "kind", n->kind);
@@ -312,10 +313,10 @@ json_obstacles(JsonBuilder *b, const vm *v)
     for (guint i = 0; v->look == NULL && v->hardware != NULL &&
                       i < v->hardware->obstacles->len;
          i++) {
-        const cli_obstacle *o = v->hardware->obstacles->pdata[i];
+        const qm_obstacle *o = v->hardware->obstacles->pdata[i];
 
         json_builder_begin_object(b);
-        cli_json_string(b, "severity", cli_obstacle_name(o->kind));
+        cli_json_string(b, "severity", qm__obstacle_name(o->kind));
         cli_json_string(b, "text", o->text);
         json_builder_end_object(b);
     }
@@ -371,7 +372,7 @@ json_hypervisor(JsonBuilder *b, const discovery *d, const hypervisor *h)
 
             fill(d, h, in->domains->pdata[i], &v);
             json_vm(b, d, &v);
-            cli_hardware_free(v.hardware);
+            qm__hardware_free(v.hardware);
         }
         json_builder_end_array(b);
     }

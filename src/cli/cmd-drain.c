@@ -9,18 +9,18 @@
 #include "config.h"
 #include <stdio.h>
 #include <string.h>
-#include "advice.h"
+#include "ops/resource-defaults.h"
 #include "cli.h"
-#include "cluster-calls.h"
+#include "ops/cluster-retry.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
 #include "pacemaker/drain-record.h"
 #include "editor.h"
 #include "fleet.h"
-#include "look.h"
+#include "ops/vm-report.h"
 #include "move-along.h"
-#include "outlook.h"
-#include "protect.h"
+#include "ops/forecast.h"
+#include "ops/resource-wait.h"
 #include "standby.h"
 #include "base/timeouts.h"
 
@@ -30,7 +30,7 @@ typedef struct {
     const cli_options *o;
     const char *node;
     GPtrArray *looks;
-    GPtrArray *here; /* cli_look: the VMs that run on the node */
+    GPtrArray *here; /* qm_vm_report: the VMs that run on the node */
     cli_fleet fleet;
     int rest;         /* seconds that the cluster has to come to rest */
     GPtrArray *moved; /* their resources; and those that standby moves */
@@ -39,47 +39,48 @@ typedef struct {
 /* --- who is there -------------------------------------------------------- */
 
 static const char *
-name_of(const cli_look *look)
+name_of(const qm_vm_report *look)
 {
     return look->error == NULL ? look->info.name : look->target->resource;
 }
 
 /* Neither its vault nor Pacemaker says where it runs. */
 static bool
-is_unknown(const cli_look *look)
+is_unknown(const qm_vm_report *look)
 {
     return look->error != NULL && (look->away == NULL || !look->away->known);
 }
 
 /* Where it runs, or is on its way from; NULL: nowhere, or not known. */
 static const char *
-place_of(const cli_look *look)
+place_of(const qm_vm_report *look)
 {
     if (look->away != NULL)
         return look->away->runs_on;
-    return look->error == NULL && cli_has_owner(&look->record)
+    return look->error == NULL && qm__has_owner(&look->record)
                ? look->record.owner.name
                : NULL;
 }
 
 /* @ret_unknown: a vault that cannot be read; NULL: none. */
 static bool
-look_around(drain *d, const cli_look **ret_unknown, GError **error)
+look_around(drain *d, const qm_vm_report **ret_unknown, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
     g_ptr_array_set_size(d->here, 0);
     g_clear_pointer(&d->looks, g_ptr_array_unref);
-    if (!cli_all_targets(&d->o->op, &targets, error))
+    if (!qm__vm_refs_all(&d->o->op, &targets, error))
         return false;
-    d->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+    d->looks =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     while (targets->len > 0)
         g_ptr_array_add(d->looks,
-                        cli_look_new(g_ptr_array_steal_index(targets, 0)));
-    cli_look_all(&d->o->op, d->looks);
+                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
+    qm__vm_reports_read(&d->o->op, d->looks);
     *ret_unknown = NULL;
     for (guint i = 0; i < d->looks->len; i++) {
-        const cli_look *look = d->looks->pdata[i];
+        const qm_vm_report *look = d->looks->pdata[i];
 
         if (is_unknown(look))
             *ret_unknown = look;
@@ -97,7 +98,7 @@ static void
 place_new(qm_spread *s, const GPtrArray *looks)
 {
     for (guint i = 0; i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
+        const qm_vm_report *look = looks->pdata[i];
         const char *resource = look->target->resource;
 
         if (resource != NULL && place_of(look) != NULL &&
@@ -115,7 +116,7 @@ target_of(const cli_fleet *fleet, const cli_trip *next)
     g_autoptr(GError) why = NULL;
     g_autoptr(qm_spread) s = NULL;
 
-    if (!cli_spread_read(&fleet->o->op, &s, &why)) {
+    if (!qm__spread_query(&fleet->o->op, &s, &why)) {
         cli_warn("%s is moved without a plan for all VMs: %s", next->resource,
                  why->message);
         return NULL;
@@ -141,7 +142,7 @@ add_unknown(const drain *d, GPtrArray *resources)
     if (!qm__placement_query(cli_deadline(d->o), &state, NULL))
         return; /* then undrain leaves them where they are */
     for (guint i = 0; i < d->looks->len; i++) {
-        const cli_look *look = d->looks->pdata[i];
+        const qm_vm_report *look = d->looks->pdata[i];
         char *id = look->target->resource;
 
         if (!is_unknown(look) ||
@@ -166,7 +167,7 @@ move_all(drain *d, GError **error)
         return false;
     for (guint i = 0; i < d->here->len; i++) {
         const char *id =
-            ((const cli_look *) d->here->pdata[i])->target->resource;
+            ((const qm_vm_report *) d->here->pdata[i])->target->resource;
         g_autoptr(GPtrArray) carriers = qm__carriers_of(cib, id);
 
         g_ptr_array_add(resources, (gpointer) id);
@@ -211,7 +212,7 @@ confirm(const drain *d, GError **error)
 }
 
 static bool
-refuse_rest(const drain *d, const cli_look *unknown, GError **error)
+refuse_rest(const drain *d, const qm_vm_report *unknown, GError **error)
 {
     if (d->here->len > 0)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
@@ -226,7 +227,7 @@ refuse_rest(const drain *d, const cli_look *unknown, GError **error)
 }
 
 static bool
-runs(const cli_look *look)
+runs(const qm_vm_report *look)
 {
     return look->away != NULL ? look->away->runs_on != NULL
                               : look->record.state == QM_STATE_RUNNING;
@@ -237,7 +238,7 @@ static bool
 check_moved(const drain *d, GError **error)
 {
     for (guint i = 0; i < d->looks->len; i++) {
-        const cli_look *look = d->looks->pdata[i];
+        const qm_vm_report *look = d->looks->pdata[i];
 
         if (!runs(look) &&
             g_ptr_array_find_with_equal_func(d->moved, look->target->resource,
@@ -279,7 +280,7 @@ release(const drain *d)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!cli_withdraw_moves(&d->o->op, d->moved, d->node, NULL,
+    if (!qm__withdraw_moves(&d->o->op, d->moved, d->node, NULL,
                             qm__deadline_in(STANDBY + d->moved->len * QM_S),
                             &why))
         cli_warn("constraints of moves may be left, see quickmig doctor: %s",
@@ -293,24 +294,24 @@ time_to_rest(const drain *d)
     uint64_t memory = 0;
 
     for (guint i = 0; i < d->here->len; i++) {
-        const cli_look *look = d->here->pdata[i];
+        const qm_vm_report *look = d->here->pdata[i];
 
         memory +=
             look->dom != NULL
                 ? look->dom->memory
-                : cli_configured_memory(&d->o->op, look->target->resource);
+                : qm__configured_memory(&d->o->op, look->target->resource);
     }
-    return cli_move_time(d->o->op.move_timeout, memory, 0);
+    return qm__move_time(d->o->op.move_timeout, memory, 0);
 }
 
 /* Nothing comes back to it, and nothing is left there. */
 static bool
-close_node(drain *d, const cli_look **ret_unknown, GError **error)
+close_node(drain *d, const qm_vm_report **ret_unknown, GError **error)
 {
     bool closed = qm__node_set_standby(d->node, true, error);
     bool rests =
         closed &&
-        cli_await_rest(&d->o->op, qm__deadline_in(d->rest * QM_S), error);
+        qm__await_idle(&d->o->op, qm__deadline_in(d->rest * QM_S), error);
 
     release(d);
     if (rests && look_around(d, ret_unknown, error))
@@ -325,7 +326,7 @@ close_node(drain *d, const cli_look **ret_unknown, GError **error)
 static bool
 empty(drain *d, GString *out, GError **error)
 {
-    const cli_look *unknown;
+    const qm_vm_report *unknown;
     guint n;
 
     if (!look_around(d, &unknown, error) || !confirm(d, error))

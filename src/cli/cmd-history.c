@@ -6,12 +6,12 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "look.h"
+#include "ops/vm-report.h"
 
 #define AT_ONCE 8 /* vaults read in parallel */
 
 typedef struct {
-    const cli_target *target;
+    const qm_vm_ref *target;
     qm_vault_info info;
     GArray *entries; /* qm_history; NULL: not read */
     GError *error;
@@ -35,7 +35,7 @@ past_free(gpointer p)
 }
 
 static past *
-past_new(const cli_target *target)
+past_new(const qm_vm_ref *target)
 {
     past *p = g_new0(past, 1);
 
@@ -49,7 +49,7 @@ read_past(gpointer data, gpointer options)
     past *p = data;
     g_autoptr(qm_vault) vault = NULL;
 
-    if (!cli_open(options, p->target, 0, &vault, &p->error) ||
+    if (!qm__vm_ref_open(options, p->target, 0, &vault, &p->error) ||
         !qm_vault_read_history(vault, &p->entries, &p->error))
         return;
     p->info = *qm_vault_get_info(vault);
@@ -105,11 +105,11 @@ print_event(cli_table *t, const event *e, bool with_vm)
 {
     const qm_history *h = e->entry;
     const char *node = h->node[0] != '\0' ? h->node : "-";
-    g_autofree char *time = cli_local_time(h->time_us);
-    g_autofree char *bytes = h->bytes > 0 ? cli_bytes(h->bytes) : g_strdup("-");
-    g_autofree char *speed = cli_speed(h->bytes, h->duration_us);
-    g_autofree char *took = cli_duration(h->duration_us);
-    g_autofree char *pause = cli_duration(h->pause_us);
+    g_autofree char *time = qm__local_time(h->time_us);
+    g_autofree char *bytes = h->bytes > 0 ? qm__bytes(h->bytes) : g_strdup("-");
+    g_autofree char *speed = qm__speed(h->bytes, h->duration_us);
+    g_autofree char *took = qm__duration(h->duration_us);
+    g_autofree char *pause = qm__duration(h->pause_us);
     g_autofree char *step = g_strdup_printf("%s -> %s", qm_state_name(h->from),
                                             qm_state_name(h->to));
 
@@ -195,12 +195,12 @@ print_json_all(const GPtrArray *pasts, guint limit, GString *out)
 static bool
 history_of(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(cli_target) target = NULL;
+    g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(GPtrArray) pasts = g_ptr_array_new_with_free_func(past_free);
     g_autoptr(JsonBuilder) b = json_builder_new();
     past *p;
 
-    if (!cli_find_target(&o->op, o->args[0], &target, error))
+    if (!qm__vm_ref_find(&o->op, o->args[0], &target, error))
         return false;
     p = past_new(target);
     g_ptr_array_add(pasts, p);
@@ -225,7 +225,7 @@ history_of_all(const cli_options *o, GString *out, GError **error)
     g_autoptr(GPtrArray) pasts = g_ptr_array_new_with_free_func(past_free);
     unsigned failed = 0;
 
-    if (!cli_all_targets(&o->op, &targets, error))
+    if (!qm__vm_refs_all(&o->op, &targets, error))
         return false;
     for (guint i = 0; i < targets->len; i++)
         g_ptr_array_add(pasts, past_new(targets->pdata[i]));

@@ -7,7 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include "cli.h"
-#include "outlook.h"
+#include "ops/forecast.h"
 #include "base/timeouts.h"
 
 #define STARS 5
@@ -24,20 +24,20 @@ typedef struct {
 } host;
 
 static void
-look_at(const cli_outlook *l, const char *node, host *h)
+look_at(const qm_move_survey *l, const char *node, host *h)
 {
     *h = (host){.node = node,
-                .facts = cli_outlook_facts(l, node),
+                .facts = qm__move_survey_facts(l, node),
                 .here = g_strcmp0(l->where, node) == 0,
                 .next = g_strcmp0(l->next, node) == 0,
                 .online = qm__told_is_online(l->told, node)};
-    h->obstacle = cli_outlook_obstacle(l, node, &h->doubt);
+    h->obstacle = qm__move_survey_obstacle(l, node, &h->doubt);
     if (h->facts != NULL)
-        cli_outlook_rate(l, node, h->facts, &h->rating);
+        qm__move_survey_rate(l, node, h->facts, &h->rating);
     if (l->target != NULL && !h->here && h->obstacle == NULL) {
-        cli_forecast f;
+        qm_forecast f;
 
-        cli_outlook_forecast(l, node, &f);
+        qm__forecast_move(l, node, &f);
         h->pause_us = f.pause_us;
     }
 }
@@ -84,10 +84,10 @@ print_host(cli_table *t, const host *h)
     g_autofree char *all =
         h->facts != NULL ? g_strdup_printf("%u", h->rating.all) : g_strdup("-");
     g_autofree char *free_memory = h->facts != NULL
-                                       ? cli_bytes(h->facts->memory_free << 20)
+                                       ? qm__bytes(h->facts->memory_free << 20)
                                        : g_strdup("-");
     g_autofree char *pause =
-        h->pause_us > 0 ? cli_duration(h->pause_us) : g_strdup("-");
+        h->pause_us > 0 ? qm__duration(h->pause_us) : g_strdup("-");
 
     cli_table_row(t, h->node, shown, all, cpu, memory, disk, network,
                   free_memory, pause, verdict(h), NULL);
@@ -131,7 +131,7 @@ print_parts(JsonBuilder *b, const host *h)
 }
 
 static void
-print_json(const cli_outlook *l, const GArray *hosts, GString *out)
+print_json(const qm_move_survey *l, const GArray *hosts, GString *out)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
 
@@ -180,8 +180,8 @@ bool
 cli_hosts(const cli_options *o, GString *out, GError **error)
 {
     g_autoptr(GArray) hosts = g_array_new(FALSE, FALSE, sizeof(host));
-    cli_outlook l;
-    bool ok = cli_outlook_read(&o->op, o->args[0], &l, error);
+    qm_move_survey l;
+    bool ok = qm__move_survey_read(&o->op, o->args[0], &l, error);
 
     if (ok) {
         const char *const *nodes = qm__told_nodes(l.told);
@@ -200,6 +200,6 @@ cli_hosts(const cli_options *o, GString *out, GError **error)
     }
     for (guint i = 0; i < hosts->len; i++)
         qm__facts_free(g_array_index(hosts, host, i).facts);
-    cli_outlook_clear(&l);
+    qm__move_survey_clear(&l);
     return ok;
 }

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "cli.h"
 #include "moves.h"
-#include "reach.h"
+#include "ops/vault-access.h"
 #include "send/commands.h"
 #include "watch.h"
 #include "base/timeouts.h"
@@ -71,16 +71,16 @@ print_row(cli_table *t, const cli_move *m)
 {
     const qm_job *job = cli_move_lead(m);
     g_autofree char *bar = cli_move_bar(m);
-    g_autofree char *bytes = cli_bytes(job->bytes);
-    g_autofree char *total = cli_bytes(job->total);
-    g_autofree char *rate = cli_speed(job->rate, QM_S);
-    g_autofree char *dirty = cli_speed(job->dirty_rate, QM_S);
+    g_autofree char *bytes = qm__bytes(job->bytes);
+    g_autofree char *total = qm__bytes(job->total);
+    g_autofree char *rate = qm__speed(job->rate, QM_S);
+    g_autofree char *dirty = qm__speed(job->dirty_rate, QM_S);
     g_autofree char *pause =
         job->phase == QM_PHASE_COPY && job->expected_pause_ms > 0
             ? g_strdup_printf("%u ms", job->expected_pause_ms)
             : g_strdup("-");
     g_autofree char *elapsed =
-        cli_duration((uint64_t) job->elapsed_ms * (uint64_t) QM_MS);
+        qm__duration((uint64_t) job->elapsed_ms * (uint64_t) QM_MS);
 
     cli_table_row(t, job->name, job->source_name, job->target_name,
                   job->live ? "live" : "quick", qm__phase_name(job->phase), bar,

@@ -12,20 +12,20 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include "arrival.h"
-#include "away.h"
+#include "ops/arrival.h"
+#include "ops/remote-vault.h"
 #include "cli.h"
-#include "cluster-calls.h"
+#include "ops/cluster-retry.h"
 #include "pacemaker/cib.h"
-#include "disks-now.h"
+#include "ops/disk-overrides.h"
 #include "editor.h"
 #include "terminal/interrupt.h"
 #include "move-along.h"
 #include "moves.h"
-#include "outlook.h"
+#include "ops/forecast.h"
 #include "pacemaker/placement.h"
-#include "look.h"
-#include "protection.h"
+#include "ops/vm-report.h"
+#include "ops/resource-plan.h"
 #include "base/plain.h"
 #include "base/timeouts.h"
 
@@ -45,7 +45,7 @@
 
 typedef struct {
     const cli_options *o;
-    cli_target *target; /* resource and vault */
+    qm_vm_ref *target; /* resource and vault */
     qm_cluster *cluster;
     qm_peer *peer;
     GArray *moves;
@@ -161,12 +161,12 @@ identify(mover *v, GError **error)
     g_autoptr(qm_source_note) note = NULL;
     const qm_vault_info *info;
 
-    if (!cli_open(&v->o->op, v->target, 0, &vault, error) ||
+    if (!qm__vm_ref_open(&v->o->op, v->target, 0, &vault, error) ||
         !qm__source_note_read(vault, &note, error))
         return false;
-    v->deadline = v->began + cli_vault_time(&v->o->op, vault) * QM_S;
+    v->deadline = v->began + qm__vault_move_time(&v->o->op, vault) * QM_S;
     info = qm_vault_get_info(vault);
-    if (!cli_disks_now_movable(note, info->name, error))
+    if (!qm__disk_overrides_movable(note, info->name, error))
         return false;
     memcpy(v->job.uuid, info->uuid, QM_UUID_LEN);
     g_strlcpy(v->job.name, info->name, sizeof v->job.name);
@@ -310,7 +310,7 @@ clear(mover *v)
     if (!v->constrained)
         return;
     g_ptr_array_add(own, v->target->resource);
-    if (!cli_withdraw_moves(&v->o->op, own, v->job.source_name,
+    if (!qm__withdraw_moves(&v->o->op, own, v->job.source_name,
                             v->job.target_name, qm__deadline_in(CALL), &why))
         cli_warn("the move's constraint is left (%s): crm_resource --clear "
                  "--resource %s",
@@ -370,7 +370,7 @@ leave_constraint(mover *v)
 /* Has the move ended?  A VM that is where it was asked to be may be drawn back
  * by what is still on its way; one that is not may still be on its own. */
 static bool
-has_ended(mover *v, const cli_move *m, const cli_arrival *at)
+has_ended(mover *v, const cli_move *m, const qm_arrival *at)
 {
     bool there = g_strcmp0(at->node, v->job.target_name) == 0;
     bool waited = v->rested || qm__passed(v->begin_by);
@@ -380,7 +380,7 @@ has_ended(mover *v, const cli_move *m, const cli_arrival *at)
         return false;
     if (v->rested || v->cancelled != NULL || (there && !v->tied))
         return true;
-    v->rested = cli_await_rest(
+    v->rested = qm__await_idle(
         &v->o->op,
         there ? v->deadline : MIN(v->deadline, qm__deadline_in(REST)), NULL);
     if (v->rested || !there)
@@ -399,7 +399,7 @@ follow(mover *v, char **ret_node, GError **error)
     if (v->cancelled == NULL)
         v->begin_by = qm__deadline_in(BEGIN);
     for (;;) {
-        cli_arrival at;
+        qm_arrival at;
         const cli_move *m;
         bool was_done = v->done;
 
@@ -421,13 +421,13 @@ follow(mover *v, char **ret_node, GError **error)
         look_at = qm__deadline_in(v->done ? LOOK_SOON : LOOK_EVERY);
         if (v->cancelled != NULL)
             tell_cancelled(v); /* the source may have begun since */
-        if (!cli_arrival_look(&v->o->op, v->target, &at, error))
+        if (!qm__arrival_poll(&v->o->op, v->target, &at, error))
             return false;
         if (has_ended(v, m, &at)) {
             *ret_node = at.node;
             return true;
         }
-        cli_arrival_clear(&at);
+        qm__arrival_clear(&at);
     }
 }
 
@@ -518,7 +518,7 @@ choose(mover *v, char **ret_node, GError **error)
     *ret_node = g_strdup(v->o->args[1]);
     if (*ret_node != NULL || resource == NULL)
         return true;
-    if (!cli_next_node(&v->o->op, resource, &best, error))
+    if (!qm__next_node(&v->o->op, resource, &best, error))
         return false;
     if (best == NULL)
         return cli_refuse(error, "no other node can run %s: see quickmig hosts",
@@ -543,7 +543,7 @@ confirm(const mover *v, char *node, GError **error)
 bool
 cli_move_vm(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(cli_target) target = NULL;
+    g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(GArray) moves = cli_moves_new();
     g_autoptr(qm_peer) peer = NULL;
@@ -554,7 +554,7 @@ cli_move_vm(const cli_options *o, GString *out, GError **error)
 
     v.began = qm__now();
     v.deadline = INT64_MAX; /* until it is known how much is to be moved */
-    if (!cli_find_target(&o->op, o->args[0], &target, error) ||
+    if (!qm__vm_ref_find(&o->op, o->args[0], &target, error) ||
         !qm__cluster_open(cli_deadline(o), &cluster, error) ||
         !qm__peer_open(false, cli_deadline(o), &peer, error))
         return false;
@@ -567,7 +567,7 @@ cli_move_vm(const cli_options *o, GString *out, GError **error)
         cli_move_none(o->args[0], node, o->json, out);
         return true;
     }
-    if (!cli_carriers_of(&o->op, target->resource, &carriers, error))
+    if (!qm__storage_resources_of(&o->op, target->resource, &carriers, error))
         return false;
     if (carriers->len > 0)
         return cli_move_along(o, target, v.job.source_name, v.job.target_name,

@@ -10,9 +10,9 @@
 #include "base/plain.h"
 #include "cli.h"
 #include "editor.h"
-#include "hardware.h"
+#include "ops/hardware.h"
 #include "image/room.h"
-#include "outlook.h"
+#include "ops/forecast.h"
 #include "pacemaker/preview.h"
 #include "base/timeouts.h"
 
@@ -25,10 +25,10 @@ typedef struct {
 } check;
 
 typedef struct {
-    cli_outlook l;
+    qm_move_survey l;
     const char *target;
     GArray *checks; /* check */
-    cli_forecast forecast;
+    qm_forecast forecast;
     qm_preview preview;
     GError *blind; /* why there is no preview */
 } plan;
@@ -85,14 +85,14 @@ check_preview(plan *p)
 static void
 check_all(plan *p)
 {
-    const cli_outlook *l = &p->l;
+    const qm_move_survey *l = &p->l;
     bool doubt;
-    const char *why = cli_outlook_obstacle(l, p->target, &doubt);
+    const char *why = qm__move_survey_obstacle(l, p->target, &doubt);
     bool runs = l->record.state == QM_STATE_RUNNING;
     bool told = qm__told_get(l->told, p->target, QM_TOLD_FACTS, NULL) != NULL;
     uint64_t room = l->info.image_capacity;
     uint64_t wanted = qm__room_to_save(l->needs->memory);
-    g_autofree char *has = cli_bytes(room);
+    g_autofree char *has = qm__bytes(room);
 
     note(p, "resource", l->target->resource != NULL, "%s",
          l->target->resource != NULL ? l->target->resource
@@ -109,7 +109,7 @@ check_all(plan *p)
     note(p, "vault", room >= wanted, "%s for the saved state%s", has,
          room >= wanted ? "" : ": too little for its memory");
     for (char **address = l->displays; *address != NULL; address++) {
-        g_autofree char *text = cli_display_text(*address);
+        g_autofree char *text = qm__display_text(*address);
 
         note(p, "display", true, "%s", text);
     }
@@ -173,12 +173,12 @@ print_others(const plan *p, GString *out)
 }
 
 static const char *
-origin(const cli_forecast *f)
+origin(const qm_forecast *f)
 {
     switch (f->from) {
-    case CLI_FROM_NODES:
+    case QM_FROM_NODES:
         return "the rate of the last images on both nodes";
-    case CLI_FROM_LAST:
+    case QM_FROM_LAST:
         return "as in its last move";
     default:
         return "a guess: nothing was measured yet";
@@ -194,7 +194,7 @@ storage_text(const plan *p)
     for (guint i = 0; i < p->l.steps->len; i++) {
         const qm_carrier_step *step = p->l.steps->pdata[i];
         g_autofree char *took =
-            step->us > 0 ? cli_duration((uint64_t) step->us) : NULL;
+            step->us > 0 ? qm__duration((uint64_t) step->us) : NULL;
 
         g_string_append_printf(text, "%s%s%s%s", i > 0 ? ", " : "", step->id,
                                took != NULL ? " " : "",
@@ -207,10 +207,10 @@ storage_text(const plan *p)
 static void
 print_pause(const plan *p, GString *out)
 {
-    const cli_forecast *f = &p->forecast;
-    g_autofree char *pause = cli_duration(f->pause_us);
-    g_autofree char *save = cli_duration(f->save_us);
-    g_autofree char *restore = cli_duration(f->restore_us);
+    const qm_forecast *f = &p->forecast;
+    g_autofree char *pause = qm__duration(f->pause_us);
+    g_autofree char *save = qm__duration(f->save_us);
+    g_autofree char *restore = qm__duration(f->restore_us);
     g_autofree char *storage = p->l.steps != NULL ? storage_text(p) : NULL;
 
     if (storage != NULL) {
@@ -237,10 +237,10 @@ print_pause(const plan *p, GString *out)
 static void
 print_text(const plan *p, GString *out)
 {
-    const cli_forecast *f = &p->forecast;
-    g_autofree char *bytes = cli_bytes(f->bytes);
-    g_autofree char *took = cli_duration(f->took_us);
-    g_autofree char *rate = cli_speed(f->rate, QM_S);
+    const qm_forecast *f = &p->forecast;
+    g_autofree char *bytes = qm__bytes(f->bytes);
+    g_autofree char *took = qm__duration(f->took_us);
+    g_autofree char *rate = qm__speed(f->rate, QM_S);
 
     g_string_append_printf(out, "%s: %s -> %s\n", p->l.info.name,
                            p->l.where != NULL ? p->l.where : "nowhere",
@@ -311,7 +311,7 @@ print_json(const plan *p, GString *out)
     cli_json_string(b, "mode", p->l.mode != NULL ? p->l.mode : "auto");
     cli_json_number(b, "bytes", p->forecast.bytes);
     cli_json_number(b, "rate", p->forecast.rate);
-    cli_json_bool(b, "measured", p->forecast.from != CLI_FROM_NOTHING);
+    cli_json_bool(b, "measured", p->forecast.from != QM_FROM_NOTHING);
     cli_json_number(b, "expected_us", p->forecast.took_us);
     cli_json_number(b, "expected_pause_us", p->forecast.pause_us);
     print_parts(b, p);
@@ -349,11 +349,11 @@ make(plan *p, const cli_options *o, bool *ret_ok, GError **error)
 {
     p->checks = g_array_new(FALSE, FALSE, sizeof(check));
     g_array_set_clear_func(p->checks, free_check);
-    if (!cli_outlook_read(&o->op, o->args[0], &p->l, error) ||
+    if (!qm__move_survey_read(&o->op, o->args[0], &p->l, error) ||
         !choose(p, o, error))
         return false;
     check_all(p);
-    cli_outlook_forecast(&p->l, p->target, &p->forecast);
+    qm__forecast_move(&p->l, p->target, &p->forecast);
     *ret_ok = all_ok(p);
     return true;
 }
@@ -364,7 +364,7 @@ clear(plan *p)
     g_array_unref(p->checks);
     qm__preview_clear(&p->preview);
     g_clear_error(&p->blind);
-    cli_outlook_clear(&p->l);
+    qm__move_survey_clear(&p->l);
 }
 
 static bool

@@ -6,13 +6,13 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "cli.h"
-#include "power.h"
+#include "ops/power.h"
 
 static char *
 describe(qm_power_action action, const qm_power_result *r)
 {
     const char *already = r->changed ? "" : " already";
-    g_autofree char *size = cli_bytes(r->record.image_length);
+    g_autofree char *size = qm__bytes(r->record.image_length);
 
     if (action == QM_POWER_START)
         return g_strdup_printf("runs on %s%s", r->node, already);

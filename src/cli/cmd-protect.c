@@ -9,27 +9,27 @@
  * started without gates: it is saved, and goes on behind them (takeover.h), or
  * it is started anew (--restart).
  */
-#include "attached-disks.h"
+#include "ops/attached-disks.h"
 #include "config.h"
 #include <string.h>
-#include "advice.h"
-#include "again.h"
-#include "arrival.h"
+#include "ops/resource-defaults.h"
+#include "ops/reprotect.h"
+#include "ops/arrival.h"
 #include "input.h"
 #include "cli.h"
 #include "pacemaker/cluster.h"
 #include "domain/fit.h"
 #include "domain/tpm.h"
-#include "firmware.h"
-#include "former.h"
-#include "hardware.h"
-#include "protect.h"
+#include "ops/firmware-transfer.h"
+#include "ops/previous-params.h"
+#include "ops/hardware.h"
+#include "ops/resource-wait.h"
 #include "base/timeouts.h"
 #include "protect-report.h"
-#include "ties.h"
+#include "ops/storage-deps.h"
 #include "vault/vault-name.h"
-#include "weak-locks.h"
-#include "storage-owner.h"
+#include "ops/weak-locks.h"
+#include "ops/storage-owner.h"
 
 typedef cli_protecting protection;
 
@@ -42,10 +42,10 @@ clear(protection *p)
     qm_url_free(p->url);
     qm__secret_free(p->xml);
     qm__domxml_free(p->dom);
-    cli_hardware_free(p->hardware);
+    qm__hardware_free(p->hardware);
     qm__vm_close(p->vm);
-    cli_protection_free(p->plan);
-    cli_vd_free(p->before);
+    qm__vm_config_free(p->plan);
+    qm__vd_free(p->before);
     g_free(p->node);
 }
 
@@ -64,10 +64,10 @@ ask_libvirt(protection *p, const char *name, GError **error)
 
 /* Restart only: to be said aloud, and no reason to refuse. */
 static bool
-is_warning(const protection *p, const cli_obstacle *o)
+is_warning(const protection *p, const qm_obstacle *o)
 {
-    return o->kind == CLI_OBSTACLE_RESTART ||
-           (o->kind == CLI_OBSTACLE_DOUBT && p->o->force);
+    return o->kind == QM_OBSTACLE_RESTART ||
+           (o->kind == QM_OBSTACLE_DOUBT && p->o->force);
 }
 
 static bool
@@ -77,15 +77,15 @@ check_obstacles(const protection *p, GError **error)
     bool blocked = false;
 
     for (guint i = 0; i < p->hardware->obstacles->len; i++) {
-        const cli_obstacle *o = p->hardware->obstacles->pdata[i];
+        const qm_obstacle *o = p->hardware->obstacles->pdata[i];
 
-        if (o->kind == CLI_OBSTACLE_NOTE)
+        if (o->kind == QM_OBSTACLE_NOTE)
             continue;
         if (is_warning(p, o)) {
             cli_warn("%s", o->text);
             continue;
         }
-        blocked = blocked || o->kind == CLI_OBSTACLE_BLOCK;
+        blocked = blocked || o->kind == QM_OBSTACLE_BLOCK;
         g_string_append_printf(text, "%s%s", text->len > 0 ? "; " : "",
                                o->text);
     }
@@ -112,20 +112,6 @@ keep_tpm(protection *p, GError **error)
     return true;
 }
 
-static void
-tell_displays(const protection *p)
-{
-    g_auto(GStrv) bound = NULL;
-
-    if (!qm__fit_bound(p->xml, &bound, NULL))
-        return;
-    for (char **address = bound; *address != NULL; address++) {
-        g_autofree char *text = cli_display_text(*address);
-
-        cli_warn("%s: %s", p->dom->name, text);
-    }
-}
-
 static bool
 find_xml(protection *p, const char *name, GError **error)
 {
@@ -140,10 +126,11 @@ find_xml(protection *p, const char *name, GError **error)
         return false;
     }
     if (p->before != NULL)
-        p->xml = cli_takeover_xml(&p->o->op, p->before, p->url->text, name);
+        p->xml = qm__takeover_xml(&p->o->op, p->before, p->url->text, name);
     if (p->xml != NULL)
         return true;
-    p->again = cli_again_read(&p->o->op, p->url, name, why, &p->xml, error);
+    p->again =
+        qm__reprotect_read_xml(&p->o->op, p->url, name, why, &p->xml, error);
     return p->again;
 }
 
@@ -154,14 +141,14 @@ look_at_cluster(protection *p, const char *name, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root;
 
-    if (!cli_self(&p->self, error))
+    if (!qm__this_node(&p->self, error))
         return false;
     if (qm__cib_load(cli_deadline(p->o), &doc, &root, NULL)) {
-        p->before = cli_vd_find(root, name, cli_vd_name_of);
+        p->before = qm__vd_find(root, name, qm__vd_name_of);
         p->carriers = qm__carriers(root);
     }
     return p->before == NULL ||
-           cli_takeover_check(&p->o->op, p->before, p->self.name, error);
+           qm__takeover_check(&p->o->op, p->before, p->self.name, error);
 }
 
 /* The XML, from libvirt or a file; and what libvirt here has of this VM. */
@@ -175,14 +162,14 @@ look(protection *p, const char *name, GError **error)
     if (p->before != NULL)
         name = p->before->vm;
     if (!find_xml(p, name, error) ||
-        !cli_ties_hardware(p->xml, p->carriers, &p->hardware, error) ||
+        !qm__local_hardware(p->xml, p->carriers, &p->hardware, error) ||
         !check_obstacles(p, error) || !keep_tpm(p, error) ||
         (p->dom == NULL && !qm__domxml_parse(p->xml, &p->dom, error)))
         return false;
     if (strcmp(p->dom->name, name) != 0)
         return cli_refuse(error, "%s is the XML of %s, not of %s", p->o->xml,
                           p->dom->name, name);
-    tell_displays(p);
+    cli_protect_report_displays(p);
     return qm__vm_open(p->o->op.connect, p->dom->uuid, deadline, &p->vm,
                        error) &&
            qm__vm_defined(p->vm, deadline, &p->defined, error);
@@ -225,13 +212,13 @@ check_libvirt(const protection *p, GError **error)
 static bool
 check_vault(protection *p, GError **error)
 {
-    g_autoptr(cli_target) target =
-        cli_target_new(NULL, p->url->text, p->o->op.connect);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, p->url->text, p->o->op.connect);
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
     uint64_t own_rate;
 
-    if (!cli_open(&p->o->op, target, 0, &vault, &why)) {
+    if (!qm__vm_ref_open(&p->o->op, target, 0, &vault, &why)) {
         if (why->domain == QM_ERROR && why->code == QM_ERROR_UNFORMATTED)
             return true;
         g_propagate_error(error, g_steal_pointer(&why));
@@ -246,18 +233,18 @@ check_vault(protection *p, GError **error)
         return false;
     /* A takeover that was cut off here. */
     p->kept = p->record.owner.id == p->self.id &&
-              cli_takeover_begun(&p->record, p->dom->uuid);
+              qm__takeover_begun(&p->record, p->dom->uuid);
     if (p->record.state != QM_STATE_OFF && !p->kept &&
         !(p->again && p->record.state == QM_STATE_SAVED))
         return cli_refuse(error,
                           "its vault says that %s is %s%s%s: it is in use, or "
                           "was left so; see quickmig vault show",
                           p->dom->name, qm_state_name(p->record.state),
-                          cli_has_owner(&p->record) ? " on " : "",
-                          cli_has_owner(&p->record) ? p->record.owner.name
+                          qm__has_owner(&p->record) ? " on " : "",
+                          qm__has_owner(&p->record) ? p->record.owner.name
                                                     : "");
     p->formatted = true;
-    own_rate = cli_vault_rate(vault);
+    own_rate = qm__vault_rate(vault);
     if (own_rate > 0) /* its own counts more */
         p->rate = own_rate;
     return true;
@@ -269,18 +256,19 @@ check_storage(protection *p, GError **error)
     char *warning = NULL;
 
     if (!check_vault(p, error) ||
-        !cli_check_owner(&p->o->op, p->xml, p->url->text, false, error) ||
-        !cli_check_size(&p->o->op, cli_preflight_flags(p->o), p->dom, p->url,
-                        &warning, error))
+        !qm__check_owner(&p->o->op, p->xml, p->url->text, false, error) ||
+        !qm__preflight_size(&p->o->op, cli_preflight_flags(p->o), p->dom,
+                            p->url, &warning, error))
         return false;
     if (warning != NULL)
         cli_warn("%s", warning);
     g_free(warning);
-    cli_weak_warn(&p->o->op, p->dom->name, p->xml, p->url->dir);
-    return cli_check_disks(&p->o->op, cli_preflight_flags(p->o), p->dom, p->url,
-                           &p->checks, error) &&
+    qm__weak_warn(&p->o->op, p->dom->name, p->xml, p->url->dir);
+    return qm__preflight_disks(&p->o->op, cli_preflight_flags(p->o), p->dom,
+                               p->url, &p->checks, error) &&
            (p->record.state != QM_STATE_SAVED || p->kept ||
-            cli_again_fits(&p->record, p->xml, p->checks, p->o->force, error));
+            qm__reprotect_check_disks(&p->record, p->xml, p->checks,
+                                      p->o->force, error));
 }
 
 static bool
@@ -291,20 +279,21 @@ make_plan(protection *p, GError **error)
 
     if (!qm__cib_load(cli_deadline(p->o), &doc, &root, error))
         return false;
-    p->rate = cli_protection_known_rate(root);
+    p->rate = qm__slowest_rate(root);
     if (!(p->before != NULL
-              ? cli_protection_plan_for(root, p->before->id, p->url->text,
-                                        p->o->op.connect, p->dom->vcpus,
-                                        p->dom->memory, p->o->stopped, &p->plan,
-                                        error)
-              : cli_protection_plan(root, p->dom->name, p->url->text,
-                                    p->o->op.connect, p->dom->vcpus,
-                                    p->dom->memory, p->o->stopped, &p->plan,
-                                    error)))
+              ? qm__vm_config_plan_for(root, p->before->id, p->url->text,
+                                       p->o->op.connect, p->dom->vcpus,
+                                       p->dom->memory, p->o->stopped, &p->plan,
+                                       error)
+              : qm__vm_config_plan(root, p->dom->name, p->url->text,
+                                   p->o->op.connect, p->dom->vcpus,
+                                   p->dom->memory, p->o->stopped, &p->plan,
+                                   error)))
         return false;
     p->plan->bound = p->dom->bound != NULL;
-    p->plan->reserve = cli_attached_reservable(root, p->dom);
-    p->plan->ties = cli_ties_for(root, p->plan->id, p->hardware, p->url->dir);
+    p->plan->reserve = qm__attached_disks_reservable(root, p->dom);
+    p->plan->ties =
+        qm__storage_deps_for(root, p->plan->id, p->hardware, p->url->dir);
     return true;
 }
 
@@ -315,7 +304,7 @@ check_cluster(const cli_options *o, GError **error)
     xmlNode *root;
 
     return qm__cib_load(cli_deadline(o), &doc, &root, error) &&
-           cli_protection_managed(root, error);
+           qm__require_managed(root, error);
 }
 
 /* --- doing --------------------------------------------------------------- */
@@ -340,14 +329,14 @@ is_off(const qm_record *record, void *opaque, GError **error)
 static bool
 update_vault(const protection *p, uint16_t node_id, GError **error)
 {
-    g_autoptr(cli_target) target =
-        cli_target_new(NULL, p->url->text, p->o->op.connect);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, p->url->text, p->o->op.connect);
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
-    return cli_lock_vm(&p->o->op, p->dom->uuid, &lock, error) &&
-           cli_open(&p->o->op, target, node_id, &vault, error) &&
+    return qm__lock_vm(&p->o->op, p->dom->uuid, &lock, error) &&
+           qm__vm_ref_open(&p->o->op, target, node_id, &vault, error) &&
            qm_vault_acquire(vault, is_off, NULL, cli_deadline(p->o), &record,
                             error) &&
            qm_vault_write_xml(vault, p->xml, error) &&
@@ -361,7 +350,8 @@ format_vault(const protection *p, uint16_t node_id, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(&p->o->op, p->url, p->o->op.connect, true, &secret, error))
+    if (!qm__chap_secret(&p->o->op, p->url, p->o->op.connect, true, &secret,
+                         error))
         return false;
     params.chap_secret = secret;
     ok = qm_vault_format(&params, p->dom->uuid, p->dom->name, p->xml,
@@ -374,13 +364,13 @@ format_vault(const protection *p, uint16_t node_id, GError **error)
 static bool
 check_written(const protection *p, GError **error)
 {
-    g_autoptr(cli_target) target =
-        cli_target_new(NULL, p->url->text, p->o->op.connect);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, p->url->text, p->o->op.connect);
     g_autoptr(qm_vault) vault = NULL;
     char *back = NULL;
     bool ok;
 
-    if (!cli_open(&p->o->op, target, 0, &vault, error) ||
+    if (!qm__vm_ref_open(&p->o->op, target, 0, &vault, error) ||
         !qm_vault_read_xml(vault, &back, error))
         return false;
     ok = strcmp(back, p->xml) == 0 ||
@@ -445,20 +435,20 @@ release(const protection *p, int64_t deadline, GError **error)
 {
     const char *id = p->plan->id;
 
-    if (cli_await_probes(&p->o->op, id, deadline, error) &&
+    if (qm__await_probes(&p->o->op, id, deadline, error) &&
         qm__resource_unset(id, "is-managed", error))
         return true;
-    return cli_takeover_later(id, error);
+    return qm__takeover_later(id, error);
 }
 
 /* Pacemaker's word is not enough: its vault has to say so, too. */
 static bool
 confirm(const protection *p, GError **error)
 {
-    g_autoptr(cli_target) target =
-        cli_target_new(p->plan->id, p->url->text, p->o->op.connect);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(p->plan->id, p->url->text, p->o->op.connect);
 
-    return cli_arrival_confirm(&p->o->op, target, p->node, error);
+    return qm__arrival_confirm(&p->o->op, target, p->node, error);
 }
 
 static bool
@@ -470,18 +460,18 @@ is_live(const protection *p)
 static bool
 take_over(const protection *p, GError **error)
 {
-    const cli_takeover t = {.ctx = &p->o->op,
-                            .plan = p->plan,
-                            .node = p->self.name,
-                            .vm = p->vm,
-                            .xml = p->xml,
-                            .dom = p->dom,
-                            .defined = p->defined,
-                            .before = p->before,
-                            .live = is_live(p),
-                            .stopped = p->o->stopped};
+    const qm_takeover t = {.ctx = &p->o->op,
+                           .plan = p->plan,
+                           .node = p->self.name,
+                           .vm = p->vm,
+                           .xml = p->xml,
+                           .dom = p->dom,
+                           .defined = p->defined,
+                           .before = p->before,
+                           .live = is_live(p),
+                           .stopped = p->o->stopped};
 
-    return cli_take_over(&t, error);
+    return qm__take_over(&t, error);
 }
 
 /* What this host has is the newest where its libvirt had the VM last; else the
@@ -490,7 +480,7 @@ static bool
 hand_in_firmware(const protection *p, GError **error)
 {
     return (p->formatted && p->defined == 0) ||
-           cli_firmware_hand_in(&p->o->op, p->url->text, p->dom, p->xml, error);
+           qm__firmware_import(&p->o->op, p->url->text, p->dom, p->xml, error);
 }
 
 static bool
@@ -521,8 +511,8 @@ await_start(protection *p, GError **error)
     if (p->off)
         return true;
     say(p, "Waiting for the cluster to start it");
-    return cli_await_resource(p->plan->id, CLI_AWAIT_STARTED, deadline,
-                              &p->node, error) &&
+    return qm__await_resource(p->plan->id, QM_AWAIT_STARTED, deadline, &p->node,
+                              error) &&
            confirm(p, error);
 }
 
@@ -534,7 +524,7 @@ finish(protection *p, char *id, GString *out, GError **error)
     int64_t deadline = qm__deadline_in(p->o->op.move_timeout * QM_S);
 
     if (!p->o->stopped &&
-        !cli_await_resource(id, CLI_AWAIT_STARTED, deadline, &p->node, error))
+        !qm__await_resource(id, QM_AWAIT_STARTED, deadline, &p->node, error))
         return false;
     cli_protect_report_rest(p, id, out);
     return true;
@@ -546,7 +536,7 @@ find_former(const protection *p)
 {
     g_autofree char *text = NULL, *line = NULL;
 
-    cli_former_find(p->plan, NULL);
+    qm__previous_params_find(p->plan, NULL);
     text = qm__vm_config_extra(p->plan);
     line = g_strconcat("It keeps what its deleted resource had:", text, NULL);
     if (*text != '\0')
@@ -562,15 +552,15 @@ cli_protect(const cli_options *o, GString *out, GError **error)
     bool ok = false;
 
     if (o->vault == NULL) {
-        g_set_error(error, CLI_USAGE, 0,
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "protect: --vault VAULT is missing: the LUN or directory "
                     "for the VM's record and saved memory");
         return false;
     }
-    timed.op.move_timeout = cli_move_time(o->op.move_timeout, 0, 0);
-    if (!cli_parse_address(o->vault, &p.url, error) ||
+    timed.op.move_timeout = qm__move_time(o->op.move_timeout, 0, 0);
+    if (!qm__parse_address(o->vault, &p.url, error) ||
         (!o->dry_run &&
-         !cli_takeover_finish(&timed.op, p.url->text, &id, error)))
+         !qm__takeover_finish(&timed.op, p.url->text, &id, error)))
         goto out;
     if (id != NULL) {
         ok = finish(&p, id, out, error);
@@ -579,16 +569,16 @@ cli_protect(const cli_options *o, GString *out, GError **error)
     if (!look(&p, o->args[0], error) || !make_plan(&p, error) ||
         !check_libvirt(&p, error) || !check_storage(&p, error))
         goto out;
-    cli_protection_set_rate(p.plan, p.rate);
+    qm__vm_config_set_rate(p.plan, p.rate);
     timed.op.move_timeout =
-        cli_move_time(o->op.move_timeout, p.dom->memory, p.rate);
+        qm__move_time(o->op.move_timeout, p.dom->memory, p.rate);
     for (guint i = 0; i < p.checks->len; i++)
         p.plan->unfenced |=
-            ((const cli_disk_check *) p.checks->pdata[i])->unfenced;
+            ((const qm_disk_check *) p.checks->pdata[i])->unfenced;
     if (p.again)
         find_former(&p);
     if ((!o->dry_run && !check_cluster(o, error)) ||
-        !cli_attached_plan(&o->op, p.dom, o->dry_run, p.plan, error) ||
+        !qm__attached_disks_plan(&o->op, p.dom, o->dry_run, p.plan, error) ||
         (!o->dry_run && (!make_vault(&p, error) || !hand_over(&p, error) ||
                          !await_start(&p, error))))
         goto out;

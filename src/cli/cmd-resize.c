@@ -7,7 +7,7 @@
 #include <string.h>
 #include "cli.h"
 #include "engine/engine-attach.h"
-#include "on-node.h"
+#include "ops/local-vm.h"
 #include "print.h"
 
 /* "20G", "20GiB", "20480M", bytes without a unit. */
@@ -29,13 +29,13 @@ parse_size(const char *text, uint64_t *ret, GError **error)
         *ret = n << shift;
         return true;
     }
-    g_set_error(error, CLI_USAGE, 0,
+    g_set_error(error, QM_USAGE_ERROR, 0,
                 "resize: \"%s\" is no size: 20G, 20480M or bytes", text);
     return false;
 }
 
 static bool
-resize(cli_on_node *j, const char *target, uint64_t least, uint64_t *ret_size,
+resize(qm_local_vm *j, const char *target, uint64_t least, uint64_t *ret_size,
        GError **error)
 {
     qm_engine e = {.action = "resize"};
@@ -46,7 +46,7 @@ resize(cli_on_node *j, const char *target, uint64_t least, uint64_t *ret_size,
                           "%s is off: its next start sees the disk as "
                           "large as its LUN is then",
                           j->info.name);
-    ok = cli_on_node_engine(j, &e, error) &&
+    ok = qm__local_vm_engine(j, &e, error) &&
          qm__engine_resize(&e, target, least, ret_size, error);
     qm__engine_close(&e);
     return ok;
@@ -56,13 +56,13 @@ bool
 cli_resize(const cli_options *o, GString *out, GError **error)
 {
     const char *target = o->args[1];
-    cli_on_node j = {.ctx = &o->op};
+    qm_local_vm j = {.ctx = &o->op};
     uint64_t least = 0, size;
     bool ok;
 
     if (o->args[2] != NULL && !parse_size(o->args[2], &least, error))
         return false;
-    ok = cli_on_node_look(&j, o->args[0], error) &&
+    ok = qm__local_vm_open(&j, o->args[0], error) &&
          resize(&j, target, least, &size, error);
     if (ok) {
         g_autofree char *text = g_strdup_printf(
@@ -71,6 +71,6 @@ cli_resize(const cli_options *o, GString *out, GError **error)
 
         cli_on_node_report(o, &j, target, text, out);
     }
-    cli_on_node_clear(&j);
+    qm__local_vm_clear(&j);
     return ok;
 }

@@ -11,23 +11,23 @@
 #include "cli.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
-#include "disks-now.h"
+#include "ops/disk-overrides.h"
 #include "pacemaker/drain-record.h"
 #include "engine/engine-sources.h"
 #include "hints/storage-word.h"
 #include "print.h"
-#include "protect.h"
+#include "ops/resource-wait.h"
 #include "status.h"
 
 static bool
 add_target(const cli_options *o, const char *what, GPtrArray *looks,
            GError **error)
 {
-    cli_target *target;
+    qm_vm_ref *target;
 
-    if (!cli_find_target(&o->op, what, &target, error))
+    if (!qm__vm_ref_find(&o->op, what, &target, error))
         return false;
-    g_ptr_array_add(looks, cli_look_new(target));
+    g_ptr_array_add(looks, qm__vm_report_new(target));
     return true;
 }
 
@@ -36,21 +36,21 @@ add_all(const cli_options *o, GPtrArray *looks, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(&o->op, &targets, error)) {
+    if (!qm__vm_refs_all(&o->op, &targets, error)) {
         g_prefix_error(error, "no vault was named, and: ");
         return false;
     }
     while (targets->len > 0)
         g_ptr_array_add(looks,
-                        cli_look_new(g_ptr_array_steal_index(targets, 0)));
+                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
     return true;
 }
 
 bool
 cli_status_choose(const cli_options *o, GPtrArray *looks, GError **error)
 {
-    if (o->vault != NULL && !cli_is_address(o->vault)) {
-        g_set_error(error, CLI_USAGE, 0,
+    if (o->vault != NULL && !qm__is_address(o->vault)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "status: --vault takes an address, not \"%s\"", o->vault);
         return false;
     }
@@ -77,13 +77,13 @@ describe_paths(const qm_gate_status *s)
 
 /* "vda open, vdb none, vdc reserved, 1 without" */
 static char *
-describe_gates(const cli_look *look)
+describe_gates(const qm_vm_report *look)
 {
     g_autoptr(GString) text = g_string_new(NULL);
     bool any = false;
 
     for (guint i = 0; i < look->gates->len; i++) {
-        const cli_gate *gate = look->gates->pdata[i];
+        const qm_gate_report *gate = look->gates->pdata[i];
         g_autofree char *paths = describe_paths(&gate->status);
 
         any = any || gate->runs;
@@ -119,33 +119,34 @@ or_dash(const char *text)
 static GArray *
 ask_cluster(const cli_options *o, const GPtrArray *looks)
 {
-    GArray *standings = g_array_new(FALSE, FALSE, sizeof(cli_standing));
-    cli_scene scene = {0};
+    GArray *standings = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
+    qm_snapshot scene = {0};
     bool any = false;
 
-    g_array_set_clear_func(standings, (GDestroyNotify) cli_standing_clear);
+    g_array_set_clear_func(standings, (GDestroyNotify) qm__vm_status_clear);
     for (guint i = 0; i < looks->len; i++)
-        any |= ((const cli_look *) looks->pdata[i])->target->resource != NULL;
+        any |=
+            ((const qm_vm_report *) looks->pdata[i])->target->resource != NULL;
     if (any)
-        (void) cli_scene_read(&o->op, &scene,
-                              NULL); /* then the vaults have to do */
+        (void) qm__snapshot_read(&o->op, &scene,
+                                 NULL); /* then the vaults have to do */
     for (guint i = 0; i < looks->len; i++) {
-        cli_standing standing;
+        qm_vm_status standing;
 
-        cli_standing_read(&scene, looks->pdata[i], cli_deadline(o), &standing);
+        qm__vm_status_read(&scene, looks->pdata[i], cli_deadline(o), &standing);
         g_array_append_val(standings, standing);
     }
-    cli_scene_clear(&scene);
+    qm__snapshot_clear(&scene);
     return standings;
 }
 
 /* --- for people ---------------------------------------------------------- */
 
 static void
-print_row(cli_table *t, const cli_look *look, bool down)
+print_row(cli_table *t, const qm_vm_report *look, bool down)
 {
     const qm_record *r = &look->record;
-    const cli_target *target = look->target;
+    const qm_vm_ref *target = look->target;
     g_autofree char *image = NULL, *generation = NULL, *failed = NULL;
     g_autofree char *since = NULL, *gates = NULL, *state = NULL;
 
@@ -161,16 +162,16 @@ print_row(cli_table *t, const cli_look *look, bool down)
                       look->error->message, NULL);
         return;
     }
-    image = r->image_length > 0 ? cli_bytes(r->image_length) : g_strdup("-");
+    image = r->image_length > 0 ? qm__bytes(r->image_length) : g_strdup("-");
     generation = g_strdup_printf("%" G_GUINT64_FORMAT, r->generation);
     failed = g_strdup_printf("%u", r->failed_restores);
     state = g_strconcat(qm_state_name(r->state),
                         r->suspended ? " (paused)" : "", NULL);
-    since = cli_local_time(r->time_us);
+    since = qm__local_time(r->time_us);
     gates = describe_gates(look);
     cli_table_row(t, look->info.name, or_dash(target->resource),
-                  down && cli_has_owner(r) ? "DOWN" : state,
-                  cli_has_owner(r) ? r->owner.name : "-",
+                  down && qm__has_owner(r) ? "DOWN" : state,
+                  qm__has_owner(r) ? r->owner.name : "-",
                   r->target.id != 0 ? r->target.name : "-", generation, image,
                   failed, since, or_dash(gates), target->vault,
                   or_dash(r->cause), NULL);
@@ -185,12 +186,12 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
 
     for (guint i = 0; i < looks->len; i++)
         print_row(t, looks->pdata[i],
-                  g_array_index(standings, cli_standing, i).down != NULL);
+                  g_array_index(standings, qm_vm_status, i).down != NULL);
     if (looks->len > 0)
         cli_table_print(t, out);
     for (guint i = 0; i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
-        const cli_outage *down = g_array_index(standings, cli_standing, i).down;
+        const qm_vm_report *look = looks->pdata[i];
+        const qm_outage *down = g_array_index(standings, qm_vm_status, i).down;
 
         if (down != NULL)
             cli_outage_print(down,
@@ -204,12 +205,12 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
 /* --- for programs -------------------------------------------------------- */
 
 static void
-print_gates(JsonBuilder *b, const cli_look *look, bool steady)
+print_gates(JsonBuilder *b, const qm_vm_report *look, bool steady)
 {
     json_builder_set_member_name(b, "gates");
     json_builder_begin_array(b);
     for (guint i = 0; i < look->gates->len; i++) {
-        const cli_gate *gate = look->gates->pdata[i];
+        const qm_gate_report *gate = look->gates->pdata[i];
         const qm_gate_status *s = &gate->status;
 
         json_builder_begin_object(b);
@@ -238,7 +239,7 @@ print_gates(JsonBuilder *b, const cli_look *look, bool steady)
 
 /* When the disks were compared last, as far as this node knows. */
 static void
-print_age(JsonBuilder *b, const cli_look *look)
+print_age(JsonBuilder *b, const qm_vm_report *look)
 {
     int64_t age = qm__sources_age(look->info.uuid);
 
@@ -251,9 +252,9 @@ print_age(JsonBuilder *b, const cli_look *look)
 
 /* Null: it is not, or no cluster has been asked. */
 static void
-print_why_down(JsonBuilder *b, const cli_outage *down)
+print_why_down(JsonBuilder *b, const qm_outage *down)
 {
-    g_autofree char *mend = down != NULL ? cli_outage_mend(down) : NULL;
+    g_autofree char *mend = down != NULL ? qm__outage_fix(down) : NULL;
 
     json_builder_set_member_name(b, "down");
     if (down == NULL) {
@@ -266,7 +267,7 @@ print_why_down(JsonBuilder *b, const cli_outage *down)
     json_builder_set_member_name(b, "failures");
     json_builder_begin_array(b);
     for (guint i = 0; i < down->failures->len; i++) {
-        const cli_failure *f = down->failures->pdata[i];
+        const qm_node_failure *f = down->failures->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "node", f->node);
@@ -281,7 +282,7 @@ print_why_down(JsonBuilder *b, const cli_outage *down)
 
 /* Null: not known. */
 static void
-print_standing(JsonBuilder *b, const cli_standing *standing)
+print_standing(JsonBuilder *b, const qm_vm_status *standing)
 {
     print_why_down(b, standing->down);
     json_builder_set_member_name(b, "wanted");
@@ -294,8 +295,8 @@ print_standing(JsonBuilder *b, const cli_standing *standing)
 }
 
 void
-cli_status_json(JsonBuilder *b, const cli_look *look,
-                const cli_standing *standing, bool steady)
+cli_status_json(JsonBuilder *b, const qm_vm_report *look,
+                const qm_vm_status *standing, bool steady)
 {
     json_builder_begin_object(b);
     cli_json_string(b, "resource", look->target->resource);
@@ -327,7 +328,7 @@ is_so(const xmlNode *n, const char *attribute)
 }
 
 static void
-add_node(JsonBuilder *b, const cli_scene *scene, const xmlNode *n)
+add_node(JsonBuilder *b, const qm_snapshot *scene, const xmlNode *n)
 {
     g_autofree char *name = qm__walk_get(n, "name");
     g_auto(GStrv) returns = qm__drain_record_read(scene->cib, name);
@@ -348,7 +349,7 @@ add_node(JsonBuilder *b, const cli_scene *scene, const xmlNode *n)
 }
 
 char *
-cli_status_nodes(const cli_scene *scene)
+cli_status_nodes(const qm_snapshot *scene)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
     xmlNode *n = NULL;
@@ -370,7 +371,7 @@ print_json(const GPtrArray *looks, const GArray *standings, GString *out)
     json_builder_begin_array(b);
     for (guint i = 0; i < looks->len; i++)
         cli_status_json(b, looks->pdata[i],
-                        &g_array_index(standings, cli_standing, i), false);
+                        &g_array_index(standings, qm_vm_status, i), false);
     json_builder_end_array(b);
     json_builder_end_object(b);
     cli_json_print(b, out);
@@ -382,8 +383,8 @@ judge(const GPtrArray *looks, GError **error)
     unsigned failed = 0;
 
     for (guint i = 0; i < looks->len; i++)
-        failed += ((const cli_look *) looks->pdata[i])->error != NULL &&
-                  ((const cli_look *) looks->pdata[i])->away == NULL;
+        failed += ((const qm_vm_report *) looks->pdata[i])->error != NULL &&
+                  ((const qm_vm_report *) looks->pdata[i])->away == NULL;
     if (failed == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "%u of %u vaults cannot be read",
@@ -392,15 +393,15 @@ judge(const GPtrArray *looks, GError **error)
 }
 
 static void
-warn_of_devices(const cli_look *look)
+warn_of_devices(const qm_vm_report *look)
 {
     const qm_source_note *note = look->sources;
 
-    if (!cli_devices_now(note, &look->record))
+    if (!qm__devices_are_current(note, &look->record))
         return;
     for (guint i = 0; i < note->added->len; i++) {
         const qm_source *s = note->added->pdata[i];
-        g_autofree char *text = cli_disk_added_text(note, s);
+        g_autofree char *text = qm__disk_added_text(note, s);
         g_autofree char *remedy = qm__source_added_remedy(s, look->info.name);
 
         cli_warn("%s: %s. On %s: %s", look->info.name, text, note->node,
@@ -420,13 +421,13 @@ warn_of_devices(const cli_look *look)
 }
 
 static void
-warn_of_disks(const cli_look *look)
+warn_of_disks(const qm_vm_report *look)
 {
     int64_t age = look->sources != NULL ? qm__sources_age(look->info.uuid) : -1;
 
     for (guint i = 0; look->sources != NULL && i < look->sources->disks->len;
          i++) {
-        g_autofree char *text = cli_disks_now_text(
+        g_autofree char *text = qm__disk_override_text(
             look->sources, look->sources->disks->pdata[i], look->info.name);
 
         if (age >= 0 && look->record.state == QM_STATE_RUNNING)
@@ -438,10 +439,10 @@ warn_of_disks(const cli_look *look)
 }
 
 static void
-warn_of_paths(const cli_look *look)
+warn_of_paths(const qm_vm_report *look)
 {
     for (guint i = 0; i < look->gates->len; i++) {
-        const cli_gate *gate = look->gates->pdata[i];
+        const qm_gate_report *gate = look->gates->pdata[i];
 
         if (gate->runs && gate->status.broken > 0)
             cli_warn("%s: disk %s: path %s is broken; it goes by %s",
@@ -454,21 +455,21 @@ bool
 cli_status(const cli_options *o, GString *out, GError **error)
 {
     g_autoptr(GPtrArray) looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     g_autoptr(GArray) standings = NULL;
 
     if (o->watch)
         return cli_status_watch(o, error);
     if (!cli_status_choose(o, looks, error))
         return false;
-    cli_look_all(&o->op, looks);
+    qm__vm_reports_read(&o->op, looks);
     standings = ask_cluster(o, looks);
     if (o->json)
         print_json(looks, standings, out);
     else
         cli_status_text(looks, standings, out);
     for (guint i = 0; i < looks->len; i++) {
-        const cli_target *t = ((const cli_look *) looks->pdata[i])->target;
+        const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
 
         warn_of_disks(looks->pdata[i]);
         warn_of_devices(looks->pdata[i]);

@@ -7,7 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "advice.h"
+#include "ops/resource-defaults.h"
 #include "base/timeouts.h"
 #include "cli.h"
 #include "pacemaker/carrier.h"
@@ -15,7 +15,7 @@
 #include "pacemaker/rest.h"
 #include "pacemaker/drain-record.h"
 #include "fleet.h"
-#include "protect.h"
+#include "ops/resource-wait.h"
 #include "standby.h"
 
 #define CALL (20 * QM_S)

@@ -12,53 +12,38 @@
  */
 #include "config.h"
 #include <string.h>
-#include "advice.h"
+#include "ops/resource-defaults.h"
 #include "cli.h"
 #include "pacemaker/cluster.h"
 #include "pacemaker/rest.h"
-#include "disks-now.h"
+#include "ops/disk-overrides.h"
 #include "domain/domxml-text.h"
-#include "firmware.h"
+#include "ops/firmware-transfer.h"
 #include "pacemaker/temporary.h"
-#include "hand-back.h"
-#include "handover.h"
-#include "print.h"
+#include "ops/hand-back.h"
+#include "ops/handover.h"
 #include "storage/attached.h"
 #include "base/url.h"
 #include "storage/lun.h"
-#include "look.h"
-#include "protect.h"
+#include "ops/vm-report.h"
+#include "ops/resource-wait.h"
 #include "storage/reservation.h"
-#include "ties.h"
+#include "ops/storage-deps.h"
 #include "base/timeouts.h"
 #include "guest/vm-define.h"
+#include "unprotect-report.h"
 
-typedef struct {
-    const cli_options *o;
-    cli_target *target;
-    qm_vault_info info;
-    qm_record record;
-    char *xml; /* with secrets */
-    qm_domxml *dom;
-    qm_node self;
-    GStrv own;         /* constraints that go with it */
-    GPtrArray *ties;   /* storage of its disks that Pacemaker moves; or NULL */
-    cli_vd *before;    /* what its resource was; NULL: there was none */
-    qm_image_key *key; /* of what its vault has encrypted; NULL: none */
-    bool held;         /* an earlier command was cut off */
-    bool running, started;
-    int time; /* seconds that it may take */
-} removal;
+typedef cli_unprotecting removal;
 
 static void
 clear(removal *r)
 {
-    cli_target_free(r->target);
+    qm__vm_ref_free(r->target);
     qm__secret_free(r->xml);
     qm__domxml_free(r->dom);
     g_strfreev(r->own);
     g_clear_pointer(&r->ties, g_ptr_array_unref);
-    cli_vd_free(r->before);
+    qm__vd_free(r->before);
     qm__image_key_free(r->key);
 }
 
@@ -82,7 +67,7 @@ check_disks(const removal *r, qm_vault *vault, GError **error)
         return false;
     if (note->disks->len == 0)
         return true;
-    text = cli_disks_now_text(note, note->disks->pdata[0], r->info.name);
+    text = qm__disk_override_text(note, note->disks->pdata[0], r->info.name);
     return cli_refuse(error, "%s: %s", r->info.name, text);
 }
 
@@ -104,13 +89,13 @@ read_vault(removal *r, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
 
-    if (!cli_open(&r->o->op, r->target, 0, &vault, error) ||
+    if (!qm__vm_ref_open(&r->o->op, r->target, 0, &vault, error) ||
         !qm_vault_read_record(vault, &r->record, error))
         return false;
     if (r->xml == NULL && !read_xml(r, vault, error))
         return false;
     r->info = *qm_vault_get_info(vault);
-    r->time = cli_vault_time(&r->o->op, vault);
+    r->time = qm__vault_move_time(&r->o->op, vault);
     return check_disks(r, vault, error);
 }
 
@@ -155,10 +140,10 @@ check_record(const removal *r, GError **error)
 static GPtrArray *
 find_ties(const removal *r, xmlNode *cib)
 {
-    g_autoptr(cli_hardware) hardware = NULL;
+    g_autoptr(qm_hardware) hardware = NULL;
 
-    return cli_hardware_read(r->xml, cli_file_place_here, &hardware, NULL)
-               ? cli_ties_for(cib, r->target->resource, hardware, NULL)
+    return qm__hardware_read(r->xml, qm__file_place_here, &hardware, NULL)
+               ? qm__storage_deps_for(cib, r->target->resource, hardware, NULL)
                : NULL;
 }
 
@@ -173,8 +158,8 @@ check_cluster(removal *r, GError **error)
 
     if (!qm__cib_load(cli_deadline(r->o), &doc, &root, error))
         return false;
-    r->held = cli_is_held(root, id);
-    r->before = cli_vd_before(root, id);
+    r->held = qm__resource_is_held(root, id);
+    r->before = qm__vd_before(root, id);
     if (r->before != NULL) { /* what names it stays */
         r->own = g_new0(char *, 1);
         return true;
@@ -187,7 +172,7 @@ check_cluster(removal *r, GError **error)
             "resource %s is in a group or clone: remove it from there first",
             id);
     r->ties = find_ties(r, root);
-    cli_protection_constraints(root, id, &r->own, &foreign);
+    qm__resource_constraints(root, id, &r->own, &foreign);
     if (foreign[0] == NULL)
         return true;
     list = g_strjoinv(", ", foreign);
@@ -236,7 +221,7 @@ look(removal *r, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
 
-    if (!cli_find_target(&r->o->op, r->o->args[0], &r->target, error))
+    if (!qm__vm_ref_find(&r->o->op, r->o->args[0], &r->target, error))
         return false;
     if (r->target->resource == NULL)
         return cli_refuse(error, "%s is not a resource of this cluster",
@@ -246,7 +231,7 @@ look(removal *r, GError **error)
     r->self = *qm__cluster_self(cluster);
     if (!read_vault(r, error) || !check_cluster(r, error) ||
         !check_record(r, error) || !check_placement(r, error) ||
-        !cli_firmware_key(&r->o->op, r->target, r->xml, &r->key, error))
+        !qm__firmware_key(&r->o->op, r->target, r->xml, &r->key, error))
         return false;
     r->running = r->held || r->record.state == QM_STATE_RUNNING;
     return true;
@@ -276,7 +261,7 @@ await_stop(removal *r, int64_t deadline, GError **error)
 {
     const char *id = r->target->resource;
 
-    if (!cli_await_resource(id, CLI_AWAIT_STOPPED, deadline, NULL, error) ||
+    if (!qm__await_resource(id, QM_AWAIT_STOPPED, deadline, NULL, error) ||
         !read_vault(r, error)) {
         g_prefix_error(error,
                        "%s stays a resource of the cluster, which stops it; "
@@ -334,8 +319,8 @@ release_lun(const removal *r, const qm_url *url, bool vault, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(&r->o->op, url, r->target->hypervisor, vault, &secret,
-                    error))
+    if (!qm__chap_secret(&r->o->op, url, r->target->hypervisor, vault, &secret,
+                         error))
         return false;
     params.chap_secret = secret;
     ok = qm__pr_give_up(&params, cli_deadline(r->o), error);
@@ -383,12 +368,13 @@ release(const removal *r, GError **error)
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
-    if (!cli_lock_vm(&r->o->op, r->info.uuid, &lock, error) ||
-        !cli_open(&r->o->op, r->target, (uint16_t) r->self.id, &vault, error) ||
+    if (!qm__lock_vm(&r->o->op, r->info.uuid, &lock, error) ||
+        !qm__vm_ref_open(&r->o->op, r->target, (uint16_t) r->self.id, &vault,
+                         error) ||
         !qm_vault_acquire(vault, is_off, NULL, cli_deadline(r->o), &record,
                           error) ||
-        !cli_firmware_hand_out(&r->o->op, vault, &record, &r->self, r->xml,
-                               r->key, error))
+        !qm__firmware_export(&r->o->op, vault, &record, &r->self, r->xml,
+                             r->key, error))
         return false;
     for (guint i = 0; i < r->dom->disks->len; i++) {
         const qm_disk *disk = r->dom->disks->pdata[i];
@@ -433,25 +419,25 @@ give_back(removal *r, GError **error)
     return true;
 }
 
-static cli_leaving
+static qm_hand_back
 leaving(const removal *r)
 {
-    return (cli_leaving){.ctx = &r->o->op,
-                         .target = r->target,
-                         .node = r->self.name,
-                         .name = r->info.name,
-                         .uuid = r->info.uuid,
-                         .xml = r->xml,
-                         .before = r->before};
+    return (qm_hand_back){.ctx = &r->o->op,
+                          .target = r->target,
+                          .node = r->self.name,
+                          .name = r->info.name,
+                          .uuid = r->info.uuid,
+                          .xml = r->xml,
+                          .before = r->before};
 }
 
 static bool
 hand_over_running(removal *r, GError **error)
 {
-    const cli_leaving l = leaving(r);
+    const qm_hand_back l = leaving(r);
     g_autoptr(GError) why = NULL;
 
-    if (!cli_hand_back(&l, forget, r, error))
+    if (!qm__hand_back(&l, forget, r, error))
         return false;
     r->started = true;
     if (!release_vault(r, &why))
@@ -463,9 +449,9 @@ hand_over_running(removal *r, GError **error)
 static bool
 return_stopped(removal *r, GError **error)
 {
-    const cli_leaving l = leaving(r);
+    const qm_hand_back l = leaving(r);
 
-    return cli_hand_back_off(&l, error) &&
+    return qm__hand_back_off(&l, error) &&
            (!r->running || r->o->stopped ||
             qm__resource_unset(r->target->resource, "target-role", error));
 }
@@ -485,98 +471,6 @@ hand_over(removal *r, GError **error)
     return r->before != NULL ? return_stopped(r, error) : give_back(r, error);
 }
 
-/* --- telling ------------------------------------------------------------- */
-
-/* Its constraints had Pacemaker stop the VM first. */
-static void
-warn_of_ties(const removal *r)
-{
-    for (guint i = 0; r->ties != NULL && i < r->ties->len; i++) {
-        const qm_storage_dep *t = r->ties->pdata[i];
-
-        cli_warn("disks of %s are on the %s, and Pacemaker can still stop or "
-                 "move that (resource %s).  Outside of the cluster nothing "
-                 "stops the VM before: shut it down yourself first",
-                 r->info.name, t->text, t->id);
-    }
-}
-
-static const char *
-fate(const removal *r)
-{
-    if (!r->running)
-        return "stay off";
-    return r->o->restart || r->o->stopped ? "be shut down"
-                                          : "go on with its memory";
-}
-
-static void
-print_plan(const removal *r, GString *out)
-{
-    g_autofree char *own = g_strjoinv(", ", r->own);
-
-    g_string_append_printf(out,
-                           "%s would %s, the reservations of its LUNs be "
-                           "released, and ",
-                           r->info.name, fate(r));
-    if (r->before != NULL)
-        g_string_append_printf(out,
-                               "resource %s be ocf:heartbeat:VirtualDomain's "
-                               "again, with config=%s.\n",
-                               r->target->resource, r->before->config);
-    else
-        g_string_append_printf(
-            out,
-            "resource %s%s%s be removed, and the VM be "
-            "defined in libvirt on %s%s.\n",
-            r->target->resource, *own != '\0' ? " and constraints " : "", own,
-            r->self.name, r->running && r->o->restart ? " and started" : "");
-    g_string_append_printf(out, "Its vault stays: %s\n", r->target->vault);
-}
-
-static void
-print_text(const removal *r, GString *out)
-{
-    if (r->o->dry_run) {
-        print_plan(r, out);
-        return;
-    }
-    g_string_append_printf(
-        out,
-        "%s is %s again, on %s%s.\nIts vault stays, and is not needed any "
-        "more: %s\n",
-        r->info.name, r->before != NULL ? "VirtualDomain's" : "libvirt's",
-        r->self.name, r->started ? ", and runs" : "", r->target->vault);
-}
-
-static void
-print_json(const removal *r, GString *out)
-{
-    g_autoptr(JsonBuilder) b = json_builder_new();
-
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", r->info.name);
-    cli_json_uuid(b, "uuid", r->info.uuid);
-    cli_json_string(b, "resource", r->target->resource);
-    cli_json_string(b, "vault", r->target->vault);
-    cli_json_bool(b, "dry_run", r->o->dry_run);
-    cli_json_string(b, "node", r->self.name);
-    cli_json_bool(b, "started", r->started);
-    json_builder_set_member_name(b, "constraints");
-    json_builder_begin_array(b);
-    for (char **id = r->own; *id != NULL; id++)
-        json_builder_add_string_value(b, *id);
-    json_builder_end_array(b);
-    json_builder_set_member_name(b, "storage");
-    json_builder_begin_array(b);
-    for (guint i = 0; r->ties != NULL && i < r->ties->len; i++)
-        json_builder_add_string_value(
-            b, ((const qm_storage_dep *) r->ties->pdata[i])->id);
-    json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
-}
-
 bool
 cli_unprotect(const cli_options *o, GString *out, GError **error)
 {
@@ -585,25 +479,21 @@ cli_unprotect(const cli_options *o, GString *out, GError **error)
     qm_handed_back done = {0};
     bool ok;
 
-    timed.op.move_timeout = cli_move_time(o->op.move_timeout, 0, 0);
+    timed.op.move_timeout = qm__move_time(o->op.move_timeout, 0, 0);
     if (!o->dry_run &&
-        !cli_hand_back_finish(&timed.op, o->args[0], &done, error))
+        !qm__hand_back_finish(&timed.op, o->args[0], &done, error))
         return false;
     if (done.vd != NULL) {
         cli_print_handed_back(o, &done, out);
-        cli_vd_free(done.vd);
+        qm__vd_free(done.vd);
         return true;
     }
     timed.op.move_timeout = o->op.move_timeout;
     ok = look(&r, error);
     timed.op.move_timeout = r.time;
     ok = ok && (o->dry_run || hand_over(&r, error));
-    if (ok && o->json)
-        print_json(&r, out);
-    else if (ok)
-        print_text(&r, out);
     if (ok)
-        warn_of_ties(&r);
+        cli_unprotect_report(&r, out);
     clear(&r);
     return ok;
 }

@@ -10,7 +10,7 @@
 #include "pacemaker/cib.h"
 #include "domain/cpu.h"
 #include "hints/told.h"
-#include "xml-change.h"
+#include "ops/xml-change.h"
 
 typedef struct {
     qm_domxml *dom;
@@ -130,7 +130,7 @@ report(const cli_options *o, const qm_vault_info *info, const baseline *b,
 }
 
 static bool
-set_cpu(const cli_options *o, const cli_target *target, const qm_told *told,
+set_cpu(const cli_options *o, const qm_vm_ref *target, const qm_told *told,
         baseline *b, GString *out, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
@@ -139,10 +139,10 @@ set_cpu(const cli_options *o, const cli_target *target, const qm_told *told,
     qm_node self;
     bool changed;
 
-    if (!cli_self(&self, error) ||
-        !cli_open(&o->op, target, (uint16_t) self.id, &vault, error) ||
+    if (!qm__this_node(&self, error) ||
+        !qm__vm_ref_open(&o->op, target, (uint16_t) self.id, &vault, error) ||
         !qm_vault_read_record(vault, &record, error) ||
-        !cli_may_change(&record, &self, error) ||
+        !qm__xml_may_change(&record, &self, error) ||
         !qm_vault_read_xml(vault, &old, error) ||
         !qm__domxml_parse(old, &b->dom, error) ||
         !read_nodes(o, told, b, error) ||
@@ -151,7 +151,7 @@ set_cpu(const cli_options *o, const cli_target *target, const qm_told *told,
         !qm__cpu_set(old, b->cpu_xml, &new, error))
         return false;
     changed = strcmp(old, new) != 0;
-    if (changed && !cli_change_xml(&o->op, 0, vault, old, new, error))
+    if (changed && !qm__xml_change(&o->op, 0, vault, old, new, error))
         return false;
     report(o, qm_vault_get_info(vault), b, changed, out);
     return true;
@@ -160,7 +160,7 @@ set_cpu(const cli_options *o, const cli_target *target, const qm_told *told,
 bool
 cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(cli_target) target = NULL;
+    g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_told) told = NULL;
     g_autofree char *cib = NULL;
     baseline b = {.cpus = g_ptr_array_new_with_free_func(free_cpu),
@@ -169,11 +169,11 @@ cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
     bool ok = false;
 
     if (!o->baseline)
-        g_set_error(error, CLI_USAGE, 0,
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "vault set-cpu: --baseline is missing; see quickmig vault "
                     "set-cpu --help");
     else
-        ok = cli_find_target(&o->op, o->args[0], &target, error) &&
+        ok = qm__vm_ref_find(&o->op, o->args[0], &target, error) &&
              qm__cib_query(cli_deadline(o), &cib, error) &&
              qm__told_parse(cib, &told, error) &&
              set_cpu(o, target, told, &b, out, error);

@@ -8,23 +8,23 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <uuid/uuid.h>
-#include "advice.h"
-#include "attached-disks.h"
-#include "away.h"
+#include "ops/resource-defaults.h"
+#include "ops/attached-disks.h"
+#include "ops/remote-vault.h"
 #include "input.h"
 #include "cli.h"
-#include "cluster-calls.h"
-#include "protect.h"
-#include "reach.h"
+#include "ops/cluster-retry.h"
+#include "ops/resource-wait.h"
+#include "ops/vault-access.h"
 #include "guest/vm.h"
-#include "weak-locks.h"
-#include "storage-owner.h"
+#include "ops/weak-locks.h"
+#include "ops/storage-owner.h"
 
 typedef struct {
     qm_url *url;
     char *xml;
     qm_domxml *dom;
-    GPtrArray *checks;   /* cli_disk_check */
+    GPtrArray *checks;   /* qm_disk_check */
     GPtrArray *warnings; /* char * */
     bool reserve;        /* its disks that the host has attached */
     qm_vault_info info;  /* after formatting */
@@ -52,26 +52,26 @@ settle_reservations(const cli_options *o, creation *c, unsigned luns)
     if (luns == 0)
         return;
     c->reserve = qm__cib_load(cli_deadline(o), &doc, &root, NULL) &&
-                 cli_attached_reservable(root, c->dom);
+                 qm__attached_disks_reservable(root, c->dom);
     if (!c->reserve)
-        g_ptr_array_add(c->warnings, cli_attached_warning(luns));
+        g_ptr_array_add(c->warnings, qm__attached_disks_warning(luns));
 }
 
 static void
 note_warnings(const cli_options *o, creation *c, char *size_warning)
 {
-    unsigned luns = cli_attached_count(c->dom);
+    unsigned luns = qm__attached_disks_count(c->dom);
     unsigned ungated =
         c->dom->n_disks - MIN(c->dom->n_disks, c->dom->disks->len + luns);
 
     if (c->dom->bound != NULL)
-        g_ptr_array_add(c->warnings, cli_bound_text(c->dom->bound));
+        g_ptr_array_add(c->warnings, qm__restart_only_text(c->dom->bound));
     if (size_warning != NULL)
         g_ptr_array_add(c->warnings, size_warning);
     for (guint i = 0; i < c->checks->len; i++) {
-        const cli_disk_check *check = c->checks->pdata[i];
+        const qm_disk_check *check = c->checks->pdata[i];
 
-        if (check->result == CLI_DISK_UNREACHABLE)
+        if (check->result == QM_DISK_UNREACHABLE)
             g_ptr_array_add(
                 c->warnings,
                 g_strdup_printf("disk %s was not checked, its LUN cannot be "
@@ -80,7 +80,7 @@ note_warnings(const cli_options *o, creation *c, char *size_warning)
     }
     settle_reservations(o, c, luns);
     g_ptr_array_extend_and_steal(
-        c->warnings, cli_weak_texts(c->dom->name, c->xml, c->url->dir));
+        c->warnings, qm__weak_texts(c->dom->name, c->xml, c->url->dir));
     if (ungated > 0)
         g_ptr_array_add(
             c->warnings,
@@ -110,7 +110,7 @@ check_stopped(const char *resource, GError **error)
 {
     qm_placement at = {0};
     qm_place place = {0};
-    bool ok = cli_placement_look(resource, "", &at, &place, error);
+    bool ok = qm__placement_poll(resource, "", &at, &place, error);
 
     if (ok && at.nodes != NULL && at.nodes[0] != NULL)
         ok = cli_refuse(error,
@@ -127,13 +127,13 @@ check_unused(const cli_options *o, const qm_url *vault, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(&o->op, &targets, NULL))
+    if (!qm__vm_refs_all(&o->op, &targets, NULL))
         return true; /* no cluster runs here */
     for (guint i = 0; i < targets->len; i++) {
-        const cli_target *t = targets->pdata[i];
+        const qm_vm_ref *t = targets->pdata[i];
         g_autoptr(qm_url) url = NULL;
 
-        if (t->vault != NULL && cli_parse_address(t->vault, &url, NULL) &&
+        if (t->vault != NULL && qm__parse_address(t->vault, &url, NULL) &&
             is_same_storage(url, vault) && !check_stopped(t->resource, error))
             return false;
     }
@@ -146,15 +146,15 @@ prepare(const cli_options *o, creation *c, GError **error)
 {
     char *size_warning = NULL;
 
-    if (!cli_away_check(&o->op, c->url->dir, error) ||
+    if (!qm__require_local_vault(&o->op, c->url->dir, error) ||
         !check_unused(o, c->url, error) ||
         !cli_load_xml(o->xml, &c->xml, &c->dom, error) ||
-        !cli_check_owner(&o->op, c->xml, c->url->text, true, error) ||
-        !cli_check_size(&o->op, cli_preflight_flags(o), c->dom, c->url,
-                        &size_warning, error))
+        !qm__check_owner(&o->op, c->xml, c->url->text, true, error) ||
+        !qm__preflight_size(&o->op, cli_preflight_flags(o), c->dom, c->url,
+                            &size_warning, error))
         return false;
-    if (!cli_check_disks(&o->op, cli_preflight_flags(o), c->dom, c->url,
-                         &c->checks, error)) {
+    if (!qm__preflight_disks(&o->op, cli_preflight_flags(o), c->dom, c->url,
+                             &c->checks, error)) {
         g_free(size_warning);
         return false;
     }
@@ -165,16 +165,16 @@ prepare(const cli_options *o, creation *c, GError **error)
 static bool
 format(const cli_options *o, creation *c, GError **error)
 {
-    g_autoptr(cli_target) target =
-        cli_target_new(NULL, c->url->text, o->op.connect);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, c->url->text, o->op.connect);
     qm_vault_params params = {.url = c->url->text};
     g_autoptr(qm_vault) vault = NULL;
     char *secret = NULL;
     qm_node self;
     bool ok;
 
-    if (!cli_self(&self, error) ||
-        !cli_secret(&o->op, c->url, NULL, true, &secret, error))
+    if (!qm__this_node(&self, error) ||
+        !qm__chap_secret(&o->op, c->url, NULL, true, &secret, error))
         return false;
     params.node_id = (uint16_t) self.id;
     params.chap_secret = secret;
@@ -182,7 +182,7 @@ format(const cli_options *o, creation *c, GError **error)
                          cli_deadline(o), error);
     qm__secret_free(secret);
     /* Reading it back is the proof that it can be used. */
-    if (!ok || !cli_open(&o->op, target, 0, &vault, error))
+    if (!ok || !qm__vm_ref_open(&o->op, target, 0, &vault, error))
         return false;
     c->info = *qm_vault_get_info(vault);
     return true;
@@ -191,27 +191,27 @@ format(const cli_options *o, creation *c, GError **error)
 static void
 print_text(const creation *c, const char *crm, const char *pcs, GString *out)
 {
-    g_autofree char *room = cli_bytes(c->info.image_capacity);
-    g_autofree char *memory = cli_bytes(c->dom->memory);
+    g_autofree char *room = qm__bytes(c->info.image_capacity);
+    g_autofree char *memory = qm__bytes(c->dom->memory);
 
     g_string_append_printf(out, "Vault of %s created: %s\n", c->dom->name,
                            c->url->text);
     g_string_append_printf(out, "Room for saved state: %s (VM memory: %s)\n",
                            room, memory);
     for (guint i = 0; i < c->checks->len; i++) {
-        const cli_disk_check *check = c->checks->pdata[i];
-        g_autofree char *size = cli_bytes(check->size);
+        const qm_disk_check *check = c->checks->pdata[i];
+        g_autofree char *size = qm__bytes(check->size);
 
         g_string_append_printf(
             out, "Disk %s: %s%s%s\n", check->disk->target,
-            check->result == CLI_DISK_CHECKED ? size : "",
-            check->result != CLI_DISK_CHECKED ? ""
+            check->result == QM_DISK_CHECKED ? size : "",
+            check->result != QM_DISK_CHECKED ? ""
             : check->unfenced
                 ? ", UNFENCED: its resource needs allow_unfenced=true"
                 : ", can be reserved",
-            check->result == CLI_DISK_CHECKED
+            check->result == QM_DISK_CHECKED
                 ? ""
-                : cli_disk_result_name(check->result));
+                : qm__disk_result_name(check->result));
     }
     g_string_append_printf(out,
                            "\nCreate the resource with crmsh\n\n%s\n"
@@ -225,14 +225,14 @@ print_disks(const creation *c, JsonBuilder *b)
     json_builder_set_member_name(b, "disks");
     json_builder_begin_array(b);
     for (guint i = 0; i < c->checks->len; i++) {
-        const cli_disk_check *check = c->checks->pdata[i];
+        const qm_disk_check *check = c->checks->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "disk", check->disk->target);
         cli_json_string(b, "portal", check->disk->url->portal);
         cli_json_string(b, "target", check->disk->url->iqn);
         cli_json_number(b, "lun", (uint64_t) check->disk->url->lun);
-        cli_json_string(b, "check", cli_disk_result_name(check->result));
+        cli_json_string(b, "check", qm__disk_result_name(check->result));
         cli_json_number(b, "size", check->size);
         json_builder_end_object(b);
     }
@@ -269,7 +269,7 @@ static bool
 has_unfenced_disk(const creation *c)
 {
     for (guint i = 0; i < c->checks->len; i++)
-        if (((const cli_disk_check *) c->checks->pdata[i])->unfenced)
+        if (((const qm_disk_check *) c->checks->pdata[i])->unfenced)
             return true;
     return false;
 }
@@ -277,16 +277,16 @@ has_unfenced_disk(const creation *c)
 static void
 report(const cli_options *o, const creation *c, GString *out)
 {
-    g_autofree char *id = cli_resource_id(c->dom->name);
-    const cli_new_resource r = {.id = id,
-                                .vault = c->url->text,
-                                .hypervisor = o->op.connect,
-                                .memory = c->dom->memory,
-                                .bound = c->dom->bound != NULL,
-                                .reserve = c->reserve,
-                                .unfenced = has_unfenced_disk(c)};
-    g_autofree char *crm = cli_crm_command(&r);
-    g_autofree char *pcs = cli_pcs_command(&r);
+    g_autofree char *id = qm__resource_id(c->dom->name);
+    const qm_new_resource r = {.id = id,
+                               .vault = c->url->text,
+                               .hypervisor = o->op.connect,
+                               .memory = c->dom->memory,
+                               .bound = c->dom->bound != NULL,
+                               .reserve = c->reserve,
+                               .unfenced = has_unfenced_disk(c)};
+    g_autofree char *crm = qm__crm_command(&r);
+    g_autofree char *pcs = qm__pcs_command(&r);
 
     if (o->json)
         print_json(c, id, crm, pcs, out);
@@ -301,13 +301,13 @@ cli_vault_create(const cli_options *o, GString *out, GError **error)
     bool ok = false;
 
     if (o->xml == NULL) {
-        g_set_error(error, CLI_USAGE, 0,
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "vault create: --xml FILE is missing: the VM's domain "
                     "XML, as virsh dumpxml --inactive --security-info prints "
                     "it");
         goto out;
     }
-    if (!cli_parse_address(o->args[0], &c.url, error) ||
+    if (!qm__parse_address(o->args[0], &c.url, error) ||
         !prepare(o, &c, error) || !format(o, &c, error))
         goto out;
     report(o, &c, out);

@@ -11,22 +11,22 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "away.h"
+#include "ops/remote-vault.h"
 #include "base/url.h"
 #include "cli.h"
 #include "input.h"
-#include "cluster-calls.h"
+#include "ops/cluster-retry.h"
 #include "domain/firmware.h"
 #include "engine/definition-sync.h"
 #include "engine/engine-sources.h"
 #include "engine/firmware.h"
-#include "look.h"
-#include "on-node.h"
-#include "storage-owner.h"
+#include "ops/vm-report.h"
+#include "ops/local-vm.h"
+#include "ops/storage-owner.h"
 
 typedef struct {
     const cli_options *o;
-    cli_target *target;
+    qm_vm_ref *target;
     qm_url *url;
     qm_cluster *cluster;
     qm_definition *copy;
@@ -45,7 +45,7 @@ clear(rebuild *r)
     qm__domxml_free(r->dom);
     qm__definition_free(r->copy);
     qm_url_free(r->url);
-    cli_target_free(r->target);
+    qm__vm_ref_free(r->target);
 }
 
 /* --- the definition ------------------------------------------------------ */
@@ -57,17 +57,17 @@ find_resource(rebuild *r, GError **error)
     g_autoptr(GPtrArray) copies = qm__definitions();
     const char *what = r->o->args[0];
 
-    if (!cli_is_address(what) &&
-        cli_find_target(&r->o->op, what, &r->target, NULL))
+    if (!qm__is_address(what) &&
+        qm__vm_ref_find(&r->o->op, what, &r->target, NULL))
         return true;
     for (guint i = 0; i < copies->len; i++) {
         const qm_definition *d = copies->pdata[i];
 
         if ((strcmp(d->name, what) == 0 || strcmp(d->vault, what) == 0) &&
-            cli_find_target(&r->o->op, d->resource, &r->target, NULL))
+            qm__vm_ref_find(&r->o->op, d->resource, &r->target, NULL))
             return true;
     }
-    return cli_find_target(&r->o->op, what, &r->target, error);
+    return qm__vm_ref_find(&r->o->op, what, &r->target, error);
 }
 
 static bool
@@ -81,8 +81,8 @@ begin(rebuild *r, GError **error)
             r->o->args[0]);
     (void) qm__local_read(r->target->vault, &r->local, NULL); /* may be none */
     r->copy = qm__definition_find(r->target->vault, r->target->resource);
-    return cli_parse_address(r->target->vault, &r->url, error) &&
-           cli_away_check(&r->o->op, r->url->dir, error) &&
+    return qm__parse_address(r->target->vault, &r->url, error) &&
+           qm__require_local_vault(&r->o->op, r->url->dir, error) &&
            qm__cluster_open(cli_deadline(r->o), &r->cluster, error);
 }
 
@@ -100,7 +100,7 @@ read_intact(const rebuild *r)
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_definition) now = NULL;
 
-    if (!cli_open(&r->o->op, r->target, 0, &vault, NULL) ||
+    if (!qm__vm_ref_open(&r->o->op, r->target, 0, &vault, NULL) ||
         !qm__definition_read(vault, NULL, &now, NULL) ||
         is_behind(r, &now->record) ||
         (r->copy != NULL && memcmp(now->uuid, r->copy->uuid, QM_UUID_LEN) != 0))
@@ -182,7 +182,7 @@ check_cluster(const rebuild *r, bool *ret_managed, GError **error)
     if (!ok)
         return cli_refuse(error, "%s has no quorum, so %s may run elsewhere",
                           self, id);
-    if (!cli_placement_look(id, "", &at, &place, error))
+    if (!qm__placement_poll(id, "", &at, &place, error))
         return false;
     for (char **node = at.nodes; ok && node != NULL && *node != NULL; node++)
         if (strcmp(*node, self) != 0)
@@ -267,7 +267,7 @@ plan_record(rebuild *r, bool managed, GError **error)
     g_autoptr(qm_vm) vm = NULL;
     qm_vm_state state;
 
-    if (!cli_lock_vm(&r->o->op, r->dom->uuid, &r->lock, error) ||
+    if (!qm__lock_vm(&r->o->op, r->dom->uuid, &r->lock, error) ||
         !qm__vm_open(uri, r->dom->uuid, cli_deadline(r->o), &vm, error) ||
         !qm__vm_get_state(vm, cli_deadline(r->o), &state, error))
         return false;
@@ -344,13 +344,13 @@ check_storage(const rebuild *r, GError **error)
     cli_options o = *r->o;
 
     o.allow_unfenced = r->target->unfenced;
-    if (!cli_check_disks(&o.op, cli_preflight_flags(&o), r->dom, r->url,
-                         &checks, error) ||
+    if (!qm__preflight_disks(&o.op, cli_preflight_flags(&o), r->dom, r->url,
+                             &checks, error) ||
         (!o.no_check &&
-         !cli_check_owner(&o.op, r->copy->xml, r->url->text, true, error)) ||
+         !qm__check_owner(&o.op, r->copy->xml, r->url->text, true, error)) ||
         !make_directory(r, error) ||
-        !cli_check_size(&o.op, cli_preflight_flags(&o), r->dom, r->url,
-                        &warning, error))
+        !qm__preflight_size(&o.op, cli_preflight_flags(&o), r->dom, r->url,
+                            &warning, error))
         return false;
     if (warning != NULL)
         cli_warn("%s", warning);
@@ -371,8 +371,8 @@ write_vault(rebuild *r, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(&r->o->op, r->url, r->target->hypervisor, true, &secret,
-                    error))
+    if (!qm__chap_secret(&r->o->op, r->url, r->target->hypervisor, true,
+                         &secret, error))
         return false;
     params.chap_secret = secret;
     ok = qm__vault_rebuild(&params, &how, cli_deadline(r->o), error);
@@ -384,12 +384,12 @@ write_vault(rebuild *r, GError **error)
 static bool
 complete(rebuild *r, GError **error)
 {
-    cli_on_node node = {.ctx = &r->o->op, .target = cli_target_copy(r->target)};
+    qm_local_vm node = {.ctx = &r->o->op, .target = qm__vm_ref_copy(r->target)};
     qm_engine e = {.action = "rebuild", .lock = g_steal_pointer(&r->lock)};
     bool ok;
 
     qm__fw_note_remove(r->dom->uuid);
-    ok = cli_on_node_engine(&node, &e, error) &&
+    ok = qm__local_vm_engine(&node, &e, error) &&
          qm_vault_read_record(e.vault, &e.record, error) &&
          qm__engine_need_xml(&e, error);
     if (ok) {
@@ -398,7 +398,7 @@ complete(rebuild *r, GError **error)
         qm__definition_publish(e.vault, e.resource);
     }
     qm__engine_close(&e);
-    cli_on_node_clear(&node);
+    qm__local_vm_clear(&node);
     return ok;
 }
 
@@ -439,7 +439,7 @@ print_json(const rebuild *r, const qm_definition *d, const qm_record *record,
 static void
 print_text(const rebuild *r, GString *out)
 {
-    g_autofree char *time = cli_local_time(r->copy->checked_s * QM_S);
+    g_autofree char *time = qm__local_time(r->copy->checked_s * QM_S);
 
     g_string_append_printf(out, "Vault of %s rebuilt from %s%s.\n",
                            r->dom->name,

@@ -7,17 +7,17 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include <quickmig/lifecycle.h>
-#include "advice.h"
+#include "ops/resource-defaults.h"
 #include "input.h"
 #include "cli.h"
-#include "disks-now.h"
+#include "ops/disk-overrides.h"
 #include "vault/disk-note.h"
 #include "editor.h"
-#include "firmware.h"
+#include "ops/firmware-transfer.h"
 #include "image/room.h"
-#include "look.h"
-#include "xml-change.h"
-#include "storage-owner.h"
+#include "ops/vm-report.h"
+#include "ops/xml-change.h"
+#include "ops/storage-owner.h"
 
 /* --- show --- */
 
@@ -38,7 +38,7 @@ add_number(cli_table *t, const char *name, uint64_t value)
 static void
 add_bytes(cli_table *t, const char *name, uint64_t value)
 {
-    g_autofree char *text = cli_bytes(value);
+    g_autofree char *text = qm__bytes(value);
 
     add(t, name, text);
 }
@@ -77,7 +77,7 @@ show_text(const contents *c, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
     const qm_record *r = &c->record;
-    g_autofree char *time = cli_local_time(r->time_us);
+    g_autofree char *time = qm__local_time(r->time_us);
     char uuid[UUID_STR_LEN];
 
     uuid_unparse_lower(c->info->uuid, uuid);
@@ -91,7 +91,7 @@ show_text(const contents *c, GString *out)
     add_number(t, "Disks", c->dom->n_disks);
     add_number(t, "  behind gates", c->dom->disks->len);
     add(t, "State", qm_state_name(r->state));
-    add_node(t, cli_has_owner(r) ? "Owner" : "Last owner", &r->owner);
+    add_node(t, qm__has_owner(r) ? "Owner" : "Last owner", &r->owner);
     add_node(t, "Target", &r->target);
     add_number(t, "Generation", r->generation);
     add_number(t, "Image", r->image_id);
@@ -132,14 +132,14 @@ show_json(const contents *c, GString *out)
 bool
 cli_vault_show(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(cli_target) target = NULL;
+    g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     g_autofree char *xml = NULL;
     contents c = {0};
 
-    if (!cli_find_target(&o->op, o->args[0], &target, error) ||
-        !cli_open(&o->op, target, 0, &vault, error) ||
+    if (!qm__vm_ref_find(&o->op, o->args[0], &target, error) ||
+        !qm__vm_ref_open(&o->op, target, 0, &vault, error) ||
         !qm_vault_read_xml(vault, &xml, error))
         return false;
     if (o->show_xml && !o->json) {
@@ -184,8 +184,8 @@ check_new_xml(const cli_options *o, qm_vault *vault, const qm_domxml *dom,
     }
     if (!o->no_check && info->image_capacity < needed &&
         qm_vault_get_url(vault)[0] != '/') {
-        g_autofree char *has = cli_bytes(info->image_capacity);
-        g_autofree char *wants = cli_bytes(needed);
+        g_autofree char *has = qm__bytes(info->image_capacity);
+        g_autofree char *wants = qm__bytes(needed);
 
         g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
                     "the vault has room for %s of saved state, this memory "
@@ -263,7 +263,7 @@ from_running(const cli_options *o, GString *out, GError **error)
     qm_vault_info info;
     bool changed;
 
-    if (!cli_edit_from_running(&o->op, o->args[0], &info, &changed, error))
+    if (!qm__edit_from_running(&o->op, o->args[0], &info, &changed, error))
         return false;
     report_edit(o, &info, info.name, changed, out);
     return true;
@@ -294,7 +294,7 @@ forget_disks(const cli_options *o, qm_vault *vault, GString *out,
     g_autoptr(qm_lock) lock = NULL;
     qm_record record;
 
-    if (!cli_lock_vm(&o->op, info->uuid, &lock, error) ||
+    if (!qm__lock_vm(&o->op, info->uuid, &lock, error) ||
         !qm_vault_acquire(vault, may_forget, NULL, cli_deadline(o), &record,
                           error) ||
         !qm__disk_notes_write(vault, none, error))
@@ -318,7 +318,7 @@ check_choice(const cli_options *o, GError **error)
             o->from_running + o->new_firmware <=
         1)
         return true;
-    g_set_error(error, CLI_USAGE, 0,
+    g_set_error(error, QM_USAGE_ERROR, 0,
                 "vault edit: one of --xml, --new-disks, --old-disks, "
                 "--noted-disks, --from-running and --new-firmware at a time");
     return false;
@@ -377,7 +377,7 @@ static bool
 reset_firmware(const cli_options *o, qm_vault *vault, GString *out,
                GError **error)
 {
-    if (!cli_firmware_forget(&o->op, vault, error))
+    if (!qm__firmware_reset(&o->op, vault, error))
         return false;
     print_firmware_reset(o, qm_vault_get_info(vault), out);
     return true;
@@ -392,7 +392,7 @@ xml_flags(const cli_options *o)
 bool
 cli_vault_edit(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(cli_target) target = NULL;
+    g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     g_autoptr(cli_edit) edit = NULL;
@@ -405,9 +405,9 @@ cli_vault_edit(const cli_options *o, GString *out, GError **error)
         return false;
     if (o->from_running)
         return from_running(o, out, error);
-    if (!cli_find_target(&o->op, o->args[0], &target, error) ||
-        !cli_self(&self, error) ||
-        !cli_open(&o->op, target, (uint16_t) self.id, &vault, error))
+    if (!qm__vm_ref_find(&o->op, o->args[0], &target, error) ||
+        !qm__this_node(&self, error) ||
+        !qm__vm_ref_open(&o->op, target, (uint16_t) self.id, &vault, error))
         return false;
     if (o->old_disks || o->noted_disks)
         return settle_disks(o, vault, out, error);
@@ -417,15 +417,15 @@ cli_vault_edit(const cli_options *o, GString *out, GError **error)
         return reset_firmware(o, vault, out, error);
     if (!qm_vault_read_record(vault, &record, error) ||
         /* Refused later all the same; but not after an hour of editing. */
-        !cli_may_change(&record, &self, error) ||
-        !cli_read_xml(&o->op, xml_flags(o), vault, &old, error) ||
+        !qm__xml_may_change(&record, &self, error) ||
+        !qm__xml_read(&o->op, xml_flags(o), vault, &old, error) ||
         !new_xml(o, vault, old, &new, &edit, error) ||
         !qm__domxml_parse(new, &dom, error))
         return false;
     changed = g_strcmp0(old, new) != 0;
     if (changed &&
-        (!cli_check_owner(&o->op, new, NULL, false, error) ||
-         !cli_change_xml(&o->op, xml_flags(o), vault, old, new, error)))
+        (!qm__check_owner(&o->op, new, NULL, false, error) ||
+         !qm__xml_change(&o->op, xml_flags(o), vault, old, new, error)))
         return false;
     if (edit != NULL)
         cli_edit_done(edit);

@@ -215,7 +215,7 @@ cli_exit_code(const GError *error)
 {
     if (error == NULL)
         return CLI_EXIT_OK;
-    if (error->domain == CLI_USAGE)
+    if (error->domain == QM_USAGE_ERROR)
         return CLI_EXIT_USAGE;
     if (error->domain == CLI_FINDINGS)
         return error->code;
@@ -323,7 +323,7 @@ cli_run(char **argv)
     else if (cli_find_command(cli_commands, cli_n_commands, argv, &command,
                               &words, &error))
         run_command(command, argv + words, out, &error);
-    if (error != NULL && error->domain == CLI_USAGE && out->len == 0 &&
+    if (error != NULL && error->domain == QM_USAGE_ERROR && out->len == 0 &&
         is_given(argv, "--json"))
         print_json_error(
             error, is_given(argv, "--watch") || is_given(argv, "-w"), out);

@@ -6,7 +6,7 @@
 /*
  * Arguments as src/ops takes them.
  */
-#include "check.h"
+#include "ops/preflight.h"
 #include "terminal/terminal.h"
 
 /* Reads a domain XML (- is standard input) and parses it. */

@@ -8,25 +8,25 @@
  */
 #include "config.h"
 #include <string.h>
-#include "advice.h"
-#include "arrival.h"
-#include "away.h"
+#include "ops/resource-defaults.h"
+#include "ops/arrival.h"
+#include "ops/remote-vault.h"
 #include "base/timeouts.h"
 #include "cli.h"
-#include "cluster-calls.h"
+#include "ops/cluster-retry.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
 #include "editor.h"
 #include "terminal/interrupt.h"
 #include "move-along.h"
 #include "moves.h"
-#include "protect.h"
+#include "ops/resource-wait.h"
 
 #define CALL (20 * QM_S)
 
 typedef struct {
     const cli_options *o;
-    const cli_target *target;
+    const qm_vm_ref *target;
     const char *from, *to;
     const GPtrArray *carriers;
     int64_t began, deadline;
@@ -51,13 +51,14 @@ confirm(const along *a, GError **error)
 {
     char *args[] = {a->o->args[0], (char *) a->to, NULL};
     cli_options planned = *a->o;
-    g_autoptr(cli_away) away = NULL;
+    g_autoptr(qm_remote_vault) away = NULL;
     g_autofree char *question = NULL;
 
     planned.args = args;
     if (a->o->yes || !cli_can_ask())
         return true;
-    away = cli_away_find(&a->o->op, a->target->resource, a->target->vault);
+    away =
+        qm__remote_vault_find(&a->o->op, a->target->resource, a->target->vault);
     if (away == NULL)
         return cli_plan_confirm(&planned, error);
     question = g_strdup_printf("Move %s to %s?", a->o->args[0], a->to);
@@ -71,10 +72,10 @@ time_for(const along *a)
     xmlNode *cib;
 
     if (!qm__cib_load(cli_deadline(a->o), &doc, &cib, NULL))
-        return cli_move_time(a->o->op.move_timeout, 0, 0);
-    return cli_move_time(a->o->op.move_timeout,
+        return qm__move_time(a->o->op.move_timeout, 0, 0);
+    return qm__move_time(a->o->op.move_timeout,
                          qm__cib_vm_memory(cib, a->target->resource),
-                         cli_protection_known_rate(cib));
+                         qm__slowest_rate(cib));
 }
 
 /* The move's own constraint. */
@@ -85,7 +86,7 @@ clear(const along *a)
     g_autoptr(GError) why = NULL;
 
     g_ptr_array_add(own, a->target->resource);
-    if (!cli_withdraw_moves(&a->o->op, own, a->from, a->to,
+    if (!qm__withdraw_moves(&a->o->op, own, a->from, a->to,
                             qm__deadline_in(CALL), &why))
         cli_warn("the move's constraint is left (%s): crm_resource --clear "
                  "--resource %s",
@@ -99,7 +100,7 @@ look(const along *a, char **ret_node, GError **error)
     qm_placement at = {0};
     qm_place place = {0};
 
-    if (!cli_placement_look(a->target->resource, a->to, &at, &place, error))
+    if (!qm__placement_poll(a->target->resource, a->to, &at, &place, error))
         return false;
     *ret_node = at.nodes != NULL && !at.failed ? g_strdup(at.nodes[0]) : NULL;
     qm__placement_clear_look(&at);
@@ -116,7 +117,7 @@ carry_out(const along *a, char **ret_node, GError **error)
     if (!qm__placement_move(a->target->resource, a->to, qm__deadline_in(CALL),
                             error))
         return false;
-    rested = cli_await_rest(&a->o->op, a->deadline, NULL);
+    rested = qm__await_idle(&a->o->op, a->deadline, NULL);
     known = look(a, &node, error);
     if (!rested || g_strcmp0(node, a->to) != 0 ||
         !cli_arrival_is_held(a->target, a->o->args[0], a->to))
@@ -145,7 +146,7 @@ measure(const along *a, cli_move *ret)
     g_autoptr(GArray) entries = NULL;
 
     memset(ret, 0, sizeof *ret);
-    if (!cli_open(&a->o->op, a->target, 0, &vault, NULL) ||
+    if (!qm__vm_ref_open(&a->o->op, a->target, 0, &vault, NULL) ||
         !qm_vault_read_history(vault, &entries, NULL) || entries->len == 0)
         return;
     for (guint i = 0; i < entries->len; i++) {
@@ -180,7 +181,7 @@ report(const along *a, const char *node, GString *out, GError **error)
 }
 
 bool
-cli_move_along(const cli_options *o, const cli_target *target, const char *from,
+cli_move_along(const cli_options *o, const qm_vm_ref *target, const char *from,
                const char *to, const GPtrArray *carriers, GString *out,
                GError **error)
 {

@@ -9,11 +9,11 @@
  */
 #include <glib.h>
 #include "options.h"
-#include "reach.h"
+#include "ops/vault-access.h"
 
-/* @carriers: what it moves with, of cli_carriers_of().  Asks before, unless it
- * was said not to.  REFUSED: it is somewhere else. */
-bool cli_move_along(const cli_options *o, const cli_target *target,
+/* @carriers: what it moves with, of qm__storage_resources_of().  Asks before,
+ * unless it was said not to.  REFUSED: it is somewhere else. */
+bool cli_move_along(const cli_options *o, const qm_vm_ref *target,
                     const char *from, const char *to, const GPtrArray *carriers,
                     GString *out, GError **error);
 

@@ -10,7 +10,7 @@
 #include <poll.h>
 #include <string.h>
 #include <stdlib.h>
-#include "arrival.h"
+#include "ops/arrival.h"
 #include "cli.h"
 #include "moves.h"
 #include "terminal/output.h"
@@ -183,8 +183,8 @@ char *
 cli_move_line(const cli_move *m)
 {
     const qm_job *job = cli_move_lead(m);
-    g_autofree char *bytes = cli_bytes(job->bytes);
-    g_autofree char *speed = cli_speed(job->rate, QM_S);
+    g_autofree char *bytes = qm__bytes(job->bytes);
+    g_autofree char *speed = qm__speed(job->rate, QM_S);
     GString *line = g_string_new(NULL);
 
     g_string_append_printf(line, "%s %s -> %s %s, %s: %s", job->name,
@@ -248,7 +248,7 @@ cli_move_result(const cli_move *m, const char *vm, const char *node, bool moved,
 {
     unsigned pause = m != NULL && m->has_target ? m->target.pause_ms : 0;
     uint64_t bytes = m != NULL && m->has_source ? m->source.bytes : 0;
-    g_autofree char *size = cli_bytes(bytes);
+    g_autofree char *size = qm__bytes(bytes);
 
     if (json) {
         g_autoptr(JsonBuilder) b = json_builder_new();
@@ -285,7 +285,7 @@ cli_move_none(const char *vm, const char *node, bool json, GString *out)
 }
 
 bool
-cli_arrival_is_held(const cli_target *target, const char *vm, const char *node)
+cli_arrival_is_held(const qm_vm_ref *target, const char *vm, const char *node)
 {
     bool held = qm__arrival_would_leave(target->resource, node);
 

@@ -8,7 +8,7 @@
  */
 #include <json-glib/json-glib.h>
 #include "hints/peer.h"
-#include "reach.h"
+#include "ops/vault-access.h"
 
 /* One move: what its two sides told last. */
 typedef struct {
@@ -55,6 +55,6 @@ void cli_move_none(const char *vm, const char *node, bool json, GString *out);
  * is gone, for the home that others give it?  Says so, but not to a drain.  Not
  * known: no. */
 bool
-cli_arrival_is_held(const cli_target *target, const char *vm, const char *node);
+cli_arrival_is_held(const qm_vm_ref *target, const char *vm, const char *node);
 
 #endif

@@ -164,7 +164,7 @@ usage(GError **error, const char *format, ...)
 
     va_start(ap, format);
     if (error != NULL)
-        *error = g_error_new_valist(CLI_USAGE, 0, format, ap);
+        *error = g_error_new_valist(QM_USAGE_ERROR, 0, format, ap);
     va_end(ap);
     return false;
 }

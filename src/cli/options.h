@@ -68,13 +68,13 @@ typedef struct {
 
 /*
  * Finds the command that @argv (without the program's name) begins with.
- * @ret_words: how many arguments its name takes.  Errors: CLI_USAGE.
+ * @ret_words: how many arguments its name takes.  Errors: QM_USAGE_ERROR.
  */
 bool cli_find_command(const cli_command *commands, size_t n_commands,
                       char **argv, const cli_command **ret_command,
                       unsigned *ret_words, GError **error);
 
-/* Parses what follows the command's name.  Errors: CLI_USAGE. */
+/* Parses what follows the command's name.  Errors: QM_USAGE_ERROR. */
 bool cli_parse_options(const cli_command *command, char **argv,
                        cli_options **ret_options, GError **error);
 

@@ -37,7 +37,7 @@ cli_disks_now_json(JsonBuilder *b, const qm_source_note *note)
 }
 
 void
-cli_on_node_report(const cli_options *o, const cli_on_node *j, const char *disk,
+cli_on_node_report(const cli_options *o, const qm_local_vm *j, const char *disk,
                    const char *text, GString *out)
 {
     g_autoptr(JsonBuilder) b = NULL;
@@ -72,12 +72,12 @@ print_line(cli_table *t, const char *format, ...)
 }
 
 void
-cli_outage_print(const cli_outage *down, const char *vm, qm_state state,
+cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
                  GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
-    g_auto(GStrv) lines = cli_outage_lines(down);
-    g_autofree char *mend = cli_outage_mend(down);
+    g_auto(GStrv) lines = qm__outage_lines(down);
+    g_autofree char *mend = qm__outage_fix(down);
 
     print_line(t, "%s is down:", vm);
     for (char **line = lines; *line != NULL; line++)
@@ -90,34 +90,4 @@ cli_outage_print(const cli_outage *down, const char *vm, qm_state state,
                    down->resource != NULL ? down->resource : vm);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
-}
-
-void
-cli_print_handed_back(const cli_options *o, const qm_handed_back *done,
-                      GString *out)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-
-    if (!o->json) {
-        g_string_append_printf(out, "%s is VirtualDomain's again.\n",
-                               done->vd->vm);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", done->vd->vm);
-    cli_json_string(b, "uuid", NULL);
-    cli_json_string(b, "resource", done->vd->id);
-    cli_json_string(b, "vault", NULL);
-    cli_json_bool(b, "dry_run", false);
-    cli_json_string(b, "node", done->node.name);
-    cli_json_bool(b, "started", done->runs);
-    json_builder_set_member_name(b, "constraints");
-    json_builder_begin_array(b);
-    json_builder_end_array(b);
-    json_builder_set_member_name(b, "storage");
-    json_builder_begin_array(b);
-    json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
 }

@@ -2,10 +2,12 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "base/timeouts.h"
-#include "firmware.h"
+#include "cli.h"
+#include "domain/fit.h"
+#include "ops/firmware-transfer.h"
 #include "terminal/output.h"
 #include "protect-report.h"
-#include "ties.h"
+#include "ops/storage-deps.h"
 
 static void
 print_ties(const cli_protecting *p, GString *out)
@@ -25,8 +27,8 @@ print_ties(const cli_protecting *p, GString *out)
 static void
 print_steps(const cli_protecting *p, GString *out)
 {
-    g_autofree char *memory = cli_bytes(p->dom->memory);
-    g_autofree char *speed = cli_speed(p->rate / 2, p->rate > 0 ? QM_S : 0);
+    g_autofree char *memory = qm__bytes(p->dom->memory);
+    g_autofree char *speed = qm__speed(p->rate / 2, p->rate > 0 ? QM_S : 0);
 
     g_string_append_printf(out,
                            "%s: %u CPUs, %s of memory.  This would be done:\n",
@@ -40,7 +42,7 @@ print_steps(const cli_protecting *p, GString *out)
                                  ? "  shut the guest down\n"
                                  : "  save the guest, and go on with its "
                                    "memory behind gates\n");
-    if (cli_firmware_is_there(p->xml))
+    if (qm__has_firmware_state(p->xml))
         g_string_append(out, "  keep its UEFI variables and its TPM's state in "
                              "the vault\n");
     if (p->defined & QM_DEFINED_PERSISTENT)
@@ -148,13 +150,13 @@ cli_protect_report(const cli_protecting *p, GString *out)
 static void
 rest_json(const cli_protecting *p, const char *id, GString *out)
 {
-    g_autoptr(cli_target) target =
-        cli_target_new(id, p->url->text, p->o->op.connect);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(id, p->url->text, p->o->op.connect);
     g_autoptr(JsonBuilder) b = json_builder_new();
     g_autoptr(qm_vault) vault = NULL;
 
     json_builder_begin_object(b);
-    if (cli_open(&p->o->op, target, 0, &vault, NULL)) {
+    if (qm__vm_ref_open(&p->o->op, target, 0, &vault, NULL)) {
         cli_json_string(b, "vm", qm_vault_get_info(vault)->name);
         cli_json_uuid(b, "uuid", qm_vault_get_info(vault)->uuid);
     }
@@ -177,4 +179,18 @@ cli_protect_report_rest(const cli_protecting *p, const char *id, GString *out)
     else
         g_string_append_printf(out, "%s is protected; it runs on %s\n", id,
                                p->node);
+}
+
+void
+cli_protect_report_displays(const cli_protecting *p)
+{
+    g_auto(GStrv) bound = NULL;
+
+    if (!qm__fit_bound(p->xml, &bound, NULL))
+        return;
+    for (char **address = bound; *address != NULL; address++) {
+        g_autofree char *text = qm__display_text(*address);
+
+        cli_warn("%s: %s", p->dom->name, text);
+    }
 }

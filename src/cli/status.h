@@ -6,17 +6,17 @@
 /*
  * What there is to say of a VM: its vault's word, and Pacemaker's.
  */
-#include "cluster-status.h"
-#include "look.h"
+#include "ops/cluster-status.h"
+#include "ops/vm-report.h"
 #include "options.h"
 #include "terminal/output.h"
 
 /* An object.  @steady: without what changes all the time. */
-void cli_status_json(JsonBuilder *b, const cli_look *look,
-                     const cli_standing *standing, bool steady);
+void cli_status_json(JsonBuilder *b, const qm_vm_report *look,
+                     const qm_vm_status *standing, bool steady);
 /* The cluster's nodes, an array in one line; the caller frees. */
-char *cli_status_nodes(const cli_scene *scene);
-/* @looks: cli_look; @standings: cli_standing of each. */
+char *cli_status_nodes(const qm_snapshot *scene);
+/* @looks: qm_vm_report; @standings: qm_vm_status of each. */
 void
 cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out);
 

@@ -27,8 +27,8 @@
 #define READ_S      3           /* for a vault that was there a moment ago */
 
 typedef struct {
-    cli_look *look;
-    cli_standing standing;
+    qm_vm_report *look;
+    qm_vm_status standing;
     char *said;   /* what was told last, but for what always changes; or NULL */
     bool due;     /* its vault is to be read */
     bool seen;    /* it was, once */
@@ -58,14 +58,14 @@ entry_free(gpointer p)
 {
     entry *e = p;
 
-    cli_look_free(e->look);
-    cli_standing_clear(&e->standing);
+    qm__vm_report_free(e->look);
+    qm__vm_status_clear(&e->standing);
     g_free(e->said);
     g_free(e);
 }
 
 static entry *
-entry_new(cli_look *look)
+entry_new(qm_vm_report *look)
 {
     entry *e = g_new0(entry, 1);
 
@@ -118,18 +118,18 @@ read_soon(watch *w, const char *resource)
 
 /* --- which VMs ----------------------------------------------------------- */
 
-static const cli_target *
+static const qm_vm_ref *
 target_of(const GPtrArray *targets, const char *resource)
 {
     for (guint i = 0; i < targets->len; i++)
-        if (strcmp(((const cli_target *) targets->pdata[i])->resource,
+        if (strcmp(((const qm_vm_ref *) targets->pdata[i])->resource,
                    resource) == 0)
             return targets->pdata[i];
     return NULL;
 }
 
 static bool
-is_same(const cli_target *a, const cli_target *b)
+is_same(const qm_vm_ref *a, const qm_vm_ref *b)
 {
     return g_strcmp0(a->vault, b->vault) == 0 &&
            g_strcmp0(a->hypervisor, b->hypervisor) == 0 &&
@@ -142,28 +142,28 @@ find_vms(watch *w, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(&w->o->op, &targets, error))
+    if (!qm__vm_refs_all(&w->o->op, &targets, error))
         return false;
     for (guint i = w->entries->len; i-- > 0;) {
         entry *e = w->entries->pdata[i];
         const char *id = e->look->target->resource;
-        const cli_target *now = target_of(targets, id);
+        const qm_vm_ref *now = target_of(targets, id);
 
         if (now == NULL) {
             g_ptr_array_add(w->removed, g_strdup(id));
             g_ptr_array_remove_index(w->entries, i);
         } else if (!is_same(now, e->look->target)) {
-            cli_target_free(e->look->target);
-            e->look->target = cli_target_copy(now);
+            qm__vm_ref_free(e->look->target);
+            e->look->target = qm__vm_ref_copy(now);
             e->due = true;
         }
     }
     for (guint i = 0; w->all && i < targets->len; i++) {
-        const cli_target *t = targets->pdata[i];
+        const qm_vm_ref *t = targets->pdata[i];
 
         if (entry_of(w, t->resource) == NULL)
             g_ptr_array_add(w->entries,
-                            entry_new(cli_look_new(cli_target_copy(t))));
+                            entry_new(qm__vm_report_new(qm__vm_ref_copy(t))));
     }
     w->configured = false;
     return true;
@@ -174,16 +174,16 @@ find_vms(watch *w, GError **error)
 /* One that could be read until now is asked twice: it may have been busy with
  * a change of its owner. */
 static void
-take(entry *e, cli_look *look)
+take(entry *e, qm_vm_report *look)
 {
     bool failed = look->error != NULL && look->away == NULL;
 
     if (failed && e->seen && e->look->error == NULL && !e->doubted) {
         e->doubted = true;
-        cli_look_free(look);
+        qm__vm_report_free(look);
         return;
     }
-    cli_look_free(e->look);
+    qm__vm_report_free(e->look);
     e->look = look;
     e->due = e->doubted = false;
     e->seen = e->fresh = true;
@@ -201,11 +201,12 @@ read_vaults(watch *w, const cli_options *o, guint most)
 
         if (!e->due)
             continue;
-        g_ptr_array_add(looks, cli_look_new(cli_target_copy(e->look->target)));
+        g_ptr_array_add(looks,
+                        qm__vm_report_new(qm__vm_ref_copy(e->look->target)));
         g_ptr_array_add(of, e);
     }
     if (looks->len > 0)
-        cli_look_all(&o->op, looks);
+        qm__vm_reports_read(&o->op, looks);
     for (guint i = 0; i < looks->len; i++)
         take(of->pdata[i], looks->pdata[i]);
 }
@@ -303,7 +304,7 @@ print_text(const watch *w)
 {
     g_autoptr(GPtrArray) looks = g_ptr_array_new();
     g_autoptr(GArray) standings =
-        g_array_new(FALSE, FALSE, sizeof(cli_standing));
+        g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
     g_autoptr(GString) text = g_string_new(NULL);
 
     for (guint i = 0; i < w->entries->len; i++) {
@@ -354,7 +355,7 @@ print_error(watch *w, const GError *error)
 /* --- one look ------------------------------------------------------------ */
 
 static bool
-is_as_before(const cli_standing *a, const cli_standing *b)
+is_as_before(const qm_vm_status *a, const qm_vm_status *b)
 {
     return a->down == NULL && b->down == NULL && a->known == b->known &&
            a->wanted == b->wanted && g_strcmp0(a->doing, b->doing) == 0 &&
@@ -363,20 +364,20 @@ is_as_before(const cli_standing *a, const cli_standing *b)
 
 /* Returns those that have changed, as far as they were seen. */
 static GPtrArray *
-compare(watch *w, const cli_scene *scene)
+compare(watch *w, const qm_snapshot *scene)
 {
     GPtrArray *changed = g_ptr_array_new();
 
     for (guint i = 0; i < w->entries->len; i++) {
         entry *e = w->entries->pdata[i];
-        cli_standing now;
+        qm_vm_status now;
         bool same;
 
         if (!e->seen)
             continue;
-        cli_standing_read(scene, e->look, cli_deadline(w->o), &now);
+        qm__vm_status_read(scene, e->look, cli_deadline(w->o), &now);
         same = is_as_before(&now, &e->standing) && !e->fresh;
-        cli_standing_clear(&e->standing);
+        qm__vm_status_clear(&e->standing);
         e->standing = now;
         if (!same && has_changed(e))
             g_ptr_array_add(changed, e);
@@ -389,17 +390,17 @@ look_at_cluster(watch *w, GError **error)
 {
     g_autoptr(GPtrArray) changed = NULL;
     g_autofree char *nodes = NULL;
-    cli_scene scene;
+    qm_snapshot scene;
     bool other;
 
     if (w->configured && !find_vms(w, error))
         return false;
     read_vaults(w, &w->hasty, BATCH);
-    if (!cli_scene_read(&w->o->op, &scene, error))
+    if (!qm__snapshot_read(&w->o->op, &scene, error))
         return false;
     changed = compare(w, &scene);
     nodes = cli_status_nodes(&scene);
-    cli_scene_clear(&scene);
+    qm__snapshot_clear(&scene);
     other = g_strcmp0(nodes, w->nodes) != 0;
     if (other) {
         g_free(w->nodes);
@@ -433,7 +434,8 @@ look_at_gates(watch *w)
     for (guint i = 0; i < w->entries->len; i++) {
         entry *e = w->entries->pdata[i];
 
-        if (!e->seen || e->look->error != NULL || cli_look_at_gates(e->look))
+        if (!e->seen || e->look->error != NULL ||
+            qm__vm_report_poll_gates(e->look))
             continue;
         if (has_changed(e))
             g_ptr_array_add(changed, e);
@@ -530,7 +532,7 @@ static bool
 begin(watch *w, GError **error)
 {
     g_autoptr(GPtrArray) looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     g_autoptr(GError) why = NULL;
     qm_cib_news ignored;
 
@@ -552,12 +554,12 @@ begin(watch *w, GError **error)
         return true;
     }
     while (looks->len > 0) {
-        cli_look *look = g_ptr_array_steal_index(looks, 0);
+        qm_vm_report *look = g_ptr_array_steal_index(looks, 0);
 
         g_ptr_array_add(w->entries, entry_new(look));
         if (look->target->resource != NULL)
             continue;
-        g_set_error(error, CLI_USAGE, 0,
+        g_set_error(error, QM_USAGE_ERROR, 0,
                     "status: --watch takes VMs of the cluster, not \"%s\"",
                     look->target->vault);
         return false;

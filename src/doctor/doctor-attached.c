@@ -28,7 +28,7 @@ free_lun(gpointer data)
 }
 
 static cli_attached_lun *
-look_at(cli_patient *p, const cli_look *look, char *what, const char *path)
+look_at(cli_patient *p, const qm_vm_report *look, char *what, const char *path)
 {
     cli_attached_lun *l = g_new0(cli_attached_lun, 1);
 
@@ -64,11 +64,11 @@ cli_patient_attached(cli_patient *p)
 
     p->attached = g_ptr_array_new_with_free_func(free_lun);
     for (guint i = 0; i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
         const GPtrArray *devices =
             look->dom != NULL ? look->dom->devices : NULL;
 
-        if (devices != NULL && cli_is_device(look->target->vault))
+        if (devices != NULL && qm__is_device(look->target->vault))
             (void) look_at(p, look, g_strdup("vault"), look->target->vault);
         for (guint k = 0; devices != NULL && k < devices->len; k++) {
             const qm_device *d = devices->pdata[k];
@@ -105,7 +105,7 @@ cli_check_ungated(cli_examination *x)
     const GPtrArray *looks = x->patient->looks;
 
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
+        const qm_vm_report *look = looks->pdata[i];
         const char *id = look->target->resource;
 
         if (look->error != NULL || look->ungated_disks == 0)

@@ -226,7 +226,7 @@ cli_check_nodes(cli_examination *x)
         g_autofree char *name = qm__walk_get(n, "name");
 
         if (is_true(n, "unclean") &&
-            cli_cannot_fence(x->patient->monitor, name))
+            qm__cannot_fence(x->patient->monitor, name))
             cli_find(x, CLI_ERROR, name,
                      g_strdup("it is lost, and fencing it fails (has its "
                               "management board lost power, too?): its VMs "

@@ -4,21 +4,21 @@
  * Snapshots that somebody forgot, and disks that only the running guest has.
  */
 #include "config.h"
-#include "cli/disks-now.h"
+#include "ops/disk-overrides.h"
 #include "doctor.h"
 
 static void
-find_added(cli_examination *x, const cli_look *look)
+find_added(cli_examination *x, const qm_vm_report *look)
 {
     const qm_source_note *note = look->sources;
 
-    if (!cli_devices_now(note, &look->record))
+    if (!qm__devices_are_current(note, &look->record))
         return;
     for (guint i = 0; i < note->added->len; i++) {
         const qm_source *s = note->added->pdata[i];
 
         cli_find(x, CLI_ERROR, look->target->resource,
-                 cli_disk_added_text(note, s),
+                 qm__disk_added_text(note, s),
                  qm__source_added_remedy(s, look->info.name));
     }
 }
@@ -29,7 +29,7 @@ cli_check_snapshots(cli_examination *x)
     const GPtrArray *looks = x->patient->looks;
 
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
+        const qm_vm_report *look = looks->pdata[i];
         const qm_source_note *note = look->sources;
 
         for (guint k = 0; note != NULL && k < note->disks->len; k++) {
@@ -37,7 +37,7 @@ cli_check_snapshots(cli_examination *x)
 
             cli_find(x, s->kind == QM_SOURCE_HOST ? CLI_ERROR : CLI_WARNING,
                      look->target->resource,
-                     cli_disks_now_text(note, s, look->info.name),
+                     qm__disk_override_text(note, s, look->info.name),
                      qm__source_remedy(s, look->info.name));
         }
         find_added(x, look);

@@ -9,18 +9,18 @@
 GPtrArray *
 cli_weak_mounts(const GPtrArray *looks, const char *table)
 {
-    GPtrArray *list = cli_weak_new();
+    GPtrArray *list = qm__weak_new();
 
     for (guint i = 0; i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
-        const cli_target *t = look->target;
+        const qm_vm_report *look = looks->pdata[i];
+        const qm_vm_ref *t = look->target;
 
         if (t->resource == NULL)
             continue;
         if (t->vault != NULL && t->vault[0] == '/')
-            cli_weak_add(list, t->resource, t->vault, table);
+            qm__weak_add(list, t->resource, t->vault, table);
         for (char **f = look->files; f != NULL && *f != NULL; f++)
-            cli_weak_add(list, t->resource, *f, table);
+            qm__weak_add(list, t->resource, *f, table);
     }
     return list;
 }
@@ -31,9 +31,9 @@ cli_check_file_locks(cli_examination *x)
     const GPtrArray *list = x->patient->weak_mounts;
 
     for (guint i = 0; list != NULL && i < list->len; i++) {
-        const cli_weak_mount *m = list->pdata[i];
+        const qm_weak_mount *m = list->pdata[i];
 
-        cli_find(x, CLI_ERROR, m->mount, cli_weak_text(m),
-                 g_strdup(cli_weak_mend(m)));
+        cli_find(x, CLI_ERROR, m->mount, qm__weak_text(m),
+                 g_strdup(qm__weak_fix(m)));
     }
 }

@@ -14,7 +14,7 @@
 #include "doctor.h"
 #include "pacemaker/fence-devices.h"
 #include "storage/lun.h"
-#include "cli/protect.h"
+#include "ops/resource-wait.h"
 #include "storage/reservation.h"
 #include "base/timeouts.h"
 #include "guest/vm.h"
@@ -73,27 +73,28 @@ look_at_vaults(const qm_op_context *ctx, cli_patient *p)
 {
     g_autoptr(GPtrArray) targets = NULL;
 
-    if (!cli_all_targets(ctx, &targets, &p->looks_error))
+    if (!qm__vm_refs_all(ctx, &targets, &p->looks_error))
         return;
-    p->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+    p->looks =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     while (targets->len > 0)
         g_ptr_array_add(p->looks,
-                        cli_look_new(g_ptr_array_steal_index(targets, 0)));
-    cli_look_all(ctx, p->looks);
+                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
+    qm__vm_reports_read(ctx, p->looks);
 }
 
 static void
 look_for_down(const qm_op_context *ctx, cli_patient *p)
 {
-    p->downs = g_ptr_array_new_with_free_func((GDestroyNotify) cli_outage_free);
+    p->downs = g_ptr_array_new_with_free_func((GDestroyNotify) qm__outage_free);
     for (guint i = 0; i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
-        cli_outage *down = cli_outage_new(
+        const qm_vm_report *look = p->looks->pdata[i];
+        qm_outage *down = qm__outage_new(
             p->cib, p->monitor, look->target->resource, look->failures);
 
         if (down == NULL)
             continue;
-        cli_outage_complete(down, qm__op_deadline(ctx));
+        qm__outage_complete(down, qm__op_deadline(ctx));
         g_ptr_array_add(p->downs, down);
     }
 }
@@ -112,7 +113,7 @@ free_lun(gpointer data)
 
 typedef struct {
     const qm_op_context *ctx;
-    const cli_look *look;
+    const qm_vm_report *look;
     const qm_url *url;
     cli_lun *lun;
 } lun_job;
@@ -129,8 +130,8 @@ look_at_lun(const lun_job *job, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (!cli_secret(job->ctx, job->url, job->look->target->hypervisor,
-                    job->lun->vault, &secret, error))
+    if (!qm__chap_secret(job->ctx, job->url, job->look->target->hypervisor,
+                         job->lun->vault, &secret, error))
         return false;
     params.chap_secret = secret;
     ok = qm__lun_open(&params, deadline, &lun, error);
@@ -156,7 +157,7 @@ work(gpointer data, gpointer user_data)
 
 static void
 add_lun(const qm_op_context *ctx, cli_patient *p, GThreadPool *pool,
-        const cli_look *look, const char *what, const qm_url *url)
+        const qm_vm_report *look, const char *what, const qm_url *url)
 {
     lun_job *job = g_new0(lun_job, 1);
 
@@ -182,7 +183,7 @@ look_at_luns(const qm_op_context *ctx, cli_patient *p)
 
     p->luns = g_ptr_array_new_with_free_func(free_lun);
     for (guint i = 0; i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
         qm_url *url;
 
         if (look->error != NULL || look->dom == NULL)
@@ -274,10 +275,10 @@ look_at_paths(cli_patient *p)
     look_at_path(p, qm__run_dir(), &run_rule);
     look_at_controls(p);
     for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
 
         if (look->error == NULL && look->target->vault[0] == '/' &&
-            !cli_is_device(look->target->vault)) /* udev sees to those */
+            !qm__is_device(look->target->vault)) /* udev sees to those */
             look_at_path(p, look->target->vault, &vault_rule);
     }
 }

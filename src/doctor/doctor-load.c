@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "cli/advice.h"
-#include "cli/protection.h"
+#include "ops/resource-defaults.h"
+#include "ops/resource-plan.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "rating/facts.h"
@@ -61,7 +61,7 @@ largest_first(gconstpointer a, gconstpointer b)
 }
 
 static bool
-is_saved(const cli_patient *p, xmlNode *vm, const cli_look *look)
+is_saved(const cli_patient *p, xmlNode *vm, const qm_vm_report *look)
 {
     g_autofree char *action =
         qm__cib_value(p->cib, vm, "instance_attributes", "stop_action");
@@ -85,7 +85,7 @@ work_of(const cli_patient *p, xmlNode *vm, const char *operation)
 }
 
 static void
-add_vm(const cli_patient *p, const cli_look *look, load *l)
+add_vm(const cli_patient *p, const qm_vm_report *look, load *l)
 {
     xmlNode *vm = qm__walk_find(p->cib, "primitive", look->target->resource);
 
@@ -106,12 +106,12 @@ read_load(const cli_patient *p, const char *node, load *l)
     *l = (load){.name = g_strdup(node), .work = {INT64_MAX, INT64_MAX}};
     l->memory = g_array_new(FALSE, FALSE, sizeof(uint64_t));
     if (text != NULL && qm__facts_from_json(text, &facts, NULL)) {
-        l->rate = cli_rate_of_storage(UINT64_C(1000000) * facts->storage_mbs);
+        l->rate = qm__rate_of_storage(UINT64_C(1000000) * facts->storage_mbs);
         l->cpus = facts->cpus;
         l->busy = facts->load;
     }
     for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
 
         if (look->error == NULL && look->dom != NULL &&
             look->record.state == QM_STATE_RUNNING &&
@@ -162,7 +162,7 @@ check_way(cli_examination *x, const load *l, size_t way)
         MIN(at_once(x->patient, l, ways[way].property), l->memory->len);
     unsigned good = n;
     int64_t need = time_for(l, n);
-    g_autofree char *speed = cli_speed(l->rate, QM_S);
+    g_autofree char *speed = qm__speed(l->rate, QM_S);
 
     while (good > 1 && time_for(l, good) > l->work[way])
         good--;
@@ -188,7 +188,7 @@ check_escalation(cli_examination *x, const load *l)
         qm__cib_property(x->patient->cib, "shutdown-escalation");
     int64_t ms = qm__cib_time(text != NULL ? text : ESCALATION);
     int64_t need = time_for(l, l->memory->len);
-    g_autofree char *bytes = cli_bytes(l->all);
+    g_autofree char *bytes = qm__bytes(l->all);
 
     if (ms <= 0 || need <= ms * QM_MS)
         return;

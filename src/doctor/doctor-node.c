@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cli/advice.h"
+#include "ops/resource-defaults.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "domain/tpm.h"
@@ -134,7 +134,7 @@ cli_check_clock(cli_examination *x)
 /* --- what runs here ------------------------------------------------------ */
 
 static bool
-owned_here(const cli_patient *p, const cli_look *look)
+owned_here(const cli_patient *p, const qm_vm_report *look)
 {
     return look->error == NULL && p->self != NULL &&
            (look->record.state == QM_STATE_RUNNING) &&
@@ -142,7 +142,8 @@ owned_here(const cli_patient *p, const cli_look *look)
 }
 
 static void
-check_gate(cli_examination *x, const cli_look *look, const cli_gate *gate)
+check_gate(cli_examination *x, const qm_vm_report *look,
+           const qm_gate_report *gate)
 {
     const char *resource = look->target->resource;
 
@@ -189,18 +190,18 @@ cli_check_gates(cli_examination *x)
     const cli_patient *p = x->patient;
 
     for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
 
         for (guint k = 0; owned_here(p, look) && k < look->gates->len; k++)
             check_gate(x, look, look->gates->pdata[k]);
     }
 }
 
-static const cli_look *
+static const qm_vm_report *
 look_for(const cli_patient *p, const uint8_t *uuid)
 {
     for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
 
         if (look->error == NULL &&
             memcmp(look->info.uuid, uuid, QM_UUID_LEN) == 0)
@@ -232,7 +233,7 @@ undefine_command(const cli_patient *p, const qm_inventory_domain *d)
 
 /* The one that the vault does not know. */
 static void
-check_copy(cli_examination *x, const cli_look *look,
+check_copy(cli_examination *x, const qm_vm_report *look,
            const qm_inventory_domain *d)
 {
     const qm_record *r = &look->record;
@@ -264,7 +265,7 @@ cli_check_definitions(cli_examination *x)
 
     for (guint i = 0; i < p->host->domains->len; i++) {
         const qm_inventory_domain *d = p->host->domains->pdata[i];
-        const cli_look *look = look_for(p, d->uuid);
+        const qm_vm_report *look = look_for(p, d->uuid);
 
         if (look == NULL)
             continue;

@@ -4,7 +4,7 @@
  * VMs on storage that Pacemaker moves.
  */
 #include "config.h"
-#include "cli/ties.h"
+#include "ops/storage-deps.h"
 #include "doctor.h"
 
 bool
@@ -16,11 +16,11 @@ cli_moves_along(const cli_patient *p, const char *resource)
 }
 
 static void
-examine(cli_examination *x, const cli_target *target)
+examine(cli_examination *x, const qm_vm_ref *target)
 {
     const char *const paths[] = {target->vault, NULL};
     g_autoptr(GPtrArray) ties =
-        cli_ties_find(x->patient->cib, target->resource, paths);
+        qm__storage_deps_find(x->patient->cib, target->resource, paths);
     g_autoptr(GString) commands = g_string_new(NULL);
     const qm_storage_dep *t = ties->len > 0 ? ties->pdata[0] : NULL;
 
@@ -40,7 +40,8 @@ cli_check_moving_storage(cli_examination *x)
     const GPtrArray *looks = x->patient->looks;
 
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const cli_target *target = ((const cli_look *) looks->pdata[i])->target;
+        const qm_vm_ref *target =
+            ((const qm_vm_report *) looks->pdata[i])->target;
 
         if (target->resource != NULL && target->vault != NULL)
             examine(x, target);

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "cli/advice.h"
+#include "ops/resource-defaults.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "image/room.h"
@@ -41,11 +41,11 @@ next_vm(const cli_patient *p, xmlNode *after)
 }
 
 /* Its vault, if it was read. */
-static const cli_look *
+static const qm_vm_report *
 look_of(const cli_patient *p, const char *id)
 {
     for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const cli_look *look = p->looks->pdata[i];
+        const qm_vm_report *look = p->looks->pdata[i];
 
         if (g_strcmp0(look->target->resource, id) == 0)
             return look->error == NULL && look->dom != NULL ? look : NULL;
@@ -134,7 +134,7 @@ cli_check_allow_migrate(cli_examination *x)
     while ((n = next_vm(p, n)) != NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
         g_autofree char *value = qm__cib_meta(p->cib, n, "allow-migrate");
-        const cli_look *look = look_of(p, id);
+        const qm_vm_report *look = look_of(p, id);
         const char *bound = look != NULL ? look->dom->bound : NULL;
         bool allowed = qm__cib_bool(value, false);
 
@@ -170,7 +170,7 @@ cli_check_operations(cli_examination *x)
 
     while ((n = next_vm(p, n)) != NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
-        const cli_look *look = look_of(p, id);
+        const qm_vm_report *look = look_of(p, id);
 
         for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
             unsigned timeout = operations[i].advised;
@@ -178,7 +178,7 @@ cli_check_operations(cli_examination *x)
             if (qm__cib_op(p->cib, n, operations[i].name) != NULL)
                 continue;
             if (look != NULL && operations[i].memory)
-                timeout = cli_transfer_timeout(look->dom->memory, timeout);
+                timeout = qm__transfer_timeout(look->dom->memory, timeout);
             cli_find(x, operations[i].memory ? CLI_WARNING : CLI_ERROR, id,
                      operations[i].memory
                          ? g_strdup_printf("it has no operation %s: that "
@@ -216,7 +216,7 @@ cli_check_guest_agent(cli_examination *x)
 
     while ((n = next_vm(p, n)) != NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
-        const cli_look *look = look_of(p, id);
+        const qm_vm_report *look = look_of(p, id);
         xmlNode *op = NULL;
 
         while (look != NULL && !look->dom->has_agent &&
@@ -233,13 +233,13 @@ cli_check_guest_agent(cli_examination *x)
 }
 
 static void
-check_timeout(cli_examination *x, const char *id, const cli_look *look,
+check_timeout(cli_examination *x, const char *id, const qm_vm_report *look,
               xmlNode *op, size_t i)
 {
     /* Less than that is too little at the speed that is counted on. */
-    unsigned least = cli_transfer_timeout(look->dom->memory, 0);
+    unsigned least = qm__transfer_timeout(look->dom->memory, 0);
     int64_t have = qm__cib_op_timeout(x->patient->cib, op);
-    g_autofree char *memory = cli_bytes(look->dom->memory);
+    g_autofree char *memory = qm__bytes(look->dom->memory);
     g_autofree char *op_id = qm__walk_get(op, "id");
 
     if (have < 0 || have >= (int64_t) least * 1000)
@@ -251,7 +251,7 @@ check_timeout(cli_examination *x, const char *id, const cli_look *look,
              g_strdup_printf("cibadmin --modify --xml-text '<op id=\"%s\" "
                              "timeout=\"%us\"/>'",
                              op_id,
-                             cli_transfer_timeout(look->dom->memory,
+                             qm__transfer_timeout(look->dom->memory,
                                                   operations[i].advised)));
 }
 
@@ -263,7 +263,7 @@ cli_check_timeouts(cli_examination *x)
 
     while ((n = next_vm(p, n)) != NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
-        const cli_look *look = look_of(p, id);
+        const qm_vm_report *look = look_of(p, id);
 
         for (size_t i = 0; look != NULL && i < G_N_ELEMENTS(operations); i++) {
             xmlNode *op = qm__cib_op(p->cib, n, operations[i].name);
@@ -309,11 +309,11 @@ cli_check_on_fail(cli_examination *x)
     }
 }
 
-static const cli_outage *
+static const qm_outage *
 down_of(const cli_patient *p, const char *id)
 {
     for (guint i = 0; p->downs != NULL && i < p->downs->len; i++) {
-        const cli_outage *down = p->downs->pdata[i];
+        const qm_outage *down = p->downs->pdata[i];
 
         if (g_strcmp0(down->resource, id) == 0)
             return down;
@@ -331,15 +331,15 @@ cli_check_failures(cli_examination *x)
 
     while ((n = qm__cib_next(p->monitor, n, "resource")) != NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
-        const cli_outage *down = down_of(p, id);
+        const qm_outage *down = down_of(p, id);
 
         if (!qm__walk_has(n, "resource_agent", "ocf:quickmig:VirtualMachine"))
             continue;
         if (down != NULL && !maintenance) {
-            g_autofree char *why = cli_outage_text(down);
+            g_autofree char *why = qm__outage_text(down);
 
             cli_find(x, CLI_ERROR, id, g_strconcat("it is down: ", why, NULL),
-                     cli_outage_mend(down));
+                     qm__outage_fix(down));
         } else if (qm__walk_has(n, "blocked", "true"))
             cli_find(x, CLI_ERROR, id,
                      g_strdup("it is blocked: Pacemaker does nothing until it "
@@ -376,7 +376,7 @@ cli_check_vaults(cli_examination *x)
             g_strdup_printf("its VMs were not looked at: %s", why->message),
             g_strdup("quickmig status"));
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
+        const qm_vm_report *look = looks->pdata[i];
 
         if (look->error != NULL && look->away == NULL)
             cli_find(
@@ -391,13 +391,13 @@ cli_check_vaults(cli_examination *x)
 }
 
 static void
-check_size(cli_examination *x, const cli_look *look)
+check_size(cli_examination *x, const qm_vm_report *look)
 {
     uint64_t memory = look->dom->memory;
     uint64_t needed = qm__room_to_save(memory);
-    g_autofree char *has = cli_bytes(look->info.image_capacity);
-    g_autofree char *wants = cli_bytes(needed);
-    g_autofree char *live = cli_bytes(qm__room_to_move_live(memory));
+    g_autofree char *has = qm__bytes(look->info.image_capacity);
+    g_autofree char *wants = qm__bytes(needed);
+    g_autofree char *live = qm__bytes(qm__room_to_move_live(memory));
     bool directory = look->target->vault[0] == '/';
 
     if (look->info.image_capacity < needed)
@@ -425,7 +425,7 @@ cli_check_vault_size(cli_examination *x)
     const GPtrArray *looks = x->patient->looks;
 
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const cli_look *look = looks->pdata[i];
+        const qm_vm_report *look = looks->pdata[i];
 
         if (look->error == NULL && look->dom != NULL)
             check_size(x, look);
@@ -480,7 +480,7 @@ cli_check_unfenced(cli_examination *x)
     const GPtrArray *luns = x->patient->luns;
 
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const cli_target *t = ((const cli_look *) looks->pdata[i])->target;
+        const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
         g_autoptr(GString) which = g_string_new(NULL);
 
         if (!t->unfenced)
@@ -518,7 +518,7 @@ cli_check_target(cli_examination *x)
 
     for (guint i = 0; luns != NULL && i < luns->len; i++) {
         const cli_lun *l = luns->pdata[i];
-        g_autofree char *burst = cli_bytes(l->max_burst);
+        g_autofree char *burst = qm__bytes(l->max_burst);
 
         if (l->error == NULL && l->max_burst > 0 && l->max_burst < GOOD_BURST)
             cli_find(x, CLI_INFO, l->resource,

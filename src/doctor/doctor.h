@@ -11,9 +11,9 @@
 #include "base/units.h"
 #include "domain/domxml.h"
 #include "guest/inventory.h"
-#include "cli/outage.h"
-#include "cli/look.h"
-#include "cli/weak-locks.h"
+#include "ops/outage.h"
+#include "ops/vm-report.h"
+#include "ops/weak-locks.h"
 #include "base/xml-walk.h"
 #include "storage/attached.h"
 
@@ -105,9 +105,9 @@ typedef struct {
     uint32_t token_ms, consensus_ms; /* 0: not known */
     GArray *managers;    /* uint32_t: nodes with an attribute manager; NULL */
     GPtrArray *unfenced; /* char *: nodes that no device can fence */
-    GPtrArray *looks;    /* cli_look: each VM's vault; NULL: @looks_error */
+    GPtrArray *looks;    /* qm_vm_report: each VM's vault; NULL: @looks_error */
     GError *looks_error;
-    GPtrArray *downs;    /* cli_outage: VMs that should run and do not */
+    GPtrArray *downs;    /* qm_outage: VMs that should run and do not */
     GPtrArray *luns;     /* cli_lun */
     GPtrArray *attached; /* cli_attached_lun; NULL: not looked for */
     bool takes_keys;     /* multipathd; not asked where no LUN needs it */
@@ -117,7 +117,7 @@ typedef struct {
     char *initiator; /* NULL: @initiator_error */
     GError *initiator_error;
     GPtrArray *paths;       /* cli_path_state */
-    GPtrArray *weak_mounts; /* cli_weak_mount; NULL: not looked for */
+    GPtrArray *weak_mounts; /* qm_weak_mount; NULL: not looked for */
     bool clock_known, clock_synchronized;
     GArray *clocks; /* qm_clock: the other nodes', and this one's; NULL */
     cli_setup setup;

@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 # Domain XML.
 
-src_libqmcore_la_SOURCES += \
+src_libqmvault_la_SOURCES += \
 	src/domain/cpu-check.c \
 	src/domain/cpu-check.h \
 	src/domain/cpu.c \

@@ -8,7 +8,7 @@
 #include "op.h"
 
 GQuark
-cli_usage_quark(void)
+qm__usage_quark(void)
 {
     return g_quark_from_static_string("quickmig-usage-quark");
 }

@@ -18,8 +18,8 @@
 #include <quickmig/error.h>
 
 /* The request itself is wrong: the CLI exits with 2. */
-#define CLI_USAGE (cli_usage_quark())
-GQuark cli_usage_quark(void);
+#define QM_USAGE_ERROR (qm__usage_quark())
+GQuark qm__usage_quark(void);
 
 typedef enum {
     QM_OP_PROGRESS,

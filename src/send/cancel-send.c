@@ -11,7 +11,7 @@
 #include <uuid/uuid.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "cli/reach.h"
+#include "ops/vault-access.h"
 #include "send.h"
 
 #define LOOK  (100 * 1000) /* µs */
@@ -88,7 +88,7 @@ clear(const cli_options *o, const char *name, const uint8_t *uuid,
 {
     send_job job = {.o = o, .tell = {.json = false, .vm = name}};
     g_autoptr(qm_lock) lock = NULL;
-    bool ok = cli_lock_vm(&o->op, uuid, &lock, error) &&
+    bool ok = qm__lock_vm(&o->op, uuid, &lock, error) &&
               send_note_read(uuid, &job.note, error) &&
               (job.note == NULL ||
                (send_host_open(source_of(job.note), cli_deadline(o), &job.here,

@@ -69,8 +69,8 @@ void
 send_say_route(const send_job *job, GString *out)
 {
     const send_note *note = job->note;
-    g_autofree char *memory = cli_bytes(job->memory);
-    g_autofree char *rate = cli_speed(job->rate, QM_S);
+    g_autofree char *memory = qm__bytes(job->memory);
+    g_autofree char *rate = qm__speed(job->rate, QM_S);
     uint64_t all = job->memory;
 
     g_string_append_printf(out, "%s goes from %s to %s:\n", note->name,
@@ -79,8 +79,8 @@ send_say_route(const send_job *job, GString *out)
         g_string_append_printf(out, "  memory  %s\n", memory);
     for (guint i = 0; i < note->disks->len; i++) {
         const send_disk *d = note->disks->pdata[i];
-        g_autofree char *data = cli_bytes(d->data);
-        g_autofree char *size = cli_bytes(d->size);
+        g_autofree char *data = qm__bytes(d->data);
+        g_autofree char *size = qm__bytes(d->size);
 
         all += d->data;
         g_string_append_printf(out, "  %s  %s (%s of %s) -> %s/%s\n", d->target,
@@ -98,9 +98,9 @@ send_say_route(const send_job *job, GString *out)
     }
     if (job->rate > 0) {
         g_autofree char *time =
-            cli_duration((uint64_t) qm__transfer_time(all, job->rate));
+            qm__duration((uint64_t) qm__transfer_time(all, job->rate));
         g_autofree char *pause =
-            cli_duration((uint64_t) qm__transfer_time(job->memory, LOADING));
+            qm__duration((uint64_t) qm__transfer_time(job->memory, LOADING));
 
         g_string_append_printf(out, "At %s, as measured, that takes up to %s",
                                rate, time);

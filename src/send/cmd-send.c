@@ -12,7 +12,7 @@
 #include "base/plain.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "cli/reach.h"
+#include "ops/vault-access.h"
 #include "send.h"
 
 static bool
@@ -59,9 +59,9 @@ say_plan(send_job *job, GString *out)
 static void
 say_result(const send_job *job, int64_t began, GString *out)
 {
-    g_autofree char *pause = cli_duration((uint64_t) job->pause);
-    g_autofree char *took = cli_duration((uint64_t) (qm__now() - began));
-    g_autofree char *sent = cli_bytes(job->tell.sent);
+    g_autofree char *pause = qm__duration((uint64_t) job->pause);
+    g_autofree char *took = qm__duration((uint64_t) (qm__now() - began));
+    g_autofree char *sent = qm__bytes(job->tell.sent);
     g_autoptr(JsonBuilder) b = NULL;
     g_autoptr(JsonNode) root = NULL;
     g_autofree char *line = NULL;
@@ -263,7 +263,7 @@ cli_send(const cli_options *o, GString *out, GError **error)
               send_host_open(o->from != NULL ? o->from : SEND_HERE,
                              cli_deadline(o), &job.here, error) &&
               identify(&job, &domain, uuid, error) &&
-              cli_lock_vm(&o->op, uuid, &lock, error) &&
+              qm__lock_vm(&o->op, uuid, &lock, error) &&
               send_vm(&job, domain, uuid, out, error);
 
     send_tell_end(&job.tell);

@@ -20,7 +20,7 @@
 #include "base/plain.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "cli/reach.h"
+#include "ops/vault-access.h"
 #include "import-xml.h"
 #include "send.h"
 #include "target-host.h"

@@ -7,9 +7,9 @@
  */
 #include "config.h"
 #include "commands.h"
-#include "cli/look.h"
-#include "cli/protect.h"
-#include "cli/virtual-domain.h"
+#include "ops/vm-report.h"
+#include "ops/resource-wait.h"
+#include "ops/virtual-domain.h"
 #include "pacemaker/cluster.h"
 #include "send.h"
 
@@ -25,8 +25,8 @@ bool
 send_check_cluster(const cli_options *o, const char *name, GError **error)
 {
     g_autoptr(xmlDoc) cib = NULL;
-    g_autoptr(cli_vd) other = NULL;
-    g_autoptr(cli_target) own = NULL;
+    g_autoptr(qm_vd) other = NULL;
+    g_autoptr(qm_vm_ref) own = NULL;
     g_autoptr(GError) why = NULL;
     xmlNode *root;
 
@@ -36,13 +36,13 @@ send_check_cluster(const cli_options *o, const char *name, GError **error)
                           "this host belongs to a cluster, which does not say "
                           "whether it runs %s: %s",
                           name, why->message);
-    other = cli_vd_find(root, name, cli_vd_name_of);
+    other = qm__vd_find(root, name, qm__vd_name_of);
     if (other != NULL)
         return cli_refuse(error,
                           "Pacemaker runs %s here (resource %s), and would "
                           "start it again: delete that resource first",
                           name, other->id);
-    if (cli_find_target(&o->op, name, &own, &why))
+    if (qm__vm_ref_find(&o->op, name, &own, &why))
         return cli_refuse(error,
                           "the cluster runs %s (resource %s), and would start "
                           "it again: quickmig unprotect it first",

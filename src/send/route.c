@@ -384,8 +384,8 @@ check_space(const send_job *job, const GPtrArray *pools, GError **error)
                         (k == 0 && job->way == SEND_BY_COPY ? job->memory : 0);
         }
         if (need > 0 && need > p->space) {
-            g_autofree char *have = cli_bytes(p->space);
-            g_autofree char *want = cli_bytes(need);
+            g_autofree char *have = qm__bytes(p->space);
+            g_autofree char *want = qm__bytes(need);
 
             return cli_refuse(error,
                               "the storage pool %s of %s has %s left, and %s "

@@ -102,10 +102,10 @@ left_of(const send_tell *t)
 static void
 show_text(send_tell *t)
 {
-    g_autofree char *done = cli_bytes(t->done);
-    g_autofree char *total = cli_bytes(t->total);
+    g_autofree char *done = qm__bytes(t->done);
+    g_autofree char *total = qm__bytes(t->total);
     g_autofree char *rate =
-        cli_speed(t->done, (uint64_t) (qm__now() - t->began));
+        qm__speed(t->done, (uint64_t) (qm__now() - t->began));
 
     if (!isatty(STDERR_FILENO))
         return;

@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 # LUNs and reservations.
 
-src_libqmcore_la_SOURCES += \
+src_libqmvault_la_SOURCES += \
 	src/storage/alua.c \
 	src/storage/alua.h \
 	src/storage/attached-pr.c \

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_CLI_INTERRUPT_H
-#define QM_CLI_INTERRUPT_H
+#ifndef QM_TERMINAL_INTERRUPT_H
+#define QM_TERMINAL_INTERRUPT_H
 
 /*
  * Commands that must not end in the middle: they are told, and leave nothing

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include <quickmig/error.h>
-#include "cli/reach.h"
+#include "ops/vault-access.h"
 #include "output.h"
 
 #define GAP 2 /* spaces between columns */
@@ -219,7 +219,7 @@ cli_json_record(JsonBuilder *b, const qm_record *record)
     cli_json_string(b, "state", qm_state_name(record->state));
     cli_json_bool(b, "paused", record->suspended);
     cli_json_string(b, "owner",
-                    cli_has_owner(record) ? node_name(&record->owner) : NULL);
+                    qm__has_owner(record) ? node_name(&record->owner) : NULL);
     cli_json_string(b, "last_owner", node_name(&record->owner));
     cli_json_number(b, "last_owner_id", record->owner.id);
     cli_json_string(b, "target", node_name(&record->target));
@@ -235,7 +235,7 @@ cli_json_record(JsonBuilder *b, const qm_record *record)
 const char *
 cli_error_code(const GError *error)
 {
-    if (error->domain == CLI_USAGE)
+    if (error->domain == QM_USAGE_ERROR)
         return "usage";
     return error->domain == QM_ERROR ? qm_error_name(error->code) : "io";
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_CLI_OUTPUT_H
-#define QM_CLI_OUTPUT_H
+#ifndef QM_TERMINAL_OUTPUT_H
+#define QM_TERMINAL_OUTPUT_H
 
 /*
  * What people and programs read: aligned tables and JSON, and the units in

@@ -2,7 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 # The record, its state table, vault backends.
 
-src_libqmcore_la_SOURCES += \
+src_libqmvault_la_SOURCES += \
 	src/vault/change-xml.c \
 	src/vault/definition.c \
 	src/vault/definition.h \

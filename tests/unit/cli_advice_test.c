@@ -11,7 +11,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "image/room.h"
-#include "src/cli/advice.h"
+#include "ops/resource-defaults.h"
 
 #define GIB (UINT64_C(1) << 30)
 
@@ -32,15 +32,15 @@ image_holds_memory_and_more(void **state)
 static void
 timeouts_follow_memory(void **state)
 {
-    assert_int_equal(cli_transfer_timeout(0, 180), 180);
-    assert_int_equal(cli_transfer_timeout(2 * GIB, 300), 300);
-    assert_int_equal(cli_transfer_timeout(64 * GIB, 300), 920);
+    assert_int_equal(qm__transfer_timeout(0, 180), 180);
+    assert_int_equal(qm__transfer_timeout(2 * GIB, 300), 300);
+    assert_int_equal(qm__transfer_timeout(64 * GIB, 300), 920);
     for (unsigned i = 1; i < 256; i++) {
-        unsigned t = cli_transfer_timeout(i * GIB, 120);
+        unsigned t = qm__transfer_timeout(i * GIB, 120);
 
         /* Four fifths of it carry the memory at 100 MB/s. */
         assert_true((t - 20) * UINT64_C(80000000) >= i * GIB);
-        assert_true(t >= cli_transfer_timeout((i - 1) * GIB, 120));
+        assert_true(t >= qm__transfer_timeout((i - 1) * GIB, 120));
         assert_int_equal(t % 10, 0);
     }
 }
@@ -49,27 +49,27 @@ timeouts_follow_memory(void **state)
 static void
 empty_memory_tells_nothing(void **state)
 {
-    assert_int_equal(cli_transfer_timeout_at(64 * GIB, 300, 1000000), 920);
-    assert_int_equal(cli_rate_of_storage(1000000), 0);
-    assert_int_equal(cli_rate_of_storage(50000000), 50000000);
+    assert_int_equal(qm__transfer_timeout_at(64 * GIB, 300, 1000000), 920);
+    assert_int_equal(qm__rate_of_storage(1000000), 0);
+    assert_int_equal(qm__rate_of_storage(50000000), 50000000);
 }
 
 /* A command does not give up a copy that goes on. */
 static void
 commands_wait_for_large_guests(void **state)
 {
-    assert_int_equal(cli_move_time(-1, 0, 0), 600);
-    assert_int_equal(cli_move_time(-1, 16 * GIB, 0), 600);
-    assert_true(cli_move_time(-1, 256 * GIB, 0) > 2 * 256 * 10);
-    assert_true(cli_move_time(-1, 256 * GIB, 1000000000) < 1600);
-    assert_int_equal(cli_move_time(30, 256 * GIB, 0), 30);
-    assert_int_equal(cli_move_time(-1, GIB << 20, 0), 86400);
+    assert_int_equal(qm__move_time(-1, 0, 0), 600);
+    assert_int_equal(qm__move_time(-1, 16 * GIB, 0), 600);
+    assert_true(qm__move_time(-1, 256 * GIB, 0) > 2 * 256 * 10);
+    assert_true(qm__move_time(-1, 256 * GIB, 1000000000) < 1600);
+    assert_int_equal(qm__move_time(30, 256 * GIB, 0), 30);
+    assert_int_equal(qm__move_time(-1, GIB << 20, 0), 86400);
 }
 
 static void
 check_id(const char *name, const char *expected)
 {
-    g_autofree char *id = cli_resource_id(name);
+    g_autofree char *id = qm__resource_id(name);
 
     assert_string_equal(id, expected);
 }
@@ -92,9 +92,9 @@ resource_ids_are_xml_ids(void **state)
 static void
 commands_name_everything(void **state)
 {
-    const cli_new_resource r = {.id = "web", .vault = "/srv/v", .memory = GIB};
-    g_autofree char *crm = cli_crm_command(&r);
-    g_autofree char *pcs = cli_pcs_command(&r);
+    const qm_new_resource r = {.id = "web", .vault = "/srv/v", .memory = GIB};
+    g_autofree char *crm = qm__crm_command(&r);
+    g_autofree char *pcs = qm__pcs_command(&r);
     static const char *const words[] = {
         "web",          "ocf:quickmig:VirtualMachine",
         "start",        "stop",
@@ -116,10 +116,10 @@ commands_name_everything(void **state)
 static void
 commands_for_one_that_is_only_restarted(void **state)
 {
-    const cli_new_resource r = {
+    const qm_new_resource r = {
         .id = "web", .vault = "/srv/v", .memory = GIB, .bound = true};
-    g_autofree char *crm = cli_crm_command(&r);
-    g_autofree char *pcs = cli_pcs_command(&r);
+    g_autofree char *crm = qm__crm_command(&r);
+    g_autofree char *pcs = qm__pcs_command(&r);
     const char *const commands[] = {crm, pcs};
 
     for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
@@ -132,12 +132,12 @@ commands_for_one_that_is_only_restarted(void **state)
 static void
 commands_for_luns_of_the_hosts(void **state)
 {
-    const cli_new_resource r = {.id = "web",
-                                .vault = "/dev/disk/by-id/wwn-0x6001405",
-                                .memory = GIB,
-                                .reserve = true};
-    g_autofree char *crm = cli_crm_command(&r);
-    g_autofree char *pcs = cli_pcs_command(&r);
+    const qm_new_resource r = {.id = "web",
+                               .vault = "/dev/disk/by-id/wwn-0x6001405",
+                               .memory = GIB,
+                               .reserve = true};
+    g_autofree char *crm = qm__crm_command(&r);
+    g_autofree char *pcs = qm__pcs_command(&r);
     const char *const commands[] = {crm, pcs};
 
     for (size_t i = 0; i < G_N_ELEMENTS(commands); i++)
@@ -149,10 +149,10 @@ commands_for_luns_of_the_hosts(void **state)
 static void
 commands_for_disks_without_reservations(void **state)
 {
-    const cli_new_resource r = {
+    const qm_new_resource r = {
         .id = "web", .vault = "/srv/v", .memory = GIB, .unfenced = true};
-    g_autofree char *crm = cli_crm_command(&r);
-    g_autofree char *pcs = cli_pcs_command(&r);
+    g_autofree char *crm = qm__crm_command(&r);
+    g_autofree char *pcs = qm__pcs_command(&r);
 
     assert_non_null(strstr(crm, "vault=/srv/v allow_unfenced=true"));
     assert_non_null(strstr(pcs, "vault=/srv/v allow_unfenced=true"));
@@ -161,13 +161,13 @@ commands_for_disks_without_reservations(void **state)
 static void
 commands_are_quoted_for_the_shell(void **state)
 {
-    const cli_new_resource r = {
+    const qm_new_resource r = {
         .id = "web",
         .vault = "iscsi://u@h:3260/iqn.2026-01.com.example:x/1?secret=a b",
         .hypervisor = "qemu+unix:///x",
         .memory = GIB};
-    g_autofree char *crm = cli_crm_command(&r);
-    g_autofree char *pcs = cli_pcs_command(&r);
+    g_autofree char *crm = qm__crm_command(&r);
+    g_autofree char *pcs = qm__pcs_command(&r);
 
     assert_non_null(
         strstr(crm, "vault='iscsi://u@h:3260/iqn.2026-01.com.example:x/1?"

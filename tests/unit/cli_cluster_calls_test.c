@@ -8,7 +8,7 @@
 #include <signal.h>
 #include <string.h>
 #include "base/timeouts.h"
-#include "cli/cluster-calls.h"
+#include "ops/cluster-retry.h"
 #include "terminal/terminal.h"
 #include "pacemaker/cib.h"
 #include "unit.h"
@@ -117,13 +117,13 @@ a_look_is_repeated(void **state)
     int64_t began = now;
 
     fail_for(3, QM_ERROR_IO);
-    CHECK_OK(cli_placement_look("vm1", "", &at, &place, &err));
+    CHECK_OK(qm__placement_poll("vm1", "", &at, &place, &err));
     assert_int_equal(asked, 4);
     fail_for(G_MAXUINT, QM_ERROR_IO);
-    CHECK_FAILS(cli_placement_look("vm1", "", &at, &place, &err), QM_ERROR_IO);
+    CHECK_FAILS(qm__placement_poll("vm1", "", &at, &place, &err), QM_ERROR_IO);
     assert_true(now - began < 20 * QM_S);
     fail_for(G_MAXUINT, QM_ERROR_NOT_FOUND); /* no crm_mon */
-    CHECK_FAILS(cli_placement_look("vm1", "", &at, &place, &err),
+    CHECK_FAILS(qm__placement_poll("vm1", "", &at, &place, &err),
                 QM_ERROR_NOT_FOUND);
     assert_int_equal(asked, 1);
 }
@@ -133,14 +133,14 @@ rest_is_awaited(void **state)
 {
     graph = CALM;
     fail_for(2, QM_ERROR_IO);
-    CHECK_OK(cli_await_rest(&options.op, now + 60 * QM_S, &err));
+    CHECK_OK(qm__await_idle(&options.op, now + 60 * QM_S, &err));
     graph = BUSY;
     fail_for(0, QM_ERROR_IO);
-    CHECK_FAILS(cli_await_rest(&options.op, now + 60 * QM_S, &err),
+    CHECK_FAILS(qm__await_idle(&options.op, now + 60 * QM_S, &err),
                 QM_ERROR_TIMEOUT);
     assert_true(asked > 10);
     fail_for(G_MAXUINT, QM_ERROR_IO);
-    CHECK_FAILS(cli_await_rest(&options.op, now + 60 * QM_S, &err),
+    CHECK_FAILS(qm__await_idle(&options.op, now + 60 * QM_S, &err),
                 QM_ERROR_IO);
 }
 
@@ -154,15 +154,15 @@ constraints_go(void **state)
     g_ptr_array_add(both, vm2);
     cleared = g_string_new(NULL);
     fail_for(2, QM_ERROR_IO);
-    CHECK_OK(cli_withdraw_moves(&options.op, both, "n1", NULL, now + 20 * QM_S,
+    CHECK_OK(qm__withdraw_moves(&options.op, both, "n1", NULL, now + 20 * QM_S,
                                 &err));
     assert_string_equal(cleared->str, "cli-prefer-vm1 cli-prefer-vm2 ");
     g_string_truncate(cleared, 0);
-    CHECK_OK(cli_withdraw_moves(&options.op, both, "n1", "n3", now + 20 * QM_S,
+    CHECK_OK(qm__withdraw_moves(&options.op, both, "n1", "n3", now + 20 * QM_S,
                                 &err));
     assert_string_equal(cleared->str, "cli-prefer-vm2 ");
     fail_for(G_MAXUINT, QM_ERROR_IO);
-    CHECK_FAILS(cli_withdraw_moves(&options.op, both, "n1", NULL,
+    CHECK_FAILS(qm__withdraw_moves(&options.op, both, "n1", NULL,
                                    now + 20 * QM_S, &err),
                 QM_ERROR_IO);
     (void) g_string_free(cleared, TRUE);
@@ -177,7 +177,7 @@ an_interrupt_ends_the_wait(void **state)
     (void) raise(SIGINT);
     graph = BUSY;
     fail_for(0, QM_ERROR_IO);
-    CHECK_FAILS(cli_await_rest(&options.op, now + 60 * QM_S, &err),
+    CHECK_FAILS(qm__await_idle(&options.op, now + 60 * QM_S, &err),
                 QM_ERROR_CANCELLED);
     assert_int_equal(asked, 1);
 }

@@ -131,10 +131,10 @@ disks_that_could_be_reserved(void **state)
         .resource = (char *) "web", .what = (char *) "vault", .at = &at};
     g_autoptr(GPtrArray) all = g_ptr_array_new();
     g_autoptr(GPtrArray) looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     cli_patient p = {.attached = all, .looks = looks};
     const cli_check check = {.name = "x"};
-    cli_look *look = cli_look_new(cli_target_new("web", WWN, NULL));
+    qm_vm_report *look = qm__vm_report_new(qm__vm_ref_new("web", WWN, NULL));
 
     g_ptr_array_add(all, &lun);
     g_ptr_array_add(looks, look);

@@ -168,8 +168,8 @@ locks_that_do_not_hold(void **state)
         {"nas:/a /vm nfs rw,vers=3,local_lock=none 0 0\n", "until the node is"},
         {"nas:/a /vm nfs rw,vers=3,nolock 0 0\n", "running twice"},
     };
-    cli_target target = {.resource = (char *) "web", .vault = (char *) "/vm/w"};
-    cli_look look = {.target = &target};
+    qm_vm_ref target = {.resource = (char *) "web", .vault = (char *) "/vm/w"};
+    qm_vm_report look = {.target = &target};
     g_autoptr(GPtrArray) looks = g_ptr_array_new();
 
     g_ptr_array_add(looks, &look);

@@ -256,9 +256,9 @@ hardware_that_cannot_migrate(void **state)
     static const char *const cases[][2] = {{"true", "warning of web "},
                                            {"false", ""}};
     char id[] = "web", why[] = "a device of the host";
-    cli_target target = {.resource = id};
+    qm_vm_ref target = {.resource = id};
     qm_domxml dom = {.bound = why};
-    cli_look look = {.target = &target, .dom = &dom};
+    qm_vm_report look = {.target = &target, .dom = &dom};
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(GPtrArray) looks = g_ptr_array_new();

@@ -71,8 +71,8 @@ static const char monitor[] =
 static void
 admit(cli_patient *p, const char *cib_text, const char *monitor_text)
 {
-    cli_look *look =
-        cli_look_new(cli_target_new("web", "iscsi://h/iqn.x:v/1", NULL));
+    qm_vm_report *look =
+        qm__vm_report_new(qm__vm_ref_new("web", "iscsi://h/iqn.x:v/1", NULL));
 
     memset(p, 0, sizeof *p);
     assert_true(qm__walk_parse(cib_text, "cib", &p->cib_doc, NULL));
@@ -90,7 +90,8 @@ admit(cli_patient *p, const char *cib_text, const char *monitor_text)
     look->info.image_capacity = UINT64_C(5) << 30;
     g_strlcpy(look->record.owner.name, "n1", sizeof look->record.owner.name);
     look->record.state = QM_STATE_RUNNING;
-    p->looks = g_ptr_array_new_with_free_func((GDestroyNotify) cli_look_free);
+    p->looks =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     g_ptr_array_add(p->looks, look);
 }
 
@@ -281,7 +282,7 @@ static void
 storage(void **state)
 {
     cli_patient p;
-    cli_look *look;
+    qm_vm_report *look;
 
     admit(&p, cib, monitor);
     add_lun(&p, "web", "iqn.x/1", UINT64_C(0x514D000100000001));
@@ -291,7 +292,7 @@ storage(void **state)
     add_lun(&p, "web", "iqn.x/1", 0xBEEF);
     expect(&p, "reservations@web ");
     admit(&p, cib, monitor);
-    ((cli_look *) p.looks->pdata[0])->target->unfenced = true;
+    ((qm_vm_report *) p.looks->pdata[0])->target->unfenced = true;
     add_lun(&p, "web", "iqn.x/1", 0);
     expect(&p, "unfenced-disks@web "); /* it is not needed */
     admit(&p, cib, monitor);
@@ -301,7 +302,7 @@ storage(void **state)
     expect_unreservable(&p, "reservations@web ");
     admit(&p, cib, monitor);
     add_lun(&p, "web", "iqn.x/1", 0);
-    ((cli_look *) p.looks->pdata[0])->target->unfenced = true;
+    ((qm_vm_report *) p.looks->pdata[0])->target->unfenced = true;
     ((cli_lun *) p.luns->pdata[0])->unfenced = true;
     ((cli_lun *) p.luns->pdata[0])->error =
         g_error_new(QM_ERROR, QM_ERROR_UNSUPPORTED, "no reservations");
@@ -339,8 +340,8 @@ expect_of_many(unsigned mbs, const char *setting, const char *expected)
 
     admit(&p, text, monitor);
     for (int i = 0; i < 40; i++) {
-        cli_look *look =
-            cli_look_new(cli_target_new("web", "iscsi://h/iqn.x:v/1", NULL));
+        qm_vm_report *look = qm__vm_report_new(
+            qm__vm_ref_new("web", "iscsi://h/iqn.x:v/1", NULL));
 
         look->dom = g_new0(qm_domxml, 1);
         look->dom->disks = g_ptr_array_new();
@@ -392,35 +393,35 @@ static void
 gates(void **state)
 {
     cli_patient p;
-    cli_gate *gate;
+    qm_gate_report *gate;
 
     admit(&p, cib, monitor);
-    gate = g_new0(cli_gate, 1);
+    gate = g_new0(qm_gate_report, 1);
     gate->disk = g_strdup("vda");
-    g_ptr_array_add(((cli_look *) p.looks->pdata[0])->gates, gate);
+    g_ptr_array_add(((qm_vm_report *) p.looks->pdata[0])->gates, gate);
     expect(&p, "gates@web ");
     admit(&p, cib, monitor);
-    gate = g_new0(cli_gate, 1);
+    gate = g_new0(qm_gate_report, 1);
     gate->disk = g_strdup("vda");
     gate->runs = true;
     gate->status.state = QM_GATE_FENCED;
-    g_ptr_array_add(((cli_look *) p.looks->pdata[0])->gates, gate);
+    g_ptr_array_add(((qm_vm_report *) p.looks->pdata[0])->gates, gate);
     expect(&p, "gates@web ");
     admit(&p, cib, monitor);
-    gate = g_new0(cli_gate, 1);
+    gate = g_new0(qm_gate_report, 1);
     gate->disk = g_strdup("vda");
     gate->runs = true;
     gate->status.state = QM_GATE_OPEN;
-    g_ptr_array_add(((cli_look *) p.looks->pdata[0])->gates, gate);
+    g_ptr_array_add(((qm_vm_report *) p.looks->pdata[0])->gates, gate);
     expect(&p, "");
     admit(&p, cib, monitor);
-    gate = g_new0(cli_gate, 1);
+    gate = g_new0(qm_gate_report, 1);
     gate->disk = g_strdup("vda");
     gate->runs = true;
     gate->status.state = QM_GATE_OPEN;
     gate->status.paths = 2;
     gate->status.broken = 1;
-    g_ptr_array_add(((cli_look *) p.looks->pdata[0])->gates, gate);
+    g_ptr_array_add(((qm_vm_report *) p.looks->pdata[0])->gates, gate);
     expect(&p, "gates@web ");
 }
 
@@ -479,7 +480,7 @@ guest_agent_with_channel(void **state)
     cli_patient p;
 
     admit(&p, text, monitor);
-    ((cli_look *) p.looks->pdata[0])->dom->has_agent = true;
+    ((qm_vm_report *) p.looks->pdata[0])->dom->has_agent = true;
     expect(&p, "");
 }
 
@@ -559,11 +560,11 @@ storage_that_moves(void **state)
     } cases[] = {{loose, "moving-storage@web "}, {tied, ""}, {stopped, ""}};
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        cli_target *target;
+        qm_vm_ref *target;
         cli_patient p;
 
         admit(&p, cases[i].cib, monitor);
-        target = ((cli_look *) p.looks->pdata[0])->target;
+        target = ((qm_vm_report *) p.looks->pdata[0])->target;
         g_free(target->vault);
         target->vault = g_strdup("/no/vm/vault");
         expect(&p, cases[i].expected);

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "src/cli/hardware.h"
+#include "ops/hardware.h"
 
 #define DISK                                                                   \
     "<disk type='network' device='disk'><source protocol='iscsi' "             \
@@ -18,16 +18,15 @@
     "<target dev='vda' bus='virtio'/></disk>"
 
 /* By the name: /shared/…, /local/…, others. */
-static cli_file_place
+static qm_file_place
 place(const char *path)
 {
     if (g_str_has_prefix(path, "/shared/"))
-        return CLI_FILE_SHARED;
-    return g_str_has_prefix(path, "/local/") ? CLI_FILE_LOCAL
-                                             : CLI_FILE_UNKNOWN;
+        return QM_FILE_SHARED;
+    return g_str_has_prefix(path, "/local/") ? QM_FILE_LOCAL : QM_FILE_UNKNOWN;
 }
 
-static cli_hardware *
+static qm_hardware *
 read_vm(const char *top, const char *devices)
 {
     g_autofree char *xml =
@@ -36,9 +35,9 @@ read_vm(const char *top, const char *devices)
                         "<memory unit='GiB'>4</memory><vcpu>2</vcpu>%s"
                         "<devices>%s</devices></domain>",
                         top, devices);
-    cli_hardware *h = NULL;
+    qm_hardware *h = NULL;
 
-    assert_true(cli_hardware_read(xml, place, &h, NULL));
+    assert_true(qm__hardware_read(xml, place, &h, NULL));
     return h;
 }
 
@@ -49,65 +48,65 @@ static const struct {
 } cases[] = {
     {"", DISK, -1, NULL},
     {"<cpu mode='custom'><model>EPYC</model></cpu>", DISK, -1, NULL},
-    {"<cpu mode='host-passthrough'/>", DISK, CLI_OBSTACLE_NOTE, "equal CPUs"},
-    {"<os><kernel>/boot/k</kernel></os>", DISK, CLI_OBSTACLE_NOTE, "/boot/k"},
+    {"<cpu mode='host-passthrough'/>", DISK, QM_OBSTACLE_NOTE, "equal CPUs"},
+    {"<os><kernel>/boot/k</kernel></os>", DISK, QM_OBSTACLE_NOTE, "/boot/k"},
     {"",
      "<disk type='file'><source file='/shared/a'/><target dev='vda'/></disk>",
      -1, NULL},
     {"",
      "<disk type='file'><source file='/local/a'/><target dev='vda'/></disk>",
-     CLI_OBSTACLE_DOUBT, "no other node has it"},
+     QM_OBSTACLE_DOUBT, "no other node has it"},
     {"", "<disk type='file'><source file='/x'/><target dev='vda'/></disk>",
-     CLI_OBSTACLE_DOUBT, "cannot be told"},
+     QM_OBSTACLE_DOUBT, "cannot be told"},
     {"", "<disk type='block'><source dev='/dev/a'/><target dev='vda'/></disk>",
-     CLI_OBSTACLE_DOUBT, "block device /dev/a"},
+     QM_OBSTACLE_DOUBT, "block device /dev/a"},
     {"",
      "<disk type='volume'><source pool='p' volume='v'/><target dev='vda'/>"
      "</disk>",
-     CLI_OBSTACLE_DOUBT, "volume p/v"},
+     QM_OBSTACLE_DOUBT, "volume p/v"},
     {"",
      "<disk type='network'><source protocol='rbd' name='p/i'/>"
      "<target dev='vda'/></disk>",
-     CLI_OBSTACLE_NOTE, "rbd"},
+     QM_OBSTACLE_NOTE, "rbd"},
     {"", "<disk type='nvme'><source type='pci'/><target dev='vda'/></disk>",
-     CLI_OBSTACLE_RESTART, "NVMe"},
+     QM_OBSTACLE_RESTART, "NVMe"},
     {"",
      "<disk type='vhostuser'><source type='unix'/><target dev='vda'/></disk>",
-     CLI_OBSTACLE_RESTART, "RESTARTS ONLY"},
+     QM_OBSTACLE_RESTART, "RESTARTS ONLY"},
     {"", DISK "<disk type='file' device='cdrom'><target dev='sda'/></disk>", -1,
      NULL},
     {"",
      DISK "<disk type='file' device='cdrom'><source file='/local/cd'/>"
           "<target dev='sda'/></disk>",
-     CLI_OBSTACLE_NOTE, "ejected"},
-    {"", DISK "<hostdev mode='subsystem' type='pci'/>", CLI_OBSTACLE_RESTART,
+     QM_OBSTACLE_NOTE, "ejected"},
+    {"", DISK "<hostdev mode='subsystem' type='pci'/>", QM_OBSTACLE_RESTART,
      "<hostdev type='pci'>"},
-    {"", DISK "<hostdev mode='subsystem' type='usb'/>", CLI_OBSTACLE_DOUBT,
+    {"", DISK "<hostdev mode='subsystem' type='usb'/>", QM_OBSTACLE_DOUBT,
      "USB"},
-    {"", DISK "<filesystem type='mount'/>", CLI_OBSTACLE_RESTART,
+    {"", DISK "<filesystem type='mount'/>", QM_OBSTACLE_RESTART,
      "<filesystem>"},
-    {"", DISK "<interface type='hostdev'/>", CLI_OBSTACLE_RESTART,
+    {"", DISK "<interface type='hostdev'/>", QM_OBSTACLE_RESTART,
      "<interface type='hostdev'>"},
     {"", DISK "<interface type='direct'><source dev='eth0'/></interface>",
-     CLI_OBSTACLE_NOTE, "eth0"},
-    {"", DISK "<tpm><backend type='emulator'/></tpm>", CLI_OBSTACLE_NOTE,
+     QM_OBSTACLE_NOTE, "eth0"},
+    {"", DISK "<tpm><backend type='emulator'/></tpm>", QM_OBSTACLE_NOTE,
      "image_secret"},
-    {"", DISK "<tpm><backend type='passthrough'/></tpm>", CLI_OBSTACLE_RESTART,
+    {"", DISK "<tpm><backend type='passthrough'/></tpm>", QM_OBSTACLE_RESTART,
      "TPM of the host"},
-    {"", DISK "<memory model='nvdimm'/>", CLI_OBSTACLE_BLOCK, "nvdimm"},
-    {"<launchSecurity type='sev'/>", DISK, CLI_OBSTACLE_RESTART, "encrypts"},
-    {"<cpu><feature name='invtsc'/></cpu>", DISK, CLI_OBSTACLE_RESTART,
+    {"", DISK "<memory model='nvdimm'/>", QM_OBSTACLE_BLOCK, "nvdimm"},
+    {"<launchSecurity type='sev'/>", DISK, QM_OBSTACLE_RESTART, "encrypts"},
+    {"<cpu><feature name='invtsc'/></cpu>", DISK, QM_OBSTACLE_RESTART,
      "TSC frequency"},
     {"<os firmware='efi'/>", DISK, -1, NULL},
     {"<os><nvram>/local/v</nvram></os>", DISK, -1, NULL},
-    {"", "", CLI_OBSTACLE_BLOCK, "it has no disk"},
+    {"", "", QM_OBSTACLE_BLOCK, "it has no disk"},
 };
 
 static void
 every_part(void **state)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        g_autoptr(cli_hardware) h = read_vm(cases[i].top, cases[i].devices);
+        g_autoptr(qm_hardware) h = read_vm(cases[i].top, cases[i].devices);
         bool said = cases[i].text == NULL;
 
         if (cases[i].worst < 0) {
@@ -117,9 +116,9 @@ every_part(void **state)
             continue;
         }
         assert_true(h->obstacles->len > 0);
-        assert_int_equal(cli_hardware_worst(h), cases[i].worst);
+        assert_int_equal(qm__hardware_worst(h), cases[i].worst);
         for (guint k = 0; k < h->obstacles->len; k++) {
-            const cli_obstacle *o = h->obstacles->pdata[k];
+            const qm_obstacle *o = h->obstacles->pdata[k];
 
             said = said || strstr(o->text, cases[i].text) != NULL;
         }
@@ -132,13 +131,13 @@ every_part(void **state)
 static void
 reads_the_hardware(void **state)
 {
-    g_autoptr(cli_hardware) h =
+    g_autoptr(qm_hardware) h =
         read_vm("<os><type machine='q35'>hvm</type></os>",
                 DISK "<interface type='bridge'><source bridge='br0'/>"
                      "<mac address='52:54:00:00:00:01'/><model type='virtio'/>"
                      "</interface>");
-    const cli_hw_disk *disk = h->disks->pdata[0];
-    const cli_hw_nic *nic = h->nics->pdata[0];
+    const qm_hw_disk *disk = h->disks->pdata[0];
+    const qm_hw_nic *nic = h->nics->pdata[0];
 
     assert_string_equal(h->name, "web");
     assert_int_equal(h->vcpus, 2);
@@ -154,14 +153,14 @@ reads_the_hardware(void **state)
 static void
 worst_comes_first(void **state)
 {
-    g_autoptr(cli_hardware) h =
+    g_autoptr(qm_hardware) h =
         read_vm("<cpu mode='host-passthrough'/><os><kernel>/k</kernel></os>",
                 DISK "<filesystem type='mount'/>");
-    int before = CLI_OBSTACLE_BLOCK;
+    int before = QM_OBSTACLE_BLOCK;
 
     assert_int_equal(h->obstacles->len, 4);
     for (guint i = 0; i < h->obstacles->len; i++) {
-        const cli_obstacle *o = h->obstacles->pdata[i];
+        const qm_obstacle *o = h->obstacles->pdata[i];
 
         assert_true((int) o->kind <= before);
         before = (int) o->kind;
@@ -171,10 +170,10 @@ worst_comes_first(void **state)
 static void
 no_xml(void **state)
 {
-    cli_hardware *h = NULL;
+    qm_hardware *h = NULL;
     g_autoptr(GError) error = NULL;
 
-    assert_false(cli_hardware_read("<domain", place, &h, &error));
+    assert_false(qm__hardware_read("<domain", place, &h, &error));
     assert_null(h);
     assert_non_null(error);
 }

@@ -79,7 +79,7 @@ refuses_unknown_commands(void **state)
         const char *name = NULL;
 
         assert_false(find(bad[i][0], &name, &error));
-        assert_true(error->domain == CLI_USAGE);
+        assert_true(error->domain == QM_USAGE_ERROR);
         assert_non_null(strstr(error->message, bad[i][1]));
     }
 }
@@ -222,7 +222,7 @@ refuses_bad_options(void **state)
         g_autoptr(GError) error = NULL;
 
         assert_false(parse(bad[i].command, bad[i].line, &o, &error));
-        assert_true(error->domain == CLI_USAGE);
+        assert_true(error->domain == QM_USAGE_ERROR);
         assert_non_null(strstr(error->message, bad[i].message));
         assert_null(o);
     }

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli/print.h"
-#include "src/cli/outage.h"
+#include "ops/outage.h"
 #include "unit.h"
 
 /* --- the history --------------------------------------------------------- */
@@ -28,7 +28,7 @@ read_lines(const line *lines, size_t n)
         g_strlcpy(h.cause, lines[i].cause, sizeof h.cause);
         g_array_append_val(entries, h);
     }
-    return cli_failures_read(entries);
+    return qm__failures_read(entries);
 }
 
 /* "a; b"; empty: it is not down. */
@@ -36,8 +36,8 @@ static void
 check(const line *lines, size_t n, const char *want)
 {
     g_autoptr(GPtrArray) past = read_lines(lines, n);
-    g_autoptr(cli_outage) down = cli_outage_new(NULL, NULL, "web", past);
-    g_autofree char *text = down != NULL ? cli_outage_text(down) : g_strdup("");
+    g_autoptr(qm_outage) down = qm__outage_new(NULL, NULL, "web", past);
+    g_autofree char *text = down != NULL ? qm__outage_text(down) : g_strdup("");
 
     assert_string_equal(text, want);
 }
@@ -102,14 +102,14 @@ boots(void **state)
 static const line past[] = {SAVED_THERE, FAILED("n2", "an older one"),
                             FAILED("n3", "no bridge")};
 
-static cli_outage *
+static qm_outage *
 ask(const char *monitor, const GPtrArray *failures)
 {
     g_autoptr(xmlDoc) cib_doc = NULL, monitor_doc = NULL;
 
     assert_true(qm__walk_parse(CIB, "cib", &cib_doc, NULL));
     assert_true(qm__walk_parse(monitor, "m", &monitor_doc, NULL));
-    return cli_outage_new(xmlDocGetRootElement(cib_doc),
+    return qm__outage_new(xmlDocGetRootElement(cib_doc),
                           xmlDocGetRootElement(monitor_doc), "web", failures);
 }
 
@@ -132,9 +132,9 @@ in_a_cluster(void **state)
     g_autoptr(GPtrArray) failures = read_lines(past, G_N_ELEMENTS(past));
 
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
-        g_autoptr(cli_outage) down = ask(rows[i].monitor, failures);
+        g_autoptr(qm_outage) down = ask(rows[i].monitor, failures);
         g_autofree char *text =
-            down != NULL ? cli_outage_text(down) : g_strdup("");
+            down != NULL ? qm__outage_text(down) : g_strdup("");
 
         assert_string_equal(text, rows[i].text != NULL ? rows[i].text : "");
     }
@@ -143,11 +143,11 @@ in_a_cluster(void **state)
 static void
 what_helps(void **state)
 {
-    g_autoptr(cli_outage) failed = ask(MON("role='Stopped'>"), NULL);
-    g_autoptr(cli_outage) lost =
+    g_autoptr(qm_outage) failed = ask(MON("role='Stopped'>"), NULL);
+    g_autoptr(qm_outage) lost =
         ask(MON("role='Started'><node name='n1'/>"), NULL);
     g_autoptr(GString) out = g_string_new(NULL);
-    g_autofree char *mend = cli_outage_mend(lost);
+    g_autofree char *mend = qm__outage_fix(lost);
 
     assert_true(g_str_has_prefix(mend, "stonith_admin --confirm n1 "));
     cli_outage_print(failed, "web\033[1m", QM_STATE_SAVED, out);

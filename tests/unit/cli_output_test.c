@@ -89,37 +89,37 @@ check(char *text, const char *expected)
 static void
 formats_bytes(void **state)
 {
-    check(cli_bytes(0), "0 B");
-    check(cli_bytes(1023), "1023 B");
-    check(cli_bytes(1024), "1 KiB");
-    check(cli_bytes(1536), "1.5 KiB");
-    check(cli_bytes(UINT64_C(512) << 20), "512 MiB");
-    check(cli_bytes(UINT64_C(3) << 40), "3 TiB");
-    check(cli_bytes(UINT64_C(4096) << 40), "4096 TiB");
+    check(qm__bytes(0), "0 B");
+    check(qm__bytes(1023), "1023 B");
+    check(qm__bytes(1024), "1 KiB");
+    check(qm__bytes(1536), "1.5 KiB");
+    check(qm__bytes(UINT64_C(512) << 20), "512 MiB");
+    check(qm__bytes(UINT64_C(3) << 40), "3 TiB");
+    check(qm__bytes(UINT64_C(4096) << 40), "4096 TiB");
 }
 
 static void
 formats_durations(void **state)
 {
-    check(cli_duration(0), "-");
-    check(cli_duration(12), "<1 ms");
-    check(cli_duration(20000), "20 ms");
-    check(cli_duration(1330000), "1.3 s");
-    check(cli_duration(150000000), "150 s");
+    check(qm__duration(0), "-");
+    check(qm__duration(12), "<1 ms");
+    check(qm__duration(20000), "20 ms");
+    check(qm__duration(1330000), "1.3 s");
+    check(qm__duration(150000000), "150 s");
 }
 
 static void
 formats_speeds(void **state)
 {
-    check(cli_speed(0, 5), "-");
-    check(cli_speed(5, 0), "-");
-    check(cli_speed(300000000, 1000000), "300 MB/s");
+    check(qm__speed(0, 5), "-");
+    check(qm__speed(5, 0), "-");
+    check(qm__speed(300000000, 1000000), "300 MB/s");
 }
 
 static void
 formats_no_time(void **state)
 {
-    check(cli_local_time(0), "-");
+    check(qm__local_time(0), "-");
 }
 
 static JsonNode *

@@ -16,10 +16,10 @@
 #include <cmocka.h>
 #include <quickmig/error.h>
 #include "pacemaker/cib-read.h"
-#include "src/cli/attached-disks.h"
-#include "src/cli/former.h"
-#include "src/cli/protect.h"
-#include "src/cli/protection.h"
+#include "ops/attached-disks.h"
+#include "ops/previous-params.h"
+#include "ops/resource-wait.h"
+#include "ops/resource-plan.h"
 
 #define GIB (UINT64_C(1) << 30)
 #define BARE                                                                   \
@@ -40,8 +40,8 @@ plan(const char *cib, const char *name)
     g_autoptr(GError) error = NULL;
     qm_vm_config *p = NULL;
 
-    if (!cli_protection_plan(parse(cib, &doc), name, "/srv/v&1", NULL, 2,
-                             4 * GIB, false, &p, &error))
+    if (!qm__vm_config_plan(parse(cib, &doc), name, "/srv/v&1", NULL, 2,
+                            4 * GIB, false, &p, &error))
         assert_true(g_error_matches(error, QM_ERROR, QM_ERROR_REFUSED));
     return p;
 }
@@ -79,7 +79,7 @@ static void
 quickmigd_ahead_of_the_vm(void **state)
 {
     g_autoptr(qm_vm_config) p = plan(BARE, "web");
-    g_autofree char *xml = cli_attached_daemon(p, NULL);
+    g_autofree char *xml = qm__daemon_clone_xml(p, NULL);
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root = parse(xml, &doc);
 
@@ -233,13 +233,13 @@ timeouts_follow_what_was_measured(void **state)
 
     assert_int_equal(p->stop, 300);
     p->memory = 64 * GIB;
-    cli_protection_set_rate(p, 0);
+    qm__vm_config_set_rate(p, 0);
     assert_int_equal(p->stop, 920); /* at 100 MB/s */
-    cli_protection_set_rate(p, UINT64_C(1000000000));
+    qm__vm_config_set_rate(p, UINT64_C(1000000000));
     assert_int_equal(p->stop, 300);
-    cli_protection_set_rate(p, 40000000);
+    qm__vm_config_set_rate(p, 40000000);
     assert_true(p->stop > 4000);
-    cli_protection_set_rate(p, 1); /* of a guest that uses little memory */
+    qm__vm_config_set_rate(p, 1); /* of a guest that uses little memory */
     assert_int_equal(p->stop, 920);
 }
 
@@ -267,7 +267,7 @@ constraints_that_go_with_it(void **state)
     g_auto(GStrv) own = NULL, foreign = NULL;
     g_autofree char *a = NULL, *b = NULL;
 
-    cli_protection_constraints(parse(cib, &doc), "web", &own, &foreign);
+    qm__resource_constraints(parse(cib, &doc), "web", &own, &foreign);
     a = g_strjoinv(" ", own);
     b = g_strjoinv(" ", foreign);
     assert_string_equal(
@@ -325,7 +325,7 @@ nobody_has_it(void **state)
         g_autoptr(xmlDoc) doc = NULL;
         g_autoptr(GError) error = NULL;
         bool done;
-        bool ok = cli_judge_probes(parse(text, &doc), "web", &done, &error);
+        bool ok = qm__check_probes(parse(text, &doc), "web", &done, &error);
 
         assert_int_equal(ok ? done : -1, cases[i].result);
         assert_true(ok || strstr(error->message, "n2 already: a domain runs") ||
@@ -351,7 +351,8 @@ seen_where_it_runs(void **state)
         {SEEN("n1", "quickmig", "7") SEEN("n2", "quickmig", "7"), -1},
         {SEEN("n1", "quickmig", "0") SEEN("n2", "quickmig", "0"), -1},
     };
-    const cli_sight sight = {.id = "web", .provider = "quickmig", .node = "n1"};
+    const qm_expected_probe sight = {
+        .id = "web", .provider = "quickmig", .node = "n1"};
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text =
@@ -359,7 +360,7 @@ seen_where_it_runs(void **state)
         g_autoptr(xmlDoc) doc = NULL;
         g_autoptr(GError) error = NULL;
         bool done;
-        bool ok = cli_judge_sight(parse(text, &doc), &sight, &done, &error);
+        bool ok = qm__check_expected(parse(text, &doc), &sight, &done, &error);
 
         assert_int_equal(ok ? done : -1, cases[i].result);
     }
@@ -376,8 +377,8 @@ the_slowest_node_counts(void **state)
     g_autofree char *broken = g_strdup_printf(cib, "nonsense");
     g_autoptr(xmlDoc) none = NULL, bad = NULL;
 
-    assert_int_equal(cli_protection_known_rate(parse(BARE, &none)), 0);
-    assert_int_equal(cli_protection_known_rate(parse(broken, &bad)), 0);
+    assert_int_equal(qm__slowest_rate(parse(BARE, &none)), 0);
+    assert_int_equal(qm__slowest_rate(parse(broken, &bad)), 0);
 }
 
 /* A configuration of @seconds, with a resource whose vault is @vault. */
@@ -411,17 +412,17 @@ former_parameters(void **state)
     g_autofree char *dir = g_dir_make_tmp("former.XXXXXX", NULL);
     g_autofree char *xml = NULL, *crm = NULL, *pcs = NULL;
 
-    cli_former_find(p, dir);
+    qm__previous_params_find(p, dir);
     assert_null(p->more);
     archive(dir, files[0], 1000, "/srv/v&amp;1", "none");
     archive(dir, files[1], 2000, "/srv/v&amp;1/", "lz4");
     archive(dir, files[2], 3000, "/srv/other", "auto");
     archive(dir, files[3], 500, "/srv/v&amp;1", "auto");
     archive(dir, files[4], 9000, "/srv/v&amp;1", "auto");
-    cli_former_find(p, dir);
+    qm__previous_params_find(p, dir);
     g_free(other->vault);
     other->vault = g_strdup("/srv/nobodys");
-    cli_former_find(other, dir);
+    qm__previous_params_find(other, dir);
     for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
         g_autofree char *path = g_build_filename(dir, files[i], NULL);
 
@@ -464,7 +465,7 @@ without_fencing_nothing_is_managed(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autoptr(xmlDoc) doc = NULL;
         g_autoptr(GError) error = NULL;
-        bool managed = cli_protection_managed(parse(rows[i].cib, &doc), &error);
+        bool managed = qm__require_managed(parse(rows[i].cib, &doc), &error);
 
         assert_int_equal(managed, rows[i].managed);
         assert_int_equal(g_error_matches(error, QM_ERROR, QM_ERROR_REFUSED),

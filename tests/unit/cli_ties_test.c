@@ -6,9 +6,9 @@
 #include "config.h"
 #include <string.h>
 #include "unit.h"
-#include "src/cli/away.h"
-#include "src/cli/protection.h"
-#include "src/cli/ties.h"
+#include "ops/remote-vault.h"
+#include "ops/resource-plan.h"
+#include "ops/storage-deps.h"
 
 #define RESOURCES                                                              \
     "<resources><clone id='ms'><meta_attributes id='m'><nvpair id='p' "        \
@@ -33,7 +33,7 @@ find(const char *cib, const char *const *paths)
     g_autoptr(xmlDoc) doc = NULL;
 
     CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
-    return cli_ties_find(xmlDocGetRootElement(doc), "web", paths);
+    return qm__storage_deps_find(xmlDocGetRootElement(doc), "web", paths);
 }
 
 static void
@@ -64,10 +64,10 @@ both_are_made(void **state)
                         "\\\n    id=quickmig-web-with-fs\n"
                         "pcs constraint order start fs then start web \\\n"
                         "    kind=Mandatory id=quickmig-web-after-fs\n");
-    assert_true(cli_ties_made("quickmig-web-with-fs", "web"));
-    assert_true(cli_ties_made("quickmig-web-after-fs", "web"));
-    assert_false(cli_ties_made("quickmig-web-never", "web"));
-    assert_false(cli_ties_made("quickmig-web2-with-fs", "web"));
+    assert_true(qm__is_storage_dep("quickmig-web-with-fs", "web"));
+    assert_true(qm__is_storage_dep("quickmig-web-after-fs", "web"));
+    assert_false(qm__is_storage_dep("quickmig-web-never", "web"));
+    assert_false(qm__is_storage_dep("quickmig-web2-with-fs", "web"));
 }
 
 /* A disk that is a DRBD device is there where that is promoted. */
@@ -122,9 +122,9 @@ it_is_stopped_and_started(void **state)
     g_autofree char *xml = NULL, *crm = NULL, *pcs = NULL;
 
     CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
-    CHECK_OK(cli_protection_plan(xmlDocGetRootElement(doc), "web",
-                                 "/no/vm/vault", NULL, 1, 1 << 30, false, &p,
-                                 &err));
+    CHECK_OK(qm__vm_config_plan(xmlDocGetRootElement(doc), "web",
+                                "/no/vm/vault", NULL, 1, 1 << 30, false, &p,
+                                &err));
     p->ties = find(cib, paths);
     xml = qm__vm_config_xml(p, false);
     crm = qm__vm_config_crm(p);
@@ -146,20 +146,20 @@ it_is_stopped_and_started(void **state)
     "<source dev='" DRBD "'/><target dev='vda'/></disk><disk type='file'>"     \
     "<source file='%s'/><target dev='vdb'/></disk></devices></domain>"
 
-static cli_obstacle_kind
+static qm_obstacle_kind
 worst(const char *file, const char *cib)
 {
     g_autofree char *xml = g_strdup_printf(DOMAIN, file);
     g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GPtrArray) carriers = NULL;
-    g_autoptr(cli_hardware) h = NULL;
+    g_autoptr(qm_hardware) h = NULL;
 
     if (cib != NULL) {
         CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
         carriers = qm__carriers(xmlDocGetRootElement(doc));
     }
-    CHECK_OK(cli_ties_hardware(xml, carriers, &h, &err));
-    return cli_hardware_worst(h);
+    CHECK_OK(qm__local_hardware(xml, carriers, &h, &err));
+    return qm__hardware_worst(h);
 }
 
 static void
@@ -167,9 +167,9 @@ no_obstacle(void **state)
 {
     static const char cib[] = "<cib>" RESOURCES "</cib>";
 
-    assert_int_equal(worst("/no/vm/b.img", cib), CLI_OBSTACLE_NOTE);
-    assert_int_equal(worst("/no/other/b.img", cib), CLI_OBSTACLE_DOUBT);
-    assert_int_equal(worst("/no/vm/b.img", NULL), CLI_OBSTACLE_DOUBT);
+    assert_int_equal(worst("/no/vm/b.img", cib), QM_OBSTACLE_NOTE);
+    assert_int_equal(worst("/no/other/b.img", cib), QM_OBSTACLE_DOUBT);
+    assert_int_equal(worst("/no/vm/b.img", NULL), QM_OBSTACLE_DOUBT);
 }
 
 /* --- a vault that another node has --------------------------------------- */
@@ -199,7 +199,8 @@ where_it_is(void **state)
         .id = (char *) "g", .own = (char *) "fs", .what = (char *) "/no/vm"};
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        g_autoptr(cli_away) a = cli_away_read(&c, "web", cases[i].monitor);
+        g_autoptr(qm_remote_vault) a =
+            qm__remote_vault_read(&c, "web", cases[i].monitor);
 
         assert_int_equal(g_strcmp0(a->node, cases[i].node), 0);
         assert_int_equal(g_strcmp0(a->runs_on, cases[i].runs_on), 0);

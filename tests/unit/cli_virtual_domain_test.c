@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "src/cli/virtual-domain.h"
+#include "ops/virtual-domain.h"
 
 #define VM                                                                     \
     "<primitive id=\"vm-web\" class=\"ocf\" provider=\"heartbeat\" "           \
@@ -53,14 +53,14 @@ found_by_both_names(void **state)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib = parse(CIB, &doc);
-    g_autoptr(cli_vd) by_id = cli_vd_find(cib, "vm-web", name_of);
-    g_autoptr(cli_vd) by_vm = cli_vd_find(cib, "shop", name_of);
-    g_autoptr(cli_vd) by_file = cli_vd_find(cib, "web", NULL);
+    g_autoptr(qm_vd) by_id = qm__vd_find(cib, "vm-web", name_of);
+    g_autoptr(qm_vd) by_vm = qm__vd_find(cib, "shop", name_of);
+    g_autoptr(qm_vd) by_file = qm__vd_find(cib, "web", NULL);
 
     assert_string_equal(by_id->vm, "shop");
     assert_string_equal(by_vm->id, "vm-web");
     assert_string_equal(by_file->config, "/etc/libvirt/qemu/web.xml");
-    assert_null(cli_vd_find(cib, "ip", name_of));
+    assert_null(qm__vd_find(cib, "ip", name_of));
 }
 
 static void
@@ -68,9 +68,9 @@ replace(xmlNode *cib)
 {
     g_autoptr(qm_vm_config) plan = NULL;
 
-    assert_true(cli_protection_plan_for(cib, "vm-web", "/srv/v", NULL, 2,
-                                        UINT64_C(1) << 30, false, &plan, NULL));
-    assert_true(cli_vd_replace(cib, plan, NULL));
+    assert_true(qm__vm_config_plan_for(cib, "vm-web", "/srv/v", NULL, 2,
+                                       UINT64_C(1) << 30, false, &plan, NULL));
+    assert_true(qm__vd_replace(cib, plan, NULL));
 }
 
 /* No id twice: the CIB would be refused. */
@@ -93,7 +93,7 @@ there(void **state)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *cib = parse(CIB, &doc), *resource;
-    g_autoptr(cli_vd) before = NULL;
+    g_autoptr(qm_vd) before = NULL;
     g_autofree char *text = NULL;
 
     replace(cib);
@@ -114,7 +114,7 @@ there(void **state)
     assert_non_null(qm__walk_find(cib, "clone", "quickmigd-clone"));
     assert_non_null(qm__walk_find(cib, "nvpair", "o-load-threshold"));
     assert_non_null(qm__walk_find(cib, "nvpair", "o-x"));
-    before = cli_vd_before(cib, "vm-web");
+    before = qm__vd_before(cib, "vm-web");
     assert_string_equal(before->config, "/etc/libvirt/qemu/web.xml");
 }
 
@@ -125,9 +125,9 @@ and_back(void **state)
     xmlNode *cib = parse(CIB, &doc), *old = parse(CIB, &old_doc);
     static const char *const same[] = {"constraints", "group"};
 
-    assert_false(cli_vd_restore(cib, "vm-web", NULL));
+    assert_false(qm__vd_restore(cib, "vm-web", NULL));
     replace(cib);
-    assert_true(cli_vd_restore(cib, "vm-web", NULL));
+    assert_true(qm__vd_restore(cib, "vm-web", NULL));
     /* What was added for quickmig alone, and does no harm, may stay. */
     xmlUnlinkNode(qm__walk_child(qm__walk_find(cib, "primitive", "vm-web"),
                                  "utilization"));

@@ -642,7 +642,7 @@ TESTS += tests/unit/send_cluster_test
 tests_unit_send_cluster_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 tests_unit_send_cluster_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=qm__cib_load -Wl,--wrap=qm__cluster_open \
-	-Wl,--wrap=cli_find_target
+	-Wl,--wrap=qm__vm_ref_find
 
 check_PROGRAMS += tests/unit/send_note_test
 TESTS += tests/unit/send_note_test

@@ -5,8 +5,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cli/look.h"
-#include "cli/protect.h"
+#include "ops/vm-report.h"
+#include "ops/resource-wait.h"
 #include "pacemaker/cluster.h"
 #include "send/send.h"
 #include "unit.h"
@@ -15,8 +15,8 @@ bool __wrap_qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
                          GError **error);
 bool
 __wrap_qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error);
-bool __wrap_cli_find_target(const qm_op_context *ctx, const char *what,
-                            cli_target **ret, GError **error);
+bool __wrap_qm__vm_ref_find(const qm_op_context *ctx, const char *what,
+                            qm_vm_ref **ret, GError **error);
 
 static const char *cib; /* NULL: Pacemaker does not answer */
 static bool member;
@@ -47,12 +47,12 @@ __wrap_qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error)
 }
 
 bool
-__wrap_cli_find_target(const qm_op_context *ctx, const char *what,
-                       cli_target **ret, GError **error)
+__wrap_qm__vm_ref_find(const qm_op_context *ctx, const char *what,
+                       qm_vm_ref **ret, GError **error)
 {
     if (found != 0)
         return fails(found, error);
-    *ret = cli_target_new("rsc", "/vault", NULL);
+    *ret = qm__vm_ref_new("rsc", "/vault", NULL);
     return true;
 }
 

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "unprotect-report.h"
+
+/* Its constraints had Pacemaker stop the VM first. */
+static void
+warn_of_ties(const cli_unprotecting *r)
+{
+    for (guint i = 0; r->ties != NULL && i < r->ties->len; i++) {
+        const qm_storage_dep *t = r->ties->pdata[i];
+
+        cli_warn("disks of %s are on the %s, and Pacemaker can still stop or "
+                 "move that (resource %s).  Outside of the cluster nothing "
+                 "stops the VM before: shut it down yourself first",
+                 r->info.name, t->text, t->id);
+    }
+}
+
+static const char *
+fate(const cli_unprotecting *r)
+{
+    if (!r->running)
+        return "stay off";
+    return r->o->restart || r->o->stopped ? "be shut down"
+                                          : "go on with its memory";
+}
+
+static void
+print_plan(const cli_unprotecting *r, GString *out)
+{
+    g_autofree char *own = g_strjoinv(", ", r->own);
+
+    g_string_append_printf(out,
+                           "%s would %s, the reservations of its LUNs be "
+                           "released, and ",
+                           r->info.name, fate(r));
+    if (r->before != NULL)
+        g_string_append_printf(out,
+                               "resource %s be ocf:heartbeat:VirtualDomain's "
+                               "again, with config=%s.\n",
+                               r->target->resource, r->before->config);
+    else
+        g_string_append_printf(
+            out,
+            "resource %s%s%s be removed, and the VM be "
+            "defined in libvirt on %s%s.\n",
+            r->target->resource, *own != '\0' ? " and constraints " : "", own,
+            r->self.name, r->running && r->o->restart ? " and started" : "");
+    g_string_append_printf(out, "Its vault stays: %s\n", r->target->vault);
+}
+
+static void
+print_text(const cli_unprotecting *r, GString *out)
+{
+    if (r->o->dry_run) {
+        print_plan(r, out);
+        return;
+    }
+    g_string_append_printf(
+        out,
+        "%s is %s again, on %s%s.\nIts vault stays, and is not needed any "
+        "more: %s\n",
+        r->info.name, r->before != NULL ? "VirtualDomain's" : "libvirt's",
+        r->self.name, r->started ? ", and runs" : "", r->target->vault);
+}
+
+static void
+print_json(const cli_unprotecting *r, GString *out)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", r->info.name);
+    cli_json_uuid(b, "uuid", r->info.uuid);
+    cli_json_string(b, "resource", r->target->resource);
+    cli_json_string(b, "vault", r->target->vault);
+    cli_json_bool(b, "dry_run", r->o->dry_run);
+    cli_json_string(b, "node", r->self.name);
+    cli_json_bool(b, "started", r->started);
+    json_builder_set_member_name(b, "constraints");
+    json_builder_begin_array(b);
+    for (char **id = r->own; *id != NULL; id++)
+        json_builder_add_string_value(b, *id);
+    json_builder_end_array(b);
+    json_builder_set_member_name(b, "storage");
+    json_builder_begin_array(b);
+    for (guint i = 0; r->ties != NULL && i < r->ties->len; i++)
+        json_builder_add_string_value(
+            b, ((const qm_storage_dep *) r->ties->pdata[i])->id);
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+void
+cli_unprotect_report(const cli_unprotecting *r, GString *out)
+{
+    if (r->o->json)
+        print_json(r, out);
+    else
+        print_text(r, out);
+    warn_of_ties(r);
+}
+
+void
+cli_print_handed_back(const cli_options *o, const qm_handed_back *done,
+                      GString *out)
+{
+    g_autoptr(JsonBuilder) b = NULL;
+
+    if (!o->json) {
+        g_string_append_printf(out, "%s is VirtualDomain's again.\n",
+                               done->vd->vm);
+        return;
+    }
+    b = json_builder_new();
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", done->vd->vm);
+    cli_json_string(b, "uuid", NULL);
+    cli_json_string(b, "resource", done->vd->id);
+    cli_json_string(b, "vault", NULL);
+    cli_json_bool(b, "dry_run", false);
+    cli_json_string(b, "node", done->node.name);
+    cli_json_bool(b, "started", done->runs);
+    json_builder_set_member_name(b, "constraints");
+    json_builder_begin_array(b);
+    json_builder_end_array(b);
+    json_builder_set_member_name(b, "storage");
+    json_builder_begin_array(b);
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * While it elects a coordinator the cluster takes no change, a busy node is
+ * late with an answer, and Ctrl-C ends Pacemaker's tools, too, which this
+ * program is waiting for.  Whoever gave up then would leave a constraint
+ * behind, or take one away under a VM that is on its way.
+ */
+#include "config.h"
+#include <poll.h>
+#include <string.h>
+#include "base/timeouts.h"
+#include "cluster-retry.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/rest.h"
+
+#define CALL    (20 * QM_S)
+#define SILENCE (10 * QM_S) /* of a cluster that is there */
+#define LOOK_MS 700
+
+/* Is it worth another try?  @until: 0 as long as there was an answer. */
+static bool
+may_ask_again(int64_t *until, const GError *why)
+{
+    if (*until == 0)
+        *until = qm__deadline_in(SILENCE);
+    if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) ||
+        qm__passed(*until))
+        return false;
+    (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
+    return true;
+}
+
+bool
+qm__placement_poll(const char *resource, const char *node,
+                   qm_placement *ret_placement, qm_place *ret_place,
+                   GError **error)
+{
+    int64_t until = 0;
+
+    for (;;) {
+        g_autoptr(GError) why = NULL;
+
+        if (qm__placement_look(resource, node, qm__deadline_in(CALL),
+                               ret_placement, ret_place, &why))
+            return true;
+        if (may_ask_again(&until, why))
+            continue;
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+}
+
+/* --- rest ---------------------------------------------------------------- */
+
+static bool
+may_wait(const qm_op_context *ctx, int64_t deadline, GError **error)
+{
+    if (qm__op_cancelled(ctx)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "interrupted");
+        return false;
+    }
+    if (qm__remaining(deadline) >= LOOK_MS * QM_MS)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                "the cluster has not come to rest in time; crm_mon -1rf shows "
+                "what it does");
+    return false;
+}
+
+bool
+qm__await_idle(const qm_op_context *ctx, int64_t deadline, GError **error)
+{
+    int64_t until = 0;
+    bool rest = false;
+
+    for (;;) {
+        g_autoptr(GError) why = NULL;
+
+        if (qm__cluster_rests(NULL, deadline, &rest, &why)) {
+            until = 0;
+            if (rest)
+                return true;
+            if (!may_wait(ctx, deadline, error))
+                return false;
+            (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
+        } else if (!may_wait(ctx, deadline, error)) {
+            return false;
+        } else if (!may_ask_again(&until, why)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+    }
+}
+
+/* --- constraints --------------------------------------------------------- */
+
+static bool
+withdraw(const char *cib, const char *resource, const char *from,
+         const char *to, int64_t deadline, GError **error)
+{
+    g_autoptr(GPtrArray) found = NULL;
+
+    if (!qm__placement_parse_cib(cib, resource, from, &found, error))
+        return false;
+    for (guint i = 0; i < found->len; i++) {
+        const qm_constraint *c = found->pdata[i];
+
+        if (!c->ban && (to == NULL || strcmp(c->node, to) == 0) &&
+            !qm__placement_clear(c, deadline, error))
+            return false;
+    }
+    return true;
+}
+
+static bool
+withdraw_all(const GPtrArray *resources, const char *from, const char *to,
+             int64_t deadline, GError **error)
+{
+    g_autofree char *cib = NULL;
+
+    if (!qm__cib_query(deadline, &cib, error))
+        return false;
+    for (guint i = 0; i < resources->len; i++)
+        if (!withdraw(cib, resources->pdata[i], from, to, deadline, error))
+            return false;
+    return true;
+}
+
+bool
+qm__withdraw_moves(const qm_op_context *ctx, const GPtrArray *resources,
+                   const char *from, const char *to, int64_t deadline,
+                   GError **error)
+{
+    while (resources->len > 0) {
+        g_autoptr(GError) why = NULL;
+
+        if (withdraw_all(resources, from, to, deadline, &why))
+            break;
+        if (qm__remaining(deadline) < LOOK_MS * QM_MS ||
+            qm__op_abandoned(ctx)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+        (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
+    }
+    return true;
+}

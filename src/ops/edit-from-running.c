@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig vault edit --from-running: the VM's next boot has what was changed
+ * while it ran.
+ */
+#include "config.h"
+#include <string.h>
+#include "disk-overrides.h"
+#include "domain/devices.h"
+#include "domain/disk-edit.h"
+#include "engine/engine-sources.h"
+#include "guest/vm-busy.h"
+#include "local-vm.h"
+#include "storage-owner.h"
+#include "xml-change.h"
+
+/* A LUN that is still listed here cannot get a gate. */
+static bool
+add_disks(const qm_source_note *note, const char *live, const char *vm,
+          char **xml, GError **error)
+{
+    for (guint i = 0; i < note->added->len; i++) {
+        const qm_source *s = note->added->pdata[i];
+        g_autofree char *remedy = qm__source_added_remedy(s, vm);
+        g_autofree char *disk = qm__disk_text(live, s->target);
+        g_autofree char *lun = qm__source_lun(s);
+        char *next;
+
+        if (s->kind != QM_SOURCE_SHARED || lun != NULL)
+            return qm__refuse(error, "disk %s, %s, cannot stay as it is: %s",
+                              s->target, s->source, remedy);
+        if (disk == NULL)
+            continue; /* it has gone meanwhile */
+        if (!qm__disk_copy(*xml, disk, &next, error))
+            return false;
+        g_free(*xml);
+        *xml = next;
+    }
+    return true;
+}
+
+/* Disks that were copied to where every node has them. */
+static bool
+move_disks(const qm_source_note *note, const char *vm, char **xml,
+           GError **error)
+{
+    char *next;
+
+    for (guint i = 0; i < note->disks->len; i++) {
+        const qm_source *s = note->disks->pdata[i];
+        g_autofree char *text = qm__disk_override_text(note, s, vm);
+
+        if (s->kind == QM_SOURCE_HOST || s->snapshot)
+            return qm__refuse(error, "%s", text);
+    }
+    if (note->disks->len == 0)
+        return true;
+    if (!qm__sources_apply(*xml, note->disks, &next, error))
+        return false;
+    g_free(*xml);
+    *xml = next;
+    return true;
+}
+
+/* The vault's note may be a monitor interval old, so this compares first. */
+static bool
+read_running(qm_local_vm *node, char **ret_old, char **ret_new, GError **error)
+{
+    qm_engine e = {.action = "edit"};
+    g_autofree char *live = NULL;
+    const char *vm = node->info.name;
+    bool ok = qm__local_vm_engine(node, &e, error) &&
+              qm__engine_lock(&e, QM_WORKER_WAIT, e.t.work, error) &&
+              qm_vault_read_record(e.vault, &e.record, error) &&
+              qm__xml_may_change(&e.record, &node->self, error) &&
+              qm__sources_adopt(&e, error) &&
+              qm__vm_live_xml(e.vm, qm__op_deadline(node->ctx), &live, error) &&
+              qm__devices_adopt(e.xml, live, ret_new, error) &&
+              add_disks(e.sources, live, vm, ret_new, error) &&
+              move_disks(e.sources, vm, ret_new, error);
+
+    if (ok)
+        *ret_old = g_strdup(e.xml);
+    qm__engine_close(&e);
+    return ok;
+}
+
+/* For a vault that was named by its address. */
+static void
+find_resource(qm_local_vm *node)
+{
+    qm_local local;
+
+    if (node->target->resource != NULL ||
+        !qm__local_find_vm(node->info.uuid, &local))
+        return;
+    node->target->resource = g_steal_pointer(&local.resource);
+    qm__local_clear(&local);
+}
+
+static bool
+edit(qm_local_vm *node, bool *ret_changed, GError **error)
+{
+    g_autofree char *old = NULL, *new = NULL;
+
+    find_resource(node);
+    if (!read_running(node, &old, &new, error))
+        return false;
+    *ret_changed = strcmp(node->xml, new) != 0;
+    return strcmp(old, new) == 0 ||
+           (qm__check_owner(node->ctx, new, NULL, false, error) &&
+            qm__vm_ref_open(node->ctx, node->target, (uint16_t) node->self.id,
+                            &node->vault, error) &&
+            qm__xml_change(node->ctx, QM_XML_FROM_RUNNING, node->vault, old,
+                           new, error));
+}
+
+bool
+qm__edit_from_running(const qm_op_context *ctx, const char *vm,
+                      qm_vault_info *ret_info, bool *ret_changed,
+                      GError **error)
+{
+    qm_local_vm node = {.ctx = ctx};
+    bool ok =
+        qm__local_vm_open(&node, vm, error) && edit(&node, ret_changed, error);
+
+    if (ok)
+        *ret_info = node.info;
+    qm__local_vm_clear(&node);
+    return ok;
+}

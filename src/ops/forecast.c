@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "pacemaker/cib.h"
+#include "pacemaker/placement.h"
+#include "domain/fit.h"
+#include "forecast.h"
+#include "base/timeouts.h"
+
+#define USUAL_RATE                                                             \
+    (UINT64_C(100) * 1000 * 1000) /* bytes/s: 1 Gbit/s, nearly                 \
+                                   */
+#define LIVE_PAUSE (100 * QM_MS)  /* as a guess, where none was measured */
+
+static void
+take_mode(qm_move_survey *l, const qm_given *given)
+{
+    if (l->target->resource != NULL)
+        l->mode = g_strdup(qm__given_get(given, l->target->resource, "mode"));
+}
+
+/* The last image, and the last pause: not necessarily of the same move. */
+static void
+take_history(qm_move_survey *l, const GArray *entries)
+{
+    for (guint i = 0; i < entries->len; i++) {
+        const qm_history *h = &g_array_index(entries, qm_history, i);
+
+        if (h->from == QM_STATE_SAVING && h->to == QM_STATE_SAVED &&
+            h->duration_us > 0 && h->bytes > 0) {
+            l->bytes = h->bytes;
+            l->rate = h->bytes * QM_S / h->duration_us;
+            l->save_pause_us = (uint64_t) h->pause_us;
+        }
+        if (h->from == QM_STATE_RESTORING && h->to == QM_STATE_RUNNING &&
+            h->pause_us > 0) {
+            l->pause_us = h->pause_us;
+            l->restore_us = (uint64_t) h->duration_us;
+        }
+    }
+}
+
+static void
+take_disks(qm_move_survey *l, const qm_source_note *note)
+{
+    const qm_source *s = qm__source_note_bound(note, 0);
+
+    if (s == NULL)
+        return;
+    l->bound_to = g_strdup(note->node);
+    l->bound = g_strdup_printf("disk %s is on %s only: see quickmig status",
+                               s->target, note->node);
+}
+
+static bool
+take_storage(qm_move_survey *l, const char *cib, GError **error)
+{
+    g_autoptr(GPtrArray) carriers = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__walk_parse(cib, "the cluster's configuration", &doc, error))
+        return false;
+    root = xmlDocGetRootElement(doc);
+    carriers = qm__carriers_of(root, l->target->resource);
+    if (carriers->len > 0)
+        l->steps = qm__carrier_steps(root, carriers);
+    return true;
+}
+
+/* --- where to ------------------------------------------------------------ */
+
+static bool
+plan(const qm_op_context *ctx, const char *cib, const qm_told *told,
+     const qm_given *given, qm_spread **ret, GError **error)
+{
+    g_autofree char *state = NULL;
+    g_autoptr(xmlDoc) cib_doc = NULL;
+    g_autoptr(xmlDoc) state_doc = NULL;
+
+    if (!qm__placement_query(qm__op_deadline(ctx), &state, error) ||
+        !qm__walk_parse(cib, "the cluster's configuration", &cib_doc, error) ||
+        !qm__walk_parse(state, "the cluster's state", &state_doc, error))
+        return false;
+    *ret = qm__spread_read(xmlDocGetRootElement(cib_doc),
+                           xmlDocGetRootElement(state_doc), told, given);
+    return true;
+}
+
+bool
+qm__spread_query(const qm_op_context *ctx, qm_spread **ret, GError **error)
+{
+    g_autofree char *cib = NULL;
+    g_autoptr(qm_given) given = NULL;
+    g_autoptr(qm_told) told = NULL;
+
+    return qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error) &&
+           qm__told_parse(cib, &told, error) &&
+           plan(ctx, cib, told, given, ret, error);
+}
+
+bool
+qm__next_node(const qm_op_context *ctx, const char *resource, char **ret_node,
+              GError **error)
+{
+    g_autoptr(qm_spread) s = NULL;
+
+    if (!qm__spread_query(ctx, &s, error))
+        return false;
+    *ret_node = g_strdup(qm__spread_alone(s, resource));
+    return true;
+}
+
+/* --- one look ------------------------------------------------------------ */
+
+static bool
+read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
+        const qm_given *given, qm_move_survey *l, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GArray) entries = NULL;
+    g_autoptr(qm_spread) spread = NULL;
+    g_autoptr(qm_source_note) note = NULL;
+    g_autofree char *xml = NULL;
+
+    if (!qm__vm_ref_find(ctx, vm, &l->target, error) ||
+        !qm__vm_ref_open(ctx, l->target, 0, &vault, error) ||
+        !qm_vault_read_record(vault, &l->record, error) ||
+        !qm_vault_read_xml(vault, &xml, error) ||
+        !qm__needs_parse(xml, &l->needs, error) ||
+        !qm__fit_bound(xml, &l->displays, error) ||
+        !qm_vault_read_history(vault, &entries, error) ||
+        !qm__source_note_read(vault, &note, error))
+        return false;
+    l->info = *qm_vault_get_info(vault);
+    take_disks(l, note);
+    take_history(l, entries);
+    take_mode(l, given);
+    if (qm__has_owner(&l->record))
+        l->where = l->record.owner.name;
+    if (l->target->resource == NULL)
+        return true;
+    if (!take_storage(l, cib, error) ||
+        !plan(ctx, cib, l->told, given, &spread, error))
+        return false;
+    l->next = g_strdup(qm__spread_alone(spread, l->target->resource));
+    return true;
+}
+
+bool
+qm__move_survey_read(const qm_op_context *ctx, const char *vm,
+                     qm_move_survey *ret, GError **error)
+{
+    g_autoptr(qm_given) given = NULL;
+    g_autofree char *cib = NULL;
+
+    memset(ret, 0, sizeof *ret);
+    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error) ||
+        !qm__told_parse(cib, &ret->told, error))
+        return false;
+    if (!qm__rating_rules_parse(qm__given_setting(given, "policy"),
+                                qm__given_setting(given, "weights"),
+                                &ret->rules, NULL))
+        ret->rules = qm__rating_rules_default;
+    return vm == NULL || read_vm(ctx, vm, cib, given, ret, error);
+}
+
+void
+qm__move_survey_clear(qm_move_survey *l)
+{
+    qm__told_free(l->told);
+    qm__vm_ref_free(l->target);
+    qm__needs_free(l->needs);
+    g_strfreev(l->displays);
+    g_free(l->bound);
+    g_free(l->bound_to);
+    g_free(l->mode);
+    g_free(l->next);
+    g_clear_pointer(&l->steps, g_ptr_array_unref);
+}
+
+qm_node_facts *
+qm__move_survey_facts(const qm_move_survey *l, const char *node)
+{
+    const char *text = qm__told_get(l->told, node, QM_TOLD_FACTS, NULL);
+    qm_node_facts *facts = NULL;
+
+    if (text != NULL)
+        (void) qm__facts_from_json(text, &facts, NULL);
+    return facts;
+}
+
+void
+qm__move_survey_rate(const qm_move_survey *l, const char *node,
+                     const qm_node_facts *facts, qm_rating *ret)
+{
+    static const qm_needs nothing = {0};
+
+    qm__rate(facts, l->needs != NULL ? l->needs : &nothing,
+             g_strcmp0(l->where, node) == 0, &l->rules, ret);
+}
+
+/* Of the last image that it wrote or read, bytes/s; 0: not known. */
+static uint64_t
+rate_of(const qm_move_survey *l, const char *node)
+{
+    g_autoptr(qm_node_facts) facts =
+        node != NULL ? qm__move_survey_facts(l, node) : NULL;
+
+    return facts != NULL ? (uint64_t) facts->storage_mbs * 1000 * 1000 : 0;
+}
+
+/* An image is read while it is written: the slower node counts. */
+static void
+find_rate(const qm_move_survey *l, const char *node, qm_forecast *ret)
+{
+    uint64_t here = rate_of(l, l->where), there = rate_of(l, node);
+
+    ret->from = here > 0 || there > 0 ? QM_FROM_NODES
+                : l->rate > 0         ? QM_FROM_LAST
+                                      : QM_FROM_NOTHING;
+    ret->rate = here > 0 && there > 0 ? MIN(here, there)
+                : here > 0            ? here
+                : there > 0           ? there
+                : l->rate > 0         ? l->rate
+                                      : USUAL_RATE;
+}
+
+/* It is saved, its storage moves, and it is restored: one after the other. */
+static void
+forecast_along(const qm_move_survey *l, qm_forecast *f)
+{
+    f->save_us = l->save_pause_us > 0 ? l->save_pause_us : f->took_us;
+    f->restore_us = l->restore_us > 0 ? l->restore_us : f->took_us;
+    for (guint i = 0; i < l->steps->len; i++)
+        f->storage_us +=
+            (uint64_t) ((const qm_carrier_step *) l->steps->pdata[i])->us;
+    f->pause_us = f->save_us + f->storage_us + f->restore_us;
+}
+
+void
+qm__forecast_move(const qm_move_survey *l, const char *node, qm_forecast *ret)
+{
+    *ret = (qm_forecast){
+        .quick = g_strcmp0(l->mode, "quick") == 0,
+        .bytes = l->bytes > 0 ? l->bytes : l->needs->memory,
+    };
+    find_rate(l, node, ret);
+    ret->took_us = ret->bytes * QM_S / ret->rate;
+    if (l->steps != NULL)
+        forecast_along(l, ret);
+    else if (!ret->quick)
+        ret->pause_us = l->pause_us > 0 ? l->pause_us : LIVE_PAUSE;
+    else if (l->pause_us > 0 && l->rate > 0)
+        ret->pause_us = (uint64_t) ((double) l->pause_us * (double) l->rate /
+                                    (double) ret->rate);
+    else
+        ret->pause_us = ret->took_us;
+}
+
+const char *
+qm__move_survey_obstacle(const qm_move_survey *l, const char *node,
+                         bool *ret_doubt)
+{
+    *ret_doubt = false;
+    if (!qm__told_is_online(l->told, node))
+        return "offline, or in standby";
+    if (l->bound != NULL && strcmp(l->bound_to, node) != 0)
+        return l->bound;
+    return l->target != NULL && l->target->resource != NULL
+               ? qm__told_reason(l->told, node, l->target->resource, ret_doubt)
+               : NULL;
+}

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_FORECAST_H
+#define QM_OPS_FORECAST_H
+
+/*
+ * What can be said of a VM's moves before they are made: from what the nodes
+ * have told (src/hints/told.h), from its vault, and from its last moves.
+ */
+#include "op.h"
+#include "pacemaker/carrier.h"
+#include "domain/needs.h"
+#include "rating/spread.h"
+#include "vm-report.h"
+#include "hints/told.h"
+
+typedef struct {
+    qm_told *told;
+    qm_rating_rules rules;
+    /* of one VM; NULL and 0: none was asked for */
+    qm_vm_ref *target;
+    qm_vault_info info;
+    qm_record record;
+    qm_needs *needs;
+    GStrv displays; /* addresses of one host that they listen on */
+    char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
+    char *bound_to;
+    char *mode;        /* the resource's; NULL: not set */
+    const char *where; /* node that it runs on; NULL: none */
+    char *next;        /* node that a move takes if none is named; NULL: none */
+    uint64_t bytes;    /* of its last image; 0: none yet */
+    uint64_t rate;     /* at which that was written, bytes/s */
+    uint64_t pause_us; /* of its last move; 0: none yet */
+    uint64_t save_pause_us; /* what its last save had of that */
+    uint64_t restore_us;    /* that its last restore took */
+    GPtrArray *steps; /* qm_carrier_step: storage that moves with it; or NULL */
+} qm_move_survey;
+
+/* @vm NULL: of the nodes alone. */
+bool qm__move_survey_read(const qm_op_context *ctx, const char *vm,
+                          qm_move_survey *ret, GError **error);
+void qm__move_survey_clear(qm_move_survey *outlook);
+
+/* The cluster as it is. */
+bool
+qm__spread_query(const qm_op_context *ctx, qm_spread **ret, GError **error);
+/* The node that @resource is moved to when nobody names one; NULL: no other may
+ * have it. */
+bool qm__next_node(const qm_op_context *ctx, const char *resource,
+                   char **ret_node, GError **error);
+
+/* What a node told; NULL: nothing; the caller frees. */
+qm_node_facts *
+qm__move_survey_facts(const qm_move_survey *outlook, const char *node);
+/* How @node suits the VM (or any, where none was asked for), by those facts. */
+void qm__move_survey_rate(const qm_move_survey *outlook, const char *node,
+                          const qm_node_facts *facts, qm_rating *ret);
+/* Why it should not run on @node, NULL: it may, or nobody knows better.
+ * @ret_doubt: it might all the same. */
+const char *qm__move_survey_obstacle(const qm_move_survey *outlook,
+                                     const char *node, bool *ret_doubt);
+
+/* What a move would be, as far as it was measured. */
+typedef struct {
+    bool quick;     /* its memory is copied once */
+    uint64_t bytes; /* of the image */
+    uint64_t rate;  /* bytes/s */
+    enum { QM_FROM_NOTHING, QM_FROM_LAST, QM_FROM_NODES } from; /* the rate */
+    uint64_t took_us, pause_us;
+    /* Parts of the pause, when it moves with its storage; else 0. */
+    uint64_t save_us, storage_us, restore_us;
+} qm_forecast;
+
+/* To @node: by the rates that both nodes told, else by the VM's last move. */
+void qm__forecast_move(const qm_move_survey *outlook, const char *node,
+                       qm_forecast *ret);
+
+#endif

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Order: Pacemaker leaves the resource alone, the guest is saved, goes on
+ * without gates, and then its resource goes, or is what it was.  A resource
+ * that goes must not look active: Pacemaker would have its agent stop the guest
+ * that is libvirt's by then.  So every node looks for it while the guest is
+ * saved.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/timeouts.h"
+#include "pacemaker/cib-read.h"
+#include "hand-back.h"
+#include "handover.h"
+#include "resource-wait.h"
+
+static int64_t
+deadline_of(const qm_hand_back *l)
+{
+    return qm__deadline_in(l->ctx->move_timeout * QM_S);
+}
+
+/* --- libvirt ------------------------------------------------------------- */
+
+static bool
+define(const qm_hand_back *l, GError **error)
+{
+    const char *uri =
+        l->ctx->connect != NULL ? l->ctx->connect : l->target->hypervisor;
+    int64_t deadline = qm__op_deadline(l->ctx);
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(uri, l->uuid, deadline, &vm, error) &&
+           qm__vm_define(vm, l->xml, deadline, error);
+}
+
+/* VirtualDomain starts the VM from this file, and looks for it by the name that
+ * stands there. */
+static void
+need_config(const qm_hand_back *l)
+{
+    const char *config = l->before->config;
+    g_autoptr(GError) why = NULL;
+
+    if (config == NULL || g_file_test(config, G_FILE_TEST_EXISTS))
+        return;
+    if (g_file_set_contents_full(config, l->xml, -1,
+                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+        qm__op_warn(l->ctx,
+                    "%s was gone, and is made anew: copy it to the other nodes",
+                    config);
+    else
+        qm__op_warn(l->ctx, "VirtualDomain needs %s on every node: %s", config,
+                    why->message);
+}
+
+/* --- the resource -------------------------------------------------------- */
+
+static bool
+restore_resource(const qm_hand_back *l, GError **error)
+{
+    g_autofree char *before = NULL, *after = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, error))
+        return false;
+    before = qm__walk_text(doc, root);
+    if (!qm__vd_restore(root, l->target->resource, error))
+        return false;
+    after = qm__walk_text(doc, root);
+    return qm__cib_patch(before, after, error);
+}
+
+/* @node: where it runs; NULL: nowhere. */
+static bool
+return_resource(const qm_hand_back *l, const char *node, GError **error)
+{
+    need_config(l);
+    return restore_resource(l, error) &&
+           qm__reprobe(l->ctx, l->target->resource, "heartbeat", node,
+                       deadline_of(l), error) &&
+           qm__resource_release(l->target->resource, error);
+}
+
+/* --- the guest ----------------------------------------------------------- */
+
+static bool
+tell(const qm_hand_back *l, qm_handover_state guest, GError **error)
+{
+    const char *id = l->target->resource;
+
+    if (guest == QM_HANDOVER_GATED && qm__resource_release(id, NULL))
+        g_prefix_error(error, "%s stays as it is: ", l->name);
+    else
+        g_prefix_error(error,
+                       "%s %s, and Pacemaker leaves it alone; when this is "
+                       "mended, the same command goes on: ",
+                       l->name,
+                       guest == QM_HANDOVER_SAVED   ? "is saved in its vault"
+                       : guest == QM_HANDOVER_PLAIN ? "runs under libvirt"
+                                                    : "is on its way");
+    return false;
+}
+
+static bool
+step(const qm_hand_back *l, const char *action, GError **error)
+{
+    qm_handover_state guest;
+
+    return qm__handover(l->ctx, action, l->target->resource, NULL, &guest,
+                        error) ||
+           tell(l, guest, error);
+}
+
+/* Of one that has left already, and was cut off then, nothing is to be saved.
+ */
+static bool
+put_by(const qm_hand_back *l, GError **error)
+{
+    const char *id = l->target->resource;
+    qm_handover_state guest;
+
+    if (!qm__handover(l->ctx, "look", id, NULL, &guest, error))
+        return tell(l, guest, error);
+    if (guest == QM_HANDOVER_PLAIN)
+        return true;
+    return step(l, "put-by", error) &&
+           (l->before != NULL ||
+            qm__reprobe(l->ctx, id, "quickmig", NULL, deadline_of(l), error) ||
+            tell(l, QM_HANDOVER_SAVED, error));
+}
+
+bool
+qm__hand_back(const qm_hand_back *l,
+              bool (*forget)(void *opaque, GError **error), void *opaque,
+              GError **error)
+{
+    if (!qm__resource_hold(l->ctx, l->target->resource, deadline_of(l), error))
+        return false;
+    qm__op_progress(l->ctx,
+                    "Saving the guest, to go on under libvirt.  Should this "
+                    "command be cut off: give it again");
+    if (!put_by(l, error) || !step(l, "let-go", error))
+        return false;
+    if (l->before != NULL ? return_resource(l, l->node, error)
+                          : define(l, error) && forget(opaque, error))
+        return true;
+    return tell(l, QM_HANDOVER_PLAIN, error);
+}
+
+bool
+qm__hand_back_off(const qm_hand_back *l, GError **error)
+{
+    return qm__resource_hold(l->ctx, l->target->resource, deadline_of(l),
+                             error) &&
+           return_resource(l, NULL, error);
+}
+
+bool
+qm__hand_back_finish(const qm_op_context *ctx, const char *name,
+                     qm_handed_back *ret, GError **error)
+{
+    static const uint8_t no_vm[QM_UUID_LEN];
+    int64_t deadline = qm__deadline_in(ctx->move_timeout * QM_S);
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_vd) vd = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    unsigned defined = 0;
+    char *xml = NULL;
+    xmlNode *root;
+    qm_node self;
+    bool runs;
+
+    *ret = (qm_handed_back){0};
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root,
+                      NULL)) /* who needs it will say so */
+        return true;
+    vd = qm__vd_find(root, name, qm__vd_name_of);
+    if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(root, vd->id))
+        return true;
+    if (!qm__this_node(&self, error) ||
+        !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))
+        return false;
+    if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))
+        qm__secret_free(xml);
+    runs = defined & QM_DEFINED_ACTIVE;
+    if (!qm__reprobe(ctx, vd->id, "heartbeat", runs ? self.name : NULL,
+                     deadline, error) ||
+        !qm__resource_release(vd->id, error))
+        return false;
+    *ret = (qm_handed_back){g_steal_pointer(&vd), self, runs};
+    return true;
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_LOCAL_VM_H
+#define QM_OPS_LOCAL_VM_H
+
+/*
+ * A VM that runs on this node, or is off: what the commands for its disks
+ * share.
+ */
+#include "op.h"
+#include "pacemaker/cib.h"
+#include "vault-access.h"
+#include "engine/engine.h"
+
+typedef struct {
+    const qm_op_context *ctx;
+    qm_vm_ref *target;
+    qm_vault *vault; /* for a look; closed before it is written */
+    qm_vault_info info;
+    qm_record record;
+    char *xml;
+    qm_node self;
+    qm_given *given; /* the resource's parameters */
+} qm_local_vm;
+
+/* Finds the VM that is named first.  REFUSED: it is elsewhere. */
+bool qm__local_vm_open(qm_local_vm *j, const char *vm, GError **error);
+/* The engine has its own view of the VM, from the beginning, and under the VM's
+ * lock.  @e is to be closed in any case. */
+bool qm__local_vm_engine(qm_local_vm *j, qm_engine *e, GError **error);
+void qm__local_vm_clear(qm_local_vm *j);
+
+#endif

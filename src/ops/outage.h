@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_OUTAGE_H
+#define QM_OPS_OUTAGE_H
+
+/*
+ * VMs that should run and do not, and why.  Pacemaker keeps the last failure of
+ * each node, but only 127 bytes of its reason; the nodes that are up have the
+ * rest.  The vault's history has what is gone from there, and stands in where
+ * no cluster answers.
+ */
+#include <quickmig/vault.h>
+#include "base/xml-walk.h"
+
+typedef struct {
+    char *node;
+    char *action; /* "start" */
+    char *reason; /* never NULL */
+} qm_node_failure;
+
+typedef struct {
+    char *resource;      /* NULL: not known */
+    char *lost;          /* the node that ran it, which is gone and was not
+                            fenced; NULL: none */
+    bool cannot_fence;   /* it was tried, and failed */
+    GPtrArray *failures; /* qm_node_failure */
+} qm_outage;
+
+/* Starts that have failed since the VM was stopped or saved, as its history
+ * (qm_history, oldest first) tells: the last of each node.  Pure. */
+GPtrArray *qm__failures_read(const GArray *entries);
+
+/* Pure.  NULL: it runs, is being started, or shall not run.  @cib, @monitor
+ * NULL: no cluster answers; @past: of the above, may be NULL. */
+qm_outage *qm__outage_new(xmlNode *cib, xmlNode *monitor, const char *resource,
+                          const GPtrArray *past);
+/* Gets the whole of reasons that were cut. */
+void qm__outage_complete(qm_outage *down, int64_t deadline);
+void qm__outage_free(qm_outage *down);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_outage, qm__outage_free)
+
+/* "n3, which ran it, is lost …", "restore on n2: …": one line each. */
+GStrv qm__outage_lines(const qm_outage *down);
+/* The same in one; the caller frees. */
+char *qm__outage_text(const qm_outage *down);
+/* What to do about it; the caller frees. */
+char *qm__outage_fix(const qm_outage *down);
+/* Has fencing of @node failed last time? */
+bool qm__cannot_fence(xmlNode *monitor, const char *node);
+
+#endif

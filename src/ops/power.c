@@ -1,0 +1,535 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig start, stop, shutdown, poweroff and reboot.  All of them only ask:
+ * Pacemaker starts and stops the VM.
+ *
+ * A reboot is a clean shutdown and a cold boot on the same node: so it takes up
+ * what was changed in the VM's XML, and works from any node.  Pacemaker is told
+ * so for a limited time (pacemaker/temporary.h): if this command dies half-way,
+ * the VM is started all the same.
+ */
+#include "config.h"
+#include <poll.h>
+#include <string.h>
+#include "resource-defaults.h"
+#include "base/cause.h"
+#include "base/timeouts.h"
+#include "cluster-retry.h"
+#include "cluster-status.h"
+#include "discard.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/rest.h"
+#include "engine/stop-request.h"
+#include "pacemaker/temporary.h"
+#include "power.h"
+#include "resource-wait.h"
+#include "target-role.h"
+
+#define CALL    (20 * QM_S)
+#define LOOK_MS 700
+#define REST    (5 * QM_S) /* for one look at what Pacemaker wants */
+#define RELOAD  (60 * QM_S)
+
+typedef struct {
+    const qm_op_context *ctx;
+    const qm_power_request *request;
+    qm_vm_ref *target;
+    const char *id; /* of the resource */
+    char *name;     /* of the VM */
+    qm_placement at;
+    qm_record record;
+    bool known; /* the record is: its vault can be read */
+    int64_t began, deadline;
+    char *said;   /* the last progress report */
+    bool changed; /* it was not in the requested state before */
+} power;
+
+/* --- looking ------------------------------------------------------------- */
+
+static bool
+is_nowhere(const power *p)
+{
+    return (p->at.nodes == NULL || p->at.nodes[0] == NULL) &&
+           p->at.pending == NULL;
+}
+
+/* Pacemaker's start succeeds only when the guest runs; the vault may be on
+ * storage that this node does not have. */
+static bool
+runs(const power *p)
+{
+    return p->at.nodes != NULL && g_strv_length(p->at.nodes) == 1 &&
+           p->at.pending == NULL && !p->at.failed &&
+           (!p->known || (p->record.state == QM_STATE_RUNNING &&
+                          strcmp(p->record.owner.name, p->at.nodes[0]) == 0));
+}
+
+/* "saving its memory", "starting on n2"; NULL: nothing goes on. */
+static char *
+describe(const power *p)
+{
+    const char *node =
+        p->at.nodes != NULL && p->at.nodes[0] != NULL ? p->at.nodes[0] : NULL;
+    g_autofree char *doing = NULL;
+
+    if (p->known && p->record.state == QM_STATE_SAVING)
+        return g_strdup("its memory is saved");
+    if (p->known && p->record.state == QM_STATE_RESTORING)
+        return g_strdup("its memory is restored");
+    if (p->at.pending == NULL)
+        return NULL;
+    doing = g_ascii_strdown(p->at.pending, -1);
+    return node != NULL ? g_strdup_printf("%s on %s", doing, node)
+                        : g_steal_pointer(&doing);
+}
+
+static void
+say(power *p, const char *what)
+{
+    if (what == NULL || g_strcmp0(what, p->said) == 0)
+        return;
+    g_free(p->said);
+    p->said = g_strdup(what);
+    qm__op_progress(p->ctx, "%s: %s", p->name, what);
+}
+
+static bool
+look(power *p, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autofree char *doing = NULL;
+    qm_place place = {0};
+
+    qm__placement_clear_look(&p->at);
+    if (!qm__placement_poll(p->id, "", &p->at, &place, error))
+        return false;
+    p->known = qm__vm_ref_open(p->ctx, p->target, 0, &vault, NULL) &&
+               qm_vault_read_record(vault, &p->record, NULL);
+    if (p->name == NULL)
+        p->name = g_strdup(p->known ? qm_vault_get_info(vault)->name : p->id);
+    if (p->deadline == 0)
+        p->deadline =
+            p->began +
+            (p->known
+                 ? qm__vault_move_time(p->ctx, vault)
+                 : qm__move_time(p->ctx->move_timeout,
+                                 qm__configured_memory(p->ctx, p->id), 0)) *
+                QM_S;
+    doing = describe(p);
+    say(p, doing);
+    return true;
+}
+
+static bool
+begin(power *p, GError **error)
+{
+    p->began = qm__now();
+    if (!qm__vm_ref_find(p->ctx, p->request->vm, &p->target, error))
+        return false;
+    p->id = p->target->resource;
+    if (p->id == NULL)
+        return qm__refuse(error, "%s is not a resource of this cluster",
+                          p->request->vm);
+    if (!look(p, error))
+        return false;
+    if (!p->at.managed)
+        return qm__refuse(error, "Pacemaker does not manage %s now", p->name);
+    qm__op_begin_changes(p->ctx);
+    return true;
+}
+
+static void
+clear(power *p)
+{
+    qm__vm_ref_free(p->target);
+    qm__placement_clear_look(&p->at);
+    g_free(p->name);
+    g_free(p->said);
+}
+
+/* --- waiting ------------------------------------------------------------- */
+
+/* Why it does not start. */
+static bool
+explain(const power *p, GError **error)
+{
+    g_autoptr(GPtrArray) looks =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
+    g_autofree char *why = NULL, *mend = NULL;
+    qm_vm_status standing = {0};
+    qm_snapshot scene;
+
+    g_ptr_array_add(looks, qm__vm_report_new(qm__vm_ref_copy(p->target)));
+    qm__vm_reports_read(p->ctx, looks);
+    if (qm__snapshot_read(p->ctx, &scene, NULL))
+        qm__vm_status_read(&scene, looks->pdata[0], qm__deadline_in(CALL),
+                           &standing);
+    if (standing.down != NULL) {
+        why = qm__outage_text(standing.down);
+        mend = qm__outage_fix(standing.down);
+    }
+    qm__vm_status_clear(&standing);
+    qm__snapshot_clear(&scene);
+    return qm__refuse(error, "%s does not start: %s%s%s", p->name,
+                      why != NULL ? why : "see crm_mon -1rf",
+                      mend != NULL ? ". Then: " : "", mend != NULL ? mend : "");
+}
+
+/* Pacemaker has come to rest, and it runs nowhere. */
+static bool
+is_given_up(power *p)
+{
+    return is_nowhere(p) &&
+           qm__cluster_await_rest_of(
+               p->id, MIN(p->deadline, qm__deadline_in(REST)), NULL) &&
+           look(p, NULL) && is_nowhere(p);
+}
+
+static bool
+may_wait(const power *p, GError **error)
+{
+    if (p->at.blocked)
+        return qm__refuse(error,
+                          "Pacemaker has given %s up (blocked): crm_mon -1rf "
+                          "shows why",
+                          p->name);
+    if (qm__op_cancelled(p->ctx)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
+                    "interrupted: Pacemaker goes on with it");
+        return false;
+    }
+    if (!qm__passed(p->deadline))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                "%s is not there in time, and Pacemaker goes on with it: see "
+                "quickmig status",
+                p->name);
+    return false;
+}
+
+static bool
+await(power *p, bool (*is_there)(const power *), bool start, GError **error)
+{
+    for (;;) {
+        if (!look(p, error))
+            return false;
+        if (is_there(p))
+            return true;
+        if (!may_wait(p, error))
+            return false;
+        if (start && is_given_up(p))
+            return explain(p, error);
+        (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
+    }
+}
+
+/* --- start --------------------------------------------------------------- */
+
+/* Nodes on which it has failed are tried again: whoever starts it has mended
+ * the cause.  All are probed, in case somebody has started it by hand. */
+static bool
+forget_failures(const power *p, GError **error)
+{
+    return qm__resource_refresh(p->id, qm__deadline_in(CALL), error);
+}
+
+static bool
+bring_up(power *p, GError **error)
+{
+    qm_record was = p->record;
+
+    if ((is_nowhere(p) && !forget_failures(p, error)) ||
+        !qm__role_start(p->ctx, p->id, error) || !await(p, runs, true, error))
+        return false;
+    if (was.state == QM_STATE_SAVED)
+        qm__warn_cold_boot(p->ctx, p->target, was.sequence);
+    return true;
+}
+
+static bool
+start(power *p, GError **error)
+{
+    bool before;
+
+    if (!begin(p, error))
+        return false;
+    before = runs(p);
+    if (!qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||
+        !bring_up(p, error))
+        return false;
+    p->changed = !before;
+    return true;
+}
+
+static bool
+set_temporary(const power *p, unsigned what, const char *node, GError **error)
+{
+    return qm__temporary_set(p->id, what, node, qm__op_deadline(p->ctx), error);
+}
+
+/* --- stop ---------------------------------------------------------------- */
+
+static bool
+has_stop_action(const power *p, const char *value)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *action = NULL;
+    xmlNode *cib, *primitive;
+
+    if (!qm__cib_load(qm__op_deadline(p->ctx), &doc, &cib, NULL))
+        return false;
+    primitive = qm__walk_find(cib, "primitive", p->id);
+    if (primitive != NULL)
+        action =
+            qm__cib_value(cib, primitive, "instance_attributes", "stop_action");
+    return strcmp(action != NULL ? action : "save", value) == 0;
+}
+
+static bool
+await_stop(power *p, GError **error)
+{
+    if (!await(p, is_nowhere, false, error))
+        return false;
+    if (p->known && qm__has_owner(&p->record))
+        return qm__refuse(error,
+                          "%s is stopped, but its vault says %s on %s: see "
+                          "quickmig status %s",
+                          p->name, qm_state_name(p->record.state),
+                          p->record.owner.name, p->id);
+    return true;
+}
+
+static bool
+stop(power *p, GError **error)
+{
+    bool before;
+
+    if (!begin(p, error))
+        return false;
+    before = is_nowhere(p);
+    if (!qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||
+        !qm__resource_set(p->id, true, "target-role", "Stopped", error) ||
+        !await_stop(p, error))
+        return false;
+    if (!before && p->known && p->record.state == QM_STATE_OFF &&
+        has_stop_action(p, "save"))
+        qm__op_warn(p->ctx,
+                    "%s: its memory was NOT saved: %s; see the log of the node "
+                    "that ran it",
+                    p->name, p->record.cause);
+    p->changed = !before;
+    return true;
+}
+
+/* --- shutdown, poweroff -------------------------------------------------- */
+
+static bool
+is_saved(const power *p)
+{
+    return p->known && p->record.state == QM_STATE_SAVED;
+}
+
+static void
+warn_if_forced(const power *p)
+{
+    if (p->known && p->record.state == QM_STATE_OFF &&
+        qm__cause_of_record(p->record.cause) == QM_CAUSE_POWERED_OFF)
+        qm__op_warn(p->ctx,
+                    "%s: the guest did not shut down in its time, and was "
+                    "switched off",
+                    p->name);
+}
+
+/* @override: also by stop_action, which every release obeys and which needs no
+ * generation.  That takes two CIB updates, so it is the second choice. */
+static bool
+request_stop(power *p, qm_stop action, bool override, GError **error)
+{
+    unsigned how = action == QM_STOP_SHUTDOWN ? QM_TEMPORARY_SHUTDOWN
+                                              : QM_TEMPORARY_POWEROFF;
+    g_autofree char *request = NULL;
+
+    if (action == QM_STOP_SHUTDOWN && is_saved(p)) {
+        say(p, "resuming the saved guest so that it can shut down");
+        if (!bring_up(p, error)) {
+            (void) qm__role_stop(p->ctx, p->id, NULL, NULL); /* as it was */
+            return false;
+        }
+    }
+    if (override && !is_nowhere(p) &&
+        (!set_temporary(p, how | QM_TEMPORARY_BRIEF, NULL, error) ||
+         !qm__cluster_await_rest_of(
+             p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error))) {
+        (void) set_temporary(p, 0, NULL, NULL); /* else it expires */
+        return false;
+    }
+    if (p->known && !is_nowhere(p))
+        request = qm__stop_request_new(action, p->record.generation,
+                                       g_get_real_time() / QM_S);
+    return qm__role_stop(p->ctx, p->id, request, error) &&
+           await_stop(p, error) &&
+           qm__role_withdraw(p->ctx, p->id, p->deadline, error);
+}
+
+static bool
+discard_memory(power *p, GError **error)
+{
+    const qm_discard_request request = {.vm = p->request->vm,
+                                        .confirmed = true};
+    qm_discard_result unused;
+
+    return qm__op_discard(p->ctx, &request, &unused, error) && look(p, error);
+}
+
+static bool
+turn_off(power *p, qm_stop action, GError **error)
+{
+    bool clean = action == QM_STOP_SHUTDOWN, before;
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (!begin(p, error))
+        return false;
+    before = is_nowhere(p) && !is_saved(p);
+    if (!request_stop(p, action,
+                      !p->known || (clean && has_stop_action(p, "poweroff")),
+                      error))
+        return false;
+    /* An older release ignores the request and saves the guest. */
+    if (is_saved(p) && !(clean ? request_stop(p, action, true, error)
+                               : discard_memory(p, error)))
+        return false;
+    if (before && !p->known &&
+        !qm__vm_ref_open(p->ctx, p->target, 0, &vault, error)) {
+        g_prefix_error(error,
+                       "%s is stopped, but may have saved memory: ", p->name);
+        return false;
+    }
+    if (p->known && p->record.state != QM_STATE_OFF)
+        return qm__refuse(error, "%s is %s, not off: see quickmig history %s",
+                          p->name, qm_state_name(p->record.state), p->id);
+    if (clean && !before)
+        warn_if_forced(p);
+    p->changed = !before;
+    return true;
+}
+
+/* --- reboot -------------------------------------------------------------- */
+
+static bool
+shut_down(power *p, const char *node, GError **error)
+{
+    unsigned how = QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_HERE;
+
+    say(p, "the guest is asked to shut down");
+    /* A stop goes by what its resource was told before. */
+    if (!set_temporary(p, how, node, error) ||
+        !qm__cluster_await_rest_of(
+            p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error) ||
+        !set_temporary(p, how | QM_TEMPORARY_STOPPED, node, error) ||
+        !await(p, is_nowhere, false, error))
+        return false;
+    warn_if_forced(p);
+    return true;
+}
+
+/* In any case it is started again; by Pacemaker, if not by this command. */
+static bool
+boot(power *p, const char *node, GError **error)
+{
+    uint64_t generation = p->record.generation;
+    bool saved = is_saved(p);
+
+    if (!set_temporary(p, QM_TEMPORARY_HERE, node, error) ||
+        !await(p, runs, true, error))
+        return false;
+    if (saved)
+        return qm__refuse(error,
+                          "%s was saved instead of shut down, and goes on "
+                          "where it was: it was not rebooted",
+                          p->name);
+    return !p->known || p->record.generation > generation ||
+           qm__refuse(error, "%s was not rebooted: see quickmig history %s",
+                      p->name, p->id);
+}
+
+static bool
+reboot(power *p, GError **error)
+{
+    g_autofree char *node = NULL;
+    g_autoptr(GError) why = NULL;
+    bool ok;
+
+    if (!begin(p, error))
+        return false;
+    if (!runs(p))
+        return qm__refuse(error, "%s does not run: quickmig start %s", p->name,
+                          p->id);
+    node = g_strdup(p->at.nodes[0]);
+    ok = shut_down(p, node, error) && boot(p, node, error);
+    if (!set_temporary(p, 0, NULL, &why))
+        qm__op_warn(p->ctx, "settings of this reboot stay for some minutes: %s",
+                    why->message);
+    if (!ok)
+        return false;
+    p->changed = true;
+    return true;
+}
+
+/* --- the operation ------------------------------------------------------- */
+
+static const char *
+state_of(const power *p)
+{
+    return p->known  ? qm_state_name(p->record.state)
+           : runs(p) ? qm_state_name(QM_STATE_RUNNING)
+                     : NULL;
+}
+
+static bool
+run(power *p, GError **error)
+{
+    switch (p->request->action) {
+    case QM_POWER_START:
+        return start(p, error);
+    case QM_POWER_STOP:
+        return stop(p, error);
+    case QM_POWER_SHUTDOWN:
+        return turn_off(p, QM_STOP_SHUTDOWN, error);
+    case QM_POWER_POWEROFF:
+        return turn_off(p, QM_STOP_POWEROFF, error);
+    case QM_POWER_REBOOT:
+        return reboot(p, error);
+    }
+    g_assert_not_reached();
+}
+
+bool
+qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
+             qm_power_result *ret, GError **error)
+{
+    power p = {.ctx = ctx, .request = request};
+    bool ok = run(&p, error);
+
+    if (ok)
+        *ret = (qm_power_result){
+            .vm = g_strdup(p.name),
+            .resource = g_strdup(p.id),
+            .node = runs(&p) ? g_strdup(p.at.nodes[0]) : NULL,
+            .state = state_of(&p),
+            .changed = p.changed,
+            .has_record = p.known,
+            .record = p.record,
+            .total_us = qm__now() - p.began,
+        };
+    clear(&p);
+    return ok;
+}
+
+void
+qm__power_result_clear(qm_power_result *result)
+{
+    g_clear_pointer(&result->vm, g_free);
+    g_clear_pointer(&result->resource, g_free);
+    g_clear_pointer(&result->node, g_free);
+}

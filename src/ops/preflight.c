@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Checks before something is written.  They find at the desk what would
+ * otherwise be found at the first failover.  They only read, on a nexus that
+ * never registers.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+#include "attached-disks.h"
+#include "base/units.h"
+#include "base/url.h"
+#include "preflight.h"
+#include "domain/domxml-text.h"
+#include "image/room.h"
+#include "storage/lun.h"
+#include "vault-access.h"
+#include "storage/reservation.h"
+#include "guest/vm.h"
+
+#define XML_MAX  (512 * 1024)
+#define MIN_DISK UINT64_C(1048576) /* bytes */
+
+const char *
+qm__disk_result_name(qm_disk_result result)
+{
+    static const char *const names[] = {"checked", "unreachable", "skipped"};
+
+    return names[result];
+}
+
+bool
+qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
+                    GError **error)
+{
+    g_autofree char *data = NULL;
+    g_autoptr(GError) e = NULL;
+    gsize length;
+
+    if (!g_file_get_contents(file, &data, &length, &e)) {
+        g_set_error(error, QM_ERROR,
+                    g_error_matches(e, G_FILE_ERROR, G_FILE_ERROR_NOENT)
+                        ? QM_ERROR_NOT_FOUND
+                        : QM_ERROR_IO,
+                    "cannot read the domain XML: %s", e->message);
+        return false;
+    }
+    return qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);
+}
+
+bool
+qm__domain_xml_decode(const char *file, const char *data, gsize length,
+                      char **ret_xml, qm_domxml **ret_dom, GError **error)
+{
+    g_autofree char *xml = NULL;
+
+    if (length > QM_XML_FILE_MAX) {
+        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
+                    "%s: larger than %d KiB: that is no domain XML", file,
+                    XML_MAX / 1024);
+        return false;
+    }
+    if (!qm__domxml_decode(data, length, &xml, error) ||
+        !qm__domxml_parse(xml, ret_dom, error)) {
+        g_prefix_error(error, "%s: ", file);
+        return false;
+    }
+    *ret_xml = g_steal_pointer(&xml);
+    return true;
+}
+
+static bool
+open_lun(const qm_op_context *ctx, const qm_url *url, bool own, qm_lun **ret,
+         GError **error)
+{
+    qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
+    char *secret = NULL;
+    bool ok;
+
+    if (!qm__chap_secret(ctx, url, NULL, own, &secret, error))
+        return false;
+    params.chap_secret = secret;
+    ok = qm__lun_open(&params, qm__op_deadline(ctx), ret, error);
+    qm__secret_free(secret);
+    return ok;
+}
+
+/* Nothing answered: it may still be reachable from the cluster's nodes. */
+static bool
+is_unreachable(const GError *e)
+{
+    return e->domain == QM_ERROR &&
+           (e->code == QM_ERROR_IO || e->code == QM_ERROR_TIMEOUT ||
+            e->code == QM_ERROR_LOST);
+}
+
+static bool
+check_geometry(const qm_lun_info *info, GError **error)
+{
+    if (info->block_size < 512 || info->block_size > 4096 ||
+        (info->block_size & (info->block_size - 1)) != 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                    "blocks of %u bytes; quickmig serves 512 to 4096",
+                    info->block_size);
+        return false;
+    }
+    if (info->size < MIN_DISK) {
+        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
+                    "only %" G_GUINT64_FORMAT " bytes: is it the right LUN?",
+                    info->size);
+        return false;
+    }
+    return true;
+}
+
+static bool
+check_reservation(const qm_op_context *ctx, qm_lun *lun, uint32_t *ret_keys,
+                  bool *ret_held, GError **error)
+{
+    qm_pr_state state = {0};
+    bool ok;
+
+    if (!qm__pr_read(lun, qm__op_deadline(ctx), &state, error))
+        return false;
+    *ret_keys = state.keys != NULL ? state.keys->len : 0;
+    *ret_held = qm__key_is_ours(state.holder);
+    ok = state.holder == 0 || *ret_held;
+    if (!ok)
+        g_set_error(error, QM_ERROR, QM_ERROR_FOREIGN,
+                    "reserved by something that is not quickmig (key "
+                    "0x%016" G_GINT64_MODIFIER "x): release it there first",
+                    state.holder);
+    qm__pr_state_clear(&state);
+    return ok;
+}
+
+static bool
+is_same_lun(const qm_url *a, const qm_url *b)
+{
+    return a->iqn != NULL && b->iqn != NULL && strcmp(a->iqn, b->iqn) == 0 &&
+           a->lun == b->lun;
+}
+
+static bool
+check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
+           const qm_url *vault, GError **error)
+{
+    const qm_disk *disk = check->disk;
+    g_autoptr(qm_lun) lun = NULL;
+    g_autoptr(GError) e = NULL;
+
+    if (is_same_lun(disk->url, vault)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
+                    "it is the vault's LUN: a vault needs a LUN of its own");
+        return false;
+    }
+    if ((flags & QM_PREFLIGHT_SKIP) || disk->read_only) {
+        check->result = QM_DISK_SKIPPED;
+        return true;
+    }
+    if (!open_lun(ctx, disk->url, false, &lun, &e)) {
+        if (!is_unreachable(e)) {
+            g_propagate_error(error, g_steal_pointer(&e));
+            return false;
+        }
+        check->result = QM_DISK_UNREACHABLE;
+        check->why = g_strdup(e->message);
+        return true;
+    }
+    check->result = QM_DISK_CHECKED;
+    check->size = qm__lun_info(lun)->size;
+    if (!check_geometry(qm__lun_info(lun), error))
+        return false;
+    if (check_reservation(ctx, lun, &check->keys, &check->held, &e))
+        return true;
+    check->unfenced = (flags & QM_PREFLIGHT_UNFENCED) &&
+                      g_error_matches(e, QM_ERROR, QM_ERROR_UNSUPPORTED);
+    if (check->unfenced) {
+        qm__op_warn(ctx,
+                    "disk %s UNFENCED: its target knows no reservations: only "
+                    "fencing keeps a lost node's writes away",
+                    disk->target);
+        return true;
+    }
+    g_propagate_error(error, g_steal_pointer(&e));
+    return false;
+}
+
+static void
+free_check(gpointer p)
+{
+    qm_disk_check *check = p;
+
+    g_free(check->why);
+    g_free(check);
+}
+
+bool
+qm__preflight_disks(const qm_op_context *ctx, unsigned flags,
+                    const qm_domxml *dom, const qm_url *vault,
+                    GPtrArray **ret_checks, GError **error)
+{
+    g_autoptr(GPtrArray) checks = g_ptr_array_new_with_free_func(free_check);
+
+    if (!qm__attached_disks_check_vault(dom, vault, error))
+        return false;
+    for (guint i = 0; i < dom->disks->len; i++) {
+        qm_disk_check *check = g_new0(qm_disk_check, 1);
+
+        check->disk = dom->disks->pdata[i];
+        g_ptr_array_add(checks, check);
+        if (!check_disk(ctx, flags, check, vault, error)) {
+            g_prefix_error(error, "disk %s (%s, LUN %d): ", check->disk->target,
+                           check->disk->url->iqn, check->disk->url->lun);
+            return false;
+        }
+    }
+    *ret_checks = g_steal_pointer(&checks);
+    return true;
+}
+
+/* It is moved, too, but stands still for longer.  @has: bytes; @before: of them
+ * for other things. */
+static char *
+live_warning(const qm_domxml *dom, uint64_t has, uint64_t before)
+{
+    uint64_t needed = qm__room_to_move_live(dom->memory) + before;
+    g_autofree char *wants = qm__bytes(needed);
+
+    if (has >= needed)
+        return NULL;
+    return g_strdup_printf(
+        "%s will not be moved live, but with a longer pause: "
+        "for live moves its vault needs %s (%" PRIu64 " bytes)",
+        dom->name, wants, needed);
+}
+
+static bool
+check_lun_size(const qm_op_context *ctx, const qm_domxml *dom,
+               const qm_url *vault, char **ret_warning, GError **error)
+{
+    uint64_t needed = qm__room_to_save(dom->memory) + QM_ROOM_BEFORE;
+    g_autofree char *has = NULL, *memory = NULL, *wants = NULL;
+    g_autoptr(qm_lun) lun = NULL;
+    uint32_t keys;
+    bool held;
+
+    if (!open_lun(ctx, vault, true, &lun, error)) {
+        g_prefix_error(error, "vault %s: ", vault->text);
+        return false;
+    }
+    if (!check_reservation(ctx, lun, &keys, &held, error)) {
+        g_prefix_error(error, "vault %s: ", vault->text);
+        return false;
+    }
+    if (qm__lun_info(lun)->size >= needed) {
+        *ret_warning =
+            live_warning(dom, qm__lun_info(lun)->size, QM_ROOM_BEFORE);
+        return true;
+    }
+    has = qm__bytes(qm__lun_info(lun)->size);
+    memory = qm__bytes(dom->memory);
+    wants = qm__bytes(needed);
+    g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
+                "vault %s has %s; %s with %s of memory needs at least %s "
+                "(%" G_GUINT64_FORMAT " bytes): make the LUN larger",
+                vault->text, has, dom->name, memory, wants, needed);
+    return false;
+}
+
+static void
+check_free_space(const qm_domxml *dom, const qm_url *vault, char **ret_warning)
+{
+    uint64_t needed = qm__room_to_save(dom->memory);
+    struct statvfs fs;
+    uint64_t free_bytes;
+
+    if (statvfs(vault->dir, &fs) != 0)
+        return; /* formatting says what is wrong */
+    free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize;
+    if (free_bytes < needed) {
+        g_autofree char *has = qm__bytes(free_bytes);
+        g_autofree char *wants = qm__bytes(needed);
+
+        *ret_warning = g_strdup_printf(
+            "%s has %s free; saving %s needs %s: a save would fail: moves "
+            "would leave the guest where it is, and a stop would shut it down",
+            vault->dir, has, dom->name, wants);
+    } else {
+        *ret_warning = live_warning(dom, free_bytes, 0);
+    }
+}
+
+bool
+qm__preflight_size(const qm_op_context *ctx, unsigned flags,
+                   const qm_domxml *dom, const qm_url *vault,
+                   char **ret_warning, GError **error)
+{
+    *ret_warning = NULL;
+    if (flags & QM_PREFLIGHT_SKIP)
+        return true;
+    if (vault->dir == NULL || qm__url_is_device(vault))
+        return check_lun_size(ctx, dom, vault, ret_warning, error);
+    check_free_space(dom, vault, ret_warning);
+    return true;
+}

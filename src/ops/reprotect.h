@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_REPROTECT_H
+#define QM_OPS_REPROTECT_H
+
+/*
+ * A VM whose resource was deleted is protected again: libvirt does not know it
+ * any more, but its vault has its XML, and the memory that the last stop saved.
+ */
+#include "preflight.h"
+#include "op.h"
+#include "vault-access.h"
+
+/* The XML of VM @name, out of the vault at @url.  Free with qm__secret_free().
+ * @missing: what libvirt has said; the error where the vault is of no help. */
+bool qm__reprotect_read_xml(const qm_op_context *ctx, const qm_url *url,
+                            const char *name, const GError *missing,
+                            char **ret_xml, GError **error);
+
+/* Does its saved memory still fit?  REFUSED where a disk may have been written
+ * to since, unless --force.  @checks: of qm__preflight_disks(). */
+bool
+qm__reprotect_check_disks(const qm_record *record, const char *xml,
+                          const GPtrArray *checks, bool force, GError **error);
+
+#endif

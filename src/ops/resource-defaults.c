@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Sizes and timeouts to configure.  Pacemaker kills an action that outlives
+ * its timeout, and a killed stop costs a node: so the timeouts allow for slow
+ * storage, and the agent ends earlier by itself.
+ */
+#include "config.h"
+#include <string.h>
+#include "resource-defaults.h"
+
+#define MIB UINT64_C(1048576)
+
+#define SLOW_STORAGE 100000000 /* bytes a second, lower bound assumed */
+#define BASE_TIMEOUT 60        /* seconds: login, takeover, shutdown */
+
+/* As in the agent's meta-data: crmsh warns below them. */
+#define START_TIMEOUT 180 /* seconds; migrate_from too */
+#define STOP_TIMEOUT  300 /* seconds; migrate_to too */
+
+#define MOVE_TIME 600 /* seconds, for a command that waits */
+#define MAX_TIME  86400
+
+unsigned
+qm__transfer_timeout(uint64_t memory, unsigned advised)
+{
+    return qm__transfer_timeout_at(memory, advised, 0);
+}
+
+uint64_t
+qm__rate_of_storage(uint64_t measured)
+{
+    return measured >= SLOW_STORAGE / 4 ? measured : 0;
+}
+
+unsigned
+qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate)
+{
+    /* Half of it: moves may share the storage.  The agent keeps a fifth of an
+     * action's time for its fallback. */
+    uint64_t known = qm__rate_of_storage(rate);
+    uint64_t counted = known > 0 ? known / 2 : SLOW_STORAGE;
+    uint64_t seconds = BASE_TIMEOUT + memory / (counted / 5 * 4) + 1;
+
+    seconds = (seconds + 9) / 10 * 10;
+    return (unsigned) CLAMP(seconds, advised, MAX_TIME);
+}
+
+int
+qm__move_time(int asked, uint64_t memory, uint64_t rate)
+{
+    /* A live copy goes over the memory more than once. */
+    unsigned seconds = 2 * qm__transfer_timeout_at(memory, 0, rate);
+
+    return asked > 0 ? asked : (int) CLAMP(seconds, MOVE_TIME, MAX_TIME);
+}
+
+/* As people write them where they have no such key; GLib's own way makes them
+ * the same as the letter without its dots. */
+static const struct {
+    const char *letter, *ascii;
+} umlauts[] = {
+    {"\303\244", "ae"}, {"\303\266", "oe"}, {"\303\274", "ue"},
+    {"\303\204", "Ae"}, {"\303\226", "Oe"}, {"\303\234", "Ue"},
+    {"\303\237", "ss"},
+};
+
+static char *
+to_ascii(const char *name)
+{
+    g_autofree char *text = g_strdup(name);
+
+    if (!g_utf8_validate(name, -1, NULL))
+        return g_steal_pointer(&text);
+    for (size_t i = 0; i < G_N_ELEMENTS(umlauts); i++) {
+        g_auto(GStrv) parts = g_strsplit(text, umlauts[i].letter, -1);
+
+        g_free(text);
+        text = g_strjoinv(umlauts[i].ascii, parts);
+    }
+    return g_str_to_ascii(text, "C");
+}
+
+char *
+qm__resource_id(const char *vm_name)
+{
+    g_autofree char *name = to_ascii(vm_name);
+    GString *id = g_string_new(NULL);
+
+    /* An XML ID: no digit, '.' or '-' first. */
+    if (!g_ascii_isalpha(name[0]) && name[0] != '_')
+        g_string_append(id, "vm-");
+    for (const char *p = name; *p != '\0'; p++)
+        g_string_append_c(
+            id, g_ascii_isalnum(*p) || strchr("._-", *p) != NULL ? *p : '_');
+    return g_string_free(id, FALSE);
+}
+
+char *
+qm__restart_only_text(const char *why)
+{
+    return g_strdup_printf(
+        "PROTECTED BY RESTARTS ONLY: its memory cannot be saved (%s).  A move, "
+        "a drain and a stop shut it down, and it is booted where it goes, if "
+        "that node has what it needs",
+        why);
+}
+
+static qm_vm_config
+config_of(const qm_new_resource *r)
+{
+    return (qm_vm_config){
+        .id = (char *) r->id,
+        .vault = (char *) r->vault,
+        .hypervisor = (char *) r->hypervisor,
+        .start = qm__transfer_timeout(r->memory, START_TIMEOUT),
+        .stop = qm__transfer_timeout(r->memory, STOP_TIMEOUT),
+        .bound = r->bound,
+        .unfenced = r->unfenced,
+        .reserve = r->reserve,
+    };
+}
+
+char *
+qm__crm_command(const qm_new_resource *r)
+{
+    const qm_vm_config config = config_of(r);
+
+    return qm__primitive_crm(&config);
+}
+
+char *
+qm__pcs_command(const qm_new_resource *r)
+{
+    const qm_vm_config config = config_of(r);
+
+    return qm__primitive_pcs(&config);
+}

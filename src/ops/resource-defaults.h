@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_RESOURCE_DEFAULTS_H
+#define QM_OPS_RESOURCE_DEFAULTS_H
+
+/*
+ * What to configure for a VM of a given size.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <glib.h>
+#include "pacemaker/vm-config.h"
+
+/* Timeout for an action that moves the VM's memory, seconds; @advised: what
+ * the agent's meta-data advises for a VM that is small. */
+unsigned qm__transfer_timeout(uint64_t memory, unsigned advised);
+
+/* What was measured, bytes a second; 0, as if nothing was, for what tells of a
+ * guest with little in its memory, and not of the storage. */
+uint64_t qm__rate_of_storage(uint64_t measured);
+
+/* The same at a rate (bytes a second) that was measured; 0: not known. */
+unsigned
+qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate);
+
+/* How long a command waits for a VM whose memory moves, seconds; @asked: what
+ * the user wants; below 0: nothing. */
+int qm__move_time(int asked, uint64_t memory, uint64_t rate);
+
+/* A resource id made from a VM's name; caller frees. */
+char *qm__resource_id(const char *vm_name);
+
+/* What becomes of a VM whose memory cannot be saved; caller frees. */
+char *qm__restart_only_text(const char *why);
+
+/* A resource to be made. */
+typedef struct {
+    const char *id, *vault;
+    const char *hypervisor; /* NULL: the default */
+    uint64_t memory;        /* bytes */
+    bool bound;             /* its memory cannot be saved */
+    bool reserve;           /* reserve_disks=true */
+    bool unfenced;          /* allow_unfenced=true */
+} qm_new_resource;
+
+/* The command that makes it; the caller frees. */
+char *qm__crm_command(const qm_new_resource *r);
+char *qm__pcs_command(const qm_new_resource *r);
+
+#endif

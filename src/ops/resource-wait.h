@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_RESOURCE_WAIT_H
+#define QM_OPS_RESOURCE_WAIT_H
+
+/*
+ * What protect and unprotect share: changes of the CIB, and waiting for what
+ * Pacemaker makes of them.
+ */
+#include "op.h"
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/placement.h"
+#include "resource-plan.h"
+#include "vault-access.h"
+
+/* What nodes have to see of a resource. */
+typedef struct {
+    const char *id;
+    const char *provider; /* of the agent that looks; NULL: any */
+    const char *node;     /* where it is; NULL: nowhere */
+} qm_expected_probe;
+
+/* Until every node that is online has looked for the resource.  REFUSED: it is
+ * not so, with the node and what it said. */
+bool
+qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
+                   int64_t deadline, GError **error);
+/* The pure part.  @ret_done: all have looked. */
+bool qm__check_expected(xmlNode *cib, const qm_expected_probe *sight,
+                        bool *ret_done, GError **error);
+/* The same, of one that must be nowhere. */
+bool qm__await_probes(const qm_op_context *ctx, const char *id,
+                      int64_t deadline, GError **error);
+bool
+qm__check_probes(xmlNode *cib, const char *id, bool *ret_done, GError **error);
+
+typedef enum {
+    QM_AWAIT_STARTED,
+    QM_AWAIT_STOPPED,
+} qm_await;
+
+/* Until the resource is active on one node, or nowhere, and nothing goes on;
+ * its failure ends the wait.  @ret_node: where; NULL when stopped. */
+bool qm__await_resource(const char *id, qm_await what, int64_t deadline,
+                        char **ret_node, GError **error);
+
+#endif

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Without these constraints Pacemaker takes the storage away from under a
+ * running VM.  Those that somebody has written already count.
+ */
+#include "config.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "attached-disks.h"
+#include "storage-deps.h"
+
+/* --- paths --------------------------------------------------------------- */
+
+/* "/dev/dm-3" is "/dev/mapper/vg0-web"; the kernel knows. */
+static char *
+mapped_name(const char *path)
+{
+    g_autofree char *name = g_path_get_basename(path);
+    g_autofree char *file =
+        g_strdup_printf("/sys/class/block/%s/dm/name", name);
+    g_autofree char *text = NULL;
+
+    if (!g_str_has_prefix(path, "/dev/dm-") ||
+        !g_file_get_contents(file, &text, NULL, NULL))
+        return g_strdup(path);
+    return g_build_filename("/dev/mapper", g_strstrip(text), NULL);
+}
+
+static void
+add_path(GStrvBuilder *paths, const char *path)
+{
+    char *real = realpath(path, NULL); /* NULL: it is on another node */
+    g_autofree char *name = real != NULL ? mapped_name(real) : NULL;
+
+    g_strv_builder_add(paths, path);
+    if (name != NULL && strcmp(name, path) != 0)
+        g_strv_builder_add(paths, name);
+    free(real);
+}
+
+GStrv
+qm__storage_deps_paths(const qm_hardware *hardware, const char *vault)
+{
+    g_autoptr(GStrvBuilder) paths = g_strv_builder_new();
+
+    if (vault != NULL)
+        add_path(paths, vault);
+    for (guint i = 0; i < hardware->disks->len; i++) {
+        const qm_hw_disk *d = hardware->disks->pdata[i];
+
+        if (!d->drive && d->source != NULL && d->source[0] == '/')
+            add_path(paths, d->source);
+    }
+    return g_strv_builder_end(paths);
+}
+
+/* --- ties ---------------------------------------------------------------- */
+
+static void
+free_tie(gpointer p)
+{
+    qm_storage_dep *t = p;
+
+    g_free(t->id);
+    g_free(t->text);
+    g_free(t);
+}
+
+/* A configuration of before Pacemaker 2.1 knows the old name alone. */
+static const char *
+promoted_role(const xmlNode *cib)
+{
+    g_autofree char *schema = qm__walk_get(cib, "validate-with");
+    unsigned major = 0, minor = 0;
+
+    return schema != NULL &&
+                   sscanf(schema, "pacemaker-%u.%u", &major, &minor) == 2 &&
+                   (major < 3 || (major == 3 && minor < 7))
+               ? "Master"
+               : "Promoted";
+}
+
+static bool
+is_known(const GPtrArray *ties, const char *id)
+{
+    for (guint i = 0; i < ties->len; i++)
+        if (strcmp(((const qm_storage_dep *) ties->pdata[i])->id, id) == 0)
+            return true;
+    return false;
+}
+
+GPtrArray *
+qm__storage_deps_find(xmlNode *cib, const char *resource,
+                      const char *const *paths)
+{
+    GPtrArray *ties = g_ptr_array_new_with_free_func(free_tie);
+    g_autoptr(GPtrArray) carriers = qm__carriers(cib);
+
+    for (; *paths != NULL; paths++) {
+        const qm_carrier *c =
+            qm__carrier_of_path(carriers, *paths, QM_DRBD_LINKS);
+        bool with, after;
+        qm_storage_dep *t;
+
+        if (c == NULL || is_known(ties, c->id))
+            continue;
+        qm__carrier_ties(cib, c, resource, &with, &after);
+        t = g_new0(qm_storage_dep, 1);
+        t->id = g_strdup(c->id);
+        t->text = qm__carrier_text(c);
+        t->role = c->promoted ? promoted_role(cib) : NULL;
+        t->with = !with;
+        t->after = !after;
+        g_ptr_array_add(ties, t);
+    }
+    return ties;
+}
+
+GPtrArray *
+qm__storage_deps_for(xmlNode *cib, const char *resource,
+                     const qm_hardware *hardware, const char *vault)
+{
+    g_auto(GStrv) paths = qm__storage_deps_paths(hardware, vault);
+
+    return qm__storage_deps_find(cib, resource, (const char *const *) paths);
+}
+
+/* --- constraints --------------------------------------------------------- */
+
+bool
+qm__is_storage_dep(const char *constraint, const char *resource)
+{
+    g_autofree char *with = g_strdup_printf("quickmig-%s-with-", resource);
+    g_autofree char *after = g_strdup_printf("quickmig-%s-after-", resource);
+
+    return g_str_has_prefix(constraint, with) ||
+           g_str_has_prefix(constraint, after);
+}
+
+/* --- obstacles ----------------------------------------------------------- */
+
+static const qm_carrier *
+carrier_of(const GPtrArray *carriers, const char *path)
+{
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_auto(GStrv) names = NULL;
+    const qm_carrier *c = NULL;
+
+    add_path(builder, path);
+    names = g_strv_builder_end(builder);
+    for (char **name = names; c == NULL && *name != NULL; name++)
+        c = qm__carrier_of_path(carriers, *name, QM_DRBD_LINKS);
+    return c;
+}
+
+void
+qm__storage_deps_accept(qm_hardware *hardware, const GPtrArray *carriers)
+{
+    for (guint i = 0; carriers != NULL && i < hardware->obstacles->len; i++) {
+        qm_obstacle *o = hardware->obstacles->pdata[i];
+        const qm_carrier *c = o->path != NULL && o->kind == QM_OBSTACLE_DOUBT
+                                  ? carrier_of(carriers, o->path)
+                                  : NULL;
+        g_autofree char *what = c != NULL ? qm__carrier_text(c) : NULL;
+
+        if (c == NULL)
+            continue;
+        g_free(o->text);
+        o->kind = QM_OBSTACLE_NOTE;
+        o->text = g_strdup_printf("%s is in the %s: it moves with %s", o->path,
+                                  what, c->id);
+    }
+    qm__hardware_sort(hardware);
+}
+
+bool
+qm__local_hardware(const char *xml, const GPtrArray *carriers,
+                   qm_hardware **ret, GError **error)
+{
+    if (!qm__hardware_read(xml, qm__file_place_here, ret, error))
+        return false;
+    qm__storage_deps_accept(*ret, carriers);
+    qm__attached_disks_accept(*ret);
+    return true;
+}

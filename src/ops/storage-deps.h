@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_STORAGE_DEPS_H
+#define QM_OPS_STORAGE_DEPS_H
+
+/*
+ * What binds a VM to storage that Pacemaker moves: a colocation, and an order.
+ */
+#include "pacemaker/carrier.h"
+#include "hardware.h"
+#include "pacemaker/vm-config.h"
+
+/* Files and devices that the VM needs; @vault: directory, or NULL.  With the
+ * names that they have where links lead. */
+GStrv qm__storage_deps_paths(const qm_hardware *hardware, const char *vault);
+/* Those of @resource, which need not be there yet, by @paths; GPtrArray of
+ * qm_storage_dep. */
+GPtrArray *qm__storage_deps_find(xmlNode *cib, const char *resource,
+                                 const char *const *paths);
+
+/* The same, for a VM with this hardware and vault (a directory, or NULL). */
+GPtrArray *qm__storage_deps_for(xmlNode *cib, const char *resource,
+                                const qm_hardware *hardware, const char *vault);
+
+/* Is the constraint one of these? */
+bool qm__is_storage_dep(const char *constraint, const char *resource);
+
+/* What is on storage of @carriers (NULL: not known) is no obstacle: it moves
+ * along. */
+void qm__storage_deps_accept(qm_hardware *hardware, const GPtrArray *carriers);
+/* As qm__hardware_read(), of a VM of this host, with that. */
+bool qm__local_hardware(const char *xml, const GPtrArray *carriers,
+                        qm_hardware **ret, GError **error);
+
+#endif

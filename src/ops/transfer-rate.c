@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * How fast the nodes have been when they moved VMs, and what follows from it.
+ * Of other VMs' moves the slowest counts, since any node may have to save this
+ * one.
+ */
+#include "config.h"
+#include "pacemaker/cib-read.h"
+#include "resource-defaults.h"
+#include "base/timeouts.h"
+#include "domain/needs.h"
+#include "pacemaker/cib.h"
+#include "rating/facts.h"
+#include "resource-plan.h"
+
+#define ATTRIBUTE "quickmig-facts" /* told by quickmigd */
+
+uint64_t
+qm__slowest_rate(xmlNode *cib)
+{
+    uint64_t slowest = 0;
+    xmlNode *n = NULL;
+
+    while ((n = qm__cib_next(cib, n, "node_state")) != NULL) {
+        g_autofree char *node = qm__walk_get(n, "uname");
+        g_autofree char *text =
+            node != NULL ? qm__cib_transient(cib, node, ATTRIBUTE) : NULL;
+        g_autoptr(qm_node_facts) facts = NULL;
+        uint64_t rate;
+
+        if (text == NULL || !qm__facts_from_json(text, &facts, NULL))
+            continue;
+        rate = UINT64_C(1000000) * facts->storage_mbs;
+        if (rate > 0 && (slowest == 0 || rate < slowest))
+            slowest = rate;
+    }
+    return slowest;
+}
+
+uint64_t
+qm__vault_rate(qm_vault *vault)
+{
+    g_autoptr(GArray) entries = NULL;
+    uint64_t rate = 0;
+
+    if (!qm_vault_read_history(vault, &entries, NULL))
+        return 0;
+    for (guint i = 0; i < entries->len; i++) {
+        const qm_history *h = &g_array_index(entries, qm_history, i);
+
+        if (h->to == QM_STATE_SAVED && h->bytes > 0 && h->duration_us > 0)
+            rate =
+                (uint64_t) ((double) h->bytes * QM_S / (double) h->duration_us);
+    }
+    return rate;
+}
+
+int
+qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault)
+{
+    g_autoptr(qm_needs) needs = NULL;
+    g_autofree char *xml = NULL;
+
+    if (!qm_vault_read_xml(vault, &xml, NULL) ||
+        !qm__needs_parse(xml, &needs, NULL))
+        return qm__move_time(ctx->move_timeout, 0, 0);
+    return qm__move_time(ctx->move_timeout, needs->memory,
+                         qm__vault_rate(vault));
+}
+
+uint64_t
+qm__cib_vm_memory(xmlNode *cib, const char *id)
+{
+    const xmlNode *resource = qm__walk_find(cib, "primitive", id);
+    g_autofree char *mib =
+        resource != NULL ? qm__cib_utilization(cib, resource, "memory") : NULL;
+
+    return mib != NULL ? g_ascii_strtoull(mib, NULL, 10) * 1024 * 1024 : 0;
+}
+
+uint64_t
+qm__configured_memory(const qm_op_context *ctx, const char *resource)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    return qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL)
+               ? qm__cib_vm_memory(cib, resource)
+               : 0;
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A change of the XML in a vault.  Invariant: it is made only while nobody
+ * else can be using the vault: the VM is off, or runs on this node and its
+ * agent is kept out by the VM's lock.
+ */
+#include "config.h"
+#include <string.h>
+#include <quickmig/lifecycle.h>
+#include "domain/sources.h"
+#include "engine/definition-sync.h"
+#include "vault/vault-backend.h"
+#include "vault/vault-name.h"
+#include "xml-change.h"
+
+bool
+qm__xml_may_change(const qm_record *record, void *opaque, GError **error)
+{
+    const qm_node *self = opaque;
+
+    if (record->state == QM_STATE_OFF ||
+        (record->state == QM_STATE_RUNNING &&
+         qm_lifecycle_owner(record, self, false) == QM_OWNER_SELF))
+        return true;
+    if (record->state == QM_STATE_RUNNING)
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "the VM runs on %s: edit it there, or stop it first",
+                    record->owner.name);
+    else if (record->state == QM_STATE_SAVED)
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "the VM is SAVED, and its saved state fits only the XML it "
+                    "was started with: start it first, or discard the saved "
+                    "state with quickmig discard");
+    else
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "the VM is %s on %s: wait until that has ended",
+                    qm_state_name(record->state), record->owner.name);
+    return false;
+}
+
+bool
+qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
+             char **ret, GError **error)
+{
+    g_autoptr(GError) e = NULL;
+
+    if (qm_vault_read_xml(vault, ret, &e))
+        return true;
+    if (!(flags & QM_XML_REPAIR) ||
+        !g_error_matches(e, QM_ERROR, QM_ERROR_CORRUPT)) {
+        g_propagate_error(error, g_steal_pointer(&e));
+        return false;
+    }
+    *ret = NULL;
+    return true;
+}
+
+static bool
+same_disk(const qm_disk *a, const qm_disk *b)
+{
+    return strcmp(a->target, b->target) == 0 &&
+           strcmp(a->url->portal, b->url->portal) == 0 &&
+           strcmp(a->url->iqn, b->url->iqn) == 0 &&
+           a->url->lun == b->url->lun && a->read_only == b->read_only;
+}
+
+static bool
+same_disks(const qm_domxml *a, const qm_domxml *b)
+{
+    bool same = a->disks->len == b->disks->len && a->n_disks == b->n_disks;
+
+    for (guint i = 0; same && i < a->disks->len; i++)
+        same = same_disk(g_ptr_array_index(a->disks, i),
+                         g_ptr_array_index(b->disks, i));
+    return same;
+}
+
+/* The gates of a running VM are found by the XML, and its saved state would
+ * be continued on the disks that the XML names then. */
+static bool
+check_disks(const qm_record *record, const char *old, const char *xml,
+            GError **error)
+{
+    g_autoptr(qm_domxml) was = NULL;
+    g_autoptr(qm_domxml) will = NULL;
+    g_autoptr(GPtrArray) before = NULL;
+    g_autoptr(GPtrArray) after = NULL;
+    g_autoptr(GPtrArray) changed = NULL;
+
+    if (record->state != QM_STATE_RUNNING || old == NULL)
+        return true;
+    if (!qm__domxml_parse(old, &was, error) ||
+        !qm__domxml_parse(xml, &will, error) ||
+        !qm__sources_read(old, &before, error) ||
+        !qm__sources_read(xml, &after, error))
+        return false;
+    changed = qm__sources_changed(before, after);
+    if (same_disks(was, will) && changed->len == 0)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "the VM runs: its disks cannot be changed before it is shut "
+                "down (quickmig shutdown); "
+                "quickmig attach and detach add and remove them");
+    return false;
+}
+
+/* libvirt and QEMU go on with the name that it was started with. */
+static bool
+check_name(const qm_record *record, const char *was, const char *will,
+           GError **error)
+{
+    if (record->state != QM_STATE_RUNNING || strcmp(was, will) == 0)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "the VM runs as %s: it cannot be called %s before it is shut "
+                "down (quickmig shutdown)",
+                was, will);
+    return false;
+}
+
+bool
+qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
+               const char *old, const char *xml, GError **error)
+{
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autofree char *now = NULL;
+    qm_record record;
+    qm_node self;
+
+    if (!qm__this_node(&self, error) ||
+        !qm__lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) ||
+        !qm_vault_acquire(vault, qm__xml_may_change, &self,
+                          qm__op_deadline(ctx), &record, error) ||
+        !qm__xml_read(ctx, flags, vault, &now, error))
+        return false;
+    if (g_strcmp0(now, old) != 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
+                    "somebody else changed the XML meanwhile: edit it again");
+        return false;
+    }
+    if ((!(flags & QM_XML_FROM_RUNNING) &&
+         !check_disks(&record, now, xml, error)) ||
+        !qm__domxml_parse(xml, &dom, error) ||
+        !check_name(&record, qm_vault_get_info(vault)->name, dom->name,
+                    error) ||
+        !qm__vault_rename(vault, dom->name, error) ||
+        !qm__vault_change_xml(vault, &self, &record, xml, "domain XML changed",
+                              error))
+        return false;
+    if (self.id != QM_ADMIN_NODE_ID)
+        qm__definition_publish(vault, NULL);
+    return true;
+}
