@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Between two actions Pacemaker looks as if it were at rest, with a VM where it
- * was or will be; its vault says where it is.
+ * Between two actions Pacemaker appears idle and shows a VM where it was or
+ * will be.  The vault has its real location.
  */
 #include "config.h"
 #include <poll.h>

@@ -4,23 +4,22 @@
 #define QM_OPS_ARRIVAL_H
 
 /*
- * Where a VM has come to rest: only what Pacemaker and the vault both say
- * counts.
+ * Where a VM runs after a migration.  Pacemaker and the vault must agree.
  */
 #include "op.h"
 #include "vault-access.h"
 
 typedef struct {
-    char *node;   /* it runs there, and nothing goes on; NULL: not so */
-    bool nowhere; /* nothing goes on, and it does not run */
+    char *node;   /* it runs there with no action pending; else NULL */
+    bool nowhere; /* it does not run, and no action is pending */
 } qm_arrival;
 
-/* One look.  REFUSED: Pacemaker has given it up (blocked). */
+/* Polls once.  REFUSED: the resource is blocked. */
 bool qm__arrival_poll(const qm_op_context *ctx, const qm_vm_ref *target,
                       qm_arrival *ret, GError **error);
 void qm__arrival_clear(qm_arrival *arrival);
 
-/* Does the vault say that the VM runs on @node?  REFUSED: what it says. */
+/* Does the record show the VM running on @node?  REFUSED: no. */
 bool qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
                          const char *node, GError **error);
 

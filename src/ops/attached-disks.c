@@ -11,7 +11,7 @@
 #include "rating/facts.h"
 #include "storage/attached.h"
 
-#define ATTRIBUTE "quickmig-facts" /* told by quickmigd … */
+#define ATTRIBUTE "quickmig-facts" /* published by quickmigd */
 #define TOLD      (60 * QM_S)      /* … so soon after its first start */
 #define LOOK_MS   500
 
@@ -50,7 +50,7 @@ qm__attached_disks_count(const qm_domxml *dom)
     return n;
 }
 
-/* One that is off, or without quickmigd, tells nothing. */
+/* A node that is off or has no quickmigd publishes nothing. */
 static bool
 knows(xmlNode *cib, const char *node)
 {
@@ -86,8 +86,8 @@ qm__attached_disks_warning(unsigned luns)
                            luns);
 }
 
-/* One that is off tells nothing, however long it is waited for; nor does one of
- * an earlier version that has told what it knows. */
+/* Waiting is useless for a node that is off, or that runs an earlier release
+ * and has already published its facts. */
 static bool
 more_will_tell(xmlNode *cib)
 {

@@ -4,7 +4,7 @@
 #define QM_OPS_ATTACHED_DISKS_H
 
 /*
- * A VM's disks that this host has attached: can they be reserved?
+ * Reservations for disks that the host has attached.
  */
 #include "base/xml-walk.h"
 #include "domain/domxml.h"
@@ -21,13 +21,13 @@ unsigned qm__attached_disks_count(const qm_domxml *dom);
 bool qm__attached_disks_reservable(xmlNode *cib, const qm_domxml *dom);
 /* Why they are not, where @luns could be. */
 char *qm__attached_disks_warning(unsigned luns);
-/* Shall the new resource reserve them?  Where the cluster has no quickmigd yet,
- * this makes its clone, and waits for what the nodes say. */
+/* Decides whether the new resource reserves them.  If the cluster has no
+ * quickmigd yet, creates its clone and waits for the nodes' facts. */
 bool qm__attached_disks_plan(const qm_op_context *ctx, const qm_domxml *dom,
                              bool dry_run, qm_vm_config *plan, GError **error);
 /* For that: <configuration> with the clone alone. */
 char *qm__daemon_clone_xml(const qm_vm_config *plan, GError **error);
-/* INVALID: the vault would lie on one of them. */
+/* INVALID: the vault would be stored on one of them. */
 bool qm__attached_disks_check_vault(const qm_domxml *dom, const qm_url *vault,
                                     GError **error);
 

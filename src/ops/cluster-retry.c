@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * While it elects a coordinator the cluster takes no change, a busy node is
- * late with an answer, and Ctrl-C ends Pacemaker's tools, too, which this
- * program is waiting for.  Whoever gave up then would leave a constraint
- * behind, or take one away under a VM that is on its way.
+ * The cluster accepts no change during a DC election, a busy node answers late,
+ * and Ctrl-C also kills the Pacemaker tool that we wait for.  Aborting then
+ * would leave a constraint behind, or remove one during a migration.
  */
 #include "config.h"
 #include <poll.h>
@@ -51,7 +50,7 @@ qm__placement_poll(const char *resource, const char *node,
     }
 }
 
-/* --- rest ---------------------------------------------------------------- */
+/* --- idle ----------------------------------------------------------------- */
 
 static bool
 may_wait(const qm_op_context *ctx, int64_t deadline, GError **error)

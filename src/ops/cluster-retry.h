@@ -4,8 +4,8 @@
 #define QM_OPS_CLUSTER_RETRY_H
 
 /*
- * What a command asks of the cluster in the middle of its work, when it can't
- * just end with an error: without an answer it asks again.
+ * Cluster calls that are retried, for operations that cannot simply fail
+ * halfway.
  */
 #include "op.h"
 #include "pacemaker/placement.h"
@@ -15,12 +15,11 @@ bool qm__placement_poll(const char *resource, const char *node,
                         qm_placement *ret_placement, qm_place *ret_place,
                         GError **error);
 
-/* As qm__cluster_await_rest().  CANCELLED: an interrupt (interrupt.h). */
+/* As qm__cluster_await_rest().  CANCELLED: through @ctx. */
 bool qm__await_idle(const qm_op_context *ctx, int64_t deadline, GError **error);
 
-/* Takes back what a move has asked for: that @resources (char *) leave @from
- * for @to; NULL: for any node.  Bans stay.  Interrupted twice, it tries once.
- */
+/* Removes the constraints that move @resources (char *) from @from to @to
+ * (NULL: any node).  Bans stay.  If @ctx is abandoned, tries only once. */
 bool qm__withdraw_moves(const qm_op_context *ctx, const GPtrArray *resources,
                         const char *from, const char *to, int64_t deadline,
                         GError **error);

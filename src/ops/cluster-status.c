@@ -33,7 +33,7 @@ qm__snapshot_clear(qm_snapshot *scene)
     scene->cib = scene->monitor = NULL;
 }
 
-/* Its node's gates know; each node is looked up once. */
+/* As its node's gates report it; cached per node. */
 static const char *
 storage_of(const qm_snapshot *scene, const qm_vm_report *look)
 {

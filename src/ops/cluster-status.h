@@ -13,19 +13,19 @@
 typedef struct {
     xmlDoc *cib_doc, *monitor_doc;
     xmlNode *cib, *monitor; /* both NULL: it does not answer */
-    GHashTable *storage;    /* node -> what it tells of its VMs' disks */
+    GHashTable *storage;    /* node -> published state of its VMs' disks */
 } qm_snapshot;
 
 bool
 qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error);
 void qm__snapshot_clear(qm_snapshot *scene);
 
-/* Pacemaker's word, and that of the VM's node. */
+/* As Pacemaker and the VM's node report it. */
 typedef struct {
-    qm_outage *down;     /* why it is; NULL: it is not, or nobody knows */
+    qm_outage *down;     /* why it is down; NULL: it is not, or unknown */
     char *doing;         /* "starting" …; NULL: nothing */
-    bool known;          /* else the next one says nothing */
-    bool wanted;         /* false: somebody has stopped it */
+    bool known;          /* @wanted is valid */
+    bool wanted;         /* false: its target role is Stopped */
     const char *storage; /* "open" …; NULL: not known, or it does not run */
 } qm_vm_status;
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Constraints that go when a VM leaves the cluster.  They are known by their
- * names: what somebody else has written stays, and is told of.
+ * Constraints that are removed when a VM leaves the cluster, recognized by
+ * their ids.  Those written by others stay and are reported.
  */
 #include "config.h"
 #include <string.h>

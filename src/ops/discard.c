@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig discard.  Drops exactly the saved state that the administrator was
- * shown: if another one took its place meanwhile, nothing happens.
+ * Discards exactly the saved state that was confirmed.  If another save has
+ * replaced it meanwhile, nothing happens.
  */
 #include "config.h"
 #include <quickmig/lifecycle.h>

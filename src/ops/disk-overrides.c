@@ -122,7 +122,7 @@ qm__disk_overrides_resolve(const qm_op_context *ctx, qm_vault *vault, bool old,
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }
-        note = qm__source_note_new(); /* a damaged one goes, too */
+        note = qm__source_note_new(); /* replaces a damaged one */
     }
     any = note->disks->len > 0 || why != NULL;
     if (any && !change(ctx, vault, note, old, error))

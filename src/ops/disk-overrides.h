@@ -4,7 +4,8 @@
 #define QM_OPS_DISK_OVERRIDES_H
 
 /*
- * What the vault notes of disks that are not what its XML names.
+ * The vault's record of disks that differ from the domain XML, after a
+ * snapshot, block copy or hot-plug.
  */
 #include "op.h"
 #include "vault-access.h"
@@ -18,7 +19,7 @@ char *qm__disk_override_text(const qm_source_note *note,
 bool qm__disk_overrides_movable(const qm_source_note *note, const char *vm,
                                 GError **error);
 
-/* Is what it says of plugged devices of the VM as it runs? */
+/* Do its hot-plugged devices belong to the VM's current run? */
 bool
 qm__devices_are_current(const qm_source_note *note, const qm_record *record);
 /* "disk vdb (FILE) was attached past quickmig: …"; the caller frees. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig vault edit --from-running: the VM's next boot has what was changed
- * while it ran.
+ * Copies changes of the running VM into its definition, for the next boot.
  */
 #include "config.h"
 #include <string.h>
@@ -31,7 +30,7 @@ add_disks(const qm_source_note *note, const char *live, const char *vm,
             return qm__refuse(error, "disk %s, %s, cannot stay as it is: %s",
                               s->target, s->source, remedy);
         if (disk == NULL)
-            continue; /* it has gone meanwhile */
+            continue; /* detached meanwhile */
         if (!qm__disk_copy(*xml, disk, &next, error))
             return false;
         g_free(*xml);
@@ -63,7 +62,7 @@ move_disks(const qm_source_note *note, const char *vm, char **xml,
     return true;
 }
 
-/* The vault's note may be a monitor interval old, so this compares first. */
+/* The vault's copy may be a monitor interval old, so this compares first. */
 static bool
 read_running(qm_local_vm *node, char **ret_old, char **ret_new, GError **error)
 {

@@ -169,7 +169,7 @@ qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,
 
 /* --- forgetting ----------------------------------------------------------- */
 
-/* Whoever runs it has stored them, and would not do so again before they
+/* A running VM's node has stored them, and stores them again only when they
  * change. */
 static bool
 may_forget(const qm_record *record, void *cluster, GError **error)
@@ -194,7 +194,7 @@ qm__firmware_reset(const qm_op_context *ctx, qm_vault *vault, GError **error)
     g_autoptr(qm_lock) lock = NULL;
     qm_record record;
 
-    /* Without a cluster nobody can tell whether it runs. */
+    /* Without a cluster it is unknown whether it runs. */
     (void) qm__cluster_open(qm__op_deadline(ctx), &cluster, NULL);
     if (!qm__lock_vm(ctx, info->uuid, &lock, error) ||
         !qm_vault_acquire(vault, may_forget, cluster, qm__op_deadline(ctx),

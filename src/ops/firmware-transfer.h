@@ -4,8 +4,8 @@
 #define QM_OPS_FIRMWARE_TRANSFER_H
 
 /*
- * UEFI variables and the TPM's state of a VM that comes into the cluster, or
- * leaves it.  Its guest is off.
+ * UEFI variables and TPM state of a VM that enters or leaves the cluster.  The
+ * guest is off.
  */
 #include "domain/domxml.h"
 #include "image/image-crypt.h"
@@ -14,8 +14,8 @@
 
 /* Does it have any? */
 bool qm__has_firmware_state(const char *xml);
-/* What this host has of them goes into the vault at @url, which is OFF: it is
- * newer than what any node has.  What is too large is only warned of. */
+/* Stores this host's files in the vault at @url, which is OFF; they supersede
+ * every node's copy.  Files that are too large cause only a warning. */
 bool qm__firmware_import(const qm_op_context *ctx, const char *url,
                          const qm_domxml *dom, const char *xml, GError **error);
 /* This host gets what the vault has, where that is newer.  From then on it has

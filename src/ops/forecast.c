@@ -112,7 +112,7 @@ qm__next_node(const qm_op_context *ctx, const char *resource, char **ret_node,
     return true;
 }
 
-/* --- one look ------------------------------------------------------------ */
+/* --- reading -------------------------------------------------------------- */
 
 static bool
 read_vm(const qm_op_context *ctx, const char *vm, const char *cib,

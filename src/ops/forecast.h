@@ -4,8 +4,8 @@
 #define QM_OPS_FORECAST_H
 
 /*
- * What can be said of a VM's moves before they are made: from what the nodes
- * have told (src/hints/told.h), from its vault, and from its last moves.
+ * Predicts a VM's migrations from the nodes' published facts (hints/told.h),
+ * its vault and its earlier migrations.
  */
 #include "op.h"
 #include "pacemaker/carrier.h"
@@ -17,7 +17,7 @@
 typedef struct {
     qm_told *told;
     qm_rating_rules rules;
-    /* of one VM; NULL and 0: none was asked for */
+    /* of one VM; NULL and 0 if none was named */
     qm_vm_ref *target;
     qm_vault_info info;
     qm_record record;
@@ -44,19 +44,18 @@ void qm__move_survey_clear(qm_move_survey *outlook);
 /* The cluster as it is. */
 bool
 qm__spread_query(const qm_op_context *ctx, qm_spread **ret, GError **error);
-/* The node that @resource is moved to when nobody names one; NULL: no other may
- * have it. */
+/* The default destination of @resource; NULL: no other node may run it. */
 bool qm__next_node(const qm_op_context *ctx, const char *resource,
                    char **ret_node, GError **error);
 
-/* What a node told; NULL: nothing; the caller frees. */
+/* A node's published facts; NULL: none.  The caller frees. */
 qm_node_facts *
 qm__move_survey_facts(const qm_move_survey *outlook, const char *node);
-/* How @node suits the VM (or any, where none was asked for), by those facts. */
+/* Rates @node for the VM (or for any VM, if none was named). */
 void qm__move_survey_rate(const qm_move_survey *outlook, const char *node,
                           const qm_node_facts *facts, qm_rating *ret);
-/* Why it should not run on @node, NULL: it may, or nobody knows better.
- * @ret_doubt: it might all the same. */
+/* Why it should not run on @node; NULL: no known reason.  @ret_doubt: this is
+ * only a warning. */
 const char *qm__move_survey_obstacle(const qm_move_survey *outlook,
                                      const char *node, bool *ret_doubt);
 
@@ -71,7 +70,7 @@ typedef struct {
     uint64_t save_us, storage_us, restore_us;
 } qm_forecast;
 
-/* To @node: by the rates that both nodes told, else by the VM's last move. */
+/* Uses the rates that both nodes published, else the VM's last migration. */
 void qm__forecast_move(const qm_move_survey *outlook, const char *node,
                        qm_forecast *ret);
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Order: Pacemaker leaves the resource alone, the guest is saved, goes on
- * without gates, and then its resource goes, or is what it was.  A resource
- * that goes must not look active: Pacemaker would have its agent stop the guest
- * that is libvirt's by then.  So every node looks for it while the guest is
+ * Order: the resource enters maintenance, the guest is saved and resumed
+ * without gates, then the resource is deleted or becomes a VirtualDomain again.
+ * A deleted resource must not appear active, or Pacemaker would stop the guest
+ * that now belongs to libvirt.  So every node probes it while the guest is
  * saved.
  */
 #include "config.h"
@@ -35,8 +35,8 @@ define(const qm_hand_back *l, GError **error)
            qm__vm_define(vm, l->xml, deadline, error);
 }
 
-/* VirtualDomain starts the VM from this file, and looks for it by the name that
- * stands there. */
+/* VirtualDomain starts the VM from this file, and finds it by the name
+ * there. */
 static void
 need_config(const qm_hand_back *l)
 {
@@ -114,8 +114,7 @@ step(const qm_hand_back *l, const char *action, GError **error)
            tell(l, guest, error);
 }
 
-/* Of one that has left already, and was cut off then, nothing is to be saved.
- */
+/* A guest that an interrupted run has already handed back is not saved. */
 static bool
 put_by(const qm_hand_back *l, GError **error)
 {
@@ -175,7 +174,7 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
 
     *ret = (qm_handed_back){0};
     if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root,
-                      NULL)) /* who needs it will say so */
+                      NULL)) /* reported by the next step */
         return true;
     vd = qm__vd_find(root, name, qm__vd_name_of);
     if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(root, vd->id))

@@ -4,9 +4,8 @@
 #define QM_OPS_HAND_BACK_H
 
 /*
- * quickmig unprotect, of a guest that goes on, and of one whose resource
- * becomes VirtualDomain's again.  What was cut off goes on when the command is
- * given again.
+ * Unprotects a running guest, or a VM whose resource becomes a VirtualDomain
+ * again.  Repeating the command finishes an interrupted run.
  */
 #include "guest/vm-define.h"
 #include "op.h"
@@ -23,9 +22,9 @@ typedef struct {
     const qm_vd *before; /* what the resource was; NULL: there was none */
 } qm_hand_back;
 
-/* The guest goes on under libvirt, and its record says OFF.  @forget removes
- * the resource, where there was none before.  Failed: the message says how the
- * guest is. */
+/* Resumes the guest under libvirt and sets its record to OFF.  @forget removes
+ * the resource unless it was a VirtualDomain.  An error names the guest's
+ * state. */
 bool qm__hand_back(const qm_hand_back *l,
                    bool (*forget)(void *opaque, GError **error), void *opaque,
                    GError **error);

@@ -73,8 +73,8 @@ qm__resource_is_held(xmlNode *cib, const char *id)
     return qm__cib_bool(held, false);
 }
 
-/* Pacemaker does not come to rest while it misses a guest that it may not
- * start: a command that goes on need not wait for that. */
+/* Pacemaker never becomes idle while it misses a guest that it may not start,
+ * so a repeated command does not wait for that. */
 bool
 qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
                   GError **error)
@@ -91,7 +91,7 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
         return false;
     if (qm__cluster_await_rest(deadline, error))
         return true;
-    /* Or nobody would look after the guest. */
+    /* Otherwise the guest would stay unmonitored. */
     if (!qm__resource_release(id, &why))
         qm__op_warn(
             ctx,
@@ -107,9 +107,9 @@ qm__resource_release(const char *id, GError **error)
     return qm__resource_unset(id, "maintenance", error);
 }
 
-/* While nothing is known of a resource, Pacemaker stops those that need it: in
- * its group, or by a constraint.  So for that moment it manages nothing, by a
- * default with an end of its own, should this command not come to it. */
+/* While a resource's state is unknown, Pacemaker stops those that depend on it
+ * by a group or constraint.  So all resources are briefly unmanaged, through a
+ * default that expires if this command dies. */
 static bool
 calm_others(GError **error)
 {

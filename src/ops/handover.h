@@ -4,15 +4,15 @@
 #define QM_OPS_HANDOVER_H
 
 /*
- * A running guest changes hands with its memory, between libvirt and the
- * cluster.  quickmig-handover does it, which goes on to its end whatever
- * becomes of this command; the same command then finds what it left.
+ * Hands a running guest and its memory over between libvirt and the cluster.
+ * quickmig-handover does the work and finishes even if this command dies; a
+ * repeated command continues from its result.
  */
 #include "base/xml-walk.h"
 #include "op.h"
 
 typedef enum {
-    QM_HANDOVER_UNKNOWN, /* it could not be asked */
+    QM_HANDOVER_UNKNOWN, /* the query failed */
     QM_HANDOVER_NOWHERE, /* not on this node */
     QM_HANDOVER_PLAIN,   /* libvirt's, on this node */
     QM_HANDOVER_GATED,   /* quickmig's, on this node */
@@ -27,15 +27,15 @@ bool qm__handover(const qm_op_context *ctx, const char *action,
 
 /* --- its resource meanwhile ---------------------------------------------- */
 
-/* Does Pacemaker leave it alone, as a command that was cut off has left it? */
+/* Is it in maintenance, as an interrupted command leaves it? */
 bool qm__resource_is_held(xmlNode *cib, const char *id);
-/* Pacemaker neither starts, stops nor monitors it, and has nothing under way:
- * until qm__resource_release().  Failed: it is as before. */
+/* Puts it into maintenance until qm__resource_release(), and waits for pending
+ * actions.  On failure nothing is changed. */
 bool qm__resource_hold(const qm_op_context *ctx, const char *id,
                        int64_t deadline, GError **error);
 bool qm__resource_release(const char *id, GError **error);
-/* Pacemaker forgets what it knew, and every node looks anew with the agent of
- * @provider: it has to be on @node only; NULL: nowhere. */
+/* Clears its history and has every node probe it with the agent of @provider.
+ * It must be found on @node only; NULL: nowhere. */
 bool qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
                  const char *node, int64_t deadline, GError **error);
 

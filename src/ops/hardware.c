@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * What a VM is made of, and which parts bind it to one host.
- *
- * What quickmig itself refuses (domxml.c) blocks.  What it would take, but
- * what is missing or stale on another node (a file on a local disk), is in
- * doubt: only the administrator can know whether the other nodes see the same.
+ * A VM's hardware, and which parts bind it to one host.  What quickmig refuses
+ * (domxml.c) blocks.  What may be missing or stale on another node, such as a
+ * local file, is a warning: only the administrator knows whether the other
+ * nodes see the same.
  */
 #include "config.h"
 #include <string.h>
@@ -337,7 +336,7 @@ check_displays(qm_hardware *h, const char *xml)
     }
 }
 
-/* --- the rest ------------------------------------------------------------ */
+/* --- other devices -------------------------------------------------------- */
 
 /* Its variables are in the vault, too. */
 static void
@@ -401,7 +400,7 @@ qm__hardware_sort(qm_hardware *h)
     g_ptr_array_sort(h->obstacles, worst_first);
 }
 
-/* What the library itself refuses, in its own words. */
+/* Errors of the domain XML parser. */
 static void
 check_library(qm_hardware *h, const char *xml)
 {

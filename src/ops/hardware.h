@@ -4,8 +4,8 @@
 #define QM_OPS_HARDWARE_H
 
 /*
- * A VM's hardware as its domain XML has it, and what of it stands in the way
- * of moving it.  Pure.
+ * A VM's hardware according to its domain XML, and what prevents its migration.
+ * Pure.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -40,7 +40,7 @@ typedef struct {
 
 typedef struct {
     char *name, *uuid;
-    char *type, *machine, *firmware; /* NULL: not said */
+    char *type, *machine, *firmware; /* NULL: not specified */
     char *cpu; /* mode, or model; NULL: the hypervisor's default */
     unsigned vcpus;
     uint64_t memory;      /* bytes */
@@ -56,7 +56,7 @@ char *qm__display_text(const char *address);
 typedef enum {
     QM_FILE_SHARED,  /* a file system made for several hosts */
     QM_FILE_LOCAL,   /* of this host alone */
-    QM_FILE_UNKNOWN, /* cannot be told from here */
+    QM_FILE_UNKNOWN, /* cannot be determined here */
 } qm_file_place;
 typedef qm_file_place (*qm_file_place_fn)(const char *path);
 

@@ -4,8 +4,7 @@
 #define QM_OPS_LOCAL_VM_H
 
 /*
- * A VM that runs on this node, or is off: what the commands for its disks
- * share.
+ * A VM that runs on this node or is off, for the operations on its disks.
  */
 #include "op.h"
 #include "pacemaker/cib.h"
@@ -15,7 +14,7 @@
 typedef struct {
     const qm_op_context *ctx;
     qm_vm_ref *target;
-    qm_vault *vault; /* for a look; closed before it is written */
+    qm_vault *vault; /* for reading; closed before it is written */
     qm_vault_info info;
     qm_record record;
     char *xml;
@@ -25,8 +24,8 @@ typedef struct {
 
 /* Finds the VM that is named first.  REFUSED: it is elsewhere. */
 bool qm__local_vm_open(qm_local_vm *j, const char *vm, GError **error);
-/* The engine has its own view of the VM, from the beginning, and under the VM's
- * lock.  @e is to be closed in any case. */
+/* Opens the engine, which reads the VM's state again under its lock.  Close @e
+ * even on failure. */
 bool qm__local_vm_engine(qm_local_vm *j, qm_engine *e, GError **error);
 void qm__local_vm_clear(qm_local_vm *j);
 

@@ -69,7 +69,7 @@ qm__failures_read(const GArray *entries)
     return failures;
 }
 
-/* Most reasons of a start say themselves what failed, and where. */
+/* Most start failures already name the action and the node. */
 static char *
 failure_text(const qm_node_failure *f)
 {
@@ -125,7 +125,7 @@ qm__cannot_fence(xmlNode *monitor, const char *node)
     return false;
 }
 
-/* Under way or not wanted: its state is what it should be. */
+/* An action is in progress, or it is meant to be stopped. */
 static bool
 is_at_rest(const xmlNode *resource)
 {
@@ -227,7 +227,7 @@ qm__outage_new(xmlNode *cib, xmlNode *monitor, const char *resource,
     return down;
 }
 
-/* The one that was told may be of an older failure. */
+/* The published reason may belong to an older failure. */
 void
 qm__outage_complete(qm_outage *down, int64_t deadline)
 {
@@ -249,7 +249,7 @@ qm__outage_complete(qm_outage *down, int64_t deadline)
     }
 }
 
-/* --- telling ------------------------------------------------------------- */
+/* --- messages ------------------------------------------------------------- */
 
 GStrv
 qm__outage_lines(const qm_outage *down)

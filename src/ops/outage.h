@@ -4,10 +4,9 @@
 #define QM_OPS_OUTAGE_H
 
 /*
- * VMs that should run and do not, and why.  Pacemaker keeps the last failure of
- * each node, but only 127 bytes of its reason; the nodes that are up have the
- * rest.  The vault's history has what is gone from there, and stands in where
- * no cluster answers.
+ * Why a VM that should run does not.  Pacemaker keeps each node's last failure,
+ * but only 127 bytes of the reason; online nodes publish the rest.  The vault's
+ * history has older failures, and is used if the cluster is unreachable.
  */
 #include <quickmig/vault.h>
 #include "base/xml-walk.h"
@@ -20,14 +19,13 @@ typedef struct {
 
 typedef struct {
     char *resource;      /* NULL: not known */
-    char *lost;          /* the node that ran it, which is gone and was not
-                            fenced; NULL: none */
+    char *lost;          /* its node, if lost and not fenced; else NULL */
     bool cannot_fence;   /* it was tried, and failed */
     GPtrArray *failures; /* qm_node_failure */
 } qm_outage;
 
-/* Starts that have failed since the VM was stopped or saved, as its history
- * (qm_history, oldest first) tells: the last of each node.  Pure. */
+/* Each node's last failed start since the VM was stopped or saved, from its
+ * history (qm_history, oldest first).  Pure. */
 GPtrArray *qm__failures_read(const GArray *entries);
 
 /* Pure.  NULL: it runs, is being started, or shall not run.  @cib, @monitor

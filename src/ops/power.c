@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig start, stop, shutdown, poweroff and reboot.  All of them only ask:
- * Pacemaker starts and stops the VM.
+ * Start, stop, shutdown, poweroff and reboot.  All are requests: Pacemaker
+ * starts and stops the VM.
  *
- * A reboot is a clean shutdown and a cold boot on the same node: so it takes up
- * what was changed in the VM's XML, and works from any node.  Pacemaker is told
- * so for a limited time (pacemaker/temporary.h): if this command dies half-way,
- * the VM is started all the same.
+ * A reboot is a clean shutdown and a cold boot on the same node, so it applies
+ * changes of the domain XML and works from any node.  Its settings expire
+ * (pacemaker/temporary.h): if this process dies halfway, the VM still starts.
  */
 #include "config.h"
 #include <poll.h>
@@ -28,7 +27,7 @@
 
 #define CALL    (20 * QM_S)
 #define LOOK_MS 700
-#define REST    (5 * QM_S) /* for one look at what Pacemaker wants */
+#define REST    (5 * QM_S) /* for one check whether Pacemaker is idle */
 #define RELOAD  (60 * QM_S)
 
 typedef struct {
@@ -45,7 +44,7 @@ typedef struct {
     bool changed; /* it was not in the requested state before */
 } power;
 
-/* --- looking ------------------------------------------------------------- */
+/* --- polling -------------------------------------------------------------- */
 
 static bool
 is_nowhere(const power *p)
@@ -65,7 +64,7 @@ runs(const power *p)
                           strcmp(p->record.owner.name, p->at.nodes[0]) == 0));
 }
 
-/* "saving its memory", "starting on n2"; NULL: nothing goes on. */
+/* "saving its memory", "starting on n2"; NULL: no action is pending. */
 static char *
 describe(const power *p)
 {
@@ -176,7 +175,7 @@ explain(const power *p, GError **error)
                       mend != NULL ? ". Then: " : "", mend != NULL ? mend : "");
 }
 
-/* Pacemaker has come to rest, and it runs nowhere. */
+/* Pacemaker is idle, and the VM runs nowhere. */
 static bool
 is_given_up(power *p)
 {
@@ -226,8 +225,8 @@ await(power *p, bool (*is_there)(const power *), bool start, GError **error)
 
 /* --- start --------------------------------------------------------------- */
 
-/* Nodes on which it has failed are tried again: whoever starts it has mended
- * the cause.  All are probed, in case somebody has started it by hand. */
+/* Nodes on which it failed are tried again, assuming that the cause was fixed.
+ * All nodes are probed, in case it was started by hand. */
 static bool
 forget_failures(const power *p, GError **error)
 {
@@ -422,7 +421,7 @@ shut_down(power *p, const char *node, GError **error)
     unsigned how = QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_HERE;
 
     say(p, "the guest is asked to shut down");
-    /* A stop goes by what its resource was told before. */
+    /* A stop gets the parameters of the last start or reload. */
     if (!set_temporary(p, how, node, error) ||
         !qm__cluster_await_rest_of(
             p->id, MIN(p->deadline, qm__deadline_in(RELOAD)), error) ||

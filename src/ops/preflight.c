@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Checks before something is written.  They find at the desk what would
- * otherwise be found at the first failover.  They only read, on a nexus that
- * never registers.
+ * Finds errors before anything is written, rather than at the first failover.
+ * The checks only read, on a nexus that never registers.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -279,7 +278,7 @@ check_free_space(const qm_domxml *dom, const qm_url *vault, char **ret_warning)
     uint64_t free_bytes;
 
     if (statvfs(vault->dir, &fs) != 0)
-        return; /* formatting says what is wrong */
+        return; /* formatting reports the error */
     free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize;
     if (free_bytes < needed) {
         g_autofree char *has = qm__bytes(free_bytes);

@@ -42,11 +42,10 @@ typedef enum {
 } qm_preflight_flag;
 
 /*
- * Looks at every disk's LUN without registering: a LUN that is not there,
- * refuses the login, is the vault itself, is reserved by something else or
- * cannot be reserved (unless that is allowed) is an error; one that cannot be
- * reached is not.
- * @ret_checks: GPtrArray of qm_disk_check, pointing into @dom.
+ * Checks every disk's LUN without registering.  It is an error if a LUN is
+ * missing, refuses the login, is the vault itself, is reserved by something
+ * else, or cannot be reserved (unless @flags allow that).  An unreachable LUN
+ * is not.  @ret_checks: GPtrArray of qm_disk_check, pointing into @dom.
  */
 bool qm__preflight_disks(const qm_op_context *ctx, unsigned flags,
                          const qm_domxml *dom, const qm_url *vault,

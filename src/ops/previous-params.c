@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Without its image_secret a VM cannot read the memory that it was saved with,
- * without its network_map it may find no node to run on.  Where no such file is
- * left it gets what any VM gets, as a new one does.
+ * Without its image_secret a VM cannot read its saved memory, and without its
+ * network_map it may find no node.  If no old CIB is left, it gets the
+ * defaults.
  */
 #include "config.h"
 #include <string.h>
@@ -39,7 +39,7 @@ newest_first(gconstpointer a, gconstpointer b)
     return ((*x)->written < (*y)->written) - ((*x)->written > (*y)->written);
 }
 
-/* Their numbers begin anew after the last. */
+/* The file numbers wrap around. */
 static GPtrArray *
 find_archives(const char *path)
 {
@@ -109,8 +109,7 @@ is_given(const qm_vm_config *p, const char *name)
            (p->bound && strcmp(name, "stop_action") == 0);
 }
 
-/* What hangs on a rule is not the same everywhere: that is left to whoever
- * wrote it. */
+/* Values under a rule differ between nodes, and are not restored. */
 static GStrv
 read_params(const qm_vm_config *p, xmlNode *resource)
 {

@@ -56,8 +56,8 @@ qm__remote_vault_read(const qm_carrier *missing, const char *resource,
     return away;
 }
 
-/* Many vaults are looked at together, and each asks for all of the cluster's
- * configuration.  What is mounted is looked up every time. */
+/* Many vaults are read together, and each needs the whole CIB, so that is
+ * cached.  Mounts are checked every time. */
 static GPtrArray *
 carriers_now(const qm_op_context *ctx)
 {

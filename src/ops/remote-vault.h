@@ -4,8 +4,8 @@
 #define QM_OPS_REMOTE_VAULT_H
 
 /*
- * Vaults in file systems that one node has at a time: on the others nobody can
- * read them, and Pacemaker's word has to do.
+ * Vaults on file systems that one node mounts at a time.  Other nodes cannot
+ * read them and rely on Pacemaker's status.
  */
 #include "op.h"
 #include "pacemaker/carrier.h"
@@ -18,8 +18,8 @@ typedef struct {
     bool known;    /* the latter is */
 } qm_remote_vault;
 
-/* @vault: a directory.  NULL: it is here, or no such vault, or there is no
- * cluster to ask.  @resource: the VM's; may be NULL. */
+/* @vault: a directory.  NULL: it is mounted here, is not such a vault, or there
+ * is no cluster.  @resource: the VM's; may be NULL. */
 qm_remote_vault *qm__remote_vault_find(const qm_op_context *ctx,
                                        const char *resource, const char *vault);
 /* The pure part: @monitor as crm_mon prints it; NULL: it does not. */
@@ -29,8 +29,8 @@ qm__remote_vault_read(const qm_carrier *missing, const char *resource,
 void qm__remote_vault_free(qm_remote_vault *away);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_remote_vault, qm__remote_vault_free)
 
-/* REFUSED, with where it is, if it is away: whatever lies below the mount point
- * is not it, and nothing belongs there. */
+/* REFUSED, naming its node, if it is not mounted here: the directory below the
+ * mount point is not the vault, and must not be written. */
 bool qm__require_local_vault(const qm_op_context *ctx, const char *vault,
                              GError **error);
 

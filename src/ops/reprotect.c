@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Invariant: memory is not resumed over newer disks.  Meanwhile nobody looked
- * after the VM, and somebody may have started it by hand.  A LUN that quickmig
- * still holds has refused what was written to it; a file tells by its time.
+ * Invariant: memory is not resumed over newer disks.  The VM was unmanaged and
+ * may have been started by hand.  A LUN that quickmig still reserves has
+ * refused all writes; for a file the modification time decides.
  */
 #include "config.h"
 #include <string.h>

@@ -11,8 +11,9 @@
 #include "op.h"
 #include "vault-access.h"
 
-/* The XML of VM @name, out of the vault at @url.  Free with qm__secret_free().
- * @missing: what libvirt has said; the error where the vault is of no help. */
+/* Reads the XML of VM @name from the vault at @url.  Free it with
+ * qm__secret_free().  @missing: libvirt's error, returned if the vault does not
+ * have that VM. */
 bool qm__reprotect_read_xml(const qm_op_context *ctx, const qm_url *url,
                             const char *name, const GError *missing,
                             char **ret_xml, GError **error);

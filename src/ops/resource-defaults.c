@@ -49,14 +49,13 @@ qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate)
 int
 qm__move_time(int asked, uint64_t memory, uint64_t rate)
 {
-    /* A live copy goes over the memory more than once. */
+    /* A live migration copies memory more than once. */
     unsigned seconds = 2 * qm__transfer_timeout_at(memory, 0, rate);
 
     return asked > 0 ? asked : (int) CLAMP(seconds, MOVE_TIME, MAX_TIME);
 }
 
-/* As people write them where they have no such key; GLib's own way makes them
- * the same as the letter without its dots. */
+/* The usual transliteration; GLib would just drop the dots. */
 static const struct {
     const char *letter, *ascii;
 } umlauts[] = {

@@ -15,16 +15,16 @@
  * the agent's meta-data advises for a VM that is small. */
 unsigned qm__transfer_timeout(uint64_t memory, unsigned advised);
 
-/* What was measured, bytes a second; 0, as if nothing was, for what tells of a
- * guest with little in its memory, and not of the storage. */
+/* The measured rate in bytes a second; 0 (unknown) if it is so low that it
+ * reflects an almost empty guest rather than the storage. */
 uint64_t qm__rate_of_storage(uint64_t measured);
 
 /* The same at a rate (bytes a second) that was measured; 0: not known. */
 unsigned
 qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate);
 
-/* How long a command waits for a VM whose memory moves, seconds; @asked: what
- * the user wants; below 0: nothing. */
+/* Seconds to wait for a save or migration.  @asked: the user's value; below 0:
+ * none. */
 int qm__move_time(int asked, uint64_t memory, uint64_t rate);
 
 /* A resource id made from a VM's name; caller frees. */

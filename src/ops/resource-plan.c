@@ -40,7 +40,7 @@ qm__vm_config_free(qm_vm_config *p)
 
 /* --- what is there ------------------------------------------------------- */
 
-/* What the agents are told.  NULL: the cluster has no nodes yet. */
+/* The parameters that agents get.  NULL: the cluster has no nodes yet. */
 static bool
 read_given(xmlNode *cib, qm_given **ret, GError **error)
 {
@@ -145,7 +145,7 @@ find_clone(xmlNode *cib)
     return NULL;
 }
 
-/* Where load-threshold is missing; NULL: it is there, as somebody wants it. */
+/* The property set that lacks load-threshold; NULL: it is configured. */
 static char *
 find_properties(xmlNode *cib)
 {
@@ -175,8 +175,8 @@ nodes_of(xmlNode *cib, const char *clone)
     return g_strv_builder_end(nodes);
 }
 
-/* With symmetric-cluster=false nothing runs where it is not allowed: a VM goes
- * where quickmigd does. */
+/* With symmetric-cluster=false a resource needs explicit permission: the VM is
+ * allowed wherever quickmigd is. */
 static bool
 find_allowed(xmlNode *cib, qm_vm_config *p, GError **error)
 {

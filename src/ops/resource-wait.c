@@ -86,7 +86,7 @@ qm__check_expected(xmlNode *cib, const qm_expected_probe *sight, bool *ret_done,
                               error))
             return false;
     }
-    /* This node is one itself: a status without any says nothing. */
+    /* This node is online, so a status without any is incomplete. */
     *ret_done = *ret_done && seen;
     return true;
 }

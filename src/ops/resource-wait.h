@@ -4,8 +4,7 @@
 #define QM_OPS_RESOURCE_WAIT_H
 
 /*
- * What protect and unprotect share: changes of the CIB, and waiting for what
- * Pacemaker makes of them.
+ * Waits for the probes, start or stop of a resource.
  */
 #include "op.h"
 #include "pacemaker/change.h"
@@ -17,16 +16,16 @@
 /* What nodes have to see of a resource. */
 typedef struct {
     const char *id;
-    const char *provider; /* of the agent that looks; NULL: any */
+    const char *provider; /* of the probing agent; NULL: any */
     const char *node;     /* where it is; NULL: nowhere */
 } qm_expected_probe;
 
-/* Until every node that is online has looked for the resource.  REFUSED: it is
- * not so, with the node and what it said. */
+/* Waits until every online node has probed the resource.  REFUSED: a node's
+ * result is not the expected one. */
 bool
 qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
                    int64_t deadline, GError **error);
-/* The pure part.  @ret_done: all have looked. */
+/* The pure part.  @ret_done: all have probed it. */
 bool qm__check_expected(xmlNode *cib, const qm_expected_probe *sight,
                         bool *ret_done, GError **error);
 /* The same, of one that must be nowhere. */
@@ -40,8 +39,8 @@ typedef enum {
     QM_AWAIT_STOPPED,
 } qm_await;
 
-/* Until the resource is active on one node, or nowhere, and nothing goes on;
- * its failure ends the wait.  @ret_node: where; NULL when stopped. */
+/* Waits until the resource is active on one node, or on none, with no action
+ * pending.  A failure ends the wait.  @ret_node: where; NULL if stopped. */
 bool qm__await_resource(const char *id, qm_await what, int64_t deadline,
                         char **ret_node, GError **error);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Without these constraints Pacemaker takes the storage away from under a
- * running VM.  Those that somebody has written already count.
+ * Without these constraints Pacemaker moves the storage away from a running VM.
+ * Existing constraints count.
  */
 #include "config.h"
 #include <stdio.h>
@@ -56,7 +56,7 @@ qm__storage_deps_paths(const qm_hardware *hardware, const char *vault)
     return g_strv_builder_end(paths);
 }
 
-/* --- ties ---------------------------------------------------------------- */
+/* --- dependencies --------------------------------------------------------- */
 
 static void
 free_tie(gpointer p)

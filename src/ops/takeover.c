@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Order: libvirt's definition goes before the guest is saved, so that nobody
- * starts it from there beside its saved memory; Pacemaker hears of the guest
- * when it runs, or is saved for good.  A VM of VirtualDomain's is held by
- * Pacemaker meanwhile (meta attribute "maintenance").
+ * Order: libvirt's definition is removed before the guest is saved, so that it
+ * cannot be booted beside its saved memory.  Pacemaker gets the resource once
+ * the guest runs or stays saved.  A VirtualDomain resource is in maintenance
+ * meanwhile.
  */
 #include "config.h"
 #include <string.h>
@@ -55,8 +55,8 @@ qm__takeover_check(const qm_op_context *ctx, const qm_vd *before,
     return ok;
 }
 
-/* Of saved memory, the node's note tells: a VM that was stopped, and whose
- * resource is gone, is another matter (again.h). */
+/* For saved memory the node's marker decides: a stopped VM whose resource was
+ * deleted is a different case (reprotect.h). */
 bool
 qm__takeover_begun(const qm_record *record, const uint8_t *uuid)
 {
@@ -169,7 +169,7 @@ tell(const qm_takeover *t, qm_handover_state guest, GError **error)
     return false;
 }
 
-/* Nothing has come of it: it is libvirt's again. */
+/* Rolls back: the guest returns to libvirt. */
 static bool
 undo(const qm_takeover *t, qm_handover_state *ret_guest, GError *why,
      GError **error)
@@ -239,7 +239,7 @@ qm__takeover_later(const char *id, GError **error)
     return false;
 }
 
-/* Until they have all looked Pacemaker must not act. */
+/* Pacemaker must not act before all nodes have probed it. */
 static bool
 make_resource(const qm_takeover *t, GError **error)
 {
@@ -318,7 +318,7 @@ qm__take_over(const qm_takeover *t, GError **error)
                              : make_resource(t, error);
 }
 
-/* --- the rest of one that was cut off ------------------------------------ */
+/* --- finishing an interrupted takeover ------------------------------------ */
 
 static char *
 find_held(const qm_op_context *ctx, const char *vault, GError **error)
@@ -358,7 +358,7 @@ qm__takeover_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
     *ret_id = NULL;
     id = find_held(ctx, vault, &why);
     if (id == NULL)
-        return true; /* whoever needs the cluster will say so */
+        return true; /* reported by the next step */
     if (!qm__this_node(&self, error) ||
         !qm__handover(ctx, "look", id, NULL, &guest, error) ||
         !qm__reprobe(ctx, id, "quickmig",

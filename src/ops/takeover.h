@@ -4,9 +4,8 @@
 #define QM_OPS_TAKEOVER_H
 
 /*
- * quickmig protect, of a guest that goes on: its resource is made, or changed,
- * when the guest runs behind its gates already.  What was cut off goes on when
- * the command is given again.
+ * Protects a running guest.  Its resource is created or changed once the guest
+ * runs behind its gates.  Repeating the command finishes an interrupted run.
  */
 #include "domain/domxml.h"
 #include "guest/vm-define.h"
@@ -32,21 +31,22 @@ typedef struct {
  * something is done to it. */
 bool qm__takeover_check(const qm_op_context *ctx, const qm_vd *before,
                         const char *node, GError **error);
-/* Of a record that this node owned last: was a takeover cut off here? */
+/* Was a takeover interrupted here?  @record: last owned by this node. */
 bool qm__takeover_begun(const qm_record *record, const uint8_t *uuid);
-/* The XML of a VM that libvirt here does not know: VirtualDomain's, or that of
- * a takeover that was cut off.  NULL: there is none. */
+/* The XML of a VM that libvirt does not know here: VirtualDomain's, or that of
+ * an interrupted takeover.  NULL: there is none. */
 char *qm__takeover_xml(const qm_op_context *ctx, const qm_vd *before,
                        const char *vault, const char *name);
 
-/* Its vault is ready.  Afterwards its resource is there, and Pacemaker's.
- * Failed: the message says how the guest is. */
+/* Requires a prepared vault.  Afterwards Pacemaker manages the resource.  An
+ * error names the guest's state. */
 bool qm__take_over(const qm_takeover *t, GError **error);
 
-/* Of a resource that is there, and not managed yet: how it goes on.  False. */
+/* Adds to @error how to finish with the still unmanaged resource.  Returns
+ * false. */
 bool qm__takeover_later(const char *id, GError **error);
-/* Was it cut off when the resource was there already?  Then the rest is done.
- * @ret_id NULL: no. */
+/* Finishes a takeover that was interrupted after its resource was created.
+ * @ret_id NULL: there was none. */
 bool qm__takeover_finish(const qm_op_context *ctx, const char *vault,
                          char **ret_id, GError **error);
 

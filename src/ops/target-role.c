@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A resource's target-role, and the stop request that goes with it.  Both
- * change in one CIB update, so a command that is killed has asked for all of
- * it or for nothing.
+ * A resource's target-role and its stop request change in one CIB update, so a
+ * command that is killed has requested both or neither.
  */
 #include "config.h"
 #include <string.h>
@@ -27,7 +26,7 @@ read_resource(const qm_op_context *ctx, const char *resource, xmlDoc **ret_doc,
            qm__refuse(error, "%s is not a resource any more", resource);
 }
 
-/* From all of its own sets.  false: it had none. */
+/* From all of its sets. false: it had none. */
 static bool
 drop_meta(xmlNode *primitive, const char *name)
 {
@@ -92,8 +91,8 @@ set_meta(xmlNode *primitive, const char *name, const char *value)
         g_error("out of memory");
 }
 
-/* Without a role of its own it follows its group's again, unless that is the
- * one that has stopped it. */
+/* Removes its own role, so that it inherits its group's, unless that one is
+ * Stopped. */
 bool
 qm__role_start(const qm_op_context *ctx, const char *resource, GError **error)
 {

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * How fast the nodes have been when they moved VMs, and what follows from it.
- * Of other VMs' moves the slowest counts, since any node may have to save this
- * one.
+ * Migration rates, and the timeouts that follow from them.  The slowest node
+ * counts, since any node may have to save this VM.
  */
 #include "config.h"
 #include "pacemaker/cib-read.h"
@@ -14,7 +13,7 @@
 #include "rating/facts.h"
 #include "resource-plan.h"
 
-#define ATTRIBUTE "quickmig-facts" /* told by quickmigd */
+#define ATTRIBUTE "quickmig-facts" /* published by quickmigd */
 
 uint64_t
 qm__slowest_rate(xmlNode *cib)

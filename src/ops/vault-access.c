@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * How commands find and open vaults.  Reading registers, reserves and locks
- * nothing: a look never disturbs a VM.
+ * Finds and opens vaults.  Reading registers, reserves and locks nothing, so it
+ * never disturbs a VM.
  */
 #include "config.h"
 #include <errno.h>
@@ -121,7 +121,7 @@ warn_if_open(const qm_op_context *ctx, const char *path, int fd)
                 path, (unsigned) st.st_mode & 07777u, path);
 }
 
-/* All of it, or what fits into @buf; -1: errno tells. */
+/* Reads as much as fits into @buf; -1: see errno. */
 static ssize_t
 read_file(const qm_op_context *ctx, const char *path, char *buf, size_t size)
 {

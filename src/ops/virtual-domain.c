@@ -152,7 +152,7 @@ is_own(const xmlNode *n)
     return false;
 }
 
-/* What belongs to the agent goes from one resource to another. */
+/* Moves the agent-specific elements from one resource to another. */
 static void
 move_own(xmlNode *from, xmlNode *to, bool before)
 {
@@ -204,7 +204,7 @@ set_pair(xmlNode *resource, const char *kind, const char *name,
     set(pair, "value", value);
 }
 
-/* What is set there already is somebody's wish, but for @must (may be NULL). */
+/* Existing values are kept, except for @must (may be NULL). */
 static void
 copy_pairs(const xmlNode *from, xmlNode *to, const char *kind,
            const char *const *must)

@@ -4,10 +4,10 @@
 #define QM_OPS_VIRTUAL_DOMAIN_H
 
 /*
- * VMs that ocf:heartbeat:VirtualDomain runs, in a CIB.  Such a resource gets
- * quickmig's agent in place, so that all that names it goes on naming it, and
- * its old one back.  What only the old one knows waits in a template that
- * nothing refers to, before-RESOURCE.  Pure, but for qm__vd_name_of().
+ * Converts ocf:heartbeat:VirtualDomain resources in a CIB, and back.  The agent
+ * is replaced in place, so all references to the resource stay valid.
+ * VirtualDomain's own settings are kept in an unused template, before-RESOURCE.
+ * Pure, except for qm__vd_name_of().
  */
 #include "resource-plan.h"
 
@@ -26,7 +26,8 @@ qm_vd *qm__vd_find(xmlNode *cib, const char *name,
 void qm__vd_free(qm_vd *vd);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_vd, qm__vd_free)
 
-/* Makes resource @plan->id what @plan says.  REFUSED: it cannot be done. */
+/* Converts resource @plan->id according to @plan.  REFUSED: it cannot be
+ * done. */
 bool qm__vd_replace(xmlNode *cib, const qm_vm_config *plan, GError **error);
 
 /* What resource @id was; NULL: nothing that is known. */

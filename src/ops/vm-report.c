@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Looks at many vaults at once.  A vault that cannot be read is a result like
- * any other: it hides nothing of the others.
+ * Reads many vaults in parallel.  An unreadable vault is a result like any
+ * other, and does not hide the others.
  */
 #include "config.h"
 #include <string.h>
@@ -183,8 +183,8 @@ qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks)
     g_thread_pool_free(pool, FALSE, TRUE);
 }
 
-/* The look at the vault that says that its VM is called @name; NULL: none does.
- * @ret_unread: one that cannot be read; NULL: none. */
+/* The report of the VM called @name; NULL: none.  @ret_unread: a vault that
+ * cannot be read; NULL: none. */
 static bool
 choose_by_name(const GPtrArray *looks, const char *name, qm_vm_report **ret,
                const qm_vm_report **ret_unread, GError **error)

@@ -4,7 +4,7 @@
 #define QM_OPS_VM_REPORT_H
 
 /*
- * Everything there is to see of a VM: its vault and its gates on this node.
+ * A VM's state according to its vault and its gates on this node.
  */
 #include "remote-vault.h"
 #include "domain/domxml.h"
@@ -31,7 +31,7 @@ typedef struct {
     qm_domxml *dom;         /* the vault's domain XML */
     GStrv files;            /* disks that are files or devices; NULL */
     GPtrArray *failures;    /* qm_node_failure, from its history; NULL: none */
-    qm_source_note *sources; /* disks that are not as that says */
+    qm_source_note *sources; /* disks that differ from it */
     GError *error;           /* the vault cannot be read; the rest is empty */
     qm_remote_vault *away;   /* it is another node's now: that is why; NULL */
 } qm_vm_report;
@@ -39,7 +39,7 @@ typedef struct {
 /* Takes @target. */
 qm_vm_report *qm__vm_report_new(qm_vm_ref *target);
 void qm__vm_report_free(qm_vm_report *look);
-/* Asks this node's gates again, and no vault.  Are they as before? */
+/* Queries this node's gates again, but no vault.  Are they unchanged? */
 bool qm__vm_report_poll_gates(qm_vm_report *look);
 /* Reads several vaults, some at a time, so that dead ones cost little. */
 void qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks);

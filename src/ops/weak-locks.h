@@ -4,8 +4,8 @@
 #define QM_OPS_WEAK_LOCKS_H
 
 /*
- * Vaults and disk images on shared file systems.  Locks keep a VM from being
- * started twice, and a dead node's have to be given back.
+ * Vaults and disk images on shared file systems.  Locks must prevent a second
+ * start of a VM, and be released when a node fails.
  */
 #include "base/file-system.h"
 #include "op.h"
@@ -23,7 +23,7 @@ GPtrArray *qm__weak_new(void);
  * NULL: this host's. */
 void qm__weak_add(GPtrArray *list, const char *vm, const char *path,
                   const char *table);
-/* What comes of it, and what to do. */
+/* The consequence, and the fix. */
 char *qm__weak_text(const qm_weak_mount *m);
 const char *qm__weak_fix(const qm_weak_mount *m);
 

@@ -105,7 +105,7 @@ check_disks(const qm_record *record, const char *old, const char *xml,
     return false;
 }
 
-/* libvirt and QEMU go on with the name that it was started with. */
+/* libvirt and QEMU keep the name that it was started with. */
 static bool
 check_name(const qm_record *record, const char *was, const char *will,
            GError **error)

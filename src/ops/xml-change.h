@@ -20,8 +20,7 @@ bool qm__xml_may_change(const qm_record *record, void *self, GError **error);
  * back. */
 bool qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                   char **ret, GError **error);
-/* Writes @xml, and that it was changed into the history.  CONFLICT: somebody
- * else has changed @old meanwhile. */
+/* Writes @xml and a history entry.  CONFLICT: @old was changed meanwhile. */
 bool qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                     const char *old, const char *xml, GError **error);
 

@@ -26,7 +26,7 @@ text_of(xmlNode *cib, const char *node)
                               : NULL;
 }
 
-/* @ret_since: 0: it says nothing. */
+/* @ret_since: 0: no record. */
 static GStrv
 parse(const char *text, int64_t *ret_since)
 {

@@ -4,35 +4,34 @@
 #define QM_PACEMAKER_DRAIN_RECORD_H
 
 /*
- * What ran on a node before it was drained: an attribute of that node in the
- * CIB, so that each node knows it, and whatever is switched off meanwhile.
+ * The resources that ran on a node before it was drained.  They are a permanent
+ * node attribute, so every node can read them, also after a restart.
  */
 #include "base/xml-walk.h"
 
-/* Ids of resources; empty: none is noted. */
+/* Resource ids; empty: none are recorded. */
 GStrv qm__drain_record_read(xmlNode *cib, const char *node);
-/* @resources: ids.  With those that are noted already, if that was lately: of a
- * drain that did not come to its end.  @anew: without them; none: the note
- * goes. */
+/* Records @resources (ids), together with those of a recent unfinished drain
+ * unless @anew.  An empty list removes the record. */
 bool
 qm__drain_record_write(xmlNode *cib, const char *node,
                        const GPtrArray *resources, bool anew, GError **error);
 
-/* The pure part: the note's new text; NULL: it goes.  @before may be NULL. */
+/* The pure part: the new value; NULL: remove it.  @before may be NULL. */
 char *qm__drain_record_text(const char *before, const GPtrArray *resources,
                             int64_t now_s);
 
 /* Where a resource is, by what crm_mon prints. */
 typedef enum {
     QM_IS_NOWHERE,
-    QM_IS_THERE, /* on the node that was asked about */
+    QM_IS_THERE, /* on the given node */
     QM_IS_ELSEWHERE
 } qm_location;
 qm_location qm__resource_location(const char *state, const char *resource,
                                   const char *node);
 
-/* Between two looks, how many of @noted have come back to @node?  @stayed gets
- * those (of @noted) that run elsewhere, or have run and do not any more. */
+/* How many of @noted have returned to @node between two status reports?
+ * @stayed gets those that run elsewhere or have stopped. */
 unsigned qm__drain_count_returned(const GStrv noted, const char *node,
                                   const char *before, const char *after,
                                   GPtrArray *stayed);

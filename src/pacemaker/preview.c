@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A move on paper: the CIB as it is, with the constraint that the move would
- * make, and what crm_simulate says would follow.  So constraints, scores and
- * capacities count as they would, and other resources' fate is seen.
+ * Simulates a migration: crm_simulate runs on a copy of the CIB with the move's
+ * constraint.  So constraints, scores and capacities apply, and the effects on
+ * other resources are visible.
  */
 #include "config.h"
 #include <string.h>

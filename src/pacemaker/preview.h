@@ -16,8 +16,7 @@ typedef struct {
     GPtrArray *others; /* char *: what would become of others, a line each */
 } qm_preview;
 
-/* Asks Pacemaker's simulator, on a copy of the CIB; nothing is changed.  IO,
- * TIMEOUT. */
+/* Runs crm_simulate on a copy of the CIB; nothing is changed.  IO, TIMEOUT. */
 bool qm__preview_move(const char *resource, const char *node, int64_t deadline,
                       qm_preview *ret, GError **error);
 /* The same of the end of a move's constraint, @resource being on @node. */

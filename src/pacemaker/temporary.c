@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Each is a set of its own with a rule for the time, and outweighs the others.
+ * Each setting is a separate attribute set with a time rule, and overrides the
+ * others.
  */
 #include "config.h"
 #include "change.h"
 #include "internal.h"
 #include "temporary.h"
 
-/* Longer than a guest usually takes to shut down; if it takes longer, it is
- * started again all the same. */
+/* Longer than a guest usually takes to shut down; a slower one is still started
+ * again. */
 #define LASTS_S 900
 #define BRIEF_S 90
 

@@ -4,9 +4,8 @@
 #define QM_PACEMAKER_TEMPORARY_H
 
 /*
- * Settings of a VM's resource that end by themselves: whatever becomes of the
- * command that made them, or of its host, Pacemaker soon goes by what the
- * administrator has configured again.
+ * Resource settings that expire.  If the command that set them or its host
+ * dies, the administrator's configuration soon applies again.
  */
 #include <stdint.h>
 #include "base/xml-walk.h"
