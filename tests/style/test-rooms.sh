@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 #
-# Includes go down only: a file includes its own room and rooms on lower floors
-# of the table in doc/internals/architecture.md.  A room or a public header that the
-# table does not know fails, too.
+# Dependencies go down only: a file includes and calls its own folder and lower
+# layers of the table in doc/internals/architecture.md.  A folder or a public header
+# that the table lacks fails, too.  Calls are read from the objects in $QM_BUILD.
 # shellcheck source=tests/style/files.sh
 . "$(dirname "$0")/files.sh"
 
@@ -57,6 +57,51 @@ upward() {
         }' doc/internals/architecture.md "$@"
 }
 
+# upward_symbols BUILD SOURCE...: the undefined symbols that break the rule.
+# src/ops must not use the terminal or signals either.
+upward_symbols() {
+    local build=$1 source dir name object objects=()
+    shift
+    for source; do
+        dir=${source%/*} name=${source##*/}
+        name=${name%.c}.o
+        for object in "$dir/.libs/$name" "$dir/$name" "$dir/quickmigd-$name" \
+            "$dir/quickmig-$name" "$dir/quickmig_handover-$name" \
+            "$dir/VirtualMachine-$name" "$dir/Node-$name"; do
+            [[ ! -e $build/$object ]] || objects+=("$object")
+        done
+    done
+    (cd "$build" && nm -AgP "${objects[@]}") | awk '
+        FILENAME != "-" {
+            if (split($0, cell, "|") == 6 && cell[2] ~ /^ [0-9]+ $/) {
+                gsub(/[` ]/, "", cell[3])
+                floor[cell[3]] = cell[2] + 0
+            }
+            next
+        }
+        {
+            split($1, parts, "/")
+            room = parts[1] == "src" ? "src/" parts[2] : parts[1]
+            if ($3 == "U") {
+                user[++n] = $1; from[n] = room; symbol[n] = $2
+            } else {
+                home[$2] = room; defines[room, $2] = 1
+            }
+        }
+        END {
+            terminal = "^(g_print(err)?|(__)?printf(_chk)?|puts|isatty|" \
+                "std(in|out|err)|signal|sigaction)$"
+            for (i = 1; i <= n; i++) {
+                s = symbol[i]
+                if (from[i] == "src/ops" && s ~ terminal)
+                    print user[i] " " s ": use the context (ops/op.h)"
+                else if (s in home && !((from[i], s) in defines) &&
+                    floor[home[s]] >= floor[from[i]])
+                    print user[i] " " s " is in " home[s]
+            }
+        }' doc/internals/architecture.md -
+}
+
 # It sees what it is there for.
 work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
@@ -75,6 +120,22 @@ src/storage/across.c" ]] || {
     exit 1
 }
 
+# A declaration of its own gets a call past the check of includes.
+mkdir -p "$work"/built/src/{cli,ops,send}
+plant() { # OBJECT CODE
+    gcc -x c -c -o "$work/built/src/$1.o" - <<<"$2" || exit 1
+}
+plant cli/top 'void low(void); void top(void) { low(); }'
+plant ops/low 'void low(void) {}'
+plant ops/prints 'void g_printerr(void); void prints(void) { g_printerr(); }'
+plant send/up 'void top(void); void up(void) { top(); }'
+planted=$(upward_symbols "$work/built" src/cli/top.c src/ops/{low,prints}.c \
+    src/send/up.c | cut -d: -f1 | xargs)
+[[ $planted == "src/ops/prints.o src/send/up.o" ]] || {
+    echo "planted calls that run upwards; seen: $planted"
+    exit 1
+}
+
 mapfile -t sources < <(files '^(src|include|resource-agents)/.*\.[ch]$')
 [[ ${#sources[@]} -gt 100 ]] || {
     echo "only ${#sources[@]} sources found"
@@ -85,4 +146,18 @@ wrong=$(upward "${sources[@]}")
     echo "$wrong"
     exit 1
 }
-echo "shown: style/rooms: ${#sources[@]} files, no include runs upwards"
+
+library=${QM_BUILD:-}/src/.libs/libquickmig.so
+[[ -e $library && -e $QM_BUILD/src/cli/quickmig ]] || {
+    echo "SKIP: the includes are fine, but the calls need a build"
+    exit 77
+}
+mapfile -t units < <(files '^(src|resource-agents)/.*\.c$')
+wrong=$(upward_symbols "$QM_BUILD" "${units[@]}"
+    readelf -d "$library" |
+        grep -E 'NEEDED.*lib(virt|crm|cib|stonith|pacemaker|cpg|cmap|quorum)')
+[[ -z $wrong ]] || {
+    echo "$wrong"
+    exit 1
+}
+echo "shown: style/rooms: ${#sources[@]} files, no include or call runs upwards"
