@@ -67,7 +67,7 @@ upward_symbols() {
         name=${name%.c}.o
         for object in "$dir/.libs/$name" "$dir/$name" "$dir/quickmigd-$name" \
             "$dir/quickmig-$name" "$dir/quickmig_handover-$name" \
-            "$dir/VirtualMachine-$name" "$dir/Node-$name"; do
+            "$dir/resource_agents_VirtualMachine-$name" "$dir/Node-$name"; do
             [[ ! -e $build/$object ]] || objects+=("$object")
         done
     done
