@@ -196,6 +196,27 @@ move_all(drain *d, GError **error)
 
 /* --- drain --------------------------------------------------------------- */
 
+/* Only Pacemaker knows where a VM with a wiped vault runs. */
+static bool
+check_vaults(const drain *d, GError **error)
+{
+    g_autofree char *state = NULL;
+
+    for (guint i = 0; i < d->looks->len; i++) {
+        const qm_vm_report *look = d->looks->pdata[i];
+        const char *id = look->target->resource;
+
+        if (!g_error_matches(look->error, QM_ERROR, QM_ERROR_UNFORMATTED))
+            continue;
+        if (state == NULL &&
+            !qm__placement_query(cli_deadline(d->o), &state, error))
+            return false;
+        if (qm__resource_location(state, id, d->node) == QM_IS_THERE)
+            return qm__refuse_if_wiped(id, look->error, error);
+    }
+    return true;
+}
+
 static bool
 confirm(const drain *d, GError **error)
 {
@@ -329,7 +350,8 @@ empty(drain *d, GString *out, GError **error)
     const qm_vm_report *unknown;
     guint n;
 
-    if (!look_around(d, &unknown, error) || !confirm(d, error))
+    if (!look_around(d, &unknown, error) || !check_vaults(d, error) ||
+        !confirm(d, error))
         return false;
     if (unknown != NULL)
         cli_warn("the vault of %s cannot be read, so if it runs on %s it is "

@@ -300,11 +300,23 @@ await_stop(power *p, GError **error)
 }
 
 static bool
+check_can_save(const power *p, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (p->known || is_nowhere(p) || !has_stop_action(p, "save") ||
+        qm__vm_ref_open(p->ctx, p->target, 0, &vault, &why))
+        return true;
+    return qm__refuse_if_wiped(p->id, why, error);
+}
+
+static bool
 stop(power *p, GError **error)
 {
     bool before;
 
-    if (!begin(p, error))
+    if (!begin(p, error) || !check_can_save(p, error))
         return false;
     before = is_nowhere(p);
     if (!qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||

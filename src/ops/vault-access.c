@@ -240,6 +240,18 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
 }
 
 bool
+qm__refuse_if_wiped(const char *resource, const GError *why, GError **error)
+{
+    return !g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+           qm__refuse(
+               error,
+               "the vault of %s is empty, so the guest would be shut down and "
+               "could not "
+               "start again: first run quickmig vault rebuild %s on its node",
+               resource, resource);
+}
+
+bool
 qm__this_node(qm_node *ret_self, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;

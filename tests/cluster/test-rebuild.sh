@@ -48,6 +48,17 @@ overwrite_vault() { # SOURCE
     dd if="$1" of="$(lab lun path db-vault)" bs=1M count=16 conv=notrunc status=none
 }
 
+wiped_vault_refuses() { # VM, which runs on n1
+    local before
+    say "--- stop and drain refuse, and change nothing"
+    before=$(on n1 cibadmin --query --scope configuration)
+    fails 4 "quickmig vault rebuild $1" n2 stop "$1"
+    fails 4 "quickmig vault rebuild $1" n2 drain n1 --yes
+    [[ $(on n1 cibadmin --query --scope configuration) == "$before" ]] ||
+        die "the configuration was changed"
+    [[ $(on n1 virsh -q domstate "$1") == running ]] || die "the guest was stopped"
+}
+
 deleted_directory() {
     local generation
     say "--- the directory is deleted under a running guest"
@@ -59,6 +70,7 @@ deleted_directory() {
     monitored web
     fails 1 'vault rebuild web' n2 status web
     mkdir "$QM_LAB_DIR/shared/web"
+    wiped_vault_refuses web
     fails 4 'vault rebuild web' n2 vault create "$SHARED/web/" --force \
         --xml "$QM_LAB_DIR/web.xml"
     rmdir "$QM_LAB_DIR/shared/web"
@@ -99,6 +111,7 @@ lost_lun() {
     say "--- replaced, on a node without a copy"
     lab lun delete db-vault
     lab lun create db-vault 512M
+    wiped_vault_refuses db
     on n1 rm -r "$COPIES"
     fails 3 'no copy' n1 vault rebuild db
     fails 4 UUID n1 vault rebuild db --xml "$QM_LAB_DIR/web.xml"
