@@ -6,6 +6,7 @@
 /*
  * The program quickmig without its main().
  */
+#include "ops/move-batch.h"
 #include "options.h"
 #include "terminal/output.h"
 
@@ -27,6 +28,8 @@ GQuark cli_findings_quark(void);
 /* Runs one command line (without the program's name); prints what it has to
  * say and returns the exit code. */
 int cli_run(char **argv);
+/* Prints a command's output and its error, if any.  Returns the exit code. */
+int cli_finish(const GString *out, const GError *error);
 /* The exit code for @error; NULL: success. */
 int cli_exit_code(const GError *error);
 
@@ -51,13 +54,12 @@ bool cli_balance(const cli_options *o, GString *out, GError **error);
 bool cli_hosts(const cli_options *o, GString *out, GError **error);
 bool cli_plan(const cli_options *o, GString *out, GError **error);
 /* Shows the plan on standard error, and asks.  REFUSED: no, or it cannot be. */
-bool cli_plan_confirm(const cli_options *o, GError **error);
+bool cli_plan_confirm(const cli_options *o, const char *node, GError **error);
 bool cli_jobs(const cli_options *o, GString *out, GError **error);
 bool cli_cancel(const cli_options *o, GString *out, GError **error);
-/* The same, also of what quickmig send does. */
-bool cli_cancel_any(const cli_options *o, GString *out, GError **error);
 bool cli_move_vm(const cli_options *o, GString *out, GError **error);
-#define CLI_DRAINS "QM_DRAINS" /* in its environment: by a drain, for that */
+/* Runs the moves of a batch as quickmig move does. */
+qm_batch_options cli_batch_options(const cli_options *o);
 bool cli_attach(const cli_options *o, GString *out, GError **error);
 bool cli_resize(const cli_options *o, GString *out, GError **error);
 bool cli_detach(const cli_options *o, GString *out, GError **error);

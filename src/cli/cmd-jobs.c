@@ -1,47 +1,88 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig jobs and quickmig cancel.  Whoever runs a side of a move answers at
- * once, on every node: nothing is kept anywhere.
+ * quickmig jobs and cancel.
  */
 #include "config.h"
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
+#include "base/timeouts.h"
 #include "cli.h"
 #include "moves.h"
-#include "ops/vault-access.h"
+#include "ops/cancel.h"
+#include "ops/registry.h"
 #include "send/commands.h"
 #include "watch.h"
-#include "base/timeouts.h"
 
-/* Both sides answer within a few milliseconds, unless their machine is busy
- * with the very move. */
-#define ANSWERS (600 * QM_MS)
-#define TRIES   3             /* before nobody moves it */
 #define REFRESH (500 * QM_MS) /* between two lines */
 /* A move that is not told of any more: its side is asked, then forgotten. */
 #define SILENT (3 * QM_S)
 #define GONE   (10 * QM_S)
 
 static bool
-ask(qm_peer *peer, GArray *moves, int64_t deadline, GError **error)
+is_wanted(const cli_options *o, const qm_migration *m)
 {
-    static const qm_message query = {.kind = QM_MESSAGE_QUERY};
-
-    qm__peer_send(peer, &query);
-    return cli_moves_hear(moves, peer, deadline, NULL, NULL, error);
-}
-
-static bool
-is_wanted(const cli_options *o, const cli_move *m)
-{
-    const qm_job *job = cli_move_lead(m);
+    const qm_job *job = qm__migration_lead(m);
 
     return !m->over &&
            (o->args[0] == NULL ||
             g_strv_contains((const char *const *) o->args, job->name) ||
             g_strv_contains((const char *const *) o->args, job->resource));
+}
+
+/* This node's operations on the named VMs and nodes, or all. */
+static GArray *
+wanted_operations(const cli_options *o)
+{
+    GArray *ops = qm__ops_running();
+
+    for (guint i = ops->len; o->args[0] != NULL && i-- > 0;) {
+        const char *subject = g_array_index(ops, qm_running_op, i).subject;
+
+        if (subject == NULL ||
+            !g_strv_contains((const char *const *) o->args, subject))
+            g_array_remove_index(ops, i);
+    }
+    return ops;
+}
+
+static void
+operations_json(JsonBuilder *b, const cli_options *o)
+{
+    g_autoptr(GArray) ops = wanted_operations(o);
+
+    json_builder_set_member_name(b, "operations");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < ops->len; i++) {
+        const qm_running_op *op = &g_array_index(ops, qm_running_op, i);
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "operation", op->operation);
+        cli_json_string(b, "subject", op->subject);
+        cli_json_number(b, "pid", (uint64_t) op->pid);
+        cli_json_time(b, "since", op->since_us);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+}
+
+static void
+print_operations(const cli_options *o, GString *out)
+{
+    g_autoptr(GArray) ops = wanted_operations(o);
+    g_autoptr(cli_table) t = cli_table_new("OPERATION|SUBJECT|>PID|SINCE");
+
+    if (ops->len == 0)
+        return;
+    for (guint i = 0; i < ops->len; i++) {
+        const qm_running_op *op = &g_array_index(ops, qm_running_op, i);
+        g_autofree char *pid = g_strdup_printf("%d", op->pid);
+        g_autofree char *since = qm__local_time(op->since_us);
+
+        cli_table_row(t, op->operation, op->subject != NULL ? op->subject : "-",
+                      pid, since, NULL);
+    }
+    g_string_append_c(out, '\n');
+    cli_table_print(t, out);
 }
 
 static void
@@ -51,9 +92,10 @@ build_json(JsonBuilder *b, const cli_options *o, const GArray *moves)
     json_builder_set_member_name(b, "jobs");
     json_builder_begin_array(b);
     for (guint i = 0; i < moves->len; i++)
-        if (is_wanted(o, &g_array_index(moves, cli_move, i)))
-            cli_move_json(b, &g_array_index(moves, cli_move, i));
+        if (is_wanted(o, &g_array_index(moves, qm_migration, i)))
+            cli_move_json(b, &g_array_index(moves, qm_migration, i));
     json_builder_end_array(b);
+    operations_json(b, o);
     json_builder_end_object(b);
 }
 
@@ -67,9 +109,9 @@ print_json(const cli_options *o, const GArray *moves, GString *out)
 }
 
 static void
-print_row(cli_table *t, const cli_move *m)
+print_row(cli_table *t, const qm_migration *m)
 {
-    const qm_job *job = cli_move_lead(m);
+    const qm_job *job = qm__migration_lead(m);
     g_autofree char *bar = cli_move_bar(m);
     g_autofree char *bytes = qm__bytes(job->bytes);
     g_autofree char *total = qm__bytes(job->total);
@@ -96,14 +138,15 @@ print_table(const cli_options *o, const GArray *moves, GString *out)
     guint n = 0;
 
     for (guint i = 0; i < moves->len; i++)
-        if (is_wanted(o, &g_array_index(moves, cli_move, i))) {
-            print_row(t, &g_array_index(moves, cli_move, i));
+        if (is_wanted(o, &g_array_index(moves, qm_migration, i))) {
+            print_row(t, &g_array_index(moves, qm_migration, i));
             n++;
         }
     if (n > 0)
         cli_table_print(t, out);
     else
         g_string_append(out, "no move is going on\n");
+    print_operations(o, out);
 }
 
 /* --- watching ------------------------------------------------------------ */
@@ -114,6 +157,7 @@ typedef struct {
     GArray *moves;
     char *said;
     int64_t say_at, ask_at;
+    int operations; /* qm__ops_watch() */
 } watch;
 
 static char *
@@ -145,9 +189,9 @@ show(watch *w)
     g_free(w->said);
     w->said = text;
     for (guint i = 0; i < w->moves->len; i++) {
-        cli_move *m = &g_array_index(w->moves, cli_move, i);
+        qm_migration *m = &g_array_index(w->moves, qm_migration, i);
 
-        m->over = m->over || cli_move_ended(m);
+        m->over = m->over || qm__migration_ended(m);
     }
 }
 
@@ -159,8 +203,8 @@ count(watch *w, bool *ret_silent)
 
     *ret_silent = false;
     for (guint i = w->moves->len; i-- > 0;) {
-        const cli_move *m = &g_array_index(w->moves, cli_move, i);
-        int64_t age = qm__now() - m->heard;
+        const qm_migration *m = &g_array_index(w->moves, qm_migration, i);
+        int64_t age = qm__now() - m->updated;
 
         if (age > GONE) {
             g_array_remove_index(w->moves, i);
@@ -179,12 +223,15 @@ follow(watch *w, GError **error)
 {
     static const qm_message query = {.kind = QM_MESSAGE_QUERY};
     int64_t next;
-    int fd;
+    int fds[2];
 
     do {
-        bool silent;
+        char events[4096];
+        bool silent, due;
 
-        if (!cli_moves_hear(w->moves, w->peer, 0, NULL, NULL, error))
+        while (read(w->operations, events, sizeof events) > 0)
+            continue; /* show() reads the list again */
+        if (!qm__migrations_receive(w->moves, w->peer, 0, NULL, NULL, error))
             return false;
         if (qm__passed(w->say_at))
             show(w);
@@ -194,28 +241,33 @@ follow(watch *w, GError **error)
             qm__peer_send(w->peer, &query);
             w->ask_at = qm__deadline_in(QM_S);
         }
-        fd = qm__passed(w->say_at) ? qm__peer_fd(w->peer) : -1; /* it waits */
-        next = fd < 0              ? w->say_at
+        due = qm__passed(w->say_at); /* until then, news waits */
+        fds[0] = due ? qm__peer_fd(w->peer) : -1;
+        fds[1] = due ? w->operations : -1;
+        next = fds[0] < 0          ? w->say_at
                : w->moves->len > 0 ? qm__deadline_in(QM_S)
                                    : INT64_MAX;
-    } while (cli_watch_wait(&fd, 1, next));
+    } while (cli_watch_wait(fds, G_N_ELEMENTS(fds), next));
     return true;
 }
 
 bool
 cli_jobs(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(GArray) moves = cli_moves_new();
+    g_autoptr(GArray) moves = qm__migrations_new();
     g_autoptr(qm_peer) peer = NULL;
     watch w = {.o = o, .moves = moves};
     bool ok;
 
     if (!qm__peer_open(false, cli_deadline(o), &peer, error) ||
-        !ask(peer, moves, qm__deadline_in(ANSWERS), error))
+        !qm__migrations_query(moves, peer, error))
         return false;
     w.peer = peer;
     if (o->watch || o->until_done) {
+        w.operations = qm__ops_watch();
         ok = follow(&w, error);
+        if (w.operations >= 0)
+            (void) close(w.operations); /* it was only read */
         g_free(w.said);
         return ok;
     }
@@ -227,36 +279,6 @@ cli_jobs(const cli_options *o, GString *out, GError **error)
 }
 
 /* --- cancel -------------------------------------------------------------- */
-
-typedef struct {
-    const char *name;
-    uint64_t image_id;
-} wanted;
-
-/* Where the source stands; COUNT: unknown.  A source that has ended does not
- * answer any more, but a target takes over after the commit only. */
-static qm_phase
-source_phase(const cli_move *m)
-{
-    if (m == NULL)
-        return QM_PHASE_COUNT;
-    if (m->has_source)
-        return m->source.phase;
-    return m->target.phase == QM_PHASE_TAKEOVER ||
-                   m->target.phase == QM_PHASE_DONE
-               ? QM_PHASE_COMMITTED
-               : QM_PHASE_COUNT;
-}
-
-/* It has been decided, one way or the other. */
-static bool
-is_decided(const GArray *moves, void *opaque)
-{
-    const wanted *w = opaque;
-    qm_phase phase = source_phase(cli_moves_find(moves, w->name));
-
-    return phase == QM_PHASE_COMMITTED || qm__phase_ended(phase);
-}
 
 static void
 say_cancelled(const cli_options *o, const qm_job *job, GString *out)
@@ -278,69 +300,18 @@ say_cancelled(const cli_options *o, const qm_job *job, GString *out)
     cli_json_print(b, out);
 }
 
-static bool
-say_how_it_ended(const cli_options *o, const cli_move *m, GString *out,
-                 GError **error)
-{
-    const qm_job *job = m->has_source ? &m->source : &m->target;
-    const char *name = o->args[0];
-
-    switch (source_phase(m)) {
-    case QM_PHASE_CANCELLED:
-    case QM_PHASE_FAILED:
-        say_cancelled(o, job, out);
-        return true;
-    case QM_PHASE_COMMITTED:
-    case QM_PHASE_DONE:
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
-            "too late: the state of %s is saved, and its move to %s completes",
-            name, job->target_name);
-        return false;
-    default:
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s does not answer: see quickmig status %s, and the log "
-                    "on %s",
-                    job->source_name, name, job->source_name);
-        return false;
-    }
-}
-
 bool
 cli_cancel(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(GArray) moves = cli_moves_new();
-    g_autoptr(qm_peer) peer = NULL;
-    wanted w = {.name = o->args[0]};
-    qm_message cancel = {.kind = QM_MESSAGE_CANCEL};
-    const cli_move *m;
-
-    if (!qm__peer_open(false, cli_deadline(o), &peer, error))
-        return false;
-    for (unsigned i = 0; i < TRIES && cli_moves_find(moves, w.name) == NULL;
-         i++)
-        if (!ask(peer, moves, qm__deadline_in(ANSWERS), error))
-            return false;
-    m = cli_moves_find(moves, w.name);
-    if (m == NULL || cli_move_ended(m)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no move of %s is going on", w.name);
-        return false;
-    }
-    cancel.job = *cli_move_lead(m);
-    g_snprintf(cancel.job.text, sizeof cancel.job.text, "quickmig cancel on %s",
-               g_get_host_name());
-    qm__peer_send(peer, &cancel);
-    if (!cli_moves_hear(moves, peer, cli_deadline(o), is_decided, &w, error))
-        return false;
-    return say_how_it_ended(o, cli_moves_find(moves, w.name), out, error);
-}
-
-bool
-cli_cancel_any(const cli_options *o, GString *out, GError **error)
-{
+    qm_job job;
     bool found;
 
-    return send_cancel(o, &found, out, error) &&
-           (found || cli_cancel(o, out, error));
+    if (!send_cancel(o, &found, out, error))
+        return false;
+    if (found)
+        return true;
+    if (!qm__op_cancel(&o->op, o->args[0], &job, error))
+        return false;
+    say_cancelled(o, &job, out);
+    return true;
 }

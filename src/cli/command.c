@@ -150,7 +150,7 @@ const cli_command cli_commands[] = {
      "The guest goes on where it was, without a restart.  Exit code 4: too\n"
      "late, its state is saved already, and the move completes.  Also ends\n"
      "what quickmig send does on this host, or has left.",
-     1, 1, CLI_OPT_TIMEOUT | CLI_OPT_LOST | CLI_OPT_JSON, cli_cancel_any},
+     1, 1, CLI_OPT_TIMEOUT | CLI_OPT_LOST | CLI_OPT_JSON, cli_cancel},
     {"protect", "VM", "Hand a VM of libvirt's to the cluster",
      "Creates its vault, moves its definition from libvirt into it, and\n"
      "creates the cluster resource with its constraints and the node\n"
@@ -255,8 +255,8 @@ print_json_error(const GError *error, bool line, GString *out)
     g_string_append_printf(out, "%s\n", text);
 }
 
-static int
-finish(const GString *out, const GError *error)
+int
+cli_finish(const GString *out, const GError *error)
 {
     /* To a program as it is: g_print() would convert it. */
     if (isatty(STDOUT_FILENO))
@@ -327,5 +327,5 @@ cli_run(char **argv)
         is_given(argv, "--json"))
         print_json_error(
             error, is_given(argv, "--watch") || is_given(argv, "-w"), out);
-    return finish(out, error);
+    return cli_finish(out, error);
 }

@@ -22,7 +22,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-protect.c \
 	src/cli/cmd-resize.c \
 	src/cli/cmd-status.c \
-	src/cli/cmd-undrain.c \
 	src/cli/cmd-unprotect.c \
 	src/cli/cmd-vault-cpu.c \
 	src/cli/cmd-vault-create.c \
@@ -31,12 +30,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/command.c \
 	src/cli/editor.c \
 	src/cli/editor.h \
-	src/cli/fleet.c \
-	src/cli/fleet.h \
 	src/cli/input.c \
 	src/cli/input.h \
-	src/cli/move-along.c \
-	src/cli/move-along.h \
 	src/cli/moves.c \
 	src/cli/moves.h \
 	src/cli/options.c \
@@ -45,7 +40,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/print.h \
 	src/cli/protect-report.c \
 	src/cli/protect-report.h \
-	src/cli/standby.h \
 	src/cli/status.h \
 	src/cli/unprotect-report.c \
 	src/cli/unprotect-report.h \

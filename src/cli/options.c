@@ -10,9 +10,8 @@
 #include "options.h"
 #include "terminal/output.h"
 
-#define DEFAULT_TIMEOUT 10    /* seconds */
-#define MAX_TIMEOUT     86400 /* seconds */
-#define NOT_SET         (-1)
+#define MAX_TIMEOUT 86400 /* seconds */
+#define NOT_SET     (-1)
 
 /* Every option there is. */
 static const struct {
@@ -286,7 +285,7 @@ cli_parse_options(const cli_command *command, char **argv,
     g_autoptr(GPtrArray) args = g_ptr_array_new();
     g_auto(GStrv) rest = NULL;
 
-    options->op.timeout = DEFAULT_TIMEOUT;
+    options->op.timeout = CLI_DEFAULT_TIMEOUT;
     options->op.move_timeout = NOT_SET;
     g_option_context_set_help_enabled(context, FALSE);
     g_option_context_set_main_group(context, build_group(command, options));

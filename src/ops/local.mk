@@ -8,6 +8,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/arrival.h \
 	src/ops/attached-disks.c \
 	src/ops/attached-disks.h \
+	src/ops/cancel.c \
+	src/ops/cancel.h \
 	src/ops/cluster-retry.c \
 	src/ops/cluster-retry.h \
 	src/ops/cluster-status.c \
@@ -17,6 +19,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/discard.h \
 	src/ops/disk-overrides.c \
 	src/ops/disk-overrides.h \
+	src/ops/drain.c \
+	src/ops/drain.h \
 	src/ops/edit-from-running.c \
 	src/ops/firmware-transfer.c \
 	src/ops/firmware-transfer.h \
@@ -30,6 +34,16 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/hardware.h \
 	src/ops/local-vm.c \
 	src/ops/local-vm.h \
+	src/ops/migrations.c \
+	src/ops/migrations.h \
+	src/ops/move-batch.c \
+	src/ops/move-batch.h \
+	src/ops/move-plan.c \
+	src/ops/move-plan.h \
+	src/ops/move-with-storage.c \
+	src/ops/move-with-storage.h \
+	src/ops/move.c \
+	src/ops/move.h \
 	src/ops/op.c \
 	src/ops/op.h \
 	src/ops/outage.c \
@@ -40,6 +54,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/preflight.h \
 	src/ops/previous-params.c \
 	src/ops/previous-params.h \
+	src/ops/rebalance.c \
+	src/ops/rebalance.h \
+	src/ops/registry.c \
+	src/ops/registry.h \
 	src/ops/remote-vault.c \
 	src/ops/remote-vault.h \
 	src/ops/reprotect.c \
@@ -59,6 +77,7 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/target-role.c \
 	src/ops/target-role.h \
 	src/ops/transfer-rate.c \
+	src/ops/undrain.c \
 	src/ops/vault-access.c \
 	src/ops/vault-access.h \
 	src/ops/virtual-domain.c \

@@ -168,6 +168,20 @@ work(gpointer data, gpointer user_data)
                                            look->target->vault);
 }
 
+bool
+qm__vm_reports_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
+{
+    g_autoptr(GPtrArray) targets = NULL;
+
+    if (!qm__vm_refs_all(ctx, &targets, error))
+        return false;
+    *ret = g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
+    while (targets->len > 0)
+        g_ptr_array_add(*ret,
+                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
+    return true;
+}
+
 void
 qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks)
 {

@@ -41,6 +41,9 @@ qm_vm_report *qm__vm_report_new(qm_vm_ref *target);
 void qm__vm_report_free(qm_vm_report *look);
 /* Queries this node's gates again, but no vault.  Are they unchanged? */
 bool qm__vm_report_poll_gates(qm_vm_report *look);
+/* A report, not yet read, for every resource of the cluster. */
+bool
+qm__vm_reports_all(const qm_op_context *ctx, GPtrArray **ret, GError **error);
 /* Reads several vaults, some at a time, so that dead ones cost little. */
 void qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks);
 

@@ -10,6 +10,8 @@
 #include "ops/op.h"
 #include "output.h"
 
+#define CLI_DEFAULT_TIMEOUT 10 /* seconds, for one call */
+
 /* Values of all options; each command uses its own. */
 typedef struct {
     qm_op_context op; /* with --connect, --secret-file and --timeout */

@@ -16,12 +16,12 @@ src/base/crash.c
 src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
-src/cli/fleet.c
 src/engine/gate-start.c
 src/engine/worker.c
 src/node/main.c
 src/node/moves.c
 src/node/process.c
+src/ops/move-batch.c
 src/send/cancel-send.c
 src/send/ssh.c
 src/send/virt-host.c

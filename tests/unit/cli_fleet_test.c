@@ -2,8 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Several moves at a time, and what becomes of them when somebody interrupts
- * the command.  The fleet runs this very program for each move; what it does
- * then says the resource's name.
+ * the command.  The resource's name selects what each stand-in for a move does.
  */
 #include "config.h"
 #include <poll.h>
@@ -13,14 +12,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "cli/fleet.h"
+#include "ops/move-batch.h"
+#include "terminal/terminal.h"
 #include "terminal/interrupt.h"
 #include "unit.h"
 
 #define PATIENCE (20 * QM_S)
 #define AGAIN    (QM_S) /* for an interrupt that is told twice */
 
-static const cli_options options = {.op.move_timeout = -1};
+static cli_options options = {.op.move_timeout = -1};
+static pid_t command; /* the process that runs the batch */
 
 static unsigned
 await_interrupts(unsigned n, int64_t us)
@@ -39,7 +40,7 @@ heed(void)
 {
     cli_interrupt_mind();
     (void) raise(SIGINT);
-    (void) kill(getppid(), SIGINT);
+    (void) kill(command, SIGINT);
     return await_interrupts(2, AGAIN) == 1 ? 0 : 1;
 }
 
@@ -50,12 +51,25 @@ move(const char *resource)
         return heed();
     if (strcmp(resource, "told") == 0) {
         cli_interrupt_mind();
-        (void) kill(getppid(), SIGTERM);
+        (void) kill(command, SIGTERM);
         return await_interrupts(1, PATIENCE) == 1 ? 0 : 1;
     }
+    if (strcmp(resource, "group") == 0) {
+        cli_interrupt_mind();
+        (void) kill(0, SIGINT);
+        return await_interrupts(2, AGAIN) == 1 ? 0 : 1;
+    }
+    if (strcmp(resource, "crash") == 0)
+        (void) raise(SIGKILL);
     if (strcmp(resource, "nohup") == 0)
         return cli_interrupt_outlives() ? 0 : 1;
     return strcmp(resource, "good") == 0 ? 0 : 4;
+}
+
+static bool
+move_in_child(const qm_op_context *ctx, const qm_move_request *request)
+{
+    return move(request->vm) == 0;
 }
 
 /* Signals reach a whole process group, and are never forgotten: so each case
@@ -76,49 +90,56 @@ apart(bool (*is_so)(void))
 
 static bool
 goes(const char *const *resources,
-     char *(*choose)(const cli_fleet *fleet, const cli_trip *next),
-     cli_fleet *fleet)
+     char *(*choose)(const qm_batch *batch, const qm_batch_move *next),
+     qm_batch *batch)
 {
-    cli_fleet_init(fleet, &options);
-    fleet->choose = choose;
+    const qm_batch_options one_at_a_time = {.parallel = 1,
+                                            .move = move_in_child};
+
+    command = getpid();
+    cli_connect_terminal(&options);
+    *batch = (qm_batch){0};
+    if (!qm__batch_init(batch, &options.op, &one_at_a_time, false, NULL))
+        _exit(1);
+    batch->choose = choose;
     for (; *resources != NULL; resources++)
-        cli_fleet_add(fleet, *resources, NULL);
-    return cli_fleet_go(fleet, 1);
+        qm__batch_add(batch, *resources, NULL);
+    return qm__batch_run(batch);
 }
 
 static bool
 some_fail(void)
 {
     static const char *const resources[] = {"good", "bad", "good", NULL};
-    cli_fleet fleet;
+    qm_batch batch;
 
-    return goes(resources, NULL, &fleet) && fleet.failed == 1 &&
-           cli_fleet_moved(&fleet) == 2;
+    return goes(resources, NULL, &batch) && batch.failed == 1 &&
+           qm__batch_moved(&batch) == 2;
 }
 
-/* The move hears of Ctrl-C by the terminal, and from the fleet: that is one.
+/* The move hears of Ctrl-C by the terminal, and from the batch: that is one.
  * The next one is not begun. */
 static bool
 typed_once(void)
 {
     static const char *const resources[] = {"ctrl-c", "good", NULL};
-    cli_fleet fleet;
+    qm_batch batch;
 
-    return !goes(resources, NULL, &fleet) && fleet.failed == 0 &&
-           cli_fleet_moved(&fleet) == 1;
+    return !goes(resources, NULL, &batch) && batch.failed == 0 &&
+           qm__batch_moved(&batch) == 1;
 }
 
 static bool
 told_alone(void)
 {
     static const char *const resources[] = {"told", "good", NULL};
-    cli_fleet fleet;
+    qm_batch batch;
 
-    return !goes(resources, NULL, &fleet) && cli_fleet_moved(&fleet) == 1;
+    return !goes(resources, NULL, &batch) && qm__batch_moved(&batch) == 1;
 }
 
 static char *
-choose_and_interrupt(const cli_fleet *fleet, const cli_trip *next)
+choose_and_interrupt(const qm_batch *batch, const qm_batch_move *next)
 {
     (void) raise(SIGINT);
     return g_strdup("n2");
@@ -128,20 +149,20 @@ static bool
 while_planning(void)
 {
     static const char *const resources[] = {"good", NULL};
-    cli_fleet fleet;
+    qm_batch batch;
 
-    return !goes(resources, choose_and_interrupt, &fleet) &&
-           fleet.failed == 0 && cli_fleet_moved(&fleet) == 0;
+    return !goes(resources, choose_and_interrupt, &batch) &&
+           batch.failed == 0 && qm__batch_moved(&batch) == 0;
 }
 
 static bool
 without_terminal(void)
 {
     static const char *const resources[] = {"nohup", NULL};
-    cli_fleet fleet;
+    qm_batch batch;
 
     (void) signal(SIGHUP, SIG_IGN);
-    return goes(resources, NULL, &fleet) && cli_fleet_moved(&fleet) == 1;
+    return goes(resources, NULL, &batch) && qm__batch_moved(&batch) == 1;
 }
 
 static bool
@@ -153,16 +174,39 @@ terminal_ends(void)
     return cli_interrupted() == 1;
 }
 
+/* A terminal signals the whole process group, the launcher included. */
+static bool
+typed_for_all(void)
+{
+    static const char *const resources[] = {"group", "good", NULL};
+    qm_batch batch;
+
+    return !goes(resources, NULL, &batch) && batch.failed == 0 &&
+           qm__batch_moved(&batch) == 1;
+}
+
+static bool
+one_crashes(void)
+{
+    static const char *const resources[] = {"crash", "good", NULL};
+    qm_batch batch;
+
+    return goes(resources, NULL, &batch) && batch.failed == 1 &&
+           qm__batch_moved(&batch) == 1;
+}
+
 static void
 counts_what_has_moved(void **state)
 {
     apart(some_fail);
+    apart(one_crashes);
 }
 
 static void
 an_interrupt_is_one(void **state)
 {
     apart(typed_once);
+    apart(typed_for_all);
     apart(told_alone);
     apart(terminal_ends);
 }
@@ -180,7 +224,7 @@ nohup_is_for_all(void **state)
 }
 
 int
-main(int argc, char **argv)
+main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(counts_what_has_moved),
@@ -189,7 +233,5 @@ main(int argc, char **argv)
         cmocka_unit_test(nohup_is_for_all),
     };
 
-    if (argc > 2 && strcmp(argv[1], "move") == 0)
-        return move(argv[argc - 1]);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

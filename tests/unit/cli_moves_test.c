@@ -63,14 +63,14 @@ progress(uint8_t vm, qm_side side, uint64_t image_id, qm_phase phase)
 
 /* Hears these, and no more. */
 static GArray *
-heard(qm_message *messages, size_t n)
+updated(qm_message *messages, size_t n)
 {
-    GArray *moves = cli_moves_new();
+    GArray *moves = qm__migrations_new();
 
     lost = false;
     for (size_t i = 0; i < n; i++)
         g_queue_push_tail(&inbox, &messages[i]);
-    assert_true(cli_moves_hear(moves, NULL, 0, NULL, NULL, NULL));
+    assert_true(qm__migrations_receive(moves, NULL, 0, NULL, NULL, NULL));
     return moves;
 }
 
@@ -81,16 +81,16 @@ both_sides_are_one_move(void **state)
                       progress(2, QM_SIDE_SOURCE, 3, QM_PHASE_PAUSED),
                       progress(1, QM_SIDE_SOURCE, 5, QM_PHASE_COPY),
                       {.kind = QM_MESSAGE_QUERY}};
-    g_autoptr(GArray) moves = heard(m, G_N_ELEMENTS(m));
-    const cli_move *one = cli_moves_find(moves, "vm1");
+    g_autoptr(GArray) moves = updated(m, G_N_ELEMENTS(m));
+    const qm_migration *one = qm__migrations_find(moves, "vm1");
 
     assert_int_equal(moves->len, 2);
     assert_non_null(one);
     assert_true(one->has_source && one->has_target);
-    assert_ptr_equal(cli_moves_find(moves, "rsc1"), one);
-    assert_null(cli_moves_find(moves, "vm"));
-    assert_true(cli_move_lead(one)->phase == QM_PHASE_COPY);
-    assert_false(cli_move_ended(one));
+    assert_ptr_equal(qm__migrations_find(moves, "rsc1"), one);
+    assert_null(qm__migrations_find(moves, "vm"));
+    assert_true(qm__migration_lead(one)->phase == QM_PHASE_COPY);
+    assert_false(qm__migration_ended(one));
 }
 
 static void
@@ -100,13 +100,13 @@ a_newer_image_is_another_move(void **state)
                       progress(1, QM_SIDE_TARGET, 5, QM_PHASE_FAILED),
                       progress(1, QM_SIDE_SOURCE, 6, QM_PHASE_COPY),
                       progress(1, QM_SIDE_TARGET, 5, QM_PHASE_FAILED)};
-    g_autoptr(GArray) moves = heard(m, G_N_ELEMENTS(m));
-    const cli_move *one = cli_moves_find(moves, "vm1");
+    g_autoptr(GArray) moves = updated(m, G_N_ELEMENTS(m));
+    const qm_migration *one = qm__migrations_find(moves, "vm1");
 
     assert_int_equal(moves->len, 1);
     assert_int_equal(one->source.image_id, 6);
     assert_false(one->has_target);
-    assert_false(cli_move_ended(one));
+    assert_false(qm__migration_ended(one));
 }
 
 static void
@@ -116,11 +116,11 @@ after_the_commit_the_target_leads(void **state)
                       progress(1, QM_SIDE_TARGET, 5, QM_PHASE_TAKEOVER),
                       progress(2, QM_SIDE_SOURCE, 5, QM_PHASE_CANCELLED),
                       progress(2, QM_SIDE_TARGET, 5, QM_PHASE_READY)};
-    g_autoptr(GArray) moves = heard(m, G_N_ELEMENTS(m));
+    g_autoptr(GArray) moves = updated(m, G_N_ELEMENTS(m));
 
-    assert_true(cli_move_lead(cli_moves_find(moves, "vm1"))->phase ==
+    assert_true(qm__migration_lead(qm__migrations_find(moves, "vm1"))->phase ==
                 QM_PHASE_TAKEOVER);
-    assert_true(cli_move_ended(cli_moves_find(moves, "vm2")));
+    assert_true(qm__migration_ended(qm__migrations_find(moves, "vm2")));
 }
 
 /* vm1 is another one's resource. */
@@ -132,10 +132,12 @@ names_may_cross(void **state)
     g_autoptr(GArray) moves = NULL;
 
     g_strlcpy(m[1].job.resource, "vm1", sizeof m[1].job.resource);
-    moves = heard(m, G_N_ELEMENTS(m));
-    assert_string_equal(cli_moves_find(moves, "vm1")->source.name, "vm2");
-    assert_string_equal(cli_moves_of(moves, m[0].job.uuid)->source.name, "vm1");
-    assert_string_equal(cli_moves_of(moves, m[1].job.uuid)->source.name, "vm2");
+    moves = updated(m, G_N_ELEMENTS(m));
+    assert_string_equal(qm__migrations_find(moves, "vm1")->source.name, "vm2");
+    assert_string_equal(qm__migrations_of(moves, m[0].job.uuid)->source.name,
+                        "vm1");
+    assert_string_equal(qm__migrations_of(moves, m[1].job.uuid)->source.name,
+                        "vm2");
 }
 
 static void
@@ -158,19 +160,19 @@ nothing_to_move(void **state)
 static void
 without_corosync_it_is_an_error(void **state)
 {
-    g_autoptr(GArray) moves = cli_moves_new();
+    g_autoptr(GArray) moves = qm__migrations_new();
     g_autoptr(GError) error = NULL;
 
     lost = true;
-    assert_false(cli_moves_hear(moves, NULL, qm__deadline_in(5 * QM_S), NULL,
-                                NULL, &error));
+    assert_false(qm__migrations_receive(moves, NULL, qm__deadline_in(5 * QM_S),
+                                        NULL, NULL, &error));
     assert_true(g_error_matches(error, QM_ERROR, QM_ERROR_IO));
 }
 
 static void
 lines_and_bars(void **state)
 {
-    cli_move m = {.has_source = true};
+    qm_migration m = {.has_source = true};
     g_autofree char *line = NULL, *bar = NULL, *done = NULL, *full = NULL;
 
     m.source = progress(1, QM_SIDE_SOURCE, 5, QM_PHASE_COPY).job;
@@ -200,7 +202,7 @@ lines_and_bars(void **state)
 static void
 nothing_known_is_no_progress(void **state)
 {
-    cli_move m = {.has_target = true};
+    qm_migration m = {.has_target = true};
     g_autofree char *bar = NULL;
 
     m.target = progress(1, QM_SIDE_TARGET, 5, QM_PHASE_READY).job;
@@ -215,7 +217,7 @@ json_has_its_keys(void **state)
     static const char *const keys[] = {
         "vm",   "uuid",  "resource", "from",     "to",
         "mode", "phase", "percent",  "image_id", "source"};
-    cli_move m = {.has_source = true};
+    qm_migration m = {.has_source = true};
     g_autoptr(JsonBuilder) b = json_builder_new();
     g_autoptr(JsonNode) root = NULL;
     JsonObject *object, *side;
@@ -239,23 +241,23 @@ at_rest_between_two_actions_is_no_outcome(void **state)
 {
     qm_message m = progress(1, QM_SIDE_SOURCE, 5, QM_PHASE_COPY);
     const qm_job *asked = &m.job;
-    cli_move move = {.has_source = true};
+    qm_migration move = {.has_source = true};
 
     /* Nothing was heard: Pacemaker has its time. */
-    assert_false(cli_move_is_outcome(NULL, asked, "n1", false));
-    assert_true(cli_move_is_outcome(NULL, asked, "n1", true));
-    assert_true(cli_move_is_outcome(NULL, asked, "n2", false));
+    assert_false(qm__migration_is_outcome(NULL, asked, "n1", false));
+    assert_true(qm__migration_is_outcome(NULL, asked, "n1", true));
+    assert_true(qm__migration_is_outcome(NULL, asked, "n2", false));
     move.source = m.job;
-    assert_false(cli_move_is_outcome(&move, asked, "n1", true));
+    assert_false(qm__migration_is_outcome(&move, asked, "n1", true));
     /* Its memory has left n1, which Pacemaker does not know yet. */
     move.source.phase = QM_PHASE_DONE;
-    assert_false(cli_move_is_outcome(&move, asked, "n1", false));
-    assert_true(cli_move_is_outcome(&move, asked, "n1", true));
-    assert_true(cli_move_is_outcome(&move, asked, "n3", false));
-    assert_true(cli_move_is_outcome(&move, asked, "n2", false));
+    assert_false(qm__migration_is_outcome(&move, asked, "n1", false));
+    assert_true(qm__migration_is_outcome(&move, asked, "n1", true));
+    assert_true(qm__migration_is_outcome(&move, asked, "n3", false));
+    assert_true(qm__migration_is_outcome(&move, asked, "n2", false));
     /* Given up: it stays. */
     move.source.phase = QM_PHASE_CANCELLED;
-    assert_true(cli_move_is_outcome(&move, asked, "n1", false));
+    assert_true(qm__migration_is_outcome(&move, asked, "n1", false));
 }
 
 int
