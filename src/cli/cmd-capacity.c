@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig capacity: what nodes have, what runs there takes, and which VMs
- * would find no room if a node died.
+ * quickmig capacity.
  */
 #include "config.h"
 #include <inttypes.h>
-#include "rating/capacity.h"
 #include "cli.h"
-#include "ops/resource-wait.h"
+#include "ops/hosts.h"
 
 #define MIB UINT64_C(1048576)
 
@@ -128,15 +126,10 @@ judge(const qm_capacity *c, GError **error)
 bool
 cli_capacity(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(xmlDoc) cib = NULL;
-    g_autoptr(xmlDoc) monitor = NULL;
     g_autoptr(qm_capacity) c = NULL;
-    xmlNode *cib_root, *monitor_root;
 
-    if (!qm__cib_load(cli_deadline(o), &cib, &cib_root, error) ||
-        !qm__status_load(cli_deadline(o), &monitor, &monitor_root, error))
+    if (!qm__op_capacity(&o->op, &c, error))
         return false;
-    c = qm__capacity_read(cib_root, monitor_root);
     if (o->json)
         print_json(c, out);
     else

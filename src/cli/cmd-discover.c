@@ -1,113 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig discover: which hypervisors and VMs there are, what they are made
- * of, which VMs are protected, and what stands in the way of the others.
- * Nothing is changed, and a hypervisor that does not answer is a result like
- * any other.
+ * quickmig discover.
  */
 #include "config.h"
-#include <string.h>
-#include <uuid/uuid.h>
 #include "cli.h"
-#include "ops/hardware.h"
-#include "guest/inventory.h"
-#include "ops/vm-report.h"
-#include "ops/storage-deps.h"
-
-#define LOCAL_URI "qemu:///system"
-
-typedef struct {
-    char *uri;
-    qm_inventory *inventory; /* NULL: @error */
-    GError *error;
-} hypervisor;
-
-typedef struct {
-    GPtrArray *hypervisors;
-    GPtrArray *looks; /* at the vaults of the cluster; NULL: no cluster here */
-    GError *cluster;  /* why not */
-    GPtrArray *carriers; /* its storage that moves; likewise */
-} discovery;
-
-/* A VM of a hypervisor, with what is known of it. */
-typedef struct {
-    const qm_inventory_domain *domain;
-    qm_hardware *hardware;    /* NULL: its XML cannot be read */
-    const qm_vm_report *look; /* its vault; NULL: not protected, or unknown */
-} vm;
-
-static void
-free_hypervisor(gpointer p)
-{
-    hypervisor *h = p;
-
-    g_free(h->uri);
-    qm__inventory_free(h->inventory);
-    g_clear_error(&h->error);
-    g_free(h);
-}
-
-static void
-clear(discovery *d)
-{
-    g_ptr_array_unref(d->hypervisors);
-    if (d->looks != NULL)
-        g_ptr_array_unref(d->looks);
-    g_clear_pointer(&d->carriers, g_ptr_array_unref);
-    g_clear_error(&d->cluster);
-}
-
-static void
-look_at_hypervisor(const cli_options *o, const char *uri, discovery *d)
-{
-    hypervisor *h = g_new0(hypervisor, 1);
-
-    h->uri = g_strdup(uri);
-    (void) qm__inventory_read(uri, true, cli_deadline(o), &h->inventory,
-                              &h->error);
-    g_ptr_array_add(d->hypervisors, h);
-}
-
-/* Which VMs the cluster protects: as their vaults say. */
-static void
-look_at_cluster(const cli_options *o, discovery *d)
-{
-    g_autoptr(GPtrArray) targets = NULL;
-
-    if (!qm__vm_refs_all(&o->op, &targets, &d->cluster))
-        return;
-    d->carriers = qm__storage_resources(&o->op);
-    d->looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
-    while (targets->len > 0)
-        g_ptr_array_add(d->looks,
-                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
-    qm__vm_reports_read(&o->op, d->looks);
-}
-
-/* A file of another host cannot be seen. */
-static qm_file_place_fn
-place_for(const char *uri)
-{
-    return strstr(uri, ":///") != NULL ? qm__file_place_here : NULL;
-}
-
-static void
-fill(const discovery *d, const hypervisor *h, const qm_inventory_domain *domain,
-     vm *ret)
-{
-    *ret = (vm){.domain = domain};
-    if (qm__hardware_read(domain->xml, place_for(h->uri), &ret->hardware, NULL))
-        qm__storage_deps_accept(ret->hardware, d->carriers);
-    for (guint i = 0; d->looks != NULL && i < d->looks->len; i++) {
-        const qm_vm_report *look = d->looks->pdata[i];
-
-        if (look->error == NULL &&
-            memcmp(look->info.uuid, domain->uuid, QM_UUID_LEN) == 0)
-            ret->look = look;
-    }
-}
+#include "ops/discover.h"
 
 /* --- text ---------------------------------------------------------------- */
 
@@ -151,10 +49,10 @@ describe_nics(const qm_hardware *h)
 }
 
 static const char *
-answer(const discovery *d, const vm *v)
+answer(const qm_discovery *d, const qm_discovered_vm *v)
 {
-    if (v->look != NULL)
-        return v->look->target->resource;
+    if (v->report != NULL)
+        return v->report->target->resource;
     if (v->hardware == NULL)
         return "?";
     switch (qm__hardware_worst(v->hardware)) {
@@ -167,11 +65,11 @@ answer(const discovery *d, const vm *v)
     case QM_OBSTACLE_NOTE:
         break;
     }
-    return d->looks == NULL ? "?" : "no";
+    return d->reports == NULL ? "?" : "no";
 }
 
 static void
-print_vm(cli_table *t, const discovery *d, const vm *v)
+print_vm(cli_table *t, const qm_discovery *d, const qm_discovered_vm *v)
 {
     const qm_hardware *h = v->hardware;
     g_autofree char *cpus = NULL, *memory = NULL, *disks = NULL, *nics = NULL;
@@ -192,15 +90,15 @@ print_vm(cli_table *t, const discovery *d, const vm *v)
 }
 
 static void
-print_obstacles(const discovery *d, const hypervisor *h, GString *out)
+print_obstacles(const qm_discovery *d, const qm_hypervisor *h, GString *out)
 {
     const GPtrArray *domains = h->inventory->domains;
 
     for (guint i = 0; i < domains->len; i++) {
-        vm v;
+        qm_discovered_vm v;
 
-        fill(d, h, domains->pdata[i], &v);
-        for (guint k = 0; v.look == NULL && v.hardware != NULL &&
+        qm__discovery_vm(d, h, domains->pdata[i], &v);
+        for (guint k = 0; v.report == NULL && v.hardware != NULL &&
                           k < v.hardware->obstacles->len;
              k++) {
             const qm_obstacle *o = v.hardware->obstacles->pdata[k];
@@ -213,7 +111,7 @@ print_obstacles(const discovery *d, const hypervisor *h, GString *out)
 }
 
 static void
-print_hypervisor(const discovery *d, const hypervisor *h, GString *out)
+print_hypervisor(const qm_discovery *d, const qm_hypervisor *h, GString *out)
 {
     g_autofree char *memory = NULL, *unused = NULL;
     g_autofree char *libvirt = NULL, *qemu = NULL;
@@ -235,9 +133,9 @@ print_hypervisor(const discovery *d, const hypervisor *h, GString *out)
         h->inventory->cpu_model != NULL ? h->inventory->cpu_model : "", memory,
         unused, libvirt, qemu);
     for (guint i = 0; i < h->inventory->domains->len; i++) {
-        vm v;
+        qm_discovered_vm v;
 
-        fill(d, h, h->inventory->domains->pdata[i], &v);
+        qm__discovery_vm(d, h, h->inventory->domains->pdata[i], &v);
         print_vm(t, d, &v);
         qm__hardware_free(v.hardware);
     }
@@ -249,14 +147,14 @@ print_hypervisor(const discovery *d, const hypervisor *h, GString *out)
 }
 
 static void
-print_text(const discovery *d, GString *out)
+print_text(const qm_discovery *d, GString *out)
 {
     for (guint i = 0; i < d->hypervisors->len; i++) {
         if (i > 0)
             g_string_append_c(out, '\n');
         print_hypervisor(d, d->hypervisors->pdata[i], out);
     }
-    if (d->looks == NULL)
+    if (d->reports == NULL)
         cli_warn("which VMs are protected is not known: %s",
                  d->cluster->message);
 }
@@ -307,10 +205,10 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
 }
 
 static void
-json_obstacles(JsonBuilder *b, const vm *v)
+json_obstacles(JsonBuilder *b, const qm_discovered_vm *v)
 {
     begin_array(b, "obstacles");
-    for (guint i = 0; v->look == NULL && v->hardware != NULL &&
+    for (guint i = 0; v->report == NULL && v->hardware != NULL &&
                       i < v->hardware->obstacles->len;
          i++) {
         const qm_obstacle *o = v->hardware->obstacles->pdata[i];
@@ -324,7 +222,7 @@ json_obstacles(JsonBuilder *b, const vm *v)
 }
 
 static void
-json_vm(JsonBuilder *b, const discovery *d, const vm *v)
+json_vm(JsonBuilder *b, const qm_discovery *d, const qm_discovered_vm *v)
 {
     json_builder_begin_object(b);
     cli_json_string(b, "name", v->domain->name);
@@ -337,20 +235,20 @@ json_vm(JsonBuilder *b, const discovery *d, const vm *v)
     if (v->hardware != NULL)
         json_hardware(b, v->hardware);
     json_builder_set_member_name(b, "protected");
-    if (d->looks == NULL)
+    if (d->reports == NULL)
         json_builder_add_null_value(b);
     else
-        json_builder_add_boolean_value(b, v->look != NULL);
+        json_builder_add_boolean_value(b, v->report != NULL);
     cli_json_string(b, "resource",
-                    v->look != NULL ? v->look->target->resource : NULL);
+                    v->report != NULL ? v->report->target->resource : NULL);
     cli_json_string(b, "vault",
-                    v->look != NULL ? v->look->target->vault : NULL);
+                    v->report != NULL ? v->report->target->vault : NULL);
     json_obstacles(b, v);
     json_builder_end_object(b);
 }
 
 static void
-json_hypervisor(JsonBuilder *b, const discovery *d, const hypervisor *h)
+json_hypervisor(JsonBuilder *b, const qm_discovery *d, const qm_hypervisor *h)
 {
     const qm_inventory *in = h->inventory;
 
@@ -368,9 +266,9 @@ json_hypervisor(JsonBuilder *b, const discovery *d, const hypervisor *h)
         cli_json_number(b, "qemu", in->qemu);
         begin_array(b, "vms");
         for (guint i = 0; i < in->domains->len; i++) {
-            vm v;
+            qm_discovered_vm v;
 
-            fill(d, h, in->domains->pdata[i], &v);
+            qm__discovery_vm(d, h, in->domains->pdata[i], &v);
             json_vm(b, d, &v);
             qm__hardware_free(v.hardware);
         }
@@ -380,7 +278,7 @@ json_hypervisor(JsonBuilder *b, const discovery *d, const hypervisor *h)
 }
 
 static void
-print_json(const discovery *d, GString *out)
+print_json(const qm_discovery *d, GString *out)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
 
@@ -395,13 +293,13 @@ print_json(const discovery *d, GString *out)
 }
 
 static bool
-judge(const discovery *d, GError **error)
+judge(const qm_discovery *d, GError **error)
 {
     unsigned failed = 0;
 
     for (guint i = 0; i < d->hypervisors->len; i++)
         failed +=
-            ((const hypervisor *) d->hypervisors->pdata[i])->error != NULL;
+            ((const qm_hypervisor *) d->hypervisors->pdata[i])->error != NULL;
     if (failed == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
@@ -413,21 +311,15 @@ judge(const discovery *d, GError **error)
 bool
 cli_discover(const cli_options *o, GString *out, GError **error)
 {
-    discovery d = {.hypervisors =
-                       g_ptr_array_new_with_free_func(free_hypervisor)};
+    qm_discovery d;
     bool ok;
 
-    if (o->args[0] == NULL)
-        look_at_hypervisor(o, o->op.connect != NULL ? o->op.connect : LOCAL_URI,
-                           &d);
-    for (char **uri = o->args; *uri != NULL; uri++)
-        look_at_hypervisor(o, *uri, &d);
-    look_at_cluster(o, &d);
+    qm__op_discover(&o->op, o->args, &d);
     if (o->json)
         print_json(&d, out);
     else
         print_text(&d, out);
     ok = judge(&d, error);
-    clear(&d);
+    qm__discovery_clear(&d);
     return ok;
 }

@@ -200,6 +200,7 @@ print_json(const cli_patient *p, const GPtrArray *findings,
         cli_json_string(b, "subject", f->subject);
         cli_json_string(b, "text", f->text);
         cli_json_string(b, "mend", f->mend);
+        cli_json_string(b, "fix", f->mend);
         if (f->nodes != NULL)
             print_finders(b, f->nodes);
         json_builder_end_object(b);

@@ -1,73 +1,17 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig history: what happened to a VM, or to all, as the nodes wrote it
- * into the vaults at the time.
+ * quickmig history.
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/vm-report.h"
-
-#define AT_ONCE 8 /* vaults read in parallel */
-
-typedef struct {
-    const qm_vm_ref *target;
-    qm_vault_info info;
-    GArray *entries; /* qm_history; NULL: not read */
-    GError *error;
-} past;
+#include "ops/history.h"
 
 /* One entry of somebody's. */
 typedef struct {
-    const past *of;
+    const qm_vm_history *of;
     const qm_history *entry;
 } event;
-
-static void
-past_free(gpointer p)
-{
-    past *x = p;
-
-    if (x->entries != NULL)
-        g_array_unref(x->entries);
-    g_clear_error(&x->error);
-    g_free(x);
-}
-
-static past *
-past_new(const qm_vm_ref *target)
-{
-    past *p = g_new0(past, 1);
-
-    p->target = target;
-    return p;
-}
-
-static void
-read_past(gpointer data, gpointer options)
-{
-    past *p = data;
-    g_autoptr(qm_vault) vault = NULL;
-
-    if (!qm__vm_ref_open(options, p->target, 0, &vault, &p->error) ||
-        !qm_vault_read_history(vault, &p->entries, &p->error))
-        return;
-    p->info = *qm_vault_get_info(vault);
-}
-
-/* Those that are away cost their time together. */
-static void
-read_all(const cli_options *o, GPtrArray *pasts)
-{
-    GThreadPool *pool =
-        g_thread_pool_new(read_past, (gpointer) o, AT_ONCE, FALSE, NULL);
-
-    for (guint i = 0; i < pasts->len; i++)
-        (void) g_thread_pool_push(pool, pasts->pdata[i], NULL);
-    g_thread_pool_free(pool, FALSE, TRUE);
-}
-
-/* --- text ---------------------------------------------------------------- */
 
 static gint
 by_time(gconstpointer a, gconstpointer b)
@@ -85,7 +29,7 @@ events(const GPtrArray *pasts, guint limit)
     GArray *list = g_array_new(FALSE, FALSE, sizeof(event));
 
     for (guint i = 0; i < pasts->len; i++) {
-        const past *p = pasts->pdata[i];
+        const qm_vm_history *p = pasts->pdata[i];
 
         for (guint k = 0; p->entries != NULL && k < p->entries->len; k++) {
             event e = {p, &g_array_index(p->entries, qm_history, k)};
@@ -135,8 +79,6 @@ print_text(const GPtrArray *pasts, guint limit, bool with_vm, GString *out)
     cli_table_print(t, out);
 }
 
-/* --- JSON ---------------------------------------------------------------- */
-
 static void
 print_json_entry(JsonBuilder *b, const qm_history *h)
 {
@@ -156,7 +98,7 @@ print_json_entry(JsonBuilder *b, const qm_history *h)
 }
 
 static void
-print_json_past(JsonBuilder *b, const past *p, guint limit)
+print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
 {
     guint n = p->entries != NULL ? p->entries->len : 0;
 
@@ -190,48 +132,24 @@ print_json_all(const GPtrArray *pasts, guint limit, GString *out)
     cli_json_print(b, out);
 }
 
-/* --- both ---------------------------------------------------------------- */
-
-static bool
-history_of(const cli_options *o, GString *out, GError **error)
+bool
+cli_history(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(qm_vm_ref) target = NULL;
-    g_autoptr(GPtrArray) pasts = g_ptr_array_new_with_free_func(past_free);
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    past *p;
-
-    if (!qm__vm_ref_find(&o->op, o->args[0], &target, error))
-        return false;
-    p = past_new(target);
-    g_ptr_array_add(pasts, p);
-    read_past(p, (gpointer) o);
-    if (p->error != NULL) {
-        g_propagate_error(error, g_steal_pointer(&p->error));
-        return false;
-    }
-    if (!o->json) {
-        print_text(pasts, (guint) o->limit, false, out);
-        return true;
-    }
-    print_json_past(b, p, (guint) o->limit);
-    cli_json_print(b, out);
-    return true;
-}
-
-static bool
-history_of_all(const cli_options *o, GString *out, GError **error)
-{
-    g_autoptr(GPtrArray) targets = NULL;
-    g_autoptr(GPtrArray) pasts = g_ptr_array_new_with_free_func(past_free);
+    g_autoptr(GPtrArray) pasts = NULL;
+    bool all = o->args[0] == NULL;
     unsigned failed = 0;
 
-    if (!qm__vm_refs_all(&o->op, &targets, error))
+    if (!qm__op_history(&o->op, o->args[0], &pasts, error))
         return false;
-    for (guint i = 0; i < targets->len; i++)
-        g_ptr_array_add(pasts, past_new(targets->pdata[i]));
-    read_all(o, pasts);
+    if (o->json && !all) {
+        g_autoptr(JsonBuilder) b = json_builder_new();
+
+        print_json_past(b, pasts->pdata[0], (guint) o->limit);
+        cli_json_print(b, out);
+        return true;
+    }
     for (guint i = 0; i < pasts->len; i++) {
-        const past *p = pasts->pdata[i];
+        const qm_vm_history *p = pasts->pdata[i];
 
         if (p->error == NULL)
             continue;
@@ -241,16 +159,9 @@ history_of_all(const cli_options *o, GString *out, GError **error)
     if (o->json)
         print_json_all(pasts, (guint) o->limit, out);
     else
-        print_text(pasts, (guint) o->limit, true, out);
+        print_text(pasts, (guint) o->limit, all, out);
     if (failed > 0)
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "%u of %u vaults cannot be read", failed, pasts->len);
     return failed == 0;
-}
-
-bool
-cli_history(const cli_options *o, GString *out, GError **error)
-{
-    return o->args[0] != NULL ? history_of(o, out, error)
-                              : history_of_all(o, out, error);
 }

@@ -1,51 +1,18 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig hosts: the nodes, how well they suit a VM, and why one may not have
- * it.
+ * quickmig hosts.
  */
 #include "config.h"
-#include <inttypes.h>
 #include "cli.h"
-#include "ops/forecast.h"
-#include "base/timeouts.h"
+#include "ops/hosts.h"
 
 #define STARS 5
-
-typedef struct {
-    const char *node;
-    qm_node_facts *facts; /* NULL: it told nothing */
-    qm_rating rating;
-    const char *obstacle; /* NULL: none */
-    bool doubt;           /* it is an opinion */
-    bool here, online;
-    bool next;         /* a move takes it if no node is named */
-    uint64_t pause_us; /* of a move there, expected; 0: none was asked for */
-} host;
-
-static void
-look_at(const qm_move_survey *l, const char *node, host *h)
-{
-    *h = (host){.node = node,
-                .facts = qm__move_survey_facts(l, node),
-                .here = g_strcmp0(l->where, node) == 0,
-                .next = g_strcmp0(l->next, node) == 0,
-                .online = qm__told_is_online(l->told, node)};
-    h->obstacle = qm__move_survey_obstacle(l, node, &h->doubt);
-    if (h->facts != NULL)
-        qm__move_survey_rate(l, node, h->facts, &h->rating);
-    if (l->target != NULL && !h->here && h->obstacle == NULL) {
-        qm_forecast f;
-
-        qm__forecast_move(l, node, &f);
-        h->pause_us = f.pause_us;
-    }
-}
 
 /* --- text ---------------------------------------------------------------- */
 
 static char *
-stars(const host *h)
+stars(const qm_node_rating *h)
 {
     GString *text = g_string_new(NULL);
 
@@ -55,14 +22,14 @@ stars(const host *h)
 }
 
 static char *
-part(const host *h, unsigned which)
+part(const qm_node_rating *h, unsigned which)
 {
     return h->facts != NULL ? g_strdup_printf("%u", h->rating.parts[which])
                             : g_strdup("-");
 }
 
 static const char *
-verdict(const host *h)
+verdict(const qm_node_rating *h)
 {
     if (h->obstacle != NULL)
         return h->obstacle;
@@ -74,7 +41,7 @@ verdict(const host *h)
 }
 
 static void
-print_host(cli_table *t, const host *h)
+print_host(cli_table *t, const qm_node_rating *h)
 {
     g_autofree char *cpu = part(h, QM_PART_CPU);
     g_autofree char *memory = part(h, QM_PART_MEMORY);
@@ -100,14 +67,14 @@ print_text(const GArray *hosts, GString *out)
         "NODE|STARS|>RATING|>CPU|>MEMORY|>DISK|>NETWORK|>FREE|>PAUSE|MAY RUN");
 
     for (guint i = 0; i < hosts->len; i++)
-        print_host(t, &g_array_index(hosts, host, i));
+        print_host(t, &g_array_index(hosts, qm_node_rating, i));
     cli_table_print(t, out);
 }
 
 /* --- JSON ---------------------------------------------------------------- */
 
 static void
-print_parts(JsonBuilder *b, const host *h)
+print_parts(JsonBuilder *b, const qm_node_rating *h)
 {
     cli_json_number(b, "rating", h->rating.all);
     cli_json_number(b, "stars", h->rating.stars);
@@ -143,7 +110,7 @@ print_json(const qm_move_survey *l, const GArray *hosts, GString *out)
     json_builder_set_member_name(b, "hosts");
     json_builder_begin_array(b);
     for (guint i = 0; i < hosts->len; i++) {
-        const host *h = &g_array_index(hosts, host, i);
+        const qm_node_rating *h = &g_array_index(hosts, qm_node_rating, i);
 
         json_builder_begin_object(b);
         cli_json_string(b, "node", h->node);
@@ -164,42 +131,16 @@ print_json(const qm_move_survey *l, const GArray *hosts, GString *out)
     cli_json_print(b, out);
 }
 
-static gint
-best_first(gconstpointer a, gconstpointer b)
-{
-    const host *x = a, *y = b;
-
-    if ((x->obstacle == NULL) != (y->obstacle == NULL))
-        return x->obstacle != NULL ? 1 : -1;
-    if (x->next != y->next)
-        return x->next ? -1 : 1;
-    return (x->rating.all < y->rating.all) - (x->rating.all > y->rating.all);
-}
-
 bool
 cli_hosts(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(GArray) hosts = g_array_new(FALSE, FALSE, sizeof(host));
-    qm_move_survey l;
-    bool ok = qm__move_survey_read(&o->op, o->args[0], &l, error);
+    g_auto(qm_hosts_result) result = {0};
 
-    if (ok) {
-        const char *const *nodes = qm__told_nodes(l.told);
-
-        for (guint i = 0; nodes[i] != NULL; i++) {
-            host h;
-
-            look_at(&l, nodes[i], &h);
-            g_array_append_val(hosts, h);
-        }
-        g_array_sort(hosts, best_first);
-        if (o->json)
-            print_json(&l, hosts, out);
-        else
-            print_text(hosts, out);
-    }
-    for (guint i = 0; i < hosts->len; i++)
-        qm__facts_free(g_array_index(hosts, host, i).facts);
-    qm__move_survey_clear(&l);
-    return ok;
+    if (!qm__op_hosts(&o->op, o->args[0], &result, error))
+        return false;
+    if (o->json)
+        print_json(&result.survey, result.nodes, out);
+    else
+        print_text(result.nodes, out);
+    return true;
 }

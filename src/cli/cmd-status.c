@@ -1,68 +1,19 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig status: one line a VM, from its vault; nothing is asked of the
- * node that owns it.  Pacemaker knows whether a VM that should run does: the
- * vault names the last owner until the next one has started it.
+ * quickmig status.
  */
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
 #include "cli.h"
-#include "pacemaker/cib-read.h"
-#include "pacemaker/cluster.h"
-#include "ops/disk-overrides.h"
-#include "pacemaker/drain-record.h"
 #include "engine/engine-sources.h"
-#include "hints/storage-word.h"
+#include "ops/cluster-status.h"
+#include "ops/disk-overrides.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/drain-record.h"
 #include "print.h"
-#include "ops/resource-wait.h"
 #include "status.h"
-
-static bool
-add_target(const cli_options *o, const char *what, GPtrArray *looks,
-           GError **error)
-{
-    qm_vm_ref *target;
-
-    if (!qm__vm_ref_find(&o->op, what, &target, error))
-        return false;
-    g_ptr_array_add(looks, qm__vm_report_new(target));
-    return true;
-}
-
-static bool
-add_all(const cli_options *o, GPtrArray *looks, GError **error)
-{
-    g_autoptr(GPtrArray) targets = NULL;
-
-    if (!qm__vm_refs_all(&o->op, &targets, error)) {
-        g_prefix_error(error, "no vault was named, and: ");
-        return false;
-    }
-    while (targets->len > 0)
-        g_ptr_array_add(looks,
-                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
-    return true;
-}
-
-bool
-cli_status_choose(const cli_options *o, GPtrArray *looks, GError **error)
-{
-    if (o->vault != NULL && !qm__is_address(o->vault)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "status: --vault takes an address, not \"%s\"", o->vault);
-        return false;
-    }
-    if (o->vault != NULL && !add_target(o, o->vault, looks, error))
-        return false;
-    for (char **arg = o->args; *arg != NULL; arg++)
-        if (!add_target(o, *arg, looks, error))
-            return false;
-    if (o->vault == NULL && o->args[0] == NULL)
-        return add_all(o, looks, error);
-    return true;
-}
 
 /* " by 1 of 2 paths", where there are several. */
 static char *
@@ -111,33 +62,6 @@ static const char *
 or_dash(const char *text)
 {
     return text != NULL && text[0] != '\0' ? text : "-";
-}
-
-/* --- Pacemaker's word ---------------------------------------------------- */
-
-/* One for each look. */
-static GArray *
-ask_cluster(const cli_options *o, const GPtrArray *looks)
-{
-    GArray *standings = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
-    qm_snapshot scene = {0};
-    bool any = false;
-
-    g_array_set_clear_func(standings, (GDestroyNotify) qm__vm_status_clear);
-    for (guint i = 0; i < looks->len; i++)
-        any |=
-            ((const qm_vm_report *) looks->pdata[i])->target->resource != NULL;
-    if (any)
-        (void) qm__snapshot_read(&o->op, &scene,
-                                 NULL); /* then the vaults have to do */
-    for (guint i = 0; i < looks->len; i++) {
-        qm_vm_status standing;
-
-        qm__vm_status_read(&scene, looks->pdata[i], cli_deadline(o), &standing);
-        g_array_append_val(standings, standing);
-    }
-    qm__snapshot_clear(&scene);
-    return standings;
 }
 
 /* --- for people ---------------------------------------------------------- */
@@ -277,6 +201,7 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
     }
     json_builder_end_array(b);
     cli_json_string(b, "mend", mend);
+    cli_json_string(b, "fix", mend);
     json_builder_end_object(b);
 }
 
@@ -454,20 +379,18 @@ warn_of_paths(const qm_vm_report *look)
 bool
 cli_status(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(GPtrArray) looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
-    g_autoptr(GArray) standings = NULL;
+    g_auto(qm_status_result) result = {0};
+    const GPtrArray *looks;
 
     if (o->watch)
         return cli_status_watch(o, error);
-    if (!cli_status_choose(o, looks, error))
+    if (!qm__op_status(&o->op, o->vault, o->args, &result, error))
         return false;
-    qm__vm_reports_read(&o->op, looks);
-    standings = ask_cluster(o, looks);
+    looks = result.vms;
     if (o->json)
-        print_json(looks, standings, out);
+        print_json(looks, result.statuses, out);
     else
-        cli_status_text(looks, standings, out);
+        cli_status_text(looks, result.statuses, out);
     for (guint i = 0; i < looks->len; i++) {
         const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
 

@@ -1,450 +1,38 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig vault rebuild.  The new record must not let a second copy start or
- * end the one that runs.  So it says RUNNING only on the node that runs the
- * guest, in the generation that its gates hold, and OFF only if Pacemaker knows
- * that the VM runs nowhere.  It never says SAVED.
+ * quickmig vault rebuild.
  */
 #include "config.h"
-#include <errno.h>
-#include <inttypes.h>
-#include <string.h>
-#include <sys/stat.h>
-#include "ops/remote-vault.h"
-#include "base/url.h"
+#include "base/timeouts.h"
 #include "cli.h"
-#include "input.h"
-#include "ops/cluster-retry.h"
-#include "domain/firmware.h"
-#include "engine/definition-sync.h"
-#include "engine/engine-sources.h"
-#include "engine/firmware.h"
-#include "ops/vm-report.h"
-#include "ops/local-vm.h"
-#include "ops/storage-owner.h"
-
-typedef struct {
-    const cli_options *o;
-    qm_vm_ref *target;
-    qm_url *url;
-    qm_cluster *cluster;
-    qm_definition *copy;
-    qm_domxml *dom;
-    qm_local local; /* zero: the VM was not started here */
-    qm_lock *lock;
-    qm_record record; /* the new one */
-} rebuild;
+#include "ops/vault-rebuild.h"
 
 static void
-clear(rebuild *r)
-{
-    g_clear_pointer(&r->lock, qm__lock_release);
-    g_clear_pointer(&r->cluster, qm__cluster_close);
-    qm__local_clear(&r->local);
-    qm__domxml_free(r->dom);
-    qm__definition_free(r->copy);
-    qm_url_free(r->url);
-    qm__vm_ref_free(r->target);
-}
-
-/* --- the definition ------------------------------------------------------ */
-
-/* Without its vault, only the copy knows the VM's name. */
-static bool
-find_resource(rebuild *r, GError **error)
-{
-    g_autoptr(GPtrArray) copies = qm__definitions();
-    const char *what = r->o->args[0];
-
-    if (!qm__is_address(what) &&
-        qm__vm_ref_find(&r->o->op, what, &r->target, NULL))
-        return true;
-    for (guint i = 0; i < copies->len; i++) {
-        const qm_definition *d = copies->pdata[i];
-
-        if ((strcmp(d->name, what) == 0 || strcmp(d->vault, what) == 0) &&
-            qm__vm_ref_find(&r->o->op, d->resource, &r->target, NULL))
-            return true;
-    }
-    return qm__vm_ref_find(&r->o->op, what, &r->target, error);
-}
-
-static bool
-begin(rebuild *r, GError **error)
-{
-    if (!find_resource(r, error))
-        return false;
-    if (r->target->resource == NULL || r->target->vault == NULL)
-        return cli_refuse(
-            error, "%s is not a resource of this cluster that names a vault",
-            r->o->args[0]);
-    (void) qm__local_read(r->target->vault, &r->local, NULL); /* may be none */
-    r->copy = qm__definition_find(r->target->vault, r->target->resource);
-    return qm__parse_address(r->target->vault, &r->url, error) &&
-           qm__require_local_vault(&r->o->op, r->url->dir, error) &&
-           qm__cluster_open(cli_deadline(r->o), &r->cluster, error);
-}
-
-static bool
-is_behind(const rebuild *r, const qm_record *record)
-{
-    return record->generation < r->local.generation ||
-           (r->copy != NULL && qm__definition_is_newer(r->copy, record));
-}
-
-/* NULL: it is lost, damaged, rolled back or another VM's. */
-static qm_definition *
-read_intact(const rebuild *r)
-{
-    g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(qm_definition) now = NULL;
-
-    if (!qm__vm_ref_open(&r->o->op, r->target, 0, &vault, NULL) ||
-        !qm__definition_read(vault, NULL, &now, NULL) ||
-        is_behind(r, &now->record) ||
-        (r->copy != NULL && memcmp(now->uuid, r->copy->uuid, QM_UUID_LEN) != 0))
-        return NULL;
-    return g_steal_pointer(&now);
-}
-
-static bool
-use_copy(rebuild *r, GError **error)
-{
-    g_autofree char *node = NULL;
-
-    if (r->copy == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "this node has no copy of the definition of %s: try "
-                    "another node, or give it with --xml FILE",
-                    r->target->resource);
-        return false;
-    }
-    if (!r->o->force &&
-        !qm__definition_newer_on(r->copy, cli_deadline(r->o), &node, error))
-        return false;
-    if (node != NULL)
-        return cli_refuse(error,
-                          "%s has a newer definition of %s: run the command "
-                          "there, or accept this node's with --force",
-                          node, r->copy->name);
-    return qm__domxml_parse(r->copy->xml, &r->dom, error);
-}
-
-static bool
-use_file(rebuild *r, GError **error)
-{
-    g_autofree char *xml = NULL;
-
-    if (!cli_load_xml(r->o->xml, &xml, &r->dom, error))
-        return false;
-    if (strstr(xml, qm__run_dir()) != NULL)
-        return cli_refuse(error,
-                          "%s is the XML of a running guest: replace the "
-                          "gates' sockets by the disks' iSCSI sources",
-                          r->o->xml);
-    if (r->copy == NULL) {
-        r->copy = qm__definition_new();
-        memcpy(r->copy->uuid,
-               r->local.generation > 0 ? r->local.uuid : r->dom->uuid,
-               QM_UUID_LEN);
-    }
-    if (memcmp(r->dom->uuid, r->copy->uuid, QM_UUID_LEN) != 0)
-        return cli_refuse(error, "%s does not have the UUID of %s", r->o->xml,
-                          r->target->resource);
-    g_free(r->copy->xml);
-    r->copy->xml = g_steal_pointer(&xml);
-    return true;
-}
-
-static bool
-choose_definition(rebuild *r, GError **error)
-{
-    if (!(r->o->xml != NULL ? use_file(r, error) : use_copy(r, error)))
-        return false;
-    g_strlcpy(r->copy->name, r->dom->name, sizeof r->copy->name);
-    return true;
-}
-
-/* --- the record ---------------------------------------------------------- */
-
-static bool
-check_cluster(const rebuild *r, bool *ret_managed, GError **error)
-{
-    const char *self = qm__cluster_self(r->cluster)->name;
-    const char *id = r->target->resource;
-    qm_placement at = {0};
-    qm_place place = {0};
-    bool ok;
-
-    if (!qm__cluster_quorate(r->cluster, &ok, error))
-        return false;
-    if (!ok)
-        return cli_refuse(error, "%s has no quorum, so %s may run elsewhere",
-                          self, id);
-    if (!qm__placement_poll(id, "", &at, &place, error))
-        return false;
-    for (char **node = at.nodes; ok && node != NULL && *node != NULL; node++)
-        if (strcmp(*node, self) != 0)
-            ok = cli_refuse(
-                error,
-                "%s is active on %s: run quickmig vault rebuild %s there", id,
-                *node, id);
-    *ret_managed = at.managed;
-    qm__placement_clear_look(&at);
-    return ok;
-}
-
-/* The definition must name the LUNs that the guest writes to. */
-static bool
-check_gates(const rebuild *r, GError **error)
-{
-    guint gates = r->local.disks != NULL ? g_strv_length(r->local.disks) : 0;
-
-    if (gates != r->dom->disks->len)
-        return cli_refuse(error,
-                          "%s runs with %u iSCSI disks, but the definition has "
-                          "%u: give the right one with --xml FILE",
-                          r->dom->name, gates, r->dom->disks->len);
-    for (guint i = 0; i < gates; i++) {
-        const qm_disk *disk = r->dom->disks->pdata[i];
-        g_autofree char *lun =
-            g_strdup_printf("/%s/%d", disk->url->iqn, disk->url->lun);
-        qm_gate_status gate;
-
-        if (!qm__gate_get_status(r->dom->uuid, disk->target, cli_deadline(r->o),
-                                 &gate, NULL))
-            continue; /* it has died, and needs the vault to be restarted */
-        if (gate.state == QM_GATE_FENCED)
-            return cli_refuse(error, "this node has lost disk %s of %s: %s",
-                              disk->target, r->dom->name, gate.reason);
-        if (!g_str_has_suffix(gate.lun, lun))
-            return cli_refuse(error,
-                              "disk %s of %s is %s, but the definition names "
-                              "another LUN: give the right one with --xml FILE",
-                              disk->target, r->dom->name, gate.lun);
-    }
-    return true;
-}
-
-static bool
-plan_running(rebuild *r, GError **error)
-{
-    if (r->local.generation == 0 ||
-        memcmp(r->local.uuid, r->dom->uuid, QM_UUID_LEN) != 0)
-        return cli_refuse(
-            error,
-            "%s runs here, but was not started from vault %s: restore the "
-            "resource's former vault address, or shut the guest down",
-            r->dom->name, r->url->text);
-    r->record.state = QM_STATE_RUNNING;
-    r->record.generation = r->local.generation;
-    r->record.owner = *qm__cluster_self(r->cluster);
-    return check_gates(r, error) &&
-           qm__cluster_own_fencing(r->cluster, cli_deadline(r->o),
-                                   &r->record.fenced_us, error);
-}
-
-/* A generation is never used twice: a node may have published it as released.
- * Since the copy was checked, it has risen less than once a second. */
-static void
-plan_off(rebuild *r)
-{
-    int64_t age_s = r->record.time_us / QM_S - r->copy->checked_s;
-
-    r->record.state = QM_STATE_OFF;
-    r->record.generation =
-        MAX(r->copy->record.generation, r->local.generation) +
-        (uint64_t) MAX(age_s, 0) + 1;
-    r->record.owner = r->copy->record.owner;
-}
-
-static bool
-plan_record(rebuild *r, bool managed, GError **error)
-{
-    const char *uri =
-        r->o->op.connect != NULL ? r->o->op.connect : r->target->hypervisor;
-    g_autoptr(qm_vm) vm = NULL;
-    qm_vm_state state;
-
-    if (!qm__lock_vm(&r->o->op, r->dom->uuid, &r->lock, error) ||
-        !qm__vm_open(uri, r->dom->uuid, cli_deadline(r->o), &vm, error) ||
-        !qm__vm_get_state(vm, cli_deadline(r->o), &state, error))
-        return false;
-    r->record =
-        (qm_record){.time_us = g_get_real_time(), .cause = "vault rebuilt"};
-    if (state != QM_VM_NONE)
-        return plan_running(r, error);
-    plan_off(r);
-    return managed || r->o->force ||
-           cli_refuse(error,
-                      "Pacemaker does not manage %s now, so it may run on "
-                      "another node; if it does not, use --force",
-                      r->dom->name);
-}
-
-/* A record that is up to date is replaced only by one that says the same. */
-static bool
-may_replace(const qm_record *old, void *opaque, GError **error)
-{
-    const rebuild *r = opaque;
-
-    if (old->generation <= r->record.generation &&
-        (is_behind(r, old) || (r->record.state == QM_STATE_OFF
-                                   ? old->state == QM_STATE_OFF || r->o->force
-                                   : old->state == QM_STATE_RUNNING &&
-                                         old->owner.id == r->record.owner.id)))
-        return true;
-    return cli_refuse(
-        error,
-        "its record is still valid and says %s (node %s, generation %" PRIu64
-        ")%s",
-        qm_state_name(old->state), old->owner.name, old->generation,
-        r->record.state == QM_STATE_OFF
-            ? "; --force replaces it, and discards any saved memory"
-            : "");
-}
-
-/* --- the storage --------------------------------------------------------- */
-
-/* An empty mount point looks like a deleted vault. */
-static bool
-make_directory(const rebuild *r, GError **error)
-{
-    const char *dir = r->url->dir;
-    g_autofree char *existing = g_strdup(dir), *file_system = NULL;
-
-    if (dir == NULL || qm__url_is_device(r->url))
-        return true;
-    while (!g_file_test(existing, G_FILE_TEST_EXISTS)) {
-        char *parent = g_path_get_dirname(existing);
-
-        g_free(existing);
-        existing = parent;
-    }
-    file_system = qm__definition_file_system(existing);
-    if (!r->o->force && strcmp(r->copy->vault, r->url->text) == 0 &&
-        strcmp(file_system, r->copy->file_system) != 0)
-        return cli_refuse(error,
-                          "%s is not on the file system that held the vault: "
-                          "mount that, or use --force",
-                          dir);
-    if (g_mkdir_with_parents(dir, 0700) == 0)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot create %s: %s", dir,
-                g_strerror(errno));
-    return false;
-}
-
-static bool
-check_storage(const rebuild *r, GError **error)
-{
-    g_autoptr(GPtrArray) checks = NULL;
-    g_autofree char *warning = NULL;
-    cli_options o = *r->o;
-
-    o.allow_unfenced = r->target->unfenced;
-    if (!qm__preflight_disks(&o.op, cli_preflight_flags(&o), r->dom, r->url,
-                             &checks, error) ||
-        (!o.no_check &&
-         !qm__check_owner(&o.op, r->copy->xml, r->url->text, true, error)) ||
-        !make_directory(r, error) ||
-        !qm__preflight_size(&o.op, cli_preflight_flags(&o), r->dom, r->url,
-                            &warning, error))
-        return false;
-    if (warning != NULL)
-        cli_warn("%s", warning);
-    return true;
-}
-
-static bool
-write_vault(rebuild *r, GError **error)
-{
-    const qm_rebuild how = {.definition = r->copy,
-                            .record = r->record,
-                            .self = qm__cluster_self(r->cluster),
-                            .force = r->o->force,
-                            .right = may_replace,
-                            .opaque = r};
-    qm_vault_params params = {.url = r->url->text,
-                              .node_id = (uint16_t) how.self->id};
-    char *secret = NULL;
-    bool ok;
-
-    if (!qm__chap_secret(&r->o->op, r->url, r->target->hypervisor, true,
-                         &secret, error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__vault_rebuild(&params, &how, cli_deadline(r->o), error);
-    qm__secret_free(secret);
-    return ok;
-}
-
-/* Reads the vault back, and adds what only the running guest knows. */
-static bool
-complete(rebuild *r, GError **error)
-{
-    qm_local_vm node = {.ctx = &r->o->op, .target = qm__vm_ref_copy(r->target)};
-    qm_engine e = {.action = "rebuild", .lock = g_steal_pointer(&r->lock)};
-    bool ok;
-
-    qm__fw_note_remove(r->dom->uuid);
-    ok = qm__local_vm_engine(&node, &e, error) &&
-         qm_vault_read_record(e.vault, &e.record, error) &&
-         qm__engine_need_xml(&e, error);
-    if (ok) {
-        qm__sources_watch(&e);
-        qm__firmware_watch(&e);
-        qm__definition_publish(e.vault, e.resource);
-    }
-    qm__engine_close(&e);
-    qm__local_vm_clear(&node);
-    return ok;
-}
-
-/* --- the command --------------------------------------------------------- */
-
-static void
-warn_about_firmware(const rebuild *r)
-{
-    qm_firmware files = {0};
-
-    if (qm__firmware_parse(r->copy->xml, &files, NULL) &&
-        (files.nvram != NULL || files.tpm != NULL))
-        cli_warn("the UEFI variables and TPM state of %s are only on the node "
-                 "that ran it last (last known: %s): start it there",
-                 r->dom->name,
-                 r->record.owner.id != 0 ? r->record.owner.name : "none");
-    qm__firmware_clear(&files);
-}
-
-static void
-print_json(const rebuild *r, const qm_definition *d, const qm_record *record,
-           bool changed, GString *out)
+print_json(const qm_vault_rebuild_result *r, GString *out)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
 
     json_builder_begin_object(b);
-    cli_json_string(b, "vm", d->name);
-    cli_json_uuid(b, "uuid", d->uuid);
-    cli_json_string(b, "resource", r->target->resource);
-    cli_json_string(b, "vault", r->url->text);
-    cli_json_string(b, "state", qm_state_name(record->state));
-    cli_json_number(b, "generation", record->generation);
-    cli_json_bool(b, "changed", changed);
+    cli_json_string(b, "vm", r->vm);
+    cli_json_uuid(b, "uuid", r->uuid);
+    cli_json_string(b, "resource", r->resource);
+    cli_json_string(b, "vault", r->vault);
+    cli_json_string(b, "state", qm_state_name(r->record.state));
+    cli_json_number(b, "generation", r->record.generation);
+    cli_json_bool(b, "changed", r->changed);
     json_builder_end_object(b);
     cli_json_print(b, out);
 }
 
 static void
-print_text(const rebuild *r, GString *out)
+print_text(const cli_options *o, const qm_vault_rebuild_result *r, GString *out)
 {
-    g_autofree char *time = qm__local_time(r->copy->checked_s * QM_S);
+    g_autofree char *time = qm__local_time(r->checked_s * QM_S);
 
-    g_string_append_printf(out, "Vault of %s rebuilt from %s%s.\n",
-                           r->dom->name,
-                           r->o->xml != NULL ? "" : "this node's copy of ",
-                           r->o->xml != NULL ? r->o->xml : time);
+    g_string_append_printf(out, "Vault of %s rebuilt from %s%s.\n", r->vm,
+                           o->xml != NULL ? "" : "this node's copy of ",
+                           o->xml != NULL ? o->xml : time);
     if (r->record.state == QM_STATE_RUNNING)
         g_string_append_printf(out, "The guest keeps running on %s.\n",
                                r->record.owner.name);
@@ -452,47 +40,27 @@ print_text(const rebuild *r, GString *out)
         g_string_append_printf(out,
                                "The VM is off, without saved memory. To boot "
                                "it: quickmig start %s\n",
-                               r->target->resource);
-}
-
-static bool
-run(rebuild *r, GString *out, GError **error)
-{
-    g_autoptr(qm_definition) intact = NULL;
-    bool managed = false;
-
-    /* First: only the node that runs the guest notices every rollback. */
-    if (!check_cluster(r, &managed, error))
-        return false;
-    intact = read_intact(r);
-    if (intact != NULL) {
-        if (r->o->json)
-            print_json(r, intact, &intact->record, false, out);
-        else
-            g_string_append_printf(
-                out, "The vault of %s is intact; nothing was changed.\n",
-                intact->name);
-        return true;
-    }
-    if (!choose_definition(r, error) || !plan_record(r, managed, error) ||
-        !check_storage(r, error) || !write_vault(r, error) ||
-        !complete(r, error))
-        return false;
-    if (r->record.state == QM_STATE_OFF)
-        warn_about_firmware(r);
-    if (r->o->json)
-        print_json(r, r->copy, &r->record, true, out);
-    else
-        print_text(r, out);
-    return true;
+                               r->resource);
 }
 
 bool
 cli_vault_rebuild(const cli_options *o, GString *out, GError **error)
 {
-    rebuild r = {.o = o};
-    bool ok = begin(&r, error) && run(&r, out, error);
+    const qm_vault_rebuild_request request = {.vm = o->args[0],
+                                              .xml = o->xml,
+                                              .force = o->force,
+                                              .no_check = o->no_check};
+    g_auto(qm_vault_rebuild_result) result = {0};
 
-    clear(&r);
-    return ok;
+    if (!qm__op_vault_rebuild(&o->op, &request, &result, error))
+        return false;
+    if (o->json)
+        print_json(&result, out);
+    else if (result.changed)
+        print_text(o, &result, out);
+    else
+        g_string_append_printf(
+            out, "The vault of %s is intact; nothing was changed.\n",
+            result.vm);
+    return true;
 }

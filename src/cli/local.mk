@@ -6,11 +6,11 @@
 noinst_LTLIBRARIES += src/cli/libqmcli.la
 src_cli_libqmcli_la_SOURCES = \
 	src/cli/cli.h \
-	src/cli/cmd-attach.c \
 	src/cli/cmd-balance.c \
 	src/cli/cmd-capacity.c \
 	src/cli/cmd-discard.c \
 	src/cli/cmd-discover.c \
+	src/cli/cmd-disk.c \
 	src/cli/cmd-doctor.c \
 	src/cli/cmd-drain.c \
 	src/cli/cmd-history.c \
@@ -20,7 +20,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-plan.c \
 	src/cli/cmd-power.c \
 	src/cli/cmd-protect.c \
-	src/cli/cmd-resize.c \
 	src/cli/cmd-status.c \
 	src/cli/cmd-unprotect.c \
 	src/cli/cmd-vault-cpu.c \
@@ -30,19 +29,13 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/command.c \
 	src/cli/editor.c \
 	src/cli/editor.h \
-	src/cli/input.c \
-	src/cli/input.h \
 	src/cli/moves.c \
 	src/cli/moves.h \
 	src/cli/options.c \
 	src/cli/options.h \
 	src/cli/print.c \
 	src/cli/print.h \
-	src/cli/protect-report.c \
-	src/cli/protect-report.h \
 	src/cli/status.h \
-	src/cli/unprotect-report.c \
-	src/cli/unprotect-report.h \
 	src/cli/watch-status.c \
 	src/cli/watch.c \
 	src/cli/watch.h \

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "ops/preflight.h"
 #include "options.h"
 #include "terminal/output.h"
 
@@ -152,6 +153,13 @@ cli_options_free(cli_options *options)
     g_strfreev(options->networks);
     g_strfreev(options->args);
     g_free(options);
+}
+
+unsigned
+cli_preflight_flags(const cli_options *o)
+{
+    return (o->no_check ? QM_PREFLIGHT_SKIP : 0) |
+           (o->allow_unfenced ? QM_PREFLIGHT_UNFENCED : 0);
 }
 
 static bool usage(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);

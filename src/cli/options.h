@@ -78,6 +78,9 @@ bool cli_find_command(const cli_command *commands, size_t n_commands,
 bool cli_parse_options(const cli_command *command, char **argv,
                        cli_options **ret_options, GError **error);
 
+/* --no-check and --allow-unfenced as qm_preflight_flag. */
+unsigned cli_preflight_flags(const cli_options *o);
+
 /* Text of "quickmig COMMAND --help" and "quickmig --help". */
 void cli_help_command(const cli_command *command, GString *out);
 void cli_help(const cli_command *commands, size_t n_commands, GString *out);

@@ -36,25 +36,6 @@ cli_disks_now_json(JsonBuilder *b, const qm_source_note *note)
     json_builder_end_array(b);
 }
 
-void
-cli_on_node_report(const cli_options *o, const qm_local_vm *j, const char *disk,
-                   const char *text, GString *out)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-
-    if (!o->json) {
-        g_string_append_printf(out, "%s: %s\n", j->info.name, text);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", j->info.name);
-    cli_json_uuid(b, "uuid", j->info.uuid);
-    cli_json_string(b, "disk", disk);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
-}
-
 static void
 print_line(cli_table *t, const char *format, ...) G_GNUC_PRINTF(2, 3);
 

@@ -6,16 +6,12 @@
 /*
  * Output for results of src/ops that several commands show.
  */
-#include "ops/local-vm.h"
 #include "ops/outage.h"
 #include "terminal/terminal.h"
 #include "vault/source-note.h"
 
 /* Adds "disks_now" and its siblings to the object that is open. */
 void cli_disks_now_json(JsonBuilder *b, const qm_source_note *note);
-/* @text: what happened to @disk. */
-void cli_on_node_report(const cli_options *o, const qm_local_vm *j,
-                        const char *disk, const char *text, GString *out);
 /* @state: of @vm's record. */
 void cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
                       GString *out);

@@ -6,8 +6,7 @@
 /*
  * What there is to say of a VM: its vault's word, and Pacemaker's.
  */
-#include "ops/cluster-status.h"
-#include "ops/vm-report.h"
+#include "ops/status.h"
 #include "options.h"
 #include "terminal/output.h"
 
@@ -20,8 +19,6 @@ char *cli_status_nodes(const qm_snapshot *scene);
 void
 cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out);
 
-/* Those that the command line names, or all. */
-bool cli_status_choose(const cli_options *o, GPtrArray *looks, GError **error);
 /* quickmig status --watch: until nobody reads it. */
 bool cli_status_watch(const cli_options *o, GError **error);
 

@@ -543,7 +543,7 @@ begin(watch *w, GError **error)
     (void) cli_watch_wait(&w->news, 1, cli_deadline(w->o));
     qm__cib_news_take(&ignored);
     qm__cib_news_clear(&ignored);
-    if (!cli_status_choose(w->o, looks, &why)) {
+    if (!qm__status_select(&w->o->op, w->o->vault, w->o->args, looks, &why)) {
         if (!w->all) {
             g_propagate_error(error, g_steal_pointer(&why));
             return false;

@@ -8,6 +8,7 @@
 #include <quickmig/lifecycle.h>
 #include "base/units.h"
 #include "discard.h"
+#include "registry.h"
 #include "hints/hints.h"
 #include "vm-report.h"
 #include "vault/disk-note.h"
@@ -128,6 +129,7 @@ bool
 qm__op_discard(const qm_op_context *ctx, const qm_discard_request *request,
                qm_discard_result *ret, GError **error)
 {
+    g_autoptr(qm_op_entry) entry = qm__op_register("discard", request->vm);
     attempt r = {
         .facts = {.domain = QM_DOMAIN_NONE,
                   .image = QM_IMAGE_COMPLETE,

@@ -8,6 +8,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/arrival.h \
 	src/ops/attached-disks.c \
 	src/ops/attached-disks.h \
+	src/ops/baseline-cpu.c \
+	src/ops/baseline-cpu.h \
 	src/ops/cancel.c \
 	src/ops/cancel.h \
 	src/ops/cluster-retry.c \
@@ -17,8 +19,12 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/constraints.c \
 	src/ops/discard.c \
 	src/ops/discard.h \
+	src/ops/discover.c \
+	src/ops/discover.h \
 	src/ops/disk-overrides.c \
 	src/ops/disk-overrides.h \
+	src/ops/disks.c \
+	src/ops/disks.h \
 	src/ops/drain.c \
 	src/ops/drain.h \
 	src/ops/edit-from-running.c \
@@ -32,6 +38,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/handover.h \
 	src/ops/hardware.c \
 	src/ops/hardware.h \
+	src/ops/history.c \
+	src/ops/history.h \
+	src/ops/hosts.c \
+	src/ops/hosts.h \
 	src/ops/local-vm.c \
 	src/ops/local-vm.h \
 	src/ops/migrations.c \
@@ -54,6 +64,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/preflight.h \
 	src/ops/previous-params.c \
 	src/ops/previous-params.h \
+	src/ops/protect.c \
+	src/ops/protect.h \
 	src/ops/rebalance.c \
 	src/ops/rebalance.h \
 	src/ops/registry.c \
@@ -68,6 +80,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource-plan.h \
 	src/ops/resource-wait.c \
 	src/ops/resource-wait.h \
+	src/ops/status.c \
+	src/ops/status.h \
 	src/ops/storage-deps.c \
 	src/ops/storage-deps.h \
 	src/ops/storage-owner.c \
@@ -78,8 +92,16 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/target-role.h \
 	src/ops/transfer-rate.c \
 	src/ops/undrain.c \
+	src/ops/unprotect.c \
+	src/ops/unprotect.h \
 	src/ops/vault-access.c \
 	src/ops/vault-access.h \
+	src/ops/vault-create.c \
+	src/ops/vault-create.h \
+	src/ops/vault-edit.c \
+	src/ops/vault-edit.h \
+	src/ops/vault-rebuild.c \
+	src/ops/vault-rebuild.h \
 	src/ops/virtual-domain.c \
 	src/ops/virtual-domain.h \
 	src/ops/vm-report.c \

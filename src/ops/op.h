@@ -43,6 +43,11 @@ typedef struct {
     /* Called before the cancellables are tested, for a caller that cannot
      * cancel them directly, such as a signal handler. */
     void (*poll_cancel)(void *opaque);
+    /* Supplies a domain XML whose file name is "-".  It may stop after more
+     * than
+     * @max bytes. */
+    bool (*read_input)(void *opaque, size_t max, char **ret, gsize *ret_length,
+                       GError **error);
 } qm_op_callbacks;
 
 /* The caller owns all members.  Pointers may be NULL. */

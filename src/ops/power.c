@@ -22,6 +22,7 @@
 #include "engine/stop-request.h"
 #include "pacemaker/temporary.h"
 #include "power.h"
+#include "registry.h"
 #include "resource-wait.h"
 #include "target-role.h"
 
@@ -519,6 +520,13 @@ bool
 qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
              qm_power_result *ret, GError **error)
 {
+    static const char *const names[] = {[QM_POWER_START] = "start",
+                                        [QM_POWER_STOP] = "stop",
+                                        [QM_POWER_SHUTDOWN] = "shutdown",
+                                        [QM_POWER_POWEROFF] = "poweroff",
+                                        [QM_POWER_REBOOT] = "reboot"};
+    g_autoptr(qm_op_entry) entry =
+        qm__op_register(names[request->action], request->vm);
     power p = {.ctx = ctx, .request = request};
     bool ok = run(&p, error);
 

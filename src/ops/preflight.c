@@ -32,6 +32,21 @@ qm__disk_result_name(qm_disk_result result)
 }
 
 bool
+qm__op_load_xml(const qm_op_context *ctx, const char *file, char **ret_xml,
+                qm_domxml **ret_dom, GError **error)
+{
+    g_autofree char *data = NULL;
+    gsize length;
+
+    if (strcmp(file, "-") != 0 || ctx->callbacks == NULL ||
+        ctx->callbacks->read_input == NULL)
+        return qm__domain_xml_load(file, ret_xml, ret_dom, error);
+    return ctx->callbacks->read_input(ctx->opaque, QM_XML_FILE_MAX, &data,
+                                      &length, error) &&
+           qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);
+}
+
+bool
 qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
                     GError **error)
 {

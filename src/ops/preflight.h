@@ -32,6 +32,9 @@ const char *qm__disk_result_name(qm_disk_result result);
 /* Reads a domain XML file and parses it. */
 bool qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
                          GError **error);
+/* The same, but "-" is the caller's input (qm_op_callbacks). */
+bool qm__op_load_xml(const qm_op_context *ctx, const char *file, char **ret_xml,
+                     qm_domxml **ret_dom, GError **error);
 /* The same for the contents of @file. */
 bool qm__domain_xml_decode(const char *file, const char *data, gsize length,
                            char **ret_xml, qm_domxml **ret_dom, GError **error);

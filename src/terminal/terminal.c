@@ -87,6 +87,29 @@ on_poll_cancel(void *opaque)
         g_cancellable_cancel(o->op.abandon);
 }
 
+static bool
+on_read_input(void *opaque, size_t max, char **ret, gsize *ret_length,
+              GError **error)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    char buf[4096];
+    size_t n;
+
+    while ((n = fread(buf, 1, sizeof buf, stdin)) > 0) {
+        g_string_append_len(text, buf, (gssize) n);
+        if (text->len > max)
+            break;
+    }
+    if (ferror(stdin)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "cannot read the domain XML from standard input");
+        return false;
+    }
+    *ret_length = text->len;
+    *ret = g_string_free(g_steal_pointer(&text), FALSE);
+    return true;
+}
+
 void
 cli_connect_terminal(cli_options *o)
 {
@@ -95,6 +118,7 @@ cli_connect_terminal(cli_options *o)
         .confirm = on_confirm,
         .begin_changes = on_begin_changes,
         .poll_cancel = on_poll_cancel,
+        .read_input = on_read_input,
     };
     /* One pair for the process, like its signals. */
     static GCancellable *cancellable, *abandon;

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_PROTECT_H
+#define QM_OPS_PROTECT_H
+
+/*
+ * Turns a libvirt VM into a cluster resource.
+ */
+#include "domain/domxml.h"
+#include "guest/vm.h"
+#include "hardware.h"
+#include "virtual-domain.h"
+
+typedef struct {
+    const char *vm;     /* its name in libvirt */
+    const char *vault;  /* address */
+    const char *xml;    /* file with its domain XML; NULL: libvirt has it */
+    unsigned preflight; /* qm_preflight_flag */
+    bool force;         /* ignore warnings, and overwrite data in the vault */
+    bool restart;       /* shut a running guest down instead of saving it */
+    bool stopped;       /* do not start it */
+    bool dry_run;
+} qm_protect_request;
+
+/* What the operation found and planned; also its working state. */
+typedef struct {
+    const qm_op_context *ctx; /* NULL afterwards */
+    const qm_protect_request *request;
+    qm_url *url;
+    char *node; /* where it was started */
+    /* The resource of an interrupted run that was only completed; or NULL.  If
+     * set,
+     * @info is the only other result. */
+    char *completed;
+    bool has_info;
+    qm_vault_info info;
+    char *xml; /* with secrets */
+    qm_domxml *dom;
+    GPtrArray *carriers; /* qm_carrier, of the cluster; NULL: unknown */
+    qm_hardware *hardware;
+    qm_vm *vm;         /* in this host's libvirt */
+    unsigned defined;  /* qm_defined */
+    GPtrArray *checks; /* qm_disk_check */
+    bool formatted;    /* the vault was already this VM's */
+    bool reprotect;    /* its resource was deleted; only the vault is left */
+    bool resuming;     /* an interrupted takeover is resumed */
+    qm_record record;
+    bool off;      /* it is not started */
+    qm_vd *before; /* its VirtualDomain resource; NULL: none */
+    qm_node self;
+    uint64_t rate; /* of its last save, bytes a second; 0: unknown */
+    qm_vm_config *plan;
+} qm_protect_result;
+
+/* Zero @ret before the call, and clear it even on failure. */
+bool qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
+                    qm_protect_result *ret, GError **error);
+void qm__protect_result_clear(qm_protect_result *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protect_result, qm__protect_result_clear)
+
+#endif

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Reads each VM's vault, and Pacemaker's status.  The owning node is not
+ * contacted.
+ */
+#include "config.h"
+#include "cluster-status.h"
+#include "status.h"
+
+static bool
+add_target(const qm_op_context *ctx, const char *what, GPtrArray *vms,
+           GError **error)
+{
+    qm_vm_ref *target;
+
+    if (!qm__vm_ref_find(ctx, what, &target, error))
+        return false;
+    g_ptr_array_add(vms, qm__vm_report_new(target));
+    return true;
+}
+
+bool
+qm__status_select(const qm_op_context *ctx, const char *vault, char **names,
+                  GPtrArray *vms, GError **error)
+{
+    GPtrArray *all;
+
+    if (vault != NULL && !qm__is_address(vault)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "status: --vault takes an address, not \"%s\"", vault);
+        return false;
+    }
+    if (vault != NULL && !add_target(ctx, vault, vms, error))
+        return false;
+    for (char **arg = names; *arg != NULL; arg++)
+        if (!add_target(ctx, *arg, vms, error))
+            return false;
+    if (vault != NULL || names[0] != NULL)
+        return true;
+    if (!qm__vm_reports_all(ctx, &all, error)) {
+        g_prefix_error(error, "no vault was named, and: ");
+        return false;
+    }
+    g_ptr_array_extend_and_steal(vms, all);
+    return true;
+}
+
+/* One qm_vm_status for each report. */
+static GArray *
+read_statuses(const qm_op_context *ctx, const GPtrArray *vms)
+{
+    GArray *statuses = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
+    qm_snapshot snapshot = {0};
+    bool any = false;
+
+    g_array_set_clear_func(statuses, (GDestroyNotify) qm__vm_status_clear);
+    for (guint i = 0; i < vms->len; i++)
+        any |= ((const qm_vm_report *) vms->pdata[i])->target->resource != NULL;
+    if (any)
+        (void) qm__snapshot_read(ctx, &snapshot,
+                                 NULL); /* else only the vaults count */
+    for (guint i = 0; i < vms->len; i++) {
+        qm_vm_status status;
+
+        qm__vm_status_read(&snapshot, vms->pdata[i], qm__op_deadline(ctx),
+                           &status);
+        g_array_append_val(statuses, status);
+    }
+    qm__snapshot_clear(&snapshot);
+    return statuses;
+}
+
+bool
+qm__op_status(const qm_op_context *ctx, const char *vault, char **names,
+              qm_status_result *ret, GError **error)
+{
+    ret->vms =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
+    if (!qm__status_select(ctx, vault, names, ret->vms, error))
+        return false;
+    qm__vm_reports_read(ctx, ret->vms);
+    ret->statuses = read_statuses(ctx, ret->vms);
+    return true;
+}
+
+void
+qm__status_result_clear(qm_status_result *result)
+{
+    g_clear_pointer(&result->statuses, g_array_unref);
+    g_clear_pointer(&result->vms, g_ptr_array_unref);
+}

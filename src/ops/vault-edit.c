@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Changes a VM's domain XML, or what its vault records about disks and
+ * firmware.
+ */
+#include "config.h"
+#include <string.h>
+#include <uuid/uuid.h>
+#include "base/units.h"
+#include "disk-overrides.h"
+#include "firmware-transfer.h"
+#include "image/room.h"
+#include "preflight.h"
+#include "registry.h"
+#include "storage-owner.h"
+#include "vault-edit.h"
+#include "vault/disk-note.h"
+#include "xml-change.h"
+
+/* The XML must be this VM's, and its memory must fit into the vault. */
+static bool
+check_new_xml(const qm_vault_edit_request *request, qm_vault *vault,
+              const qm_domxml *dom, GError **error)
+{
+    const qm_vault_info *info = qm_vault_get_info(vault);
+    uint64_t needed = qm__room_to_save(dom->memory);
+    char uuid[UUID_STR_LEN];
+
+    uuid_unparse_lower(info->uuid, uuid);
+    if (memcmp(dom->uuid, info->uuid, QM_UUID_LEN) != 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
+                    "the XML is of another VM: this vault belongs to %s (%s); "
+                    "the UUID cannot be changed",
+                    info->name, uuid);
+        return false;
+    }
+    if (!request->no_check && info->image_capacity < needed &&
+        qm_vault_get_url(vault)[0] != '/') {
+        g_autofree char *has = qm__bytes(info->image_capacity);
+        g_autofree char *wants = qm__bytes(needed);
+
+        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
+                    "the vault has room for %s of saved state, this memory "
+                    "needs %s",
+                    has, wants);
+        return false;
+    }
+    return true;
+}
+
+/* The recorded identities serve only a check, so the VM may run anywhere.  But
+ * a node that is saving or restoring must not lose the vault. */
+static bool
+may_forget(const qm_record *record, void *opaque, GError **error)
+{
+    if (record->state != QM_STATE_SAVING && record->state != QM_STATE_RESTORING)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "the VM is %s on %s: wait until that has ended",
+                qm_state_name(record->state), record->owner.name);
+    return false;
+}
+
+/* The next start records the LUNs that it finds. */
+static bool
+forget_disks(const qm_op_context *ctx, qm_vault *vault, GError **error)
+{
+    g_autoptr(GArray) none = g_array_new(FALSE, FALSE, sizeof(qm_disk_note));
+    g_autoptr(qm_lock) lock = NULL;
+    qm_record record;
+
+    return qm__lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) &&
+           qm_vault_acquire(vault, may_forget, NULL, qm__op_deadline(ctx),
+                            &record, error) &&
+           qm__disk_notes_write(vault, none, error);
+}
+
+/* @ret is set on failure, too. */
+static bool
+get_new_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
+            qm_vault *vault, const char *old, char **ret, GError **error)
+{
+    g_autoptr(qm_domxml) dom = NULL;
+
+    if (request->xml != NULL)
+        return qm__op_load_xml(ctx, request->xml, ret, &dom, error) &&
+               check_new_xml(request, vault, dom, error);
+    for (;;) {
+        g_autoptr(GError) e = NULL;
+
+        if (!request->edit(request->opaque, old, ret, error))
+            return false;
+        if (qm__domxml_parse(*ret, &dom, &e) &&
+            check_new_xml(request, vault, dom, &e))
+            return true;
+        if (!request->edit_again(request->opaque, e)) {
+            g_propagate_error(error, g_steal_pointer(&e));
+            return false;
+        }
+        g_clear_pointer(&dom, qm__domxml_free);
+        g_clear_pointer(ret, g_free);
+    }
+}
+
+static bool
+replace_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
+            qm_vault *vault, qm_node *self, qm_vault_edit_result *ret,
+            GError **error)
+{
+    unsigned flags = request->xml != NULL ? QM_XML_REPAIR : 0;
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autofree char *old = NULL, *new = NULL;
+    qm_record record;
+
+    if (!qm_vault_read_record(vault, &record, error) ||
+        /* Checked again later, but better not after an hour of editing. */
+        !qm__xml_may_change(&record, self, error) ||
+        !qm__xml_read(ctx, flags, vault, &old, error) ||
+        !get_new_xml(ctx, request, vault, old, &new, error) ||
+        !qm__domxml_parse(new, &dom, error))
+        return false;
+    ret->changed = g_strcmp0(old, new) != 0;
+    g_strlcpy(ret->info.name, dom->name, sizeof ret->info.name);
+    return !ret->changed ||
+           (qm__check_owner(ctx, new, NULL, false, error) &&
+            qm__xml_change(ctx, flags, vault, old, new, error));
+}
+
+bool
+qm__op_vault_edit(const qm_op_context *ctx,
+                  const qm_vault_edit_request *request,
+                  qm_vault_edit_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry = qm__op_register("vault edit", request->vm);
+    g_autoptr(qm_vm_ref) target = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    qm_node self;
+
+    if (request->action == QM_EDIT_FROM_RUNNING)
+        return qm__edit_from_running(ctx, request->vm, &ret->info,
+                                     &ret->changed, error);
+    if (!qm__vm_ref_find(ctx, request->vm, &target, error) ||
+        !qm__this_node(&self, error) ||
+        !qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error))
+        return false;
+    *ret = (qm_vault_edit_result){.info = *qm_vault_get_info(vault)};
+    switch (request->action) {
+    case QM_EDIT_OLD_DISKS:
+    case QM_EDIT_NOTED_DISKS:
+        return qm__disk_overrides_resolve(ctx, vault,
+                                          request->action == QM_EDIT_OLD_DISKS,
+                                          &ret->changed, error);
+    case QM_EDIT_NEW_DISKS:
+        return forget_disks(ctx, vault, error);
+    case QM_EDIT_NEW_FIRMWARE:
+        ret->changed = true;
+        return qm__firmware_reset(ctx, vault, error);
+    default:
+        return replace_xml(ctx, request, vault, &self, ret, error);
+    }
+}
