@@ -2,22 +2,24 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * The load of the nodes evened out without anybody asking: off unless the
- * daemon's resource says balance=yes.  One node does it, with `quickmig
- * balance`; only what has been uneven for some minutes is, and not soon after
- * the last time, so that VMs do not wander about.
+ * daemon's resource says balance=yes.  One node does it, in a process of its
+ * own; only what has been uneven for some minutes is, and not soon after the
+ * last time, so that VMs do not wander about.
  */
 #include "config.h"
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <glib/gstdio.h>
 #include "base/log.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "rating/balance.h"
+#include "node.h"
+#include "ops/rebalance.h"
 #include "survey.h"
+#include "terminal/terminal.h"
 
-#define PROGRAM QM_SBINDIR "/quickmig"
-#define UNEVEN  (5 * 60 * QM_S)  /* for so long */
-#define PAUSE   (30 * 60 * QM_S) /* after the last time */
+#define UNEVEN (5 * 60 * QM_S)  /* for so long */
+#define PAUSE  (30 * 60 * QM_S) /* after the last time */
 
 /* A file's age, µs; -1: it is not there. */
 static int64_t
@@ -52,16 +54,46 @@ is_my_turn(const qm_spread *s, const qm_told *told, const char *self)
     return false;
 }
 
+static bool
+move_in_child(const qm_op_context *ctx, const qm_move_request *request)
+{
+    g_auto(qm_move_result) result = {0};
+    g_autoptr(GError) why = NULL;
+
+    if (qm__op_move(ctx, request, &result, &why))
+        return true;
+    qm__info("balance: %s", why->message);
+    return false;
+}
+
+int
+qm__balance_main(void)
+{
+    const qm_balance_request request = {.batch.move = move_in_child};
+    cli_options o = {
+        .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
+    g_auto(qm_balance_result) result = {0};
+    g_autoptr(GError) why = NULL;
+
+    cli_connect_terminal(&o); /* so that SIGTERM cancels the migrations */
+    if (qm__op_balance(&o.op, &request, &result, &why))
+        return EXIT_SUCCESS;
+    qm__info("balance: %s", why->message);
+    return EXIT_FAILURE;
+}
+
 static void
 begin(guint moves)
 {
-    char program[] = PROGRAM, command[] = "balance", yes[] = "--yes";
-    char *argv[] = {program, command, yes, NULL};
+    char program[] = "/proc/self/exe", name[] = "quickmigd",
+         option[] = "--balance";
+    char *argv[] = {program, name, option, NULL};
     g_autoptr(GError) why = NULL;
 
     qm__notice("the nodes' load is uneven: moving %u VMs", moves);
     if (!g_spawn_async("/", argv, NULL,
-                       G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL,
+                       G_SPAWN_FILE_AND_ARGV_ZERO | G_SPAWN_STDOUT_TO_DEV_NULL |
+                           G_SPAWN_STDERR_TO_DEV_NULL,
                        NULL, NULL, NULL, &why))
         qm__warning("cannot even out the nodes' load: %s", why->message);
 }

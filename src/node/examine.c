@@ -12,14 +12,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
+#include "base/bounded.h"
 #include "base/log.h"
-#include "base/spawn.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
 #include "hints/told.h"
+#include "doctor/doctor.h"
 #include "node.h"
+#include "terminal/terminal.h"
 
-#define PROGRAM       QM_SBINDIR "/quickmig"
 #define QUESTION      "QM_QUESTION" /* for the process; 0: remove the answer */
 #define AT_MOST       (120 * QM_S)
 #define CALL          (20 * QM_S)
@@ -28,21 +29,41 @@
 
 /* --- the process --------------------------------------------------------- */
 
+/* @box: receives a JsonNode, the array of findings. */
 static bool
-ask_doctor(JsonParser *parser, GError **error)
+run_checks(void *box, GError **error)
 {
-    static const char *const argv[] = {PROGRAM, "doctor", "--json", NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
+    const qm_op_context ctx = {.timeout = CLI_DEFAULT_TIMEOUT,
+                               .move_timeout = -1};
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(GPtrArray) findings = NULL;
+    cli_patient patient = {0};
+    unsigned skipped;
 
-    if (!qm__spawn(argv, qm__deadline_in(AT_MOST), &code, &out, &err, error))
-        return false;
-    if (json_parser_load_from_data(parser, out, -1, NULL) &&
-        JSON_NODE_HOLDS_OBJECT(json_parser_get_root(parser)) &&
-        json_object_has_member(
-            json_node_get_object(json_parser_get_root(parser)), "findings"))
-        return true;
-    return qm__spawn_failed(PROGRAM, "examine this node", code, err, error);
+    cli_patient_gather(&ctx, &patient);
+    findings = cli_examine(&patient, &skipped);
+    json_builder_begin_array(b);
+    for (guint i = 0; i < findings->len; i++) {
+        const cli_finding *f = findings->pdata[i];
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "check", f->check->name);
+        cli_json_string(b, "severity", cli_severity_name(f->severity));
+        cli_json_string(b, "subject", f->subject);
+        cli_json_string(b, "text", f->text);
+        cli_json_string(b, "mend", f->mend);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    *(JsonNode **) box = json_builder_get_root(b);
+    cli_patient_clear(&patient);
+    return true;
+}
+
+static void
+clear_box(gpointer box)
+{
+    g_clear_pointer((JsonNode **) box, json_node_unref);
 }
 
 /* Those of one severity, as long as there is room. */
@@ -71,7 +92,7 @@ static char *
 answer(gint64 question)
 {
     static const char *const severities[] = {"error", "warning", "info"};
-    g_autoptr(JsonParser) parser = json_parser_new();
+    JsonNode **box = g_atomic_rc_box_new0(JsonNode *);
     g_autoptr(JsonObject) told = json_object_new();
     g_autoptr(JsonNode) root = json_node_new(JSON_NODE_OBJECT);
     g_autoptr(GError) why = NULL;
@@ -80,15 +101,16 @@ answer(gint64 question)
     size_t size = 0;
 
     json_object_set_int_member(told, "question", question);
-    if (ask_doctor(parser, &why)) {
-        JsonArray *all = json_object_get_array_member(
-            json_node_get_object(json_parser_get_root(parser)), "findings");
+    if (qm__bounded("examining this node", run_checks, box, clear_box,
+                    qm__deadline_in(AT_MOST), &why)) {
+        JsonArray *all = json_node_get_array(*box);
 
         for (size_t i = 0; i < G_N_ELEMENTS(severities); i++)
             add_findings(findings, all, severities[i], &size, &left_out);
     } else {
         json_object_set_string_member(told, "error", why->message);
     }
+    g_atomic_rc_box_release_full(box, clear_box);
     json_object_set_int_member(told, "left_out", left_out);
     json_object_set_array_member(told, "findings", findings);
     json_node_set_object(root, told);

@@ -30,7 +30,8 @@ src_node_quickmigd_SOURCES = \
 	$(NULL)
 src_node_quickmigd_CFLAGS = $(AM_CFLAGS) $(PIE_CFLAGS)
 src_node_quickmigd_LDFLAGS = $(AM_LDFLAGS) $(PIE_LDFLAGS)
-src_node_quickmigd_LDADD = resource-agents/libqmagent.la
+# libqmcli has src/doctor and src/terminal; the commands are not linked.
+src_node_quickmigd_LDADD = resource-agents/libqmagent.la src/cli/libqmcli.la
 
 EXTRA_DIST += src/node/quickmigd.service.in
 CLEANFILES += src/node/quickmigd.service

@@ -42,6 +42,7 @@ typedef struct {
     qm_kept *watcher;  /* of disks */
     bool foreground, receive, send, survey, spread, monitors, disks, firmware;
     bool examine;
+    bool balance;
 } node;
 
 static gboolean take_seat(gpointer data);
@@ -213,19 +214,13 @@ static const char help[] =
     "  -V, --version     print the version and exit\n";
 
 static const struct option options[] = {
-    {"foreground", no_argument, NULL, 'f'},
-    {"debug", no_argument, NULL, 'd'},
-    {"help", no_argument, NULL, 'h'},
-    {"version", no_argument, NULL, 'V'},
-    {"receive", no_argument, NULL, 'r'},
-    {"send", no_argument, NULL, 's'},
-    {"survey", no_argument, NULL, 'v'},
-    {"spread", no_argument, NULL, 'p'},
-    {"monitors", no_argument, NULL, 'm'},
-    {"watch", no_argument, NULL, 'w'},
-    {"firmware", no_argument, NULL, 'u'},
-    {"examine", no_argument, NULL, 'e'},
-    {NULL, 0, NULL, 0},
+    {"foreground", no_argument, NULL, 'f'}, {"debug", no_argument, NULL, 'd'},
+    {"help", no_argument, NULL, 'h'},       {"version", no_argument, NULL, 'V'},
+    {"receive", no_argument, NULL, 'r'},    {"send", no_argument, NULL, 's'},
+    {"survey", no_argument, NULL, 'v'},     {"spread", no_argument, NULL, 'p'},
+    {"monitors", no_argument, NULL, 'm'},   {"watch", no_argument, NULL, 'w'},
+    {"firmware", no_argument, NULL, 'u'},   {"examine", no_argument, NULL, 'e'},
+    {"balance", no_argument, NULL, 'b'},    {NULL, 0, NULL, 0},
 };
 
 /* Returns -1 to go on, else the exit code. */
@@ -265,6 +260,9 @@ parse_options(node *n, int argc, char **argv)
             break;
         case 'e':
             n->examine = true;
+            break;
+        case 'b':
+            n->balance = true;
             break;
         case 'h':
             (void) fputs(help, stdout);
@@ -309,6 +307,8 @@ main(int argc, char **argv)
         return qm__firmware_main();
     if (n.examine)
         return qm__examine_main();
+    if (n.balance)
+        return qm__balance_main();
     if (!n.foreground && daemon(0, 0) < 0) {
         perror("quickmigd: cannot go to the background");
         return EXIT_FAILURE;

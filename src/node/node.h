@@ -59,6 +59,11 @@ void qm__survey_end(void);
 /* What `quickmigd --spread` does; see there. */
 int qm__spread_main(void);
 
+/* --- balance.c --- */
+
+/* What `quickmigd --balance` does: one automatic rebalancing. */
+int qm__balance_main(void);
+
 /* --- examine.c: for quickmig doctor --all --- */
 
 /* What `quickmigd --examine` does. */
