@@ -14,128 +14,8 @@
 #define MAX_TIMEOUT 86400 /* seconds */
 #define NOT_SET     (-1)
 
-/* Every option there is. */
-static const struct {
-    cli_option_bit bit;
-    const char *name;
-    char letter; /* 0: none */
-    GOptionArg type;
-    size_t at; /* offset in cli_options */
-    const char *arg;
-    const char *help;
-} table[] = {
-#define FIELD(name) offsetof(cli_options, name)
-    {CLI_OPT_XML_FILE, "xml", 0, G_OPTION_ARG_FILENAME, FIELD(xml), "FILE",
-     "domain XML to read; - is standard input"},
-    {CLI_OPT_SHOW_XML, "xml", 0, G_OPTION_ARG_NONE, FIELD(show_xml), NULL,
-     "print the domain XML, nothing else"},
-    {CLI_OPT_FORCE, "force", 0, G_OPTION_ARG_NONE, FIELD(force), NULL,
-     "format over an old vault (its VM must be off) or other data"},
-    {CLI_OPT_NO_CHECK, "no-check", 0, G_OPTION_ARG_NONE, FIELD(no_check), NULL,
-     "do not check the disks' LUNs and the vault's size"},
-    {CLI_OPT_YES, "yes", 'y', G_OPTION_ARG_NONE, FIELD(yes), NULL,
-     "do not ask"},
-    {CLI_OPT_LIMIT, "limit", 'n', G_OPTION_ARG_INT, FIELD(limit), "N",
-     "print only the last N entries"},
-    {CLI_OPT_VAULT, "vault", 0, G_OPTION_ARG_STRING, FIELD(vault), "VAULT",
-     "look at this vault, not at those of the cluster's resources"},
-    {CLI_OPT_CONNECT, "connect", 'c', G_OPTION_ARG_STRING, FIELD(op.connect),
-     "URI", "libvirt that keeps the CHAP secrets (qemu:///system)"},
-    {CLI_OPT_SECRET_FILE, "secret-file", 0, G_OPTION_ARG_FILENAME,
-     FIELD(op.secret_file), "FILE",
-     "file with the vault's CHAP secret, instead of libvirt's"},
-    {CLI_OPT_TIMEOUT, "timeout", 0, G_OPTION_ARG_INT, FIELD(op.timeout),
-     "SECONDS", "give up on a vault after this time (10)"},
-    {CLI_OPT_MOVE_TIMEOUT, "timeout", 0, G_OPTION_ARG_INT,
-     FIELD(op.move_timeout), "SECONDS",
-     "give up after this time (by the VM's memory, 600 at least)"},
-    {CLI_OPT_WATCH, "watch", 'w', G_OPTION_ARG_NONE, FIELD(watch), NULL,
-     "go on showing them until interrupted"},
-    {CLI_OPT_UNTIL_DONE, "until-done", 0, G_OPTION_ARG_NONE, FIELD(until_done),
-     NULL, "go on showing them until none is left"},
-    {CLI_OPT_MODE, "mode", 0, G_OPTION_ARG_STRING, FIELD(mode), "MODE",
-     "quick, live or auto: this time only"},
-    {CLI_OPT_NO_PRECOPY, "no-precopy", 0, G_OPTION_ARG_NONE, FIELD(no_precopy),
-     NULL, "ask Pacemaker at once"},
-    {CLI_OPT_NEW_VAULT, "vault", 0, G_OPTION_ARG_STRING, FIELD(vault), "VAULT",
-     "where the VM's vault is, or shall be made"},
-    {CLI_OPT_ANYWAY, "force", 0, G_OPTION_ARG_NONE, FIELD(force), NULL,
-     "ignore warnings and overwrite other data in the vault"},
-    {CLI_OPT_PROTECT, "restart", 0, G_OPTION_ARG_NONE, FIELD(restart), NULL,
-     "shut a running guest down and start it anew"},
-    {CLI_OPT_PROTECT, "stopped", 0, G_OPTION_ARG_NONE, FIELD(stopped), NULL,
-     "do not start the VM"},
-    {CLI_OPT_PROTECT, "dry-run", 0, G_OPTION_ARG_NONE, FIELD(dry_run), NULL,
-     "change nothing, print what would be done"},
-    {CLI_OPT_DRY_RUN, "dry-run", 0, G_OPTION_ARG_NONE, FIELD(dry_run), NULL,
-     "change nothing, print what would be done"},
-    {CLI_OPT_UNFENCED, "allow-unfenced", 0, G_OPTION_ARG_NONE,
-     FIELD(allow_unfenced), NULL,
-     "take disks whose target knows no reservations"},
-    {CLI_OPT_NEW_DISKS, "new-disks", 0, G_OPTION_ARG_NONE, FIELD(new_disks),
-     NULL, "accept other LUNs at its disks' addresses"},
-    {CLI_OPT_NEW_DISKS, "old-disks", 0, G_OPTION_ARG_NONE, FIELD(old_disks),
-     NULL, "give up what was written to a snapshot"},
-    {CLI_OPT_NEW_DISKS, "noted-disks", 0, G_OPTION_ARG_NONE, FIELD(noted_disks),
-     NULL, "the snapshot was not merged: start on it"},
-    {CLI_OPT_NEW_DISKS, "from-running", 0, G_OPTION_ARG_NONE,
-     FIELD(from_running), NULL, "take over what was changed while it ran"},
-    {CLI_OPT_ATTACH, "disk", 0, G_OPTION_ARG_STRING, FIELD(disk), "URL",
-     "the disk's LUN, iscsi://host/iqn/lun"},
-    {CLI_OPT_ATTACH, "force", 0, G_OPTION_ARG_NONE, FIELD(force), NULL,
-     "though hosts are registered at the LUN"},
-    {CLI_OPT_NEW_DISKS, "new-firmware", 0, G_OPTION_ARG_NONE,
-     FIELD(new_firmware), NULL,
-     "do not use the UEFI variables and the TPM's state that the vault has"},
-    {CLI_OPT_PARALLEL, "parallel", 0, G_OPTION_ARG_INT, FIELD(parallel), "N",
-     "so many moves at a time (4)"},
-    {CLI_OPT_STAY, "stay", 0, G_OPTION_ARG_NONE, FIELD(stay), NULL,
-     "leave the VMs where they are now"},
-    {CLI_OPT_SCRIPT, "script", 0, G_OPTION_ARG_NONE, FIELD(script), NULL,
-     "print a shell script that does the same"},
-    {CLI_OPT_BASELINE, "baseline", 0, G_OPTION_ARG_NONE, FIELD(baseline), NULL,
-     "the CPU that all nodes can be"},
-    {CLI_OPT_BASELINE, "force", 0, G_OPTION_ARG_NONE, FIELD(force), NULL,
-     "leave out nodes of which nothing is known"},
-    {CLI_OPT_SEND, "pool", 0, G_OPTION_ARG_STRING, FIELD(pool), "POOL",
-     "storage pool of the other host for its disks"},
-    {CLI_OPT_SEND, "network", 0, G_OPTION_ARG_STRING_ARRAY, FIELD(networks),
-     "MAP", "as OLD=NEW: another network or bridge there; may be repeated"},
-    {CLI_OPT_SEND, "undefine", 0, G_OPTION_ARG_NONE, FIELD(undefine), NULL,
-     "remove its definition here afterwards"},
-    {CLI_OPT_SEND, "delete-disks", 0, G_OPTION_ARG_NONE, FIELD(delete_disks),
-     NULL, "remove its definition and its disks here afterwards"},
-    {CLI_OPT_SEND, "offline", 0, G_OPTION_ARG_NONE, FIELD(offline), NULL,
-     "send a VM that is off"},
-    {CLI_OPT_SEND, "live", 0, G_OPTION_ARG_NONE, FIELD(live), NULL,
-     "by libvirt's own migration, from host to host"},
-    {CLI_OPT_SEND, "from", 0, G_OPTION_ARG_STRING, FIELD(from), "URI",
-     "libvirt of the host that it is on, if it is not this one"},
-    {CLI_OPT_SEND, "verify", 0, G_OPTION_ARG_NONE, FIELD(verify), NULL,
-     "read its disks back there, and compare them"},
-    {CLI_OPT_SEND, "protect", 0, G_OPTION_ARG_NONE, FIELD(to_cluster), NULL,
-     "hand it to the cluster that the other host is in"},
-    {CLI_OPT_SEND, "dry-run", 0, G_OPTION_ARG_NONE, FIELD(dry_run), NULL,
-     "check and measure only, and print what would be done"},
-    {CLI_OPT_IMPORT, "pool", 0, G_OPTION_ARG_STRING, FIELD(pool), "POOL",
-     "this host's storage pool for its disks (default)"},
-    {CLI_OPT_IMPORT, "network", 0, G_OPTION_ARG_STRING_ARRAY, FIELD(networks),
-     "MAP", "as OLD=NEW: another network or bridge here; may be repeated"},
-    {CLI_OPT_IMPORT, "password-file", 0, G_OPTION_ARG_FILENAME,
-     FIELD(op.secret_file), "FILE", "with the other hypervisor's password"},
-    {CLI_OPT_IMPORT, "protect", 0, G_OPTION_ARG_NONE, FIELD(to_cluster), NULL,
-     "hand it to the cluster"},
-    {CLI_OPT_IMPORT, "dry-run", 0, G_OPTION_ARG_NONE, FIELD(dry_run), NULL,
-     "look at it only"},
-    {CLI_OPT_LOST, "target-lost", 0, G_OPTION_ARG_NONE, FIELD(target_lost),
-     NULL, "the host that it was sent to will never come back"},
-    {CLI_OPT_ALL, "all", 'a', G_OPTION_ARG_NONE, FIELD(all), NULL,
-     "all nodes, and show also what is fine"},
-    {CLI_OPT_JSON, "json", 0, G_OPTION_ARG_NONE, FIELD(json), NULL,
-     "print JSON"},
-    {0, "help", 'h', G_OPTION_ARG_NONE, FIELD(help), NULL, "print this help"},
-#undef FIELD
-};
+static const cli_option help_option =
+    CLI_OPTION("help", 'h', NONE, help, NULL, "print this help");
 
 void
 cli_options_free(cli_options *options)
@@ -233,22 +113,25 @@ cli_find_command(const cli_command *commands, size_t n_commands, char **argv,
     return usage(error, "unknown command %s; see quickmig --help", argv[0]);
 }
 
+static void
+add_entry(GOptionGroup *group, const cli_option *option, cli_options *options)
+{
+    const GOptionEntry entry[2] = {{.long_name = option->name,
+                                    .short_name = option->letter,
+                                    .arg = option->type,
+                                    .arg_data = (char *) options + option->at}};
+
+    g_option_group_add_entries(group, entry);
+}
+
 static GOptionGroup *
 build_group(const cli_command *command, cli_options *options)
 {
     GOptionGroup *group = g_option_group_new("", "", "", NULL, NULL);
 
-    for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
-        GOptionEntry entry[2] = {0};
-
-        if (table[i].bit != 0 && !(command->options & table[i].bit))
-            continue;
-        entry[0].long_name = table[i].name;
-        entry[0].short_name = table[i].letter;
-        entry[0].arg = table[i].type;
-        entry[0].arg_data = (char *) options + table[i].at;
-        g_option_group_add_entries(group, entry);
-    }
+    for (const cli_option *o = command->options; o->name != NULL; o++)
+        add_entry(group, o, options);
+    add_entry(group, &help_option, options);
     return group;
 }
 
@@ -321,23 +204,27 @@ cli_parse_options(const cli_command *command, char **argv,
 }
 
 static void
-help_options(unsigned bits, GString *out)
+help_row(cli_table *t, const cli_option *o)
+{
+    g_autofree char *left = NULL;
+    char letter[5] = "    ";
+
+    if (o->letter != 0)
+        g_snprintf(letter, sizeof letter, "-%c, ", o->letter);
+    left = g_strdup_printf("  %s--%s%s%s", letter, o->name,
+                           o->arg != NULL ? " " : "",
+                           o->arg != NULL ? o->arg : "");
+    cli_table_row(t, left, o->help, NULL);
+}
+
+static void
+help_options(const cli_option *options, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
 
-    for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
-        g_autofree char *left = NULL;
-        char letter[5] = "    ";
-
-        if (table[i].bit != 0 && !(bits & table[i].bit))
-            continue;
-        if (table[i].letter != 0)
-            g_snprintf(letter, sizeof letter, "-%c, ", table[i].letter);
-        left = g_strdup_printf("  %s--%s%s%s", letter, table[i].name,
-                               table[i].arg != NULL ? " " : "",
-                               table[i].arg != NULL ? table[i].arg : "");
-        cli_table_row(t, left, table[i].help, NULL);
-    }
+    for (const cli_option *o = options; o->name != NULL; o++)
+        help_row(t, o);
+    help_row(t, &help_option);
     cli_table_print(t, out);
 }
 

@@ -8,46 +8,52 @@
  * The table drives parsing, help and (through the help) the completion.
  */
 #include <stdbool.h>
+#include <stddef.h>
 #include <glib.h>
 #include "terminal/terminal.h"
 
 void cli_options_free(cli_options *options);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_options, cli_options_free)
 
-/* Which options a command takes, in addition to --help. */
-typedef enum {
-    CLI_OPT_JSON = 1 << 0,
-    CLI_OPT_FORCE = 1 << 1,
-    CLI_OPT_NO_CHECK = 1 << 2,
-    CLI_OPT_YES = 1 << 3,
-    CLI_OPT_SHOW_XML = 1 << 4,
-    CLI_OPT_XML_FILE = 1 << 5,
-    CLI_OPT_CONNECT = 1 << 6,
-    CLI_OPT_VAULT = 1 << 7,
-    CLI_OPT_SECRET_FILE = 1 << 8,
-    CLI_OPT_LIMIT = 1 << 9,
-    CLI_OPT_TIMEOUT = 1 << 10,
-    CLI_OPT_MOVE_TIMEOUT = 1 << 11,
-    CLI_OPT_WATCH = 1 << 12,
-    CLI_OPT_NO_PRECOPY = 1 << 13,
-    CLI_OPT_MODE = 1 << 14,
-    CLI_OPT_SCRIPT = 1 << 15,
-    CLI_OPT_PARALLEL = 1 << 16,
-    CLI_OPT_BASELINE = 1 << 17, /* and --force */
-    CLI_OPT_SEND = 1 << 18,
-    CLI_OPT_LOST = 1 << 19,
-    CLI_OPT_UNTIL_DONE = 1 << 20,
-    CLI_OPT_STAY = 1 << 21,
-    CLI_OPT_DRY_RUN = 1 << 23,
-    CLI_OPT_ATTACH = 1 << 22, /* --disk, --force */
-    CLI_OPT_ALL = 1 << 24,
-    CLI_OPT_PROTECT = 1 << 25, /* --dry-run, --restart, --stopped */
-    CLI_OPT_NEW_VAULT = 1 << 26,
-    CLI_OPT_ANYWAY = 1 << 27,
-    CLI_OPT_UNFENCED = 1 << 28,
-    CLI_OPT_NEW_DISKS = 1 << 29, /* and --new-firmware */
-    CLI_OPT_IMPORT = 1 << 30,
-} cli_option_bit;
+typedef struct {
+    const char *name; /* NULL ends a table */
+    char letter;      /* 0: none */
+    GOptionArg type;
+    size_t at; /* offset in cli_options */
+    const char *arg;
+    const char *help;
+} cli_option;
+
+/* A command's table.  Every command also takes --help. */
+#define CLI_OPTIONS(...) ((const cli_option[]){__VA_ARGS__, {0}})
+#define CLI_OPTION(name, letter, type, field, arg, help)                       \
+    {                                                                          \
+        name, letter, G_OPTION_ARG_##type, offsetof(cli_options, field), arg,  \
+            help                                                               \
+    }
+#define CLI_FLAG(name, field, help) CLI_OPTION(name, 0, NONE, field, NULL, help)
+#define CLI_TEXT(name, field, arg, help)                                       \
+    CLI_OPTION(name, 0, STRING, field, arg, help)
+
+/* Options that several commands share. */
+#define CLI_OPT_JSON CLI_FLAG("json", json, "print JSON")
+#define CLI_OPT_YES                                                            \
+    CLI_OPTION("yes", 'y', NONE, yes, NULL, "do not ask for confirmation")
+#define CLI_OPT_XML_FILE                                                       \
+    CLI_OPTION("xml", 0, FILENAME, xml, "FILE",                                \
+               "domain XML to read; - is standard input")
+#define CLI_OPT_TIMEOUT                                                        \
+    CLI_OPTION("timeout", 0, INT, op.timeout, "SECONDS",                       \
+               "time to wait for a vault or a reply (default 10)")
+#define CLI_OPT_MOVE_TIMEOUT                                                   \
+    CLI_OPTION("timeout", 0, INT, op.move_timeout, "SECONDS",                  \
+               "time limit (default: by memory size, at least 600)")
+#define CLI_OPT_MODE                                                           \
+    CLI_TEXT("mode", mode, "MODE",                                             \
+             "migration mode for this time: quick, live or auto")
+#define CLI_OPT_WATCH                                                          \
+    CLI_OPTION("watch", 'w', NONE, watch, NULL,                                \
+               "keep updating the output until interrupted")
 
 /*
  * Does the work.  What it prints on standard output it appends to @out, which
@@ -62,7 +68,7 @@ typedef struct {
     const char *summary; /* one line */
     const char *detail;  /* a paragraph for --help; may be NULL */
     unsigned min_args, max_args;
-    unsigned options; /* cli_option_bit */
+    const cli_option *options;
     cli_handler handler;
 } cli_command;
 

@@ -20,14 +20,24 @@ handle(const cli_options *o, GString *out, GError **error)
 
 static const cli_command table[] = {
     {"vault create", "VAULT --xml FILE", "Create", NULL, 1, 1,
-     CLI_OPT_XML_FILE | CLI_OPT_FORCE | CLI_OPT_TIMEOUT, handle},
-    {"vault show", "VM", "Show", NULL, 1, 1, CLI_OPT_SHOW_XML, handle},
+     CLI_OPTIONS(CLI_OPT_XML_FILE, CLI_FLAG("force", force, "force"),
+                 CLI_OPT_TIMEOUT),
+     handle},
+    {"vault show", "VM", "Show", NULL, 1, 1,
+     CLI_OPTIONS(CLI_FLAG("xml", show_xml, "XML")), handle},
     {"status", "[VM]...", "Status", "Detail.", 0, G_MAXUINT,
-     CLI_OPT_JSON | CLI_OPT_LIMIT | CLI_OPT_TIMEOUT | CLI_OPT_YES, handle},
+     CLI_OPTIONS(CLI_OPT_JSON,
+                 CLI_OPTION("limit", 'n', INT, limit, "N", "limit"),
+                 CLI_OPT_TIMEOUT, CLI_OPT_YES),
+     handle},
     {"move", "VM NODE", "Move", NULL, 2, 2,
-     CLI_OPT_MOVE_TIMEOUT | CLI_OPT_NO_PRECOPY | CLI_OPT_MODE, handle},
+     CLI_OPTIONS(CLI_OPT_MOVE_TIMEOUT,
+                 CLI_FLAG("no-precopy", no_precopy, "plain"), CLI_OPT_MODE),
+     handle},
     {"jobs", "[VM]...", "Jobs", NULL, 0, G_MAXUINT,
-     CLI_OPT_WATCH | CLI_OPT_UNTIL_DONE | CLI_OPT_TIMEOUT, handle},
+     CLI_OPTIONS(CLI_OPT_WATCH, CLI_FLAG("until-done", until_done, "wait"),
+                 CLI_OPT_TIMEOUT),
+     handle},
 };
 
 static bool

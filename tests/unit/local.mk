@@ -35,6 +35,10 @@ tests_unit_cli_moves_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=qm__peer_next -Wl,--wrap=qm__peer_fd \
 	-Wl,--wrap=qm__peer_lost
 
+check_PROGRAMS += tests/unit/ops_registry_test
+TESTS += tests/unit/ops_registry_test
+tests_unit_ops_registry_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/cli_fleet_test
 TESTS += tests/unit/cli_fleet_test
 tests_unit_cli_fleet_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The commands and their options.  This drives parsing, --help and completion.
+ */
+#include "config.h"
+#include "cli.h"
+#include "send/commands.h"
+
+#define SECRETS                                                                \
+    CLI_OPTION("connect", 'c', STRING, op.connect, "URI",                      \
+               "libvirt that has the CHAP secrets (qemu:///system)"),          \
+        CLI_OPTION("secret-file", 0, FILENAME, op.secret_file, "FILE",         \
+                   "read the vault's CHAP secret from FILE, not libvirt")
+#define NO_CHECK                                                               \
+    CLI_FLAG("no-check", no_check,                                             \
+             "do not check the disks' LUNs and the vault's size")
+#define UNFENCED                                                               \
+    CLI_FLAG("allow-unfenced", allow_unfenced,                                 \
+             "accept disks that do not support reservations")
+#define FORCE                                                                  \
+    CLI_FLAG("force", force,                                                   \
+             "ignore warnings and overwrite other data in the vault")
+#define VAULT CLI_TEXT("vault", vault, "VAULT", "the vault to create or reuse")
+#define RESTART                                                                \
+    CLI_FLAG("restart", restart, "restart a running guest instead of saving it")
+#define STOPPED CLI_FLAG("stopped", stopped, "do not start the VM")
+#define DRY_RUN                                                                \
+    CLI_FLAG("dry-run", dry_run, "show what would be done, and change nothing")
+#define SCRIPT                                                                 \
+    CLI_FLAG("script", script, "print a shell script that does the same")
+#define PARALLEL                                                               \
+    CLI_OPTION("parallel", 0, INT, parallel, "N",                              \
+               "maximum concurrent migrations (default 4)")
+
+const cli_command cli_commands[] = {
+    {"vault create", "VAULT --xml FILE",
+     "Create a vault for a VM, with its domain XML",
+     "Checks the XML, the vault's size against the VM's memory, and that the\n"
+     "disks' LUNs support reservations. Then formats the vault, and prints\n"
+     "the crm and pcs commands that create the cluster resource. Changes\n"
+     "nothing if a check fails.",
+     1, 1,
+     CLI_OPTIONS(
+         CLI_OPT_XML_FILE,
+         CLI_FLAG("force", force,
+                  "overwrite an old vault (its VM must be off) or other data"),
+         NO_CHECK, SECRETS, CLI_OPT_TIMEOUT, UNFENCED, CLI_OPT_JSON),
+     cli_vault_create},
+    {"vault rebuild", "VM", "Recreate a lost or rolled-back vault",
+     "Uses this node's copy of the VM's definition, or --xml. Run it on the\n"
+     "node that runs the VM: the guest is not touched. A stopped VM can be\n"
+     "recovered on any node; its saved memory is lost.",
+     1, 1,
+     CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT, FORCE,
+                 CLI_OPT_JSON),
+     cli_vault_rebuild},
+    {"vault show", "VM", "Show a vault's contents", NULL, 1, 1,
+     CLI_OPTIONS(CLI_FLAG("xml", show_xml, "print only the domain XML"),
+                 SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_vault_show},
+    {"vault edit", "VM", "Change a VM's domain XML",
+     "Opens $VISUAL or $EDITOR, or reads the XML from --xml. The VM must be\n"
+     "off, or run on this node. A change takes effect at the VM's next cold\n"
+     "boot. Use --old-disks if a snapshot with newer data is lost, and\n"
+     "--noted-disks if quickmig cannot determine whether a snapshot was\n"
+     "merged, and it was not.",
+     1, 1,
+     CLI_OPTIONS(
+         CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT,
+         CLI_FLAG("new-disks", new_disks,
+                  "accept different LUNs at the disks' addresses"),
+         CLI_FLAG("old-disks", old_disks,
+                  "discard the data that was written to a snapshot"),
+         CLI_FLAG("noted-disks", noted_disks,
+                  "start from the recorded snapshot: it was not merged"),
+         CLI_FLAG("from-running", from_running,
+                  "keep the running guest's device changes"),
+         CLI_FLAG("new-firmware", new_firmware,
+                  "discard the stored UEFI variables and TPM state"),
+         CLI_OPT_JSON),
+     cli_vault_edit},
+    {"vault set-cpu", "VM --baseline",
+     "Give a VM the best CPU model that all nodes support",
+     "Sets the CPU model in the VM's domain XML, and keeps topology, NUMA\n"
+     "and cache settings. It takes effect at the VM's next cold boot.",
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT,
+                 CLI_FLAG("baseline", baseline,
+                          "use the CPU model that all nodes support"),
+                 CLI_FLAG("force", force, "ignore nodes whose CPU is unknown"),
+                 CLI_OPT_JSON),
+     cli_vault_set_cpu},
+    {"status", "[VM]...", "Show every VM, its state and its owner",
+     "Reads the vaults of all cluster resources, or of the named VMs. Exit\n"
+     "code 1: a vault could not be read; its line shows the error.",
+     0, G_MAXUINT,
+     CLI_OPTIONS(CLI_TEXT("vault", vault, "VAULT",
+                          "show this vault instead of the cluster's resources"),
+                 SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_WATCH, CLI_OPT_JSON),
+     cli_status},
+    {"history", "[VM]", "Show what happened to a VM, or to all",
+     "Without VM: all VMs of the cluster, in chronological order. Exit code\n"
+     "1: a vault could not be read.",
+     0, 1,
+     CLI_OPTIONS(CLI_OPTION("limit", 'n', INT, limit, "N",
+                            "print only the last N entries"),
+                 SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_history},
+    {"start", "VM", "Start a VM",
+     "Pacemaker starts it, and it resumes from its saved memory if it has\n"
+     "any. Waits until it runs. Exit code 4: no node could start it.",
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON), cli_start},
+    {"stop", "VM", "Stop a VM until it is started again",
+     "Pacemaker stops it. Its memory is saved, unless its resource's\n"
+     "stop_action says otherwise. Waits until it is stopped. Before you\n"
+     "change or restore its disks, use shutdown or poweroff instead.",
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON), cli_stop},
+    {"shutdown", "VM", "Shut a VM's guest down and leave it off",
+     "Works through Pacemaker, from any node. A saved or paused guest is\n"
+     "resumed first. One that does not shut down in time is powered off,\n"
+     "with a warning. The next start is a cold boot.",
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_shutdown},
+    {"poweroff", "VM", "Power a VM off at once and leave it off",
+     "Like pulling the plug: the guest is not notified, and saved memory is\n"
+     "discarded. Works through Pacemaker, from any node.",
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_poweroff},
+    {"reboot", "VM", "Shut a VM's guest down and boot it on the same node",
+     "Works through Pacemaker, from any node, and applies changes of the\n"
+     "domain XML. A guest that does not shut down in time is powered off.",
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_reboot},
+    {"move", "VM [NODE]", "Migrate a running VM to another node",
+     "Pre-copies the guest's memory while it runs, then asks Pacemaker for\n"
+     "the migration. The default NODE is the one with most free capacity. On\n"
+     "a terminal it shows the plan and asks first. Ctrl-C cancels the\n"
+     "migration: the guest keeps running on the source.",
+     1, 2,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, CLI_OPT_MODE,
+                 CLI_FLAG("no-precopy", no_precopy,
+                          "call Pacemaker without copying memory first"),
+                 CLI_OPT_JSON),
+     cli_move_vm},
+    {"hosts", "[VM]", "Show the nodes, and how well they suit a VM",
+     "Stars and rating: the node's free capacity with the VM on it. MAY RUN:\n"
+     "yes, or why not; the first choice is the default destination of a\n"
+     "migration.",
+     0, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_hosts},
+    {"plan", "VM [NODE]", "Check a migration and estimate its downtime",
+     "Changes nothing. The default NODE is the one with most free capacity.\n"
+     "Exit code 4: the VM cannot migrate there now.",
+     1, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, SCRIPT, CLI_OPT_JSON),
+     cli_plan},
+    {"attach", "VM --disk URL", "Add a disk to a VM, also while it runs",
+     "Starts a gate for the LUN, adds it to the VM's domain XML, and\n"
+     "hot-plugs it. The VM must run on this node, or be off.",
+     1, 1,
+     CLI_OPTIONS(
+         SECRETS, CLI_OPT_TIMEOUT, UNFENCED,
+         CLI_TEXT("disk", disk, "URL", "the disk's LUN, iscsi://host/iqn/lun"),
+         CLI_FLAG("force", force,
+                  "attach it even if hosts are registered at the LUN"),
+         CLI_OPT_JSON),
+     cli_attach},
+    {"detach", "VM DISK", "Remove a disk from a VM, also while it runs",
+     "DISK is its name in the domain XML, such as vdb. Unmount it in the\n"
+     "guest first. The LUN's reservation is released.",
+     2, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_detach},
+    {"resize", "VM DISK [SIZE]", "Notify a running VM that a disk has grown",
+     "Enlarge the LUN on the storage first. DISK is its name in the domain\n"
+     "XML, such as vdb. Refuses if the LUN is smaller than SIZE (20G). With\n"
+     "libvirt older than 9.1 the guest is paused briefly.",
+     2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_resize},
+    {"drain", "NODE", "Evacuate a node for maintenance",
+     "Migrates its VMs to the other nodes, puts it into standby, and reports\n"
+     "when it is safe to switch it off.",
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, PARALLEL,
+                 CLI_OPT_JSON),
+     cli_drain},
+    {"undrain", "NODE", "Take a node out of standby, and migrate its VMs back",
+     "Migrates back the VMs that a drain moved away. Exit code 4: one of\n"
+     "them did not return; repeat the command to retry.",
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, PARALLEL,
+                 CLI_FLAG("stay", stay, "do not migrate the VMs back"),
+                 CLI_OPT_JSON),
+     cli_undrain},
+    {"balance", "", "Even out the load of the nodes",
+     "Migrates as few VMs as possible, and none against a constraint. Does\n"
+     "nothing while the load of the busiest and the idlest node differs by\n"
+     "20 % or less.",
+     0, 0,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, DRY_RUN, PARALLEL,
+                 CLI_OPT_JSON),
+     cli_balance},
+    {"jobs", "[VM]...", "Show the migrations and operations in progress",
+     "Lists the migrations on all nodes, and the operations (drain, protect,\n"
+     "stop and others) that were started on this node.",
+     0, G_MAXUINT,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_WATCH,
+                 CLI_FLAG("until-done", until_done,
+                          "keep updating until all migrations have finished"),
+                 CLI_OPT_JSON),
+     cli_jobs},
+    {"cancel", "VM", "Cancel a migration",
+     "The guest keeps running on the source, without a restart. Exit code 4:\n"
+     "too late, its state is already saved, and the migration completes.\n"
+     "Also cancels or cleans up a quickmig send on this host.",
+     1, 1,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT,
+                 CLI_FLAG("target-lost", target_lost,
+                          "the destination of a send is permanently lost"),
+                 CLI_OPT_JSON),
+     cli_cancel},
+    {"protect", "VM", "Make a libvirt VM highly available",
+     "Creates its vault, moves its definition there from libvirt, and\n"
+     "creates the cluster resource with its constraints and the node daemon.\n"
+     "--dry-run prints the commands for crm and pcs.",
+     1, 1,
+     CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_MOVE_TIMEOUT,
+                 VAULT, FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED,
+                 CLI_OPT_JSON),
+     cli_protect},
+    {"unprotect", "VM", "Return a VM to libvirt on this node",
+     "Removes its resource and constraints, releases its LUNs, and defines\n"
+     "it in libvirt. A running guest keeps its memory, unless --restart is\n"
+     "given. The VM must be off, or run on this node.",
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, RESTART, STOPPED, DRY_RUN,
+                 CLI_OPT_JSON),
+     cli_unprotect},
+    {"capacity", "", "Show the nodes' free capacity",
+     "Shows each node's capacity, how much of it is allocated, and which VMs\n"
+     "would not fit elsewhere if the node failed. Exit code 5: there are\n"
+     "such VMs.",
+     0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_capacity},
+    {"doctor", "", "Check the whole installation",
+     "Checks the cluster, this node, and every VM's resource, vault and\n"
+     "LUNs. Shows each problem and the command that fixes it. Changes\n"
+     "nothing. With --all, each node's quickmigd checks its node, too. Exit\n"
+     "code 5: warnings; 6: errors.",
+     0, 0,
+     CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT,
+                 CLI_OPTION("all", 'a', NONE, all, NULL,
+                            "check all nodes, and list passed checks, too"),
+                 CLI_OPT_JSON),
+     cli_doctor},
+    {"discover", "[URI]...", "List hypervisors and VMs, protected or not",
+     "Shows each VM's hardware, and what prevents protecting it. URI is a\n"
+     "libvirt URI; the default is this host. Changes nothing.",
+     0, G_MAXUINT, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_discover},
+    {"send", "VM [URI]...", "Migrate a VM and its disks to another host",
+     "For hosts without a cluster. URI is the destination's libvirt URI. Of\n"
+     "several, the best is chosen; the default is those in\n"
+     "/etc/quickmig/hosts. The disks are copied while the guest runs, then\n"
+     "it resumes there without a restart. If anything fails, it keeps\n"
+     "running here. Repeat the command to finish or clean up after an\n"
+     "interruption.",
+     1, G_MAXUINT,
+     CLI_OPTIONS(
+         CLI_OPT_YES, CLI_OPT_TIMEOUT, CLI_OPT_MODE, VAULT, FORCE, SCRIPT,
+         CLI_TEXT("pool", pool, "POOL",
+                  "storage pool for its disks on the destination"),
+         CLI_OPTION("network", 0, STRING_ARRAY, networks, "MAP",
+                    "map a network or bridge, as OLD=NEW; may be repeated"),
+         CLI_FLAG("undefine", undefine, "undefine it on the source afterwards"),
+         CLI_FLAG("delete-disks", delete_disks,
+                  "undefine it and delete its disks on the source"),
+         CLI_FLAG("offline", offline, "send a VM that is off"),
+         CLI_FLAG("live", live,
+                  "use libvirt's live migration, from host to host"),
+         CLI_TEXT("from", from, "URI",
+                  "libvirt URI of the source (default: this host)"),
+         CLI_FLAG("verify", verify,
+                  "read the copied disks back and compare them"),
+         CLI_FLAG("protect", to_cluster,
+                  "protect it in the destination's cluster"),
+         DRY_RUN, CLI_OPT_JSON),
+     cli_send},
+    {"import", "SOURCE [NAME]", "Import a VM from another hypervisor",
+     "SOURCE is an OVA, VMX, VHDX, VHD, VMDK or other disk image, or a\n"
+     "libvirt URI of ESX, vCenter or Xen with the VM's name. The VM must be\n"
+     "off. virt-v2v installs the drivers that the guest needs.",
+     1, 2,
+     CLI_OPTIONS(
+         CLI_OPT_YES, CLI_OPT_TIMEOUT, VAULT, FORCE,
+         CLI_TEXT("pool", pool, "POOL",
+                  "storage pool for its disks (default: default)"),
+         CLI_OPTION("network", 0, STRING_ARRAY, networks, "MAP",
+                    "map a network or bridge, as OLD=NEW; may be repeated"),
+         CLI_OPTION("password-file", 0, FILENAME, op.secret_file, "FILE",
+                    "file with the source hypervisor's password"),
+         CLI_FLAG("protect", to_cluster, "protect it in the cluster"), DRY_RUN,
+         CLI_OPT_JSON),
+     cli_import},
+    {"discard", "VM", "Discard a VM's saved state",
+     "Its memory is lost, and its next start is a cold boot. On a terminal\n"
+     "it asks first; a script needs --yes.",
+     1, 1, CLI_OPTIONS(CLI_OPT_YES, SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_discard},
+};
+const size_t cli_n_commands = G_N_ELEMENTS(cli_commands);
