@@ -12,6 +12,7 @@ import type { Ending } from "./model/answer.ts";
 import { hostsIn, LEFT, readSent, stepText } from "./model/leave.ts";
 import type { SendResult } from "./model/leave.ts";
 import { drainsIn } from "./model/process.ts";
+import type { JobsReport } from "./model/report.ts";
 
 export interface Running<T> {
     answer: Promise<T>;
@@ -124,9 +125,9 @@ export interface Found {
 
 /** Drains that are under way on this node, whoever began them. */
 export async function findDrains(): Promise<Found[]> {
-    let output = "";
-    await collect(["pgrep", "-ax", "quickmig"], text => { output += text; }).ended;
-    return drainsIn(output).map(({ pid, node }) => ({
+    /* The page's feeds report it if the cluster does not answer. */
+    const operations = await ask<JobsReport>("jobs").answer.then(report => report.operations, () => []);
+    return drainsIn(operations).map(({ pid, node }) => ({
         node,
         ended: collect(["tail", `--pid=${pid}`, "-f", "/dev/null"], () => undefined).ended,
         stop: () => { interrupt(pid); },

@@ -48,6 +48,16 @@ overwrite_vault() { # SOURCE
     dd if="$1" of="$(lab lun path db-vault)" bs=1M count=16 conv=notrunc status=none
 }
 
+# The editor runs while the operation is in progress.
+edit_is_listed() { # NODE VM
+    local out
+    out=$(on "$1" env VISUAL='quickmig jobs --json; :' quickmig vault edit "$2" --json)
+    jq -se --arg vm "$2" '.[0].operations | map([.operation, .subject]) ==
+        [["vault edit", $vm]]' <<<"$out" >/dev/null || die "jobs: $out"
+    out=$(on "$1" quickmig jobs --json)
+    [[ $(jq -c .operations <<<"$out") == '[]' ]] || die "jobs afterwards: $out"
+}
+
 wiped_vault_refuses() { # VM, which runs on n1
     local before
     say "--- stop and drain refuse, and change nothing"
@@ -64,6 +74,7 @@ deleted_directory() {
     say "--- the directory is deleted under a running guest"
     start_on_n1 web dir
     set_title n1 web first-edit
+    edit_is_listed n1 web
     generation=$(vm_record web generation)
     [[ $(on n1 find "$COPIES" -perm /077) == '' ]] || die "others can read the copies"
     rm -r "$QM_LAB_DIR/shared/web"

@@ -19,6 +19,6 @@ export function sortFindings(report: DoctorReport): Finding[] {
 const HARMLESS = /^crm_resource --(cleanup|refresh|clear) --resource ([A-Za-z_][\w.-]*)$/;
 
 /** The command as arguments, if it is exactly one of those; else null. */
-export function harmless(mend: string | null): string[] | null {
-    return mend !== null && HARMLESS.test(mend) ? mend.split(" ") : null;
+export function harmless(fix: string | null): string[] | null {
+    return fix !== null && HARMLESS.test(fix) ? fix.split(" ") : null;
 }

@@ -34,7 +34,7 @@ export interface Down {
     lost_node: string | null;
     fencing_fails: boolean;
     failures: { node: string | null; action: string | null; reason: string | null }[];
-    mend: string | null;
+    fix: string | null;
 }
 
 /** One of status' "vms".  With an error only resource, vault and error are there. */
@@ -135,8 +135,15 @@ export interface Job {
     target?: JobSide;
 }
 
+export interface Operation {
+    operation: string;
+    subject: string | null;
+    pid: number;
+}
+
 export interface JobsReport {
     jobs: Job[];
+    operations: Operation[];
 }
 
 export type Part = "cpu" | "memory" | "disk" | "network";
@@ -226,7 +233,7 @@ export interface Finding {
     severity: Severity;
     subject: string | null;
     text: string;
-    mend: string | null;
+    fix: string | null;
     /** those that have found it */
     nodes?: string[];
 }

@@ -2,7 +2,7 @@
 // Copyright (C) 2026 the quickmig authors
 /*
  * How a VM is, in a few words: its state, what is wrong with it and what
- * mends that, its storage, and what may be done with it now.
+ * fixes that, its storage, and what may be done with it now.
  */
 import { commandName } from "./cluster.ts";
 import type { ClusterNode, Gate, Job, Vm } from "./report.ts";
@@ -17,7 +17,7 @@ export interface Judgement {
 
 export interface Problem extends Judgement {
     /** a command that helps */
-    mend?: string;
+    fix?: string;
 }
 
 const RANK: Level[] = ["success", "info", "warning", "danger"];
@@ -85,9 +85,9 @@ function whyDown(vm: Vm): Problem[] {
                     down.lost_node)
                 : fill(_("It was on $0, which is lost."), down.lost_node),
         });
-    if (problems.length === 0 || down.mend !== null)
+    if (problems.length === 0 || down.fix !== null)
         problems.push({ level: "danger", text: _("It should run, and does not."),
-            ...down.mend !== null && { mend: down.mend } });
+            ...down.fix !== null && { fix: down.fix } });
     return problems;
 }
 
@@ -127,13 +127,13 @@ export function problemsOf(vm: Vm, nodes: ClusterNode[]): Problem[] {
     found.push(...whyDown(vm), ...ofDisks(vm));
     if (vm.state === "RUNNING" && vm.paused)
         found.push({ level: "warning", text: _("Somebody has paused the guest."),
-            mend: `virsh resume ${vm.vm ?? ""}` });
+            fix: `virsh resume ${vm.vm ?? ""}` });
     if ((vm.failed_restores ?? 0) > 0)
         found.push({ level: "warning", text: count("Its state could not be restored once.",
             "Its state could not be restored $0 times.", vm.failed_restores ?? 0) });
     for (const change of vm.devices_changed ?? [])
         found.push({ level: "info", text: fill(_("$0 since it was started; its next boot is as before."), change),
-            mend: `quickmig vault edit ${commandName(vm)} --from-running` });
+            fix: `quickmig vault edit ${commandName(vm)} --from-running` });
     return found.sort((a, b) => RANK.indexOf(b.level) - RANK.indexOf(a.level));
 }
 

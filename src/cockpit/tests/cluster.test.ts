@@ -70,11 +70,11 @@ test("storage on another node is as that node says", () => {
 test("health names what is wrong, with the command that helps", () => {
     assert.equal(healthOf(aVm(), nodes)?.text, "Good");
     assert.equal(healthOf(aVm({ state: "OFF", owner: null }), nodes), null);
-    const down = aVm({ down: { lost_node: null, fencing_fails: false, mend: "crm_resource --cleanup --resource web",
+    const down = aVm({ down: { lost_node: null, fencing_fails: false, fix: "crm_resource --cleanup --resource web",
         failures: [{ node: "n2", action: "start", reason: "no bridge br5" }] } });
     assert.equal(healthOf(down, nodes)?.level, "danger");
     assert.ok(problemsOf(down, nodes).some(p => p.text === "n2: start: no bridge br5"));
-    assert.ok(problemsOf(down, nodes).some(p => p.mend?.includes("--cleanup")));
+    assert.ok(problemsOf(down, nodes).some(p => p.fix?.includes("--cleanup")));
     assert.equal(problemsOf(aVm({ error: { code: "io", message: "no answer" } }), nodes)[0]?.text, "no answer");
 });
 

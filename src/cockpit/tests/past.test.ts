@@ -87,9 +87,9 @@ test("a chart's bars stay inside", () => {
 
 test("only commands that cannot stop a VM have a button", () => {
     assert.deepEqual(harmless("crm_resource --clear --resource web"), ["crm_resource", "--clear", "--resource", "web"]);
-    for (const mend of [null, "", "crm_attribute --type crm_config --name stonith-enabled --update true",
+    for (const fix of [null, "", "crm_attribute --type crm_config --name stonith-enabled --update true",
         "crm_resource --clear --resource web; reboot", "crm_resource --clear --resource web   # after reading",
         "crm_resource --clear --resource --force", "crm_resource --ban --resource web",
         "crm_resource --clear --resource web\nreboot"])
-        assert.equal(harmless(mend), null, String(mend));
+        assert.equal(harmless(fix), null, String(fix));
 });

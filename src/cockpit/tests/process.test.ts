@@ -4,14 +4,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { drainsIn } from "../model/process.ts";
 
-test("drains that are under way are found among the processes", () => {
-    assert.deepEqual(drainsIn(""), []);
+test("drains in progress are found among the operations", () => {
+    assert.deepEqual(drainsIn([]), []);
     assert.deepEqual(drainsIn([
-        "12 quickmig status --json --watch",
-        "4711 quickmig drain --yes --json -- n2",
-        "4712 /usr/sbin/quickmig drain n3",
-        "4713 quickmig drain --help",
-        "4714 quickmig undrain n1",
-        "",
-    ].join("\n")), [{ pid: "4711", node: "n2" }, { pid: "4712", node: "n3" }]);
+        { pid: 12, operation: "balance", subject: null },
+        { pid: 4711, operation: "drain", subject: "n2" },
+        { pid: 4712, operation: "drain", subject: "n3" },
+        { pid: 4714, operation: "undrain", subject: "n1" },
+    ]), [{ pid: "4711", node: "n2" }, { pid: "4712", node: "n3" }]);
 });

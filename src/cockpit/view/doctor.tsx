@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Copyright (C) 2026 the quickmig authors
 /*
- * What is wrong with the installation, on any node, and what mends it.
+ * What is wrong with the installation, on any node, and what fixes it.
  */
 import { useState } from "react";
 import {
@@ -24,11 +24,11 @@ const LEVELS: Record<Severity, { level: Level; text: () => string }> = {
     fine: { level: "success", text: () => _("Fine") },
 };
 
-function Mend({ mend, done }: { mend: string; done: () => void }) {
+function Fix({ fix, done }: { fix: string; done: () => void }) {
     const [busy, setBusy] = useState(false);
     const [error, setError] = useState<CommandError | null>(null);
-    const program = harmless(mend);
-    const mendIt = (args: string[]) => {
+    const program = harmless(fix);
+    const runFix = (args: string[]) => {
         setBusy(true);
         setError(null);
         runOther(args).then(() => { setBusy(false); done(); },
@@ -36,10 +36,10 @@ function Mend({ mend, done }: { mend: string; done: () => void }) {
     };
 
     return (
-        <div className="qm-mend">
-            <Command>{mend}</Command>
+        <div className="qm-fix">
+            <Command>{fix}</Command>
             {program !== null && <Button variant="secondary" size="sm" isLoading={busy} isDisabled={busy}
-                aria-label={fill(_("Run it: $0"), mend)} onClick={() => { mendIt(program); }}>{_("Run it")}</Button>}
+                aria-label={fill(_("Run it: $0"), fix)} onClick={() => { runFix(program); }}>{_("Run it")}</Button>}
             <Refusal title={_("It did not help")} error={error} />
         </div>
     );
@@ -53,7 +53,7 @@ function Row({ finding, done }: { finding: Finding; done: () => void }) {
             <Td dataLabel={_("Severity")}><Status judged={{ level, text: text() }} /></Td>
             <Td dataLabel={_("What")}>
                 <div><strong>{finding.subject ?? finding.check}</strong>: {finding.text}</div>
-                {finding.mend !== null && <Mend mend={finding.mend} done={done} />}
+                {finding.fix !== null && <Fix fix={finding.fix} done={done} />}
             </Td>
             <Td dataLabel={_("Seen on")}>
                 <div className="qm-names">

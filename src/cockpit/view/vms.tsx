@@ -48,7 +48,7 @@ function Details({ vm, cluster }: { vm: Vm; cluster: Cluster }) {
         <ExpandableRowContent>
             {problems.length > 0 && <List isPlain className="qm-problems">
                 {problems.map(p => <ListItem key={p.text}>
-                    <Status judged={p} />{p.mend !== undefined && <Command>{p.mend}</Command>}
+                    <Status judged={p} />{p.fix !== undefined && <Command>{p.fix}</Command>}
                 </ListItem>)}
             </List>}
             <DescriptionList isCompact isHorizontal>
