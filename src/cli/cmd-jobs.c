@@ -180,8 +180,11 @@ describe(const watch *w)
 static void
 show(watch *w)
 {
-    char *text = describe(w);
+    char events[4096], *text;
 
+    while (read(w->operations, events, sizeof events) > 0)
+        continue; /* describe() reads the list again */
+    text = describe(w);
     if (g_strcmp0(text, w->said) != 0) {
         cli_watch_show(text, w->o->json);
         w->say_at = qm__deadline_in(REFRESH);
@@ -226,11 +229,8 @@ follow(watch *w, GError **error)
     int fds[2];
 
     do {
-        char events[4096];
         bool silent, due;
 
-        while (read(w->operations, events, sizeof events) > 0)
-            continue; /* show() reads the list again */
         if (!qm__migrations_receive(w->moves, w->peer, 0, NULL, NULL, error))
             return false;
         if (qm__passed(w->say_at))
