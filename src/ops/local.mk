@@ -64,6 +64,7 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/preflight.h \
 	src/ops/previous-params.c \
 	src/ops/previous-params.h \
+	src/ops/protect-checks.c \
 	src/ops/protect.c \
 	src/ops/protect.h \
 	src/ops/rebalance.c \

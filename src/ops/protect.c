@@ -10,20 +10,15 @@
 #include <string.h>
 #include "arrival.h"
 #include "attached-disks.h"
-#include "domain/fit.h"
-#include "domain/tpm.h"
 #include "firmware-transfer.h"
+#include "preflight.h"
 #include "previous-params.h"
 #include "protect.h"
 #include "registry.h"
-#include "reprotect.h"
 #include "resource-defaults.h"
 #include "resource-wait.h"
-#include "storage-deps.h"
-#include "storage-owner.h"
 #include "takeover.h"
 #include "vault/vault-name.h"
-#include "weak-locks.h"
 
 typedef qm_protect_result protection;
 
@@ -44,271 +39,6 @@ qm__protect_result_clear(protection *p)
     g_free(p->completed);
 }
 
-/* --- checks -------------------------------------------------------------- */
-
-static bool
-read_libvirt_xml(protection *p, const char *name, GError **error)
-{
-    static const uint8_t no_vm[QM_UUID_LEN];
-    int64_t deadline = qm__op_deadline(p->ctx);
-    g_autoptr(qm_vm) vm = NULL;
-
-    return qm__vm_open(p->ctx->connect, no_vm, deadline, &vm, error) &&
-           qm__vm_find(vm, name, deadline, &p->xml, &p->defined, error);
-}
-
-/* A VM that can only be restarted gets a warning, not a refusal. */
-static bool
-is_warning(const protection *p, const qm_obstacle *o)
-{
-    return o->kind == QM_OBSTACLE_RESTART ||
-           (o->kind == QM_OBSTACLE_DOUBT && p->request->force);
-}
-
-static bool
-check_obstacles(const protection *p, GError **error)
-{
-    g_autoptr(GString) text = g_string_new(NULL);
-    bool blocked = false;
-
-    for (guint i = 0; i < p->hardware->obstacles->len; i++) {
-        const qm_obstacle *o = p->hardware->obstacles->pdata[i];
-
-        if (o->kind == QM_OBSTACLE_NOTE)
-            continue;
-        if (is_warning(p, o)) {
-            qm__op_warn(p->ctx, "%s", o->text);
-            continue;
-        }
-        blocked = blocked || o->kind == QM_OBSTACLE_BLOCK;
-        g_string_append_printf(text, "%s%s", text->len > 0 ? "; " : "",
-                               o->text);
-    }
-    if (text->len == 0)
-        return true;
-    return qm__refuse(
-        error, "%s cannot be protected: %s%s", p->hardware->name, text->str,
-        blocked ? "" : "; --force if you have taken care of that");
-}
-
-/* Keeps the TPM's state also for someone who starts the vault's XML by hand. */
-static bool
-keep_tpm(protection *p, GError **error)
-{
-    char *kept;
-
-    if (!qm__tpm_keep_text(p->xml, &kept, error))
-        return false;
-    if (kept != NULL) {
-        qm__secret_free(p->xml);
-        p->xml = kept;
-    }
-    return true;
-}
-
-static bool
-find_xml(protection *p, const char *name, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-
-    if (p->request->xml != NULL)
-        return qm__op_load_xml(p->ctx, p->request->xml, &p->xml, &p->dom,
-                               error);
-    if (read_libvirt_xml(p, name, &why))
-        return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
-    if (p->before != NULL)
-        p->xml = qm__takeover_xml(p->ctx, p->before, p->url->text, name);
-    if (p->xml != NULL)
-        return true;
-    p->reprotect =
-        qm__reprotect_read_xml(p->ctx, p->url, name, why, &p->xml, error);
-    return p->reprotect;
-}
-
-/* Finds its VirtualDomain resource, if a cluster runs here. */
-static bool
-read_cluster(protection *p, const char *name, GError **error)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
-
-    if (!qm__this_node(&p->self, error))
-        return false;
-    if (qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, NULL)) {
-        p->before = qm__vd_find(root, name, qm__vd_name_of);
-        p->carriers = qm__carriers(root);
-    }
-    return p->before == NULL ||
-           qm__takeover_check(p->ctx, p->before, p->self.name, error);
-}
-
-/* Warns of displays that listen on an address of this host. */
-static void
-warn_about_displays(const protection *p)
-{
-    g_auto(GStrv) bound = NULL;
-
-    if (!qm__fit_bound(p->xml, &bound, NULL))
-        return;
-    for (char **address = bound; *address != NULL; address++) {
-        g_autofree char *text = qm__display_text(*address);
-
-        qm__op_warn(p->ctx, "%s: %s", p->dom->name, text);
-    }
-}
-
-/* Reads the XML, from libvirt or a file, and the VM's state in this host's
- * libvirt. */
-static bool
-inspect(protection *p, const char *name, GError **error)
-{
-    int64_t deadline = qm__op_deadline(p->ctx);
-
-    if (!read_cluster(p, name, error))
-        return false;
-    if (p->before != NULL)
-        name = p->before->vm;
-    if (!find_xml(p, name, error) ||
-        !qm__local_hardware(p->xml, p->carriers, &p->hardware, error) ||
-        !check_obstacles(p, error) || !keep_tpm(p, error) ||
-        (p->dom == NULL && !qm__domxml_parse(p->xml, &p->dom, error)))
-        return false;
-    if (strcmp(p->dom->name, name) != 0)
-        return qm__refuse(error, "%s is the XML of %s, not of %s",
-                          p->request->xml, p->dom->name, name);
-    warn_about_displays(p);
-    return qm__vm_open(p->ctx->connect, p->dom->uuid, deadline, &p->vm,
-                       error) &&
-           qm__vm_defined(p->vm, deadline, &p->defined, error);
-}
-
-static bool
-check_libvirt(const protection *p, GError **error)
-{
-    const char *name = p->dom->name;
-    g_autofree char *quoted = qm__shell_word(name);
-
-    if (p->defined & QM_DEFINED_MANAGED_SAVE)
-        return qm__refuse(
-            error,
-            "libvirt has a saved state of %s: start it and shut it "
-            "down first, or: virsh managedsave-remove %s",
-            name, quoted);
-    if (p->defined & QM_DEFINED_SNAPSHOTS)
-        return qm__refuse(
-            error,
-            "libvirt has snapshots or checkpoints of %s, which "
-            "would be lost: delete them first (virsh snapshot-list "
-            "%s)",
-            name, quoted);
-    if (!(p->defined & QM_DEFINED_ACTIVE) || p->request->restart ||
-        p->dom->bound == NULL)
-        return true;
-    if (p->request->dry_run) {
-        qm__op_warn(p->ctx, "%s runs and has to be restarted once: --restart",
-                    name);
-        return true;
-    }
-    return qm__refuse(
-        error,
-        "%s runs, cannot be saved (%s), and has to be restarted once: "
-        "--restart shuts it down and lets the cluster start it",
-        name, p->dom->bound);
-}
-
-/* An existing vault of this VM is reused if the VM is off. */
-static bool
-check_vault(protection *p, GError **error)
-{
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
-    g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(GError) why = NULL;
-    uint64_t own_rate;
-
-    if (!qm__vm_ref_open(p->ctx, target, 0, &vault, &why)) {
-        if (why->domain == QM_ERROR && why->code == QM_ERROR_UNFORMATTED)
-            return true;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
-    if (memcmp(qm_vault_get_info(vault)->uuid, p->dom->uuid, QM_UUID_LEN) != 0)
-        return p->request->force ||
-               qm__refuse(error,
-                          "%s is the vault of VM \"%s\"; --force replaces it",
-                          p->url->text, qm_vault_get_info(vault)->name);
-    if (!qm_vault_read_record(vault, &p->record, error))
-        return false;
-    /* A takeover that was interrupted here. */
-    p->resuming = p->record.owner.id == p->self.id &&
-                  qm__takeover_begun(&p->record, p->dom->uuid);
-    if (p->record.state != QM_STATE_OFF && !p->resuming &&
-        !(p->reprotect && p->record.state == QM_STATE_SAVED))
-        return qm__refuse(error,
-                          "its vault says that %s is %s%s%s: it is in use, or "
-                          "was left so; see quickmig vault show",
-                          p->dom->name, qm_state_name(p->record.state),
-                          qm__has_owner(&p->record) ? " on " : "",
-                          qm__has_owner(&p->record) ? p->record.owner.name
-                                                    : "");
-    p->formatted = true;
-    own_rate = qm__vault_rate(vault);
-    if (own_rate > 0) /* its own measurement is better */
-        p->rate = own_rate;
-    return true;
-}
-
-static bool
-check_storage(protection *p, GError **error)
-{
-    char *warning = NULL;
-
-    if (!check_vault(p, error) ||
-        !qm__check_owner(p->ctx, p->xml, p->url->text, false, error) ||
-        !qm__preflight_size(p->ctx, p->request->preflight, p->dom, p->url,
-                            &warning, error))
-        return false;
-    if (warning != NULL)
-        qm__op_warn(p->ctx, "%s", warning);
-    g_free(warning);
-    qm__weak_warn(p->ctx, p->dom->name, p->xml, p->url->dir);
-    return qm__preflight_disks(p->ctx, p->request->preflight, p->dom, p->url,
-                               &p->checks, error) &&
-           (p->record.state != QM_STATE_SAVED || p->resuming ||
-            qm__reprotect_check_disks(&p->record, p->xml, p->checks,
-                                      p->request->force, error));
-}
-
-static bool
-make_plan(protection *p, GError **error)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
-
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, error))
-        return false;
-    p->rate = qm__slowest_rate(root);
-    if (!(p->before != NULL
-              ? qm__vm_config_plan_for(root, p->before->id, p->url->text,
-                                       p->ctx->connect, p->dom->vcpus,
-                                       p->dom->memory, p->request->stopped,
-                                       &p->plan, error)
-              : qm__vm_config_plan(root, p->dom->name, p->url->text,
-                                   p->ctx->connect, p->dom->vcpus,
-                                   p->dom->memory, p->request->stopped,
-                                   &p->plan, error)))
-        return false;
-    p->plan->bound = p->dom->bound != NULL;
-    p->plan->reserve = qm__attached_disks_reservable(root, p->dom);
-    p->plan->ties =
-        qm__storage_deps_for(root, p->plan->id, p->hardware, p->url->dir);
-    return true;
-}
-
 static bool
 check_cluster(const qm_op_context *ctx, GError **error)
 {
@@ -318,8 +48,6 @@ check_cluster(const qm_op_context *ctx, GError **error)
     return qm__cib_load(qm__op_deadline(ctx), &doc, &root, error) &&
            qm__require_managed(root, error);
 }
-
-/* --- changes ------------------------------------------------------------- */
 
 static bool
 is_off(const qm_record *record, void *opaque, GError **error)
@@ -571,8 +299,7 @@ run(protection *p, qm_op_context *timed, GError **error)
         return false;
     if (p->completed != NULL)
         return finish(p, error);
-    if (!inspect(p, request->vm, error) || !make_plan(p, error) ||
-        !check_libvirt(p, error) || !check_storage(p, error))
+    if (!qm__protect_check(p, error))
         return false;
     qm__vm_config_set_rate(p->plan, p->rate);
     timed->move_timeout = qm__move_time(asked, p->dom->memory, p->rate);

@@ -58,4 +58,7 @@ bool qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
 void qm__protect_result_clear(qm_protect_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protect_result, qm__protect_result_clear)
 
+/* Its first part, in protect-checks.c. */
+bool qm__protect_check(qm_protect_result *p, GError **error);
+
 #endif
