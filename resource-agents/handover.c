@@ -8,6 +8,8 @@
  * or killed.  Without parameters it reads those of the resource.  Prints where
  * the guest is afterwards, also if it failed: plain (libvirt's), gated (behind
  * gates), saved (in its vault), nowhere.
+ *
+ * A repeated command's helper waits until that of the killed one has ended.
  */
 #include "config.h"
 #include <signal.h>
@@ -29,6 +31,7 @@ typedef struct {
     GStrv environment; /* params point into it */
     qm_params params;
     qm_engine engine;
+    qm_lock *lock; /* held across all steps; taken before the VM's lock */
 } handover;
 
 static void
@@ -65,6 +68,16 @@ read_params(handover *h, GError **error)
     return false;
 }
 
+static bool
+take_lock(handover *h, GError **error)
+{
+    const uint8_t *uuid = qm__engine_uuid(&h->engine);
+    g_autofree char *path = qm__vm_path(uuid, "handover");
+
+    return qm__runtime_prepare(uuid, error) &&
+           qm__lock_take(path, "handover", h->engine.t.work, &h->lock, error);
+}
+
 /* Each step has an engine of its own, and all of the time. */
 static bool
 open_engine(handover *h, GError **error)
@@ -98,6 +111,14 @@ find(handover *h, qm_guest *ret_guest, GError **error)
 {
     return open_engine(h, error) &&
            qm__engine_find_guest(&h->engine, ret_guest, error);
+}
+
+/* The same, but the record no longer claims a guest that this node has lost. */
+static bool
+find_recovered(handover *h, qm_guest *ret_guest, GError **error)
+{
+    return find(h, ret_guest, error) && (*ret_guest != QM_GUEST_NOWHERE ||
+                                         step(h, qm__engine_recover, error));
 }
 
 /* It is saved, and does not go on behind gates here: without them it may. */
@@ -138,8 +159,9 @@ take_in(handover *h, GError **error)
     GError *why = NULL;
     qm_guest guest;
 
-    if (!find(h, &guest, error) || (guest == QM_GUEST_PLAIN && !is_saved(h) &&
-                                    !step(h, qm__engine_adopt, error)))
+    if (!find_recovered(h, &guest, error) ||
+        (guest == QM_GUEST_PLAIN && !is_saved(h) &&
+         !step(h, qm__engine_adopt, error)))
         return false;
     return step(h, go_on, &why) || give_back(h, why, error);
 }
@@ -149,7 +171,7 @@ put_by(handover *h, GError **error)
 {
     qm_guest guest;
 
-    return find(h, &guest, error) &&
+    return find_recovered(h, &guest, error) &&
            step(h,
                 guest == QM_GUEST_PLAIN && !is_saved(h) ? qm__engine_adopt
                                                         : qm__engine_put_by,
@@ -163,6 +185,18 @@ let_go(handover *h, GError **error)
 }
 
 static bool
+release(handover *h, GError **error)
+{
+    return step(h, qm__engine_release, error);
+}
+
+static bool
+recover(handover *h, GError **error)
+{
+    return step(h, qm__engine_recover, error);
+}
+
+static bool
 look(handover *h, GError **error)
 {
     return true; /* that is done in any case */
@@ -172,10 +206,8 @@ static const struct {
     const char *name;
     bool (*run)(handover *h, GError **error);
 } actions[] = {
-    {"look", look},
-    {"take-in", take_in},
-    {"put-by", put_by},
-    {"let-go", let_go},
+    {"look", look},     {"take-in", take_in}, {"put-by", put_by},
+    {"let-go", let_go}, {"release", release}, {"recover", recover},
 };
 
 static const char *
@@ -204,7 +236,8 @@ run(handover *h)
 
     for (size_t i = 0; i < G_N_ELEMENTS(actions); i++)
         if (strcmp(actions[i].name, h->action) == 0)
-            ok = read_params(h, &error) && actions[i].run(h, &error);
+            ok = read_params(h, &error) && open_engine(h, &error) &&
+                 take_lock(h, &error) && actions[i].run(h, &error);
     if (!ok && error == NULL)
         g_set_error(&error, QM_ERROR, QM_ERROR_INVALID, "unknown action %s",
                     h->action);
@@ -215,6 +248,7 @@ run(handover *h)
     if (h->environment != NULL)
         (void) printf("%s\n", where(h));
     qm__engine_close(&h->engine);
+    g_clear_pointer(&h->lock, qm__lock_release);
     g_strfreev(h->environment);
     return ok ? 0 : 1;
 }

@@ -11,9 +11,10 @@
  */
 #include "engine.h"
 
-/* This node's note that a guest's saved memory is on its way into the cluster:
- * "yes" until it goes on. */
-#define QM_ADOPT_NOTE "takeover"
+/* The ID of the image that this node saves from libvirt's guest, until the
+ * guest is resumed; otherwise 0.  It survives a reboot. */
+uint64_t qm__adopt_image(const uint8_t *uuid);
+void qm__adopt_forget(const uint8_t *uuid);
 
 /* Where a guest is. */
 typedef enum {
@@ -25,6 +26,10 @@ typedef enum {
 /* @e is open.  Reads the record, too. */
 bool qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error);
 
+/* Corrects the record if this node owns the VM but has lost its guest.  The
+ * result is OFF or SAVED. */
+bool qm__engine_recover(qm_engine *e, GError **error);
+
 /* A guest that runs here without gates becomes a saved one, which goes on
  * behind them.  libvirt has no domain of it afterwards, so that it must have no
  * lasting definition before.  Failed: the guest runs on as before, and the
@@ -34,12 +39,14 @@ bool qm__engine_adopt(qm_engine *e, GError **error);
 /* The saved guest goes on here, behind gates.  It does so already: success. */
 bool qm__engine_go_on(qm_engine *e, GError **error);
 
-/* A guest of this node's, behind gates, becomes a saved one.  Saved already:
- * success.  Failed: it runs on. */
+/* A guest of this node's, behind gates, becomes a saved one.  Saved already, or
+ * OFF since it last ran here: success.  Failed: it runs on. */
 bool qm__engine_put_by(qm_engine *e, GError **error);
 /* A saved guest goes on here without gates, as libvirt's own, on disks that
  * nobody has reserved any more; the record says OFF.  Failed: it is saved as
  * before, unless @e->record says something else. */
 bool qm__engine_let_go(qm_engine *e, GError **error);
+/* Frees the disks of a VM that is OFF, so that libvirt can boot it. */
+bool qm__engine_release(qm_engine *e, GError **error);
 
 #endif

@@ -13,8 +13,13 @@
  * guests: that one step is written past it.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
+#include <uuid/uuid.h>
 #include "adopt.h"
+#include "base/crash.h"
+#include "engine-fingerprint.h"
 #include "firmware.h"
 #include "guest/vm-busy.h"
 #include "image/room.h"
@@ -93,15 +98,61 @@ qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error)
            qm__engine_need_xml(e, error) && find(e, ret_guest, error);
 }
 
-/* --- parts --------------------------------------------------------------- */
+/* --- the takeover note --------------------------------------------------- */
 
-/* Without it the command that goes on asks for more than it would have to. */
-static void
-note_takeover(qm_engine *e, bool begun)
+static char *
+note_path(const uint8_t *uuid)
 {
-    (void) qm__note_write(qm__engine_uuid(e), QM_ADOPT_NOTE,
-                          begun ? "yes" : "no", NULL);
+    char name[UUID_STR_LEN];
+
+    uuid_unparse_lower(uuid, name);
+    return g_build_filename(qm__state_dir(), "takeover", name, NULL);
 }
+
+/* The record does not show that the next image is of a guest without gates. */
+static bool
+note_takeover(qm_engine *e, GError **error)
+{
+    g_autofree char *path = note_path(qm__engine_uuid(e));
+    g_autofree char *dir = g_path_get_dirname(path);
+    g_autofree char *text =
+        g_strdup_printf("%" PRIu64 "\n", e->record.image_id + 1);
+    g_autoptr(GError) why = NULL;
+
+    (void) g_mkdir_with_parents(dir, 0700); /* the write reports a failure */
+    if (!g_file_set_contents_full(path, text, -1,
+                                  G_FILE_SET_CONTENTS_CONSISTENT |
+                                      G_FILE_SET_CONTENTS_DURABLE,
+                                  0600, &why)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "cannot record the start of the handover: %s",
+                    why->message);
+        return false;
+    }
+    QM_CRASH_POINT("adopt-noted");
+    return true;
+}
+
+uint64_t
+qm__adopt_image(const uint8_t *uuid)
+{
+    g_autofree char *path = note_path(uuid);
+    g_autofree char *text = NULL;
+
+    return g_file_get_contents(path, &text, NULL, NULL)
+               ? g_ascii_strtoull(text, NULL, 10)
+               : 0;
+}
+
+void
+qm__adopt_forget(const uint8_t *uuid)
+{
+    g_autofree char *path = note_path(uuid);
+
+    (void) unlink(path); /* it matches no later image */
+}
+
+/* --- parts --------------------------------------------------------------- */
 
 /* It is libvirt's alone.  Written past the table. */
 static bool
@@ -121,6 +172,7 @@ disown(qm_engine *e, const char *cause, GError **error)
     g_strlcpy(next.cause, cause, sizeof next.cause);
     if (!qm_vault_write_record(e->vault, &next, error))
         return false;
+    QM_CRASH_POINT("disowned");
     e->record = next;
     entry.sequence = next.sequence;
     entry.generation = next.generation;
@@ -128,7 +180,7 @@ disown(qm_engine *e, const char *cause, GError **error)
     g_strlcpy(entry.cause, cause, sizeof entry.cause);
     (void) qm_vault_append_history(e->vault, &entry, NULL); /* a gap is none */
     qm__engine_done(e);
-    note_takeover(e, false);
+    qm__adopt_forget(qm__engine_uuid(e));
     qm__local_remove(qm_vault_get_url(e->vault));
     return true;
 }
@@ -157,6 +209,13 @@ begin(qm_engine *e, GError **error)
            qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error);
 }
 
+static bool
+is_saved(const qm_engine *e)
+{
+    return e->record.state == QM_STATE_SAVED ||
+           e->record.state == QM_STATE_RESTORING;
+}
+
 /* What a save has left never runs again.  A guest that does was started by
  * somebody else meanwhile, on the same disks. */
 static bool
@@ -179,6 +238,28 @@ forget_gates(qm_engine *e)
     g_ptr_array_set_size(e->dom->disks, 0);
 }
 
+/* A guest without gates may have been resumed after its image was complete. */
+bool
+qm__engine_recover(qm_engine *e, GError **error)
+{
+    qm_guest guest;
+    qm_decision d;
+
+    if (!open_record(e, error) || !find(e, &guest, error))
+        return false;
+    if (guest != QM_GUEST_NOWHERE ||
+        !(qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) &
+          (QM_OWNER_SELF | QM_OWNER_OLD_BOOT)))
+        return true;
+    if (qm__adopt_image(qm__engine_uuid(e)) == e->record.image_id)
+        forget_gates(e);
+    if (!begin(e, error) ||
+        !qm__engine_transition(e, QM_EVENT_PROBE, NULL, e->t.end, &d, error))
+        return false;
+    qm__engine_done(e);
+    return true;
+}
+
 /* --- in ------------------------------------------------------------------ */
 
 bool
@@ -192,18 +273,19 @@ qm__engine_adopt(qm_engine *e, GError **error)
 
     if (!open_record(e, error) || !find(e, &guest, error))
         return false;
-    if (guest != QM_GUEST_PLAIN || e->record.state == QM_STATE_SAVED ||
-        e->record.state == QM_STATE_RESTORING)
+    if (guest != QM_GUEST_PLAIN || is_saved(e))
         return refuse(e, error, "there is no guest of libvirt's to take over");
     forget_gates(e);
     e->adopted = true;
     qm__engine_choose_copy(e);
     qm__engine_need_fencing(e);
-    if (!begin(e, error) || !qm__engine_transition(e, QM_EVENT_START, &figures,
-                                                   e->t.end, &d, error))
+    if (!begin(e, error) || !note_takeover(e, error) ||
+        !qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, &d,
+                               error))
         return false;
-    note_takeover(e, true);
     if (qm__engine_save(e, NULL, e->t.work, &why)) {
+        qm__fingerprint_store(e); /* no reservation protects its disks yet */
+        QM_CRASH_POINT("adopt-saved");
         qm__engine_done(e);
         return true;
     }
@@ -223,7 +305,8 @@ qm__engine_go_on(qm_engine *e, GError **error)
         (guest == QM_GUEST_PLAIN && !is_leftover(e, error)) ||
         !qm__engine_start(e, error))
         return false;
-    note_takeover(e, false);
+    QM_CRASH_POINT("adopt-running");
+    qm__adopt_forget(qm__engine_uuid(e));
     return true;
 }
 
@@ -251,23 +334,47 @@ may_leave(qm_engine *e, GError **error)
     return true;
 }
 
-bool
-qm__engine_put_by(qm_engine *e, GError **error)
+/* Removes what an interrupted save or restore has left. */
+static bool
+back_to_saved(qm_engine *e, qm_guest guest, GError **error)
 {
-    qm_guest guest;
+    qm_decision d;
 
-    if (!open_record(e, error))
+    if ((guest == QM_GUEST_PLAIN && !is_leftover(e, error)) ||
+        !begin(e, error) || !qm__engine_clear(e, e->t.end, error))
         return false;
-    if (e->record.state == QM_STATE_SAVED)
-        return true;
-    if (!find(e, &guest, error))
-        return false;
+    return qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, &d, error);
+}
+
+static bool
+save_gated(qm_engine *e, qm_guest guest, GError **error)
+{
     if (guest != QM_GUEST_GATED)
         return refuse(e, error, "it does not run on this node");
     if (!may_leave(e, error))
         return false;
     qm__engine_choose_copy(e);
-    if (!begin(e, error) || !qm__engine_save(e, NULL, e->t.work, error))
+    return begin(e, error) && qm__engine_save(e, NULL, e->t.work, error);
+}
+
+/* On another node its UEFI variables and TPM state may be newer. */
+static bool
+ended_here(const qm_engine *e, qm_guest guest)
+{
+    return guest == QM_GUEST_NOWHERE && e->record.state == QM_STATE_OFF &&
+           e->record.owner.id == qm__cluster_self(e->cluster)->id;
+}
+
+bool
+qm__engine_put_by(qm_engine *e, GError **error)
+{
+    qm_guest guest;
+
+    if (!open_record(e, error) || !find(e, &guest, error))
+        return false;
+    if (ended_here(e, guest))
+        return true;
+    if (!(is_saved(e) ? back_to_saved : save_gated)(e, guest, error))
         return false;
     qm__engine_done(e);
     qm__local_remove(qm_vault_get_url(e->vault));
@@ -324,15 +431,25 @@ free_lun(qm_engine *e, const qm_disk *disk, GError **error)
     return ok;
 }
 
-/* Those that the host has attached are let go by the restore that follows. */
 static bool
-free_disks(qm_engine *e, GError **error)
+is_reserved(qm_engine *e, const qm_disk *disk)
+{
+    uint64_t holder;
+
+    return qm__engine_holder(e, disk, &holder, NULL) && qm__key_is_ours(holder);
+}
+
+/* Those that the host has attached are let go by the restore that follows.
+ * @in_use: by libvirt's guest, whose writes would fail while a LUN is taken. */
+static bool
+free_disks(qm_engine *e, bool in_use, GError **error)
 {
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
         g_autoptr(GError) why = NULL;
 
-        if (disk->read_only || free_lun(e, disk, &why) ||
+        if (disk->read_only || (in_use && !is_reserved(e, disk)) ||
+            free_lun(e, disk, &why) ||
             (e->params.allow_unfenced &&
              g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)))
             continue;
@@ -365,8 +482,9 @@ leave(qm_engine *e, GError **error)
     qm_fault fault;
 
     if (!is_leftover(e, error) || !begin(e, error) ||
-        !qm__engine_clear(e, e->t.end, error) || !free_disks(e, error))
+        !qm__engine_clear(e, e->t.end, error) || !free_disks(e, false, error))
         return false;
+    QM_CRASH_POINT("disks-freed");
     forget_gates(e);
     e->leaving = true;
     return qm__engine_restore(e, &fault, &why) || keep_saved(e, why, error);
@@ -380,15 +498,31 @@ qm__engine_let_go(qm_engine *e, GError **error)
 
     if (!open_record(e, error) || !find(e, &guest, error))
         return false;
-    if (e->record.state == QM_STATE_SAVED ||
-        e->record.state == QM_STATE_RESTORING)
+    if (is_saved(e))
         ok = leave(e, error);
     else if (guest == QM_GUEST_PLAIN)
-        ok = e->record.state == QM_STATE_OFF || finish_leaving(e, error);
+        ok = (e->record.state == QM_STATE_OFF || finish_leaving(e, error)) &&
+             free_disks(e, true, error);
     else
         ok = refuse(e, error, "there is no saved state to continue");
     if (!ok)
         return false;
     return e->record.state == QM_STATE_OFF ||
            disown(e, "handed back to libvirt, with its memory", error);
+}
+
+bool
+qm__engine_release(qm_engine *e, GError **error)
+{
+    qm_guest guest;
+
+    if (!open_record(e, error) || !find(e, &guest, error))
+        return false;
+    if (!ended_here(e, guest))
+        return refuse(e, error, "it has not stopped on this node");
+    e->leaving = true; /* so the host's LUNs are released, not acquired */
+    return begin(e, error) && qm__engine_clear(e, e->t.end, error) &&
+           free_disks(e, false, error) &&
+           qm__attached_acquire(e, qm__engine_storage(e), error) &&
+           disown(e, "handed back to libvirt, without its memory", error);
 }

@@ -5,15 +5,19 @@
  * without gates, then the resource is deleted or becomes a VirtualDomain again.
  * A deleted resource must not appear active, or Pacemaker would stop the guest
  * that now belongs to libvirt.  So every node probes it while the guest is
- * saved.
+ * saved.  libvirt has no definition to boot until the record is OFF.
  */
 #include "config.h"
 #include <string.h>
+#include "base/crash.h"
 #include "base/timeouts.h"
+#include "engine/adopt.h"
 #include "pacemaker/cib-read.h"
 #include "hand-back.h"
 #include "handover.h"
+#include "preflight.h"
 #include "resource-wait.h"
+#include "takeover.h"
 
 static int64_t
 deadline_of(const qm_hand_back *l)
@@ -24,15 +28,33 @@ deadline_of(const qm_hand_back *l)
 /* --- libvirt ------------------------------------------------------------- */
 
 static bool
-define(const qm_hand_back *l, GError **error)
+open_vm(const qm_hand_back *l, qm_vm **ret_vm, GError **error)
 {
     const char *uri =
         l->ctx->connect != NULL ? l->ctx->connect : l->target->hypervisor;
-    int64_t deadline = qm__op_deadline(l->ctx);
+
+    return qm__vm_open(uri, l->uuid, qm__op_deadline(l->ctx), ret_vm, error);
+}
+
+static bool
+undefine(const qm_hand_back *l, GError **error)
+{
     g_autoptr(qm_vm) vm = NULL;
 
-    return qm__vm_open(uri, l->uuid, deadline, &vm, error) &&
-           qm__vm_define(vm, l->xml, deadline, error);
+    return open_vm(l, &vm, error) &&
+           qm__takeover_undefine(l->ctx, vm, l->before, error);
+}
+
+static bool
+define(const qm_hand_back *l, bool boot, GError **error)
+{
+    g_autoptr(qm_vm) vm = NULL;
+
+    if (!open_vm(l, &vm, error) ||
+        !qm__vm_define(vm, l->xml, qm__op_deadline(l->ctx), error))
+        return false;
+    QM_CRASH_POINT("defined");
+    return !boot || qm__vm_start_defined(vm, deadline_of(l), error);
 }
 
 /* VirtualDomain starts the VM from this file, and finds it by the name
@@ -78,10 +100,28 @@ static bool
 return_resource(const qm_hand_back *l, const char *node, GError **error)
 {
     need_config(l);
-    return restore_resource(l, error) &&
-           qm__reprobe(l->ctx, l->target->resource, "heartbeat", node,
-                       deadline_of(l), error) &&
-           qm__resource_release(l->target->resource, error);
+    if (!restore_resource(l, error))
+        return false;
+    QM_CRASH_POINT("resource-replaced");
+    if (!qm__reprobe(l->ctx, l->target->resource, "heartbeat", node,
+                     deadline_of(l), error))
+        return false;
+    QM_CRASH_POINT("resource-probed");
+    if (!qm__resource_release(l->target->resource, error))
+        return false;
+    QM_CRASH_POINT("resource-managed");
+    return true;
+}
+
+static bool
+is_probed_stopped(const qm_hand_back *l)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+    bool done;
+
+    return qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, NULL) &&
+           qm__check_probes(root, l->target->resource, &done, NULL) && done;
 }
 
 /* --- the guest ----------------------------------------------------------- */
@@ -105,30 +145,36 @@ tell(const qm_hand_back *l, qm_handover_state guest, GError **error)
 }
 
 static bool
-step(const qm_hand_back *l, const char *action, GError **error)
+step(const qm_hand_back *l, const char *action, qm_handover_state *ret_guest,
+     GError **error)
 {
-    qm_handover_state guest;
-
-    return qm__handover(l->ctx, action, l->target->resource, NULL, &guest,
+    return qm__handover(l->ctx, action, l->target->resource, NULL, ret_guest,
                         error) ||
-           tell(l, guest, error);
+           tell(l, *ret_guest, error);
 }
 
-/* A guest that an interrupted run has already handed back is not saved. */
+/* A guest that an interrupted run has already handed back is not saved,
+ * unless a probe has found it since. */
 static bool
-put_by(const qm_hand_back *l, GError **error)
+put_by(const qm_hand_back *l, qm_handover_state *ret_guest, GError **error)
 {
-    const char *id = l->target->resource;
-    qm_handover_state guest;
-
-    if (!qm__handover(l->ctx, "look", id, NULL, &guest, error))
-        return tell(l, guest, error);
-    if (guest == QM_HANDOVER_PLAIN)
+    if (!step(l, "look", ret_guest, error))
+        return false;
+    if (*ret_guest == QM_HANDOVER_PLAIN &&
+        (l->before != NULL || is_probed_stopped(l)))
         return true;
-    return step(l, "put-by", error) &&
-           (l->before != NULL ||
-            qm__reprobe(l->ctx, id, "quickmig", NULL, deadline_of(l), error) ||
-            tell(l, QM_HANDOVER_SAVED, error));
+    if (!undefine(l, error))
+        return tell(l, *ret_guest, error);
+    if (!step(l, "put-by", ret_guest, error))
+        return false;
+    QM_CRASH_POINT("guest-saved");
+    if (l->before != NULL)
+        return true;
+    if (!qm__reprobe(l->ctx, l->target->resource, "quickmig", NULL,
+                     deadline_of(l), error))
+        return tell(l, *ret_guest, error);
+    QM_CRASH_POINT("resource-probed");
+    return true;
 }
 
 bool
@@ -136,17 +182,33 @@ qm__hand_back(const qm_hand_back *l,
               bool (*forget)(void *opaque, GError **error), void *opaque,
               GError **error)
 {
+    qm_handover_state guest;
+    bool lost;
+
     if (!qm__resource_hold(l->ctx, l->target->resource, deadline_of(l), error))
         return false;
+    QM_CRASH_POINT("resource-held");
     qm__op_progress(l->ctx,
                     "Saving the guest, to go on under libvirt.  Should this "
                     "command be cut off: give it again");
-    if (!put_by(l, error) || !step(l, "let-go", error))
+    if (!put_by(l, &guest, error))
         return false;
-    if (l->before != NULL ? return_resource(l, l->node, error)
-                          : define(l, error) && forget(opaque, error))
-        return true;
-    return tell(l, QM_HANDOVER_PLAIN, error);
+    lost = guest == QM_HANDOVER_NOWHERE;
+    if (lost)
+        qm__op_warn(
+            l->ctx,
+            "%s is not running and has no saved memory: it will be booted",
+            l->name);
+    if (!step(l, lost ? "release" : "let-go", &guest, error))
+        return false;
+    QM_CRASH_POINT("guest-returned");
+    if (l->before != NULL)
+        return return_resource(l, lost ? NULL : l->node, error) ||
+               tell(l, guest, error);
+    if (!define(l, lost, error) || !forget(opaque, error))
+        return tell(l, guest, error);
+    QM_CRASH_POINT("resource-deleted");
+    return true;
 }
 
 bool
@@ -155,6 +217,25 @@ qm__hand_back_off(const qm_hand_back *l, GError **error)
     return qm__resource_hold(l->ctx, l->target->resource, deadline_of(l),
                              error) &&
            return_resource(l, NULL, error);
+}
+
+/* An interrupted protect leaves a VirtualDomain in maintenance, too.  It would
+ * boot a guest whose memory is in the vault. */
+static bool
+check_no_takeover(const qm_vd *vd, GError **error)
+{
+    g_autoptr(qm_domxml) dom = NULL;
+    char *xml = NULL;
+
+    if (vd->config == NULL ||
+        !qm__domain_xml_load(vd->config, &xml, &dom, NULL))
+        return true;
+    qm__secret_free(xml);
+    return qm__adopt_image(dom->uuid) == 0 ||
+           qm__refuse(error,
+                      "quickmig protect was interrupted for %s: repeat it "
+                      "before you unprotect the VM",
+                      vd->vm);
 }
 
 bool
@@ -179,7 +260,7 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
     vd = qm__vd_find(root, name, qm__vd_name_of);
     if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(root, vd->id))
         return true;
-    if (!qm__this_node(&self, error) ||
+    if (!check_no_takeover(vd, error) || !qm__this_node(&self, error) ||
         !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))
         return false;
     if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))

@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/crash.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
@@ -60,10 +61,9 @@ qm__takeover_check(const qm_op_context *ctx, const qm_vd *before,
 bool
 qm__takeover_begun(const qm_record *record, const uint8_t *uuid)
 {
-    g_autofree char *note = qm__note_read(uuid, QM_ADOPT_NOTE);
-
     return record->state != QM_STATE_OFF &&
-           (record->state != QM_STATE_SAVED || g_strcmp0(note, "yes") == 0);
+           (record->state != QM_STATE_SAVED ||
+            qm__adopt_image(uuid) == record->image_id);
 }
 
 char *
@@ -89,25 +89,25 @@ qm__takeover_xml(const qm_op_context *ctx, const qm_vd *before,
 /* --- libvirt's definition ------------------------------------------------ */
 
 /* libvirt removes the file of a definition, which may be VirtualDomain's. */
-static bool
-undefine(const qm_takeover *t, GError **error)
+bool
+qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
+                      GError **error)
 {
-    const char *config = t->before != NULL ? t->before->config : NULL;
+    const char *config = before != NULL ? before->config : NULL;
     g_autofree char *text = NULL;
     g_autoptr(GError) why = NULL;
     gsize length;
 
-    if (!(t->defined & QM_DEFINED_PERSISTENT))
-        return true;
     if (config != NULL)
         (void) g_file_get_contents(config, &text, &length, NULL);
-    if (!qm__vm_undefine(t->vm, qm__op_deadline(t->ctx), error))
+    if (!qm__vm_undefine(vm, qm__op_deadline(ctx), error))
         return false;
     if (text != NULL && !g_file_test(config, G_FILE_TEST_EXISTS) &&
         !g_file_set_contents_full(config, text, (gssize) length,
                                   G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        qm__op_warn(t->ctx, "%s went with libvirt's definition: %s", config,
+        qm__op_warn(ctx, "%s went with libvirt's definition: %s", config,
                     why->message);
+    QM_CRASH_POINT("undefined");
     return true;
 }
 
@@ -186,14 +186,48 @@ static bool
 take_guest(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
 {
     *ret_guest = QM_HANDOVER_PLAIN;
-    if (!undefine(t, error))
+    if (t->defined & QM_DEFINED_PERSISTENT &&
+        !qm__takeover_undefine(t->ctx, t->vm, t->before, error))
         return false;
     if (!t->live)
         return true;
     say(t, "Saving the guest, to go on behind gates.  Should this command be "
            "cut off: give it again");
-    return hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error) ||
-           tell(t, *ret_guest, error);
+    if (!hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error))
+        return tell(t, *ret_guest, error);
+    QM_CRASH_POINT("guest-taken");
+    return true;
+}
+
+/* Before the save, the definition was removed and VirtualDomain was put into
+ * maintenance.  Whoever has undone that may have booted the VM as well. */
+static bool
+check_not_booted(const qm_takeover *t, GError **error)
+{
+    bool defined = t->defined & QM_DEFINED_PERSISTENT;
+    g_autoptr(xmlDoc) doc = NULL;
+    qm_handover_state guest;
+    xmlNode *root;
+
+    if (!t->live || qm__adopt_image(t->dom->uuid) == 0)
+        return true;
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &root, error))
+        return false;
+    if (!defined &&
+        (t->before == NULL || qm__resource_is_held(root, t->before->id)))
+        return true;
+    if (!hand_over(t, "recover", &guest, error))
+        return false;
+    return guest != QM_HANDOVER_SAVED ||
+           qm__refuse(
+               error,
+               "an interrupted protect has saved the memory of %s, but "
+               "%s may have booted the VM since.  If it has, run "
+               "quickmig discard %s; if not, %s.  Then repeat this command",
+               t->dom->name, defined ? "libvirt" : "VirtualDomain",
+               t->plan->vault,
+               defined ? "undefine the VM in libvirt"
+                       : "put its resource into maintenance");
 }
 
 static bool
@@ -239,6 +273,17 @@ qm__takeover_later(const char *id, GError **error)
     return false;
 }
 
+static bool
+release(const char *id, bool maintenance, GError **error)
+{
+    QM_CRASH_POINT("resource-probed");
+    if (!(maintenance ? qm__resource_release(id, error)
+                      : qm__resource_unset(id, "is-managed", error)))
+        return false;
+    QM_CRASH_POINT("resource-managed");
+    return true;
+}
+
 /* Pacemaker must not act before all nodes have probed it. */
 static bool
 make_resource(const qm_takeover *t, GError **error)
@@ -254,8 +299,10 @@ make_resource(const qm_takeover *t, GError **error)
         return false;
     if (!qm__cib_apply(xml, &why))
         return undo(t, &guest, why, error);
+    QM_CRASH_POINT("resource-created");
+    qm__adopt_forget(t->dom->uuid);
     return (qm__await_expected(t->ctx, &sight, deadline_of(t->ctx), error) &&
-            qm__resource_unset(id, "is-managed", error)) ||
+            release(id, false, error)) ||
            qm__takeover_later(id, error);
 }
 
@@ -297,23 +344,30 @@ take_in_place(const qm_takeover *t, GError **error)
     qm_handover_state guest = QM_HANDOVER_PLAIN;
     GError *why = NULL;
 
-    if (!qm__resource_hold(t->ctx, id, deadline_of(t->ctx), error) ||
-        !shut_down(t, error) || !hand_in_firmware(t, error) ||
+    if (!qm__resource_hold(t->ctx, id, deadline_of(t->ctx), error))
+        return give_up(t, guest);
+    QM_CRASH_POINT("resource-held");
+    if (!shut_down(t, error) || !hand_in_firmware(t, error) ||
         !take_guest(t, &guest, error))
         return give_up(t, guest);
     if (!replace_resource(t, &why)) {
         (void) undo(t, &guest, why, error); /* it fails as this did */
         return give_up(t, guest);
     }
+    QM_CRASH_POINT("resource-replaced");
+    qm__adopt_forget(t->dom->uuid);
     return (qm__reprobe(t->ctx, id, "quickmig", place(t), deadline_of(t->ctx),
                         error) &&
-            qm__resource_release(id, error)) ||
+            release(id, true, error)) ||
            qm__takeover_later(id, error);
 }
 
 bool
 qm__take_over(const qm_takeover *t, GError **error)
 {
+    QM_CRASH_POINT("vault-prepared");
+    if (!check_not_booted(t, error))
+        return false;
     return t->before != NULL ? take_in_place(t, error)
                              : make_resource(t, error);
 }

@@ -42,6 +42,11 @@ char *qm__takeover_xml(const qm_op_context *ctx, const qm_vd *before,
  * error names the guest's state. */
 bool qm__take_over(const qm_takeover *t, GError **error);
 
+/* Removes libvirt's definition, if any, but keeps the file that @before (may be
+ * NULL) starts the VM from. */
+bool qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm,
+                           const qm_vd *before, GError **error);
+
 /* Adds to @error how to finish with the still unmanaged resource.  Returns
  * false. */
 bool qm__takeover_later(const char *id, GError **error);
