@@ -228,10 +228,10 @@ look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
             cli_round_take(told, r->question, n->name, findings, &n->error))
             n->answered = true;
         else if (!n->heard && waited > HEARD)
-            fail(n, "its quickmigd does not answer, or is an older one: run "
+            fail(n, "its quickmigd does not answer, or is too old: run "
                     "quickmig doctor there");
         else if (waited > ANSWER)
-            fail(n, "it has not finished in time: run quickmig doctor there");
+            fail(n, "it timed out: run quickmig doctor there");
         left += !n->answered;
     }
     return left;

@@ -150,10 +150,10 @@ check_paths(cli_examination *x, const cli_attached_lun *l)
                  g_strdup_printf("multipath -ll %s", a->name));
     if (a->map != NULL && l->reserved && !x->patient->takes_keys)
         cli_find(x, CLI_WARNING, l->resource,
-                 g_strdup_printf("%s: multipathd does not know the key of "
-                                 "its reservation, so that a path that comes "
-                                 "back refuses writes until the next monitor",
-                                 l->what),
+                 g_strdup_printf(
+                     "%s: multipathd does not know its reservation key, so a "
+                     "restored path rejects writes until the next monitor",
+                     l->what),
                  g_strdup("set \"reservation_key file\" in the defaults of "
                           "/etc/multipath.conf, then: multipathd reconfigure"));
 }
@@ -173,7 +173,7 @@ cli_check_attached(cli_examination *x)
             cli_find(x, CLI_WARNING, l->resource,
                      g_strdup_printf("%s: %s: the VM cannot run here", l->what,
                                      l->error->message),
-                     g_strdup("let the storage show the LUN to this node, "
-                              "then: rescan-scsi-bus.sh"));
+                     g_strdup("map the LUN to this node on the storage, then: "
+                              "rescan-scsi-bus.sh"));
     }
 }

@@ -37,14 +37,15 @@ cli_check_cluster(cli_examination *x)
     dc = qm__cib_next(p->monitor, NULL, "current_dc");
     if (dc == NULL || !is_true(dc, "present"))
         cli_find(x, CLI_ERROR, CLUSTER,
-                 g_strdup("no node coordinates the cluster now: nothing is "
-                          "started, moved or recovered"),
-                 g_strdup("crm_mon -1   # is an election under way?"));
+                 g_strdup("the cluster has no DC: nothing is started, migrated "
+                          "or recovered"),
+                 g_strdup("crm_mon -1   # is a DC election in progress?"));
     else if (!is_true(dc, "with_quorum"))
-        cli_find(x, CLI_ERROR, CLUSTER,
-                 g_strdup("this part of the cluster has no quorum: it starts "
-                          "and recovers nothing"),
-                 g_strdup("corosync-quorumtool -s"));
+        cli_find(
+            x, CLI_ERROR, CLUSTER,
+            g_strdup(
+                "this partition has no quorum: it starts and recovers nothing"),
+            g_strdup("corosync-quorumtool -s"));
 }
 
 /* --- fencing ------------------------------------------------------------- */
@@ -62,14 +63,14 @@ cli_check_stonith_enabled(cli_examination *x)
         g_autofree char *value = qm__cib_property(x->patient->cib, enabled[i]);
 
         if (!qm__cib_bool(value, true))
-            cli_find(x, CLI_ERROR, CLUSTER,
-                     g_strdup_printf("%s is false: a node that hangs or is cut "
-                                     "off is never fenced, and its VMs are not "
-                                     "recovered",
-                                     enabled[i]),
-                     g_strdup_printf("crm_attribute --type crm_config --name "
-                                     "%s --update true",
-                                     enabled[i]));
+            cli_find(
+                x, CLI_ERROR, CLUSTER,
+                g_strdup_printf("%s is false: a hung or unreachable node is "
+                                "never fenced, and its VMs are not recovered",
+                                enabled[i]),
+                g_strdup_printf("crm_attribute --type crm_config --name "
+                                "%s --update true",
+                                enabled[i]));
     }
 }
 
@@ -118,17 +119,16 @@ cli_check_stonith_devices(cli_examination *x)
         if (!is_active(p, id, &failed) || failed)
             cli_find(
                 x, CLI_WARNING, id,
-                g_strdup_printf(
-                    "the fence device %s",
-                    failed ? "has failed: what depends on it "
-                             "alone cannot be fenced"
-                           : "is not started: its function is not monitored"),
+                g_strdup_printf("the fence device %s",
+                                failed ? "has failed: nodes that have no other "
+                                         "device cannot be fenced"
+                                       : "is not started: it is not monitored"),
                 g_strdup_printf("crm_resource --cleanup --resource %s", id));
     }
     if (devices == 0 && !cli_has_watchdog(p))
         cli_find(x, CLI_ERROR, CLUSTER,
-                 g_strdup("there is no fence device: a dead node's VMs are not "
-                          "recovered"),
+                 g_strdup("there is no fence device: a failed node's VMs are "
+                          "not recovered"),
                  g_strdup("crm ra list stonith   # then: crm configure "
                           "primitive … stonith:…"));
 }
@@ -158,14 +158,14 @@ cli_check_quorum(cli_examination *x)
 
     if (g_strcmp0(value, "ignore") == 0)
         cli_find(x, CLI_ERROR, CLUSTER,
-                 g_strdup("no-quorum-policy is ignore: each part of a split "
-                          "cluster fences the other and starts its VMs"),
+                 g_strdup("no-quorum-policy is ignore: in a split brain, each "
+                          "partition fences the other and starts its VMs"),
                  g_strdup("crm_attribute --type crm_config --name "
                           "no-quorum-policy --update stop"));
     else if (g_strcmp0(value, "freeze") == 0)
         cli_find(x, CLI_INFO, CLUSTER,
-                 g_strdup("no-quorum-policy is freeze: a part without quorum "
-                          "keeps its VMs running until it is fenced"),
+                 g_strdup("no-quorum-policy is freeze: a partition without "
+                          "quorum keeps its VMs running until it is fenced"),
                  NULL);
 }
 
@@ -176,11 +176,12 @@ cli_check_maintenance(cli_examination *x)
         qm__cib_property(x->patient->cib, "maintenance-mode");
 
     if (qm__cib_bool(value, false))
-        cli_find(x, CLI_WARNING, CLUSTER,
-                 g_strdup("maintenance-mode is on: nothing is watched, and "
-                          "nothing is recovered"),
-                 g_strdup("crm_attribute --type crm_config --name "
-                          "maintenance-mode --update false"));
+        cli_find(
+            x, CLI_WARNING, CLUSTER,
+            g_strdup(
+                "maintenance-mode is on: nothing is monitored or recovered"),
+            g_strdup("crm_attribute --type crm_config --name "
+                     "maintenance-mode --update false"));
 }
 
 void
@@ -193,26 +194,27 @@ cli_check_detection(cli_examination *x)
         return;
     if (seen > SLOW_TO_SEE)
         cli_find(x, CLI_WARNING, CLUSTER,
-                 g_strdup_printf("a dead node is noticed only after %.1f s "
-                                 "(token %.1f s and consensus %.1f s); its "
-                                 "VMs are down for at least that long",
+                 g_strdup_printf("a node failure is detected only after %.1f s "
+                                 "(token %.1f s and consensus %.1f s); its VMs "
+                                 "are down for at least that long",
                                  seen / 1000.0, p->token_ms / 1000.0,
                                  p->consensus_ms / 1000.0),
                  g_strdup("edit totem.token in /etc/corosync/corosync.conf on "
                           "every node, then corosync-cfgtool -R"));
     else if (p->token_ms < TOO_FAST)
         cli_find(x, CLI_WARNING, CLUSTER,
-                 g_strdup_printf("token is %u ms: a node that is busy for "
-                                 "that long is taken for dead, and fenced",
+                 g_strdup_printf("token is %u ms: a node that is busy for that "
+                                 "long is declared failed and fenced",
                                  p->token_ms),
                  g_strdup("edit totem.token in /etc/corosync/corosync.conf on "
                           "every node, then corosync-cfgtool -R"));
     else
-        cli_find(x, CLI_INFO, CLUSTER,
-                 g_strdup_printf("a dead node is noticed after %.1f s (token "
-                                 "and consensus); then it is fenced",
-                                 seen / 1000.0),
-                 NULL);
+        cli_find(
+            x, CLI_INFO, CLUSTER,
+            g_strdup_printf("a node failure is detected after %.1f s (token "
+                            "and consensus); then the node is fenced",
+                            seen / 1000.0),
+            NULL);
 }
 
 /* --- nodes --------------------------------------------------------------- */
@@ -228,9 +230,8 @@ cli_check_nodes(cli_examination *x)
         if (is_true(n, "unclean") &&
             qm__cannot_fence(x->patient->monitor, name))
             cli_find(x, CLI_ERROR, name,
-                     g_strdup("it is lost, and fencing it fails (has its "
-                              "management board lost power, too?): its VMs "
-                              "stay down"),
+                     g_strdup("it is lost, and fencing it fails (has its BMC "
+                              "lost power, too?): its VMs stay down"),
                      g_strdup_printf("stonith_admin --confirm %s   # only "
                                      "after you have seen that the machine is "
                                      "off",
@@ -252,7 +253,7 @@ cli_check_nodes(cli_examination *x)
         else if (is_true(n, "maintenance"))
             cli_find(
                 x, CLI_WARNING, name,
-                g_strdup("it is in maintenance: its VMs are not watched"),
+                g_strdup("it is in maintenance: its VMs are not monitored"),
                 g_strdup_printf("crm_attribute --node %s --name maintenance "
                                 "--delete",
                                 name));
@@ -284,14 +285,14 @@ cli_check_attributes(cli_examination *x)
         if (id == NULL || !is_true(n, "online") || is_true(n, "pending") ||
             has_manager(p, g_ascii_strtoull(id, NULL, 10)))
             continue;
-        cli_find(x, CLI_ERROR, name,
-                 g_strdup("pacemaker-attrd does not run there, and Pacemaker "
-                          "does not start it again: VMs cannot be started on "
-                          "this node, and it cannot leave the cluster"),
-                 g_strdup("systemctl kill --kill-who=main --signal=KILL "
-                          "pacemaker   # on that node: systemd starts "
-                          "pacemakerd anew, which starts what is missing; VMs "
-                          "run on"));
+        cli_find(
+            x, CLI_ERROR, name,
+            g_strdup("pacemaker-attrd does not run there, and Pacemaker "
+                     "does not start it again: VMs cannot be started on "
+                     "this node, and it cannot leave the cluster"),
+            g_strdup("systemctl kill --kill-who=main --signal=KILL pacemaker   "
+                     "# on that node: systemd restarts pacemakerd, which "
+                     "starts what is missing; VMs keep running"));
     }
 }
 
@@ -338,16 +339,17 @@ cli_check_node_daemon(cli_examination *x)
 
     if (daemon == NULL || daemon->parent == NULL ||
         !qm__walk_is(daemon->parent, "clone")) {
-        cli_find(x, CLI_WARNING, CLUSTER,
-                 g_strdup_printf("%s: moves pause the guest for longer, and "
-                                 "nothing rates the nodes",
-                                 daemon == NULL ? "quickmigd does not run"
-                                                : "quickmigd is no clone, so "
-                                                  "it runs on one node only"),
-                 g_strdup("crm configure primitive quickmigd ocf:quickmig:Node "
-                          "op monitor interval=15s timeout=20s; crm configure "
-                          "clone quickmigd-clone quickmigd meta "
-                          "interleave=true"));
+        cli_find(
+            x, CLI_WARNING, CLUSTER,
+            g_strdup_printf(
+                "%s: migrations have more downtime, and nodes are not rated",
+                daemon == NULL
+                    ? "quickmigd does not run"
+                    : "quickmigd is not a clone, so it runs on one node only"),
+            g_strdup("crm configure primitive quickmigd ocf:quickmig:Node "
+                     "op monitor interval=15s timeout=20s; crm configure "
+                     "clone quickmigd-clone quickmigd meta "
+                     "interleave=true"));
         return;
     }
     id = qm__walk_get(daemon, "id");
@@ -358,8 +360,8 @@ cli_check_node_daemon(cli_examination *x)
             !daemon_runs(p, name))
             cli_find(
                 x, CLI_WARNING, name,
-                g_strdup("quickmigd does not run here: moves from and to "
-                         "this node pause the guest for longer"),
+                g_strdup("quickmigd does not run here: migrations from and to "
+                         "this node have more downtime"),
                 g_strdup_printf("crm_resource --cleanup --resource %s", id));
     }
 }
@@ -385,7 +387,7 @@ cli_check_leftovers(cli_examination *x)
             x, CLI_WARNING, resource,
             g_strdup_printf("constraint %s is left from a %s: it %s", id,
                             ban ? "ban" : "move",
-                            ban ? "keeps the VM off a node for good"
+                            ban ? "keeps the VM off a node permanently"
                                 : "sends the VM back to that node, and "
                                   "outweighs all ratings"),
             g_strdup_printf("crm_resource --clear --resource %s", resource));
@@ -456,11 +458,12 @@ cli_check_capacity(cli_examination *x)
         return;
     node = c->nodes->pdata[dead];
     list = list_users(stranded);
-    cli_find(x, CLI_WARNING, node->name,
-             g_strdup_printf("if it dies, %u of its VMs find no room: %s",
-                             stranded->len, list),
-             g_strdup("quickmig capacity   # then: add memory or a node, or "
-                      "make VMs smaller"));
+    cli_find(
+        x, CLI_WARNING, node->name,
+        g_strdup_printf("if it fails, %u of its VMs fit on no other node: %s",
+                        stranded->len, list),
+        g_strdup("quickmig capacity   # then: add memory or a node, or "
+                 "make VMs smaller"));
 }
 
 void
@@ -487,7 +490,7 @@ cli_check_utilization(cli_examination *x)
         if (u->vm && u->memory == 0)
             cli_find(x, CLI_INFO, u->id,
                      g_strdup("its utilization is not configured: it counts as "
-                              "needing no room"),
+                              "needing no capacity"),
                      g_strdup_printf("crm_resource --resource %s --utilization "
                                      "--set-parameter memory "
                                      "--parameter-value MIB",

@@ -219,7 +219,7 @@ static const cli_path_rule rules[] = {
 };
 static const cli_path_rule run_rule = {
     NULL, OTHERS_WRITE, false,
-    "whoever can write there can stop and mislead gates"};
+    "whoever can write there can stop or manipulate gates"};
 static const cli_path_rule control_rule = {
     NULL, OTHERS_ALL, false,
     "whoever can reach it can make a gate release its disk"};

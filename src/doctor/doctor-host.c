@@ -236,15 +236,16 @@ cli_check_daemons(cli_examination *x)
     if (either(units, ONE, "ActiveState", "active") &&
         either(units, MANY, "ActiveState", "active"))
         cli_find(x, CLI_ERROR, self,
-                 g_strdup(ONE " and " MANY " are both there for VMs, and only "
-                              "one of them can run: which one, chance decides"),
+                 g_strdup(ONE " and " MANY
+                              " are both enabled, but only one of them "
+                              "can run: it is unpredictable which"),
                  g_strdup("systemctl disable --now libvirtd.service "
                           "libvirtd{,-ro,-admin,-tcp,-tls}.socket"));
     else if ((one || many) && !either(units, ONE, "UnitFileState", "enabled") &&
              !either(units, MANY, "UnitFileState", "enabled"))
         cli_find(x, CLI_ERROR, self,
-                 g_strdup("libvirt does not start with this host: after its "
-                          "next boot no VM can run here"),
+                 g_strdup("libvirt is not enabled at boot: after the next "
+                          "reboot no VM can run here"),
                  g_strdup(many ? "systemctl enable " MANY ".socket"
                                : "systemctl enable " ONE ".service"));
 }
@@ -258,7 +259,7 @@ cli_check_runtime_directory(cli_examination *x)
 
     if (closed != NULL)
         cli_find(x, CLI_ERROR, closed,
-                 g_strdup("QEMU's user cannot pass through it to the gates' "
+                 g_strdup("QEMU's user cannot traverse it to reach the gates' "
                           "sockets: VMs do not start here"),
                  g_strdup_printf("chmod 0711 %s", closed));
 }
@@ -272,8 +273,8 @@ cli_check_security_module(cli_examination *x)
     if (s->no_rule)
         cli_find(
             x, CLI_WARNING, self,
-            g_strdup("AppArmor has no rule that lets QEMU reach its gates: "
-                     "with a kernel that asks for one, VMs do not start"),
+            g_strdup("AppArmor has no rule that lets QEMU reach its gates: on "
+                     "a kernel that enforces this, VMs do not start"),
             g_strdup_printf("mkdir -p " ABSTRACTION ".d && echo "
                             "'%s/gate/*.sock rw,' >" ADDITION,
                             qm__run_dir()));

@@ -169,15 +169,16 @@ check_way(cli_examination *x, const load *l, size_t way)
     if (good == n)
         return;
     cli_find(x, CLI_WARNING, l->name,
+             g_strdup_printf("when all of its VMs %s, %u of them run "
+                             "concurrently; copying their memory takes %" PRIi64
+                             " s at %s, and the timeout is %" PRIi64
+                             " s: the last ones lose their memory",
+                             ways[way].what, n, need / QM_S, speed,
+                             l->work[way] / QM_S),
              g_strdup_printf(
-                 "when all of its VMs %s, %u of them are at once; copying "
-                 "their memory takes %" PRIi64 " s at %s, and each has %" PRIi64
-                 " s: the last ones lose it",
-                 ways[way].what, n, need / QM_S, speed, l->work[way] / QM_S),
-             g_strdup_printf("crm_attribute --type crm_config --name %s "
-                             "--update %u   # the others wait without their "
-                             "time running out",
-                             ways[way].property, good));
+                 "crm_attribute --type crm_config --name %s --update %u   # "
+                 "the others are queued, and their timeouts start later",
+                 ways[way].property, good));
 }
 
 /* Then the controller leaves, and the node is fenced with what still runs. */
@@ -193,10 +194,11 @@ check_escalation(cli_examination *x, const load *l)
     if (ms <= 0 || need <= ms * QM_MS)
         return;
     cli_find(x, CLI_WARNING, l->name,
-             g_strdup_printf("saving all of its VMs (%s) takes %" PRIi64
-                             " s, and Pacemaker gives up the shutdown of a "
-                             "node after %" PRIi64 " s",
-                             bytes, need / QM_S, ms / 1000),
+             g_strdup_printf(
+                 "saving all of its VMs (%s) takes %" PRIi64
+                 " s, and Pacemaker's node shutdown times out after %" PRIi64
+                 " s",
+                 bytes, need / QM_S, ms / 1000),
              g_strdup_printf("crm_attribute --type crm_config --name "
                              "shutdown-escalation --update %" PRIi64 "s",
                              need / QM_S * 3 / 2));
@@ -213,14 +215,14 @@ check_threshold(cli_examination *x, const load *l)
         set = THRESHOLD;
     if (set >= usual || l->busy <= THROTTLED * set)
         return;
-    cli_find(x, CLI_INFO, l->name,
-             g_strdup_printf(
-                 "its load average is %.1f for each processor; as long as any "
-                 "node's is above %.1f, Pacemaker moves and starts only half "
-                 "as many VMs at a time as there are nodes",
-                 l->busy / 100.0, THROTTLED * set / 100.0),
-             g_strdup("crm_attribute --type crm_config --name load-threshold "
-                      "--update " QM_LOAD_THRESHOLD));
+    cli_find(
+        x, CLI_INFO, l->name,
+        g_strdup_printf("its load average is %.1f per CPU; as long as any "
+                        "node's is above %.1f, Pacemaker moves and starts only "
+                        "half as many VMs at a time as there are nodes",
+                        l->busy / 100.0, THROTTLED * set / 100.0),
+        g_strdup("crm_attribute --type crm_config --name load-threshold "
+                 "--update " QM_LOAD_THRESHOLD));
 }
 
 void
@@ -286,12 +288,13 @@ cli_check_workers(cli_examination *x)
 
     if (p->workers == 0 || p->workers >= WORKERS)
         return;
-    cli_find(x, CLI_WARNING, p->self != NULL ? p->self : "this host",
-             g_strdup_printf("libvirt has %u workers, and each VM that is "
-                             "saved or restored takes one to its end: %u are "
-                             "needed for moves of several VMs at once",
-                             p->workers, WORKERS),
-             g_strdup_printf("set " MAX_WORKERS " = %u in %s, then restart "
-                             "that daemon; VMs run on",
-                             WORKERS, p->libvirt_conf));
+    cli_find(
+        x, CLI_WARNING, p->self != NULL ? p->self : "this host",
+        g_strdup_printf("libvirt has %u workers, and each save or restore "
+                        "occupies one: %u are needed for concurrent migrations",
+                        p->workers, WORKERS),
+        g_strdup_printf(
+            "set " MAX_WORKERS
+            " = %u in %s, then restart that daemon; VMs keep running",
+            WORKERS, p->libvirt_conf));
 }

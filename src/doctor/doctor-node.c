@@ -27,9 +27,9 @@ cli_check_libvirt(cli_examination *x)
 
     if (p->host == NULL)
         cli_find(x, CLI_ERROR, cli_self_name(p),
-                 g_strdup_printf("%s: VMs here cannot be watched, moved or "
-                                 "stopped",
-                                 p->host_error->message),
+                 g_strdup_printf(
+                     "%s: VMs here cannot be monitored, migrated or stopped",
+                     p->host_error->message),
                  g_strdup("systemctl start libvirtd   # or virtqemud.socket"));
 }
 
@@ -44,16 +44,15 @@ compare_names(cli_examination *x, GHashTable *seen, const char *node,
         g_hash_table_insert(seen, g_strdup(name), g_strdup(node));
         return;
     }
-    cli_find(
-        x, CLI_ERROR, node,
-        g_strdup_printf(
-            "its initiator name %s is also that of %s: the target takes them "
-            "for one host, and reservations do not protect one from the other",
-            name, other),
-        g_strdup_printf("echo InitiatorName=$(iscsi-iname) "
-                        ">/etc/iscsi/initiatorname.iscsi   # on %s, "
-                        "with no VM running there",
-                        node));
+    cli_find(x, CLI_ERROR, node,
+             g_strdup_printf("its initiator name %s is also that of %s: the "
+                             "iSCSI target treats them as one host, and "
+                             "reservations do not protect one from the other",
+                             name, other),
+             g_strdup_printf("echo InitiatorName=$(iscsi-iname) "
+                             ">/etc/iscsi/initiatorname.iscsi   # on %s, "
+                             "with no VM running there",
+                             node));
 }
 
 void
@@ -100,10 +99,11 @@ cli_check_permissions(cli_examination *x)
         unsigned bad = s->mode & s->rule->forbidden;
 
         if (s->missing && s->rule->must_exist)
-            cli_find(x, CLI_ERROR, s->path,
-                     g_strdup_printf("it is missing: %s", s->rule->why),
-                     g_strdup("systemd-tmpfiles --create   # or install "
-                              "quickmig anew"));
+            cli_find(
+                x, CLI_ERROR, s->path,
+                g_strdup_printf("it is missing: %s", s->rule->why),
+                g_strdup(
+                    "systemd-tmpfiles --create   # or reinstall quickmig"));
         else if (s->missing)
             continue;
         else if (s->foreign)
@@ -126,8 +126,8 @@ cli_check_clock(cli_examination *x)
 
     if (p->clock_known && !p->clock_synchronized)
         cli_find(x, CLI_INFO, cli_self_name(p),
-                 g_strdup("the clock is not synchronized: takeovers rely on "
-                          "times that the nodes agree on"),
+                 g_strdup("the clock is not synchronized: failover needs the "
+                          "nodes' clocks to agree"),
                  g_strdup("systemctl enable --now chrony"));
 }
 
@@ -149,11 +149,11 @@ check_gate(cli_examination *x, const qm_vm_report *look,
 
     if (!gate->runs)
         cli_find(x, CLI_ERROR, resource,
-                 g_strdup_printf("the gate of its disk %s does not run, the "
-                                 "guest's requests wait",
+                 g_strdup_printf("the gate of its disk %s is not running: the "
+                                 "guest's I/O is blocked",
                                  gate->disk),
-                 g_strdup_printf("crm_resource --cleanup --resource %s   # "
-                                 "the monitor mends it, or restarts the VM",
+                 g_strdup_printf("crm_resource --cleanup --resource %s   # the "
+                                 "monitor repairs it, or restarts the VM",
                                  resource));
     else if (gate->status.state == QM_GATE_FENCED)
         cli_find(
@@ -164,21 +164,22 @@ check_gate(cli_examination *x, const qm_vm_report *look,
     else if (gate->status.state == QM_GATE_RECONNECTING)
         cli_find(x, CLI_ERROR, resource,
                  g_strdup_printf("the storage of its disk %s does not answer: "
-                                 "the guest waits",
+                                 "the guest's I/O is blocked",
                                  gate->disk),
-                 g_strdup("mend the storage network, or the target"));
+                 g_strdup("repair the storage network or the iSCSI target"));
     else if (gate->status.broken > 0)
-        cli_find(x, CLI_WARNING, resource,
-                 g_strdup_printf("%u of the %u paths to its disk %s are broken "
-                                 "(%s); it goes by %s",
-                                 gate->status.broken, gate->status.paths,
-                                 gate->disk, gate->status.lame,
-                                 gate->status.path),
-                 g_strdup("mend the cable, the switch or the target's port"));
+        cli_find(
+            x, CLI_WARNING, resource,
+            g_strdup_printf("%u of the %u paths to its disk %s are broken "
+                            "(%s); the active path is %s",
+                            gate->status.broken, gate->status.paths, gate->disk,
+                            gate->status.lame, gate->status.path),
+            g_strdup(
+                "check the cable, the switch and the iSCSI target's port"));
     else if (gate->status.reconnects > 0)
         cli_find(x, CLI_INFO, resource,
-                 g_strdup_printf("its disk %s was away %u times since the "
-                                 "gate started; last: %s",
+                 g_strdup_printf("its disk %s was unreachable %u times since "
+                                 "the gate started; last: %s",
                                  gate->disk, (unsigned) gate->status.reconnects,
                                  gate->status.reason),
                  NULL);
@@ -254,7 +255,7 @@ check_copy(cli_examination *x, const qm_vm_report *look,
                                  "writes",
                                  self, r->owner.name),
                  g_strdup_printf("crm_resource --refresh --resource %s   # "
-                                 "ends the copy, not the VM",
+                                 "stops the copy, not the VM",
                                  look->target->resource));
 }
 

@@ -54,13 +54,12 @@ cli_check_clocks(cli_examination *x)
         if (off <= APART || (node = name_of(x->patient, c->node)) == NULL)
             continue;
         cli_find(x, off > ALLOWED ? CLI_ERROR : CLI_WARNING, node,
-                 g_strdup_printf("its clock is %.1f s %s that of %s; by their "
-                                 "times it is decided whether a VM's owner is "
-                                 "gone, and %d s are allowed for",
-                                 (double) ABS(c->ahead) / (double) QM_S,
-                                 c->ahead > 0 ? "ahead of" : "behind",
-                                 cli_self_name(x->patient),
-                                 (int) (ALLOWED / QM_S)),
+                 g_strdup_printf(
+                     "its clock is %.1f s %s that of %s; failover compares the "
+                     "nodes' times, and tolerates a skew of %d s",
+                     (double) ABS(c->ahead) / (double) QM_S,
+                     c->ahead > 0 ? "ahead of" : "behind",
+                     cli_self_name(x->patient), (int) (ALLOWED / QM_S)),
                  g_strdup("systemctl enable --now chrony   # on both, then: "
                           "chronyc makestep"));
     }
@@ -104,8 +103,8 @@ compare_quickmig(cli_examination *x, const char *node, const char *theirs)
         return;
     cli_find(x, CLI_WARNING, node,
              g_strdup_printf("it has quickmig %s, and %s has " PACKAGE_VERSION
-                             ": VMs move between them, but what only the newer "
-                             "one protects from can happen on the other",
+                             ": VMs can migrate between them, but the older "
+                             "one lacks the newer one's safeguards",
                              theirs != NULL ? theirs : "of an early version",
                              cli_self_name(x->patient)),
              g_strdup("install the same package on both; no VM is touched"));

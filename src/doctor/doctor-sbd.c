@@ -168,7 +168,7 @@ check_stonith_timeout(cli_examination *x, const char *disk, unsigned wait)
     if (ms < 0 || ms > (int64_t) wait * 1200)
         return;
     cli_find(x, CLI_ERROR, disk,
-             g_strdup_printf("fencing by it takes %u s, and Pacemaker gives up "
+             g_strdup_printf("SBD fencing takes %u s, and Pacemaker times out "
                              "after %u s: the node's VMs stay down",
                              wait, (unsigned) (ms / 1000)),
              g_strdup_printf("crm_attribute --type crm_config --name "
@@ -183,8 +183,8 @@ check_disk(cli_examination *x, const cli_sbd_disk *d)
 
     if (d->header == NULL) {
         cli_find(x, CLI_ERROR, d->path,
-                 g_strdup("this node cannot read the disk of SBD: it neither "
-                          "hears that it is fenced, nor can it fence others"),
+                 g_strdup("this node cannot read the SBD device: it can "
+                          "neither receive a fencing request nor fence others"),
                  g_strdup_printf("sbd -d %s dump", d->path));
         return;
     }
@@ -213,8 +213,8 @@ cli_check_sbd(cli_examination *x)
     if (!s->runs) {
         cli_find(
             x, CLI_ERROR, self,
-            g_strdup("SBD does not run here, and the cluster counts on it: "
-                     "this node would be taken for fenced, and run on"),
+            g_strdup("SBD does not run here, but the cluster relies on it: "
+                     "this node would count as fenced and keep running"),
             g_strdup("systemctl enable sbd   # then: crm cluster restart, "
                      "or pcs cluster stop and start"));
         return;
@@ -289,8 +289,8 @@ cli_check_boards(cli_examination *x)
     if (boards == 0 || others > 0 || cli_has_watchdog(p))
         return;
     cli_find(x, CLI_INFO, "cluster",
-             g_strdup("nodes are fenced through their own management boards "
-                      "alone: one that loses power together with its board "
-                      "cannot be fenced, and its VMs stay down"),
+             g_strdup("nodes are fenced only through their own BMCs: one that "
+                      "loses power together with its BMC cannot be fenced, and "
+                      "its VMs stay down"),
              g_strdup("add SBD as a second level: see doc/guides/sbd.md"));
 }

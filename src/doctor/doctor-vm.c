@@ -92,8 +92,9 @@ cli_check_stickiness(cli_examination *x)
         char *text = NULL;
 
         if (stickiness <= 0)
-            text = g_strdup("its resource-stickiness is 0: it is moved back "
-                            "each time a node returns, or a constraint goes");
+            text =
+                g_strdup("its resource-stickiness is 0: it is moved back each "
+                         "time a node returns or a constraint is removed");
         else if (stickiness <= RATING_MAX && is_rated(p, id))
             text = g_strdup_printf(
                 "its resource-stickiness is %" G_GINT64_FORMAT
@@ -179,15 +180,16 @@ cli_check_operations(cli_examination *x)
                 continue;
             if (look != NULL && operations[i].memory)
                 timeout = qm__transfer_timeout(look->dom->memory, timeout);
-            cli_find(x, operations[i].memory ? CLI_WARNING : CLI_ERROR, id,
-                     operations[i].memory
-                         ? g_strdup_printf("it has no operation %s: that "
-                                           "gets the default timeout",
-                                           operations[i].name)
-                         : g_strdup("it has no monitor: a VM that dies is "
-                                    "not noticed"),
-                     set_operation(id, operations[i].name,
-                                   operations[i].interval, timeout));
+            cli_find(
+                x, operations[i].memory ? CLI_WARNING : CLI_ERROR, id,
+                operations[i].memory
+                    ? g_strdup_printf(
+                          "it has no operation %s: the default timeout applies",
+                          operations[i].name)
+                    : g_strdup(
+                          "it has no monitor: a VM failure is not detected"),
+                set_operation(id, operations[i].name, operations[i].interval,
+                              timeout));
         }
     }
 }
@@ -223,8 +225,8 @@ cli_check_guest_agent(cli_examination *x)
                (op = qm__cib_next(n, op, "op")) != NULL)
             if (asks_guest(op)) {
                 cli_find(x, CLI_ERROR, id,
-                         g_strdup("a monitor asks its guest agent, and its "
-                                  "domain XML has no channel for that: "
+                         g_strdup("a monitor queries its guest agent, but its "
+                                  "domain XML has no guest agent channel: "
                                   "Pacemaker stops it on all nodes"),
                          g_strdup_printf("quickmig vault edit %s", id));
                 break;
@@ -298,7 +300,7 @@ cli_check_on_fail(cli_examination *x)
                          ignore ? "a failure counts as success, and the "
                                   "cluster's state is wrong"
                                 : "after a failure the cluster does nothing "
-                                  "until somebody cleans up"),
+                                  "until the resource is cleaned up"),
                      g_strdup_printf("cibadmin --modify --xml-text '<op "
                                      "id=\"%s\" on-fail=\"%s\"/>'",
                                      op_id,
@@ -371,10 +373,9 @@ cli_check_vaults(cli_examination *x)
     const GError *why = x->patient->looks_error;
 
     if (why != NULL)
-        cli_find(
-            x, CLI_ERROR, "cluster",
-            g_strdup_printf("its VMs were not looked at: %s", why->message),
-            g_strdup("quickmig status"));
+        cli_find(x, CLI_ERROR, "cluster",
+                 g_strdup_printf("its VMs were not checked: %s", why->message),
+                 g_strdup("quickmig status"));
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
         const qm_vm_report *look = looks->pdata[i];
 
@@ -402,20 +403,20 @@ check_size(cli_examination *x, const qm_vm_report *look)
 
     if (look->info.image_capacity < needed)
         cli_find(x, CLI_ERROR, look->target->resource,
-                 g_strdup_printf("its vault has room for %s, a save needs up "
-                                 "to %s: moves fail, and a stop shuts the "
-                                 "guest down",
-                                 has, wants),
+                 g_strdup_printf(
+                     "its vault has space for %s, a save needs up to %s: "
+                     "migrations fail, and a stop shuts the guest down",
+                     has, wants),
                  g_strdup_printf("%s to %" PRIu64 " bytes at least",
                                  directory ? "enlarge the file system"
                                            : "enlarge the vault's LUN",
                                  needed + QM_ROOM_BEFORE));
     else if (look->info.image_capacity < qm__room_to_move_live(memory))
         cli_find(x, CLI_INFO, look->target->resource,
-                 g_strdup_printf("its vault has room for %s; from %s on a "
-                                 "move with mode=auto is live, now it is "
-                                 "quick (a longer pause)",
-                                 has, live),
+                 g_strdup_printf(
+                     "its vault has space for %s; mode=auto needs %s for live "
+                     "migration, and uses quick mode (more downtime)",
+                     has, live),
                  NULL);
 }
 
@@ -446,12 +447,12 @@ cli_check_reservations(cli_examination *x)
             g_error_matches(l->error, QM_ERROR, QM_ERROR_UNSUPPORTED))
             continue; /* the check "unfenced-disks" says so */
         if (l->error != NULL)
-            cli_find(
-                x, CLI_ERROR, l->resource,
-                g_strdup_printf("%s (%s): %s", l->what, l->name,
-                                l->error->message),
-                g_strdup("check the target: is the LUN there, does it list "
-                         "this initiator, does it take reservations?"));
+            cli_find(x, CLI_ERROR, l->resource,
+                     g_strdup_printf("%s (%s): %s", l->what, l->name,
+                                     l->error->message),
+                     g_strdup("check the iSCSI target: does the LUN exist, is "
+                              "this initiator in its ACL, does it support "
+                              "persistent reservations?"));
         else if (l->holder != 0 && !qm__key_is_ours(l->holder))
             cli_find(x, CLI_ERROR, l->resource,
                      g_strdup_printf(
@@ -493,21 +494,21 @@ cli_check_unfenced(cli_examination *x)
                 g_string_append_printf(which, "%s%s",
                                        which->len > 0 ? ", " : "", l->what);
         }
-        cli_find(x, CLI_WARNING, t->resource,
-                 which->len > 0
-                     ? g_strdup_printf(
-                           "%s UNFENCED: its target has no reservations, and "
-                           "only fencing keeps a lost node's writes away",
-                           which->str)
-                     : g_strdup("allow_unfenced is true, and all of its disks "
-                                "that can be reached take reservations: it "
-                                "is not needed"),
-                 which->len > 0
-                     ? g_strdup("move the disk to a target that takes SCSI-3 "
-                                "persistent reservations")
-                     : g_strdup_printf("crm_resource --resource %s "
-                                       "--delete-parameter allow_unfenced",
-                                       t->resource));
+        cli_find(
+            x, CLI_WARNING, t->resource,
+            which->len > 0
+                ? g_strdup_printf(
+                      "%s UNFENCED: its target has no reservations, and only "
+                      "fencing blocks a failed node's writes",
+                      which->str)
+                : g_strdup("allow_unfenced is true, but all of its reachable "
+                           "disks support reservations: it is not needed"),
+            which->len > 0
+                ? g_strdup("move the disk to a target that supports SCSI-3 "
+                           "persistent reservations")
+                : g_strdup_printf("crm_resource --resource %s "
+                                  "--delete-parameter allow_unfenced",
+                                  t->resource));
     }
 }
 
@@ -521,14 +522,15 @@ cli_check_target(cli_examination *x)
         g_autofree char *burst = qm__bytes(l->max_burst);
 
         if (l->error == NULL && l->max_burst > 0 && l->max_burst < GOOD_BURST)
-            cli_find(x, CLI_INFO, l->resource,
-                     g_strdup_printf("the target of its %s (%s) takes %s in "
-                                     "one burst: large transfers are two to "
-                                     "three times slower than with 1 MiB",
-                                     l->what, l->name, burst),
-                     g_strdup("set MaxBurstLength 1048576, InitialR2T No and "
-                              "the others of the tutorial's step 2 at the "
-                              "target"));
+            cli_find(
+                x, CLI_INFO, l->resource,
+                g_strdup_printf("the target of its %s (%s) has a "
+                                "MaxBurstLength of %s: large transfers are two "
+                                "to three times slower than with 1 MiB",
+                                l->what, l->name, burst),
+                g_strdup("set MaxBurstLength 1048576, InitialR2T No and "
+                         "the others of the tutorial's step 2 at the "
+                         "target"));
     }
 }
 

@@ -95,8 +95,8 @@ paths(void **state)
     expect(&p, cli_check_attached, "");
     lun.reserved = true;
     expect(&p, cli_check_attached,
-           "warning of web: disk vda: multipathd does not know the key of its "
-           "reservation, so that a path that comes back refuses writes until "
+           "warning of web: disk vda: multipathd does not know its reservation "
+           "key, so a restored path rejects writes until "
            "the next monitor\n");
     p.takes_keys = true;
     expect(&p, cli_check_attached, "");
