@@ -310,8 +310,8 @@ settle_move(qm_agent *a)
         qm__notice("%s: %s (+%" PRIi64 " ms)", a->resource, text,
                    (qm__now() - a->began) / QM_MS);
     else
-        qm__warning("%s: cannot tell Pacemaker that the VM stays here, it will "
-                    "stop and start it: %s",
+        qm__warning("%s: cannot notify Pacemaker that the VM stays here, so it "
+                    "will stop and start it: %s",
                     a->resource, why->message);
 }
 
@@ -347,7 +347,8 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
         if (open_engine(a, &why))
             return true;
         if (ret_vouched != NULL && qm__engine_vouched(&a->engine, &also)) {
-            qm__warning("%s: %s; the VM runs on", a->resource, why->message);
+            qm__warning("%s: %s; the VM keeps running", a->resource,
+                        why->message);
             *ret_vouched = true;
             return true;
         }
@@ -516,8 +517,8 @@ validate_step(qm_agent *a, GError **error)
         return false;
     if (info->image_capacity < e->dom->memory) {
         g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "make the vault larger: it has room for %" PRIu64 " MiB, "
-                    "the VM's memory needs %" PRIu64 " MiB (%s)",
+                    "make the vault larger: it has space for %" PRIu64
+                    " MiB, the VM's memory needs %" PRIu64 " MiB (%s)",
                     info->image_capacity >> 20,
                     qm__room_to_save(e->dom->memory) >> 20,
                     qm_vault_get_url(e->vault));

@@ -129,7 +129,8 @@ give_back(handover *h, GError *why, GError **error)
 
     qm__error("%s: %s", h->action, why->message);
     if (step(h, qm__engine_let_go, &also))
-        g_propagate_prefixed_error(error, why, "it runs on under libvirt: ");
+        g_propagate_prefixed_error(error, why,
+                                   "it keeps running under libvirt: ");
     else
         g_propagate_prefixed_error(
             error, why,

@@ -61,7 +61,7 @@ await(const qm_engine *e, GPid pid, GError **error)
     }
     (void) kill(pid, SIGKILL); /* ours: an id that was reaped has ended it */
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "the start cannot go on by itself; its log says why");
+                "the start cannot continue in the background; see the log");
     return false;
 }
 
@@ -74,10 +74,10 @@ qm__start_later(qm_agent *a, GError **error)
     g_clear_pointer(&e->lock, qm__lock_release);
     if (!spawn(a->action->name, &pid, error) || !await(e, pid, error))
         return false;
-    qm__engine_report(e, "turn",
-                      "the VM is started as soon as its turn comes: process %d "
-                      "sees to it",
-                      (int) pid);
+    qm__engine_report(
+        e, "turn",
+        "the start is queued: process %d continues it in the background",
+        (int) pid);
     return true;
 }
 

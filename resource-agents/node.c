@@ -228,7 +228,7 @@ validate(void)
          !g_file_test(dir, G_FILE_TEST_IS_DIR))) {
         (void) fprintf(stderr,
                        "ocf-exit-reason:parameter metrics=\"%s\": expected an "
-                       "absolute path in a directory that is there\n",
+                       "absolute path in an existing directory\n",
                        metrics);
         return OCF_ERR_CONFIGURED;
     }

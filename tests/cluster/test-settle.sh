@@ -213,6 +213,6 @@ vm_start vm2
 bystander_dies
 on n3 crm --force configure delete vm2 >/dev/null 2>&1 || true
 target_dies yes
-grep -h 'the VM stays\|cannot tell Pacemaker that' \
+grep -h 'the VM stays\|cannot notify Pacemaker that' \
     "$QM_LAB_DIR"/nodes/*/log/quickmig/*.log | sort
 say "ok"

@@ -327,7 +327,7 @@ monitor_is_patient() {
     lab cut n1 storage
     monitor
     monitored
-    grep -q 'the VM runs on' "$QM_LAB_DIR/out" || die "who said that it runs?"
+    grep -q 'the VM keeps running' "$QM_LAB_DIR/out" || die "who said that it runs?"
     lab heal n1 storage
     monitor
     monitored
