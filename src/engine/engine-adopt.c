@@ -227,8 +227,9 @@ is_leftover(qm_engine *e, GError **error)
         return false;
     if (state == QM_VM_NONE || state == QM_VM_PAUSED)
         return true;
-    return refuse(e, error,
-                  "somebody has started it here, past its saved memory");
+    return refuse(
+        e, error,
+        "it was started here outside the cluster, ignoring its saved memory");
 }
 
 /* No disk has a gate: those are the disks that @e looks after. */
@@ -274,7 +275,7 @@ qm__engine_adopt(qm_engine *e, GError **error)
     if (!open_record(e, error) || !find(e, &guest, error))
         return false;
     if (guest != QM_GUEST_PLAIN || is_saved(e))
-        return refuse(e, error, "there is no guest of libvirt's to take over");
+        return refuse(e, error, "libvirt has no guest to take over");
     forget_gates(e);
     e->adopted = true;
     qm__engine_choose_copy(e);
@@ -326,8 +327,8 @@ may_leave(qm_engine *e, GError **error)
         if (strcmp(s.protocol, "vhost-user") != 0)
             continue;
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s was started with disk_protocol=vhost-user: the "
-                    "guest has to be restarted to go on without quickmig",
+                    "disk %s was started with disk_protocol=vhost-user: "
+                    "restart the guest to run it without quickmig",
                     disk->target);
         return false;
     }
@@ -504,7 +505,7 @@ qm__engine_let_go(qm_engine *e, GError **error)
         ok = (e->record.state == QM_STATE_OFF || finish_leaving(e, error)) &&
              free_disks(e, true, error);
     else
-        ok = refuse(e, error, "there is no saved state to continue");
+        ok = refuse(e, error, "there is no saved state to resume");
     if (!ok)
         return false;
     return e->record.state == QM_STATE_OFF ||

@@ -126,7 +126,7 @@ take_back(qm_engine *e, const char *old, const char *target)
         !qm__gate_stop(qm__engine_uuid(e), target, qm__engine_call(e, e->t.end),
                        &why) ||
         !qm__engine_note(e, e->record.generation, &why))
-        qm__engine_report(e, "attach", "cannot clear up: %s", why->message);
+        qm__engine_report(e, "attach", "cleanup failed: %s", why->message);
 }
 
 /* The one on this LUN; NULL: none. */
@@ -227,7 +227,7 @@ renew_in_pause(qm_engine *e, const char *target, uint64_t size,
         if (ok)
             g_propagate_error(error, g_steal_pointer(&why));
         else
-            qm__engine_report(e, "resize", "the guest stands still: %s",
+            qm__engine_report(e, "resize", "the guest is paused: %s",
                               why->message);
         return false;
     }
@@ -272,7 +272,7 @@ check_size(const char *target, uint64_t size, uint64_t least, GError **error)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "the LUN of disk %s has %" G_GUINT64_FORMAT
-                " bytes: let it grow at the storage first",
+                " bytes: enlarge it on the storage first",
                 target, size);
     return false;
 }
@@ -334,7 +334,7 @@ unplug(qm_engine *e, const char *target, GError **error)
         g_usleep(LOOK_AGAIN);
     if (there && (error == NULL || *error == NULL))
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "the guest does not let go of disk %s: does it use it?",
+                    "the guest does not release disk %s: is it still in use?",
                     target);
     return !there;
 }

@@ -53,7 +53,7 @@ right_to_disk(void *engine, GError **error)
         qm_lifecycle_owner(&now, self, false) == QM_OWNER_SELF)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "no right to the disk: VM %s is %s%s%s",
+                "cannot reserve the disk: VM %s is %s%s%s",
                 qm_vault_get_info(e->vault)->name, qm_state_name(now.state),
                 now.owner.name[0] != '\0' ? " on " : "", now.owner.name);
     return false;
@@ -83,7 +83,7 @@ tell_multipathd(qm_engine *e, const qm_attached *a, uint64_t key)
         qm__spawn(use, deadline, &code, NULL, NULL, NULL) && code == 0)
         return;
     qm__engine_report(e, "disks",
-                      "%s: multipathd does not take the reservation's key: set "
+                      "%s: multipathd rejects the reservation key: set "
                       "\"reservation_key file\" in multipath.conf",
                       a->name);
 }
@@ -225,8 +225,8 @@ mend(qm_engine *e, const loss *l, GPtrArray *now, int64_t deadline,
     }
     ok = take_again(e, l, now, deadline, error);
     qm__engine_report(e, "disks", "disk %s: %s", l->reserved->target,
-                      !ok       ? "not reserved anew"
-                      : l->gone ? "reserved anew: the target had lost it"
+                      !ok       ? "not reserved again"
+                      : l->gone ? "reserved again: the target had lost it"
                                 : "more paths are registered");
     if (!ok || !runs)
         return ok; /* whose writes would be refused */

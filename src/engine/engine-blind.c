@@ -119,7 +119,7 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
     if (note->generation == 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "VM %s does not run here, but a start was interrupted and "
-                    "its vault cannot be read: mend the storage first",
+                    "its vault cannot be read: fix the storage first",
                     note->name);
         return false;
     }

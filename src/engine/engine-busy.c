@@ -73,7 +73,7 @@ qm__busy_wait(qm_engine *e, GError **error)
     if (what == NULL)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "%s of VM %s goes on: move it when that has ended", what,
+                "%s of VM %s is in progress: move it when that has ended", what,
                 qm_vault_get_info(e->vault)->name);
     return false;
 }

@@ -78,7 +78,7 @@ may_reserve(qm_engine *e, const char *xml, const char *target, GError **error)
     if (disk != NULL && holder == 0)
         return check_owner(e, xml, error);
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "its LUN is not free to be reserved");
+                "its LUN cannot be reserved");
     return false;
 }
 

@@ -365,7 +365,7 @@ await_disk(qm_engine *e, const qm_disk *disk, int64_t deadline, GError **error)
             return true;
         if (qm__passed(deadline)) {
             g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "its target is still away: %s", status.reason);
+                        "its target is still unreachable: %s", status.reason);
             return about(disk, error);
         }
         g_usleep(REVIVE_PAUSE);
@@ -390,7 +390,7 @@ stop_gate(qm_engine *e, const char *disk, int64_t deadline)
     g_autoptr(GError) why = NULL;
 
     if (!qm__gate_stop(qm__engine_uuid(e), disk, deadline, &why))
-        qm__engine_report(e, "gate", "disk %s: cannot end its gate: %s", disk,
+        qm__engine_report(e, "gate", "disk %s: cannot stop its gate: %s", disk,
                           why->message);
 }
 

@@ -168,7 +168,7 @@ qm__files_let_go(qm_engine *e, GArray *files)
         if (fstat(file->fd, &st) == 0 &&
             (st.st_uid != file->uid || st.st_gid != file->gid) &&
             fchownat(file->fd, "", file->uid, file->gid, AT_EMPTY_PATH) != 0)
-            qm__engine_report(e, "disks", "a file keeps the owner root: %s",
+            qm__engine_report(e, "disks", "a file is still owned by root: %s",
                               g_strerror(errno));
         (void) close(file->fd);
     }

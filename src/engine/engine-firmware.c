@@ -124,8 +124,8 @@ refuse(qm_engine *e, GError *why, GError **error)
     if (g_error_matches(why, QM_ERROR, QM_ERROR_KEY) ||
         g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT)) {
         g_set_error(error, QM_ERROR, why->code,
-                    "%s; if it is lost for good, quickmig vault edit %s "
-                    "--new-firmware lets the guest begin without it",
+                    "%s; if it is permanently lost, quickmig vault edit %s "
+                    "--new-firmware boots the guest without it",
                     why->message, qm_vault_get_info(e->vault)->name);
         g_error_free(why);
         return false;
@@ -201,7 +201,7 @@ leave_out(qm_engine *e, const qm_fw_item *item, qm_fw_seen *seen,
     if (!seen->left_out)
         qm__engine_report(e, "firmware",
                           "WARNING: %s; a boot on another node will not have "
-                          "them as they are now",
+                          "their current contents",
                           why->message);
     seen->left_out = true;
     return true;
@@ -325,8 +325,8 @@ tell(qm_engine *e, const GError *why)
 {
     if (qm__fw_note_first(qm__engine_uuid(e)))
         qm__engine_report(e, "firmware",
-                          "WARNING: the vault does not get UEFI variables or "
-                          "TPM state: %s",
+                          "WARNING: cannot store UEFI variables or TPM state "
+                          "in the vault: %s",
                           why->message);
 }
 

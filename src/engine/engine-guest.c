@@ -95,7 +95,8 @@ qm__engine_pause_again(qm_engine *e, GError **error)
 {
     if (!e->record.suspended)
         return true;
-    qm__engine_report(e, "pause", "somebody had paused the guest: it stays so");
+    qm__engine_report(e, "pause",
+                      "the guest was already paused: it stays paused");
     return qm__vm_suspend(e->vm, qm__engine_call(e, e->t.end), error);
 }
 
@@ -142,7 +143,7 @@ qm__engine_note_pause(qm_engine *e, qm_vm_state state)
         (state == QM_VM_RUNNING || state == QM_VM_PAUSED) &&
         is_suspended(e, state) != e->record.suspended &&
         !write_pause(e, !e->record.suspended, &why))
-        qm__engine_report(e, "pause", "not noted: %s", why->message);
+        qm__engine_report(e, "pause", "not recorded: %s", why->message);
 }
 
 /* --- the clock ----------------------------------------------------------- */
@@ -184,7 +185,7 @@ qm__engine_set_clock(qm_engine *e)
             return;
         }
         if (qm__remaining(deadline) < CLOCK_AGAIN) {
-            qm__engine_report(e, "clock", "the guest's is late: %s",
+            qm__engine_report(e, "clock", "the guest's clock is behind: %s",
                               why->message);
             return;
         }

@@ -45,7 +45,7 @@ run_command(qm_engine *e, qm_vm *vm, int64_t deadline, GError **error)
     if (exited && code == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "health_command %s",
-                exited ? "failed" : "did not end in time");
+                exited ? "failed" : "timed out");
     return false;
 }
 

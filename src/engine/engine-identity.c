@@ -156,7 +156,7 @@ qm__disks_note_identity(qm_engine *e)
     if (qm__disk_notes_write(e->vault, e->disk_notes, &why))
         e->disks_new = false;
     else
-        qm__engine_report(e, "disks",
-                          "cannot note the LUNs' serial numbers and sizes: %s",
-                          why->message);
+        qm__engine_report(
+            e, "disks", "cannot record the LUNs' serial numbers and sizes: %s",
+            why->message);
 }

@@ -78,7 +78,7 @@ qm__engine_check_mark(const qm_engine *e, const char *source,
     else
         g_set_error(error, QM_ERROR, QM_ERROR_KEY,
                     "image_secret: secret %s has another value here than on "
-                    "%s; mend it with virsh secret-set-value",
+                    "%s; fix it with virsh secret-set-value",
                     e->params.image_secret, source);
     return false;
 }
@@ -96,7 +96,7 @@ qm__engine_tell_key(qm_engine *e)
          !qm__engine_key_mark(e, mark, &why)) &&
         !g_error_matches(why, QM_ERROR, QM_ERROR_KEY)) {
         qm__engine_report(e, "secret",
-                          "cannot tell whether this node has it: %s",
+                          "cannot check whether this node has it: %s",
                           why->message);
         return;
     }
@@ -130,7 +130,7 @@ qm__engine_target_has_key(qm_engine *e, const qm_node *target, GError **error)
     if (strcmp(theirs, ours) == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_KEY,
-                "image_secret %s on %s; mend it, then: crm_resource --refresh "
+                "image_secret %s on %s; fix it, then: crm_resource --refresh "
                 "-r %s -N %s (secret %s, as the last probe found it)",
                 strcmp(theirs, MARK_MISSING) == 0 ? "is missing"
                                                   : "has another value",

@@ -63,7 +63,7 @@ is_locked(const char *path, int64_t deadline, bool *ret_locked, GError **error)
     bool ok;
 
     q->path = g_strdup(path);
-    ok = qm__bounded("looking at a disk's file", look, q, clear_question,
+    ok = qm__bounded("checking a disk's file", look, q, clear_question,
                      deadline, error);
     *ret_locked = ok && q->locked;
     g_atomic_rc_box_release_full(q, clear_question);
@@ -84,16 +84,17 @@ await_file(qm_engine *e, const char *path, GError **error)
             return true;
         }
         if (qm__remaining(e->t.work) < LOOK_AGAIN) {
-            g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "%s is still locked by a dead node or another process; "
-                        "shorten the file server's lease, or end what uses it",
-                        path);
+            g_set_error(
+                error, QM_ERROR, QM_ERROR_BUSY,
+                "%s is still locked by a failed node or another process; "
+                "shorten the file server's lease, or stop that process",
+                path);
             return false;
         }
         if (!waited)
             qm__engine_report(e, "disks",
                               "%s is locked: waiting until its file server "
-                              "gives a dead node's locks back",
+                              "releases a failed node's locks",
                               path);
         waited = true;
         g_usleep(LOOK_AGAIN);

@@ -43,8 +43,8 @@ waits_for_room(qm_engine *e)
         disks == NULL)
         return false;
     qm__engine_report(e, "disk",
-                      "no space left for %s: the guest is paused, and goes on "
-                      "when there is room",
+                      "no space left for %s: the guest is paused, and resumes "
+                      "when space is freed",
                       disks);
     if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why))
         qm__engine_report(e, "disk", "%s", why->message);
@@ -60,7 +60,7 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
             return true; /* a save or restore is under way */
         g_set_error(
             error, QM_ERROR, QM_ERROR_IO,
-            "VM %s: %s was interrupted; the next stop or start puts it right",
+            "VM %s: %s was interrupted; the next stop or start recovers it",
             qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
         return false;
     }
@@ -162,8 +162,8 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
     }
     if (!locked && d.write) {
         g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "VM %s is %s here but has no domain, and another action "
-                    "works on it",
+                    "VM %s is %s here but has no domain, and another action is "
+                    "in progress",
                     qm_vault_get_info(e->vault)->name,
                     qm_state_name(e->record.state));
         return false;

@@ -88,7 +88,7 @@ qm__engine_need_mount(qm_engine *e, int64_t until, GError **error)
                     e->mount, e->mounted_by);
     else
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s, where its vault is, is not mounted here any more",
+                    "%s, which holds its vault, is no longer mounted here",
                     e->mount);
     return false;
 }

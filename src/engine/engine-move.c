@@ -84,7 +84,7 @@ preflight(qm_engine *e, const qm_node *target, GError **error)
     if (info->image_capacity < e->dom->memory) {
         g_set_error(
             error, QM_ERROR, QM_ERROR_NO_SPACE,
-            "make the vault larger: it has room for %" G_GUINT64_FORMAT
+            "make the vault larger: it has space for %" G_GUINT64_FORMAT
             " MiB, the VM's memory needs %" G_GUINT64_FORMAT " MiB (%s)",
             info->image_capacity >> 20, qm__room_to_save(e->dom->memory) >> 20,
             qm_vault_get_url(e->vault));
@@ -126,8 +126,8 @@ has_room(const qm_engine *e, char **ret_why)
     if (have >= need)
         return true;
     *ret_why =
-        g_strdup_printf("the vault has room for %" G_GUINT64_FORMAT " MiB, "
-                        "a live save needs %" G_GUINT64_FORMAT " MiB",
+        g_strdup_printf("the vault has space for %" G_GUINT64_FORMAT
+                        " MiB, a live save needs %" G_GUINT64_FORMAT " MiB",
                         have >> 20, need >> 20);
     return false;
 }
@@ -149,7 +149,7 @@ choose_mode(qm_engine *e, GError **error)
     }
     if (e->precopy && e->copy != QM_COPY_LIVE) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "its memory cannot be copied ahead: %s", why);
+                    "its memory cannot be pre-copied: %s", why);
         return false;
     }
     qm__engine_report(e, "mode", "%s%s%s",
@@ -211,7 +211,7 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
         }
         (void) poll(&p, 1, qm__remaining_ms(until));
     }
-    qm__engine_report(e, "target", "not ready in time: going on without it");
+    qm__engine_report(e, "target", "not ready in time: continuing without it");
     return qm__engine_target_has_key(e, node, error);
 }
 

@@ -201,7 +201,7 @@ qm__engine_need_xml(qm_engine *e, GError **error)
         return false;
     if (memcmp(dom->uuid, qm__engine_uuid(e), QM_UUID_LEN) != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "vault %s: its domain XML is of another VM",
+                    "vault %s: its domain XML belongs to another VM",
                     qm_vault_get_url(e->vault));
         return false;
     }

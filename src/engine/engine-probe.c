@@ -161,7 +161,7 @@ has_no_action(qm_engine *e, const uint8_t *own, GError **error)
         !g_file_test(path, G_FILE_TEST_EXISTS))
         return true;
     return qm__lock_holder(path, &holder, error) &&
-           (holder == 0 || unsure(error, "an action is under way"));
+           (holder == 0 || unsure(error, "an action is in progress"));
 }
 
 bool

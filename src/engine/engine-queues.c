@@ -47,10 +47,10 @@ all_know(qm_engine *e, char **ret_why)
         n += qm__facts_have(text, QM_FEATURE_VHOST);
     if (n >= nodes->len)
         return true;
-    *ret_why = g_strdup_printf("%u of %u nodes do not say that they could "
-                               "continue such a guest: is quickmigd running, "
-                               "and quickmig up to date there?",
-                               nodes->len - n, nodes->len);
+    *ret_why =
+        g_strdup_printf("%u of %u nodes do not report vhost-user support: is "
+                        "quickmigd running, and quickmig up to date there?",
+                        nodes->len - n, nodes->len);
     return false;
 }
 
@@ -86,8 +86,8 @@ qm__engine_target_knows(qm_engine *e, const qm_node *target, GError **error)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
                 "the guest was started with disk_protocol=vhost-user, and %s "
-                "does not say that it could continue it: is quickmigd running, "
-                "and quickmig up to date there?",
+                "does not report support for it: is quickmigd running, and "
+                "quickmig up to date there?",
                 target->name);
     return false;
 }

@@ -69,7 +69,7 @@ check_record(receiver *r, bool *ret_begun, GError **error)
         (record->state == QM_STATE_SAVING || record->state == QM_STATE_SAVED) &&
         record->target.id == qm__cluster_self(r->e->cluster)->id;
     if (!about)
-        return refuse(r, "the move was given up", error);
+        return refuse(r, "the migration was aborted", error);
     *ret_begun = true;
     return true;
 }
@@ -184,7 +184,7 @@ may_begin(receiver *r, GError **error)
     if (marker != NULL)
         return refuse(r,
                       "an action was interrupted here: the next stop or start "
-                      "puts it right",
+                      "recovers it",
                       error);
     if (!check_record(r, &begun, error) ||
         !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
@@ -278,7 +278,7 @@ drop(receiver *r, const GError *cause)
 
     qm__worker_alive(qm__engine_uuid(e)); /* and busy no more */
     if (!qm__engine_clear(e, e->t.end, &why)) {
-        qm__engine_report(e, "receive", "cannot clear up: %s", why->message);
+        qm__engine_report(e, "receive", "cleanup failed: %s", why->message);
         qm__hints_phase(e->hints, QM_PHASE_FAILED, cause->message);
         if (!clear_later(e))
             return false;
@@ -373,7 +373,7 @@ steps_aside(const receiver *r)
     if (!qm__firmware_is_taken(e) || !can_read(r, NULL))
         return false;
     qm__hints_phase(e->hints, QM_PHASE_PREPARE,
-                    "its TPM is in use until the source has ended it");
+                    "its TPM is in use until the source node has stopped it");
     qm__engine_report(e, "receive",
                       "left to migrate_from: this node shares the directory of "
                       "its TPM, which is in use");

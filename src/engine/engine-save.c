@@ -121,7 +121,7 @@ save_failed(qm_engine *e, const qm_node *target, const qm_record *begun,
     if (!roll_back(e, cause, &committed, &also)) {
         g_set_error(error, QM_ERROR, QM_ERROR_LOST,
                     "save failed, and the vault cannot be updated: the next "
-                    "stop or start puts it right (%s; %s)",
+                    "stop or start recovers it (%s; %s)",
                     why->message, also->message);
         g_error_free(why);
         return false;
@@ -130,7 +130,7 @@ save_failed(qm_engine *e, const qm_node *target, const qm_record *begun,
         g_propagate_error(error, why);
         return false;
     }
-    qm__engine_report(e, "save", "the state was saved after all: going on");
+    qm__engine_report(e, "save", "the state was saved after all: continuing");
     g_error_free(why);
     return true;
 }
@@ -197,7 +197,7 @@ leave(qm_engine *e)
         qm__hints_tell(e->hints);
     g_clear_pointer(&e->live, qm__live_free);
     if (!qm__engine_clear(e, e->t.end, &why))
-        qm__engine_report(e, "save", "cannot clear up: %s", why->message);
+        qm__engine_report(e, "save", "cleanup failed: %s", why->message);
 }
 
 /* What has to be put right before a guest can be saved.  Gates that died, or

@@ -149,7 +149,7 @@ tell(qm_engine *e, const qm_source_note *note)
     for (guint i = 0; i < note->added->len; i++) {
         const qm_source *s = note->added->pdata[i];
 
-        qm__engine_report(e, "disks", "%s, %s, was attached past quickmig",
+        qm__engine_report(e, "disks", "%s, %s, was attached without quickmig",
                           s->target, s->source);
     }
     for (char **line = note->devices; *line != NULL; line++)
@@ -423,7 +423,7 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
     g_autoptr(qm_source_note) now = NULL;
 
     if (!qm__source_note_read(e->vault, &now, error)) {
-        g_prefix_error(error, "nobody can tell which disks are the newest: ");
+        g_prefix_error(error, "cannot determine which disks are the newest: ");
         return false;
     }
     if (now->disks->len == 0 && now->added->len == 0 &&
@@ -439,6 +439,6 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
         return judge(e, boot, error);
     qm__engine_report(e, "disks",
                       "a node with an older quickmig has run the VM since a "
-                      "snapshot was noted: using the disks of its XML");
+                      "snapshot was recorded: using the disks of its XML");
     return forget(e, error);
 }

@@ -72,8 +72,8 @@ is_running_here(qm_engine *e, bool *ret_running, GError **error)
         return false;
     if (state == QM_VM_PAUSED && e->record.suspended)
         qm__engine_report(e, "start",
-                          "somebody paused the guest, and it stays "
-                          "so: virsh resume");
+                          "the guest was paused outside quickmig and stays "
+                          "paused: virsh resume");
     else if (state != QM_VM_RUNNING)
         return true;
     if (!qm__disks_mend(e, qm__engine_storage(e), error))
@@ -263,10 +263,10 @@ run_here(qm_engine *e, GError **error)
         if (settled)
             return true;
     }
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_INTERNAL,
-        "VM %s: its record never settles: this is a bug, please report it",
-        qm_vault_get_info(e->vault)->name);
+    g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL,
+                "VM %s: its record never reaches a stable state: this is a "
+                "bug, please report it",
+                qm_vault_get_info(e->vault)->name);
     return false;
 }
 
@@ -307,7 +307,7 @@ give_up(qm_engine *e, bool untouched)
     bool begun = e->early != NULL;
 
     if (!qm__early_drop(e, &why))
-        qm__engine_report(e, "start", "cannot clear up: %s", why->message);
+        qm__engine_report(e, "start", "cleanup failed: %s", why->message);
     else if (begun && untouched)
         qm__local_remove(qm_vault_get_url(e->vault));
     return false;

@@ -186,7 +186,7 @@ has_turn(qm_engine *e)
         return true;
     qm__engine_report(e, "stop",
                       "%s: shutting the guest down instead; quickmig doctor "
-                      "says what to change",
+                      "shows what to change",
                       why->message);
     return false;
 }
@@ -375,7 +375,7 @@ qm__engine_stop(qm_engine *e, GError **error)
         return false;
     qm__room_use(qm__engine_uuid(e));
     if (!stop_locked(e, &why)) {
-        qm__engine_report(e, "stop", "%s: going on without the vault",
+        qm__engine_report(e, "stop", "%s: continuing without the vault",
                           why->message);
         return stop_without_vault(e, why, error);
     }

@@ -44,8 +44,8 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
         if (verdict == QM_TURN_LATE) {
             e->late = true;
             g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "VM %s: the memory of so many VMs is copied on this "
-                        "node that its turn comes too late",
+                        "VM %s: timed out waiting for other saves and restores "
+                        "on this node",
                         qm_vault_get_info(e->vault)->name);
             return false;
         }
@@ -76,9 +76,9 @@ qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline, bool move,
     if (verdict == QM_TURN_GO) /* mostly: what it needs is not asked then */
         return true;
     wish.need = need_of(e, bytes);
-    qm__engine_report(e, "turn",
-                      "waiting: the memory of %d other VMs is copied here now",
-                      QM_TURNS);
+    qm__engine_report(
+        e, "turn", "waiting: the memory of %d other VMs is being copied here",
+        QM_TURNS);
     if (!await(e, &wish, move, error)) {
         qm__engine_end_turn(e);
         return false;

@@ -38,8 +38,9 @@ get_lock(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
         int64_t until = MIN(deadline, qm__deadline_in(LOCK_LOOK));
 
         if (qm__worker_reap(uuid, silence))
-            qm__engine_report(e, "worker",
-                              "ended quickmigd's worker, which was in the way");
+            qm__engine_report(
+                e, "worker",
+                "stopped quickmigd's worker, which was blocking this action");
         if (qm__lock_take(path, e->action, until, &e->lock, &why))
             return true;
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
@@ -425,10 +426,10 @@ qm__engine_transition(qm_engine *e, qm_event event, const qm_figures *figures,
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }
-        qm__engine_report(
-            e, "record",
-            "it is unknown whether it was written (%s): taking the vault again",
-            why->message);
+        qm__engine_report(e, "record",
+                          "it is unknown whether it was written (%s): "
+                          "acquiring the vault again",
+                          why->message);
         if (!qm__engine_acquire(e, e->right, deadline, error))
             return false;
     }

@@ -130,7 +130,7 @@ describe(const qm_fw_item *item, qm_fw_source source, const qm_fw_facts *facts,
     return source == QM_FW_HERE
                ? g_strdup_printf("%s of this node%s", item->name, old)
                : g_strdup_printf("%s: neither this node nor the vault has any, "
-                                 "the guest begins with new ones",
+                                 "the guest starts with new ones",
                                  item->name);
 }
 
@@ -225,7 +225,7 @@ qm__fw_store(qm_vault *vault, const qm_fw_item *item, GBytes *data,
         return qm__part_write(vault, item->part, from, length, generation,
                               error);
     g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                "%s: %zu bytes, compressed; the vault has room for %zu",
+                "%s: %zu bytes, compressed; the vault has space for %zu",
                 item->name, length, item->room);
     return false;
 }

@@ -100,7 +100,7 @@ qm__gate_read_line(int fd, int64_t deadline, char **ret_line, GError **error)
             continue;
         if (n <= 0) {
             g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                        "it ended before it answered");
+                        "it exited before it answered");
             return false;
         }
         g_string_append_len(line, buf, n);

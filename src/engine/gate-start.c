@@ -350,7 +350,7 @@ kill_gate(int pidfd, int64_t deadline, GError **error)
     if (wait_end(pidfd, deadline))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "it was killed and is not gone yet");
+                "it was killed and has not exited yet");
     return false;
 }
 

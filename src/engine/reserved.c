@@ -125,7 +125,7 @@ qm__reserved_end_stale(const uint8_t *uuid, int64_t deadline, GError **error)
     g_autofree char *path = qm__vm_path(uuid, "lock");
     g_autoptr(qm_lock) lock = NULL;
 
-    if (!qm__lock_take(path, "a look at its disks", 0, &lock, error))
+    if (!qm__lock_take(path, "a check of its disks", 0, &lock, error))
         return false;
     if (qm__reserved_hold(uuid, deadline, error))
         return true;

@@ -57,7 +57,7 @@ static bool
 bad(GError **error)
 {
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "its guest agent's answer is not understood");
+                "cannot parse its guest agent's reply");
     return false;
 }
 

@@ -102,7 +102,7 @@ read_host(const box *b, virConnectPtr conn, qm_inventory *found, GError **error)
     found->hostname = g_strdup(name != NULL ? name : "?");
     free(name);
     if (virNodeGetInfo(conn, &info) < 0)
-        return failed(b, "asking about the host", error);
+        return failed(b, "querying the host", error);
     found->arch = g_strdup(info.model);
     found->cpus = info.cpus;
     found->memory = (uint64_t) info.memory * 1024;

@@ -160,7 +160,7 @@ suspend_if_asked(qm_live *live)
     now = live->asked && !live->end && live->view.suspended_at == 0;
     g_mutex_unlock(&live->mutex);
     if (now)
-        suspend(live, "the vault has no room for more");
+        suspend(live, "the vault is full");
     return now;
 }
 

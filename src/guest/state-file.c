@@ -65,7 +65,7 @@ qm__state_look(const char *path, qm_stamp *ret, GError **error)
     struct stat st;
 
     if (lstat(path, &st) < 0)
-        return fail("looking at", path, error);
+        return fail("checking", path, error);
     if (!check(&st, path, error))
         return false;
     stamp(&st, ret);
@@ -130,7 +130,7 @@ read_all(int fd, const char *path, size_t length, GBytes **ret, GError **error)
             return fail("reading", path, error);
         if (n == 0) {
             g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "%s became shorter meanwhile", path);
+                        "%s was truncated while it was read", path);
             return false;
         }
         have += (size_t) n;
@@ -149,7 +149,7 @@ read_once(int fd, const char *path, size_t most, bool quiet, GBytes **ret,
     struct stat st;
 
     if (fstat(fd, &st) < 0)
-        return fail("looking at", path, error);
+        return fail("checking", path, error);
     if (!check(&st, path, error))
         return false;
     if ((uint64_t) st.st_size > most) {
@@ -297,7 +297,8 @@ write_new(const char *path, GBytes *data, uid_t uid, gid_t gid, GError **error)
     if (fd < 0)
         return fail("making", path, error);
     ok = write_all(fd, path, data, error) &&
-         (fchown(fd, uid, gid) == 0 || fail("giving away", path, error));
+         (fchown(fd, uid, gid) == 0 ||
+          fail("changing the owner of", path, error));
     (void) close(fd);
     return ok;
 }

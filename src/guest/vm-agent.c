@@ -11,7 +11,7 @@
 #include "vm-internal.h"
 #include "base/timeouts.h"
 
-#define WHAT "asking its guest agent"
+#define WHAT "querying its guest agent"
 
 /* @in: seconds, a space, the command. */
 static bool

@@ -110,8 +110,7 @@ look_at_disk(virDomainPtr domain, const char *disk, void *ret_what)
 static bool
 run_busy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "looking for jobs", error);
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "querying jobs", error);
     g_autofree char *xml = domain != NULL ? read_xml(vm, domain, error) : NULL;
 
     if (xml == NULL)
@@ -125,7 +124,7 @@ run_busy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_busy(qm_vm *vm, int64_t deadline, char **ret_what, GError **error)
 {
-    static const qm__vm_op op = {"looking for jobs", run_busy, false};
+    static const qm__vm_op op = {"querying jobs", run_busy, false};
 
     *ret_what = NULL;
     return qm__vm_query(vm, &op, NULL, deadline, ret_what, NULL, error);

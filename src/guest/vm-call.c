@@ -117,7 +117,7 @@ qm__vm_failed(const qm_vm *vm, const char *what, GError **error)
     g_set_error(error, QM_ERROR, to_qm_error(e != NULL ? e->code : VIR_ERR_OK),
                 "domain %s: %s failed: %s", vm->uuid_text, what,
                 e != NULL && e->message != NULL ? e->message
-                                                : "libvirt does not say why");
+                                                : "libvirt gave no reason");
     return false;
 }
 
@@ -173,7 +173,7 @@ is_wanted(call *c, GError **error)
     g_mutex_unlock(&c->mutex);
     if (left)
         g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                    "domain %s: %s: nobody waits for it any more",
+                    "domain %s: %s: the caller has stopped waiting",
                     c->vm->uuid_text, c->op->what);
     return !left;
 }
@@ -252,8 +252,8 @@ qm__vm_thread(const char *what, void *(*run)(void *), void *data,
     thread = g_thread_try_new("libvirt", run, data, &why);
     (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (thread == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: no thread: %s", what,
-                    why->message);
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "%s: cannot start a thread: %s", what, why->message);
         return false;
     }
     g_thread_unref(thread); /* detached */

@@ -58,7 +58,7 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         return false;
     }
     if (domain == NULL)
-        return qm__vm_failed(vm, "looking for it", error);
+        return qm__vm_failed(vm, "looking it up", error);
     xml = virDomainGetXMLDesc(domain,
                               VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
     if (xml == NULL)
@@ -74,7 +74,7 @@ bool
 qm__vm_find(qm_vm *vm, const char *name, int64_t deadline, char **ret_xml,
             unsigned *ret_defined, GError **error)
 {
-    static const qm__vm_op op = {"looking for it", run_find, false};
+    static const qm__vm_op op = {"looking it up", run_find, false};
     uint64_t number;
 
     if (!qm__vm_call(vm, &op, name, deadline, ret_xml, &number, error))
@@ -116,14 +116,13 @@ run_undefine(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         return false;
     return domain == NULL || virDomainIsPersistent(domain) == 0 ||
            qm__vm_forget(conn, domain) == 0 ||
-           qm__vm_failed(vm, "taking its definition away", error);
+           qm__vm_failed(vm, "undefining it", error);
 }
 
 bool
 qm__vm_undefine(qm_vm *vm, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"taking its definition away", run_undefine,
-                                 false};
+    static const qm__vm_op op = {"undefining it", run_undefine, false};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 }
@@ -153,19 +152,17 @@ static bool
 run_autostart(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "having it start with the host", error);
+        qm__vm_need(vm, conn, "setting autostart", error);
 
-    return domain != NULL &&
-           (virDomainSetAutostart(domain, 1) == 0 ||
-            qm__vm_failed(vm, "having it start with the host", error));
+    return domain != NULL && (virDomainSetAutostart(domain, 1) == 0 ||
+                              qm__vm_failed(vm, "setting autostart", error));
 }
 
 bool
 qm__vm_define_again(qm_vm *vm, const char *xml, unsigned defined,
                     int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"having it start with the host", run_autostart,
-                                 false};
+    static const qm__vm_op op = {"setting autostart", run_autostart, false};
 
     return qm__vm_define(vm, xml, deadline, error) &&
            ((defined & QM_DEFINED_AUTOSTART) == 0 ||

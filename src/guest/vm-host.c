@@ -98,8 +98,8 @@ qm__vm_qemu_user_in(const char *capabilities, uid_t *ret_uid, gid_t *ret_gid,
         }
     }
     g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "libvirt does not say as which user QEMU runs, and there is "
-                "neither a user libvirt-qemu nor qemu");
+                "libvirt does not report QEMU's user, and there is neither a "
+                "user libvirt-qemu nor qemu");
     return false;
 }
 
@@ -184,7 +184,7 @@ run_free_memory(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
 {
     args->number = virNodeGetFreeMemory(conn);
     return args->number != 0 ||
-           qm__vm_failed(vm, "asking for the host's free memory", error);
+           qm__vm_failed(vm, "querying the host's free memory", error);
 }
 
 /* The kernel's own estimate of what can be had without swapping; libvirt
@@ -212,7 +212,7 @@ bool
 qm__vm_free_memory(qm_vm *vm, int64_t deadline, uint64_t *ret_bytes,
                    GError **error)
 {
-    static const qm__vm_op op = {"asking for the host's free memory",
+    static const qm__vm_op op = {"querying the host's free memory",
                                  run_free_memory, false};
 
     return available_memory(ret_bytes) ||

@@ -290,8 +290,8 @@ run_restore(qm_vm_job *job, virConnectPtr conn, GError **error)
     if (state == QM_VM_PAUSED)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                "domain %s: libvirt restored something, but this domain is "
-                "not there and paused",
+                "domain %s: libvirt finished the restore, but this domain is "
+                "missing or not paused",
                 job->vm->uuid_text);
     return false;
 }

@@ -17,21 +17,21 @@ static bool
 run_resize(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "telling it a disk's size", error);
+        qm__vm_need(vm, conn, "resizing a disk", error);
     g_auto(GStrv) words = g_strsplit(args->in, " ", 2);
 
     return domain != NULL &&
            (virDomainBlockResize(domain, words[0],
                                  g_ascii_strtoull(words[1], NULL, 10),
                                  VIR_DOMAIN_BLOCK_RESIZE_BYTES) == 0 ||
-            qm__vm_failed(vm, "telling it a disk's size", error));
+            qm__vm_failed(vm, "resizing a disk", error));
 }
 
 bool
 qm__vm_resize_disk(qm_vm *vm, const char *target, uint64_t size,
                    int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"telling it a disk's size", run_resize, false};
+    static const qm__vm_op op = {"resizing a disk", run_resize, false};
     g_autofree char *text = g_strdup_printf("%s %" PRIu64, target, size);
 
     return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
@@ -74,7 +74,7 @@ ask(qm_vm *vm, virDomainPtr domain, const char *command, unsigned flags,
     char *reply = NULL;
 
     if (virDomainQemuMonitorCommand(domain, command, &reply, flags) < 0)
-        return qm__vm_failed(vm, "asking its QEMU", error);
+        return qm__vm_failed(vm, "querying its QEMU", error);
     *ret_reply = g_strdup(reply);
     free(reply);
     return true;
@@ -85,7 +85,7 @@ static bool
 run_touch(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "asking its QEMU", error);
+        qm__vm_need(vm, conn, "querying its QEMU", error);
     g_autofree char *nodes = NULL, *node = NULL, *command = NULL, *said = NULL;
 
     if (domain == NULL || !ask(vm, domain,

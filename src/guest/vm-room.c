@@ -21,7 +21,7 @@ add_full(GString *text, virDomainDiskErrorPtr found, int n)
 static bool
 run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    static const char what[] = "asking for its disks' errors";
+    static const char what[] = "querying its disk errors";
     g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
     g_autofree virDomainDiskErrorPtr found =
         g_new0(virDomainDiskError, DISKS_MAX);
@@ -42,7 +42,7 @@ run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_no_room(qm_vm *vm, int64_t deadline, char **ret_disks, GError **error)
 {
-    static const qm__vm_op op = {"asking for its disks' errors", run_no_room,
+    static const qm__vm_op op = {"querying its disk errors", run_no_room,
                                  false};
 
     return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);

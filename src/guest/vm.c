@@ -54,7 +54,7 @@ ask_libvirt(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
         return false;
     if (domain != NULL && virDomainGetState(domain, &state, &reason, 0) != 0) {
         if (virGetLastErrorCode() != VIR_ERR_NO_DOMAIN)
-            return qm__vm_failed(vm, "asking for its state", error);
+            return qm__vm_failed(vm, "querying its state", error);
         state = VIR_DOMAIN_SHUTOFF;
     }
     *ret_row = qm__state_row(state, reason);
@@ -91,7 +91,7 @@ find_row(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
     }
     g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
                 "domain %s: its QEMU runs, process %d, but libvirt does not "
-                "know it (its log says why); only stopping the VM ends it",
+                "know it (see libvirt's log); only stopping the VM kills it",
                 vm->uuid_text, (int) pid);
     return false;
 }
@@ -273,7 +273,7 @@ run_release(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 
 static const qm__vm_op op_open = {"connecting to libvirt", run_open, false};
 static const qm__vm_op op_close = {"closing", run_close, true};
-static const qm__vm_op op_get_state = {"asking for its state", run_get_state,
+static const qm__vm_op op_get_state = {"querying its state", run_get_state,
                                        false};
 static const qm__vm_op op_create = {"starting it", run_create, true};
 static const qm__vm_op op_create_paused = {"starting it", run_create_paused,
@@ -284,7 +284,7 @@ static const qm__vm_op op_wake = {"waking it", run_wake, true};
 static const qm__vm_op op_destroy = {"destroying it", run_destroy, false};
 static const qm__vm_op op_shutdown = {"asking it to shut down", run_shutdown,
                                       false};
-static const qm__vm_op op_release = {"clearing up after it", run_release,
+static const qm__vm_op op_release = {"cleaning up after it", run_release,
                                      false};
 
 /* --- for callers --- */

@@ -152,7 +152,7 @@ bad_vaults() {
 
     other=$QM_LAB_DIR/shared/vm2
     cp "$other"/domain.xml.* "$QM_LAB_DIR/shared/vm3/"
-    refused 1 'XML is of another VM' vm3 start
+    refused 1 'XML belongs to another VM' vm3 start
     agent n1 vm3 stop 2>/dev/null || die "stop of vm3"
 }
 

@@ -108,7 +108,7 @@ libvirtd_dies_under_worker() {
 }
 
 has_leftover() {
-    grep -q "receive: cannot clear up: " \
+    grep -q "receive: cleanup failed: " \
         "$QM_LAB_DIR/nodes/n2/log/quickmig/quickmig.log"
 }
 

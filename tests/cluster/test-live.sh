@@ -166,8 +166,8 @@ small_vault() {
     VAULT_SIZE=280M vm_create vm3 lun -- --ip 10.77.0.103 --live-safe \
         --memory 192 --fill 120
     vm_start vm3
-    quick vm3 "the vault has no room for more"
-    logs | grep 'mode: quick: the vault has room' || die "not quick"
+    quick vm3 "the vault is full"
+    logs | grep 'mode: quick: the vault has space' || die "not quick"
 }
 
 # Some versions of QEMU lose memory in a live save: the one that runs the guest

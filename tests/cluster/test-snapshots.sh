@@ -185,7 +185,7 @@ stays() { # NODE WHY
 }
 
 _move_refused() {
-    grep -q "migrate_to.*$2 of VM web goes on" \
+    grep -q "migrate_to.*$2 of VM web is in progress" \
         "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log"
 }
 

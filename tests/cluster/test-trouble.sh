@@ -71,7 +71,7 @@ storage_goes_away() {
     say "stop took $(($(now_wall_ms) - began)) ms"
     [[ $(($(now_wall_ms) - began)) -lt $(patient 60000) ]] || die "stop took too long"
     is_gone || die "there is a domain or a gate left"
-    grep -q 'the next stop or start puts it right' "$QM_LAB_DIR/out" ||
+    grep -q 'the next stop or start recovers it' "$QM_LAB_DIR/out" ||
         die "it does not say what to do: $(<"$QM_LAB_DIR/out")"
     [[ $(record state) == SAVING ]] || die "the record is $(record state)"
     lab limit n1 none storage
