@@ -67,8 +67,8 @@ stop_sender(const send_note *note, GError **error)
         asked = pid;
         if (qm__passed(until)) {
             g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "process %d, which sends %s, does not end", (int) pid,
-                        note->name);
+                        "process %d, which is sending %s, does not exit",
+                        (int) pid, note->name);
             return false;
         }
         g_usleep(LOOK);

@@ -86,10 +86,9 @@ send_say_route(const send_job *job, GString *out)
         g_string_append_printf(out, "  %s  %s (%s of %s) -> %s/%s\n", d->target,
                                d->path, data, size, d->dir, d->name);
         if (d->backing != NULL && !d->keeps_backing)
-            g_string_append_printf(out,
-                                   "       with what it lies on (%s), as one "
-                                   "file\n",
-                                   d->backing->path);
+            g_string_append_printf(
+                out, "       with its backing files (%s), as one file\n",
+                d->backing->path);
     }
     for (guint i = 0; i < job->remarks->len; i++) {
         g_autofree char *text = g_strdup(job->remarks->pdata[i]);
@@ -114,8 +113,8 @@ send_say_route(const send_job *job, GString *out)
                     note->delete_disks
                         ? "Its definition and its disks here are deleted then."
                     : note->undefine
-                        ? "Its definition here goes then; its disks stay, as "
-                          "old copies."
+                        ? "Its definition here is removed then; its disks "
+                          "stay, as old copies."
                         : "Its definition and its disks stay here, as old "
                           "copies.");
     g_string_append_c(out, '\n');
@@ -134,8 +133,9 @@ read_uris(const cli_options *o, GError **error)
     if (o->args[1] != NULL)
         return g_strdupv(o->args + 1);
     if (!g_file_get_contents(HOSTS, &text, NULL, NULL)) {
-        (void) cli_refuse(error, "where to? name the other host's libvirt URI, "
-                                 "or write some into " HOSTS ", one a line");
+        (void) cli_refuse(error,
+                          "no destination: give the other host's libvirt URI, "
+                          "or list URIs in " HOSTS ", one per line");
         return NULL;
     }
     lines = g_strsplit(text, "\n", -1);
@@ -205,7 +205,7 @@ send_choose(send_job *job, virDomainPtr domain, GError **error)
         forget(&one);
     }
     if (!found && n != 1)
-        return cli_refuse(error, "none of %u hosts can take it", n);
+        return cli_refuse(error, "none of %u hosts can run it", n);
     if (found && (job->o->dry_run || (!job->o->yes && cli_can_ask())))
         measure_rate(job);
     return found;

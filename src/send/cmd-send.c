@@ -105,15 +105,14 @@ take_up(send_job *job, const uint8_t *uuid, bool *ret_there, GError **error)
     if (job->note == NULL)
         return true;
     if (g_strcmp0(job->note->from, job->o->from) != 0)
-        return cli_refuse(error,
-                          "a move from %s to %s was cut off: give that command "
-                          "again first",
-                          job->note->from != NULL ? job->note->from
-                                                  : "this host",
-                          job->note->to);
+        return cli_refuse(
+            error,
+            "a move from %s to %s was interrupted: repeat that command first",
+            job->note->from != NULL ? job->note->from : "this host",
+            job->note->to);
     send_tell_text(
         &job->tell,
-        "a move to %s was cut off: that is finished or cleared first",
+        "a move to %s was interrupted: finishing or cleaning it up first",
         job->note->to);
     return send_settle(job, SEND_LOOK, ret_there, error);
 }
@@ -173,7 +172,7 @@ carry_out(send_job *job, virDomainPtr domain, GError **error)
         send_settle(job, event, &there, error)) {
         if (there)
             return true;
-        return cli_refuse(error, "%s goes on here: %s could not run it",
+        return cli_refuse(error, "%s keeps running here: %s could not run it",
                           job->note->name, job->note->to);
     }
     if (why == NULL)
@@ -182,9 +181,9 @@ carry_out(send_job *job, virDomainPtr domain, GError **error)
     send_tell_end(&job->tell);
     if (send_settle(job, SEND_CANCEL, &there, &worse))
         g_set_error(error, why->domain, why->code, "%s %s: %s", job->note->name,
-                    there      ? "has moved all the same"
+                    there      ? "has moved despite an error"
                     : job->off ? "stays here"
-                               : "goes on here",
+                               : "keeps running here",
                     why->message);
     else
         g_set_error(error, why->domain, why->code, "%s; and then: %s",
@@ -240,7 +239,8 @@ send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid, GString *out,
         return true;
     }
     if (job->o->script && job->o->from != NULL)
-        return cli_refuse(error, "--script is for the host that has the VM");
+        return cli_refuse(error,
+                          "--script only works on the host that has the VM");
     if (job->o->script)
         return send_script(job, domain, out, error);
     if (!confirm(job, error) || !carry_out(job, domain, error))

@@ -359,7 +359,8 @@ send_users_of(const send_users *u, const char *path)
         return g_strdup_printf("%s uses it", user);
     if (failure == NULL && g_str_has_prefix(path, "/dev/"))
         failure = u->unknown_device;
-    return failure != NULL ? g_strdup_printf("cannot tell who else uses it: %s",
-                                             failure->message)
-                           : NULL;
+    return failure != NULL
+               ? g_strdup_printf("cannot determine what else uses it: %s",
+                                 failure->message)
+               : NULL;
 }

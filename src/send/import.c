@@ -81,7 +81,7 @@ add_source(const importer *m, GStrvBuilder *argv, GError **error)
 
     if (strstr(from, "://") != NULL) {
         if (vm == NULL)
-            return cli_refuse(error, "which VM of %s? name it, too", from);
+            return cli_refuse(error, "specify which VM of %s to import", from);
         g_strv_builder_add(argv, "-ic");
         g_strv_builder_add(argv, from);
         if (m->o->op.secret_file != NULL) {
@@ -111,8 +111,8 @@ add_source(const importer *m, GStrvBuilder *argv, GError **error)
         return true;
     }
     return cli_refuse(error,
-                      "%s: not known by its name: .ova, .vmx, .vhdx, .vhd, "
-                      ".vmdk, .qcow2, .img, .raw, or a libvirt XML",
+                      "%s: unknown file type: expected .ova, .vmx, .vhdx, "
+                      ".vhd, .vmdk, .qcow2, .img, .raw, or a libvirt XML",
                       from);
 }
 
@@ -156,8 +156,8 @@ find_pool(importer *m, GError **error)
             m->pool = g_strdup(p->dir);
     }
     if (m->pool == NULL && m->o->pool != NULL)
-        return cli_refuse(error, "no active storage pool %s with files here",
-                          wanted);
+        return cli_refuse(
+            error, "no active file-based storage pool %s on this host", wanted);
     if (m->pool == NULL)
         m->pool = g_strdup(SEND_IMAGES);
     m->work = g_strdup_printf("%s/%s.quickmig-import", m->pool, m->name);
@@ -170,7 +170,7 @@ check_free(const importer *m, GError **error)
     g_autoptr(virDomain) domain = virDomainLookupByName(m->here->conn, m->name);
 
     if (strchr(m->name, '/') != NULL || strchr(".-", m->name[0]) != NULL)
-        return cli_refuse(error, "%s is no name for a VM", m->name);
+        return cli_refuse(error, "%s is not a valid VM name", m->name);
     return domain == NULL ||
            cli_refuse(error,
                       "%s has a VM %s already: import it as another one "
@@ -306,10 +306,10 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
         !send_fit_look(m->here, mine, false, qm__deadline_in(LOOK), &fit,
                        error))
         return false;
-    ok =
-        fit.obstacle == NULL ||
-        cli_refuse(error, "%s cannot run here: %s%s", m->name, fit.obstacle,
-                   fit.network ? " (--network OLD=NEW takes another one)" : "");
+    ok = fit.obstacle == NULL ||
+         cli_refuse(error, "%s cannot run here: %s%s", m->name, fit.obstacle,
+                    fit.network ? " (--network OLD=NEW selects another one)"
+                                : "");
     if (ok)
         *ret_xml = g_steal_pointer(&mine);
     g_free(m->doubt);

@@ -64,10 +64,10 @@ pivot(const send_host *host, virDomainPtr domain, const char *target,
         if (n < 0)
             return send_failed(host, "merging a disk", error);
         if (n == 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "libvirt on %s has given up merging disk %s: see the "
-                        "VM's log there",
-                        host->name, target);
+            g_set_error(
+                error, QM_ERROR, QM_ERROR_IO,
+                "libvirt on %s aborted merging disk %s: see the VM's log there",
+                host->name, target);
             return false;
         }
         if (info.cur != last)
@@ -82,7 +82,7 @@ pivot(const send_host *host, virDomainPtr domain, const char *target,
             return send_failed(host, "merging a disk", error);
         if (qm__passed(until)) {
             g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "merging disk %s on %s does not go on", target,
+                        "merging disk %s on %s makes no progress", target,
                         host->name);
             return false;
         }

@@ -60,8 +60,9 @@ send_carry_off(send_job *job, virDomainPtr domain, GError **error)
         return false;
     after = changed(job);
     if (virDomainIsActive(domain) != 0 || strcmp(after, before) != 0)
-        return cli_refuse(error, "somebody has started it meanwhile, or "
-                                 "written to its disks");
+        return cli_refuse(
+            error,
+            "it was started, or its disks were written to, during the copy");
     xml = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
     if (xml == NULL)
         return false;

@@ -33,8 +33,8 @@ send_check_cluster(const cli_options *o, const char *name, GError **error)
     if (!qm__cib_load(cli_deadline(o), &cib, &root, &why))
         return !is_member(o) ||
                cli_refuse(error,
-                          "this host belongs to a cluster, which does not say "
-                          "whether it runs %s: %s",
+                          "this host belongs to a cluster, but cannot check "
+                          "whether that runs %s: %s",
                           name, why->message);
     other = qm__vd_find(root, name, qm__vd_name_of);
     if (other != NULL)

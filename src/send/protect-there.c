@@ -51,16 +51,16 @@ send_check_protect(const send_job *job, GError **error)
     int code;
 
     if (!send_is_ssh(job->there->uri))
-        return cli_refuse(error,
-                          "--protect gives a command on %s, for which it needs "
-                          "SSH (qemu+ssh://...).  Without it, give that there "
-                          "when the VM has come: %s",
-                          job->there->name, command);
+        return cli_refuse(
+            error,
+            "--protect runs a command on %s, which needs SSH (qemu+ssh://...). "
+            " Otherwise run this there after the move: %s",
+            job->there->name, command);
     if (!run(job, "quickmig capacity", qm__deadline_in(LOOK), &code, NULL,
              &text, error))
         return false;
     return code == 0 || code == LACKING ||
-           cli_refuse(error, "%s is no node of a cluster with quickmig: %s",
+           cli_refuse(error, "%s is not a node of a quickmig cluster: %s",
                       job->there->name,
                       text != NULL ? qm__one_line(text) : "no reason given");
 }

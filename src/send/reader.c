@@ -77,7 +77,7 @@ static bool
 cannot_read(const send_reader *r, GError **error)
 {
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "reading %s: %s", r->path,
-                errno != 0 ? g_strerror(errno) : "it became shorter");
+                errno != 0 ? g_strerror(errno) : "it was truncated");
     return false;
 }
 
@@ -108,7 +108,7 @@ ask_qemu_img(const send_reader *r, const char *command, const char *more,
     if (!qm__spawn(argv, qm__deadline_in(LOOK), &code, &out, &text, error))
         return false;
     if (code != 0)
-        return qm__spawn_failed("qemu-img", "look at a disk", code, text,
+        return qm__spawn_failed("qemu-img", "inspect a disk", code, text,
                                 error);
     root = json_parser_load_from_data(ret, out, -1, NULL)
                ? json_parser_get_root(ret)
@@ -116,7 +116,7 @@ ask_qemu_img(const send_reader *r, const char *command, const char *more,
     if (root != NULL && JSON_NODE_HOLDS_ARRAY(root))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "qemu-img's answer on %s is not understood", r->path);
+                "cannot parse qemu-img's output for %s", r->path);
     return false;
 }
 
@@ -163,11 +163,11 @@ add_extent(send_reader *r, JsonObject *one, GError **error)
         e.file = HOLE;
     } else if (!json_object_has_member(one, "offset") || depth < 0 ||
                depth >= r->files->len) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s, or what it lies on, is compressed or encrypted: make "
-                    "one file of them first (virsh blockpull, or qemu-img "
-                    "convert)",
-                    r->path);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_REFUSED,
+            "%s, or a backing file, is compressed or encrypted: flatten them "
+            "into one file first (virsh blockpull, or qemu-img convert)",
+            r->path);
         return false;
     }
     g_array_append_val(r->extents, e);

@@ -82,7 +82,7 @@ measure(const send_job *job, virDomainPtr domain, send_disk *d, GError **error)
     if (is_state(d)) /* it is known already */
         return true;
     if (virDomainGetBlockInfo(domain, d->target, &info, 0) < 0)
-        return send_failed(job->here, "asking for a disk's size", error);
+        return send_failed(job->here, "querying a disk's size", error);
     d->size = info.physical;
     d->data = MIN(info.allocation, info.physical);
     d->capacity = info.capacity;
@@ -108,8 +108,8 @@ check_definition(send_job *job, virDomainPtr domain, GError **error)
 
         if (!send_is_sent(job->note->disks, d))
             return cli_refuse(error,
-                              "%s has a disk for its next boot that it does "
-                              "not run with (%s): restart it first",
+                              "%s has a disk in its persistent definition that "
+                              "is not attached (%s): restart it first",
                               job->note->name, d->path);
     }
     return true;
@@ -168,12 +168,12 @@ check_state(send_job *job, virDomainPtr domain, int state, const qm_domxml *dom,
             GError **error)
 {
     if (job->off && !job->o->offline)
-        return cli_refuse(error, "%s is off: --offline sends it all the same",
+        return cli_refuse(error, "%s is off: use --offline to send it",
                           dom->name);
     if (!job->off && job->o->offline)
-        return cli_refuse(error,
-                          "%s is not off: without --offline it goes on there",
-                          dom->name);
+        return cli_refuse(
+            error, "%s is not off: omit --offline to send it while it runs",
+            dom->name);
     if (job->off && virDomainHasManagedSaveImage(domain, 0) > 0)
         return cli_refuse(error,
                           "%s has a saved state, which would stay here: start "
@@ -222,11 +222,11 @@ read_vm(send_job *job, virDomainPtr domain, int state, const char *xml,
         remark(job, SEND_HISTORY_STAYS);
     /* Those of a cluster have none; and from here it cannot be asked. */
     if (job->o->from != NULL && !note->persistent)
-        return cli_refuse(error,
-                          "%s has no definition on %s: if a cluster runs it "
-                          "there, it would start it again.  quickmig send on "
-                          "that host knows",
-                          note->name, job->here->name);
+        return cli_refuse(
+            error,
+            "%s has no definition on %s: if a cluster runs it there, it would "
+            "start it again.  Run quickmig send on that host, which can check",
+            note->name, job->here->name);
     return job->off || !note->persistent ||
            check_definition(job, domain, error);
 }
@@ -446,7 +446,8 @@ look_for_media(send_job *job, const char *xml)
         if (volume != NULL)
             continue;
         g_strv_builder_add(missing, media[i]);
-        remark(job, "%s is not there: its drive will be empty", media[i]);
+        remark(job, "%s does not exist there: its drive will be empty",
+               media[i]);
     }
     job->media = g_strv_builder_end(missing);
 }
@@ -481,11 +482,11 @@ end_look(send_job *job, send_looking *looking, bool ok, GError **error)
         send_fit_clear(&fit);
         return false;
     }
-    ok =
-        fit.obstacle == NULL ||
-        cli_refuse(error, "%s cannot run on %s: %s%s", job->note->name,
-                   job->there->name, fit.obstacle,
-                   fit.network ? " (--network OLD=NEW takes another one)" : "");
+    ok = fit.obstacle == NULL ||
+         cli_refuse(error, "%s cannot run on %s: %s%s", job->note->name,
+                    job->there->name, fit.obstacle,
+                    fit.network ? " (--network OLD=NEW selects another one)"
+                                : "");
     if (ok && fit.doubt != NULL)
         remark(job, "%s", fit.doubt);
     job->rating = fit.rating;
@@ -501,7 +502,7 @@ check_route(send_job *job, virDomainPtr domain, int state, const char *xml,
     if (!read_vm(job, domain, state, xml, error))
         return false;
     if (send_same_host(job->here, job->there))
-        return cli_refuse(error, "%s is this very host", job->there->uri);
+        return cli_refuse(error, "%s is this host", job->there->uri);
     if (!check_free(job, error) ||
         (!job->off && !send_check_host_cpu(job, xml, error)) ||
         !send_choose_way(job, error) || !place_disks(job, error))
@@ -528,7 +529,7 @@ send_route(send_job *job, virDomainPtr domain, GError **error)
     if (xml == NULL)
         return false;
     if (virDomainGetState(domain, &state, NULL, 0) < 0)
-        return send_failed(job->here, "asking for the VM's state", error);
+        return send_failed(job->here, "querying the VM's state", error);
     job->off = state == VIR_DOMAIN_SHUTOFF;
     return begin_look(job, xml, &looking, error) &&
            end_look(job, looking, check_route(job, domain, state, xml, error),

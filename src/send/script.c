@@ -197,8 +197,8 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
               "--atomic --no-metadata");
     put_disks(job, 0, out);
     flush_disks(job, out);
-    line(out, "\n# Its memory; then it is paused here, and virsh resume lets "
-              "it go on.");
+    line(out, "\n# Its memory; then it is paused here, and virsh resume "
+              "continues it.");
     line(out,
          "{\n"
          "    echo \"<domainsnapshot><memory snapshot='external' "

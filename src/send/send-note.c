@@ -298,8 +298,7 @@ send_note_read(const uint8_t *uuid, send_note **ret, GError **error)
     if (!g_key_file_load_from_bytes(file, data, G_KEY_FILE_NONE, NULL) ||
         !get_note(file, note)) {
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "%s, which says which host may run this VM, cannot be "
-                    "understood",
+                    "cannot parse %s, which records which host may run this VM",
                     path);
         return false;
     }

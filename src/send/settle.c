@@ -41,7 +41,7 @@ see(const send_host *host, const uint8_t *uuid, virDomainPtr *ret_domain,
         return false;
     if (*ret_domain != NULL &&
         virDomainGetState(*ret_domain, &state, NULL, 0) < 0)
-        return send_failed(host, "asking for the VM's state", error);
+        return send_failed(host, "querying the VM's state", error);
     switch (state) {
     case VIR_DOMAIN_SHUTOFF:
         *ret = SEND_OFF;
@@ -291,7 +291,7 @@ mend_definition(const send_job *job, virDomainPtr domain, GError **error)
         return false;
     made = virDomainDefineXML(job->here->conn, mended);
     return made != NULL ||
-           send_failed(job->here, "mending the VM's definition", error);
+           send_failed(job->here, "repairing the VM's definition", error);
 }
 
 static bool
@@ -369,22 +369,22 @@ undo(send_job *job, view *v, bool there, GError **error)
         return false;
     QM_CRASH_POINT("send-taken-back");
     if (v->seen_here == SEND_PAUSED && virDomainResume(v->here) < 0)
-        return send_failed(job->here, "continuing the VM", error);
+        return send_failed(job->here, "resuming the VM", error);
     set_autostart(v->here, note->autostart);
     if (!merge_here(job, v, error))
         return false;
     /* Its memory went with the other host. */
     if (v->seen_here == SEND_LEFT && v->here != NULL &&
         virDomainCreate(v->here) < 0)
-        return send_failed(job->here, "starting the VM anew", error);
+        return send_failed(job->here, "restarting the VM", error);
     QM_CRASH_POINT("send-merged-back");
     if (there && (!end_there(job, v, error) || !drop_volumes(job, 0, error)))
         return false;
     if (there)
         drop_pools(job);
     else
-        cli_warn("%s does not answer: what was copied there is left there, "
-                 "until the same command is given again",
+        cli_warn("%s does not answer: the copied data stays there until you "
+                 "repeat the command",
                  note->to);
     if (there)
         send_note_remove(note->uuid);
@@ -399,7 +399,7 @@ arrived(const send_job *job, const view *v, GError **error)
 {
     return v->seen_here != SEND_LEFT || v->seen_there != SEND_PAUSED ||
            virDomainResume(v->there) == 0 ||
-           send_failed(job->there, "continuing the VM", error);
+           send_failed(job->there, "resuming the VM", error);
 }
 
 static bool
@@ -416,8 +416,8 @@ finish(send_job *job, view *v, bool there, GError **error)
         return false;
     QM_CRASH_POINT("send-ended");
     if (!there) {
-        cli_warn("%s does not answer: its disks there are merged, and what is "
-                 "here is cleared, when the same command is given again",
+        cli_warn("%s does not answer: repeat the command to merge its disks "
+                 "there and clean up here",
                  job->note->to);
         return true;
     }

@@ -93,9 +93,8 @@ make_dir(const send_host *host, const char *name, const char *dir,
     char *can = virConnectGetCapabilities(host->conn);
     uid_t uid;
     gid_t gid;
-    bool ok = can != NULL
-                  ? qm__vm_qemu_user_in(can, &uid, &gid, error)
-                  : send_failed(host, "asking who its QEMUs are", error);
+    bool ok = can != NULL ? qm__vm_qemu_user_in(can, &uid, &gid, error)
+                          : send_failed(host, "querying QEMU's user", error);
 
     free(can);
     if (ok && pool == NULL) { /* else of a command that was killed */
@@ -207,8 +206,8 @@ send_tunnel_wait(send_tunnel *t, GError **error)
             t->ssh = 0;
         if (ended || qm__passed(until)) {
             g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "ssh makes no tunnel: it has to come in without a "
-                        "password, and may forward sockets");
+                        "cannot open an SSH tunnel: it needs login without a "
+                        "password, and socket forwarding");
             return false;
         }
         g_usleep(LOOK);

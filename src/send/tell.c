@@ -26,7 +26,7 @@ static const struct {
     [SEND_PHASE_MERGE] = {"merge", "the VM runs there: merging its disks"},
     [SEND_PHASE_OFF] = {"off", "copying disks: the VM is off"},
     [SEND_PHASE_LIVE] = {"live", "libvirt migrates it: the VM runs"},
-    [SEND_PHASE_CLEAR] = {"clear", "tidying up"},
+    [SEND_PHASE_CLEAR] = {"clear", "cleaning up"},
 };
 
 const char *

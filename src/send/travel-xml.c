@@ -93,7 +93,7 @@ obstacle(const xmlNode *disk, const char *path, const char *format)
     if (qm__walk_child(disk, "transient") != NULL)
         return "is transient: what was written to it would be lost";
     if (qm__walk_child(disk, "mirror") != NULL)
-        return "is being copied or merged by somebody else";
+        return "is being copied or merged by another block job";
     return NULL;
 }
 

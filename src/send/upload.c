@@ -136,8 +136,8 @@ send_compare(send_reader *a, send_reader *b, const char *name, send_meter meter,
         if (!same(one + (hole_a ? 0 : n_a - left_a), hole_a,
                   other + (hole_b ? 0 : n_b - left_b), hole_b, (size_t) n)) {
             g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                        "%s is not there as it is here, from byte %" PRIu64
-                        " on",
+                        "the copy of %s differs from the original, starting at "
+                        "byte %" PRIu64 "",
                         name, at);
             return false;
         }

@@ -54,7 +54,7 @@ send_events_begin(GError **error)
     if (virEventRegisterDefaultImpl() < 0 ||
         virEventAddTimeout(ALIVE_EVERY * 1000, nothing, NULL, NULL) < 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "libvirt's events cannot be looked after");
+                    "cannot run libvirt's event loop");
         return false;
     }
     thread = g_thread_try_new("events", run_events, NULL, error);
@@ -192,7 +192,7 @@ send_find_domain(const send_host *host, const uint8_t *uuid, virDomainPtr *ret,
     virDomainPtr domain = virDomainLookupByUUID(host->conn, uuid);
 
     if (domain == NULL && virGetLastErrorCode() != VIR_ERR_NO_DOMAIN)
-        return send_failed(host, "looking for the VM", error);
+        return send_failed(host, "looking up the VM", error);
     *ret = domain;
     return true;
 }

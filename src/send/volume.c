@@ -109,7 +109,7 @@ create_pool(const send_host *host, const char *name, const char *dir,
     if (old != NULL && virStoragePoolIsActive(old) > 0)
         return true; /* of a move that was cut off */
     pool = virStoragePoolCreateXML(host->conn, xml, flags);
-    return pool != NULL || send_failed(host, "making a storage pool", error);
+    return pool != NULL || send_failed(host, "creating a storage pool", error);
 }
 
 bool
@@ -136,7 +136,7 @@ find_pool(const send_host *host, const char *name, GError **error)
     virStoragePoolPtr pool = virStoragePoolLookupByName(host->conn, name);
 
     if (pool == NULL)
-        (void) send_failed(host, "looking for a storage pool", error);
+        (void) send_failed(host, "looking up a storage pool", error);
     return pool;
 }
 
@@ -153,7 +153,7 @@ find(const send_host *host, const char *pool_name, const char *name,
         return false;
     *ret = virStorageVolLookupByName(pool, name);
     return *ret != NULL || virGetLastErrorCode() == VIR_ERR_NO_STORAGE_VOL ||
-           send_failed(host, "looking for a volume", error);
+           send_failed(host, "looking up a volume", error);
 }
 
 virStorageVolPtr
@@ -227,7 +227,7 @@ create_volume(const send_host *host, const char *pool_name, const char *name,
     unsigned attempts = 0;
     g_autoptr(virStoragePool) pool = find_pool(host, pool_name, error);
     g_autoptr(virStorageVol) volume = NULL;
-    g_autofree char *what = g_strdup_printf("making the volume %s", name);
+    g_autofree char *what = g_strdup_printf("creating the volume %s", name);
 
     if (pool == NULL)
         return false;
@@ -314,7 +314,7 @@ send_mark_of(const send_host *host, virStorageVolPtr volume, GError **error)
     char *mark = NULL;
 
     if (text == NULL) {
-        (void) send_failed(host, "looking at a volume", error);
+        (void) send_failed(host, "querying a volume", error);
         return NULL;
     }
     if (qm__walk_parse(text, "a volume", &doc, error)) {
@@ -324,9 +324,10 @@ send_mark_of(const send_host *host, virStorageVolPtr volume, GError **error)
             n = qm__walk_next(root, n);
         mark = qm__walk_content(n);
         if (mark == NULL)
-            g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                        "libvirt on %s does not tell when a volume was written",
-                        host->name);
+            g_set_error(
+                error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                "libvirt on %s does not report a volume's modification time",
+                host->name);
     }
     free(text);
     return mark;

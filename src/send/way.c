@@ -57,13 +57,14 @@ look_for_direct(send_job *job)
     if (job->ssh)
         return job->o->from == NULL
                    ? NULL
-                   : g_strdup("through SSH it begins on the VM's own host");
+                   : g_strdup(
+                         "over SSH it must be started on the VM's own host");
     job->address = address_of(uri);
     if (job->address == NULL)
         return g_strdup("its URI names no host");
     if (transport != NULL && strcmp(transport, "+tcp") != 0 &&
         strcmp(transport, "+tls") != 0)
-        return g_strdup_printf("it does not go by %s", scheme);
+        return g_strdup_printf("it does not support %s URIs", scheme);
     job->tls = transport == NULL || strcmp(transport, "+tls") == 0;
     if (job->o->from == NULL && !is_reached(g_uri_get_host(uri)))
         return g_strdup_printf("%s does not answer at port %d, which libvirt's "
@@ -96,8 +97,8 @@ check_copy(const send_job *job, const char *why, GError **error)
         return true;
     if (job->o->from != NULL)
         return cli_refuse(error,
-                          "with --from a running VM goes by libvirt's own "
-                          "migration only%s%s: call quickmig on %s instead",
+                          "with --from a running VM needs libvirt's own "
+                          "migration%s%s: run quickmig on %s instead",
                           why != NULL ? ", and " : "", why != NULL ? why : "",
                           job->here->name);
     for (guint i = 0; i < job->note->disks->len; i++) {
@@ -106,7 +107,7 @@ check_copy(const send_job *job, const char *why, GError **error)
         if (d->network)
             return cli_refuse(error,
                               "disk %s (%s) is neither a file nor a device, "
-                              "and goes by libvirt's own migration only%s%s",
+                              "and needs libvirt's own migration%s%s",
                               d->target, d->path, why != NULL ? ", but " : "",
                               why != NULL ? why : "");
     }

@@ -47,14 +47,14 @@
 static const send_row table[] = {
     /* --- COPYING: it is here, or libvirt has just moved it ------------- */
     {COPYING, EVERY, LEFT, PAUSED | RUNS, EITHER, MOVED, SEND_FINISH,
-     "its memory is there alone"},
+     "only the other host has its memory"},
     {COPYING, ALL_BUT_LOST, LEFT, UNKNOWN, EITHER, COPYING, SEND_REFUSE,
-     "libvirt has moved it to the other host, which does not answer now.  Give "
-     "the command again when that host is back.  If it will never come back, "
+     "libvirt has moved it to the other host, which does not answer now.  "
+     "Repeat the command when that host is back.  If it will never come back, "
      "quickmig cancel --target-lost starts the VM here"},
     {COPYING, EVERY, ANY, RUNS, EITHER, COPYING, SEND_REFUSE,
-     "it runs there, which this command has never asked for: see who has "
-     "started it, and end one of the two"},
+     "it runs there, but this command did not start it: find out who did, and "
+     "stop one of the two"},
     {COPYING, LOADED, PAUSED, PAUSED, EITHER, ASKED, SEND_ASK,
      "all of it is there"},
     {COPYING, HANDED, OFF, OFF, EITHER, MOVED, SEND_FINISH,
@@ -68,12 +68,12 @@ static const send_row table[] = {
     {ASKED, EVERY, STILL, RUNS, EITHER, MOVED, SEND_FINISH,
      "it runs there"},
     {ASKED, EVERY, RUNS, RUNS, EITHER, ASKED, SEND_REFUSE,
-     "it runs on both hosts: somebody has resumed it here.  End it here "
-     "(virsh destroy), then give the command again"},
+     "it runs on both hosts: it was resumed here.  Stop it here (virsh "
+     "destroy), then repeat the command"},
     {ASKED, EVERY, LEFT, PAUSED, EITHER, MOVED, SEND_FINISH,
-     "its memory is there alone"},
+     "only the other host has its memory"},
     {ASKED, EVERY, OFF, PAUSED, NO, COPYING, SEND_UNDO,
-     "it has not run there, and may have gone on here before this host was "
+     "it has not run there, and may have resumed here before this host was "
      "rebooted"},
     {ASKED, CANCEL | LOST, PAUSED, PAUSED, NO, COPYING, SEND_UNDO,
      "it has not run there"},
@@ -82,31 +82,31 @@ static const send_row table[] = {
     {ASKED, EVERY, STILL, PAUSED, YES, MOVED, SEND_FINISH,
      "it ran there, and was paused there"},
     {ASKED, EVERY, RUNS, STILL, NO, COPYING, SEND_UNDO,
-     "it has not run there, and goes on here already"},
+     "it has not run there, and is already running here again"},
     {ASKED, EVERY, STILL, OFF, NO, COPYING, SEND_UNDO,
-     "it has ended there without having written anything"},
+     "it has stopped there without having written anything"},
     {ASKED, EVERY, STILL, OFF, YES, MOVED, SEND_FINISH,
-     "it ran there, and has ended there"},
+     "it ran there, and has stopped there"},
     {ASKED, EVERY, RUNS, STILL, YES, ASKED, SEND_REFUSE,
-     "it ran there, and somebody has resumed it here from an older state.  End "
-     "it here (virsh destroy), then give the command again"},
+     "it ran there, and was resumed here from an older state.  Stop it here "
+     "(virsh destroy), then repeat the command"},
     {ASKED, LOST, ANY, UNKNOWN, EITHER, COPYING, SEND_UNDO_HERE,
-     "the other host is lost for good, as you say"},
+     "the other host was declared permanently lost"},
     {ASKED, EVERY, ANY, UNKNOWN, EITHER, ASKED, SEND_REFUSE,
      "the other host was asked to run it, and does not answer now: it may run "
-     "there.  Give the command again when that host is back.  If it will never "
-     "come back, quickmig cancel --target-lost lets the VM go on here"},
+     "there.  Repeat the command when that host is back.  If it will never "
+     "come back, quickmig cancel --target-lost resumes the VM here"},
 
     /* --- MOVED: it is there -------------------------------------------- */
     {MOVED, LOST, ANY, UNKNOWN, EITHER, COPYING, SEND_UNDO_HERE,
-     "the other host is lost for good, as you say: what is here is as old as "
+     "the other host was declared permanently lost: the data here dates from "
      "the move"},
     {MOVED, LOST, RUNS, STILL, EITHER, COPYING, SEND_UNDO_HERE,
-     "it runs here again, as is meant"},
+     "it runs here again, as intended"},
     {MOVED, EVERY, RUNS, ANY, EITHER, MOVED, SEND_REFUSE,
      "it has moved, but runs here again.  Was it started from old disks? Then "
-     "end it here (virsh destroy), and give the command again.  If it shall "
-     "run here, quickmig cancel --target-lost forgets the move"},
+     "stop it here (virsh destroy), and repeat the command.  To keep it "
+     "here, quickmig cancel --target-lost forgets the move"},
     {MOVED, EVERY, ANY, UNKNOWN, EITHER, MOVED, SEND_END_HERE,
      "it has moved"},
     {MOVED, EVERY, ANY, ANY, EITHER, MOVED, SEND_FINISH,
@@ -119,7 +119,7 @@ send_decide(send_state state, send_event event, send_seen here, send_seen there,
             send_wrote wrote)
 {
     static const send_row none = {.action = SEND_REFUSE,
-                                  .why = "this cannot be"};
+                                  .why = "unexpected state: this is a bug"};
 
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
         const send_row *r = &table[i];

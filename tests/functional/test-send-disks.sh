@@ -53,7 +53,7 @@ step "on a snapshot, by libvirt's own migration, from a third host"
 virsh_on n2 snapshot-create-as vm1 --disk-only --no-metadata --atomic \
     --diskspec vda,snapshot=no --diskspec "vdb,file=$IMAGES/vm1-b.qcow2"
 from_third n2 n1 --mode quick && fail "sent by copies"
-grep "call quickmig on n2" "$QM_LAB_DIR/said" || fail "it does not say where"
+grep "run quickmig on n2" "$QM_LAB_DIR/said" || fail "it does not say where"
 virsh_on n2 autostart vm1
 from_third n2 n1 --delete-disks || fail "not sent"
 goes_on n1

@@ -44,7 +44,7 @@ cut_while() { # TEXT
     step "--- $MODE, the link is cut: $1"
     begin "$1"
     lab cut n1 cluster
-    must_fail "goes on here"
+    must_fail "keeps running here"
     goes_on n1
     nothing_left_of_disks n1
     lab heal n1 cluster

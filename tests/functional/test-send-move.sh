@@ -32,7 +32,7 @@ send_up --ip 10.77.0.101
 remember
 
 step "what speaks against it"
-refused "this very host" n1 n1
+refused "is this host" n1 n1
 refused "no storage pool nowhere" n1 n2 --pool nowhere
 on n2 mkdir -p $IMAGES
 on n2 touch $IMAGES/vm1.img
@@ -59,7 +59,7 @@ lab_wait_until 60 grep -q "copying memory" "$QM_LAB_DIR/cancelled" ||
 tutorial 3 n1 n2 || fail "not cancelled"
 ! wait $sending || fail "it was sent all the same"
 lab limit n1 none cluster
-grep "goes on here" "$QM_LAB_DIR/cancelled" || fail "it does not say so"
+grep "keeps running here" "$QM_LAB_DIR/cancelled" || fail "it does not say so"
 goes_on n1
 nothing_left n1 "${both[@]}"
 nothing_left n2

@@ -49,7 +49,7 @@ step "the best of two hosts, of which one is this"
 printf '# ours\n%s\n%s\n' "$(uri n1)" "$(uri n2)" |
     on n1 sh -c 'mkdir -p /etc/quickmig && cat >/etc/quickmig/hosts'
 on n1 quickmig send vm1 --delete-disks 2>&1 | tee "$QM_LAB_DIR/said"
-grep -q "10.77.0.1/system: no: .*this very host" "$QM_LAB_DIR/said" ||
+grep -q "10.77.0.1/system: no: .*is this host" "$QM_LAB_DIR/said" ||
     fail "it does not say why not"
 goes_on n2
 nothing_left n2 "${files[@]}"

@@ -28,7 +28,7 @@ check_row(const send_row *r, send_state state, send_event event, send_seen here,
     bool ends = r->action == SEND_FINISH || r->action == SEND_END_HERE;
 
     assert_non_null(r->why);
-    assert_string_not_equal(r->why, "this cannot be");
+    assert_string_not_equal(r->why, "unexpected state: this is a bug");
     if (there == SEND_RUNS)
         assert_false(lets_run);
     if (here == SEND_RUNS)
