@@ -182,9 +182,8 @@ qm__devices_changed(const char *xml, const char *live)
             clear(&now);
         }
         if (strcmp(before, after) != 0)
-            g_ptr_array_add(
-                lines,
-                g_strdup_printf("it has %s processors, not %s", after, before));
+            g_ptr_array_add(lines, g_strdup_printf("it has %s vCPUs, not %s",
+                                                   after, before));
     }
     close_both(&was, &now);
     g_ptr_array_add(lines, NULL);

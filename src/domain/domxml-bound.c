@@ -38,8 +38,7 @@ look_inside(const xmlNode *device)
 
     if (qm__walk_is(device, "disk") &&
         qm__walk_child(device, "transient") != NULL)
-        return "<transient/>: libvirt does not save what such a disk has "
-               "become";
+        return "<transient/>: libvirt does not save changes to such a disk";
     if (qm__walk_is(device, "shmem") && !qm__walk_has(device, "role", "master"))
         return "<shmem>: memory of other guests, too, unless role='master'";
     if (qm__walk_is(device, "video") && graphics != NULL &&
@@ -155,7 +154,7 @@ qm__domxml_bound(const xmlNode *root)
     char *why = NULL;
 
     if (qm__walk_child(root, "launchSecurity") != NULL)
-        return g_strdup("<launchSecurity>: the processor encrypts its memory");
+        return g_strdup("<launchSecurity>: the CPU encrypts its memory");
     why = g_strdup(check_cpu(root));
     for (const xmlNode *n = list != NULL ? list->children : NULL;
          n != NULL && why == NULL; n = n->next)

@@ -80,14 +80,14 @@ convert(const char *data, size_t length, const char *encoding, char **ret,
                      &why);
     if (text == NULL) {
         g_autofree char *message =
-            g_strdup_printf("it is said to be in %s, and is not, or that is "
-                            "not known here (%s): save it as UTF-8",
+            g_strdup_printf("it declares the encoding %s, which is wrong or "
+                            "unsupported (%s): save it as UTF-8",
                             encoding, why->message);
 
         return invalid(error, message);
     }
     if (strlen(text) != written)
-        return invalid(error, "there is a zero byte in it");
+        return invalid(error, "it contains a NUL byte");
     *ret = g_steal_pointer(&text);
     return true;
 }
@@ -118,8 +118,8 @@ check_utf8(const char *text, GError **error)
     for (const char *p = text; p < at; p++)
         line += *p == '\n';
     message = g_strdup_printf(
-        "line %u is not in UTF-8: save it as UTF-8, or let its first line say "
-        "what it is in: <?xml version='1.0' encoding='ISO-8859-1'?>",
+        "line %u is not in UTF-8: save it as UTF-8, or declare its encoding in "
+        "the first line: <?xml version='1.0' encoding='ISO-8859-1'?>",
         line);
     return invalid(error, message);
 }
@@ -138,7 +138,7 @@ qm__domxml_decode(const char *data, size_t length, char **ret_xml,
     } else {
         text = g_strndup(data + skip, length - skip);
         if (strlen(text) != length - skip)
-            return invalid(error, "there is a zero byte in it");
+            return invalid(error, "it contains a NUL byte");
     }
     g_strchug(text); /* a declaration has to stand first */
     declared = take_declared(text);

@@ -250,8 +250,8 @@ add_gated(qm_domxml *d, xmlNodePtr disk, const char *target, GError **error)
 
         if (g_ascii_strcasecmp(other->url->iqn, url->iqn) == 0 &&
             other->url->lun == url->lun)
-            return invalid(error, "disks %s and %s are one LUN", other->target,
-                           target);
+            return invalid(error, "disks %s and %s are the same LUN",
+                           other->target, target);
     }
     entry = g_new0(qm_disk, 1);
     entry->target = g_strdup(target);
@@ -440,7 +440,7 @@ read_memory(qm_domxml *d, xmlNodePtr root, GError **error)
 
     return (memory != NULL ? qm__xml_size(text, unit, &d->memory)
                            : add_cells(d, root)) ||
-           invalid(error, "<memory> is missing or no size");
+           invalid(error, "<memory> is missing or invalid");
 }
 
 bool
@@ -478,15 +478,15 @@ read_identity(qm_domxml *d, xmlNodePtr root, GError **error)
                        QM_NAME_MAX - 1);
     for (const char *p = d->name; *p != '\0'; p++)
         if (g_ascii_iscntrl(*p))
-            return invalid(error, "<name> holds a control character");
+            return invalid(error, "<name> contains a control character");
     if (uuid == NULL)
         return invalid(error, "<uuid> is missing; it is what ties the vault "
                               "to the VM; make one with uuidgen");
     if (!qm__xml_uuid(uuid, d->uuid))
-        return invalid(error, "<uuid> \"%s\" is no UUID", uuid);
+        return invalid(error, "<uuid> \"%s\" is not a UUID", uuid);
     if (vcpus != NULL &&
         !g_ascii_string_to_unsigned(vcpus, 10, 1, VCPUS_MAX, &number, NULL))
-        return invalid(error, "<vcpu> \"%s\" is no number of CPUs", vcpus);
+        return invalid(error, "<vcpu> \"%s\" is not a number of CPUs", vcpus);
     d->vcpus = (unsigned) number;
     return true;
 }
@@ -538,7 +538,7 @@ parse_text(const char *xml, xmlDocPtr *ret_doc, GError **error)
     }
     xmlFreeParserCtxt(context);
     if (xmlGetIntSubset(doc) != NULL) /* entities: nothing good */
-        return invalid(error, "a DOCTYPE has no place in it");
+        return invalid(error, "a DOCTYPE is not allowed");
     *ret_doc = g_steal_pointer(&doc);
     return true;
 }

@@ -68,14 +68,14 @@ add_word(qm_netmap *map, const char *word, GError **error)
     if (colon == NULL || colon == word)
         return invalid(word, "no node", error);
     if (equals == NULL || equals == colon + 1 || equals[1] == '\0')
-        return invalid(word, "no two names", error);
+        return invalid(word, "two network names are needed", error);
     e = g_new0(entry, 1);
     e->node = g_strndup(word, (gsize) (colon - word));
     e->name = g_strndup(colon + 1, (gsize) (equals - colon - 1));
     e->there = g_strdup(equals + 1);
     if (look_up(map, e->node, e->name) != NULL) {
         entry_free(e);
-        return invalid(word, "this network of that node was named before",
+        return invalid(word, "this network is listed twice for that node",
                        error);
     }
     g_ptr_array_add(map->entries, e);

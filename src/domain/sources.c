@@ -365,14 +365,15 @@ replace(xmlNodePtr disk, const qm_source *s, GError **error)
     g_autofree char *type = NULL, *format = NULL;
     g_autoptr(xmlDoc) doc = NULL;
 
-    if (!qm__walk_parse(s->disk, "the note of a disk", &doc, error))
+    if (!qm__walk_parse(s->disk, "a disk's source entry", &doc, error))
         return false;
     root = xmlDocGetRootElement(doc);
     type = qm__walk_get(root, "type");
     if (type == NULL || qm__walk_child(root, "driver") == NULL ||
         qm__walk_child(root, "source") == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the vault's note of disk %s is incomplete", s->target);
+                    "the vault's source entry for disk %s is incomplete",
+                    s->target);
         return false;
     }
     format = qm__walk_get(qm__walk_child(root, "driver"), "type");

@@ -53,7 +53,7 @@ what_people_change_is_told_and_kept(void **state)
                               "interface 52:54:00:aa:00:03 is new\n"
                               "interface 52:54:00:AA:00:01 is gone\n"
                               "rng is new\n"
-                              "it has 2 processors, not 4");
+                              "it has 2 vCPUs, not 4");
     CHECK_OK(qm__devices_adopt(vault, live, &xml, &err));
     after = qm__devices_changed(xml, live);
     assert_null(after[0]);

@@ -199,7 +199,7 @@ test_refused(void **state)
          "\"1-2\""},
         {"<domain type='kvm'><name>a</name>"
          "<uuid>00000000-0000-0000-0000-000000000000</uuid></domain>",
-         "no UUID"},
+         "not a UUID"},
         {"<domain type='kvm'><name>a</name>" UUID "<vcpu>0</vcpu></domain>",
          "<vcpu>"},
         {HEAD "</domain>", "<devices>"},

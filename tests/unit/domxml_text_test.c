@@ -72,7 +72,7 @@ the_cause_is_named(void **state)
     } cases[] = {
         {"<a>\n<b>\374</b></a>", 16, "line 2 is not in UTF-8"},
         {"<?xml version='1.0' encoding='EBCDIC-X'?><a/>", 45, "EBCDIC-X"},
-        {"<a>\0</a>", 8, "zero byte"},
+        {"<a>\0</a>", 8, "NUL byte"},
         {"\xff\xfe<\0a\0>", 7, "UTF-16LE"},
     };
 
