@@ -164,7 +164,7 @@ lasts(qm_lun *lun, int64_t deadline, GError **error)
     uint8_t buf[CAPABILITIES] = {0};
     qm_scsi_status status;
 
-    if (!qm__scsi_execute(lun, "asking about reservations of", &report, buf,
+    if (!qm__scsi_execute(lun, "querying the reservations of", &report, buf,
                           deadline, &status, NULL, error))
         return false;
     if (status.result == QM_SCSI_GOOD && (buf[3] & PTPL_ACTIVE) != 0)

@@ -62,10 +62,10 @@ kind_of(const char *sys, const char *device, const char *uuid)
         (uuid != NULL && g_str_has_prefix(uuid, "part")))
         return "a partition";
     if (uuid != NULL && g_str_has_prefix(uuid, "LVM-"))
-        return "a volume of LVM";
+        return "an LVM volume";
     if (uuid != NULL)
-        return "made by the device mapper";
-    return "no SCSI disk";
+        return "a device-mapper device";
+    return "not a SCSI disk";
 }
 
 static bool
@@ -156,7 +156,7 @@ qm__attached_find(const char *path, qm_attached **ret, GError **error)
         return false;
     }
     if (!S_ISBLK(st.st_mode))
-        return unsuitable(path, "no block device", error);
+        return unsuitable(path, "not a block device", error);
     link = g_strdup_printf("/sys/dev/block/%u:%u", major(st.st_rdev),
                            minor(st.st_rdev));
     target = g_file_read_link(link, error);

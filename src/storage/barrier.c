@@ -99,8 +99,8 @@ check_response(const qm_lun *lun, GError **error)
                 lun->reset_response == ISCSI_TMR_TMF_NOT_SUPPORTED
                     ? QM_ERROR_UNSUPPORTED
                     : QM_ERROR_IO,
-                "LUN RESET of %s: the target answers %d; without it a write "
-                "of an earlier owner could come late",
+                "LUN RESET of %s: the target answers %d; without it a previous "
+                "owner's write could still arrive",
                 lun->name, lun->reset_response);
     return false;
 }

@@ -75,7 +75,7 @@ static bool
 nonsense(const char *key, const char *value, GError **error)
 {
     g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "the target answers %s=%.64s, which makes no sense", key,
+                "the target answers %s=%.64s, which is invalid", key,
                 value != NULL ? value : "(nothing)");
     return false;
 }
@@ -215,7 +215,7 @@ check_target(const qm_login_talk *talk, const char *text, size_t length,
     if (is != NULL && n == wanted && memcmp(is, expected, n) == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                "the target does not prove that it knows its own CHAP secret");
+                "mutual CHAP failed: the target's response is wrong");
     return false;
 }
 
@@ -230,7 +230,7 @@ take_hash(qm_login_talk *talk, const char *text, size_t length, GError **error)
             return true;
         }
     g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "the target takes CHAP neither with MD5 nor with SHA-256");
+                "the target supports CHAP with neither MD5 nor SHA-256");
     return false;
 }
 
@@ -294,7 +294,7 @@ check_terms(const char *text, size_t length, GError **error)
         if (is == NULL || strcmp(is, wanted[i][1]) == 0)
             continue;
         g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "the target wants %s=%.32s", wanted[i][0], is);
+                    "the target requires %s=%.32s", wanted[i][0], is);
         return false;
     }
     return true;
@@ -429,7 +429,7 @@ choose_method(qm_login_talk *talk, const char *text, size_t length,
     }
     if (method != NULL && strcmp(method, "None") != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "the target wants AuthMethod=%.32s", method);
+                    "the target requires AuthMethod=%.32s", method);
         return false;
     }
     if (transit)

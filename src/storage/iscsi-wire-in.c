@@ -50,7 +50,7 @@ check_header(qm_wire *w, const uint8_t *bhs)
 {
     return !w->terms.header_digest ||
            qm__is_digest(bhs + QM_BHS, qm__crc32c(0, bhs, QM_BHS)) ||
-           qm__wire_lose(w, "a header that was damaged on its way (digest)");
+           qm__wire_lose(w, "header digest mismatch");
 }
 
 /* @crc: of the data.  @tail: all that follows them. */
@@ -61,7 +61,7 @@ check_data(qm_wire *w, uint32_t crc, const uint8_t *tail, uint32_t length)
 
     return !w->terms.data_digest || length < QM_DIGEST ||
            qm__is_digest(tail + pad, qm__crc32c(crc, tail, pad)) ||
-           qm__wire_lose(w, "data that were damaged on their way (digest)");
+           qm__wire_lose(w, "data digest mismatch");
 }
 
 /* --- the end of a command ------------------------------------------------ */

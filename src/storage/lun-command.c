@@ -198,7 +198,7 @@ qm__scsi_submit(qm_lun *lun, const qm_scsi_request *request, struct iovec *iov,
 
     /* Writes, discards, reservations: all of them bring data. */
     if (lun->reads_only && request->direction == SCSI_XFER_WRITE)
-        qm__lun_lose(lun, "it is for reading only");
+        qm__lun_lose(lun, "it is read-only");
     if (lun->lost || lun->parting)
         return false;
     c = g_new0(command, 1);
@@ -415,7 +415,7 @@ qm__lun_link_lost(qm_lun *lun)
 void
 qm__lun_fail(qm_lun *lun)
 {
-    qm__lun_lose(lun, "given up");
+    qm__lun_lose(lun, "aborted");
     if (!lun->in_service && lun->link != NULL)
         tear_down(lun);
 }

@@ -116,7 +116,7 @@ login_refused(login *l, GError **error)
                     url->user != NULL ? url->user : "", status,
                     url->user != NULL
                         ? "the CHAP user and the secret"
-                        : "its access list, and whether it wants CHAP");
+                        : "its access list, and whether it requires CHAP");
         break;
     case LOGIN_NOT_FOUND:
     case LOGIN_REMOVED:
@@ -135,9 +135,9 @@ login_refused(login *l, GError **error)
     case LOGIN_NO_RESOURCES:
         g_set_error(
             error, QM_ERROR, QM_ERROR_BUSY,
-            "iSCSI target %s at %s has no room for another session "
-            "(status %04x): each disk and each vault needs one; raise "
-            "the target's limit, or see doc/reference/limits.md, \"Storage\"",
+            "iSCSI target %s at %s is out of resources for another session "
+            "(status %04x): each disk and each vault needs one; raise the "
+            "target's limit, or see doc/reference/limits.md, \"Storage\"",
             url->iqn, where(l), status);
         break;
     default:
@@ -489,7 +489,7 @@ qm__lun_login(const qm_lun_params *params, const char *initiator,
             return false;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "iSCSI target %s at %s redirects without end (last: %s)",
+                "iSCSI target %s at %s redirects too many times (last: %s)",
                 params->url->iqn, params->url->portal, way);
     return false;
 }

@@ -125,11 +125,11 @@ read_capacity(qm_lun *lun, uint8_t *buf, int64_t deadline, GError **error)
     qm_scsi_status status;
     uint32_t length;
 
-    if (!qm__scsi_execute(lun, "asking the size of", &qm__lun_ask_capacity, buf,
-                          deadline, &status, &length, error))
+    if (!qm__scsi_execute(lun, "reading the capacity of", &qm__lun_ask_capacity,
+                          buf, deadline, &status, &length, error))
         return false;
     if (status.result != QM_SCSI_GOOD)
-        return qm__scsi_fail(lun, "asking the size of", &status, error);
+        return qm__scsi_fail(lun, "reading the capacity of", &status, error);
     if (!qm__lun_take_capacity(buf, length, &lun->info.block_size,
                                &lun->info.size)) {
         g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,

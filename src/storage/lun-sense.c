@@ -169,9 +169,10 @@ qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
                     lun->name);
         break;
     case QM_SCSI_RESET:
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "%s %s: somebody has reset it, maybe to take it", what,
-                    lun->name);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_CONFLICT,
+            "%s %s: another initiator has reset it, maybe to take it over",
+            what, lun->name);
         break;
     case QM_SCSI_LOST:
         g_set_error(error, QM_ERROR, QM_ERROR_LOST, "%s %s: session lost%s%s",
@@ -186,16 +187,16 @@ qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
     default:
         if (status->key == 0 && status->ascq == 0) {
             g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "%s %s: the target has not done it, or only a part, "
-                        "and does not say why",
+                        "%s %s: the target did not complete the command, and "
+                        "gave no reason",
                         what, lun->name);
             break;
         }
         g_set_error(error, QM_ERROR,
                     status->ascq == WRITE_PROTECTED ? QM_ERROR_READ_ONLY
                                                     : QM_ERROR_IO,
-                    "%s %s: the target says %s, %s (%x/%04x)", what, lun->name,
-                    scsi_sense_key_str(status->key),
+                    "%s %s: the target reports %s, %s (%x/%04x)", what,
+                    lun->name, scsi_sense_key_str(status->key),
                     qm__ascq_text(status->ascq), status->key, status->ascq);
     }
     return false;

@@ -99,7 +99,7 @@ hand_over(sg_link *l, struct qm_sg_task *t, bool *ret_full)
     if (n >= 0)
         l->under_way++;
     else if (!*ret_full)
-        g_snprintf(l->why, sizeof l->why, "the kernel takes no command: %s",
+        g_snprintf(l->why, sizeof l->why, "the kernel rejected the command: %s",
                    g_strerror(errno));
     return n >= 0;
 }
@@ -192,8 +192,7 @@ status_of(sg_link *l, const sg_io_hdr_t *h)
         if (h->status != SCSI_STATUS_GOOD)
             return h->status;
         g_snprintf(l->why, sizeof l->why,
-                   "the path does not carry commands (host status %#x)",
-                   h->host_status);
+                   "the path has failed (host status %#x)", h->host_status);
         return SCSI_STATUS_ERROR;
     }
 }

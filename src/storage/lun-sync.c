@@ -48,14 +48,14 @@ qm__lun_lost_error(const qm_lun *lun, const char *what, int64_t deadline,
         return qm__scsi_fail(lun, what, &lost, error);
     if (lun->unready.key != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s %s: not ready in time: the target says %s (%x/%04x)",
+                    "%s %s: not ready in time: the target reports %s (%x/%04x)",
                     what, lun->name, qm__ascq_text(lun->unready.ascq),
                     lun->unready.key, lun->unready.ascq);
         return false;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
                 "%s %s: no answer in time; the command may still be carried "
-                "out, so the session was given up",
+                "out, so the session was dropped",
                 what, lun->name);
     return false;
 }

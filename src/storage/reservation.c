@@ -90,7 +90,7 @@ qm__key_draw(uint16_t node_id, const uint64_t *listed, size_t n_listed,
     do {
         if (getrandom(&random, sizeof random, 0) != sizeof random) {
             g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "drawing a reservation key: %s", g_strerror(errno));
+                        "generating a reservation key: %s", g_strerror(errno));
             return false;
         }
         key = QM_KEY_MAGIC << 48 | (uint64_t) node_id << 32 | random;
@@ -129,15 +129,15 @@ refused(const qm_lun *lun, const char *what, const qm_scsi_status *s,
     else if (lun->lasting && (is_unsupported(s) || says_no_file(s)))
         g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
                     "%s %s: the target has no SCSI-3 persistent reservations "
-                    "that outlive its power loss (%x/%04x; LIO: make the "
-                    "directory /var/target/pr there)",
+                    "that survive a power loss (APTPL, %x/%04x; LIO: create "
+                    "the directory /var/target/pr there)",
                     what, lun->name, s->key, s->ascq);
     else if (is_unsupported(s))
         g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "%s %s: the target does not know SCSI-3 persistent "
+                    "%s %s: the target does not support SCSI-3 persistent "
                     "reservations (%x/%04x); use another target, or "
                     "allow_unfenced=true for a disk, a directory for a vault: "
-                    "nothing else keeps the writes of a lost node away",
+                    "nothing else blocks a failed node's writes",
                     what, lun->name, s->key, s->ascq);
     else
         return qm__scsi_fail(lun, what, s, error);

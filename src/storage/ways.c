@@ -117,7 +117,7 @@ resolve(const char *portal, int64_t deadline, GPtrArray **ret_ways,
 
     if (!split_portal(portal, &l->host, &l->port)) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "\"%s\" is no iSCSI portal", portal);
+                    "\"%s\" is not an iSCSI portal", portal);
         ok = false;
     } else if (is_numeric(l->host)) {
         ok = look_up(l, error);

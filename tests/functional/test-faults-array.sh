@@ -56,7 +56,7 @@ step "an array that takes no further session says so"
 for status in 0206 0302; do
     faults "login 0 always status=$status"
     faulty_other login busy
-    grep -q "no room for another session" out || fail "$(<out)"
+    grep -q "out of resources for another session" out || fail "$(<out)"
 done
 
 step "LIO: a registration that it denies"

@@ -49,5 +49,5 @@ printf 'open-sesame-12\nsomebody-else\n' >"$TMPDIR/other"
 LUN_TOOL_SECRET=$TMPDIR/both transfers "mutual CHAP"
 out=$(LUN_TOOL_SECRET=$TMPDIR/other node 0 login auth) ||
     fail "another target: $out"
-grep -q "does not prove" <<<"$out" || fail "$out"
+grep -q "mutual CHAP failed" <<<"$out" || fail "$out"
 step "ok"

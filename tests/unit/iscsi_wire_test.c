@@ -202,7 +202,7 @@ test_bits(void **state)
         assert_int_equal(out->len, QM_BHS + QM_DIGEST + 516 + QM_DIGEST);
         out->data[at] ^= 0x10;
         assert_false(deliver(&s, out, out->len));
-        assert_non_null(strstr(qm__wire_why(s.w), "damaged"));
+        assert_non_null(strstr(qm__wire_why(s.w), "digest mismatch"));
         assert_int_equal(r->answered, 0);
         end(&s);
     }

@@ -90,10 +90,10 @@ test_others(void **unused)
                                           NULL};
     static const struct {
         const char *device, *says;
-    } cases[] = {{"sda1", "a partition"}, {"dm-1", "of LVM"},
-                 {"dm-2", "a partition"}, {"dm-3", "device mapper"},
-                 {"dm-4", "not on SCSI"}, {"loop0", "no SCSI disk"},
-                 {"vda", "no SCSI disk"}, {"sr0", "no SCSI disk"}};
+    } cases[] = {{"sda1", "a partition"},    {"dm-1", "LVM volume"},
+                 {"dm-2", "a partition"},    {"dm-3", "device-mapper"},
+                 {"dm-4", "not on SCSI"},    {"loop0", "not a SCSI disk"},
+                 {"vda", "not a SCSI disk"}, {"sr0", "not a SCSI disk"}};
     char *sys = make_sys(entries);
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
