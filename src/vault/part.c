@@ -148,7 +148,7 @@ qm__part_write(qm_vault *vault, qm_part part, const void *data, size_t length,
 
     if (length > parts[part].room - QM_PART_HEADER) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "%s: %zu bytes; a vault has room for %u", parts[part].name,
+                    "%s: %zu bytes; a vault has space for %u", parts[part].name,
                     length, parts[part].room - QM_PART_HEADER);
         return false;
     }

@@ -123,7 +123,7 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
     if (s->source != NULL && s->disk != NULL)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                "the note of disk %s is incomplete", s->target);
+                "the source entry for disk %s is incomplete", s->target);
     return false;
 }
 
@@ -135,8 +135,8 @@ head_in(GKeyFile *file, qm_source_note *note, GError **error)
 
     if (version != NOTE_VERSION) {
         g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
-                    "the note of the VM's disks has version %d, this quickmig "
-                    "knows %d: upgrade it",
+                    "the list of disk sources has version %d, this quickmig "
+                    "supports %d: upgrade it",
                     version, NOTE_VERSION);
         return false;
     }
@@ -163,7 +163,7 @@ qm__source_note_in(const char *text, size_t length, qm_source_note **ret,
 
     if (!g_key_file_load_from_data(file, text, length, G_KEY_FILE_NONE, &why)) {
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the note of the VM's disks: %s", why->message);
+                    "the list of disk sources: %s", why->message);
         return false;
     }
     if (!head_in(file, note, error))

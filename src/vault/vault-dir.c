@@ -253,7 +253,7 @@ need_lock(dir_backend *b, GError **error)
     if (b->lock >= 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                "this node has not taken it for writing");
+                "this node has not acquired it for writing");
     return false;
 }
 
@@ -361,7 +361,7 @@ dir_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
     struct statvfs fs;
 
     if (fstatvfs(b->dir, &fs) < 0)
-        return fail_errno("asking the file system of", b->path, error);
+        return fail_errno("querying the file system of", b->path, error);
     *ret_size = (uint64_t) fs.f_blocks * fs.f_frsize;
     *ret_image = (uint64_t) fs.f_bavail * fs.f_frsize;
     return true;

@@ -200,7 +200,7 @@ qm__xml_in(const uint8_t *buf, size_t length, char **ret_xml, GError **error)
     size_t text;
 
     if (length < QM_XML_HEADER)
-        return corrupt("domain XML: it is cut short", error);
+        return corrupt("domain XML: it is truncated", error);
     text = qm__xml_length(buf, &sequence);
     if (text == 0 || text > length - QM_XML_HEADER)
         return corrupt("domain XML: its header is wrong", error);

@@ -51,7 +51,7 @@ on_transfer(void *opaque, const qm_scsi_status *status)
     if (status->result == QM_SCSI_FENCED || status->result == QM_SCSI_RESET)
         t->backend->doubt = t->backend->key != 0;
     if (status->result != QM_SCSI_GOOD)
-        (void) qm__scsi_fail(t->lun, "moving the image on", status, &why);
+        (void) qm__scsi_fail(t->lun, "transferring the image on", status, &why);
     t->cb(t->opaque, why);
     g_free(t);
 }
@@ -330,10 +330,10 @@ lun_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
     b->on = by_reader ? b->reader : b->writer;
     info = qm__lun_info(b->on);
     if (info->max_transfer < MOVE_MIN) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "the target moves only %u bytes a command; a vault needs "
-                    "%u",
-                    info->max_transfer, MOVE_MIN);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+            "the target transfers only %u bytes per command; a vault needs %u",
+            info->max_transfer, MOVE_MIN);
         return false;
     }
     b->flushing = false;

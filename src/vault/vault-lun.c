@@ -359,7 +359,7 @@ lun_need_key(const lun_backend *b, GError **error)
     if (b->key != 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                "this node has not taken it for writing");
+                "this node has not acquired it for writing");
     return false;
 }
 

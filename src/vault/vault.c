@@ -253,7 +253,7 @@ qm_vault_acquire(qm_vault *v, qm_right_fn right, void *opaque, int64_t deadline,
         }
         if (!may_retry(why) || qm__passed(deadline)) {
             g_propagate_error(error, g_steal_pointer(&why));
-            g_prefix_error(error, "taking the vault: ");
+            g_prefix_error(error, "acquiring the vault: ");
             return prefix(v, error);
         }
         g_usleep((gulong) g_random_int_range(RETRY_MIN_US, RETRY_MAX_US));
