@@ -78,7 +78,7 @@ is_last_try(const qm_ahead_patience *p, GError **error)
     if (!qm__passed(p->deadline))
         return false;
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "reading the saved state: not done in time");
+                "reading the saved state: timed out");
     return true;
 }
 

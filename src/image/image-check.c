@@ -44,7 +44,7 @@ await(walker *w, int64_t deadline, GError **error)
 
         if (qm__passed(deadline)) {
             g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "reading the saved state: not done in time");
+                        "reading the saved state: timed out");
             return false;
         }
         if (poll(&p, 1, LOOK_AROUND_MS) < 0 && errno != EINTR) {

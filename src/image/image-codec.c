@@ -58,7 +58,7 @@ judge_plain(qm_codec_choice *c, const qm_codec_round *r, char **ret_text)
     }
     go(c, QM_TRY_PLAIN, USE_CHUNKS);
     tell(c, false,
-         g_strdup_printf("not compressed: the storage takes %.0f MB/s and is "
+         g_strdup_printf("not compressed: the storage writes %.0f MB/s and is "
                          "not the bottleneck",
                          per_second(r->stored, r->elapsed) / 1e6),
          ret_text);
@@ -75,8 +75,8 @@ judge_lz4(qm_codec_choice *c, const qm_codec_round *r, char **ret_text)
 
     go(c, use ? QM_USE_LZ4 : QM_TRY_PLAIN, USE_CHUNKS);
     tell(c, use,
-         g_strdup_printf("%s: the storage takes %.0f MB/s, lz4 makes %.0f %% "
-                         "of it at %.0f MB/s",
+         g_strdup_printf("%s: the storage writes %.0f MB/s, lz4 compresses to "
+                         "%.0f %% at %.0f MB/s",
                          use ? "lz4" : "not compressed", link / 1e6,
                          ratio * 100, cpu / 1e6),
          ret_text);

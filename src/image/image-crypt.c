@@ -150,7 +150,7 @@ qm__image_cipher_new(const qm_image_key *key, const uint8_t *vm_uuid,
     memcpy(c->vm_uuid, vm_uuid, QM_UUID_LEN);
     c->image_id = image_id;
     if (RAND_bytes(c->salt, QM_SALT_LEN) != 1)
-        return failed("drawing random bytes", error);
+        return failed("generating random bytes", error);
     if (!set_keys(c, key, error))
         return false;
     *ret = g_steal_pointer(&c);
@@ -310,6 +310,6 @@ qm__image_unseal(const qm_image_cipher *c, const qm_chunk *chunk,
     EVP_CIPHER_CTX_free(ctx);
     if (!ok)
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "it is not what was encrypted there");
+                    "it fails authentication");
     return ok;
 }

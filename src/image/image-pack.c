@@ -151,7 +151,7 @@ qm__unpack(const qm_image_key *key, const uint8_t *vm_uuid, uint32_t kind,
         chunk.total_length > MIN(most, LZ4_MAX_INPUT_SIZE) ||
         qm__crc32c(0, block + QM_CHUNK_HEADER, chunk.stored_length) !=
             chunk.payload_crc)
-        return corrupt("it is damaged, or something else", error);
+        return corrupt("it is damaged, or has an unknown format", error);
     if (!unseal(key, vm_uuid, &chunk, block + QM_CHUNK_HEADER, &plain, error))
         return false;
     data = g_malloc(chunk.total_length + 1);

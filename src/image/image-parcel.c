@@ -93,7 +93,7 @@ qm__chunk_damaged(uint64_t image_id, uint64_t sequence, const char *what,
 {
     g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
                 "saved state %" PRIu64
-                " is damaged or cut short at chunk %" PRIu64 ": %s",
+                " is damaged or truncated at chunk %" PRIu64 ": %s",
                 image_id, sequence, what);
     return false;
 }

@@ -176,7 +176,7 @@ look_for_end(qm_image_reader *r, const qm_chunk *c, bool *ret_end,
     *ret_end = false;
     if (r->ended)
         return c->raw_length == 0 ||
-               damaged(r, "it goes on after its end", error);
+               damaged(r, "it has data after its end", error);
     if (c->sequence == 0)
         r->full = c->raw_length;
     *ret_end = c->raw_length < r->full && r->on_end != NULL;

@@ -138,7 +138,7 @@ check_time(int64_t deadline, GError **error)
     if (!qm__passed(deadline))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "writing the saved state: not done in time");
+                "writing the saved state: timed out");
     return false;
 }
 
@@ -233,7 +233,7 @@ has_room(const qm_image_writer *w, const qm_parcel *p, GError **error)
         w->store->capacity)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                "the saved state does not fit: the vault has room for %" PRIu64
+                "the saved state does not fit: the vault has space for %" PRIu64
                 " bytes; make the vault larger",
                 w->store->capacity);
     return false;

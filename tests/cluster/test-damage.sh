@@ -51,7 +51,7 @@ boots_anyway() {
     on n1 crm resource start vm1
     cluster_idle
     vm_other_boot vm1
-    log_says 'is damaged or cut short'
+    log_says 'is damaged or truncated'
     log_says 'booted: state could not be restored'
     say "cold boot after: $*"
 }

@@ -377,7 +377,7 @@ waiting_counts_where_it_is_for_the_storage(void **state)
 
     assert_non_null(slow);
     assert_non_null(not_ready);
-    assert_non_null(strstr(slow, "lz4: the storage takes"));
+    assert_non_null(strstr(slow, "lz4: the storage writes"));
     assert_non_null(strstr(not_ready, "is not the bottleneck"));
 }
 
