@@ -25,7 +25,7 @@ says(const char *text, const char *pid, const uint8_t *uuid)
     xmlChar *id;
     bool same;
 
-    if (!qm__walk_parse(text, "libvirt's note", &doc, NULL))
+    if (!qm__walk_parse(text, "libvirt's status file", &doc, NULL))
         return false;
     root = xmlDocGetRootElement(doc);
     if (!qm__walk_has(root, "pid", pid) ||
@@ -65,7 +65,7 @@ admit_is_guest(const char *dir, const char *name, const uint8_t *uuid,
                     g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT)
                         ? QM_ERROR_UNSUPPORTED
                         : QM_ERROR_IO,
-                    "cannot read libvirt's notes: %s", why->message);
+                    "cannot read libvirt's status files: %s", why->message);
         return false;
     }
     if (strchr(usual, '/') == NULL && note_says(dir, usual, number, uuid))

@@ -12,7 +12,7 @@
 #define MINUTE (60 * QM_S)
 
 static const char *const kinds[CHATTER_COUNT] = {
-    [CHATTER_CLIENTS] = "clients that come and go",
+    [CHATTER_CLIENTS] = "client connections",
     [CHATTER_REFUSED] = "refused connections",
     [CHATTER_FAILED] = "requests that failed",
     [CHATTER_SESSION] = "the session with the target",
@@ -22,7 +22,7 @@ static void
 begin_minute(chatter *c, chatter_kind kind, int64_t now)
 {
     if (c->hidden > 0)
-        qm__warning("%u more lines about %s were left out", c->hidden,
+        qm__warning("%u more lines about %s were suppressed", c->hidden,
                     kinds[kind]);
     *c = (chatter){.since = now};
 }

@@ -97,9 +97,10 @@ is_guest(gate *g, const fence_process *fresh, GError **error)
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    chatter_say(g->chatter, CHATTER_CLIENTS, QM_LOG_WARNING,
-                "disk %s: cannot tell whether process %d is this VM's QEMU: %s",
-                g->settings->disk, (int) fresh->pid, why->message);
+    chatter_say(
+        g->chatter, CHATTER_CLIENTS, QM_LOG_WARNING,
+        "disk %s: cannot check whether process %d is this VM's QEMU: %s",
+        g->settings->disk, (int) fresh->pid, why->message);
     return true;
 }
 
@@ -150,7 +151,7 @@ tell_trouble(gate *g, const gate_client *c)
 
     if (trouble != NULL)
         chatter_say(g->chatter, CHATTER_CLIENTS, QM_LOG_WARNING,
-                    "disk %s: the guest has broken its queue: %s",
+                    "disk %s: the guest has corrupted its virtqueue: %s",
                     g->settings->disk, trouble);
 }
 
@@ -294,12 +295,13 @@ clients_kill(gate *g)
             continue;
         if (fence_kill(p, &why))
             qm__log(gate_is_drained(g) ? QM_LOG_NOTICE : QM_LOG_ERROR,
-                    "disk %s: QEMU (process %d) was killed, so that the "
-                    "guest does not run on without its disk",
+                    "disk %s: QEMU (process %d) was killed, so that the guest "
+                    "does not keep running without its disk",
                     g->settings->disk, (int) p->pid);
         else
             chatter_say(g->chatter, CHATTER_FAILED, QM_LOG_ERROR,
-                        "disk %s: %s: the stale guest runs on; end it by hand",
+                        "disk %s: %s: the stale guest is still running; kill "
+                        "it manually",
                         g->settings->disk, why->message);
     }
 }

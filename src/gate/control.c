@@ -294,10 +294,10 @@ do_quit(talker *t, JsonObject *o, GError **error)
                   g->state != QM_GATE_FENCED;
 
     if (serves && clients_pid(g) != 0 && !get_boolean(o, "force")) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "process %d is connected and the gate is %s: end the "
-                    "guest first",
-                    (int) clients_pid(g), qm__gate_state_name(g->state));
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_BUSY,
+            "process %d is connected and the gate is %s: stop the guest first",
+            (int) clients_pid(g), qm__gate_state_name(g->state));
         return false;
     }
     g->quit = true;

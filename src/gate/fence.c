@@ -62,7 +62,7 @@ fence_identify(int fd, uid_t allowed, fence_process **ret, GError **error)
     int pidfd;
 
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) < 0)
-        return fail(error, "ask who connected", errno);
+        return fail(error, "identify the client", errno);
     if (peer.uid != 0 && peer.uid != allowed) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "process %d of user %u may not connect (only users 0 and "

@@ -135,7 +135,7 @@ gate_fence(gate *g)
                    g->settings->vm_name, g_get_host_name(), g->settings->disk,
                    g->settings->url.text, why);
     else
-        qm__error("VM \"%s\" on node %s lost disk %s (%s) for good: %s; "
+        qm__error("VM \"%s\" on node %s lost disk %s (%s) permanently: %s; "
                   "nothing more is written from here",
                   g->settings->vm_name, g_get_host_name(), g->settings->disk,
                   g->settings->url.text, why);
@@ -179,7 +179,7 @@ static void
 acquire_failed(gate *g, const GError *error)
 {
     if (is_passing(error) && !qm__passed(g->give_up_at)) {
-        gate_note_trouble(g, "trying again to take it", error);
+        gate_note_trouble(g, "trying again to reserve it", error);
         retry_later(g);
         return;
     }
@@ -200,12 +200,13 @@ reconnect_failed(gate *g, const GError *error)
         g_error_matches(error, QM_ERROR, QM_ERROR_FOREIGN)) {
         gate_must_fence(g, error->message);
     } else if (qm__passed(g->give_up_at)) {
-        why = g_strdup_printf(
-            "not taken again within %u s: %s", g->settings->reconnect_limit_s,
-            cut && g->reason != NULL ? g->reason : error->message);
+        why = g_strdup_printf("not reserved again within %u s: %s",
+                              g->settings->reconnect_limit_s,
+                              cut && g->reason != NULL ? g->reason
+                                                       : error->message);
         gate_must_fence(g, why);
     } else {
-        gate_note_trouble(g, "cannot be taken again yet", error);
+        gate_note_trouble(g, "cannot be reserved again yet", error);
         retry_later(g);
     }
 }
@@ -257,9 +258,9 @@ acquired(gate *g, const session_result *result)
     g->unfenced = result->unfenced;
     if (g->unfenced)
         chatter_say(g->chatter, CHATTER_SESSION, QM_LOG_WARNING,
-                    "disk %s: UNFENCED: its target knows no reservations, and "
-                    "allow_unfenced is set: only cluster fencing keeps an "
-                    "earlier owner's writes away",
+                    "disk %s: UNFENCED: its target has no reservations, and "
+                    "allow_unfenced is set: only cluster fencing blocks a "
+                    "previous owner's writes",
                     g->settings->disk);
     g->counters.reconnects += again;
     if (again)
@@ -267,7 +268,7 @@ acquired(gate *g, const session_result *result)
     else
         unflushed_forget(g);
     (void) gate_event_happened(g, GATE_EVENT_ACQUIRED,
-                               again ? "taken again" : "taken");
+                               again ? "reserved again" : "taken");
     tell(g, GATE_ACQUIRE_ENDED, NULL);
 }
 
@@ -434,7 +435,7 @@ gate_acquire(gate *g, uint64_t generation, bool hold, int64_t deadline,
         *ret_ended = true;
         return true;
     }
-    if (!gate_event_happened(g, GATE_EVENT_ACQUIRE, "asked to take it"))
+    if (!gate_event_happened(g, GATE_EVENT_ACQUIRE, "asked to reserve it"))
         return refuse(g, "acquire", error);
     if (!working) {
         if (g->key != 0) /* a new generation is a new login, with a new key */

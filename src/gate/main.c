@@ -242,7 +242,7 @@ open_queues(program *p, GError **error)
         return true;
     p->gate->flight = vhost_flight_new();
     if (p->gate->flight < 0)
-        return fail(error, "make", "memory for requests under way");
+        return fail(error, "make", "memory for requests in progress");
     gate_label_begin();
     p->vhost = listen_at(p->settings->vhost, p->settings->qemu_uid,
                          p->settings->qemu_gid, error);

@@ -240,7 +240,7 @@ handle_option(nbd_conn *c, const nbd_option *o, const uint8_t *data)
         return true;
     case NBD_OPT_ABORT:
         c->polite = true;
-        return end(c, "client gave up the handshake");
+        return end(c, "client aborted the handshake");
     case NBD_OPT_LIST:
         answer_list(c, o);
         return true;

@@ -76,8 +76,8 @@ paths_set(gate *g, char *const *ways)
         return;
     if (used(p) != NULL && strcmp(used(p)->way, ways[0]) != 0)
         chatter_say(g->chatter, CHATTER_SESSION, QM_LOG_NOTICE,
-                    "disk %s: goes by %s now, not by %s", g->settings->disk,
-                    ways[0], used(p)->way);
+                    "disk %s: now uses path %s instead of %s",
+                    g->settings->disk, ways[0], used(p)->way);
     for (p->n = 0; p->n < QM_WAYS_MAX && ways[p->n] != NULL; p->n++) {
         const gate_path *was = find(&old, ways[p->n]);
 

@@ -28,12 +28,12 @@ on_size(void *opaque, const qm_scsi_status *status, uint64_t size)
     if (status->result != QM_SCSI_GOOD) {
         (void) queue_interrupted(g, status); /* else it is told below */
         g_set_error(&error, QM_ERROR, QM_ERROR_LOST,
-                    "disk %s: the target does not say how large it is",
+                    "disk %s: the target does not report its size",
                     g->settings->disk);
     } else if (size < g->info.size) {
         g_set_error(&error, QM_ERROR, QM_ERROR_MISMATCH,
                     "disk %s: its LUN has shrunk, from %" PRIu64 " to %" PRIu64
-                    " bytes: what lay there is lost",
+                    " bytes: the data beyond that is lost",
                     g->settings->disk, g->info.size, size);
     } else {
         g->info.size = g->export.size = size;
@@ -47,7 +47,8 @@ gate_measure(gate *g, bool renew, GError **error)
 {
     if (g->measuring) {
         g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "disk %s is being measured already", g->settings->disk);
+                    "disk %s: a size query is already in progress",
+                    g->settings->disk);
         return false;
     }
     g->renew = renew;
@@ -56,6 +57,6 @@ gate_measure(gate *g, bool renew, GError **error)
                    qm__lun_measure(g->lun, on_size, g);
     if (!g->measuring)
         g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                    "disk %s: its target is away", g->settings->disk);
+                    "disk %s: its target is unreachable", g->settings->disk);
     return g->measuring;
 }

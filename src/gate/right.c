@@ -28,21 +28,22 @@ right_in_record(const qm_record *record, uint16_t node_id, const uint8_t *boot,
     const char *why;
 
     if (!is_owning_state(record->state))
-        why = "nobody owns the VM";
+        why = "no node owns the VM";
     else if (record->owner.id != node_id)
         why = "another node owns the VM";
     else if (memcmp(record->owner.boot, boot, QM_UUID_LEN) != 0)
         why = "this node owned the VM before it booted";
     else if (record->generation != generation)
-        why = "the VM has changed hands meanwhile";
+        why = "the VM's owner has changed meanwhile";
     else
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "no right to the disk: %s (record: %s, owner %s, generation "
-                "%" PRIu64 "; asked for generation %" PRIu64 ")",
-                why, qm_state_name(record->state),
-                record->owner.id != 0 ? record->owner.name : "nobody",
-                record->generation, generation);
+    g_set_error(
+        error, QM_ERROR, QM_ERROR_REFUSED,
+        "cannot reserve the disk: %s (record: %s, owner %s, generation %" PRIu64
+        "; asked for generation %" PRIu64 ")",
+        why, qm_state_name(record->state),
+        record->owner.id != 0 ? record->owner.name : "nobody",
+        record->generation, generation);
     return false;
 }
 
@@ -85,7 +86,7 @@ check_quorum(int64_t deadline, GError **error)
     if (!quorate)
         g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
                     "this node has no quorum: waiting for it before the disk "
-                    "is taken again");
+                    "is reserved again");
     return quorate;
 }
 

@@ -408,7 +408,7 @@ static bool
 stay_without(GError **error)
 {
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ||
-           failed("giving up new privileges", errno, error);
+           failed("setting no_new_privs", errno, error);
 }
 
 /* --- system calls -------------------------------------------------------- */
@@ -445,7 +445,7 @@ add_signals(scmp_filter_ctx filter, GError **error)
                                           SCMP_SYS(rt_sigaction), 1, &number);
 
         if (code < 0)
-            return failed("ruling signals", -code, error);
+            return failed("adding seccomp rules for signals", -code, error);
     }
     return true;
 }
@@ -482,7 +482,8 @@ add_conditions(scmp_filter_ctx filter, GError **error)
                                           rules[i].call, 1, &rules[i].argument);
 
         if (code < 0)
-            return failed("ruling memory and threads", -code, error);
+            return failed("adding seccomp rules for memory and threads", -code,
+                          error);
     }
     return true;
 }
@@ -495,7 +496,7 @@ filter_calls(GError **error)
     int code;
 
     if (filter == NULL)
-        return failed("making a filter", ENOMEM, error);
+        return failed("creating the seccomp filter", ENOMEM, error);
     /* Threads that are there already, too. */
     code = seccomp_attr_set(filter, SCMP_FLTATR_CTL_TSYNC, 1);
     ok =
@@ -506,7 +507,7 @@ filter_calls(GError **error)
                   error);
     if (ok) {
         code = seccomp_load(filter);
-        ok = code == 0 || failed("loading the filter", -code, error);
+        ok = code == 0 || failed("loading the seccomp filter", -code, error);
     }
     seccomp_release(filter);
     return ok;

@@ -25,7 +25,7 @@
 static void
 still_ours(gate *g)
 {
-    g->anew = "somebody has reset the LUN, which is ours still";
+    g->anew = "the LUN was reset, but this node still holds the reservation";
     g->lost = true;
 }
 
@@ -74,7 +74,7 @@ check_silence(gate *g)
     else if (paths_is_shut(g))
         why = "the target has put this path into standby";
     else if (qm__lun_oldest(g->lun) > STUCK_LIMIT)
-        why = "the target answers, but does not end a command";
+        why = "the target answers, but does not complete a command";
     if (why == NULL)
         return;
     chatter_say(g->chatter, CHATTER_SESSION, QM_LOG_WARNING, "disk %s: %s",
@@ -95,7 +95,7 @@ tick(gate *g)
     /* The helper ends by itself at the limit, unless something hangs it. */
     if (g->state == QM_GATE_RECONNECTING &&
         qm__now() > g->give_up_at + HANG_MARGIN)
-        gate_must_fence(g, "not taken again in time: an attempt hangs");
+        gate_must_fence(g, "not reserved again in time: an attempt hangs");
     chatter_flush(g->chatter);
     if (g->state == QM_GATE_FENCED)
         clients_kill(g); /* one that could not be killed before */

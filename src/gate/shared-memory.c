@@ -88,7 +88,7 @@ add_region(guest_memory *m, const guest_region *told, int fd,
 
     if (!ends(told->guest, told->size) || !ends(told->user, told->size) ||
         (told->guest | told->user | told->offset) % LOG_PAGE != 0) {
-        *ret_why = "a region of memory that cannot be";
+        *ret_why = "an invalid memory region";
         return false;
     }
     for (unsigned i = 0; i < m->n; i++) {
@@ -181,7 +181,7 @@ guest_memory_address(const guest_memory *m, const void *at)
         if (p >= r->area.at && p < r->area.at + r->area.size)
             return r->told.guest + (uint64_t) (p - r->area.at);
     }
-    g_error("memory of no guest");
+    g_error("memory that belongs to no guest");
 }
 
 /* --- pages that were written --------------------------------------------- */

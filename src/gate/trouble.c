@@ -55,10 +55,9 @@ gate_may_write(const gate *g, const qm_lun *lun, GError **error)
 {
     if (g->settings->read_only || !qm__lun_info(lun)->read_only)
         return true;
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_READ_ONLY,
-        "%s is write-protected at its target: let it be written, or give "
-        "the disk <readonly/>",
-        g->settings->url.text);
+    g_set_error(error, QM_ERROR, QM_ERROR_READ_ONLY,
+                "%s is write-protected at its target: make it writable, or "
+                "give the disk <readonly/>",
+                g->settings->url.text);
     return false;
 }

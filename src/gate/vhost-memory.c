@@ -19,7 +19,7 @@ vhost_set_memory(vhost *v, vhost_message *m)
     const char *why;
 
     if (n > GUEST_REGIONS || m->n_fds != n)
-        return vhost_wrong(v, "regions of memory without their files");
+        return vhost_wrong(v, "memory regions without file descriptors");
     now = guest_memory_new(m->payload.memory.regions, m->fds, n, &why);
     if (now == NULL)
         return vhost_wrong(v, why);
@@ -36,7 +36,7 @@ vhost_set_log(vhost *v, vhost_message *m)
     const char *why;
 
     if (m->n_fds != 1)
-        return vhost_wrong(v, "a log without its file");
+        return vhost_wrong(v, "a dirty log without a file descriptor");
     if (!shared_map(m->fds[0], m->payload.log.offset, m->payload.log.size, &log,
                     &why))
         return vhost_wrong(v, why);
@@ -85,7 +85,7 @@ vhost_get_flight(vhost *v, vhost_message *m)
     const char *why;
 
     if (!is_flight(m))
-        return vhost_wrong(v, "memory for queues that there are not");
+        return vhost_wrong(v, "memory for nonexistent queues");
     if (!shared_map(v->terms.flight, 0, flight_size(m), &area, &why))
         return vhost_wrong(v, why);
     memset(area.at, 0, area.size);
@@ -103,11 +103,11 @@ vhost_set_flight(vhost *v, vhost_message *m)
 
     for (unsigned i = 0; i < v->n_queues; i++)
         if (v->queues[i] != NULL && v->queues[i]->runs)
-            return vhost_wrong(v, "other memory for a queue that runs");
+            return vhost_wrong(v, "new memory for a running queue");
     if (!is_flight(m) || m->n_fds != 1 ||
         m->payload.flight.size < flight_size(m) ||
         m->payload.flight.offset % 64 != 0)
-        return vhost_wrong(v, "memory that has no room for its queues");
+        return vhost_wrong(v, "memory too small for its queues");
     if (!shared_map(m->fds[0], m->payload.flight.offset, flight_size(m), &area,
                     &why))
         return vhost_wrong(v, why);

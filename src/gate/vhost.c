@@ -140,7 +140,7 @@ ignore(vhost *v, vhost_message *m)
 static vhost_outcome
 no_queue(vhost *v)
 {
-    return vhost_wrong(v, "a queue that there is not");
+    return vhost_wrong(v, "a nonexistent queue");
 }
 
 static vhost_outcome
@@ -245,7 +245,7 @@ set_kick(vhost *v, vhost_message *m)
     vhost_queue_deaf(v, q);
     q->kick = fd;
     if (fd < 0 || epoll_ctl(v->epoll, EPOLL_CTL_ADD, fd, &e) < 0)
-        return vhost_wrong(v, "a queue that cannot tell of requests");
+        return vhost_wrong(v, "a queue without a kick file descriptor");
     if (!VHOST_HAS(v, F_PROTOCOL))
         q->enabled = true;
     vhost_queue_try(v, q);
@@ -289,7 +289,7 @@ get_config(vhost *v, vhost_message *m)
 
     if (offset > sizeof all || size > sizeof all - offset ||
         m->header.size < VHOST_CONFIG_HEADER + size)
-        return vhost_wrong(v, "a part of the configuration that there is not");
+        return vhost_wrong(v, "a configuration access out of range");
     vhost_blk_config(v, all, sizeof all);
     memcpy(m->payload.config.data, all + offset, size);
     return VHOST_ANSWERED;

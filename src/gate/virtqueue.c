@@ -85,7 +85,7 @@ virtqueue_move(virtqueue *q, const virtqueue_terms *t,
     uint64_t n = t->num, ignored;
 
     if (n == 0 || n > VIRTQUEUE_MAX || (n & (n - 1)) != 0)
-        return broken(q, "a queue of a size that there is not");
+        return broken(q, "an invalid queue size");
     if (memory == NULL)
         return broken(q, "a queue without memory");
     q->terms = *t;
@@ -192,7 +192,7 @@ add_buffer(virtqueue *q, virtqueue_chain *c, const struct vring_desc *d)
     if (left == 0)
         return broken(q, "an empty buffer");
     if (!in && c->n_in > 0)
-        return broken(q, "a buffer to read behind one to write");
+        return broken(q, "a readable buffer after a writable one");
     while (left > 0) {
         uint64_t length = left;
         void *at = guest_memory_at(q->memory, address, &length);
@@ -220,7 +220,7 @@ find_table(virtqueue *q, const struct vring_desc *d, unsigned *ret_n)
     if (!q->terms.indirect || (d->flags & VRING_DESC_F_NEXT) != 0 ||
         d->len == 0 || d->len % sizeof *table != 0 || d->addr % 8 != 0 ||
         table == NULL || length < d->len) {
-        (void) broken(q, "a wrong table of buffers");
+        (void) broken(q, "an invalid indirect descriptor table");
         return NULL;
     }
     *ret_n = d->len / (unsigned) sizeof *table;
@@ -239,7 +239,7 @@ collect(virtqueue *q, virtqueue_chain *c)
 
         if ((d.flags & VRING_DESC_F_INDIRECT) != 0) {
             if (table != q->desc)
-                return broken(q, "a table of buffers in another one");
+                return broken(q, "a nested indirect descriptor table");
             table = find_table(q, &d, &n);
             if (table == NULL)
                 return false;
@@ -252,7 +252,7 @@ collect(virtqueue *q, virtqueue_chain *c)
         if ((d.flags & VRING_DESC_F_NEXT) == 0)
             return true;
         if (--left == 0 || d.next >= n)
-            return broken(q, "a request without an end");
+            return broken(q, "a descriptor chain without an end");
         i = d.next;
     }
 }
@@ -272,10 +272,10 @@ next_head(virtqueue *q, uint16_t *ret_head)
     if (offered == q->next)
         return false;
     if ((uint16_t) (offered - q->next) > q->terms.num)
-        return broken(q, "more requests than it has room for");
+        return broken(q, "more requests than the queue size");
     head = GET16(&q->avail->ring[q->next & (q->terms.num - 1)]);
     if (head >= q->terms.num)
-        return broken(q, "a request that there is not");
+        return broken(q, "a descriptor index out of range");
     *ret_head = head;
     return true;
 }

@@ -109,7 +109,7 @@ network_gone() {
     cluster_idle
     [[ $(vm_node vm1) != "$node" ]] || die "still on $node"
     [[ $(fence_count "$node") == 0 ]] || die "$node was fenced"
-    grep -q "not taken again within $LIMIT s" \
+    grep -q "not reserved again within $LIMIT s" \
         "$QM_LAB_DIR/nodes/$node/log/quickmig/quickmig.log" ||
         die "the gate does not say why it gave up"
     # What was given up is set aside under another name.

@@ -36,7 +36,7 @@ for ((round = 0; round < ROUNDS; round++)); do
     timeout 5 nbdinfo "$NBD" >/dev/null 2>&1 && fail "a fenced gate serves"
     [[ $(tr -d B <lun1 | wc -c) == 0 ]] || fail "a late write"
 done
-logged 'error: VM "vm" on node .* lost disk vda .* for good' || fail "not logged"
+logged 'error: VM "vm" on node .* lost disk vda .* permanently' || fail "not logged"
 logged "error: disk vda: QEMU \(process [0-9]+\) was killed" || fail "not logged"
 
 step "an idle guest learns of it"
@@ -120,7 +120,7 @@ tool acquire vda 6 2>&1 | grep -q "refused.*another node owns" ||
     fail "acquired without the right"
 [[ $(other state) == *514d0002* ]] || fail "the holder has changed"
 record SAVED 1 7
-tool acquire vda 7 2>&1 | grep -q "refused.*nobody owns" || fail "SAVED"
+tool acquire vda 7 2>&1 | grep -q "refused.*no node owns" || fail "SAVED"
 rm -r vault
 tool acquire vda 7 2>&1 | grep -q "gate-tool: [a-z-]*: .*vault" || fail "no vault"
 state standby || fail "not in standby"

@@ -100,7 +100,7 @@ try() { # UID PATH: 0 if anything is answered
 }
 cp "$(readlink -f "$TOOL")" "$TMPDIR/gate-tool" && chmod 755 "$TMPDIR" "$TMPDIR/gate-tool"
 try 12345 "$SOCK" || fail "QEMU's user was refused"
-logged "cannot tell whether process [0-9]+ is this VM's QEMU" ||
+logged "cannot check whether process [0-9]+ is this VM's QEMU" ||
     fail "no word of libvirt's notes"
 try 0 "$SOCK" || fail "root was refused"
 try 12346 "$SOCK" && fail "another user was let in"

@@ -131,7 +131,7 @@ client=$!
 wait_until $((limit + 10)) state fenced || fail "not fenced"
 wait "$client" 2>/dev/null
 [[ $? == 137 ]] || fail "the client was not killed"
-[[ $(field reason) == *"not taken again within $limit s: "*"another LUN"* ]] || fail "$(field reason)"
+[[ $(field reason) == *"not reserved again within $limit s: "*"another LUN"* ]] || fail "$(field reason)"
 
 step "fenced, it sleeps"
 busy=$(cpu_ticks "$(field pid)")

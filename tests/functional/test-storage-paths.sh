@@ -102,7 +102,7 @@ works_again 0 "$PORTAL0"
 fails_over 1 "$PORTAL0"
 works_again 1 "$PORTAL1"
 copied
-logged "goes by $PORTAL1 now, not by $PORTAL0" || fail "not logged"
+logged "now uses path $PORTAL1 instead of $PORTAL0" || fail "not logged"
 logged "path $PORTAL0 works again" || fail "not logged"
 [[ $(other state) == *"keys=1:"* ]] || fail "old registrations: $(other state)"
 

@@ -43,12 +43,12 @@ limited(void **state)
     chatter_say(all, CHATTER_SESSION, QM_LOG_INFO, "another kind");
     assert_int_equal(lines("another kind"), 1);
     chatter_flush(all);
-    assert_int_equal(lines("left out"), 0);
+    assert_int_equal(lines("suppressed"), 0);
     now += 60 * QM_S;
     chatter_flush(all);
     chatter_flush(all);
-    assert_int_equal(lines("970 more lines about clients"), 1);
-    assert_int_equal(lines("left out"), 1);
+    assert_int_equal(lines("970 more lines about client connections"), 1);
+    assert_int_equal(lines("suppressed"), 1);
     chatter_say(all, CHATTER_CLIENTS, QM_LOG_INFO, "client again");
     assert_int_equal(lines("client again"), 1);
 }
