@@ -24,8 +24,8 @@ read_proc(const char *path, char **ret_text, GError **error)
 
     if (g_file_get_contents(path, ret_text, NULL, &cause))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot tell this boot from others: %s", cause->message);
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot read the boot ID: %s",
+                cause->message);
     return false;
 }
 
@@ -63,9 +63,10 @@ qm__boot_identity(uint8_t *ret_boot, GError **error)
     g_strchomp(id);
     start = find_start(stat, &length);
     if (*id == '\0' || start == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot tell when this node booted: %s has no start time",
-                    PID1_STAT);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_IO,
+            "cannot determine when this node booted: %s has no start time",
+            PID1_STAT);
         return false;
     }
     g_checksum_update(sum, (const guchar *) id, -1);

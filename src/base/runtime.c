@@ -116,7 +116,7 @@ open_dir(int parent, const char *name, int *ret_fd, GError **error)
         int code = errno;
 
         close(fd);
-        return fail(error, "look at directory", name, code);
+        return fail(error, "stat directory", name, code);
     }
     if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
         close(fd);
@@ -137,7 +137,7 @@ make_dir(int parent, const char *name, mode_t mode, int *ret_fd, GError **error)
     int fd;
 
     if (mkdirat(parent, name, DIR_PRIVATE) < 0 && errno != EEXIST)
-        return fail(error, "make directory", name, errno);
+        return fail(error, "create directory", name, errno);
     if (!open_dir(parent, name, &fd, error))
         return false;
     if (fchmod(fd, mode) < 0) { /* whatever the umask was */
@@ -214,7 +214,7 @@ check_file(int fd, const char *path, GError **error)
     struct stat st;
 
     if (fstat(fd, &st) < 0)
-        return fail(error, "look at", path, errno);
+        return fail(error, "stat", path, errno);
     if (!S_ISREG(st.st_mode) || st.st_uid != geteuid()) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "%s is not a regular file of this user: remove it", path);
@@ -332,7 +332,7 @@ qm__lock_holder(const char *path, pid_t *ret_pid, GError **error)
         int code = errno;
 
         close(fd);
-        return fail(error, "look at lock", path, code);
+        return fail(error, "stat lock", path, code);
     }
     read_holder(fd, text);
     close(fd);

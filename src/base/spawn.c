@@ -170,7 +170,7 @@ finish(const char *name, pid_t pid, bool collected, int64_t deadline,
         /* SIGKILL ends it unless it hangs in the kernel: not for long. */
         (void) reap(pid, qm__deadline_in(200 * QM_MS), &status);
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s did not end in time: the daemon that it asks may hang",
+                    "%s timed out: the daemon that it queries may be hung",
                     name);
         return false;
     }

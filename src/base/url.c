@@ -206,7 +206,7 @@ parse_iscsi(const char *text, qm_url *url, GError **error)
         return bad(text, "the portal is not host[:port]", error);
     url->iqn = parse_iqn(part[1]);
     if (url->iqn == NULL)
-        return bad(text, "the target name is no iqn., eui. or naa. name",
+        return bad(text, "the target name is not an iqn., eui. or naa. name",
                    error);
     if (!is_number(part[2], 0, QM_LUN_MAX, &lun))
         return bad(text, "the LUN is not a number from 0 to 16383", error);
