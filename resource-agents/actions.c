@@ -330,8 +330,9 @@ static bool
 is_pointless_to_wait(const qm_agent *a, const GError *why)
 {
     return g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
-           (a->params.stop_action != QM_STOP_SAVE &&
-            g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND));
+           (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) &&
+            (a->params.stop_action != QM_STOP_SAVE ||
+             g_path_is_absolute(a->params.vault)));
 }
 
 /* A vault that is away, or a libvirtd that is restarted, may be back within

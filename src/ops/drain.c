@@ -192,13 +192,13 @@ check_vaults(const drain *d, GError **error)
         const qm_vm_report *vm = d->vms->pdata[i];
         const char *id = vm->target->resource;
 
-        if (!g_error_matches(vm->error, QM_ERROR, QM_ERROR_UNFORMATTED))
+        if (qm__refuse_if_lost(id, vm->error, NULL))
             continue;
         if (state == NULL &&
             !qm__placement_query(qm__op_deadline(d->ctx), &state, error))
             return false;
         if (qm__resource_location(state, id, d->node) == QM_IS_THERE)
-            return qm__refuse_if_wiped(id, vm->error, error);
+            return qm__refuse_if_lost(id, vm->error, error);
     }
     return true;
 }

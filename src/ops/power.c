@@ -309,7 +309,7 @@ check_can_save(const power *p, GError **error)
     if (p->known || is_nowhere(p) || !has_stop_action(p, "save") ||
         qm__vm_ref_open(p->ctx, p->target, 0, &vault, &why))
         return true;
-    return qm__refuse_if_wiped(p->id, why, error);
+    return qm__refuse_if_lost(p->id, why, error);
 }
 
 static bool

@@ -14,6 +14,7 @@
 #include "base/url.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"
+#include "engine/local.h"
 #include "guest/vm.h"
 #include "remote-vault.h"
 #include "vault-access.h"
@@ -239,16 +240,27 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
     return ok;
 }
 
-bool
-qm__refuse_if_wiped(const char *resource, const GError *why, GError **error)
+/* Another node may simply lack the storage. */
+static bool
+is_lost(const char *resource, const GError *why)
 {
-    return !g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
-           qm__refuse(
-               error,
-               "the vault of %s is empty, so the guest would be shut down and "
-               "could not "
-               "start again: first run quickmig vault rebuild %s on its node",
-               resource, resource);
+    g_autofree char *started_here = NULL;
+
+    return g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+           (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) &&
+            qm__local_find(resource, &started_here, NULL) &&
+            started_here != NULL);
+}
+
+bool
+qm__refuse_if_lost(const char *resource, const GError *why, GError **error)
+{
+    return !is_lost(resource, why) ||
+           qm__refuse(error,
+                      "%s would be shut down and could not start again; if its "
+                      "vault is lost, first run quickmig vault rebuild %s on "
+                      "its node: %s",
+                      resource, resource, why->message);
 }
 
 bool

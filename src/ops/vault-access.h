@@ -50,10 +50,10 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
 bool qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t,
                      uint16_t node_id, qm_vault **ret, GError **error);
 /* REFUSED if @why, an error of opening the vault of the running @resource, says
- * that it was wiped.  Pacemaker would shut the guest down instead of saving it,
- * and could not start it again.  @why may be NULL. */
+ * that it was wiped or deleted.  Pacemaker would shut the guest down instead of
+ * saving it, and could not start it again.  @why may be NULL. */
 bool
-qm__refuse_if_wiped(const char *resource, const GError *why, GError **error);
+qm__refuse_if_lost(const char *resource, const GError *why, GError **error);
 /* Who this host is; the administrator where no cluster runs. */
 bool qm__this_node(qm_node *ret_self, GError **error);
 /* Keeps the agent and the node's daemon off the VM while its vault is

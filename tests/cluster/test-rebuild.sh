@@ -58,12 +58,12 @@ edit_is_listed() { # NODE VM
     [[ $(jq -c .operations <<<"$out") == '[]' ]] || die "jobs afterwards: $out"
 }
 
-wiped_vault_refuses() { # VM, which runs on n1
+lost_vault_refuses() { # VM NODE: the VM runs on n1
     local before
     say "--- stop and drain refuse, and change nothing"
     before=$(on n1 cibadmin --query --scope configuration)
-    fails 4 "quickmig vault rebuild $1" n2 stop "$1"
-    fails 4 "quickmig vault rebuild $1" n2 drain n1 --yes
+    fails 4 "quickmig vault rebuild $1" "$2" stop "$1"
+    fails 4 "quickmig vault rebuild $1" "$2" drain n1 --yes
     [[ $(on n1 cibadmin --query --scope configuration) == "$before" ]] ||
         die "the configuration was changed"
     [[ $(on n1 virsh -q domstate "$1") == running ]] || die "the guest was stopped"
@@ -80,8 +80,9 @@ deleted_directory() {
     rm -r "$QM_LAB_DIR/shared/web"
     monitored web
     fails 1 'vault rebuild web' n2 status web
+    lost_vault_refuses web n1
     mkdir "$QM_LAB_DIR/shared/web"
-    wiped_vault_refuses web
+    lost_vault_refuses web n2
     fails 4 'vault rebuild web' n2 vault create "$SHARED/web/" --force \
         --xml "$QM_LAB_DIR/web.xml"
     rmdir "$QM_LAB_DIR/shared/web"
@@ -122,7 +123,7 @@ lost_lun() {
     say "--- replaced, on a node without a copy"
     lab lun delete db-vault
     lab lun create db-vault 512M
-    wiped_vault_refuses db
+    lost_vault_refuses db n2
     on n1 rm -r "$COPIES"
     fails 3 'no copy' n1 vault rebuild db
     fails 4 UUID n1 vault rebuild db --xml "$QM_LAB_DIR/web.xml"
