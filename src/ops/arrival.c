@@ -45,8 +45,7 @@ judge(const qm_op_context *ctx, const qm_vm_ref *target, const qm_placement *at,
 
     if (at->blocked) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "Pacemaker has given %s up (blocked): crm_mon -1rf shows "
-                    "why",
+                    "Pacemaker has blocked %s: crm_mon -1rf shows why",
                     target->resource);
         return false;
     }

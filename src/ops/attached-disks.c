@@ -79,11 +79,11 @@ qm__attached_disks_reservable(xmlNode *cib, const qm_domxml *dom)
 char *
 qm__attached_disks_warning(unsigned luns)
 {
-    return g_strdup_printf("%u of its disks are LUNs that the hosts have "
-                           "attached.  They can be reserved, but not every "
-                           "node's quickmigd says that it can do that: give "
-                           "the resource reserve_disks=true when all do",
-                           luns);
+    return g_strdup_printf(
+        "%u of its disks are host-attached LUNs.  They can be reserved, but "
+        "not every node's quickmigd reports support for that: set "
+        "reserve_disks=true on the resource when all do",
+        luns);
 }
 
 /* Waiting is useless for a node that is off, or that runs an earlier release

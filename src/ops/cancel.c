@@ -79,7 +79,7 @@ qm__op_cancel(const qm_op_context *ctx, const char *vm, qm_job *ret,
     m = qm__migrations_find(moves, vm);
     if (m == NULL || qm__migration_ended(m)) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no move of %s is going on", vm);
+                    "no migration of %s is in progress", vm);
         return false;
     }
     cancel.job = *qm__migration_lead(m);

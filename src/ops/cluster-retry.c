@@ -61,9 +61,9 @@ may_wait(const qm_op_context *ctx, int64_t deadline, GError **error)
     }
     if (qm__remaining(deadline) >= LOOK_MS * QM_MS)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "the cluster has not come to rest in time; crm_mon -1rf shows "
-                "what it does");
+    g_set_error(
+        error, QM_ERROR, QM_ERROR_TIMEOUT,
+        "timed out waiting for the cluster to become idle; see crm_mon -1rf");
     return false;
 }
 

@@ -39,7 +39,7 @@ may_discard(const qm_record *record, void *opaque, GError **error)
     if (r->image_id != 0 && record->image_id != r->image_id) {
         g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
                     "%s was started and saved again meanwhile, nothing was "
-                    "discarded: look at its status, then try again",
+                    "discarded: check its status, then try again",
                     r->info->name);
         return false;
     }

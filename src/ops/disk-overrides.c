@@ -39,18 +39,18 @@ qm__disk_added_text(const qm_source_note *note, const qm_source *s)
 {
     if (s->element != NULL)
         return g_strdup_printf(
-            "disk %s (%s) was attached past quickmig and has no gate: if its "
-            "LUN is free, it joins the VM's definition at the next move, stop "
-            "or failover",
+            "disk %s (%s) was attached outside quickmig and has no gate: if "
+            "its LUN is free, it joins the VM's definition at the next move, "
+            "stop or failover",
             s->target, s->source);
     return g_strdup_printf(
-        "disk %s (%s) was attached past quickmig%s%s%s: %sits next boot lacks "
-        "it",
+        "disk %s (%s) was attached outside quickmig%s%s%s: %sits next boot "
+        "lacks it",
         s->target, s->source, s->kind == QM_SOURCE_HOST ? ", is on " : "",
         s->kind == QM_SOURCE_HOST ? note->node : "",
         s->kind == QM_SOURCE_HOST ? " only" : "",
         strncmp(s->source, "iscsi:", 6) == 0
-            ? "nothing keeps a lost node's writes away from it, and "
+            ? "nothing blocks a failed node's writes to it, and "
             : "");
 }
 

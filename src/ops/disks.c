@@ -23,7 +23,7 @@ may_take(const qm_disk_request *request, const qm_disk_check *check,
                           check->disk->target, check->why);
     return check->keys == 0 || request->force ||
            qm__refuse(error,
-                      "somebody uses this LUN, or has: %u hosts are registered "
+                      "this LUN is or was in use: %u hosts are registered "
                       "there. If it is free: --force",
                       check->keys);
 }

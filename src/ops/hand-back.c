@@ -69,9 +69,10 @@ need_config(const qm_hand_back *l)
         return;
     if (g_file_set_contents_full(config, l->xml, -1,
                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        qm__op_warn(l->ctx,
-                    "%s was gone, and is made anew: copy it to the other nodes",
-                    config);
+        qm__op_warn(
+            l->ctx,
+            "%s was missing and has been recreated: copy it to the other nodes",
+            config);
     else
         qm__op_warn(l->ctx, "VirtualDomain needs %s on every node: %s", config,
                     why->message);
@@ -135,12 +136,12 @@ tell(const qm_hand_back *l, qm_handover_state guest, GError **error)
         g_prefix_error(error, "%s stays as it is: ", l->name);
     else
         g_prefix_error(error,
-                       "%s %s, and Pacemaker leaves it alone; when this is "
-                       "mended, the same command goes on: ",
+                       "%s %s, and Pacemaker does not manage it; fix this, "
+                       "then repeat the command: ",
                        l->name,
                        guest == QM_HANDOVER_SAVED   ? "is saved in its vault"
                        : guest == QM_HANDOVER_PLAIN ? "runs under libvirt"
-                                                    : "is on its way");
+                                                    : "is being handed over");
     return false;
 }
 
@@ -188,9 +189,8 @@ qm__hand_back(const qm_hand_back *l,
     if (!qm__resource_hold(l->ctx, l->target->resource, deadline_of(l), error))
         return false;
     QM_CRASH_POINT("resource-held");
-    qm__op_progress(l->ctx,
-                    "Saving the guest, to go on under libvirt.  Should this "
-                    "command be cut off: give it again");
+    qm__op_progress(l->ctx, "Saving the guest, to resume it under libvirt.  If "
+                            "this command is interrupted, repeat it");
     if (!put_by(l, &guest, error))
         return false;
     lost = guest == QM_HANDOVER_NOWHERE;

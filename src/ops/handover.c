@@ -93,11 +93,10 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
         return true;
     /* Otherwise the guest would stay unmonitored. */
     if (!qm__resource_release(id, &why))
-        qm__op_warn(
-            ctx,
-            "Pacemaker leaves %s alone until: crm_resource --resource %s "
-            "--meta --delete-parameter maintenance (%s)",
-            id, id, why->message);
+        qm__op_warn(ctx,
+                    "Pacemaker does not manage %s until you run: crm_resource "
+                    "--resource %s --meta --delete-parameter maintenance (%s)",
+                    id, id, why->message);
     return false;
 }
 

@@ -143,7 +143,7 @@ check_file(qm_hardware *h, const char *what, const char *path,
         return;
     case QM_FILE_UNKNOWN:
         object(h, QM_OBSTACLE_DOUBT,
-               "%s is a file (%s): it cannot be told from here whether all "
+               "%s is a file (%s): cannot determine from here whether all "
                "nodes share it",
                what, path);
         about(h, path);

@@ -137,14 +137,13 @@ move_and_wait(const storage_move *a, char **ret_node, GError **error)
         *ret_node = g_steal_pointer(&node);
         return true;
     }
-    g_set_error(error, QM_ERROR,
-                qm__op_cancelled(a->ctx) ? QM_ERROR_CANCELLED
-                                         : QM_ERROR_TIMEOUT,
-                qm__op_cancelled(a->ctx)
-                    ? "%s: interrupted; Pacemaker ends what it has "
-                      "begun, see crm_mon"
-                    : "%s has not arrived in time; see crm_mon",
-                a->request->vm);
+    g_set_error(
+        error, QM_ERROR,
+        qm__op_cancelled(a->ctx) ? QM_ERROR_CANCELLED : QM_ERROR_TIMEOUT,
+        qm__op_cancelled(a->ctx) ? "%s: interrupted; Pacemaker finishes what "
+                                   "it has begun, see crm_mon"
+                                 : "%s has not arrived in time; see crm_mon",
+        a->request->vm);
     return false;
 }
 
@@ -215,7 +214,7 @@ qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
     if (!confirm(&a, error))
         return false;
     a.deadline = qm__deadline_in(time_limit(&a) * QM_S);
-    qm__op_progress(ctx, "%s is saved, moves with %s, and goes on there",
+    qm__op_progress(ctx, "%s is saved, moves with %s, and resumes there",
                     request->vm, with);
     qm__op_begin_changes(ctx);
     return move_and_wait(&a, &node, error) && set_result(&a, node, ret, error);

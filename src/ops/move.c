@@ -262,7 +262,7 @@ precopy(mover *v, GError **error)
         return qm__refuse(error, "%s stays on %s: %s", v->job.name,
                           v->job.source_name, move->source.text);
     if (move != NULL && move->source.phase == QM_PHASE_FAILED) {
-        notify(v, "the memory was not copied ahead: %s", move->source.text);
+        notify(v, "the memory was not pre-copied: %s", move->source.text);
         /* Otherwise the migration itself would appear to have failed. */
         g_array_set_size(v->moves, 0);
     }
@@ -336,8 +336,8 @@ static void
 leave_constraint(mover *v)
 {
     qm__op_warn(v->ctx,
-                "what goes with %s is still on its way: when it is there, "
-                "crm_resource --clear --resource %s",
+                "resources colocated with %s are still moving: when they have "
+                "arrived, run crm_resource --clear --resource %s",
                 v->job.name, v->target->resource);
     v->constrained = false;
 }
@@ -507,7 +507,8 @@ choose(mover *v, char **ret_node, GError **error)
     if (best == NULL)
         return qm__refuse(error, "no other node can run %s: see quickmig hosts",
                           v->request->vm);
-    notify(v, "%s goes to %s, where most is left", v->request->vm, best);
+    notify(v, "%s goes to %s, which has the most free capacity", v->request->vm,
+           best);
     *ret_node = g_steal_pointer(&best);
     return true;
 }

@@ -265,8 +265,8 @@ qm__outage_lines(const qm_outage *down)
     for (guint i = 0; i < down->failures->len; i++)
         g_ptr_array_add(lines, failure_text(down->failures->pdata[i]));
     if (lines->len == 0)
-        g_ptr_array_add(lines,
-                        g_strdup("no node may run it, or none has room"));
+        g_ptr_array_add(
+            lines, g_strdup("no node may run it, or none has enough capacity"));
     g_ptr_array_add(lines, NULL);
     return (GStrv) g_ptr_array_free(lines, FALSE);
 }
@@ -291,8 +291,8 @@ qm__outage_fix(const qm_outage *down)
     if (down->resource == NULL)
         return g_strdup("quickmig status   # on a node of its cluster");
     if (down->failures->len > 0)
-        return g_strdup_printf("crm_resource --cleanup --resource %s   # when "
-                               "the cause is mended",
-                               down->resource);
+        return g_strdup_printf(
+            "crm_resource --cleanup --resource %s   # when the cause is fixed",
+            down->resource);
     return g_strdup_printf("quickmig hosts %s", down->resource);
 }

@@ -190,20 +190,18 @@ static bool
 may_wait(const power *p, GError **error)
 {
     if (p->at.blocked)
-        return qm__refuse(error,
-                          "Pacemaker has given %s up (blocked): crm_mon -1rf "
-                          "shows why",
-                          p->name);
+        return qm__refuse(
+            error, "Pacemaker has blocked %s: crm_mon -1rf shows why", p->name);
     if (qm__op_cancelled(p->ctx)) {
         g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                    "interrupted: Pacemaker goes on with it");
+                    "interrupted: Pacemaker continues the operation");
         return false;
     }
     if (!qm__passed(p->deadline))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "%s is not there in time, and Pacemaker goes on with it: see "
-                "quickmig status",
+                "timed out waiting for %s; Pacemaker continues the operation: "
+                "see quickmig status",
                 p->name);
     return false;
 }
@@ -347,10 +345,10 @@ warn_if_forced(const power *p)
 {
     if (p->known && p->record.state == QM_STATE_OFF &&
         qm__cause_of_record(p->record.cause) == QM_CAUSE_POWERED_OFF)
-        qm__op_warn(p->ctx,
-                    "%s: the guest did not shut down in its time, and was "
-                    "switched off",
-                    p->name);
+        qm__op_warn(
+            p->ctx,
+            "%s: the guest did not shut down in time, and was switched off",
+            p->name);
 }
 
 /* @override: also by stop_action, which every release obeys and which needs no
@@ -457,8 +455,8 @@ boot(power *p, const char *node, GError **error)
         return false;
     if (saved)
         return qm__refuse(error,
-                          "%s was saved instead of shut down, and goes on "
-                          "where it was: it was not rebooted",
+                          "%s was saved instead of shut down, and has resumed: "
+                          "it was not rebooted",
                           p->name);
     return !p->known || p->record.generation > generation ||
            qm__refuse(error, "%s was not rebooted: see quickmig history %s",

@@ -194,8 +194,8 @@ check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
                       g_error_matches(e, QM_ERROR, QM_ERROR_UNSUPPORTED);
     if (check->unfenced) {
         qm__op_warn(ctx,
-                    "disk %s UNFENCED: its target knows no reservations: only "
-                    "fencing keeps a lost node's writes away",
+                    "disk %s UNFENCED: its target does not support "
+                    "reservations: only fencing blocks a failed node's writes",
                     disk->target);
         return true;
     }

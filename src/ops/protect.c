@@ -106,8 +106,9 @@ check_written(const protection *p, GError **error)
         !qm_vault_read_xml(vault, &back, error))
         return false;
     ok = strcmp(back, p->xml) == 0 ||
-         qm__refuse(error,
-                    "the vault does not give back the XML that was written");
+         qm__refuse(
+             error,
+             "the XML read back from the vault differs from what was written");
     qm__secret_free(back);
     return ok;
 }
@@ -140,7 +141,7 @@ shut_down(const protection *p, GError **error)
     }
     return qm__vm_defined(p->vm, qm__op_deadline(p->ctx), &defined, error) &&
            (!(defined & QM_DEFINED_ACTIVE) ||
-            qm__refuse(error, "somebody has started %s again", p->dom->name));
+            qm__refuse(error, "%s was started again meanwhile", p->dom->name));
 }
 
 /* Restores the definition in libvirt. */

@@ -57,7 +57,7 @@ touched(const qm_source *s, const qm_disk_check *check, int64_t saved_us)
                    ? NULL
                    : "quickmig does not hold it any more";
     if (!s->local || stat(s->source, &st) != 0 || !S_ISREG(st.st_mode))
-        return "it does not tell";
+        return "this cannot be determined";
     return st.st_mtim.tv_sec * QM_S > saved_us + CLOCK_SKEW ? "it was changed"
                                                             : NULL;
 }
@@ -79,8 +79,8 @@ qm__reprotect_check_disks(const qm_record *record, const char *xml,
             return qm__refuse(
                 error,
                 "the vault has its saved memory, but disk %s may have been "
-                "written to since (%s).  If nobody has started the VM "
-                "meanwhile: --force; else give its memory up: quickmig discard",
+                "written to since (%s).  If the VM was not started meanwhile: "
+                "--force; else discard its memory: quickmig discard",
                 s->target, why);
     }
     return true;

@@ -115,7 +115,7 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
     } while (!done && !qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);
     if (!done)
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "not every node has looked for %s in time", sight->id);
+                    "timed out waiting for all nodes to probe %s", sight->id);
     return done;
 }
 

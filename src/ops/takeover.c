@@ -105,7 +105,7 @@ qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
     if (text != NULL && !g_file_test(config, G_FILE_TEST_EXISTS) &&
         !g_file_set_contents_full(config, text, (gssize) length,
                                   G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
-        qm__op_warn(ctx, "%s went with libvirt's definition: %s", config,
+        qm__op_warn(ctx, "%s was deleted with libvirt's definition: %s", config,
                     why->message);
     QM_CRASH_POINT("undefined");
     return true;
@@ -119,11 +119,10 @@ define_again(const qm_takeover *t)
     if (t->defined & QM_DEFINED_PERSISTENT &&
         !qm__vm_define_again(t->vm, t->xml, t->defined, qm__op_deadline(t->ctx),
                              &why))
-        qm__op_warn(
-            t->ctx,
-            "libvirt does not take its definition back (%s): it is in the "
-            "vault, quickmig vault show %s --xml",
-            why->message, t->plan->vault);
+        qm__op_warn(t->ctx,
+                    "cannot define it in libvirt again (%s): its XML is in the "
+                    "vault, quickmig vault show %s --xml",
+                    why->message, t->plan->vault);
 }
 
 /* --- the guest ----------------------------------------------------------- */
@@ -157,14 +156,14 @@ tell(const qm_takeover *t, qm_handover_state guest, GError **error)
 
     if (guest == QM_HANDOVER_PLAIN) {
         define_again(t);
-        g_prefix_error(error,
-                       "%s was not protected, and runs on as before: ", vm);
-    } else {
         g_prefix_error(
-            error, "%s %s; when this is mended, the same command goes on: ", vm,
-            guest == QM_HANDOVER_SAVED   ? "is saved in its vault"
-            : guest == QM_HANDOVER_GATED ? "runs, and is not the cluster's yet"
-                                         : "was not protected");
+            error, "%s was not protected, and keeps running as before: ", vm);
+    } else {
+        g_prefix_error(error, "%s %s; fix this, then repeat the command: ", vm,
+                       guest == QM_HANDOVER_SAVED ? "is saved in its vault"
+                       : guest == QM_HANDOVER_GATED
+                           ? "runs, and is not the cluster's yet"
+                           : "was not protected");
     }
     return false;
 }
@@ -191,8 +190,8 @@ take_guest(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
         return false;
     if (!t->live)
         return true;
-    say(t, "Saving the guest, to go on behind gates.  Should this command be "
-           "cut off: give it again");
+    say(t, "Saving the guest, to resume it behind gates.  If this command is "
+           "interrupted, repeat it");
     if (!hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error))
         return tell(t, *ret_guest, error);
     QM_CRASH_POINT("guest-taken");
@@ -267,8 +266,8 @@ bool
 qm__takeover_later(const char *id, GError **error)
 {
     g_prefix_error(error,
-                   "resource %s is there, and Pacemaker leaves it alone; when "
-                   "this is mended, the same command goes on: ",
+                   "resource %s exists, but Pacemaker does not manage it; fix "
+                   "this, then repeat the command: ",
                    id);
     return false;
 }
@@ -329,11 +328,10 @@ give_up(const qm_takeover *t, qm_handover_state guest)
     g_autoptr(GError) why = NULL;
 
     if (guest == QM_HANDOVER_PLAIN && !qm__resource_release(t->plan->id, &why))
-        qm__op_warn(
-            t->ctx,
-            "Pacemaker leaves %s alone until: crm_resource --resource %s "
-            "--meta --delete-parameter maintenance (%s)",
-            t->plan->id, t->plan->id, why->message);
+        qm__op_warn(t->ctx,
+                    "Pacemaker does not manage %s until you run: crm_resource "
+                    "--resource %s --meta --delete-parameter maintenance (%s)",
+                    t->plan->id, t->plan->id, why->message);
     return false;
 }
 

@@ -114,8 +114,8 @@ check_record(const removal *r, GError **error)
                           name, r->target->resource);
     default:
         return qm__refuse(error,
-                          "%s is %s: an action is going on or was interrupted; "
-                          "let the cluster finish it first",
+                          "%s is %s: an action is in progress or was "
+                          "interrupted; let the cluster finish it first",
                           name, qm_state_name(r->record.state));
     }
 }
@@ -249,7 +249,7 @@ await_stop(removal *r, int64_t deadline, GError **error)
         !read_vault(r, error)) {
         g_prefix_error(error,
                        "%s stays a resource of the cluster, which stops it; "
-                       "quickmig start %s has it run again: ",
+                       "quickmig start %s starts it again: ",
                        r->info.name, id);
         return false;
     }
@@ -387,8 +387,8 @@ define_in_libvirt(removal *r, GError **error)
     if (!qm__vm_open(uri, r->info.uuid, deadline, &vm, error) ||
         !qm__vm_define(vm, r->xml, deadline, error)) {
         g_prefix_error(error,
-                       "%s is no resource any more, and not yet libvirt's "
-                       "(quickmig vault show %s --xml has its XML): ",
+                       "%s is no longer a resource, and not yet defined in "
+                       "libvirt (quickmig vault show %s --xml has its XML): ",
                        r->info.name, r->target->vault);
         return false;
     }

@@ -40,10 +40,10 @@ check_new_xml(const qm_vault_edit_request *request, qm_vault *vault,
         g_autofree char *has = qm__bytes(info->image_capacity);
         g_autofree char *wants = qm__bytes(needed);
 
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "the vault has room for %s of saved state, this memory "
-                    "needs %s",
-                    has, wants);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_NO_SPACE,
+            "the vault has space for %s of saved state, this memory needs %s",
+            has, wants);
         return false;
     }
     return true;

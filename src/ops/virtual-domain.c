@@ -343,8 +343,8 @@ qm__vd_restore(xmlNode *cib, const char *id, GError **error)
     if (resource == NULL)
         return false;
     if (before == NULL)
-        return qm__refuse(error, "nobody knows what resource %s was before",
-                          id);
+        return qm__refuse(
+            error, "the previous configuration of resource %s is unknown", id);
     for (xmlNode *n = resource->children; n != NULL; n = next) {
         next = n->next;
         if (is_own(n))

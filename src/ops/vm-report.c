@@ -271,8 +271,8 @@ qm__vm_ref_find(const qm_op_context *ctx, const char *what, qm_vm_ref **ret,
     }
     if (!qm__vm_refs_all(ctx, &targets, error)) {
         g_prefix_error(error,
-                       "%s is no vault address, so it was looked for in the "
-                       "cluster: ",
+                       "%s is not a vault address, and looking it up in the "
+                       "cluster failed: ",
                        what);
         return false;
     }

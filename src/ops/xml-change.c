@@ -136,8 +136,9 @@ qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
         !qm__xml_read(ctx, flags, vault, &now, error))
         return false;
     if (g_strcmp0(now, old) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "somebody else changed the XML meanwhile: edit it again");
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_CONFLICT,
+            "the XML was changed by someone else meanwhile: edit it again");
         return false;
     }
     if ((!(flags & QM_XML_FROM_RUNNING) &&

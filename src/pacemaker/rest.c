@@ -100,8 +100,8 @@ qm__cluster_await_rest_of(const char *resource, int64_t deadline,
         }
         if (qm__remaining(deadline) < LOOK_MS * QM_MS) {
             g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "the cluster has not come to rest in time; crm_mon "
-                        "-1rf shows what it does");
+                        "timed out waiting for the cluster to become idle; see "
+                        "crm_mon -1rf");
             return false;
         }
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */

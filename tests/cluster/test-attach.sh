@@ -62,14 +62,14 @@ url=$(lab lun create web-more 16M)
 
 say "--- attached with virsh"
 attach_past "$node" "$url"
-lab_wait_until 20 _told 'vdb .*attached past quickmig' ||
+lab_wait_until 20 _told 'vdb .*attached outside quickmig' ||
     die "status does not tell: $(on n1 quickmig status web 2>&1)"
 _mend "$node" || die "doctor does not tell: $(<"$QM_LAB_DIR/doctor")"
 
 say "--- as doctor says: $(<"$QM_LAB_DIR/mend")"
 on "$node" sh -c "$(<"$QM_LAB_DIR/mend")" || die "that does not help"
 has_disks 2
-not_told 'past quickmig'
+not_told 'outside quickmig'
 code=0
 on "$node" quickmig attach web --disk "$(lab lun url web-disk)" || code=$?
 [[ $code == 4 ]] || die "the same LUN twice: exit code $code"

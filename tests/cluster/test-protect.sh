@@ -119,7 +119,7 @@ it_runs_elsewhere() {
     ends n2 4 quickmig protect vm1 --xml "$QM_LAB_DIR/vm1.xml" \
         --vault "$VAULT" --stopped
     says "it may run on n1 already"
-    says "the same command goes on"
+    says "fix this, then repeat the command"
     # Not cluster_idle: since Pacemaker 2.1.7 crm_resource --wait waits for a
     # monitor that fails on what is unmanaged.
     wait_for_cluster 60 dc_idle || die "the cluster does not come to rest"
@@ -147,7 +147,7 @@ it_stays_libvirts() {
     on n1 virsh -q autostart vm1
     vm_remember vm1
     ends n1 4 quickmig protect vm1 --vault "$small" --no-check
-    says "was not protected, and runs on as before"
+    says "was not protected, and keeps running as before"
     vm_same_boot vm1
     vm1_is_libvirts n1
     grep -qx vm1 <<<"$(on n1 virsh -q list --all --name --autostart)" ||

@@ -96,7 +96,7 @@ is_false grep -q fencing out || fail "it can be reserved: $(<out)"
 step "a node with an earlier version"
 cluster '{"v":1}'
 quick vault create $VAULT_ID --xml /run/web.xml --force || fail "$(<out)"
-says "give the resource reserve_disks=true when all do"
+says "set reserve_disks=true on the resource when all do"
 is_false grep -q "vault=$VAULT_ID reserve_disks=true" out || fail "$(<out)"
 
 step "a look at it"

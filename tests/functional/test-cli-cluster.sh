@@ -128,13 +128,13 @@ cluster "$(resource web $V)$BUSY"
 left() {
     grep -oE 'name="(stop_action|maintenance|target-role)"' cib.xml
 }
-refuse 1 "not come to rest" "$QUICKMIG" unprotect web --restart --timeout $IN_VAIN
+refuse 1 "timed out .* become idle" "$QUICKMIG" unprotect web --restart --timeout $IN_VAIN
 ! left || fail "a setting is left"
-refuse 1 "not come to rest" "$QUICKMIG" unprotect web --timeout $IN_VAIN
+refuse 1 "timed out .* become idle" "$QUICKMIG" unprotect web --timeout $IN_VAIN
 ! left || fail "a setting is left"
 
 step "a drain that does not end"
-refuse 1 "n2 is in standby, and may NOT be safe to switch off: .*not come to rest" \
+refuse 1 "n2 is in standby, and may NOT be safe to switch off: .*timed out .* become idle" \
     "$QUICKMIG" drain n2 --yes --timeout $IN_VAIN
 
 step "VMs of the same name"

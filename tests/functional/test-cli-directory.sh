@@ -123,7 +123,7 @@ cat >slow-editor <<SH
 "$QUICKMIG" vault edit $V --xml web.xml >/dev/null && sed -i 's/384/640/' "\$1"
 SH
 chmod +x slow-editor
-VISUAL=/run/slow-editor refuse 4 "somebody else changed the XML" "$QUICKMIG" vault edit $V
+VISUAL=/run/slow-editor refuse 4 "XML was changed by someone else" "$QUICKMIG" vault edit $V
 grep -q 640 "$(find "$TMPDIR" -type f)" || fail "the edited text is gone: $ERR"
 VISUAL="sed -i s/256/384/" expect 0 "$QUICKMIG" vault edit $V
 before=$(fingerprint /run/dir)

@@ -73,7 +73,7 @@ json '[.entries[].cause] == ["vault created", "domain XML changed"]'
 # --- over existing
 before=$(fingerprint /run/lun1)
 refuse 4 'vault of VM "web"' "$QUICKMIG" vault create "$V" --xml db.xml
-refuse 1 "room for" "$QUICKMIG" vault edit "$V" --xml web4096.xml
+refuse 1 "has space for" "$QUICKMIG" vault edit "$V" --xml web4096.xml
 refuse 4 "another VM" "$QUICKMIG" vault edit "$V" --xml db.xml
 refuse 4 "no saved state" "$QUICKMIG" discard "$V" --yes
 [[ $(fingerprint /run/lun1) == "$before" ]] || fail "something was changed"

@@ -67,7 +67,7 @@ step "refused"
 refuse 2 "--vault VAULT is missing" protect web
 refuse 2 "expected" protect web --vault nonsense
 refuse 3 "no domain called nobody" protect nobody --vault "$VAULT"
-refuse 4 "own file system|cannot be told" protect local --vault "$VAULT"
+refuse 4 "own file system|cannot determine from here" protect local --vault "$VAULT"
 refuse 1 "make the LUN larger" protect web \
     --vault "iscsi://127.0.0.1/$TARGET/3"
 refuse 1 "is the vault's LUN" protect web \

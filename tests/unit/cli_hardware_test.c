@@ -57,7 +57,7 @@ static const struct {
      "<disk type='file'><source file='/local/a'/><target dev='vda'/></disk>",
      QM_OBSTACLE_DOUBT, "no other node has it"},
     {"", "<disk type='file'><source file='/x'/><target dev='vda'/></disk>",
-     QM_OBSTACLE_DOUBT, "cannot be told"},
+     QM_OBSTACLE_DOUBT, "cannot determine from here"},
     {"", "<disk type='block'><source dev='/dev/a'/><target dev='vda'/></disk>",
      QM_OBSTACLE_DOUBT, "block device /dev/a"},
     {"",

@@ -155,7 +155,7 @@ what_helps(void **state)
         out->str,
         "\nweb?[1m is down:\n  start on n2: no room\n"
         "  mend: crm_resource --cleanup --resource web   # when the cause is "
-        "mended\n"
+        "fixed\n"
         "  its memory is kept; to boot it without: quickmig discard web, "
         "then the same\n");
 }
