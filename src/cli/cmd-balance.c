@@ -94,11 +94,11 @@ print(const cli_options *o, const qm_balance_result *b, GString *out)
     if (o->dry_run || b->plan->shifts->len == 0)
         print_plan(b, out);
     if (b->plan->shifts->len == 0)
-        g_string_append_printf(
-            out, "Nothing to move: %s.\n",
-            b->plan->apart > QM_BALANCE_BEGIN
-                ? "no VM that may be moved would even it out"
-                : "the fullest and the emptiest node are near enough");
+        g_string_append_printf(out, "Nothing to move: %s.\n",
+                               b->plan->apart > QM_BALANCE_BEGIN
+                                   ? "no VM that may be moved would even it out"
+                                   : "the load of the busiest and the idlest "
+                                     "node is close enough");
     else if (!o->dry_run)
         g_string_append_printf(out, "%u VMs moved\n",
                                qm__batch_moved(&b->batch));

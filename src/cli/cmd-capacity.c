@@ -32,7 +32,7 @@ describe(const GPtrArray *stranded)
 
     for (guint i = 0; i < stranded->len; i++)
         g_string_append_printf(
-            text, "%s%s", i > 0 ? ", " : "no room for ",
+            text, "%s%s", i > 0 ? ", " : "no capacity for ",
             ((const qm_capacity_user *) stranded->pdata[i])->id);
     return text->len > 0 ? g_string_free(g_steal_pointer(&text), FALSE)
                          : g_strdup("all fit");
@@ -116,7 +116,7 @@ judge(const qm_capacity *c, GError **error)
         if (stranded->len == 0)
             continue;
         g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS,
-                    "if %s dies, %u of its VMs find no room", n->name,
+                    "if %s fails, %u of its VMs fit on no other node", n->name,
                     stranded->len);
         return false;
     }

@@ -81,7 +81,7 @@ print_finding(const cli_finding *f, const GPtrArray *nodes, GString *out)
 
     print_line(out, cli_severity_name(f->severity), text);
     if (f->mend != NULL) {
-        g_autofree char *mend = g_strconcat("mend: ", f->mend, NULL);
+        g_autofree char *mend = g_strconcat("fix: ", f->mend, NULL);
 
         print_line(out, "", mend);
     }

@@ -145,7 +145,7 @@ print_table(const cli_options *o, const GArray *moves, GString *out)
     if (n > 0)
         cli_table_print(t, out);
     else
-        g_string_append(out, "no move is going on\n");
+        g_string_append(out, "no migration is in progress\n");
     print_operations(o, out);
 }
 

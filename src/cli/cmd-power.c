@@ -22,8 +22,8 @@ describe(qm_power_action action, const qm_power_result *r)
         return g_strdup_printf("is stopped%s", already);
     if (r->record.state == QM_STATE_SAVED)
         return g_strdup_printf(
-            "is stopped%s; its memory is saved (%s), and its next start goes "
-            "on from there.\nBefore you change or restore its disks, turn it "
+            "is stopped%s; its memory is saved (%s), and its next start "
+            "resumes from it.\nBefore you change or restore its disks, turn it "
             "off: quickmig shutdown %s, or quickmig poweroff %s",
             already, size, r->resource, r->resource);
     return g_strdup_printf("is off%s: %s", already, r->record.cause);

@@ -18,9 +18,9 @@ print_ties(const qm_protect_result *p, GString *out)
 
         g_string_append_printf(
             out,
-            "  let it go with %s, which brings the %s: saved "
-            "before that moves, and restored after it%s\n",
-            t->id, t->text, t->with || t->after ? "" : " (it does already)");
+            "  colocate it with %s, which provides the %s: saved before that "
+            "moves, and restored after it%s\n",
+            t->id, t->text, t->with || t->after ? "" : " (already configured)");
     }
 }
 
@@ -37,12 +37,12 @@ print_steps(const qm_protect_result *p, GString *out)
     g_string_append_printf(out, "  %s the vault %s\n",
                            p->formatted ? "take" : "make", p->url->text);
     if (p->record.state == QM_STATE_SAVED)
-        g_string_append(out, "  go on with the memory that is saved there\n");
+        g_string_append(out, "  resume from the memory that is saved there\n");
     if (p->defined & QM_DEFINED_ACTIVE)
-        g_string_append(out, p->request->restart || p->dom->bound != NULL
-                                 ? "  shut the guest down\n"
-                                 : "  save the guest, and go on with its "
-                                   "memory behind gates\n");
+        g_string_append(out,
+                        p->request->restart || p->dom->bound != NULL
+                            ? "  shut the guest down\n"
+                            : "  save the guest, and resume it behind gates\n");
     if (qm__has_firmware_state(p->xml))
         g_string_append(out, "  keep its UEFI variables and its TPM's state in "
                              "the vault\n");

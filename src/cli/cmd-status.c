@@ -370,7 +370,7 @@ warn_of_paths(const qm_vm_report *look)
         const qm_gate_report *gate = look->gates->pdata[i];
 
         if (gate->runs && gate->status.broken > 0)
-            cli_warn("%s: disk %s: path %s is broken; it goes by %s",
+            cli_warn("%s: disk %s: path %s is broken; it uses %s",
                      look->info.name, gate->disk, gate->status.lame,
                      gate->status.path[0] != '\0' ? gate->status.path : "none");
     }
@@ -399,8 +399,8 @@ cli_status(const cli_options *o, GString *out, GError **error)
         warn_of_paths(looks->pdata[i]);
         if (t->unfenced)
             cli_warn("%s: UNFENCED disks are allowed (allow_unfenced=true): if "
-                     "the target has no reservations, only fencing keeps a "
-                     "lost node's writes away",
+                     "the target has no reservations, only fencing blocks a "
+                     "failed node's writes",
                      or_dash(t->resource));
     }
     return judge(looks, error);

@@ -26,8 +26,9 @@ fate(const qm_unprotect_result *r)
 {
     if (!r->running)
         return "stay off";
-    return r->request->restart || r->request->stopped ? "be shut down"
-                                                      : "go on with its memory";
+    return r->request->restart || r->request->stopped
+               ? "be shut down"
+               : "resume from its saved memory";
 }
 
 static void

@@ -32,7 +32,7 @@ report(const cli_options *o, const qm_set_cpu_result *r, GString *out)
         cli_json_print(j, out);
         return;
     }
-    g_string_append_printf(out, "CPU of %s: %s, which %s can all be; %s\n",
+    g_string_append_printf(out, "CPU of %s: %s, which %s all support; %s\n",
                            r->info.name, text, nodes,
                            r->changed ? "it takes effect at the VM's next cold "
                                         "boot."

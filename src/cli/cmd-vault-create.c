@@ -16,7 +16,7 @@ print_text(const qm_vault_create_result *c, GString *out)
 
     g_string_append_printf(out, "Vault of %s created: %s\n", c->dom->name,
                            c->url->text);
-    g_string_append_printf(out, "Room for saved state: %s (VM memory: %s)\n",
+    g_string_append_printf(out, "Space for saved state: %s (VM memory: %s)\n",
                            room, memory);
     for (guint i = 0; i < c->checks->len; i++) {
         const qm_disk_check *check = c->checks->pdata[i];

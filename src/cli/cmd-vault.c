@@ -77,7 +77,7 @@ show_text(const contents *c, GString *out)
     add(t, "Vault", c->url);
     add_number(t, "Format", c->info->format);
     add_bytes(t, "Size", c->info->size);
-    add_bytes(t, "Room for saved state", c->info->image_capacity);
+    add_bytes(t, "Space for saved state", c->info->image_capacity);
     add_bytes(t, "VM memory", c->dom->memory);
     add_number(t, "Disks", c->dom->n_disks);
     add_number(t, "  behind gates", c->dom->disks->len);
@@ -214,7 +214,7 @@ print_edited(const cli_options *o, const qm_vault_edit_result *r, GString *out)
         g_string_append_printf(out, "%s starts on the disks %s.\n", vm,
                                !r->changed || o->old_disks
                                    ? "of its domain XML"
-                                   : "that were noted last");
+                                   : "that were recorded last");
     } else if (o->new_disks) {
         g_string_append_printf(
             out, "%s takes its disks' LUNs as they are at its next start.\n",

@@ -63,7 +63,7 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
     print_line(t, "%s is down:", vm);
     for (char **line = lines; *line != NULL; line++)
         print_line(t, "  %s", *line);
-    print_line(t, "  mend: %s", mend);
+    print_line(t, "  fix: %s", mend);
     if (state == QM_STATE_SAVED)
         print_line(t,
                    "  its memory is kept; to boot it without: quickmig discard "

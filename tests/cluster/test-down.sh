@@ -112,7 +112,7 @@ no_power() {
     lab kill "$dead"
     status_says "$live" "$dead, which ran it, is lost and cannot be fenced"
     echo "$OUT"
-    status_says "$live" "mend: stonith_admin --confirm $dead"
+    status_says "$live" "fix: stonith_admin --confirm $dead"
     grep -q '^vm1 .* DOWN ' <<<"$(on "$live" quickmig status vm1)" ||
         die "status shows it running"
     doctor_says "$live" "vm1: it is down: $dead"

@@ -104,7 +104,7 @@ refusals_and_dry_run() {
     ends n1 0 quickmig protect vm1 --vault "$VAULT" --dry-run
     says "crm configure primitive vm1"
     says "timeouts for 100 MB/s (nothing is measured yet)"
-    says "save the guest, and go on"
+    says "save the guest, and resume it"
     ends n1 3 quickmig protect nobody --vault "$VAULT"
     ends n1 2 quickmig protect vm1
     ends n1 4 quickmig protect vm2 --xml "$QM_LAB_DIR/vm2.xml" --vault "$VAULT"
@@ -217,7 +217,7 @@ has_room() {
     memory_of "$small" 100
     memory_of "$free" 100
     ends n1 5 quickmig capacity
-    says "^$here .* no room for vm1"
+    says "^$here .* no capacity for vm1"
     memory_of "$free" 160
     ends n1 0 quickmig capacity
     on n1 crm_attribute -t crm_config -n placement-strategy -v balanced
@@ -239,7 +239,7 @@ unprotect_refusals() {
     ends "$here" 0 quickmig unprotect vm1 --restart --dry-run
     says "would be shut down"
     ends "$here" 0 quickmig unprotect vm1 --dry-run
-    says "would go on with its memory"
+    says "would resume from its saved memory"
 }
 
 # Pacemaker begins nothing new for some seconds: what is changed meanwhile it

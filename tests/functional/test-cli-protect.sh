@@ -81,7 +81,7 @@ json '.resource == "web" and .dry_run and .vault_there == false and
     .start_timeout == 180 and .stop_timeout == 300 and .vcpus == 2'
 expect 0 protect local --vault "$VAULT" --dry-run --force
 expect 0 protect busy --vault "$VAULT" --dry-run
-grep -q "save the guest, and go on" out || fail "$(cat out)"
+grep -q "save the guest, and resume it" out || fail "$(cat out)"
 expect 0 protect busy --vault "$VAULT" --dry-run --restart
 grep -q "shut the guest down" out || fail "$(cat out)"
 
@@ -124,7 +124,7 @@ file_system() { # DIRECTORY
 }
 file_system /run
 expect 0 protect local --vault /run/dir --dry-run
-says "let it go with fs_vm, which brings the file system /run"
+says "colocate it with fs_vm, which provides the file system /run"
 says "crm configure colocation quickmig-local-with-fs_vm inf: local fs_vm"
 says "pcs constraint order start fs_vm then start local"
 says "meta allow-migrate=false"

@@ -154,7 +154,7 @@ what_helps(void **state)
     assert_string_equal(
         out->str,
         "\nweb?[1m is down:\n  start on n2: no room\n"
-        "  mend: crm_resource --cleanup --resource web   # when the cause is "
+        "  fix: crm_resource --cleanup --resource web   # when the cause is "
         "fixed\n"
         "  its memory is kept; to boot it without: quickmig discard web, "
         "then the same\n");
