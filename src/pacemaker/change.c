@@ -68,7 +68,7 @@ write_temporary(const char *text, char **ret_path, GError **error)
                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot write down the cluster's configuration: %s",
+                "cannot serialize the cluster's configuration: %s",
                 why != NULL ? why->message : g_strerror(errno));
     return false;
 }
@@ -159,7 +159,7 @@ qm__resource_refresh(const char *id, int64_t deadline, GError **error)
 {
     const char *argv[] = {"crm_resource", "--refresh", "--resource", id, NULL};
 
-    return qm__tool_check(argv, NULL, "forget old failures", deadline, error);
+    return qm__tool_check(argv, NULL, "clean up old failures", deadline, error);
 }
 
 bool
@@ -168,7 +168,7 @@ qm__resource_reprobe(const char *id, int64_t deadline, GError **error)
     const char *argv[] = {"crm_resource", "--refresh", "--resource", id,
                           "--force",      NULL};
 
-    return qm__tool_check(argv, NULL, "have the nodes look for it", deadline,
+    return qm__tool_check(argv, NULL, "have the nodes probe it", deadline,
                           error);
 }
 

@@ -436,7 +436,7 @@ qm__cluster_tell_failure(const char *resource, const char *reason,
     const char *argv[] = {"attrd_updater", "--private", "--name", name,
                           "--update",      value,       NULL};
 
-    return run_tool(argv, "tell why an action failed", deadline, NULL, error);
+    return run_tool(argv, "report why an action failed", deadline, NULL, error);
 }
 
 bool

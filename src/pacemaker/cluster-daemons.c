@@ -41,7 +41,7 @@ load(void *box, GError **error)
     }
     if (rc != CS_OK) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "corosync: cannot tell Pacemaker's daemons: %s",
+                    "corosync: cannot list Pacemaker's daemons: %s",
                     cs_strerror(rc));
         return false;
     }

@@ -151,7 +151,7 @@ read_self(cmap_handle_t cmap, node_list *list, GError **error)
         g_snprintf(key, sizeof key, "nodelist.node.%u.nodeid", position);
         rc = cmap_get_uint32(cmap, key, &list->self);
     }
-    return rc == CS_OK || corosync_failed("tell this node's id", rc, error);
+    return rc == CS_OK || corosync_failed("get this node's id", rc, error);
 }
 
 static bool

@@ -88,7 +88,7 @@ qm__drain_record_write(xmlNode *cib, const char *node,
 
     if (text == NULL && before == NULL)
         return true;
-    return qm__tool_check(argv, NULL, "note what ran on the node",
+    return qm__tool_check(argv, NULL, "record what ran on the node",
                           qm__deadline_in(CALL), error);
 }
 

@@ -37,7 +37,7 @@ on_fenced(stonith_t *fencer, stonith_event_t *event)
         return;
     if (qm__cluster_note_fencing(event->target, qm__deadline_in(CALL_LIMIT),
                                  &why))
-        qm__notice("%s was fenced: noted", event->target);
+        qm__notice("%s was fenced: recorded", event->target);
     else
         qm__warning("%s was fenced: %s", event->target, why->message);
 }
@@ -104,7 +104,7 @@ qm__fencing_watch(void)
                                                   GINT_TO_POINTER(wake), NULL);
 
     if (thread == NULL)
-        qm__warning("fencings are not noted: %s", g_strerror(errno));
+        qm__warning("cannot record fencing events: %s", g_strerror(errno));
     else
         g_thread_unref(thread); /* it ends with the daemon */
     return wake;

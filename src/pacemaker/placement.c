@@ -318,7 +318,7 @@ qm__placement_forgive(const char *resource, int64_t deadline, GError **error)
                               resource,       "--node",    *node,
                               "--operation",  "start",     NULL};
 
-        if (!crm_resource(argv, "forget a failed start", deadline, error))
+        if (!crm_resource(argv, "clean up a failed start", deadline, error))
             return false;
     }
     return true;
