@@ -158,7 +158,7 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
     g_clear_pointer(&lock, qm__lock_release);
     if (r->how == END_BY_GUEST && stays_off(events, note))
         return;
-    qm__warning("VM %s %s unexpectedly: telling Pacemaker", note->name, how);
+    qm__warning("VM %s %s unexpectedly: notifying Pacemaker", note->name, how);
     if (!tell_pacemaker(events->node, note->resource, &why))
         qm__warning("VM %s: %s; its next monitor will report it", note->name,
                     why->message);
@@ -295,7 +295,7 @@ on_close(virConnectPtr conn, int reason, void *opaque)
 {
     qm_events *events = opaque;
 
-    qm__warning("libvirtd is gone; trying again");
+    qm__warning("lost the connection to libvirtd; trying again");
     if (events->timer == 0)
         events->timer = g_timeout_add_seconds(AGAIN_S, connect_again, events);
 }

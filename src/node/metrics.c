@@ -311,7 +311,7 @@ gates(GString *out, const GArray *vms)
     family(out, "gate_errors", "counter", NULL, "Requests that failed.");
     gate_family(out, vms, errors, G_N_ELEMENTS(errors));
     family(out, "gate_reconnects", "counter", NULL,
-           "Sessions with the target that were made anew.");
+           "Reconnections to the iSCSI target.");
     gate_family(out, vms, reconnects, G_N_ELEMENTS(reconnects));
 }
 
@@ -325,7 +325,7 @@ node(GString *out, const qm_node_facts *f)
     g_string_append_printf(out, "quickmig_node_memory_free_bytes %" PRIu64 "\n",
                            f->memory_free * 1024 * 1024);
     family(out, "node_load_ratio", "gauge", "ratio",
-           "CPU load over a minute; 1: all processors are busy.");
+           "CPU load over a minute; 1: all CPUs are busy.");
     g_string_append_printf(out, "quickmig_node_load_ratio %u.%02u\n",
                            f->load / 100, f->load % 100);
     family(out, "node_storage_latency_seconds", "gauge", "seconds",

@@ -128,9 +128,9 @@ start(qm_moves *moves, const qm_message *m, bool send)
     GPid pid;
 
     if (moves->children->len >= WORKERS_MAX) {
-        qm__warning(
-            "%s: %d moves are under way: quickmigd does not help with this one",
-            m->job.name, WORKERS_MAX);
+        qm__warning("%s: %d migrations are in progress: quickmigd does not "
+                    "assist this one",
+                    m->job.name, WORKERS_MAX);
         return;
     }
     if (!spawn(send ? "--send" : "--receive", m, &pid, &error)) {

@@ -13,7 +13,7 @@ set -euo pipefail
 
 reports() {
     cat "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log |
-        grep -c 'unexpectedly: telling Pacemaker' || true
+        grep -c 'unexpectedly: notifying Pacemaker' || true
 }
 
 _reported() { # COUNT
