@@ -126,7 +126,7 @@ qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error)
         root = json_from_string(text, NULL);
     if (root == NULL || !JSON_NODE_HOLDS_OBJECT(root)) {
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "what a node tells of itself cannot be read");
+                    "cannot parse a node's published facts");
         return false;
     }
     object = json_node_get_object(root);

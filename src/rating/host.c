@@ -369,7 +369,7 @@ ask(virConnectPtr conn, box *b, GError **error)
         return true;
     /* Else what it did not answer would count as found out. */
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "libvirtd has gone while it was asked for this host");
+                "lost the connection to libvirtd while querying this host");
     return false;
 }
 
@@ -532,7 +532,7 @@ static bool
 read_host(box *b, const GArray *vms, int64_t deadline, qm_host_view **ret,
           GError **error)
 {
-    bool ok = qm__bounded("looking at this host", ask_libvirt, b, clear_box,
+    bool ok = qm__bounded("querying this host", ask_libvirt, b, clear_box,
                           deadline, error);
 
     if (ok) {
