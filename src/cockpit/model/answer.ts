@@ -34,7 +34,7 @@ function failureOf(value: Record<string, unknown>): Failure | null {
         return null;
     return {
         code: typeof error.code === "string" ? error.code : "internal",
-        message: typeof error.message === "string" ? error.message : _("It does not say why."),
+        message: typeof error.message === "string" ? error.message : _("No reason was reported."),
     };
 }
 

@@ -29,7 +29,7 @@ export const KINDS: Record<EventKind, () => string> = {
     recovered: () => _("Recovered after its node was lost"),
     saved: () => _("Saved"),
     stopped: () => _("Shut down"),
-    stayed: () => _("Stayed: the move was given up"),
+    stayed: () => _("Stayed: the move was aborted"),
 };
 
 function runs(state: VmState): boolean {

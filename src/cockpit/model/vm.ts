@@ -54,7 +54,7 @@ export function stateOf(vm: Vm, nodes: ClusterNode[], job?: Job): Judgement {
     if (job !== undefined)
         return { level: "info", text: _("Under migration") };
     if (vm.away !== undefined)
-        return { level: "info", text: _("Out of reach from here") };
+        return { level: "info", text: _("Unreachable from here") };
     if (vm.error !== null)
         return { level: "danger", text: _("Not known") };
     if (ownerIsLost(vm, nodes))
@@ -81,7 +81,7 @@ function whyDown(vm: Vm): Problem[] {
         problems.unshift({
             level: "danger",
             text: down.fencing_fails
-                ? fill(_("$0 is lost, and cannot be fenced: nobody knows whether the VM still runs there."),
+                ? fill(_("$0 is lost, and cannot be fenced: the VM may still run there."),
                     down.lost_node)
                 : fill(_("It was on $0, which is lost."), down.lost_node),
         });
@@ -126,7 +126,7 @@ export function problemsOf(vm: Vm, nodes: ClusterNode[]): Problem[] {
         });
     found.push(...whyDown(vm), ...ofDisks(vm));
     if (vm.state === "RUNNING" && vm.paused)
-        found.push({ level: "warning", text: _("Somebody has paused the guest."),
+        found.push({ level: "warning", text: _("The guest has been paused."),
             fix: `virsh resume ${vm.vm ?? ""}` });
     if ((vm.failed_restores ?? 0) > 0)
         found.push({ level: "warning", text: count("Its state could not be restored once.",

@@ -61,7 +61,7 @@ function Content({ part }: { part: Part }) {
     return (
         <>
             {error !== null &&
-                <Alert isInline component="h2" variant="danger" title={_("The cluster does not answer: this is how it was")}>
+                <Alert isInline component="h2" variant="danger" title={_("The cluster does not answer: showing its last known state")}>
                     {error.message}
                 </Alert>}
             {part.show(cluster.state, jobs.state ?? [])}

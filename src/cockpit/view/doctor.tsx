@@ -75,14 +75,14 @@ export function DoctorPage() {
                 <ToolbarContent>
                     <ToolbarItem alignSelf="center">
                         <span role="status">{doctor.busy
-                            ? _("Every node is being looked at")
+                            ? _("Checking all nodes")
                             : report !== null && [count("$0 error", "$0 errors", report.errors),
                                 count("$0 warning", "$0 warnings", report.warnings)].join(", ")}</span>
                     </ToolbarItem>
                     <ToolbarItem align={{ default: "alignEnd" }}>
                         <Button variant="secondary" isLoading={doctor.busy} isDisabled={doctor.busy}
                                 onClick={doctor.again}>
-                            {_("Look again")}
+                            {_("Check again")}
                         </Button>
                     </ToolbarItem>
                 </ToolbarContent>
@@ -94,7 +94,7 @@ export function DoctorPage() {
             {doctor.error !== null && <Trouble error={doctor.error} again={doctor.again} />}
             {report === null && doctor.error === null && <Loading />}
             {report !== null && findings.length === 0 &&
-                <EmptyState status="success" headingLevel="h2" titleText={_("All is as it should be")}>
+                <EmptyState status="success" headingLevel="h2" titleText={_("No problems found")}>
                     <EmptyStateBody>{_("Fencing, quorum, storage, clocks and every VM were checked.")}</EmptyStateBody>
                 </EmptyState>}
             {findings.length > 0 && <Table variant="compact" aria-label={_("Findings")} gridBreakPoint="grid-md">

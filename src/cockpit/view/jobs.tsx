@@ -117,7 +117,7 @@ export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
     return (
         <>
             <Card isCompact>
-                <CardTitle component="h2">{_("Under way")}</CardTitle>
+                <CardTitle component="h2">{_("In progress")}</CardTitle>
                 <CardBody>
                     {running.length === 0 && <p>{_("No VM is being moved.")}</p>}
                     {running.map(job => <JobProgress key={job.uuid} job={job} />)}

@@ -24,7 +24,7 @@ import { Command, JobProgress, Loading, Meter, Refusal, scrollTo, Status, Troubl
 const STARS = 5;
 
 const PARTS: Record<Part, () => string> = {
-    cpu: () => _("Processor"),
+    cpu: () => _("CPU"),
     memory: () => _("Memory"),
     disk: () => _("Storage"),
     network: () => _("Network"),
@@ -51,7 +51,7 @@ function verdictOf(host: Host): string {
     if (host.here)
         return _("It runs here");
     if (host.reason !== null)
-        return host.doubt ? fill(_("In doubt: $0"), host.reason) : host.reason;
+        return host.doubt ? fill(_("Warning: $0"), host.reason) : host.reason;
     if (host.first_choice)
         return _("Yes, the best choice");
     return host.known ? _("Yes") : _("Not known: does quickmigd run there?");
@@ -136,7 +136,7 @@ function Script({ vm, node }: { vm: Vm; node: string }) {
     if (error !== null)
         return error.message;
     if (value === null)
-        return <Spinner size="md" aria-label={_("The script is made")} />;
+        return <Spinner size="md" aria-label={_("Generating the script")} />;
     return (
         <div ref={scrollTo}>
             <Button variant="secondary" size="sm" onClick={() => {
@@ -194,7 +194,7 @@ function Moving({ vm, node, outside, jobs, task, close }:
     return (
         <Modal isOpen variant="medium" onClose={close} aria-labelledby="moving-title">
             <ModalHeader title={fill(_("$0 moves to $1"), name, node)} labelId="moving-title"
-                description={_("It goes on when you close this, or the browser.")} />
+                description={_("It continues if you close this dialog or the browser.")} />
             <ModalBody>
                 {state?.state === "running" && job !== undefined && <JobProgress job={job} />}
                 {state?.state === "running" && job === undefined &&

@@ -37,7 +37,7 @@ function IfItDied({ view }: { view: NodeView }) {
         return "–";
     if (without.length === 0)
         return <Status judged={{ level: "success", text: _("Its VMs would fit elsewhere") }} />;
-    return <Status judged={{ level: "warning", text: fill(_("No room for $0"), without.join(", ")) }} />;
+    return <Status judged={{ level: "warning", text: fill(_("No capacity for $0"), without.join(", ")) }} />;
 }
 
 function back(node: string): void {
@@ -79,7 +79,7 @@ function Row({ view, tasks, ask }: { view: NodeView; tasks: Task[]; ask: () => v
                     {load === undefined ? "–" : <Meter used label={_("Load")} value={load} text={`${String(load)} %`} />}
                 </Td>
                 <Td dataLabel={_("Memory")}><Memory view={view} /></Td>
-                <Td dataLabel={_("If it died")}><IfItDied view={view} /></Td>
+                <Td dataLabel={_("If it fails")}><IfItDied view={view} /></Td>
                 <Td modifier="fitContent" className="qm-last"><Actions view={view} draining={draining} ask={ask} /></Td>
             </Tr>
             {view.leaving.length > 0 && <Tr><Td colSpan={7}>
@@ -104,7 +104,7 @@ function DrainDialog({ view, close }: { view: NodeView; close: () => void }) {
                 description={_("Its VMs move to the other nodes, and it takes none until you say so.")} />
             <ModalBody className="qm-content">
                 {without.length > 0 && <Alert isInline component="h2" variant="warning"
-                    title={fill(_("The other nodes may have no room for $0"), without.join(", "))} />}
+                    title={fill(_("The other nodes may have no capacity for $0"), without.join(", "))} />}
                 {view.vms.length === 0
                     ? <p>{_("No VM runs there.")}</p>
                     : <List aria-label={_("VMs that move")}>
@@ -137,7 +137,7 @@ export function NodesPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) 
                 <Thead>
                     <Tr>
                         <Th>{_("Node")}</Th><Th>{_("State")}</Th><Th>{_("VMs")}</Th><Th>{_("Load")}</Th>
-                        <Th>{_("Memory")}</Th><Th>{_("If it died")}</Th><Th screenReaderText={_("Actions")} />
+                        <Th>{_("Memory")}</Th><Th>{_("If it fails")}</Th><Th screenReaderText={_("Actions")} />
                     </Tr>
                 </Thead>
                 {views.map(view => <Row key={view.node.node} view={view} tasks={tasks}

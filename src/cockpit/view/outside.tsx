@@ -86,7 +86,7 @@ export function Leaving({ vm, uri, decide }: LeavingProps) {
             </List>
             <Alert isInline component="h2" variant="warning"
                     title={fill(_("$0 will not be the cluster's any more"), nameOf(vm))}>
-                {_("Nobody boots it elsewhere when its host dies. Its disks go with it. If the other host cannot take it, it stays here, outside of the cluster.")}
+                {_("It is not restarted elsewhere if its host fails. Its disks move with it. If the other host cannot take it, it stays here, outside of the cluster.")}
             </Alert>
             <List isPlain className="qm-checks" aria-label={_("The same by hand")}>
                 <ListItem><Command>{`quickmig unprotect ${commandName(vm)}`}</Command></ListItem>

@@ -23,13 +23,13 @@ function wordsOf(power: Power, name: string): Words {
         return {
             title: fill(_("Start $0?"), name),
             button: _("Start"),
-            text: _("Pacemaker starts it on the node that suits it best. It goes on from its saved state, if it has one."),
+            text: _("Pacemaker starts it on the node that suits it best. It resumes from its saved state, if it has one."),
         };
     case "stop":
         return {
             title: fill(_("Stop $0?"), name),
             button: _("Stop"),
-            text: _("Its state is saved, or the guest is shut down, as its resource says. It stays off until somebody starts it."),
+            text: _("Its state is saved, or the guest is shut down, as its resource says. It stays off until it is started again."),
         };
     case "reboot":
         return {

@@ -110,7 +110,7 @@ export function ProtectDialog({ close }: { close: () => void }) {
     return (
         <Modal isOpen variant="medium" onClose={close} aria-labelledby="protect-title">
             <ModalHeader title={_("Protect a VM")} labelId="protect-title"
-                description={_("The cluster runs it from then on. A guest that runs goes on running.")} />
+                description={_("The cluster runs it from then on. A running guest keeps running.")} />
             {found.value !== null && vms.length > 0
                 ? <ProtectForm vms={vms} close={close} />
                 : <ModalBody>

@@ -137,7 +137,7 @@ function Nobody({ filtered }: { filtered: boolean }) {
     return (
         <EmptyState headingLevel="h2" titleText={filtered ? _("No VM has such a name") : _("No VM yet")}>
             {!filtered && <EmptyStateBody>
-                {_("Protect a VM of this host: then the cluster runs it, moves it, and boots it elsewhere when its host dies.")}
+                {_("Protect a VM of this host: then the cluster runs it, moves it, and boots it elsewhere if its host fails.")}
             </EmptyStateBody>}
         </EmptyState>
     );
