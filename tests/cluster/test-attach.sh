@@ -89,7 +89,8 @@ on "$node" quickmig attach web --disk "$url" || die "not attached again"
 has_disks 2
 on "$node" virsh -q attach-interface web bridge br0 --model virtio \
     --mac 52:54:00:00:00:99 --live || die "no interface"
-lab_wait_until 20 _told '52:54:00:00:00:99 is new' || die "status does not tell"
+# With quickmigd, monitors compare the devices once a minute.
+lab_wait_until 40 _told '52:54:00:00:00:99 is new' || die "status does not tell"
 on "$node" quickmig vault edit web --from-running || die "not adopted"
 lab kill "$node"
 vm_other_boot web
