@@ -28,7 +28,7 @@ begin() {
     mkdir -p /run/dir /run/tmp /etc/iscsi
     echo InitiatorName=iqn.2026-01.org.example:admin \
         >/etc/iscsi/initiatorname.iscsi
-    export TMPDIR=/run/tmp QM_RUN_DIR=/run/quickmig
+    export TMPDIR=/run/tmp QM_RUN_DIR=/run/quickmig QM_STATE_DIR=/run/state
     cd /run || fail "no /run"
 }
 

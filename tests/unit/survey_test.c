@@ -321,6 +321,12 @@ main(void)
         cmocka_unit_test_setup_teardown(others_do_not_wait_for_what_fails,
                                         fixture_set_up, fixture_tear_down),
     };
+    fixture copies; /* a survey stores each definition that it reads */
+    int failed;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    fixture_new(&copies);
+    assert_true(g_setenv("QM_STATE_DIR", copies.dir, TRUE));
+    failed = cmocka_run_group_tests(tests, NULL, NULL);
+    fixture_free(&copies);
+    return failed;
 }
