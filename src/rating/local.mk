@@ -15,6 +15,8 @@ src_libqmcore_la_SOURCES += \
 	src/rating/host.h \
 	src/rating/rating.c \
 	src/rating/rating.h \
+	src/rating/readiness.c \
+	src/rating/readiness.h \
 	src/rating/spread-read.c \
 	src/rating/spread.c \
 	src/rating/spread.h \
