@@ -11,18 +11,13 @@
 #include <string.h>
 #include <poll.h>
 #include "agent.h"
-#include "guest/health.h"
 #include "base/log.h"
 #include "base/plain.h"
 #include "pacemaker/placement.h"
-#include "pacemaker/settle.h"
-#include "image/room.h"
 #include "engine/engine-ownership.h"
-#include "engine/engine-watermark.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
-#define SETTLE_TIME  (10 * QM_S) /* a failed move holds up the whole cluster */
 #define FORGIVE_TIME (5 * QM_S)
 
 static const qm_agent_action actions[] = {
@@ -76,7 +71,8 @@ qm__agent_reason(const qm_agent *a, const char *reason)
     g_autoptr(GError) why = NULL;
 
     (void) fprintf(stderr, "ocf-exit-reason:%s\n", shown);
-    if (strlen(line) > QM_REASON_SHOWN && a->engine.cluster != NULL &&
+    if (strlen(line) > QM_REASON_SHOWN && a->engine != NULL &&
+        qm__engine_has(a->engine, QM_ENGINE_HAS_CLUSTER) &&
         !qm__cluster_tell_failure(a->resource, line, qm__deadline_in(TELL_TIME),
                                   &why))
         qm__info("%s", why->message);
@@ -103,30 +99,28 @@ on_report(void *opaque, const char *step, const char *text)
 static void
 begin_engine(qm_agent *a)
 {
-    qm_engine *e = &a->engine;
+    qm__engine_free(a->engine);
+    a->engine = qm__engine_new(&(qm_engine_setup){.params = &a->params,
+                                                  .action = a->action->name,
+                                                  .resource = a->resource,
+                                                  .began = a->began,
+                                                  .timeout_ms = a->timeout_ms,
+                                                  .report = on_report,
+                                                  .report_opaque = a,
+                                                  .names_log = true});
+}
 
-    memset(e, 0, sizeof *e);
-    e->params = a->params;
-    e->action = a->action->name;
-    e->resource = a->resource;
-    e->began = a->began;
-    e->report = on_report;
-    e->report_opaque = a;
-    qm__timeouts_for(a->timeout_ms, a->began, &e->t);
+static void
+end_engine(qm_agent *a)
+{
+    g_clear_pointer(&a->engine, qm__engine_free);
 }
 
 static bool
 open_with(qm_agent *a, bool (*open)(qm_engine *, GError **), GError **error)
 {
-    qm_engine *e = &a->engine;
-    const char *node;
-
     begin_engine(a);
-    if (!open(e, error))
-        return false;
-    node = qm__cluster_self(e->cluster)->name;
-    qm__log_set_context(qm_vault_get_info(e->vault)->name, node);
-    return true;
+    return open(a->engine, error);
 }
 
 static bool
@@ -162,7 +156,7 @@ with_engine(qm_agent *a, engine_step open, engine_step step,
         qm__info("%s done in %" PRIi64 " ms", a->action->name,
                  (qm__now() - a->began) / QM_MS);
     }
-    qm__engine_close(&a->engine);
+    end_engine(a);
     return code;
 }
 
@@ -173,9 +167,9 @@ start_by(qm_agent *a, bool (*start)(qm_engine *, GError **), GError **error)
 
     if (qm__is_later() && !qm__wait_for_start(a, error))
         return false;
-    if (start(&a->engine, &why))
+    if (start(a->engine, &why))
         return true;
-    if (!a->engine.late || qm__is_later()) {
+    if (!qm__engine_has(a->engine, QM_ENGINE_TOO_LATE) || qm__is_later()) {
         g_propagate_error(error, why);
         return false;
     }
@@ -187,8 +181,8 @@ start_by(qm_agent *a, bool (*start)(qm_engine *, GError **), GError **error)
 static void
 forgive(const qm_agent *a)
 {
-    int64_t deadline =
-        MIN(qm__deadline_in(FORGIVE_TIME), a->began + a->engine.t.action);
+    int64_t deadline = MIN(qm__deadline_in(FORGIVE_TIME),
+                           a->began + qm__engine_timeouts(a->engine)->action);
     g_autoptr(GError) why = NULL;
 
     if (!qm__placement_forgive(a->resource, deadline, &why))
@@ -198,11 +192,11 @@ forgive(const qm_agent *a)
 static bool
 start_step(qm_agent *a, GError **error)
 {
-    if (!qm__engine_is_own_vm(&a->engine, error) ||
-        !qm__engine_may_use_storage(&a->engine, error) ||
+    if (!qm__engine_is_own_vm(a->engine, error) ||
+        !qm__engine_may_use_storage(a->engine, error) ||
         !start_by(a, qm__engine_start, error))
         return false;
-    if (a->engine.found)
+    if (qm__engine_has(a->engine, QM_ENGINE_WAS_RUNNING))
         forgive(a);
     return true;
 }
@@ -238,11 +232,11 @@ ask_for_mode(qm_agent *a)
                     "the resource's: %s",
                     a->resource, why->message);
     else if (g_strcmp0(mode, "quick") == 0)
-        a->engine.params.mode = QM_MODE_QUICK;
+        qm__engine_set_mode(a->engine, QM_MODE_QUICK);
     else if (g_strcmp0(mode, "live") == 0)
-        a->engine.params.mode = QM_MODE_LIVE;
+        qm__engine_set_mode(a->engine, QM_MODE_LIVE);
     else if (g_strcmp0(mode, "auto") == 0)
-        a->engine.params.mode = QM_MODE_AUTO;
+        qm__engine_set_mode(a->engine, QM_MODE_AUTO);
 }
 
 static bool
@@ -254,65 +248,13 @@ migrate_to_step(qm_agent *a, GError **error)
         return false;
     }
     ask_for_mode(a);
-    return qm__engine_migrate_to(&a->engine, a->migrate_target, error);
+    return qm__engine_migrate_to(a->engine, a->migrate_target, error);
 }
 
-/* As before the move? */
-static bool
-is_as_before(const qm_engine *e, qm_vm_state state)
-{
-    return state == QM_VM_RUNNING ||
-           (state == QM_VM_PAUSED && e->record.suspended);
-}
-
-/* Is this node the VM's owner, as it was before the move, and does the guest
- * run?  Where the vault cannot be asked, libvirt and the gates can. */
-static bool
-runs_on(qm_engine *e, uint8_t *ret_uuid)
-{
-    g_autoptr(GError) why = NULL;
-    qm_vm_state state;
-    qm_local note;
-
-    if (e->vm != NULL && qm_vault_read_record(e->vault, &e->record, &why)) {
-        memcpy(ret_uuid, qm__engine_uuid(e), QM_UUID_LEN);
-        return e->record.state == QM_STATE_RUNNING &&
-               qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster),
-                                  false) == QM_OWNER_SELF &&
-               qm__vm_get_state(e->vm, qm__deadline_in(e->t.call), &state,
-                                NULL) &&
-               is_as_before(e, state);
-    }
-    if (!qm__engine_vouched(e, NULL) ||
-        !qm__local_read(e->params.vault, &note, NULL))
-        return false;
-    memcpy(ret_uuid, note.uuid, QM_UUID_LEN);
-    qm__local_clear(&note);
-    return true;
-}
-
-/* The move was given up, and the guest runs on: let it.  Where that cannot be
- * had, Pacemaker stops and starts it, which it survives. */
 static void
 settle_move(qm_agent *a)
 {
-    qm_engine *e = &a->engine;
-    int64_t deadline =
-        MIN(qm__deadline_in(SETTLE_TIME), a->began + e->t.action);
-    g_autoptr(GError) why = NULL;
-    g_autofree char *text = NULL;
-    uint8_t uuid[QM_UUID_LEN];
-
-    if (e->cluster == NULL || !runs_on(e, uuid))
-        return;
-    if (qm__settle_move(e->cluster, uuid, a->resource,
-                        qm__hints_cancelled(e->hints), deadline, &text, &why))
-        qm__notice("%s: %s (+%" PRIi64 " ms)", a->resource, text,
-                   (qm__now() - a->began) / QM_MS);
-    else
-        qm__warning("%s: cannot notify Pacemaker that the VM stays here, so it "
-                    "will stop and start it: %s",
-                    a->resource, why->message);
+    qm__engine_settle_move(a->engine);
 }
 
 ocf_code
@@ -347,7 +289,7 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
 
         if (open_engine(a, &why))
             return true;
-        if (ret_vouched != NULL && qm__engine_vouched(&a->engine, &also)) {
+        if (ret_vouched != NULL && qm__engine_vouched(a->engine, &also)) {
             qm__warning("%s: %s; the VM keeps running", a->resource,
                         why->message);
             *ret_vouched = true;
@@ -355,15 +297,16 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
         }
         /* A file system that Pacemaker has taken away does not come back before
          * this action has ended. */
-        if (qm__passed(a->engine.t.work) || a->engine.unmounted ||
+        if (qm__passed(qm__engine_timeouts(a->engine)->work) ||
+            qm__engine_has(a->engine, QM_ENGINE_UNMOUNTED) ||
             (ret_vouched == NULL && is_pointless_to_wait(a, why)) ||
-            !qm__engine_started_here(&a->engine) ||
-            qm__engine_ended_here(&a->engine)) {
+            !qm__engine_started_here(a->engine) ||
+            qm__engine_ended_here(a->engine)) {
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }
         qm__warning("%s: %s; trying again", a->action->name, why->message);
-        qm__engine_close(&a->engine);
+        end_engine(a);
         (void) poll(NULL, 0, RETRY_MS);
     }
 }
@@ -377,13 +320,13 @@ qm__do_stop(qm_agent *a)
 
     if (!open_patiently(a, NULL, &why)) {
         qm__error("stop of %s: %s", a->resource, why->message);
-        if (!qm__engine_stop_blind(&a->engine, &error))
+        if (!qm__engine_stop_blind(a->engine, &error))
             code = qm__agent_failed(a, error);
-    } else if (qm__engine_is_own_vm(&a->engine, NULL) &&
-               !qm__engine_stop(&a->engine, &error)) {
+    } else if (qm__engine_is_own_vm(a->engine, NULL) &&
+               !qm__engine_stop(a->engine, &error)) {
         code = qm__agent_failed(a, error);
     }
-    qm__engine_close(&a->engine);
+    end_engine(a);
     return code;
 }
 
@@ -393,7 +336,7 @@ qm__do_stop(qm_agent *a)
 static bool
 wait_to_look(qm_engine *e, GError **error)
 {
-    e->t.storage = e->t.work;
+    qm__engine_wait_for_storage(e, qm__engine_timeouts(e)->work);
     return qm__engine_open_patiently(e, error);
 }
 
@@ -410,17 +353,17 @@ open_to_look(qm_agent *a, bool *ret_vouched, GError **error)
         return open_patiently(a, ret_vouched, error);
     if (open_engine(a, &why))
         return true;
-    *ret_vouched = qm__engine_vouched(&a->engine, NULL);
+    *ret_vouched = qm__engine_vouched(a->engine, NULL);
     if (*ret_vouched) {
         g_error_free(why);
         return true;
     }
-    if (qm__engine_never_here(&a->engine, NULL)) {
+    if (qm__engine_never_here(a->engine, NULL)) {
         g_propagate_error(error, why);
         return false;
     }
     g_error_free(why);
-    qm__engine_close(&a->engine);
+    end_engine(a);
     return open_with(a, wait_to_look, error);
 }
 
@@ -434,7 +377,7 @@ judge_failure(qm_agent *a, const GError *error)
 
     if (!a->probe || g_error_matches(error, QM_ERROR, QM_ERROR_FORMAT))
         return qm__agent_failed(a, error);
-    if (!qm__engine_never_here(&a->engine, &why)) {
+    if (!qm__engine_never_here(a->engine, &why)) {
         qm__info("%s: %s", a->resource, why->message);
         return qm__agent_failed(a, error);
     }
@@ -450,7 +393,7 @@ check_health(qm_agent *a)
 {
     g_autoptr(GError) error = NULL;
 
-    if (a->probe || a->depth < 10 || qm__engine_health(&a->engine, &error))
+    if (a->probe || a->depth < 10 || qm__engine_health(a->engine, &error))
         return OCF_SUCCESS;
     (void) qm__agent_failed(a, error);
     return g_error_matches(error, QM_ERROR, QM_ERROR_UNSUPPORTED)
@@ -467,74 +410,29 @@ qm__do_monitor(qm_agent *a)
 
     if (a->watched && !a->probe && a->depth == 0) {
         begin_engine(a);
-        running = qm__engine_seen_lately(&a->engine);
-        qm__engine_close(&a->engine);
+        running = qm__engine_seen_lately(a->engine);
+        end_engine(a);
         if (running)
             return OCF_SUCCESS;
     }
     if (!open_to_look(a, &vouched, &error) ||
-        (!vouched && (!a->probe || qm__engine_is_own_vm(&a->engine, NULL)) &&
-         !qm__engine_monitor(&a->engine, a->probe, &running, &error)))
+        (!vouched && (!a->probe || qm__engine_is_own_vm(a->engine, NULL)) &&
+         !qm__engine_monitor(a->engine, a->probe, &running, &error)))
         code = judge_failure(a, error);
     else if (!vouched)
         code = running ? check_health(a) : OCF_NOT_RUNNING;
-    if (a->probe && a->engine.vm != NULL) {
-        qm__engine_tell_key(&a->engine);
-        if (a->engine.vault != NULL)
-            qm__watermark_publish(&a->engine);
-    }
-    qm__engine_close(&a->engine);
+    if (a->probe)
+        qm__engine_probed(a->engine);
+    end_engine(a);
     return code;
 }
 
 /* --- validate-all, reload-agent ------------------------------------------ */
 
-/* The longest of save and restore, at the rate measured last. */
-static void
-advise_timeouts(qm_agent *a)
-{
-    qm_engine *e = &a->engine;
-    uint64_t rate = qm__engine_rate(e);
-    int64_t need;
-
-    if (rate == 0)
-        return;
-    need = 2 * qm__transfer_time(e->dom->memory, rate) / QM_S + 60;
-    if (a->timeout_ms > 0 && a->timeout_ms / 1000 < need)
-        qm__warning("%s: raise the timeouts of start, stop, migrate_to and "
-                    "migrate_from to at least %" PRIi64 " s; this action has "
-                    "%" PRIi64 " s, for %" PRIu64 " MiB of memory at %.0f MB/s",
-                    a->resource, need, a->timeout_ms / 1000,
-                    e->dom->memory >> 20, (double) rate / 1e6);
-}
-
 static bool
 validate_step(qm_agent *a, GError **error)
 {
-    qm_engine *e = &a->engine;
-    const qm_vault_info *info = qm_vault_get_info(e->vault);
-
-    if (!qm__engine_need_xml(e, error))
-        return false;
-    if (info->image_capacity < e->dom->memory) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "make the vault larger: it has space for %" PRIu64
-                    " MiB, the VM's memory needs %" PRIu64 " MiB (%s)",
-                    info->image_capacity >> 20,
-                    qm__room_to_save(e->dom->memory) >> 20,
-                    qm_vault_get_url(e->vault));
-        return false;
-    }
-    advise_timeouts(a);
-    if (e->dom->has_agent)
-        return true;
-    if (e->params.health_command != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "VM %s: %s",
-                    info->name, qm__health_advice);
-        return false;
-    }
-    qm__notice("%s: %s", a->resource, qm__health_advice);
-    return true;
+    return qm__engine_validate(a->engine, a->timeout_ms, error);
 }
 
 ocf_code

@@ -9,6 +9,7 @@
  */
 #include <stdbool.h>
 #include "engine/engine.h"
+#include "engine/local.h"
 
 /* OCF 1.1, "Return codes". */
 typedef enum {
@@ -52,7 +53,7 @@ typedef struct qm_agent_action qm_agent_action;
 typedef struct {
     const qm_agent_action *action;
     qm_params params;
-    qm_engine engine;
+    qm_engine *engine;    /* NULL: none yet */
     const char *resource; /* OCF_RESOURCE_INSTANCE */
     const char *migrate_target;
     bool probe;         /* monitor without an interval */

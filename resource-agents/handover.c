@@ -30,7 +30,7 @@ typedef struct {
     int64_t timeout_ms;
     GStrv environment; /* params point into it */
     qm_params params;
-    qm_engine engine;
+    qm_engine *engine;
     qm_lock *lock; /* held across all steps; taken before the VM's lock */
 } handover;
 
@@ -71,46 +71,40 @@ read_params(handover *h, GError **error)
 static bool
 take_lock(handover *h, GError **error)
 {
-    const uint8_t *uuid = qm__engine_uuid(&h->engine);
+    const uint8_t *uuid = qm__engine_uuid(h->engine);
     g_autofree char *path = qm__vm_path(uuid, "handover");
 
     return qm__runtime_prepare(uuid, error) &&
-           qm__lock_take(path, "handover", h->engine.t.work, &h->lock, error);
+           qm__lock_take(path, "handover", qm__engine_timeouts(h->engine)->work,
+                         &h->lock, error);
 }
 
 /* Each step has an engine of its own, and all of the time. */
 static bool
 open_engine(handover *h, GError **error)
 {
-    qm_engine *e = &h->engine;
-
-    qm__engine_close(e);
-    memset(e, 0, sizeof *e);
-    e->params = h->params;
-    e->action = h->action;
-    e->resource = h->resource;
-    e->report = on_report;
-    e->report_opaque = h;
-    e->began = qm__now();
-    qm__timeouts_for(h->timeout_ms, e->began, &e->t);
-    if (!qm__engine_open(e, error))
-        return false;
-    qm__log_set_context(qm_vault_get_info(e->vault)->name,
-                        qm__cluster_self(e->cluster)->name);
-    return true;
+    qm__engine_free(h->engine);
+    h->engine = qm__engine_new(&(qm_engine_setup){.params = &h->params,
+                                                  .action = h->action,
+                                                  .resource = h->resource,
+                                                  .timeout_ms = h->timeout_ms,
+                                                  .report = on_report,
+                                                  .report_opaque = h,
+                                                  .names_log = true});
+    return qm__engine_open(h->engine, error);
 }
 
 static bool
 step(handover *h, bool (*what)(qm_engine *, GError **), GError **error)
 {
-    return open_engine(h, error) && what(&h->engine, error);
+    return open_engine(h, error) && what(h->engine, error);
 }
 
 static bool
 find(handover *h, qm_guest *ret_guest, GError **error)
 {
     return open_engine(h, error) &&
-           qm__engine_find_guest(&h->engine, ret_guest, error);
+           qm__engine_find_guest(h->engine, ret_guest, error);
 }
 
 /* The same, but the record no longer claims a guest that this node has lost. */
@@ -143,15 +137,16 @@ give_back(handover *h, GError *why, GError **error)
 static bool
 go_on(qm_engine *e, GError **error)
 {
-    e->t.storage = MIN(e->t.storage, qm__deadline_in(GATES_AT_MOST));
+    qm__engine_wait_for_storage(e, MIN(qm__engine_timeouts(e)->storage,
+                                       qm__deadline_in(GATES_AT_MOST)));
     return qm__engine_go_on(e, error);
 }
 
 static bool
 is_saved(const handover *h)
 {
-    return h->engine.record.state == QM_STATE_SAVED ||
-           h->engine.record.state == QM_STATE_RESTORING;
+    return qm__engine_record(h->engine)->state == QM_STATE_SAVED ||
+           qm__engine_record(h->engine)->state == QM_STATE_RESTORING;
 }
 
 static bool
@@ -248,7 +243,7 @@ run(handover *h)
     }
     if (h->environment != NULL)
         (void) printf("%s\n", where(h));
-    qm__engine_close(&h->engine);
+    qm__engine_free(h->engine);
     g_clear_pointer(&h->lock, qm__lock_release);
     g_strfreev(h->environment);
     return ok ? 0 : 1;

@@ -52,7 +52,8 @@ spawn(const char *action, GPid *ret_pid, GError **error)
 static bool
 await(const qm_engine *e, GPid pid, GError **error)
 {
-    int64_t until = MIN(qm__deadline_in(BEGIN_TIME), e->t.end);
+    int64_t until =
+        MIN(qm__deadline_in(BEGIN_TIME), qm__engine_timeouts(e)->end);
 
     while (!qm__passed(until) && waitpid(pid, NULL, WNOHANG) == 0) {
         if (qm__engine_is_later(e))
@@ -68,10 +69,10 @@ await(const qm_engine *e, GPid pid, GError **error)
 bool
 qm__start_later(qm_agent *a, GError **error)
 {
-    qm_engine *e = &a->engine;
+    qm_engine *e = a->engine;
     GPid pid;
 
-    g_clear_pointer(&e->lock, qm__lock_release);
+    qm__engine_set_lock(e, NULL);
     if (!spawn(a->action->name, &pid, error) || !await(e, pid, error))
         return false;
     qm__engine_report(
@@ -90,14 +91,15 @@ qm__is_later(void)
 bool
 qm__wait_for_start(qm_agent *a, GError **error)
 {
-    qm_engine *e = &a->engine;
+    qm_engine *e = a->engine;
 
-    if (!qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) ||
+    if (!qm__engine_lock(e, QM_WORKER_REAP, qm__engine_timeouts(e)->work,
+                         error) ||
         !qm__worker_register(qm__engine_uuid(e), NULL, NULL, error) ||
         !qm__engine_say_later(e, error) ||
         !qm__engine_take_turn(e, 0, INT64_MAX, false, error))
         return false;
-    a->began = e->began = qm__now();
-    qm__timeouts_for(a->timeout_ms, a->began, &e->t);
+    a->began = qm__now();
+    qm__engine_restart_timeout(e, a->timeout_ms);
     return true;
 }

@@ -25,6 +25,7 @@
 #include "image/room.h"
 #include "storage/lun.h"
 #include "storage/reservation.h"
+#include "engine-private.h"
 
 static bool
 open_record(qm_engine *e, GError **error)

@@ -19,6 +19,7 @@
 #include "guest/vm-devices.h"
 #include "guest/vm-resize.h"
 #include "storage/reservation.h"
+#include "engine-private.h"
 
 #define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
 #define ASK_AGAIN  (5 * QM_MS)   /* whether QEMU has connected */

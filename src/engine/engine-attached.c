@@ -14,7 +14,7 @@
 #include <string.h>
 #include "base/patience.h"
 #include "base/spawn.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "reserved.h"
 #include "storage/attached.h"
 

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include "engine-shutdown.h"
 #include "reserved.h"
+#include "engine-private.h"
 
 #define SEEN     "seen" /* note: when a monitor read the vault */
 #define SEEN_FOR (60 * QM_S)

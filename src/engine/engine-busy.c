@@ -10,6 +10,7 @@
 #include <string.h>
 #include "engine-busy.h"
 #include "guest/vm-busy.h"
+#include "engine-private.h"
 
 #define MOVE_WAITS (10 * QM_S)
 #define STOP_WAITS (3 * QM_S)

@@ -8,7 +8,7 @@
  * guest meanwhile, and a guest whose file systems are frozen is not to be moved
  * away from the program that will thaw them.
  */
-#include "engine.h"
+#include "engine-private.h"
 
 /* Before a planned move: waits a little for the end.  REFUSED: it goes on. */
 bool qm__busy_wait(qm_engine *e, GError **error);

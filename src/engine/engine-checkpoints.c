@@ -12,6 +12,7 @@
 #include "base/xml-walk.h"
 #include "engine-sources.h"
 #include "guest/vm-checkpoints.h"
+#include "engine-private.h"
 
 #define ROOM 24576 /* bytes: of more, none is kept */
 

@@ -14,6 +14,7 @@
 #include "engine-direct.h"
 #include "engine-sources.h"
 #include "ownership.h"
+#include "engine-private.h"
 
 bool
 qm__disk_is_direct(const qm_engine *e, const char *target)

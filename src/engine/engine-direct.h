@@ -11,7 +11,7 @@
  *
  * Functions that write need the VM's lock.
  */
-#include "engine.h"
+#include "engine-private.h"
 
 /* Is @target a direct disk in the record's generation? */
 bool qm__disk_is_direct(const qm_engine *e, const char *target);

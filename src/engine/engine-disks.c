@@ -12,6 +12,7 @@
 #include "base/patience.h"
 #include "engine-direct.h"
 #include "engine-fingerprint.h"
+#include "engine-private.h"
 
 #define REVIVE_PAUSE (100 * QM_MS)
 #define SILENT       (5 * QM_S) /* this gate hangs; less in a short action */

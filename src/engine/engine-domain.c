@@ -9,6 +9,7 @@
 #include "base/crash.h"
 #include "domain/netmap.h"
 #include "engine-sources.h"
+#include "engine-private.h"
 
 #define PATIENCE (2 * QM_S) /* with libvirt's destroying */
 #define AGAIN    QM_S

@@ -19,7 +19,7 @@
 #include <string.h>
 #include <pthread.h>
 #include "base/crash.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "firmware.h"
 
 struct qm_early {

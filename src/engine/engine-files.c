@@ -17,6 +17,7 @@
 #include "domain/dac-label.h"
 #include "engine-sources.h"
 #include "guest/disk-host.h"
+#include "engine-private.h"
 
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
 

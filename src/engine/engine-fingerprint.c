@@ -13,6 +13,7 @@
 #include "guest/disk-host.h"
 #include "vault/part.h"
 #include "vm-layers.h"
+#include "engine-private.h"
 
 #define STEP      "fingerprint"
 #define GATE_TIME QM_S /* a gate answers at once, or hangs */

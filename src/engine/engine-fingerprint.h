@@ -7,7 +7,7 @@
  * Saved memory is resumed only over the disks that it was saved with.  The
  * record knows quickmig's own writes; a fingerprint detects those of others.
  */
-#include "engine.h"
+#include "engine-private.h"
 
 /* Before the gates of a saved guest end: keeps their lists of recent writes on
  * this node, for the stop that may follow in another process. */

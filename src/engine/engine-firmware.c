@@ -20,6 +20,7 @@
 #include "base/crash.h"
 #include "firmware.h"
 #include "image/image-pack.h"
+#include "engine-private.h"
 
 bool
 qm__firmware_is_there(qm_engine *e)

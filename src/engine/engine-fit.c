@@ -18,6 +18,7 @@
 #include "base/topology.h"
 #include "domain/fit.h"
 #include "engine-sources.h"
+#include "engine-private.h"
 
 /* A drive of the host's own. */
 static bool

@@ -13,7 +13,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "engine.h"
+#include "engine-private.h"
 #include "guest/agent-reply.h"
 
 #define NOTE        "resume"

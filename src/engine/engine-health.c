@@ -15,6 +15,7 @@
 #include "engine-busy.h"
 #include "guest/health.h"
 #include "guest/vm-states.h"
+#include "engine-private.h"
 
 #define LOOK_AGAIN (100 * QM_MS) /* whether the command has ended */
 

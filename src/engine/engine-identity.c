@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "vault/disk-note.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "storage/lun.h"
 
 bool

@@ -12,7 +12,7 @@
 #include "config.h"
 #include <string.h>
 #include <uuid/uuid.h>
-#include "engine.h"
+#include "engine-private.h"
 
 #define MARK_PLAIN   "plain" /* in an offer: the state is not encrypted */
 #define MARK_MISSING "none"  /* in the attribute: nothing that can be a key */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "base/bounded.h"
 #include "engine-sources.h"
+#include "engine-private.h"
 
 /* Bytes on which QEMU has a lock when it writes, and when it lets nobody else
  * do so.  Disks that are read only, or shared on purpose, have one of them. */

@@ -13,6 +13,7 @@
 #include "guest/vm-room.h"
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
+#include "engine-private.h"
 
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */

@@ -14,7 +14,7 @@
 #include "base/url.h"
 #include "pacemaker/carrier.h"
 #include "pacemaker/cib.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "guest/state-file.h"
 
 #define LOOK_AGAIN (100 * QM_MS)

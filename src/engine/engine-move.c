@@ -17,6 +17,7 @@
 #include "engine-fingerprint.h"
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
+#include "engine-private.h"
 
 #define READY_AT_MOST  (3 * QM_S)  /* for the target to log in to the storage */
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */

@@ -7,11 +7,110 @@
 #include "config.h"
 #include <stdarg.h>
 #include <string.h>
+#include "base/log.h"
 #include "base/patience.h"
 #include "definition-sync.h"
 #include "engine-sources.h"
+#include "engine-private.h"
 
 #define MOUNT_AT_MOST (10 * QM_S) /* it is being mounted at this moment */
+
+qm_engine *
+qm__engine_new(const qm_engine_setup *setup)
+{
+    qm_engine *e = g_new0(qm_engine, 1);
+
+    e->params = *setup->params;
+    e->action = setup->action;
+    e->resource = setup->resource;
+    e->began = setup->began != 0 ? setup->began : qm__now();
+    e->report = setup->report;
+    e->report_opaque = setup->report_opaque;
+    e->names_log = setup->names_log;
+    qm__timeouts_for(setup->timeout_ms, e->began, &e->t);
+    return e;
+}
+
+void
+qm__engine_free(qm_engine *e)
+{
+    if (e == NULL)
+        return;
+    qm__engine_close(e);
+    g_free(e);
+}
+
+bool
+qm__engine_has(const qm_engine *e, qm_engine_flag flag)
+{
+    return (flag == QM_ENGINE_HAS_CLUSTER && e->cluster != NULL) ||
+           (flag == QM_ENGINE_UNMOUNTED && e->unmounted) ||
+           (flag == QM_ENGINE_TOO_LATE && e->late) ||
+           (flag == QM_ENGINE_WAS_RUNNING && e->found);
+}
+
+bool
+qm__engine_node(qm_engine *e, const char *name, qm_node *ret, GError **error)
+{
+    return qm__cluster_node(e->cluster, name, ret, error);
+}
+
+bool
+qm__engine_read_record(qm_engine *e, GError **error)
+{
+    return qm_vault_read_record(e->vault, &e->record, error);
+}
+
+const qm_record *
+qm__engine_record(const qm_engine *e)
+{
+    return &e->record;
+}
+
+const qm_timeouts *
+qm__engine_timeouts(const qm_engine *e)
+{
+    return &e->t;
+}
+
+void
+qm__engine_wait_for_storage(qm_engine *e, int64_t deadline)
+{
+    e->t.storage = deadline;
+}
+
+void
+qm__engine_restart_timeout(qm_engine *e, int64_t timeout_ms)
+{
+    e->began = qm__now();
+    qm__timeouts_for(timeout_ms, e->began, &e->t);
+}
+
+void
+qm__engine_set_mode(qm_engine *e, qm_mode mode)
+{
+    e->params.mode = mode;
+}
+
+bool
+qm__engine_try_as_owner(qm_engine *e, bool *ret_owner, GError **error)
+{
+    bool locked = qm__engine_try_lock(e);
+
+    if (locked && !qm__engine_read_record(e, error))
+        return false;
+    *ret_owner =
+        locked && qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster),
+                                     false) == QM_OWNER_SELF;
+    return true;
+}
+
+void
+qm__engine_set_lock(qm_engine *e, qm_lock *lock)
+{
+    g_clear_pointer(&e->lock, qm__lock_release);
+    e->lock = lock;
+}
 
 const uint8_t *
 qm__engine_uuid(const qm_engine *e)
@@ -100,8 +199,13 @@ open_and_copy_vault(qm_engine *e, GError **error)
 static bool
 open_libvirt(qm_engine *e, GError **error)
 {
-    return qm__vm_open(e->params.hypervisor, qm__engine_uuid(e),
-                       qm__engine_call(e, e->t.end), &e->vm, error);
+    if (!qm__vm_open(e->params.hypervisor, qm__engine_uuid(e),
+                     qm__engine_call(e, e->t.end), &e->vm, error))
+        return false;
+    if (e->names_log)
+        qm__log_set_context(qm_vault_get_info(e->vault)->name,
+                            qm__cluster_self(e->cluster)->name);
+    return true;
 }
 
 /* @known: of what answers there, see patience.h. */

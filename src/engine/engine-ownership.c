@@ -4,6 +4,7 @@
 #include <string.h>
 #include "engine-ownership.h"
 #include "ownership.h"
+#include "engine-private.h"
 
 /* How long the unreachable storage of another VM may delay a start. */
 #define SEARCH_TIME (10 * QM_S)

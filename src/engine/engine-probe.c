@@ -18,7 +18,8 @@
 #include "config.h"
 #include <string.h>
 #include <uuid/uuid.h>
-#include "engine.h"
+#include "engine-private.h"
+#include "engine-watermark.h"
 #include "storage/reservation.h"
 
 #define GATE_SUFFIX ".control"
@@ -232,4 +233,14 @@ qm__engine_end_copy(qm_engine *e, const qm_facts *facts, GError **error)
                       "on %s",
                       e->record.owner.name);
     return true;
+}
+
+void
+qm__engine_probed(qm_engine *e)
+{
+    if (e->vm == NULL)
+        return;
+    qm__engine_tell_key(e);
+    if (e->vault != NULL)
+        qm__watermark_publish(e);
 }

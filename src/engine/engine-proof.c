@@ -19,6 +19,7 @@
 #include "engine-sources.h"
 #include "guest/disk-host.h"
 #include "storage/reservation.h"
+#include "engine-private.h"
 
 /* Of a device nobody can tell. */
 static bool

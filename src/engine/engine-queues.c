@@ -9,7 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include "domain/domxml-queues.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "hints/told.h"
 #include "rating/facts.h"
 

@@ -20,6 +20,7 @@
 #include "firmware.h"
 #include "hints/pace.h"
 #include "worker.h"
+#include "engine-private.h"
 
 #define LOCK_AT_MOST   (5 * QM_S)
 #define LOOK_EVERY     (100 * QM_MS) /* at the record, while following */

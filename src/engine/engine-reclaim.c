@@ -23,6 +23,7 @@
 #include "firmware.h"
 #include "guest/vm-states.h"
 #include "storage/reservation.h"
+#include "engine-private.h"
 
 static qm_owner
 owner_of(const qm_engine *e)

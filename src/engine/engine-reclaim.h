@@ -6,7 +6,7 @@
 /*
  * A guest that runs on this node although the record does not say so.
  */
-#include "engine.h"
+#include "engine-private.h"
 
 /* With the VM's lock, after e->record was read: if that guest is the only
  * copy, the record becomes RUNNING on this node.  The guest is not touched.

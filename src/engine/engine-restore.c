@@ -20,6 +20,7 @@
 #include "domain/tpm.h"
 #include "image/stream.h"
 #include "engine-fingerprint.h"
+#include "engine-private.h"
 
 #define DOMAIN_AGAIN_MS 5
 

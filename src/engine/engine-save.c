@@ -11,7 +11,7 @@
 #include "base/crash.h"
 #include "base/patience.h"
 #include "base/urgent.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "guest/vm-states.h"
 
 #define TARGET_FIRST QM_S /* how long a target that is taking over has */

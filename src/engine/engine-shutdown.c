@@ -11,6 +11,7 @@
 #include "guest/vm-states.h"
 #include "pacemaker/failover.h"
 #include "stop-request.h"
+#include "engine-private.h"
 
 #define HUNG_TIME  (60 * QM_S) /* for a guest that does not answer any more */
 #define AGENT_TIME QM_S

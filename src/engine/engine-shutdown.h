@@ -6,7 +6,7 @@
 /*
  * The guest's own shutdown, where it is not saved.
  */
-#include "engine.h"
+#include "engine-private.h"
 
 /* Asks the guest, and waits for its end; see qm__vm_shutdown().  TIMEOUT: its
  * time, shutdown_timeout, is over.  REFUSED: it cannot run.  CANCELLED:

@@ -23,6 +23,9 @@
 #include "engine-sources.h"
 #include "guest/vm-busy.h"
 #include "place.h"
+#include "definition-sync.h"
+#include "engine-private.h"
+#include "firmware.h"
 
 /* --- the note ------------------------------------------------------------ */
 
@@ -441,4 +444,28 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
                       "a node with an older quickmig has run the VM since a "
                       "snapshot was recorded: using the disks of its XML");
     return forget(e, error);
+}
+
+bool
+qm__engine_definitions(qm_engine *e, const char **ret_stored,
+                       const qm_source_note **ret_sources, char **ret_live,
+                       GError **error)
+{
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), ret_live, error))
+        return false;
+    *ret_stored = e->xml;
+    *ret_sources = e->sources;
+    return true;
+}
+
+bool
+qm__engine_record_guest(qm_engine *e, GError **error)
+{
+    if (!qm__engine_read_record(e, error) || !qm__engine_need_xml(e, error))
+        return false;
+    qm__sources_watch(e);
+    qm__firmware_watch(e);
+    qm__definition_publish(e->vault, e->resource);
+    return true;
 }

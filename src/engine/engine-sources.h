@@ -10,6 +10,7 @@
  * older than what the guest wrote last, unless an administrator accepts it.
  */
 #include "engine.h"
+#include "vault/source-note.h"
 
 /* Reads the vault's note along with its XML, and tells qm_engine.dom of disks
  * that have no gate any more. */
@@ -77,5 +78,13 @@ char *qm__proof_make(qm_engine *e, const qm_source *source);
  * asked now. */
 bool qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
                      GError **error);
+
+/* The vault's XML and disk overrides, which belong to @e, and the XML of the
+ * running domain, which the caller frees. */
+bool qm__engine_definitions(qm_engine *e, const char **ret_stored,
+                            const qm_source_note **ret_sources, char **ret_live,
+                            GError **error);
+/* Adds to a rebuilt vault what only the running guest knows. */
+bool qm__engine_record_guest(qm_engine *e, GError **error);
 
 #endif

@@ -14,6 +14,7 @@
 #include "firmware.h"
 #include "engine-watermark.h"
 #include "engine-reclaim.h"
+#include "engine-private.h"
 
 #define MAX_ROUNDS 8
 

@@ -21,6 +21,7 @@
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
 #include "stop-request.h"
+#include "engine-private.h"
 
 /* Off, disks flushed, and written so. */
 static bool

@@ -13,7 +13,7 @@
 #include <unistd.h>
 #include "base/crash.h"
 #include "domain/domxml-direct.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "firmware.h"
 #include "hints/pace.h"
 #include "worker.h"

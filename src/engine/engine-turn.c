@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "engine-turn.h"
 #include "worker.h"
+#include "engine-private.h"
 
 #define LOOK_FIRST (50 * QM_MS)
 #define LOOK_LAST  QM_S

@@ -13,6 +13,7 @@
 #include "engine-sources.h"
 #include "engine-watermark.h"
 #include "vm-layers.h"
+#include "engine-private.h"
 
 #define ATTRIBUTE  "quickmig-watermark-"
 #define ATTRD_TIME (5 * QM_S)

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/crash.h"
-#include "engine.h"
+#include "engine-private.h"
 #include "firmware.h"
 #include "image/stream.h"
 #include "worker.h"

@@ -10,6 +10,7 @@
  */
 #include "domain/firmware.h"
 #include "engine.h"
+#include "image/image-crypt.h"
 #include "firmware-choose.h"
 #include "guest/state-file.h"
 #include "vault/part.h"

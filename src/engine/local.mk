@@ -35,6 +35,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-open.c \
 	src/engine/engine-ownership.c \
 	src/engine/engine-ownership.h \
+	src/engine/engine-private.h \
 	src/engine/engine-probe.c \
 	src/engine/engine-proof.c \
 	src/engine/engine-queues.c \
@@ -43,6 +44,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-reclaim.h \
 	src/engine/engine-restore.c \
 	src/engine/engine-save.c \
+	src/engine/engine-settle.c \
 	src/engine/engine-shutdown.c \
 	src/engine/engine-shutdown.h \
 	src/engine/engine-sources.c \
@@ -52,6 +54,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-stream.c \
 	src/engine/engine-turn.c \
 	src/engine/engine-turn.h \
+	src/engine/engine-validate.c \
 	src/engine/engine-watermark.c \
 	src/engine/engine-watermark.h \
 	src/engine/engine.c \
@@ -69,6 +72,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/local.h \
 	src/engine/ownership.c \
 	src/engine/ownership.h \
+	src/engine/params.h \
 	src/engine/place.c \
 	src/engine/place.h \
 	src/engine/reserved.c \

@@ -11,6 +11,7 @@
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "stop-request.h"
+#include "engine-private.h"
 
 #define VALID_S    900 /* Pacemaker may have other work to finish first */
 #define QUERY_TIME (3 * QM_S)

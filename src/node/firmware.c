@@ -69,12 +69,11 @@ is_due(const uint8_t *uuid)
 static bool
 store(qm_engine *e, const uint8_t *uuid, GError **error)
 {
-    if (!qm__engine_try_lock(e))
-        return true;
-    if (!qm_vault_read_record(e->vault, &e->record, error))
+    bool owner;
+
+    if (!qm__engine_try_as_owner(e, &owner, error))
         return false;
-    if (qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) !=
-        QM_OWNER_SELF)
+    if (!owner)
         return true;
     qm__firmware_watch(e);
     for (int i = 1; i < LOOKS && is_due(uuid); i++) {
@@ -90,23 +89,23 @@ store(qm_engine *e, const uint8_t *uuid, GError **error)
 static bool
 keep(const uint8_t *uuid, const char *resource, int64_t began, GError **error)
 {
-    qm_engine e = {.action = "firmware",
-                   .resource = resource,
-                   .began = began,
-                   .report = on_report};
     g_auto(GStrv) environment = NULL;
-    bool ok;
+    g_autoptr(qm_engine) e = NULL;
+    qm_params params;
 
-    qm__timeouts_for(AT_MOST_MS, began, &e.t);
-    ok = qm__node_params(resource, e.t.end, &environment, &e.params, error) &&
-         qm__engine_open(&e, error);
-    if (ok && memcmp(qm__engine_uuid(&e), uuid, QM_UUID_LEN) == 0) {
-        qm__log_set_context(qm_vault_get_info(e.vault)->name,
-                            qm__cluster_self(e.cluster)->name);
-        ok = store(&e, uuid, error);
-    }
-    qm__engine_close(&e);
-    return ok;
+    if (!qm__node_params(resource, began + AT_MOST_MS * QM_MS, &environment,
+                         &params, error))
+        return false;
+    e = qm__engine_new(&(qm_engine_setup){.params = &params,
+                                          .action = "firmware",
+                                          .resource = resource,
+                                          .began = began,
+                                          .timeout_ms = AT_MOST_MS,
+                                          .report = on_report,
+                                          .names_log = true});
+    return qm__engine_open(e, error) &&
+           (memcmp(qm__engine_uuid(e), uuid, QM_UUID_LEN) != 0 ||
+            store(e, uuid, error));
 }
 
 static bool

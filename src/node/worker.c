@@ -87,26 +87,6 @@ qm__node_params(const char *resource, int64_t deadline, GStrv *ret_environment,
     return false;
 }
 
-static bool
-open_engine(qm_engine *e, const qm_message *m, GStrv *ret_environment,
-            GError **error)
-{
-    uint32_t timeout = m->offer.timeout_ms;
-
-    qm__timeouts_for(timeout != 0 ? timeout : TIMEOUT_DEFAULT, e->began, &e->t);
-    if (!qm__node_params(m->job.resource, e->t.end, ret_environment, &e->params,
-                         error) ||
-        !qm__engine_open_patiently(e, error))
-        return false;
-    e->resource = m->job.resource;
-    if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) == 0)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                "vault %s of resource %s is of another VM",
-                qm_vault_get_url(e->vault), e->resource);
-    return false;
-}
-
 /* Pacemaker knows nothing of a copy made ahead of its move. */
 static bool
 copy_ahead(qm_engine *e, const qm_message *m, GError **error)
@@ -114,32 +94,44 @@ copy_ahead(qm_engine *e, const qm_message *m, GError **error)
     qm_node target;
     bool ok;
 
-    if (!qm__cluster_node(e->cluster, m->job.target_name, &target, error))
+    if (!qm__engine_node(e, m->job.target_name, &target, error))
         return false;
-    e->params.mode = QM_MODE_LIVE; /* nothing else is copied ahead */
-    qm__node_show_moving(e->resource, target.name);
+    qm__engine_set_mode(e, QM_MODE_LIVE); /* nothing else is copied ahead */
+    qm__node_show_moving(m->job.resource, target.name);
     ok = qm__engine_precopy(e, target.name, error);
-    qm__node_show_moving(e->resource, NULL);
+    qm__node_show_moving(m->job.resource, NULL);
     return ok;
 }
 
 static bool
 run(worker *w, bool send, const qm_message *m, GError **error)
 {
-    qm_engine e = {.action = w->what,
-                   .began = w->began,
-                   .report = on_report,
-                   .report_opaque = w};
+    int64_t timeout =
+        m->offer.timeout_ms != 0 ? m->offer.timeout_ms : TIMEOUT_DEFAULT;
     g_auto(GStrv) environment = NULL;
-    bool ok = open_engine(&e, m, &environment, error);
+    g_autoptr(qm_engine) e = NULL;
+    qm_params params;
 
-    if (ok) {
-        qm__log_set_context(qm_vault_get_info(e.vault)->name,
-                            qm__cluster_self(e.cluster)->name);
-        ok = send ? copy_ahead(&e, m, error) : qm__engine_receive(&e, m, error);
+    if (!qm__node_params(m->job.resource, w->began + timeout * QM_MS,
+                         &environment, &params, error))
+        return false;
+    e = qm__engine_new(&(qm_engine_setup){.params = &params,
+                                          .action = w->what,
+                                          .resource = m->job.resource,
+                                          .began = w->began,
+                                          .timeout_ms = timeout,
+                                          .report = on_report,
+                                          .report_opaque = w,
+                                          .names_log = true});
+    if (!qm__engine_open_patiently(e, error))
+        return false;
+    if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) != 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
+                    "vault %s of resource %s is of another VM", params.vault,
+                    m->job.resource);
+        return false;
     }
-    qm__engine_close(&e);
-    return ok;
+    return send ? copy_ahead(e, m, error) : qm__engine_receive(e, m, error);
 }
 
 int

@@ -74,8 +74,6 @@ attach(const qm_disk_request *request, qm_local_vm *j, const qm_url *url,
        char **ret_target, GError **error)
 {
     g_autofree char *xml = NULL, *target = NULL;
-    qm_engine e = {.action = "attach"};
-    bool ok;
 
     if (!has_lun(j->xml, url)) {
         if (!qm__disk_add(j->xml, url, &xml, &target, error) ||
@@ -90,45 +88,34 @@ attach(const qm_disk_request *request, qm_local_vm *j, const qm_url *url,
         *ret_target = g_steal_pointer(&target);
         return true;
     }
-    ok = qm__local_vm_engine(j, &e, error) &&
-         qm__engine_attach(&e, url, ret_target, error);
-    qm__engine_close(&e);
-    return ok;
+    return qm__local_vm_engine(j, "attach", error) &&
+           qm__engine_attach(j->engine, url, ret_target, error);
 }
 
 static bool
 detach(qm_local_vm *j, const char *target, GError **error)
 {
     g_autofree char *xml = NULL;
-    qm_engine e = {.action = "detach"};
-    bool ok;
 
     if (!qm__disk_remove(j->xml, target, &xml, error))
         return false;
     if (j->record.state == QM_STATE_OFF)
         return qm__xml_change(j->ctx, 0, j->vault, j->xml, xml, error);
-    ok = qm__local_vm_engine(j, &e, error) &&
-         qm__engine_detach(&e, target, error);
-    qm__engine_close(&e);
-    return ok;
+    return qm__local_vm_engine(j, "detach", error) &&
+           qm__engine_detach(j->engine, target, error);
 }
 
 static bool
 resize(qm_local_vm *j, const char *target, uint64_t least, uint64_t *ret_size,
        GError **error)
 {
-    qm_engine e = {.action = "resize"};
-    bool ok;
-
     if (j->record.state == QM_STATE_OFF)
         return qm__refuse(error,
                           "%s is off: its next start sees the disk as "
                           "large as its LUN is then",
                           j->info.name);
-    ok = qm__local_vm_engine(j, &e, error) &&
-         qm__engine_resize(&e, target, least, ret_size, error);
-    qm__engine_close(&e);
-    return ok;
+    return qm__local_vm_engine(j, "resize", error) &&
+           qm__engine_resize(j->engine, target, least, ret_size, error);
 }
 
 /* Clears @j, and returns @ok. */

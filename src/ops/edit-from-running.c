@@ -66,22 +66,27 @@ move_disks(const qm_source_note *note, const char *vm, char **xml,
 static bool
 read_running(qm_local_vm *node, char **ret_old, char **ret_new, GError **error)
 {
-    qm_engine e = {.action = "edit"};
     g_autofree char *live = NULL;
-    const char *vm = node->info.name;
-    bool ok = qm__local_vm_engine(node, &e, error) &&
-              qm__engine_lock(&e, QM_WORKER_WAIT, e.t.work, error) &&
-              qm_vault_read_record(e.vault, &e.record, error) &&
-              qm__xml_may_change(&e.record, &node->self, error) &&
-              qm__sources_adopt(&e, error) &&
-              qm__vm_live_xml(e.vm, qm__op_deadline(node->ctx), &live, error) &&
-              qm__devices_adopt(e.xml, live, ret_new, error) &&
-              add_disks(e.sources, live, vm, ret_new, error) &&
-              move_disks(e.sources, vm, ret_new, error);
+    const char *vm = node->info.name, *xml;
+    const qm_source_note *sources;
+    qm_engine *e;
+    bool ok;
 
+    if (!qm__local_vm_engine(node, "edit", error))
+        return false;
+    e = node->engine;
+    ok = qm__engine_lock(e, QM_WORKER_WAIT, qm__engine_timeouts(e)->work,
+                         error) &&
+         qm__engine_read_record(e, error) &&
+         qm__xml_may_change(qm__engine_record(e), &node->self, error) &&
+         qm__sources_adopt(e, error) &&
+         qm__engine_definitions(e, &xml, &sources, &live, error) &&
+         qm__devices_adopt(xml, live, ret_new, error) &&
+         add_disks(sources, live, vm, ret_new, error) &&
+         move_disks(sources, vm, ret_new, error);
     if (ok)
-        *ret_old = g_strdup(e.xml);
-    qm__engine_close(&e);
+        *ret_old = g_strdup(xml);
+    g_clear_pointer(&node->engine, qm__engine_free);
     return ok;
 }
 

@@ -4,6 +4,7 @@
 #include "pacemaker/cib-given.h"
 #include "pacemaker/cib.h"
 #include "engine/firmware.h"
+#include "guest/vm.h"
 #include "firmware-transfer.h"
 
 bool

@@ -12,6 +12,7 @@
 void
 qm__local_vm_clear(qm_local_vm *j)
 {
+    qm__engine_free(j->engine);
     qm__vm_ref_free(j->target);
     qm_vault_close(j->vault);
     g_free(j->xml);
@@ -43,9 +44,10 @@ on_report(void *opaque, const char *step, const char *text)
 }
 
 bool
-qm__local_vm_engine(qm_local_vm *j, qm_engine *e, GError **error)
+qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error)
 {
     const char *id = j->target->resource, *limit;
+    qm_params params = {0};
 
     if (id == NULL)
         return qm__refuse(error, "%s: name its resource, not its vault",
@@ -55,18 +57,19 @@ qm__local_vm_engine(qm_local_vm *j, qm_engine *e, GError **error)
         return false;
     g_clear_pointer(&j->vault, qm_vault_close);
     limit = qm__given_get(j->given, id, "reconnect_limit");
-    e->params.vault = j->target->vault;
-    e->params.hypervisor = j->target->hypervisor;
-    e->params.allow_unfenced = j->target->unfenced;
-    e->params.reserve_disks =
+    params.vault = j->target->vault;
+    params.hypervisor = j->target->hypervisor;
+    params.allow_unfenced = j->target->unfenced;
+    params.reserve_disks =
         g_strcmp0(qm__given_get(j->given, id, "reserve_disks"), "true") == 0;
-    e->params.reconnect_limit_s =
+    params.reconnect_limit_s =
         limit != NULL ? (unsigned) g_ascii_strtoull(limit, NULL, 10) : 0;
-    e->params.image_secret = qm__given_get(j->given, id, "image_secret");
-    e->resource = id;
-    e->report = on_report;
-    e->report_opaque = j;
-    e->began = qm__now();
-    qm__timeouts_for(ACTION_MS, e->began, &e->t);
-    return qm__engine_open(e, error);
+    params.image_secret = qm__given_get(j->given, id, "image_secret");
+    j->engine = qm__engine_new(&(qm_engine_setup){.params = &params,
+                                                  .action = action,
+                                                  .resource = id,
+                                                  .timeout_ms = ACTION_MS,
+                                                  .report = on_report,
+                                                  .report_opaque = j});
+    return qm__engine_open(j->engine, error);
 }

@@ -10,6 +10,7 @@
 #include "pacemaker/cib.h"
 #include "vault-access.h"
 #include "engine/engine.h"
+#include "engine/local.h"
 
 typedef struct {
     const qm_op_context *ctx;
@@ -19,14 +20,14 @@ typedef struct {
     qm_record record;
     char *xml;
     qm_node self;
-    qm_given *given; /* the resource's parameters */
+    qm_given *given;   /* the resource's parameters */
+    qm_engine *engine; /* NULL: not opened */
 } qm_local_vm;
 
 /* Finds the VM that is named first.  REFUSED: it is elsewhere. */
 bool qm__local_vm_open(qm_local_vm *j, const char *vm, GError **error);
-/* Opens the engine, which reads the VM's state again under its lock.  Close @e
- * even on failure. */
-bool qm__local_vm_engine(qm_local_vm *j, qm_engine *e, GError **error);
+/* Opens @j->engine, which reads the VM's state again under its lock. */
+bool qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error);
 void qm__local_vm_clear(qm_local_vm *j);
 
 #endif

@@ -15,6 +15,7 @@
 #include "engine/definition-sync.h"
 #include "engine/engine-sources.h"
 #include "engine/firmware.h"
+#include "guest/vm.h"
 #include "local-vm.h"
 #include "preflight.h"
 #include "registry.h"
@@ -384,19 +385,14 @@ static bool
 complete(rebuild *r, GError **error)
 {
     qm_local_vm node = {.ctx = r->ctx, .target = qm__vm_ref_copy(r->target)};
-    qm_engine e = {.action = "rebuild", .lock = g_steal_pointer(&r->lock)};
     bool ok;
 
     qm__fw_note_remove(r->dom->uuid);
-    ok = qm__local_vm_engine(&node, &e, error) &&
-         qm_vault_read_record(e.vault, &e.record, error) &&
-         qm__engine_need_xml(&e, error);
+    ok = qm__local_vm_engine(&node, "rebuild", error);
     if (ok) {
-        qm__sources_watch(&e);
-        qm__firmware_watch(&e);
-        qm__definition_publish(e.vault, e.resource);
+        qm__engine_set_lock(node.engine, g_steal_pointer(&r->lock));
+        ok = qm__engine_record_guest(node.engine, error);
     }
-    qm__engine_close(&e);
     qm__local_vm_clear(&node);
     return ok;
 }

@@ -23,7 +23,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/boot.h"
-#include "engine/engine.h"
+#include "engine/engine-private.h"
 #include "engine/reserved.h"
 
 #define LIMIT  (60 * QM_S)

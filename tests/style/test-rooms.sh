@@ -49,6 +49,8 @@ upward() {
                 room = room_of("src/" name)
             if (name ~ /\.\.\//)
                 complain(name ": name it from src/ on")
+            else if (name ~ /-private\.h$/ && room != own)
+                complain(name " is private to " room)
             else if (name ~ /^quickmig\// && !(room in floor))
                 complain(name ": doc/internals/architecture.md has no room for it")
             else if (room in floor && room != own && floor[room] >= floor[own])
@@ -112,10 +114,11 @@ echo '#include "domain/cpu.h"' >"$work/src/storage/across.c"
 echo '#include <quickmig/vault.h>' >"$work/src/domain/public.c"
 echo '#include "resource-agents/agent.h"' >"$work/src/engine/agent.c"
 echo '#include "resource-agents/agent.h"' >"$work/src/node/down.c"
+echo '#include "engine/engine-private.h"' >"$work/src/node/private.c"
 echo '#include "base/log.h"' >"$work/src/domain/down.c"
 planted=$(cd "$work" && upward src/*/*.c | cut -d: -f1 | xargs)
 [[ $planted == "src/base/up.c src/domain/public.c src/engine/agent.c \
-src/storage/across.c" ]] || {
+src/node/private.c src/storage/across.c" ]] || {
     echo "planted includes that run upwards; seen: $planted"
     exit 1
 }

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "unit.h"
-#include "engine/engine.h"
+#include "engine/engine-private.h"
 #include "engine/worker.h"
 
 #define VAULT "/vm/vault"

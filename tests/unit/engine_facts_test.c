@@ -5,7 +5,7 @@
  * because the vault could not be read a moment ago.
  */
 #include "config.h"
-#include "engine/engine.h"
+#include "engine/engine-private.h"
 #include "vault_fixture.h"
 
 #define XML                                                                    \

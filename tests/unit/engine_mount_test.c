@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "unit.h"
-#include "engine/engine.h"
+#include "engine/engine-private.h"
 
 #define VAULT "/vm/vault"
 #define MOUNT(id, directory)                                                   \

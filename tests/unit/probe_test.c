@@ -10,7 +10,7 @@
 #include <uuid/uuid.h>
 #include "unit.h"
 #include <glib/gstdio.h>
-#include "engine/engine.h"
+#include "engine/engine-private.h"
 
 #define VAULT "/vm/vault"
 

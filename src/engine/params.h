@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_ENGINE_PARAMS_H
+#define QM_ENGINE_PARAMS_H
+
+/*
+ * A VM's resource parameters; resource-agents/params.c parses them.
+ */
+#include <stdbool.h>
+#include "image/image.h"
+
+typedef enum { QM_STOP_SAVE, QM_STOP_SHUTDOWN, QM_STOP_POWEROFF } qm_stop;
+typedef enum { QM_FAILURE_BOOT, QM_FAILURE_BLOCK } qm_failure;
+typedef enum { QM_MODE_AUTO, QM_MODE_QUICK, QM_MODE_LIVE } qm_mode;
+
+/* The resource's parameters.  Strings belong to the caller. */
+typedef struct {
+    const char *vault;
+    const char *hypervisor;
+    qm_stop stop_action;
+    qm_failure on_restore_failure;
+    qm_failure on_lost_snapshot;
+    unsigned restore_attempts;
+    unsigned shutdown_timeout_s;
+    qm_codec compress;
+    unsigned threads; /* for a saved state; 0: as many as there are to spare */
+    unsigned reconnect_limit_s;
+    bool allow_unfenced; /* disks: a target without reservations is taken */
+    bool guest_queues;   /* … their gates serve the guest's own queues */
+    bool reserve_disks;  /* those that the host has attached, too */
+    qm_mode mode;
+    unsigned downtime_limit_ms;
+    const char *image_secret; /* UUID of a libvirt secret; NULL: none */
+    const char *network_map;  /* see netmap.h; NULL: none */
+    unsigned health_misses;
+    unsigned health_timeout_s;
+    unsigned health_grace_s;
+    const char *health_command; /* NULL: none */
+} qm_params;
+
+#endif
