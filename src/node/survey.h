@@ -18,12 +18,14 @@
 
 typedef struct {
     char *resource;
-    char *vault;     /* its address; NULL: not configured */
-    qm_needs *needs; /* NULL: not known yet */
-    bool here;       /* it was started on this node, and has not left */
-    qm_local local;  /* when it is here */
-    char *problem;   /* with its storage; NULL: none, or not looked at now */
-    bool unread;     /* its vault could not be read, and was not tried again */
+    char *vault;      /* its address; NULL: not configured */
+    qm_needs *needs;  /* NULL: not known yet */
+    bool here;        /* it was started on this node, and has not left */
+    qm_local local;   /* when it is here */
+    char *problem;    /* with its storage; NULL: none, or not looked at now */
+    bool unread;      /* its vault could not be read, and was not tried again */
+    char *no_carrier; /* why a network of it is down on this node; NULL: none
+                         is */
 } survey_vm;
 
 /* Every VM of the cluster, as GPtrArray with a free function set; reads the

@@ -20,6 +20,8 @@ src_libqmcore_la_SOURCES += \
 	src/rating/spread-read.c \
 	src/rating/spread.c \
 	src/rating/spread.h \
+	src/rating/uplinks.c \
+	src/rating/uplinks.h \
 	src/rating/verdict.c \
 	src/rating/verdict.h \
 	$(NULL)
