@@ -10,6 +10,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/cpu-baseline.c \
 	src/guest/disk-host.c \
 	src/guest/disk-host.h \
+	src/guest/health-report.c \
+	src/guest/health-report.h \
 	src/guest/health.c \
 	src/guest/health.h \
 	src/guest/inventory.c \

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A report is "TIME RESOURCE=WORD/GENERATION ... RESOURCE=awaits-storage ...".
+ * Invariant: only a current report about the VM's current generation can say
+ * "good".  Everything else reads as "unknown".
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include "health-report.h"
+
+#define AWAITS_STORAGE "awaits-storage"
+#define EXPIRES_S      (4 * QM_HEALTH_REFRESH_S)
+
+/* Other nodes read the words: never change them. */
+static const struct {
+    const char *word, *name, *text;
+} kinds[QM_GUEST_HEALTH_COUNT] = {
+    [QM_GUEST_UNKNOWN] = {"unknown", "unknown",
+                          "there is no current health check result"},
+    [QM_GUEST_GOOD] = {"good", "good", "the guest passed its health check"},
+    [QM_GUEST_SILENT] = {"silent", "unresponsive",
+                         "the guest agent does not respond"},
+    [QM_GUEST_FAILING] = {"failing", "unhealthy",
+                          "health_command fails in the guest"},
+    [QM_GUEST_PANICKED] = {"panicked", "crashed", "the guest kernel panicked"},
+    [QM_GUEST_HALTED] = {"halted", "crashed",
+                         "the guest kernel panicked or halted"},
+    [QM_GUEST_WATCHDOG] = {"watchdog", "crashed",
+                           "the guest's watchdog expired"},
+    [QM_GUEST_INTERNAL_ERROR] = {"internal-error", "crashed",
+                                 "QEMU stopped the guest on an internal error"},
+    [QM_GUEST_SHUT_DOWN] = {"shutdown", "crashed",
+                            "the guest shut down, but QEMU did not exit"},
+};
+
+const char *
+qm__guest_health_name(qm_guest_health health)
+{
+    return kinds[health].name;
+}
+
+const char *
+qm__guest_health_text(qm_guest_health health)
+{
+    return kinds[health].text;
+}
+
+bool
+qm__guest_has_crashed(qm_guest_health health)
+{
+    return health >= QM_GUEST_PANICKED;
+}
+
+void
+qm__health_report_add(GString *entries, const char *resource,
+                      uint64_t generation, qm_guest_health health)
+{
+    if (health != QM_GUEST_UNKNOWN)
+        g_string_append_printf(entries, " %s=%s/%" PRIu64, resource,
+                               kinds[health].word, generation);
+}
+
+void
+qm__health_report_add_waiting(GString *entries, const char *resource)
+{
+    g_string_append_printf(entries, " %s=" AWAITS_STORAGE, resource);
+}
+
+char *
+qm__health_report_format(const char *entries, int64_t now)
+{
+    return g_strdup_printf("%" PRIi64 "%s", now / G_USEC_PER_SEC, entries);
+}
+
+/* A quickmigd that was killed leaves its last report behind. */
+static bool
+is_current(const char *report, int64_t now)
+{
+    int64_t time = report != NULL ? g_ascii_strtoll(report, NULL, 10) : 0;
+
+    return time > 0 && ABS(now / G_USEC_PER_SEC - time) <= EXPIRES_S;
+}
+
+static bool
+contains(const char *report, const GString *entry)
+{
+    for (const char *at = strstr(report, entry->str); at != NULL;
+         at = strstr(at + 1, entry->str))
+        if (at[entry->len] == ' ' || at[entry->len] == '\0')
+            return true;
+    return false;
+}
+
+qm_guest_health
+qm__health_report_find(const char *report, const char *resource,
+                       uint64_t generation, int64_t now)
+{
+    if (!is_current(report, now))
+        return QM_GUEST_UNKNOWN;
+    for (int i = QM_GUEST_GOOD; i < QM_GUEST_HEALTH_COUNT; i++) {
+        g_autoptr(GString) entry = g_string_new(NULL);
+
+        qm__health_report_add(entry, resource, generation, (qm_guest_health) i);
+        if (contains(report, entry))
+            return (qm_guest_health) i;
+    }
+    return QM_GUEST_UNKNOWN;
+}
+
+bool
+qm__health_report_awaits_storage(const char *report, const char *resource,
+                                 int64_t now)
+{
+    g_autoptr(GString) entry = g_string_new(NULL);
+
+    qm__health_report_add_waiting(entry, resource);
+    return is_current(report, now) && contains(report, entry);
+}
