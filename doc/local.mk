@@ -80,6 +80,7 @@ dist_decisions_DATA = \
 	doc/internals/decisions/0013-chaos.md \
 	doc/internals/decisions/0014-monitors.md \
 	doc/internals/decisions/0015-attached-luns.md \
+	doc/internals/decisions/0017-pacemaker-libraries.md \
 	$(NULL)
 
 EXTRA_DIST += doc/ocf_quickmig_VirtualMachine.xsl

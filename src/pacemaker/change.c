@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The CIB is changed with Pacemaker's tools, which validate their input and,
- * unlike its libraries, can be killed at a deadline.
+ * Changes the CIB through libcib, and with Pacemaker's tools where its public
+ * API has no equivalent (doc/internals/decisions/0017-pacemaker-libraries.md).
  */
 #include "config.h"
 #include <errno.h>
@@ -13,47 +13,15 @@
 
 #define CALL      (30 * QM_S)
 #define NODE_CALL (20 * QM_S)
-
-#define NO_SUCH    105 /* CRM_EX_NOSUCH */
-#define NO_SUCH_XP 6   /* ENXIO, as cibadmin 2.1 has it */
-
-static bool
-run(const char *const *argv, int64_t deadline, bool may_be_gone,
-    const char *what, GError **error)
-{
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error)) {
-        g_prefix_error(error, "cannot %s: ", what);
-        return false;
-    }
-    if (code == 0 || (may_be_gone && (code == NO_SUCH || code == NO_SUCH_XP)))
-        return true;
-    return qm__spawn_failed(argv[0], what, code, err, error);
-}
-
-static bool
-change(const char *const *argv, bool may_be_gone, const char *what,
-       GError **error)
-{
-    return run(argv, qm__deadline_in(CALL), may_be_gone, what, error);
-}
+#define FAIL_CALL (5 * QM_S)
 
 bool
 qm__cib_apply(const char *xml, GError **error)
 {
-    const char *argv[] = {"cibadmin",
-                          "--modify",
-                          "--allow-create",
-                          "--scope",
-                          "configuration",
-                          "--sync-call",
-                          "--xml-text",
-                          xml,
-                          NULL};
+    static const char *const request[] = {"modify", NULL};
 
-    return change(argv, false, "change the cluster's configuration", error);
+    return qm__library_call(request, xml, "change the cluster's configuration",
+                            qm__deadline_in(CALL), NULL, error);
 }
 
 /* crm_diff reads files.  There may be passwords of fence devices in them. */
@@ -120,11 +88,12 @@ qm__cib_remove(const char *element, const char *id, GError **error)
 {
     g_autofree char *path =
         g_strdup_printf("/cib/configuration//%s[@id='%s']", element, id);
-    const char *argv[] = {"cibadmin", "--delete",    "--force", "--xpath",
-                          path,       "--sync-call", NULL};
+    g_autofree char *what =
+        g_strdup_printf("remove %s from the cluster's configuration", id);
+    const char *request[] = {"delete", path, NULL};
 
-    return change(argv, true, "remove it from the cluster's configuration",
-                  error);
+    return qm__library_call(request, NULL, what, qm__deadline_in(CALL), NULL,
+                            error);
 }
 
 bool
@@ -141,7 +110,8 @@ qm__resource_set(const char *id, bool meta, const char *name, const char *value,
                           meta ? "--meta" : NULL,
                           NULL};
 
-    return change(argv, false, "set a parameter of the resource", error);
+    return qm__tool_check(argv, NULL, "set a parameter of the resource",
+                          qm__deadline_in(CALL), error);
 }
 
 bool
@@ -151,7 +121,8 @@ qm__resource_unset(const char *id, const char *name, GError **error)
         "crm_resource", "--resource", id,  "--delete-parameter",
         name,           "--meta",     NULL};
 
-    return change(argv, false, "remove a parameter of the resource", error);
+    return qm__tool_check(argv, NULL, "remove a parameter of the resource",
+                          qm__deadline_in(CALL), error);
 }
 
 bool
@@ -168,17 +139,47 @@ qm__resource_reprobe(const char *id, int64_t deadline, GError **error)
     const char *argv[] = {"crm_resource", "--refresh", "--resource", id,
                           "--force",      NULL};
 
-    return qm__tool_check(argv, NULL, "have the nodes probe it", deadline,
-                          error);
+    return qm__tool_check(argv, NULL, "reprobe the resource", deadline, error);
+}
+
+bool
+qm__resource_fail(const char *node, const char *resource, GError **error)
+{
+    const char *request[] = {"fail", node, resource, NULL};
+
+    return qm__library_call(request, NULL, "report the failure to Pacemaker",
+                            qm__deadline_in(FAIL_CALL), NULL, error);
+}
+
+static bool
+set_on_node(const char *node, const char *kind, const char *name,
+            const char *value, int64_t deadline, GError **error)
+{
+    const char *request[] = {"node-attribute", node, kind, name, value, NULL};
+    g_autofree char *what =
+        g_strdup_printf("%s %s %s of node %s", value != NULL ? "set" : "delete",
+                        kind, name, node);
+
+    return qm__library_call(request, NULL, what, deadline, NULL, error);
+}
+
+bool
+qm__node_set_attribute(const char *node, const char *name, const char *value,
+                       int64_t deadline, GError **error)
+{
+    return set_on_node(node, "attribute", name, value, deadline, error);
+}
+
+bool
+qm__node_set_utilization(const char *node, const char *name, const char *value,
+                         int64_t deadline, GError **error)
+{
+    return set_on_node(node, "utilization", name, value, deadline, error);
 }
 
 bool
 qm__node_set_standby(const char *node, bool on, GError **error)
 {
-    const char *argv[] = {
-        "crm_attribute", "--type",  "nodes",    "--node",          node,
-        "--name",        "standby", "--update", on ? "on" : "off", NULL};
-
-    return qm__tool_check(argv, NULL, "change its standby",
-                          qm__deadline_in(NODE_CALL), error);
+    return qm__node_set_attribute(node, "standby", on ? "on" : "off",
+                                  qm__deadline_in(NODE_CALL), error);
 }

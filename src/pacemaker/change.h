@@ -31,6 +31,13 @@ bool qm__resource_reprobe(const char *id, int64_t deadline, GError **error);
 /* Marks the resource as failed on @node. */
 bool qm__resource_fail(const char *node, const char *resource, GError **error);
 
+/* Sets a permanent node attribute; @value NULL deletes it. */
+bool
+qm__node_set_attribute(const char *node, const char *name, const char *value,
+                       int64_t deadline, GError **error);
+bool
+qm__node_set_utilization(const char *node, const char *name, const char *value,
+                         int64_t deadline, GError **error);
 bool qm__node_set_standby(const char *node, bool on, GError **error);
 
 #endif

@@ -19,7 +19,7 @@
 #include "cib-read.h"
 #include "internal.h"
 
-#define CIB_TEXT   "the cluster's configuration as printed by cibadmin"
+#define CIB_TEXT   "the cluster's configuration"
 #define GRAPH_TEXT "what Pacemaker would do, as printed by crm_simulate"
 #define PROBE      "_monitor_0"
 #define RESKEY     "OCF_RESKEY_"

@@ -20,6 +20,17 @@ qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
 }
 
 bool
+qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error)
+{
+    static const char *const request[] = {"query", "nodes", NULL};
+    g_autofree char *text = NULL;
+
+    return qm__library_call(request, NULL, "read the cluster's nodes", deadline,
+                            &text, error) &&
+           qm__walk_parse(text, "the cluster's nodes", ret_doc, error);
+}
+
+bool
 qm__status_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
                 GError **error)
 {

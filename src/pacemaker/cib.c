@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Which VMs the cluster's configuration names.  cibadmin prints it; libcib
- * would need its own thread to have a deadline, and logs on its own.  What
- * their parameters are says Pacemaker (cib-given.h).
+ * Reads the CIB, and lists the VMs in it.  Pacemaker's scheduler evaluates
+ * their parameters (cib-given.h).
  */
 #include "config.h"
 #include <string.h>
@@ -11,7 +10,7 @@
 #include "internal.h"
 #include "base/xml-walk.h"
 
-#define CIB_TEXT "the cluster's configuration as printed by cibadmin"
+#define CIB_TEXT "the cluster's configuration"
 
 static void
 resource_free(void *data)
@@ -80,21 +79,10 @@ qm__cib_parse(const char *xml, const qm_given *given, GPtrArray **ret,
 bool
 qm__cib_query(int64_t deadline, char **ret_xml, GError **error)
 {
-    static const char *const argv[] = {"cibadmin", "--query", "--local", NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
+    static const char *const request[] = {"query", NULL};
 
-    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
-        return false;
-    if (code != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the cluster's configuration: %s (cibadmin, "
-                    "exit %d)",
-                    g_strdelimit(g_strstrip(err), "\r\n", ' '), code);
-        return false;
-    }
-    *ret_xml = g_steal_pointer(&out);
-    return true;
+    return qm__library_call(request, NULL, "read the cluster's configuration",
+                            deadline, ret_xml, error);
 }
 
 bool

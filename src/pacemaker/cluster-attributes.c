@@ -32,6 +32,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "change.h"
 #include "cib-read.h"
 #include "internal.h"
 #include "base/timeouts.h"
@@ -258,42 +259,26 @@ qm__cluster_publish_released(qm_cluster *c, const uint8_t *vm_uuid,
 {
     g_autofree char *name = released_name(vm_uuid);
     g_autofree char *value = g_strdup_printf("%" PRIu64, generation);
-    const char *argv[] = {"crm_attribute",
-                          "--lifetime",
-                          "forever",
-                          "--node",
-                          qm__cluster_self(c)->name,
-                          "--name",
-                          name,
-                          "--update",
-                          value,
-                          NULL};
 
-    return run_tool(argv, "publish that the VM was released", deadline, NULL,
-                    error);
+    return qm__node_set_attribute(qm__cluster_self(c)->name, name, value,
+                                  deadline, error);
 }
 
-bool
-qm__attribute_released(const char *node, const uint8_t *vm_uuid,
-                       int64_t deadline, uint64_t *ret_generation,
-                       GError **error)
+uint64_t
+qm__attribute_released(xmlNode *nodes, const char *node, const uint8_t *vm_uuid)
 {
+    const xmlNode *configured = qm__cib_node(nodes, node);
     g_autofree char *name = released_name(vm_uuid);
-    g_autofree char *out = NULL;
-    const char *argv[] = {
-        "crm_attribute", "--lifetime", "forever", "--node",  node,
-        "--name",        name,         "--query", "--quiet", NULL};
-    uint64_t generation = 0;
+    g_autofree char *value =
+        configured != NULL
+            ? qm__cib_value(nodes, configured, "instance_attributes", name)
+            : NULL;
+    uint64_t generation;
 
-    if (!run_tool(argv, "ask whether the node has released the VM", deadline,
-                  &out, error))
-        return false;
-    if (out != NULL &&
-        !g_ascii_string_to_unsigned(g_strstrip(out), 10, 1, UINT64_MAX,
-                                    &generation, NULL))
-        generation = 0;
-    *ret_generation = generation;
-    return true;
+    return value != NULL && g_ascii_string_to_unsigned(value, 10, 1, UINT64_MAX,
+                                                       &generation, NULL)
+               ? generation
+               : 0;
 }
 
 /* --- mode of a move --- */

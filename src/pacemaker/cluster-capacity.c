@@ -11,33 +11,11 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "change.h"
 #include "cib-read.h"
 #include "internal.h"
 
 #define ATTRIBUTE_CAPACITY "quickmig-capacity"
-
-static bool
-run(const char *const *argv, const char *what, int64_t deadline, GError **error)
-{
-    return qm__tool_check(argv, NULL, what, deadline, error);
-}
-
-static bool
-set_permanent(const char *node, bool utilization, const char *name,
-              const char *value, int64_t deadline, GError **error)
-{
-    const char *argv[] = {"crm_attribute",
-                          utilization ? "--utilization" : "--lifetime=forever",
-                          "--node",
-                          node,
-                          "--name",
-                          name,
-                          "--update",
-                          value,
-                          NULL};
-
-    return run(argv, "write this node's capacity", deadline, error);
-}
 
 char *
 qm__capacity_value(int64_t cpu, int64_t memory)
@@ -91,8 +69,9 @@ qm__cluster_publish_capacity(const char *node, int64_t cpu, int64_t memory,
     if (!qm__capacity_is_ours(now_cpu, now_memory, ours, value) ||
         (now_cpu != NULL && g_strcmp0(ours, value) == 0))
         return true;
-    return set_permanent(node, true, "cpu", cpu_text, deadline, error) &&
-           set_permanent(node, true, "memory", memory_text, deadline, error) &&
-           set_permanent(node, false, ATTRIBUTE_CAPACITY, value, deadline,
-                         error);
+    return qm__node_set_utilization(node, "cpu", cpu_text, deadline, error) &&
+           qm__node_set_utilization(node, "memory", memory_text, deadline,
+                                    error) &&
+           qm__node_set_attribute(node, ATTRIBUTE_CAPACITY, value, deadline,
+                                  error);
 }

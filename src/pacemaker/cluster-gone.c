@@ -112,6 +112,7 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
      int64_t deadline, qm_seen *seen, GError **error)
 {
     const char *name = record->owner.name;
+    g_autoptr(xmlDoc) nodes = NULL;
 
     if (!qm__fencing_history(name, deadline, &seen->fenced_us, &seen->fencing,
                              error) ||
@@ -121,9 +122,10 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
     qm__noted_fencing(name, &seen->noted_us, seen->noted_boot);
     if (!seen->member && qm__gone_decide(record, seen) != QM_GONE_NO)
         return true;
-    if (!qm__attribute_released(name, vm_uuid, deadline, &seen->released,
-                                error))
+    if (!qm__cib_load_nodes(deadline, &nodes, error))
         return false;
+    seen->released =
+        qm__attribute_released(xmlDocGetRootElement(nodes), name, vm_uuid);
     return !seen->member ||
            qm__attribute_boot(name, deadline, &seen->boot_known, seen->boot,
                               &seen->boot_time_us, error);

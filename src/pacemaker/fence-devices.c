@@ -1,30 +1,45 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
+/*
+ * Queries the fencer about its history and devices, and sbd about its disks.
+ */
 #include "config.h"
-#include "cib-read.h"
+#include <inttypes.h>
+#include <stdio.h>
 #include "fence-devices.h"
 #include "internal.h"
 
-/* stonith_admin lists devices as items. */
-static bool
-lists_nothing(const char *xml)
+bool
+qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
+                    bool *ret_fencing, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    const char *request[] = {"fence-history", name, NULL};
+    g_autofree char *out = NULL;
+    int64_t fenced_us;
+    int pending;
 
-    return qm__walk_parse(xml, "fence devices", &doc, NULL) &&
-           qm__cib_next(xmlDocGetRootElement(doc), NULL, "item") == NULL;
+    if (!qm__library_call(request, NULL, "read the fencing history", deadline,
+                          &out, error))
+        return false;
+    if (sscanf(out, "%" SCNd64 " %d", &fenced_us, &pending) != 2) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
+                    "cannot parse the fencing history of %s", name);
+        return false;
+    }
+    *ret_fenced_us = fenced_us;
+    *ret_fencing = pending != 0;
+    return true;
 }
 
 bool
 qm__lacks_fence_device(const char *node, int64_t deadline)
 {
-    const char *argv[] = {"stonith_admin", "--output-as=xml", "--list", node,
-                          NULL};
+    const char *request[] = {"fence-devices", node, NULL};
     g_autofree char *out = NULL;
-    int code;
 
-    return qm__tool_run(argv, NULL, deadline, &code, &out, NULL, NULL) &&
-           (code != 0 || lists_nothing(out));
+    return qm__library_call(request, NULL, "list the fence devices", deadline,
+                            &out, NULL) &&
+           *out == '\0';
 }
 
 char *

@@ -36,11 +36,14 @@ typedef enum {
 /* The interlock against double start, pure. */
 qm_gone qm__gone_decide(const qm_record *record, const qm_seen *seen);
 
+/* cib-load.c: the CIB's nodes section. */
+bool qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error);
+
 /* cluster.c */
 bool qm__cluster_member_until(qm_cluster *c, uint32_t node_id, int64_t deadline,
                               bool *ret_member, GError **error);
 
-/* cluster-fencing.c.  @name: cluster node name. */
+/* fence-devices.c.  @name: cluster node name. */
 bool
 qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
                     bool *ret_fencing, GError **error);
@@ -62,9 +65,10 @@ qm__attribute_hosts(const char *xml, GHashTable **ret_hosts, GError **error);
 bool
 qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
                    uint8_t *ret_boot, int64_t *ret_time_us, GError **error);
-bool qm__attribute_released(const char *node, const uint8_t *vm_uuid,
-                            int64_t deadline, uint64_t *ret_generation,
-                            GError **error);
+/* The generation that @node has released; 0: none.  @nodes: that section of the
+ * CIB. */
+uint64_t qm__attribute_released(xmlNode *nodes, const char *node,
+                                const uint8_t *vm_uuid);
 /* Pure parts of it, for tests. */
 /* An extended regular expression for these attributes and no others. */
 char *qm__attribute_pattern(const char *prefix, GStrv names);
@@ -80,7 +84,13 @@ char *qm__capacity_value(int64_t cpu, int64_t memory);
 bool qm__capacity_is_ours(const char *cpu, const char *memory, const char *ours,
                           const char *now);
 
-/* tool.c: the only place that starts Pacemaker's tools. */
+/* tool.c: the only place that starts processes. */
+/* Makes a @request of client-main.c through Pacemaker's libraries.  Safe in any
+ * thread.  @input and @ret_out may be NULL.  @what: "read the CIB".  TIMEOUT: a
+ * change may still take effect.  AUTH: Pacemaker's ACLs deny it. */
+bool qm__library_call(const char *const *request, const char *input,
+                      const char *what, int64_t deadline, char **ret_out,
+                      GError **error);
 /* As qm__spawn_fed(); @input may be NULL. */
 bool
 qm__tool_run(const char *const *argv, const char *input, int64_t deadline,

@@ -20,7 +20,6 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster-attributes.c \
 	src/pacemaker/cluster-capacity.c \
 	src/pacemaker/cluster-daemons.c \
-	src/pacemaker/cluster-fencing.c \
 	src/pacemaker/cluster-gone.c \
 	src/pacemaker/cluster-noted.c \
 	src/pacemaker/cluster.c \
@@ -29,7 +28,6 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/drain-record.h \
 	src/pacemaker/fail-count.c \
 	src/pacemaker/fail-count.h \
-	src/pacemaker/fail-resource.c \
 	src/pacemaker/failover.c \
 	src/pacemaker/failover.h \
 	src/pacemaker/fence-devices.c \
@@ -51,3 +49,16 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/vm-config.c \
 	src/pacemaker/vm-config.h \
 	$(NULL)
+
+# Makes the calls of Pacemaker's libraries, and links nothing else.
+helper_PROGRAMS += src/pacemaker/quickmig-pcmk
+src_pacemaker_quickmig_pcmk_SOURCES = \
+	src/pacemaker/client-cib.c \
+	src/pacemaker/client-controller.c \
+	src/pacemaker/client-fencer.c \
+	src/pacemaker/client-main.c \
+	src/pacemaker/client.h \
+	$(NULL)
+src_pacemaker_quickmig_pcmk_CFLAGS = $(AM_CFLAGS) $(PIE_CFLAGS)
+src_pacemaker_quickmig_pcmk_LDFLAGS = $(AM_LDFLAGS) $(PIE_LDFLAGS)
+src_pacemaker_quickmig_pcmk_LDADD = $(PACEMAKER_LIBS) $(LIBXML_LIBS) $(GLIB_LIBS)

@@ -33,13 +33,9 @@
  * elsewhere, as Pacemaker wants it.
  */
 #include "config.h"
-#include <errno.h>
 #include <inttypes.h>
-#include <crm/crm.h>
-#include <crm/common/ipc.h>
-#include <crm/common/ipc_controld.h>
-#include "base/bounded.h"
 #include "base/crash.h"
+#include "internal.h"
 #include "placement.h"
 #include "base/runtime.h"
 #include "settle.h"
@@ -47,7 +43,6 @@
 
 #define ONCE_IN (300 * QM_S) /* without a constraint */
 #define RETRY   (200 * QM_MS)
-#define POLL_MS 100
 #define FORGET  (2 * QM_S) /* for another node to forget it */
 #define LOOK    (20 * QM_MS)
 
@@ -59,103 +54,14 @@ qm__settle_again(int64_t settled_at, int64_t now)
 
 /* --- refresh ------------------------------------------------------------- */
 
-typedef struct {
-    char *node, *resource;
-    int64_t deadline; /* so that the thread ends, too */
-    bool answered, lost;
-} refresh;
-
-static void
-refresh_clear(void *data)
-{
-    refresh *r = data;
-
-    g_free(r->node);
-    g_free(r->resource);
-}
-
-/* The answer to the refresh itself comes when migrate_to has ended: there is
- * nobody left then to hear it. */
-static void
-on_event(pcmk_ipc_api_t *api, enum pcmk_ipc_event event, crm_exit_t status,
-         void *data, void *opaque)
-{
-    const pcmk_controld_api_reply_t *reply = data;
-    refresh *r = opaque;
-
-    if (event == pcmk_ipc_event_disconnect)
-        r->lost = true;
-    else if (event == pcmk_ipc_event_reply && status == CRM_EX_OK &&
-             reply->reply_type == pcmk_controld_reply_info)
-        r->answered = true;
-}
-
-static bool
-controller_failed(int rc, GError **error)
-{
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "Pacemaker's controller refuses to refresh the resource: %s",
-                pcmk_rc_str(rc));
-    return false;
-}
-
-static bool
-await_answer(pcmk_ipc_api_t *api, refresh *r, GError **error)
-{
-    while (!r->answered && !r->lost && !qm__passed(r->deadline)) {
-        int rc = pcmk_poll_ipc(api, POLL_MS);
-
-        if (rc == pcmk_rc_ok)
-            pcmk_dispatch_ipc(api);
-        else if (rc != EAGAIN && rc != EINTR)
-            return controller_failed(rc, error);
-    }
-    if (r->answered)
-        return true;
-    return controller_failed(r->lost ? ENOTCONN : ETIME, error);
-}
-
-static bool
-send_refresh(void *box, GError **error)
-{
-    refresh *r = box;
-    pcmk_ipc_api_t *api = NULL;
-    bool ok = false;
-    int rc = pcmk_new_ipc_api(&api, pcmk_ipc_controld);
-
-    if (rc != pcmk_rc_ok)
-        return controller_failed(rc, error);
-    pcmk_register_ipc_callback(api, on_event, r);
-    rc = pcmk_connect_ipc(api, pcmk_ipc_dispatch_poll);
-    if (rc == pcmk_rc_ok)
-        rc = pcmk_controld_api_refresh(api, r->node, r->node, r->resource, NULL,
-                                       "ocf", "quickmig", "VirtualMachine",
-                                       false);
-    if (rc == pcmk_rc_ok)
-        rc = pcmk_controld_api_node_info(api, 0);
-    if (rc == pcmk_rc_ok)
-        ok = await_answer(api, r, error);
-    else
-        (void) controller_failed(rc, error);
-    pcmk_register_ipc_callback(api, NULL, NULL);
-    pcmk_free_ipc_api(api);
-    return ok;
-}
-
 static bool
 ask_for_refresh(const char *node, const char *resource, int64_t deadline,
                 GError **error)
 {
-    refresh *r = g_atomic_rc_box_new0(refresh);
-    bool ok;
+    const char *request[] = {"refresh", node, resource, NULL};
 
-    r->node = g_strdup(node);
-    r->resource = g_strdup(resource);
-    r->deadline = deadline;
-    ok = qm__bounded("asking Pacemaker's controller for a refresh",
-                     send_refresh, r, refresh_clear, deadline, error);
-    g_atomic_rc_box_release_full(r, refresh_clear);
-    return ok;
+    return qm__library_call(request, NULL, "refresh the resource", deadline,
+                            NULL, error);
 }
 
 /* --- the wish ------------------------------------------------------------ */

@@ -1,11 +1,63 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Starts Pacemaker's command-line tools.  A tool is killed at its deadline,
- * whereas a library call blocks for as long as a daemon hangs.
+ * Starts the processes that talk to Pacemaker: quickmig-pcmk for what its
+ * libraries offer publicly, and its own tools for the rest.  Either is killed
+ * at its deadline, whereas a library call blocks for as long as a daemon hangs.
  */
 #include "config.h"
+#include <stdlib.h>
+#include <crm/common/results.h>
 #include "internal.h"
+
+#define CLIENT QM_LIBEXECDIR "/quickmig/quickmig-pcmk"
+
+static bool
+client_failed(int code, char *reason, GError **error)
+{
+    if (code == CRM_EX_DISCONNECT)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "no connection to Pacemaker; is it running on this node?");
+    else if (code == CRM_EX_INSUFFICIENT_PRIV)
+        g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
+                    "permission denied by Pacemaker; run this as root");
+    else
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s (Pacemaker error %d)",
+                    g_strdelimit(g_strstrip(reason), "\r\n", ' '), code);
+    return false;
+}
+
+bool
+qm__library_call(const char *const *request, const char *input,
+                 const char *what, int64_t deadline, char **ret_out,
+                 GError **error)
+{
+    const char *program = secure_getenv("QM_PCMK_PROGRAM"); /* for tests */
+    g_autoptr(GPtrArray) argv = g_ptr_array_new();
+    g_autofree char *out = NULL, *err = NULL;
+    g_autoptr(GError) why = NULL;
+    int code;
+
+    g_ptr_array_add(argv, (char *) (program != NULL ? program : CLIENT));
+    while (*request != NULL)
+        g_ptr_array_add(argv, (char *) *request++);
+    g_ptr_array_add(argv, NULL);
+    if (qm__spawn_fed((const char *const *) argv->pdata, input, deadline, &code,
+                      &out, &err, &why) &&
+        (code == CRM_EX_OK || client_failed(code, err, &why))) {
+        if (ret_out != NULL)
+            *ret_out = g_steal_pointer(&out);
+        return true;
+    }
+    /* To callers NOT_FOUND means a missing resource, not a missing program. */
+    g_set_error(error, QM_ERROR,
+                why->code == QM_ERROR_NOT_FOUND ? QM_ERROR_IO : why->code,
+                "cannot %s: %s", what,
+                why->code == QM_ERROR_TIMEOUT
+                    ? "timed out waiting for Pacemaker, which may be hung"
+                    : why->message);
+    return false;
+}
 
 bool
 qm__tool_run(const char *const *argv, const char *input, int64_t deadline,

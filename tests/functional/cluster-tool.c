@@ -13,6 +13,10 @@
  *   publish-released UUID GENERATION
  *   gone|wait-gone NAME BOOT TIME_US GENERATION UUID SECONDS   prints why
  *   resources                         "id vault hypervisor", one a line
+ *   configure XML / remove ELEMENT ID
+ *   attribute NODE NAME VALUE         "-" deletes it
+ *   can-fence NODE
+ *   threads                           reads the CIB in eight threads at once
  *
  * "-" as BOOT: unknown.  QM_TOOL_SECONDS: deadline, 10 without.
  */
@@ -22,7 +26,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <uuid/uuid.h>
-#include "pacemaker/cluster.h"
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/fence-devices.h"
 #include "base/timeouts.h"
 
 typedef struct {
@@ -174,6 +180,67 @@ do_resources(tool *t, bool *ret_yes, GError **error)
     return true;
 }
 
+static bool
+do_configure(tool *t, bool *ret_yes, GError **error)
+{
+    return qm__cib_apply(t->arg[0], error);
+}
+
+static bool
+do_remove(tool *t, bool *ret_yes, GError **error)
+{
+    return qm__cib_remove(t->arg[0], t->arg[1], error);
+}
+
+static bool
+do_attribute(tool *t, bool *ret_yes, GError **error)
+{
+    const char *value = strcmp(t->arg[2], "-") != 0 ? t->arg[2] : NULL;
+
+    return qm__node_set_attribute(t->arg[0], t->arg[1], value, t->deadline,
+                                  error);
+}
+
+static bool
+do_can_fence(tool *t, bool *ret_yes, GError **error)
+{
+    *ret_yes = !qm__lacks_fence_device(t->arg[0], t->deadline);
+    return true;
+}
+
+/* Returns the error. */
+static gpointer
+read_cib(gpointer data)
+{
+    const tool *t = data;
+    g_autoptr(xmlDoc) doc = NULL;
+    GError *error = NULL;
+    xmlNode *root;
+
+    (void) qm__cib_load(t->deadline, &doc, &root, &error);
+    return error;
+}
+
+static bool
+do_threads(tool *t, bool *ret_yes, GError **error)
+{
+    GThread *threads[8];
+    GError *first = NULL;
+
+    xmlInitParser();
+    for (size_t i = 0; i < G_N_ELEMENTS(threads); i++)
+        threads[i] = g_thread_new("reader", read_cib, t);
+    for (size_t i = 0; i < G_N_ELEMENTS(threads); i++) {
+        g_autoptr(GError) why = g_thread_join(threads[i]);
+
+        if (first == NULL)
+            first = g_steal_pointer(&why);
+    }
+    if (first != NULL)
+        g_propagate_error(error, first);
+    return first == NULL;
+}
+
 static const struct {
     const char *name;
     int args;
@@ -190,6 +257,11 @@ static const struct {
     {"gone", 6, do_gone},
     {"wait-gone", 6, do_gone},
     {"resources", 0, do_resources},
+    {"configure", 1, do_configure},
+    {"remove", 2, do_remove},
+    {"attribute", 3, do_attribute},
+    {"can-fence", 1, do_can_fence},
+    {"threads", 0, do_threads},
 };
 
 static int

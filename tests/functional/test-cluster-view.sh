@@ -73,6 +73,42 @@ lab exec n1 crm --force configure primitive vm1 ocf:quickmig:VirtualMachine \
     fail "crm configure"
 tool n1 $yes "^vm1 /v/1 -$" resources
 
+step "changes of the CIB"
+value_of() { # NODE NAME
+    lab exec n3 crm_attribute --type nodes --node "$1" --name "$2" --query --quiet
+}
+has_value() { # NODE NAME VALUE
+    [[ $(value_of "$1" "$2") == "$3" ]]
+}
+tool n1 $yes "" attribute n2 note "a <b> & 'c'"
+wait_until 10 has_value n2 note "a <b> & 'c'" || fail "attribute"
+tool n1 $yes "" attribute n2 note -
+tool n1 $yes "" attribute n2 note -
+wait_until 10 has_value n2 note "" || fail "the attribute is left"
+tool n1 $error "node n9 is not in the CIB" attribute n9 note x
+tool n1 $yes "" configure "<configuration><constraints><rsc_location id='here'
+    rsc='vm1' node='n1' score='1'/></constraints></configuration>"
+lab exec n1 cibadmin --query | grep -q 'id="here"' || fail "not configured"
+tool n1 $yes "" remove rsc_location here
+tool n1 $yes "" remove rsc_location here
+lab exec n1 cibadmin --query >"$TMPDIR/cib.xml"
+is_false grep 'id="here"' "$TMPDIR/cib.xml" || fail "not removed"
+tool n1 $error "does not conform to the configured schema" configure \
+    "<configuration><constraints><nonsense id='x'/></constraints></configuration>"
+tool n1 $yes "" threads
+tool n1 $yes "" can-fence n2
+tool n1 $no "" can-fence n9
+
+step "Pacemaker's ACLs apply"
+tool n1 $yes "" configure "<configuration><crm_config><cluster_property_set id='acl'>
+    <nvpair id='acl-on' name='enable-acl' value='true'/></cluster_property_set>
+    </crm_config><acls><acl_role id='reader'><acl_permission id='all' kind='read'
+    xpath='/cib'/></acl_role><acl_target id='nobody'><role id='reader'/></acl_target>
+    </acls></configuration>"
+CIB_user=nobody tool n1 $yes "^vm1 " resources
+CIB_user=nobody tool n1 $error "auth: .*permission denied" attribute n2 note x
+tool n1 $yes "" remove cluster_property_set acl
+
 step "published boots; a live member is not gone"
 for node in n1 n2 n3; do tool $node $yes "" publish-boot; done
 boot=$(boot_of n2)
@@ -112,6 +148,9 @@ hangs corosync self
 hangs pacemaker-fenced gone n2 "$boot" "$(now)" 5 $UUID 2
 hangs pacemaker-attrd shutting-down
 hangs pacemaker-based gone n2 "$boot" "$(now)" 5 $UUID 2
+hangs pacemaker-based threads
+hangs pacemaker-based attribute n2 note x
+is_false lab exec n1 pidof quickmig-pcmk || fail "a request outlived its deadline"
 tool n1 $no "" gone n2 "$(boot_of n2)" "$(now)" 5 $UUID 20
 
 step "partition without fencing: lost is not gone"
