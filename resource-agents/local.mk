@@ -11,6 +11,7 @@ resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/later.c \
 	resource-agents/metadata.c \
 	resource-agents/monitors.h \
+	resource-agents/params-parse.c \
 	resource-agents/params.c \
 	resource-agents/run.c \
 	$(NULL)

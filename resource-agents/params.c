@@ -6,11 +6,8 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include <uuid/uuid.h>
 #include "agent.h"
 #include "domain/netmap.h"
-
-#define PREFIX "OCF_RESKEY_"
 
 static unsigned
 to_number(const char *value)
@@ -135,6 +132,28 @@ set_network_map(qm_params *p, const char *value)
 }
 
 static void
+set_protect_networks(qm_params *p, const char *value)
+{
+    p->protect_networks = strcmp(value, "true") == 0;
+}
+
+static void
+set_on_guest_crash(qm_params *p, const char *value)
+{
+    p->on_guest_crash = strcmp(value, "preserve") == 0 ? QM_ON_CRASH_PRESERVE
+                        : strcmp(value, "ignore") == 0 ? QM_ON_CRASH_IGNORE
+                                                       : QM_ON_CRASH_RESTART;
+}
+
+static void
+set_health_check(qm_params *p, const char *value)
+{
+    p->health_check = strcmp(value, "report") == 0    ? QM_CHECK_REPORT
+                      : strcmp(value, "restart") == 0 ? QM_CHECK_RESTART
+                                                      : QM_CHECK_OFF;
+}
+
+static void
 set_health_misses(qm_params *p, const char *value)
 {
     p->health_misses = to_number(value);
@@ -252,6 +271,21 @@ static const qm_parameter parameters[] = {
          "is restarted. To start the VM again, use \"quickmig start\", \"crm "
          "resource start\" or \"pcs resource enable\".",
      .set = set_on_guest_shutdown},
+    {.name = "on_guest_crash",
+     .type = "select",
+     .default_value = "restart",
+     .choices = "restart preserve ignore",
+     .reloadable = true,
+     .shortdesc = "what to do if the guest has crashed",
+     .longdesc =
+         "Applies to a guest that cannot continue although its QEMU still "
+         "runs: its kernel has panicked or halted, its watchdog has paused "
+         "it, or QEMU has stopped it on an internal error. restart: the "
+         "monitor fails, and the VM is powered off and booted again. "
+         "preserve: report the crash, and keep the VM as it is for debugging. "
+         "In both cases its memory is never saved or migrated, and a core dump "
+         "in progress is waited for. ignore: do not check for crashes.",
+     .set = set_on_guest_crash},
     {.name = "shutdown_timeout",
      .type = "integer",
      .default_value = "0",
@@ -347,6 +381,18 @@ static const qm_parameter parameters[] = {
          "libvirt network, bridge or host interface NETWORK use NAME instead. "
          "Takes effect at the next start or migration.",
      .set = set_network_map},
+    {.name = "protect_networks",
+     .type = "select",
+     .default_value = "false",
+     .choices = "false true",
+     .reloadable = true,
+     .shortdesc = "migrate away from a node whose uplink is down",
+     .longdesc =
+         "true: if the uplink of one of the VM's networks loses its carrier on "
+         "the VM's node, the VM migrates to a node on which all its networks "
+         "are connected. It stays if there is no such node. This requires "
+         "quickmigd. \"quickmig protect\" sets it to true.",
+     .set = set_protect_networks},
     {.name = "reconnect_limit",
      .type = "integer",
      .default_value = "120",
@@ -408,19 +454,35 @@ static const qm_parameter parameters[] = {
          "alone. All nodes must run a quickmig version that supports this "
          "parameter. Takes effect at the next start or migration.",
      .set = set_reserve_disks},
+    {.name = "health_check",
+     .type = "select",
+     .default_value = "off",
+     .choices = "off report restart",
+     .reloadable = true,
+     .shortdesc = "health checks through the guest agent",
+     .longdesc =
+         "report: the monitor pings the QEMU guest agent and runs "
+         "health_command about every 20 seconds, and \"quickmig status\" shows "
+         "the result. restart: in addition, restart a guest that fails "
+         "health_misses checks in a row, unless its agent has not answered "
+         "since it booted. off: the health is unknown, unless the resource has "
+         "a monitor operation with OCF_CHECK_LEVEL=10, which checks the guest "
+         "and restarts it even if its agent has never answered. \"quickmig "
+         "protect\" sets report for a VM with a guest agent channel.",
+     .set = set_health_check},
     {.name = "health_misses",
      .type = "integer",
      .default_value = "3",
      .min = 1,
      .max = 1000,
      .reloadable = true,
-     .shortdesc = "consecutive failed health checks before recovery",
+     .shortdesc = "consecutive failed health checks that count as a failure",
      .longdesc =
-         "A monitor operation with OCF_CHECK_LEVEL=10 checks the guest's "
-         "health through the QEMU guest agent. After this many consecutive "
-         "failed checks, the VM is reported as failed: it is shut down or "
-         "powered off, not saved, and booted again. A successful check, a "
-         "start or a migration resets the count.",
+         "After this many consecutive failed health checks, the guest is "
+         "reported as unresponsive or unhealthy. If it is restarted for that "
+         "(see health_check), it is shut down or powered off, not saved, and "
+         "booted again. A successful check, a start or a migration resets the "
+         "count.",
      .set = set_health_misses},
     {.name = "health_timeout",
      .type = "integer",
@@ -445,7 +507,8 @@ static const qm_parameter parameters[] = {
          "A booting guest cannot respond yet. Failed health checks are "
          "therefore ignored until the first successful one, or until this "
          "many seconds have passed since the first check after a start or "
-         "migration.",
+         "migration. With health_check=restart, a guest that has stopped its "
+         "agent, as it does to reboot, also gets this much time.",
      .set = set_health_grace},
     {.name = "health_command",
      .type = "string",
@@ -465,134 +528,4 @@ qm__parameters(size_t *ret_count)
 {
     *ret_count = G_N_ELEMENTS(parameters);
     return parameters;
-}
-
-static bool
-bad(const qm_parameter *p, const char *value, const char *expected,
-    GError **error)
-{
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "parameter %s=\"%s\": expected %s", p->name, value, expected);
-    return false;
-}
-
-static bool
-check_value(const qm_parameter *p, const char *value, GError **error)
-{
-    g_autofree char *range = NULL;
-    g_auto(GStrv) choices = NULL;
-    guint64 number;
-
-    if (p->check != NULL) {
-        if (p->check(value, error))
-            return true;
-        g_prefix_error(error, "parameter %s: ", p->name);
-        return false;
-    }
-    if (p->choices != NULL) {
-        choices = g_strsplit(p->choices, " ", -1);
-        return g_strv_contains((const char *const *) choices, value) ||
-               bad(p, value, p->choices, error);
-    }
-    if (strcmp(p->type, "uuid") == 0) {
-        uuid_t uuid;
-
-        return uuid_parse(value, uuid) == 0 ||
-               bad(p, value, "the UUID of a libvirt secret", error);
-    }
-    if (strcmp(p->type, "integer") != 0)
-        return value[0] != '\0' || bad(p, value, "a value", error);
-    range = g_strdup_printf("a number from %u to %u", p->min, p->max);
-    return g_ascii_string_to_unsigned(value, 10, p->min, p->max, &number,
-                                      NULL) ||
-           bad(p, value, range, error);
-}
-
-static const char *
-look_up(char *const *environment, const char *name)
-{
-    g_autofree char *key = g_strconcat(PREFIX, name, "=", NULL);
-
-    for (; *environment != NULL; environment++)
-        if (g_str_has_prefix(*environment, key))
-            return *environment + strlen(key);
-    return NULL;
-}
-
-static bool
-is_known(const char *name, size_t length)
-{
-    if (g_str_has_prefix(name, "CRM_meta_") ||
-        g_str_has_prefix(name, "crm_feature_set") ||
-        g_str_has_prefix(name, "trace_"))
-        return true; /* Pacemaker's own, and those of "crm resource trace" */
-    for (size_t i = 0; i < G_N_ELEMENTS(parameters); i++)
-        if (strlen(parameters[i].name) == length &&
-            strncmp(parameters[i].name, name, length) == 0)
-            return true;
-    return false;
-}
-
-char *
-qm__parameters_unknown(char *const *environment)
-{
-    for (; *environment != NULL; environment++) {
-        const char *name, *end;
-
-        if (!g_str_has_prefix(*environment, PREFIX))
-            continue;
-        name = *environment + strlen(PREFIX);
-        end = strchr(name, '=');
-        if (end == NULL || is_known(name, (size_t) (end - name)))
-            continue;
-        return g_strndup(name, (gsize) (end - name));
-    }
-    return NULL;
-}
-
-/* Without a default there is nothing to fall back to: a state that was to be
- * encrypted must not be saved in the clear.  Whoever needs it sees that it is
- * wrong. */
-static bool
-is_optional(const qm_parameter *p)
-{
-    return !p->required && p->default_value == NULL;
-}
-
-static bool
-has_default(const qm_parameter *p)
-{
-    return !p->required && p->default_value != NULL;
-}
-
-bool
-qm__parameters_read(char *const *environment, bool forgiving,
-                    qm_params *ret_params, GError **error)
-{
-    qm_params result = {0};
-    qm_url *url;
-
-    for (size_t i = 0; i < G_N_ELEMENTS(parameters); i++) {
-        const qm_parameter *p = &parameters[i];
-        const char *value = look_up(environment, p->name);
-
-        if (value == NULL ||
-            (forgiving && has_default(p) && !check_value(p, value, NULL)))
-            value = p->default_value;
-        if (value == NULL && !p->required)
-            continue;
-        if (value == NULL) {
-            g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                        "parameter %s is missing", p->name);
-            return false;
-        }
-        if (!(forgiving && is_optional(p)) && !check_value(p, value, error))
-            return false;
-        p->set(&result, value);
-    }
-    if (!qm_url_parse(result.vault, &url, error))
-        return false;
-    qm_url_free(url);
-    *ret_params = result;
-    return true;
 }

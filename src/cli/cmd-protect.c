@@ -180,10 +180,12 @@ print(const cli_options *o, const qm_protect_result *p, GString *out)
 bool
 cli_protect(const cli_options *o, GString *out, GError **error)
 {
+    static const char *const modes[] = {"report", "restart", "off", NULL};
     const qm_protect_request request = {.vm = o->args[0],
                                         .vault = o->vault,
                                         .xml = o->xml,
                                         .preflight = cli_preflight_flags(o),
+                                        .health_check = o->health_check,
                                         .force = o->force,
                                         .restart = o->restart,
                                         .stopped = o->stopped,
@@ -194,6 +196,11 @@ cli_protect(const cli_options *o, GString *out, GError **error)
         g_set_error(error, QM_USAGE_ERROR, 0,
                     "protect: --vault VAULT is missing: the LUN or directory "
                     "for the VM's record and saved memory");
+        return false;
+    }
+    if (o->health_check != NULL && !g_strv_contains(modes, o->health_check)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "protect: --health-check takes report, restart or off");
         return false;
     }
     if (!qm__op_protect(&o->op, &request, &result, error))

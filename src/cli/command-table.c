@@ -222,6 +222,8 @@ const cli_command cli_commands[] = {
      1, 1,
      CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_MOVE_TIMEOUT,
                  VAULT, FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED,
+                 CLI_TEXT("health-check", health_check, "MODE",
+                          "if the guest hangs: report (default), restart, off"),
                  CLI_OPT_JSON),
      cli_protect},
     {"unprotect", "VM", "Return a VM to libvirt on this node",

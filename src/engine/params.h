@@ -12,6 +12,12 @@
 typedef enum { QM_STOP_SAVE, QM_STOP_SHUTDOWN, QM_STOP_POWEROFF } qm_stop;
 typedef enum { QM_FAILURE_BOOT, QM_FAILURE_BLOCK } qm_failure;
 typedef enum { QM_MODE_AUTO, QM_MODE_QUICK, QM_MODE_LIVE } qm_mode;
+typedef enum {
+    QM_ON_CRASH_RESTART,
+    QM_ON_CRASH_PRESERVE,
+    QM_ON_CRASH_IGNORE
+} qm_on_crash;
+typedef enum { QM_CHECK_OFF, QM_CHECK_REPORT, QM_CHECK_RESTART } qm_check_mode;
 
 /* The resource's parameters.  Strings belong to the caller. */
 typedef struct {
@@ -32,6 +38,9 @@ typedef struct {
     unsigned downtime_limit_ms;
     const char *image_secret; /* UUID of a libvirt secret; NULL: none */
     const char *network_map;  /* see netmap.h; NULL: none */
+    bool protect_networks;
+    qm_on_crash on_guest_crash;
+    qm_check_mode health_check;
     unsigned health_misses;
     unsigned health_timeout_s;
     unsigned health_grace_s;

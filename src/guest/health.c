@@ -18,9 +18,8 @@
 
 const char qm__health_advice[] =
     "the domain has no channel for the QEMU guest agent: add it with quickmig "
-    "vault edit, or remove the monitor with OCF_CHECK_LEVEL=10. The channel: "
-    "<channel type='unix'><target type='virtio' "
-    "name='org.qemu.guest_agent.0'/></channel> in <devices>; install "
+    "vault edit, or remove the monitor with OCF_CHECK_LEVEL=10. The "
+    "channel: " QM_AGENT_CHANNEL " in <devices>; install "
     "qemu-guest-agent in the guest, then stop and start the VM";
 
 qm_health_verdict

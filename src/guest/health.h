@@ -47,6 +47,9 @@ typedef enum {
     QM_HEALTH_FAILED, /* one too many */
 } qm_health_verdict;
 
+#define QM_AGENT_CHANNEL                                                       \
+    "<channel type='unix'><target type='virtio' "                              \
+    "name='org.qemu.guest_agent.0'/></channel>"
 /* What to tell an administrator whose VM has no channel for the agent. */
 extern const char qm__health_advice[];
 

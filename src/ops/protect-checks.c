@@ -279,7 +279,10 @@ make_plan(protection *p, GError **error)
     p->plan->reserve = qm__attached_disks_reservable(root, p->dom);
     p->plan->ties =
         qm__storage_deps_for(root, p->plan->id, p->hardware, p->url->dir);
-    return true;
+
+    return qm__vm_checks_plan(p->ctx, root, p->dom->has_agent,
+                              p->request->health_check, &p->plan->checks,
+                              error);
 }
 
 bool

@@ -12,13 +12,14 @@
 #include "virtual-domain.h"
 
 typedef struct {
-    const char *vm;     /* its name in libvirt */
-    const char *vault;  /* address */
-    const char *xml;    /* file with its domain XML; NULL: libvirt has it */
-    unsigned preflight; /* qm_preflight_flag */
-    bool force;         /* ignore warnings, and overwrite data in the vault */
-    bool restart;       /* shut a running guest down instead of saving it */
-    bool stopped;       /* do not start it */
+    const char *vm;    /* its name in libvirt */
+    const char *vault; /* address */
+    const char *xml;   /* file with its domain XML; NULL: libvirt has it */
+    const char *health_check; /* that parameter; NULL: by the VM's XML */
+    unsigned preflight;       /* qm_preflight_flag */
+    bool force;   /* ignore warnings, and overwrite data in the vault */
+    bool restart; /* shut a running guest down instead of saving it */
+    bool stopped; /* do not start it */
     bool dry_run;
 } qm_protect_request;
 

@@ -117,6 +117,7 @@ config_of(const qm_new_resource *r)
         .bound = r->bound,
         .unfenced = r->unfenced,
         .reserve = r->reserve,
+        .checks = r->checks,
     };
 }
 

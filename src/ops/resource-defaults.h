@@ -41,6 +41,7 @@ typedef struct {
     bool bound;             /* its memory cannot be saved */
     bool reserve;           /* reserve_disks=true */
     bool unfenced;          /* allow_unfenced=true */
+    qm_vm_checks checks;
 } qm_new_resource;
 
 /* The command that makes it; the caller frees. */

@@ -10,6 +10,9 @@
 #include "base/timeouts.h"
 #include "pacemaker/cib-given.h"
 #include "pacemaker/cib-read.h"
+#include "guest/health.h"
+#include "hints/told.h"
+#include "rating/facts.h"
 #include "previous-params.h"
 #include "resource-plan.h"
 #include "storage-deps.h"
@@ -85,13 +88,19 @@ check_vault(xmlNode *cib, const char *vault, GError **error)
     return true;
 }
 
+/* Only the configuration counts: the status keeps the history of a deleted
+ * resource, for example on a node in standby. */
 static bool
 is_free(xmlNode *cib, const char *id)
 {
-    for (xmlNode *n = cib; n != NULL; n = qm__walk_next(cib, n))
-        if (n->type == XML_ELEMENT_NODE && qm__walk_has(n, "id", id) &&
-            !qm__walk_is(n, "node"))
-            return false;
+    const xmlNode *status = qm__walk_child(cib, "status");
+
+    for (xmlNode *part = cib->children; part != NULL; part = part->next)
+        for (xmlNode *n = part; part != status && n != NULL;
+             n = qm__walk_next(part, n))
+            if (n->type == XML_ELEMENT_NODE && qm__walk_has(n, "id", id) &&
+                !qm__walk_is(n, "node"))
+                return false;
     return true;
 }
 
@@ -206,6 +215,54 @@ qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate)
 {
     p->start = qm__transfer_timeout_at(p->memory, START_TIMEOUT, rate);
     p->stop = qm__transfer_timeout_at(p->memory, STOP_TIMEOUT, rate);
+}
+
+/* A node with the early 0.1.0, whose agent rejects unknown parameters: that
+ * would stop the VM on all nodes.  NULL: none is known. */
+static char *
+find_strict_node(xmlNode *cib)
+{
+    xmlNode *n = NULL;
+
+    while (cib != NULL && (n = qm__cib_next(cib, n, "node_state")) != NULL) {
+        g_autofree char *node = qm__walk_get(n, "uname");
+        g_autofree char *facts =
+            node != NULL ? qm__cib_transient(cib, node, QM_TOLD_FACTS) : NULL;
+
+        if (facts != NULL && !qm__facts_have(facts, QM_FEATURE_YIELDS))
+            return g_steal_pointer(&node);
+    }
+    return NULL;
+}
+
+bool
+qm__vm_checks_plan(const qm_op_context *ctx, xmlNode *cib, bool has_agent,
+                   const char *health, qm_vm_checks *ret, GError **error)
+{
+    g_autofree char *strict = find_strict_node(cib);
+    bool wanted = health != NULL && strcmp(health, "off") != 0;
+
+    if (wanted && !has_agent)
+        return qm__refuse(error,
+                          "--health-check=%s needs a guest agent channel in "
+                          "the domain XML: add " QM_AGENT_CHANNEL,
+                          health);
+    if (wanted && strict != NULL)
+        return qm__refuse(error,
+                          "--health-check=%s needs a newer quickmig on node %s",
+                          health, strict);
+    *ret = (qm_vm_checks){.health_chosen = health != NULL};
+    if (strict != NULL) {
+        qm__op_warn(ctx,
+                    "the quickmig on node %s is too old for protect_networks "
+                    "and health_check: set them after upgrading it",
+                    strict);
+        return true;
+    }
+    ret->networks = true;
+    if (health != NULL || has_agent)
+        ret->health = health != NULL ? health : "report";
+    return true;
 }
 
 /* As Pacemaker's scheduler sees it. */

@@ -25,6 +25,13 @@ bool
 qm__vm_config_plan_for(xmlNode *cib, const char *id, const char *vault,
                        const char *hypervisor, unsigned vcpus, uint64_t memory,
                        bool stopped, qm_vm_config **ret, GError **error);
+/*
+ * The checks for a new resource.  @cib may be NULL.  @health: the
+ * administrator's choice for health_check; NULL: none.  REFUSED: that choice
+ * would have no effect.
+ */
+bool qm__vm_checks_plan(const qm_op_context *ctx, xmlNode *cib, bool has_agent,
+                        const char *health, qm_vm_checks *ret, GError **error);
 /* REFUSED: Pacemaker starts and stops nothing, because fencing is enabled and
  * there is no fence device. */
 bool qm__require_managed(xmlNode *cib, GError **error);

@@ -18,6 +18,7 @@
 #include "vault-access.h"
 #include "vault-create.h"
 #include "weak-locks.h"
+#include "resource-plan.h"
 
 void
 qm__vault_create_result_clear(qm_vault_create_result *c)
@@ -197,14 +198,20 @@ static void
 make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
 {
     char *id = qm__resource_id(c->dom->name);
-    const qm_new_resource r = {.id = id,
-                               .vault = c->url->text,
-                               .hypervisor = ctx->connect,
-                               .memory = c->dom->memory,
-                               .bound = c->dom->bound != NULL,
-                               .reserve = c->reserve,
-                               .unfenced = has_unfenced_disk(c)};
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib = NULL;
+    qm_new_resource r = {.id = id,
+                         .vault = c->url->text,
+                         .hypervisor = ctx->connect,
+                         .memory = c->dom->memory,
+                         .bound = c->dom->bound != NULL,
+                         .reserve = c->reserve,
+                         .unfenced = has_unfenced_disk(c)};
 
+    /* There may be no cluster yet, and no choice was made to be refused. */
+    (void) qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL);
+    (void) qm__vm_checks_plan(ctx, cib, c->dom->has_agent, NULL, &r.checks,
+                              NULL);
     c->resource = id;
     c->crm = qm__crm_command(&r);
     c->pcs = qm__pcs_command(&r);

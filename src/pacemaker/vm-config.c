@@ -33,17 +33,57 @@ qm__shell_assignment(const char *name, const char *value)
     return g_strconcat(name, "=", quoted, NULL);
 }
 
-char *
-qm__vm_config_extra(const qm_vm_config *p)
+/* " NAME=VALUE" for each pair. */
+static char *
+assignments(GStrv pairs)
 {
     GString *text = g_string_new(NULL);
 
-    for (char **m = p->more; m != NULL && *m != NULL; m += 2) {
+    for (char **m = pairs; m != NULL && *m != NULL; m += 2) {
         g_autofree char *one = qm__shell_assignment(m[0], m[1]);
 
         g_string_append_printf(text, " %s", one);
     }
     return g_string_free(text, FALSE);
+}
+
+char *
+qm__vm_config_extra(const qm_vm_config *p)
+{
+    return assignments(p->more);
+}
+
+/* The first value of a name counts.  @value NULL: none. */
+static void
+add_parameter(GPtrArray *pairs, const char *name, const char *value)
+{
+    for (guint i = 0; i < pairs->len; i += 2)
+        if (strcmp(pairs->pdata[i], name) == 0)
+            return;
+    if (value == NULL)
+        return;
+    g_ptr_array_add(pairs, g_strdup(name));
+    g_ptr_array_add(pairs, g_strdup(value));
+}
+
+/* The resource's parameters: name, value, … */
+static GStrv
+parameters(const qm_vm_config *p)
+{
+    GPtrArray *pairs = g_ptr_array_new();
+
+    add_parameter(pairs, "vault", p->vault);
+    add_parameter(pairs, "hypervisor", p->hypervisor);
+    add_parameter(pairs, "allow_unfenced", p->unfenced ? "true" : NULL);
+    add_parameter(pairs, "reserve_disks", p->reserve ? "true" : NULL);
+    add_parameter(pairs, "stop_action", p->bound ? "shutdown" : NULL);
+    for (char **more = p->more; more != NULL && *more != NULL; more += 2)
+        add_parameter(pairs, more[0], more[1]);
+    add_parameter(pairs, "protect_networks",
+                  p->checks.networks ? "true" : NULL);
+    add_parameter(pairs, "health_check", p->checks.health);
+    g_ptr_array_add(pairs, NULL);
+    return (GStrv) g_ptr_array_free(pairs, FALSE);
 }
 
 static const char *
@@ -190,19 +230,11 @@ add_sets(const qm_vm_config *p, bool guarded, GString *out)
     g_autofree char *use = g_strconcat(p->id, "-utilization", NULL);
     g_autofree char *cpu = g_strdup_printf("%u", p->vcpus);
     g_autofree char *memory = g_strdup_printf("%" G_GUINT64_FORMAT, mib(p));
+    g_auto(GStrv) pairs = parameters(p);
 
     add(out, "<instance_attributes id=\"%s\">", set);
-    add_pair(out, set, "vault", p->vault);
-    if (p->hypervisor != NULL)
-        add_pair(out, set, "hypervisor", p->hypervisor);
-    if (p->unfenced)
-        add_pair(out, set, "allow_unfenced", "true");
-    if (p->reserve)
-        add_pair(out, set, "reserve_disks", "true");
-    if (p->bound)
-        add_pair(out, set, "stop_action", "shutdown");
-    for (char **more = p->more; more != NULL && *more != NULL; more += 2)
-        add_pair(out, set, more[0], more[1]);
+    for (char **pair = pairs; *pair != NULL; pair += 2)
+        add_pair(out, set, pair[0], pair[1]);
     add(out, "</instance_attributes><meta_attributes id=\"%s\">", meta);
     add_pair(out, meta, "allow-migrate", may_migrate(p) ? "true" : "false");
     if (p->stickiness)
@@ -302,20 +334,11 @@ qm__vm_config_xml(const qm_vm_config *p, bool guarded)
 /* --- commands ------------------------------------------------------------ */
 
 static char *
-parameters(const qm_vm_config *p)
+parameter_words(const qm_vm_config *p)
 {
-    g_autofree char *vault = qm__shell_assignment("vault", p->vault);
-    g_autofree char *hypervisor =
-        p->hypervisor != NULL
-            ? qm__shell_assignment("hypervisor", p->hypervisor)
-            : NULL;
-    g_autofree char *more = qm__vm_config_extra(p);
+    g_auto(GStrv) pairs = parameters(p);
 
-    return g_strconcat(vault, hypervisor != NULL ? " " : "",
-                       hypervisor != NULL ? hypervisor : "",
-                       p->unfenced ? " allow_unfenced=true" : "",
-                       p->reserve ? " reserve_disks=true" : "",
-                       p->bound ? " stop_action=shutdown" : "", more, NULL);
+    return g_strchug(assignments(pairs));
 }
 
 static char *
@@ -330,7 +353,7 @@ meta(const qm_vm_config *p)
 char *
 qm__primitive_crm(const qm_vm_config *p)
 {
-    g_autofree char *params = parameters(p), *metas = meta(p);
+    g_autofree char *params = parameter_words(p), *metas = meta(p);
 
     return g_strdup_printf(
         "crm configure primitive %s ocf:quickmig:VirtualMachine \\\n"
@@ -390,7 +413,7 @@ qm__vm_config_crm(const qm_vm_config *p)
 char *
 qm__primitive_pcs(const qm_vm_config *p)
 {
-    g_autofree char *params = parameters(p), *metas = meta(p);
+    g_autofree char *params = parameter_words(p), *metas = meta(p);
 
     return g_strdup_printf(
         "pcs resource create %s ocf:quickmig:VirtualMachine \\\n"

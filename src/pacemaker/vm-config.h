@@ -30,6 +30,14 @@ typedef struct {
     bool with, after; /* the colocation, or the order, is missing */
 } qm_storage_dep;
 
+/* The checks that a new resource gets although the agent's defaults have them
+ * off. */
+typedef struct {
+    bool networks;      /* protect_networks=true */
+    const char *health; /* health_check; NULL: not set */
+    bool health_chosen; /* by the administrator */
+} qm_vm_checks;
+
 typedef struct {
     char *id; /* of the resource */
     char *vault;
@@ -48,7 +56,8 @@ typedef struct {
     char *properties; /* property set for load-threshold; NULL: already set */
     GStrv allowed;    /* opt-in cluster: nodes to allow it on; else NULL */
     GPtrArray *ties;  /* qm_storage_dep; may be NULL */
-    GStrv more;       /* further parameters: name, value, …; may be NULL */
+    qm_vm_checks checks; /* unless @more sets them */
+    GStrv more;          /* further parameters: name, value, …; may be NULL */
 } qm_vm_config;
 
 /* The caller frees all returned strings. */

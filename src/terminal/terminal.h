@@ -37,6 +37,7 @@ typedef struct {
     gboolean watch;      /* go on showing */
     gboolean until_done; /* … until no move is left */
     char *mode;          /* of a move; NULL: as configured */
+    char *health_check;  /* of protect; NULL: by the VM's XML */
     gboolean no_precopy;
     gint parallel;   /* moves at a time; 0: default */
     gboolean stay;   /* do not bring back what a drain took away */

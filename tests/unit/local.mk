@@ -1,6 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 
+check_PROGRAMS += tests/unit/resource_plan_test
+TESTS += tests/unit/resource_plan_test
+tests_unit_resource_plan_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/runtime_test
 TESTS += tests/unit/runtime_test
 tests_unit_runtime_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
