@@ -29,6 +29,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/patience.h \
 	src/base/plain.c \
 	src/base/plain.h \
+	src/base/reason.c \
+	src/base/reason.h \
 	src/base/runtime.c \
 	src/base/runtime.h \
 	src/base/spawn.c \

@@ -164,6 +164,12 @@ boot_failed(qm_engine *e, GError *why, GError **error)
          !qm__engine_transition(e, QM_EVENT_POWERED_OFF, &figures, e->t.end, &d,
                                 &also)))
         qm__engine_report(e, "boot", "%s", also->message);
+    /* The record stays for stop to settle; the history must not say "booted".
+     */
+    if (qm__engine_fault(why) != QM_FAULT_HOST && !qm__is_lost(why) &&
+        !qm__vault_amend(e->vault, qm__cluster_self(e->cluster), &e->record,
+                         cause, &also))
+        qm__engine_report(e, "boot", "%s", also->message);
     g_propagate_error(error, why);
     return false;
 }

@@ -13,6 +13,7 @@
 #include "firmware.h"
 #include "image/stream.h"
 #include "worker.h"
+#include "vault/long-cause.h"
 
 #define MAX_TRIES      8 /* of one transition whose outcome was unknown */
 #define LOCK_LOOK      (100 * QM_MS) /* how often its holder is looked at */
@@ -333,7 +334,7 @@ write_next(qm_engine *e, const qm_transition *row, qm_record *next,
               sizeof entry.node);
     g_strlcpy(entry.cause, next->cause, sizeof entry.cause);
     /* The record counts; a history with a gap is no reason to fail. */
-    (void) qm_vault_append_history(e->vault, &entry, &ignored);
+    (void) qm__vault_append_long(e->vault, &entry, figures->cause, &ignored);
     QM_CRASH_POINT_OF("history", qm_state_name(next->state));
     return true;
 }

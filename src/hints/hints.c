@@ -21,7 +21,7 @@ struct qm_hints {
     int64_t told;
     uint64_t told_bytes;
     bool cancelled;
-    char why[QM_CAUSE_MAX];
+    char why[QM_JOB_TEXT_MAX];
 };
 
 qm_hints *
@@ -115,7 +115,7 @@ void
 qm__hints_phase(qm_hints *h, qm_phase phase, const char *text)
 {
     h->job.phase = phase;
-    g_strlcpy(h->job.text, text != NULL ? text : "", sizeof h->job.text);
+    qm__job_set_text(&h->job, text);
     qm__hints_tell(h);
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <json-glib/json-glib.h>
 #include <uuid/uuid.h>
+#include "base/reason.h"
 #include "job.h"
 
 #define FORMAT_VERSION 1
@@ -54,6 +55,17 @@ qm__job_steps_aside(const qm_job *target)
     return target->phase == QM_PHASE_PREPARE && target->text[0] != '\0';
 }
 
+void
+qm__job_set_text(qm_job *job, const char *text)
+{
+    g_autofree char *line =
+        qm__reason_tidy(text != NULL ? text : "",
+                        job->name[0] != '\0' ? job->uuid : NULL, job->name);
+    g_autofree char *fitted = qm__reason_fit(line, sizeof job->text - 1);
+
+    g_strlcpy(job->text, g_strdelimit(fitted, "\t", ' '), sizeof job->text);
+}
+
 /* --- fields -------------------------------------------------------------- */
 
 typedef enum { FIELD_U32, FIELD_U64, FIELD_TEXT } field_type;
@@ -85,7 +97,6 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, expected_pause_ms),
     OF(qm_job, FIELD_U32, pause_ms),
     OF(qm_job, FIELD_U32, elapsed_ms),
-    OF(qm_job, FIELD_TEXT, text),
 };
 
 static const field offer_fields[] = {
@@ -169,6 +180,19 @@ add_fields(JsonBuilder *b, const field *fields, size_t n, const void *from)
     }
 }
 
+/* Earlier releases drop a message whose "text" has QM_CAUSE_MAX bytes or more.
+ */
+static void
+add_job_text(JsonBuilder *b, const qm_job *job)
+{
+    g_autofree char *brief = qm__reason_fit(job->text, QM_CAUSE_MAX - 1);
+
+    if (job->text[0] != '\0')
+        add_text(b, "text", brief);
+    if (strlen(job->text) >= QM_CAUSE_MAX)
+        add_text(b, "whole_text", job->text);
+}
+
 static bool
 has_offer(qm_message_kind kind)
 {
@@ -200,6 +224,7 @@ qm__message_to_json(const qm_message *m)
     json_builder_set_member_name(b, "live");
     json_builder_add_boolean_value(b, m->job.live);
     add_fields(b, job_fields, G_N_ELEMENTS(job_fields), &m->job);
+    add_job_text(b, &m->job);
     if (has_offer(m->kind)) {
         add_fields(b, offer_fields, G_N_ELEMENTS(offer_fields), &m->offer);
         add_fields(b, param_fields, G_N_ELEMENTS(param_fields),
@@ -360,6 +385,10 @@ read_object(JsonObject *o, qm_message *m, GError **error)
     m->job.live = live != NULL && json_node_get_boolean(live);
     return get_fields(o, job_fields, G_N_ELEMENTS(job_fields), &m->job,
                       error) &&
+           get_text(o,
+                    json_object_has_member(o, "whole_text") ? "whole_text"
+                                                            : "text",
+                    m->job.text, sizeof m->job.text, error) &&
            (!has_offer(m->kind) ||
             get_fields(o, offer_fields, G_N_ELEMENTS(offer_fields), &m->offer,
                        error)) &&

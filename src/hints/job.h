@@ -38,6 +38,8 @@ bool qm__phase_ended(qm_phase phase);
 
 typedef enum { QM_SIDE_SOURCE, QM_SIDE_TARGET } qm_side;
 
+#define QM_JOB_TEXT_MAX 1024 /* bytes */
+
 /* One side of one move.  Unknown numbers are 0. */
 typedef struct {
     uint8_t uuid[QM_UUID_LEN];
@@ -54,10 +56,13 @@ typedef struct {
     uint64_t rate;       /* bytes/s */
     uint64_t dirty_rate; /* bytes/s */
     uint32_t expected_pause_ms;
-    uint32_t pause_ms;       /* DONE: as it was */
-    uint32_t elapsed_ms;     /* since the move began */
-    char text[QM_CAUSE_MAX]; /* one line; empty: none */
+    uint32_t pause_ms;          /* DONE: as it was */
+    uint32_t elapsed_ms;        /* since the move began */
+    char text[QM_JOB_TEXT_MAX]; /* one line; empty: none */
 } qm_job;
+
+/* Sets the text, so that every release accepts the message.  May be NULL. */
+void qm__job_set_text(qm_job *job, const char *text);
 
 /* A target that will not follow its source, but restores the VM when that has
  * ended it: it says why, and is not heard again. */

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "vault-backend.h"
+#include "long-cause.h"
 
 /* The record is written too, unchanged: history is kept by its sequence. */
 bool
@@ -25,5 +26,5 @@ qm__vault_amend(qm_vault *vault, const qm_node *self, qm_record *record,
     entry.from = entry.to = record->state;
     g_strlcpy(entry.node, self->name, sizeof entry.node);
     g_strlcpy(entry.cause, cause, sizeof entry.cause);
-    return qm_vault_append_history(vault, &entry, error);
+    return qm__vault_append_long(vault, &entry, cause, error);
 }

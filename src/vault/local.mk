@@ -9,6 +9,8 @@ src_libqmvault_la_SOURCES += \
 	src/vault/disk-note.c \
 	src/vault/disk-note.h \
 	src/vault/lifecycle.c \
+	src/vault/long-cause.c \
+	src/vault/long-cause.h \
 	src/vault/part.c \
 	src/vault/part.h \
 	src/vault/record.c \

@@ -8,6 +8,8 @@
 #include <string.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/plain.h"
+#include "base/reason.h"
 #include "vault-format.h"
 
 #define FORMAT_VERSION 1
@@ -38,6 +40,7 @@ enum {
     HIST_AT_NODE_ID = 56,
     HIST_AT_NODE = 64,
     HIST_AT_CAUSE = 128,
+    HIST_AT_REST = 256, /* earlier releases write zeros, and ignore it */
     HIST_AT_CRC = QM_HISTORY_SIZE - 4
 };
 
@@ -151,6 +154,28 @@ qm__history_in(const uint8_t *buf, qm_history *ret_entry)
     e.node[QM_NAME_MAX - 1] = e.cause[QM_CAUSE_MAX - 1] = '\0';
     *ret_entry = e;
     return true;
+}
+
+void
+qm__history_add_rest(uint8_t *buf, const char *whole)
+{
+    size_t stored = strnlen((const char *) buf + HIST_AT_CAUSE, QM_CAUSE_MAX);
+    size_t size = HIST_AT_CRC - HIST_AT_REST;
+    g_autofree char *valid = NULL, *rest = NULL;
+
+    if (strlen(whole) <= stored)
+        return;
+    valid = qm__one_line(g_strdup(whole + stored));
+    rest = qm__reason_fit(valid, size - 1);
+    text_out(buf + HIST_AT_REST, rest, size);
+    qm__put32(buf + HIST_AT_CRC, qm__crc32c(0, buf, HIST_AT_CRC));
+}
+
+char *
+qm__history_rest(const uint8_t *buf)
+{
+    return g_strndup((const char *) buf + HIST_AT_REST,
+                     HIST_AT_CRC - HIST_AT_REST - 1);
 }
 
 bool

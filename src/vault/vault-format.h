@@ -21,6 +21,11 @@ void qm__history_out(const qm_history *entry, uint8_t *buf);
 /* false: no valid entry in this slot. */
 bool qm__history_in(const uint8_t *buf, qm_history *ret_entry);
 
+/* Adds to the encoded entry what its cause field lacks of @whole. */
+void qm__history_add_rest(uint8_t *buf, const char *whole);
+/* That part of a valid entry; empty: none.  The caller frees. */
+char *qm__history_rest(const uint8_t *buf);
+
 /* Header and text of one XML copy; the caller frees.  INVALID: too long. */
 bool qm__xml_out(const char *xml, uint64_t sequence, uint8_t **ret_buf,
                  size_t *ret_length, GError **error);

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include <json-glib/json-glib.h>
 #include "unit.h"
 #include "hints/job.h"
 
@@ -197,6 +198,31 @@ test_over_long(void **state)
     CHECK_FAILS(read_back(huge, &back, &err), QM_ERROR_CORRUPT);
 }
 
+/* As libvirt's errors are: long, on several lines, with the cause at the end.
+ */
+static void
+test_long_reason(void **state)
+{
+    g_autofree char *path = g_strnfill(200, 'p');
+    g_autofree char *reason = g_strdup_printf(
+        "saving it failed:\n\t/%s\u00e4: No space left on device", path);
+    g_autofree char *text = NULL;
+    g_autoptr(JsonNode) root = NULL;
+    qm_message m = sample(), back;
+    const char *brief;
+
+    qm__job_set_text(&m.job, reason);
+    text = qm__message_to_json(&m);
+    CHECK_OK(read_back(text, &back, &err));
+    assert_string_equal(back.job.text, g_strdelimit(reason, "\n\t", ' '));
+    /* What earlier releases read. */
+    root = json_from_string(text, NULL);
+    brief = json_object_get_string_member(json_node_get_object(root), "text");
+    assert_true(strlen(brief) < QM_CAUSE_MAX);
+    assert_true(g_str_has_prefix(brief, "saving it failed:"));
+    assert_true(g_str_has_suffix(brief, ": No space left on device"));
+}
+
 static void
 test_later_version(void **state)
 {
@@ -265,6 +291,7 @@ main(void)
         cmocka_unit_test(test_time),
         cmocka_unit_test(test_wrong_values),
         cmocka_unit_test(test_over_long),
+        cmocka_unit_test(test_long_reason),
         cmocka_unit_test(test_later_version),
         cmocka_unit_test(test_damaged),
         cmocka_unit_test(test_ended),
