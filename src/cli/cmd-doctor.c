@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "doctor/doctor.h"
+#include "doctor/finding-json.h"
 
 static cli_severity
 worst_of(const GPtrArray *findings, const cli_check *check)
@@ -143,16 +143,6 @@ print_text(const cli_options *o, const cli_patient *p,
 }
 
 static void
-print_finders(JsonBuilder *b, const GPtrArray *nodes)
-{
-    json_builder_set_member_name(b, "nodes");
-    json_builder_begin_array(b);
-    for (guint i = 0; i < nodes->len; i++)
-        json_builder_add_string_value(b, nodes->pdata[i]);
-    json_builder_end_array(b);
-}
-
-static void
 print_nodes(JsonBuilder *b, const GPtrArray *nodes)
 {
     json_builder_set_member_name(b, "nodes");
@@ -190,22 +180,7 @@ print_json(const cli_patient *p, const GPtrArray *findings,
     }
     json_builder_end_array(b);
     json_builder_set_member_name(b, "findings");
-    json_builder_begin_array(b);
-    for (guint i = 0; i < findings->len; i++) {
-        const cli_finding *f = findings->pdata[i];
-
-        json_builder_begin_object(b);
-        cli_json_string(b, "check", f->check->name);
-        cli_json_string(b, "severity", cli_severity_name(f->severity));
-        cli_json_string(b, "subject", f->subject);
-        cli_json_string(b, "text", f->text);
-        cli_json_string(b, "mend", f->mend);
-        cli_json_string(b, "fix", f->mend);
-        if (f->nodes != NULL)
-            print_finders(b, f->nodes);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    cli_findings_json(b, findings);
     if (nodes != NULL)
         print_nodes(b, nodes);
     json_builder_end_object(b);

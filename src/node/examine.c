@@ -17,7 +17,7 @@
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
 #include "hints/told.h"
-#include "doctor/doctor.h"
+#include "doctor/finding-json.h"
 #include "node.h"
 #include "terminal/terminal.h"
 
@@ -42,19 +42,7 @@ run_checks(void *box, GError **error)
 
     cli_patient_gather(&ctx, &patient);
     findings = cli_examine(&patient, &skipped);
-    json_builder_begin_array(b);
-    for (guint i = 0; i < findings->len; i++) {
-        const cli_finding *f = findings->pdata[i];
-
-        json_builder_begin_object(b);
-        cli_json_string(b, "check", f->check->name);
-        cli_json_string(b, "severity", cli_severity_name(f->severity));
-        cli_json_string(b, "subject", f->subject);
-        cli_json_string(b, "text", f->text);
-        cli_json_string(b, "mend", f->mend);
-        json_builder_end_object(b);
-    }
-    json_builder_end_array(b);
+    cli_findings_json(b, findings);
     *(JsonNode **) box = json_builder_get_root(b);
     cli_patient_clear(&patient);
     return true;
