@@ -7,10 +7,9 @@
 #include "cli.h"
 #include "ops/history.h"
 
-/* One entry of somebody's. */
 typedef struct {
     const qm_vm_history *of;
-    const qm_history *entry;
+    const qm_history_item *item;
 } event;
 
 static gint
@@ -18,8 +17,8 @@ by_time(gconstpointer a, gconstpointer b)
 {
     const event *x = a, *y = b;
 
-    return (x->entry->time_us > y->entry->time_us) -
-           (x->entry->time_us < y->entry->time_us);
+    return (x->item->entry.time_us > y->item->entry.time_us) -
+           (x->item->entry.time_us < y->item->entry.time_us);
 }
 
 /* The last @limit (0: all) of all of them, oldest first. */
@@ -32,7 +31,7 @@ events(const GPtrArray *pasts, guint limit)
         const qm_vm_history *p = pasts->pdata[i];
 
         for (guint k = 0; p->entries != NULL && k < p->entries->len; k++) {
-            event e = {p, &g_array_index(p->entries, qm_history, k)};
+            event e = {p, &g_array_index(p->entries, qm_history_item, k)};
 
             g_array_append_val(list, e);
         }
@@ -47,7 +46,7 @@ events(const GPtrArray *pasts, guint limit)
 static void
 print_event(cli_table *t, const event *e, bool with_vm)
 {
-    const qm_history *h = e->entry;
+    const qm_history *h = &e->item->entry;
     const char *node = h->node[0] != '\0' ? h->node : "-";
     g_autofree char *time = qm__local_time(h->time_us);
     g_autofree char *bytes = h->bytes > 0 ? qm__bytes(h->bytes) : g_strdup("-");
@@ -59,10 +58,10 @@ print_event(cli_table *t, const event *e, bool with_vm)
 
     if (with_vm)
         cli_table_row(t, time, e->of->info.name, node, step, bytes, took, speed,
-                      pause, h->cause, NULL);
+                      pause, e->item->cause, NULL);
     else
-        cli_table_row(t, time, node, step, bytes, took, speed, pause, h->cause,
-                      NULL);
+        cli_table_row(t, time, node, step, bytes, took, speed, pause,
+                      e->item->cause, NULL);
 }
 
 #define COLUMNS "NODE|TRANSITION|>BYTES|>TOOK|>SPEED|>PAUSE|CAUSE"
@@ -80,8 +79,10 @@ print_text(const GPtrArray *pasts, guint limit, bool with_vm, GString *out)
 }
 
 static void
-print_json_entry(JsonBuilder *b, const qm_history *h)
+print_json_entry(JsonBuilder *b, const qm_history_item *item)
 {
+    const qm_history *h = &item->entry;
+
     json_builder_begin_object(b);
     cli_json_time(b, "time", h->time_us);
     cli_json_number(b, "sequence", h->sequence);
@@ -93,7 +94,8 @@ print_json_entry(JsonBuilder *b, const qm_history *h)
     cli_json_number(b, "bytes", h->bytes);
     cli_json_number(b, "duration_us", h->duration_us);
     cli_json_number(b, "pause_us", h->pause_us);
-    cli_json_string(b, "cause", h->cause);
+    cli_json_string(b, "cause", item->cause);
+    cli_json_bool(b, "failed", item->failed);
     json_builder_end_object(b);
 }
 
@@ -112,7 +114,7 @@ print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
     json_builder_set_member_name(b, "entries");
     json_builder_begin_array(b);
     for (guint i = limit > 0 && n > limit ? n - limit : 0; i < n; i++)
-        print_json_entry(b, &g_array_index(p->entries, qm_history, i));
+        print_json_entry(b, &g_array_index(p->entries, qm_history_item, i));
     json_builder_end_array(b);
     json_builder_end_object(b);
 }

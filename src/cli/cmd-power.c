@@ -26,7 +26,8 @@ describe(qm_power_action action, const qm_power_result *r)
             "resumes from it.\nBefore you change or restore its disks, turn it "
             "off: quickmig shutdown %s, or quickmig poweroff %s",
             already, size, r->resource, r->resource);
-    return g_strdup_printf("is off%s: %s", already, r->record.cause);
+    return g_strdup_printf("is off%s: %s", already,
+                           r->cause != NULL ? r->cause : "");
 }
 
 static void
@@ -40,7 +41,7 @@ print_json(const qm_power_result *r, GString *out)
     cli_json_string(b, "state", r->state);
     cli_json_string(b, "node", r->node);
     cli_json_bool(b, "changed", r->changed);
-    cli_json_string(b, "cause", r->has_record ? r->record.cause : NULL);
+    cli_json_string(b, "cause", r->cause);
     cli_json_number(b, "total_ms", (uint64_t) (r->total_us / QM_MS));
     json_builder_end_object(b);
     cli_json_print(b, out);

@@ -94,7 +94,8 @@ look_for_down(const qm_op_context *ctx, cli_patient *p)
 
         if (down == NULL)
             continue;
-        qm__outage_complete(down, qm__op_deadline(ctx));
+        qm__outage_complete(down, look->error == NULL ? &look->info : NULL,
+                            qm__op_deadline(ctx));
         g_ptr_array_add(p->downs, down);
     }
 }

@@ -63,8 +63,9 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
                                                  resource, look->failures)};
     if (resource != NULL)
         ret->storage = storage_of(scene, look);
-    if (ret->down != NULL && scene->monitor != NULL)
-        qm__outage_complete(ret->down, deadline);
+    if (ret->down != NULL)
+        qm__outage_complete(ret->down, look->error == NULL ? &look->info : NULL,
+                            deadline);
     if (n == NULL)
         return;
     ret->known = true;
@@ -72,6 +73,14 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
     ret->doing = qm__placement_under_way(n);
     if (ret->doing != NULL)
         ret->doing[0] = g_ascii_tolower(ret->doing[0]);
+}
+
+bool
+qm__vm_status_is_same(const qm_vm_status *a, const qm_vm_status *b)
+{
+    return a->down == NULL && b->down == NULL && a->known == b->known &&
+           a->wanted == b->wanted && g_strcmp0(a->doing, b->doing) == 0 &&
+           g_strcmp0(a->storage, b->storage) == 0;
 }
 
 void

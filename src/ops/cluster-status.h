@@ -31,6 +31,8 @@ typedef struct {
 
 void qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
                         int64_t deadline, qm_vm_status *ret);
+/* False if unsure. */
+bool qm__vm_status_is_same(const qm_vm_status *a, const qm_vm_status *b);
 void qm__vm_status_clear(qm_vm_status *standing);
 
 #endif

@@ -4,7 +4,9 @@
  * Reads the histories that the nodes wrote into the vaults.
  */
 #include "config.h"
+#include "base/cause.h"
 #include "history.h"
+#include "vault/long-cause.h"
 #include "vm-report.h"
 
 #define AT_ONCE 8 /* vaults read in parallel */
@@ -30,16 +32,55 @@ history_new(const qm_vm_ref *target)
     return p;
 }
 
+void
+qm__history_mark_failures(GArray *items)
+{
+    qm_history_item *boot = NULL; /* the entry that began this generation */
+
+    for (guint i = 0; i < items->len; i++) {
+        qm_history_item *item = &g_array_index(items, qm_history_item, i);
+        qm_cause cause = qm__cause_of_record(item->entry.cause);
+
+        item->failed =
+            cause == QM_CAUSE_BOOT_FAILED || cause == QM_CAUSE_RESTORE_FAILED;
+        if (i == 0 || item->entry.generation != item[-1].entry.generation)
+            boot = item->entry.to == QM_STATE_RUNNING && !item->failed ? item
+                                                                       : NULL;
+        if (cause != QM_CAUSE_BOOT_FAILED || boot == NULL)
+            continue;
+        boot->failed = true;
+        g_free(boot->cause);
+        boot->cause = g_strdup("boot attempted");
+    }
+}
+
+static void
+clear_item(gpointer item)
+{
+    g_free(((qm_history_item *) item)->cause);
+}
+
 static void
 read_history(gpointer data, gpointer ctx)
 {
     qm_vm_history *p = data;
     g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GArray) entries = NULL;
 
     if (!qm__vm_ref_open(ctx, p->target, 0, &vault, &p->error) ||
-        !qm_vault_read_history(vault, &p->entries, &p->error))
+        !qm_vault_read_history(vault, &entries, &p->error))
         return;
     p->info = *qm_vault_get_info(vault);
+    p->entries = g_array_new(FALSE, FALSE, sizeof(qm_history_item));
+    g_array_set_clear_func(p->entries, clear_item);
+    for (guint i = 0; i < entries->len; i++) {
+        qm_history_item item = {.entry = g_array_index(entries, qm_history, i)};
+
+        item.cause =
+            qm__vault_whole_cause(vault, item.entry.sequence, item.entry.cause);
+        g_array_append_val(p->entries, item);
+    }
+    qm__history_mark_failures(p->entries);
 }
 
 /* In parallel, so that the timeouts of unreachable vaults overlap. */

@@ -10,6 +10,9 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/attached-disks.h \
 	src/ops/baseline-cpu.c \
 	src/ops/baseline-cpu.h \
+	src/ops/blocker-resource.c \
+	src/ops/blocker.c \
+	src/ops/blocker.h \
 	src/ops/cancel.c \
 	src/ops/cancel.h \
 	src/ops/cluster-retry.c \

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "base/cause.h"
 #include "base/plain.h"
+#include "base/reason.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "outage.h"
@@ -62,24 +63,13 @@ qm__failures_read(const GArray *entries)
             continue;
         if (!is_failure(h))
             break; /* it was stopped */
-        if (!has_node(failures, h->node))
-            g_ptr_array_insert(failures, 0,
-                               failure_new(h->node, "start", h->cause));
+        if (has_node(failures, h->node))
+            continue;
+        g_ptr_array_insert(failures, 0,
+                           failure_new(h->node, "start", h->cause));
+        ((qm_node_failure *) failures->pdata[0])->sequence = h->sequence;
     }
     return failures;
-}
-
-/* Most start failures already name the action and the node. */
-static char *
-failure_text(const qm_node_failure *f)
-{
-    const char *on = strchr(f->reason, ' ');
-    g_autofree char *here = g_strdup_printf(" on %s: ", f->node);
-
-    if (on != NULL && g_str_has_prefix(on, here))
-        return g_strdup(f->reason);
-    return g_strdup_printf("%s on %s%s%s", f->action, f->node,
-                           f->reason[0] != '\0' ? ": " : " failed", f->reason);
 }
 
 /* --- Pacemaker ----------------------------------------------------------- */
@@ -92,6 +82,7 @@ qm__outage_free(qm_outage *down)
     g_free(down->resource);
     g_free(down->lost);
     g_ptr_array_unref(down->failures);
+    qm__blocker_free(down->blocker);
     g_free(down);
 }
 
@@ -109,19 +100,6 @@ is_online(xmlNode *monitor, const char *node)
     while ((n = qm__cib_next_host(monitor, n)) != NULL)
         if (qm__walk_has(n, "name", node))
             return is_true(n, "online");
-    return false;
-}
-
-/* The newest comes first. */
-bool
-qm__cannot_fence(xmlNode *monitor, const char *node)
-{
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(monitor, n, "fence_event")) != NULL)
-        if (qm__walk_has(n, "target", node) &&
-            !qm__walk_has(n, "status", "pending"))
-            return qm__walk_has(n, "status", "failed");
     return false;
 }
 
@@ -170,7 +148,8 @@ add_failures(qm_outage *down, xmlNode *cib)
             g_autofree char *id = qm__walk_get(op, "id");
             g_autofree char *node = NULL, *action = NULL, *reason = NULL;
 
-            if (id == NULL || strstr(id, "_last_failure_") == NULL)
+            if (id == NULL || strstr(id, "_last_failure_") == NULL ||
+                qm__walk_has(op, "rc-code", "0")) /* a probe found it running */
                 continue;
             node = qm__walk_get(state, "uname");
             action = qm__walk_get(op, "operation");
@@ -186,10 +165,13 @@ add_past(qm_outage *down, const GPtrArray *past)
 {
     for (guint i = 0; past != NULL && i < past->len; i++) {
         const qm_node_failure *f = past->pdata[i];
+        qm_node_failure *copy;
 
-        if (!has_node(down->failures, f->node))
-            g_ptr_array_add(down->failures,
-                            failure_new(f->node, f->action, f->reason));
+        if (has_node(down->failures, f->node))
+            continue;
+        copy = failure_new(f->node, f->action, f->reason);
+        copy->past = true;
+        g_ptr_array_add(down->failures, copy);
     }
 }
 
@@ -202,6 +184,26 @@ find_resource(xmlNode *monitor, const char *id)
         if (qm__walk_has(n, "id", id))
             return n;
     return NULL;
+}
+
+/* Called before the vault's failures are added: those exclude no node. */
+static qm_blocker *
+find_blocker(const qm_outage *down, xmlNode *cib, xmlNode *monitor)
+{
+    g_autoptr(GPtrArray) failed = g_ptr_array_new();
+    qm_blocker *blocker = qm__blocker_of_cluster(cib, monitor);
+
+    if (blocker != NULL || down->lost != NULL)
+        return blocker;
+    for (guint i = 0; i < down->failures->len; i++) {
+        const qm_node_failure *f = down->failures->pdata[i];
+
+        if (strcmp(f->action, "start") == 0)
+            g_ptr_array_add(failed, f->node);
+    }
+    g_ptr_array_add(failed, NULL);
+    return qm__blocker_of_resource(cib, monitor, down->resource,
+                                   (const char *const *) failed->pdata);
 }
 
 qm_outage *
@@ -221,60 +223,169 @@ qm__outage_new(xmlNode *cib, xmlNode *monitor, const char *resource,
     down->cannot_fence = lost != NULL && qm__cannot_fence(monitor, lost);
     down->lost = g_steal_pointer(&lost);
     down->failures = g_ptr_array_new_with_free_func(free_failure);
-    if (n != NULL)
+    if (n != NULL) {
         add_failures(down, cib);
+        down->blocker = find_blocker(down, cib, monitor);
+    }
     add_past(down, past);
     return down;
 }
 
-/* The published reason may belong to an older failure. */
+/* The published reason may belong to an older failure.  It has no double
+ * quotes. */
+static bool
+is_whole_of(const char *whole, const char *reason)
+{
+    g_autofree char *shown = qm__short_reason(whole);
+    g_autofree char *part = g_strdelimit(g_strdup(reason), "\"", '\'');
+
+    return strlen(whole) > strlen(reason) && g_str_has_prefix(shown, part);
+}
+
 void
-qm__outage_complete(qm_outage *down, int64_t deadline)
+qm__outage_complete(qm_outage *down, const qm_vault_info *vm, int64_t deadline)
 {
     g_autoptr(GHashTable) told = NULL;
 
-    if (down->failures->len == 0 || down->resource == NULL ||
-        !qm__cluster_get_failures(down->resource, deadline, &told, NULL))
-        return;
+    if (down->failures->len > 0 && down->resource != NULL)
+        (void) qm__cluster_get_failures(down->resource, deadline, &told,
+                                        NULL); /* else as Pacemaker has them */
     for (guint i = 0; i < down->failures->len; i++) {
         qm_node_failure *f = down->failures->pdata[i];
-        const char *whole = g_hash_table_lookup(told, f->node);
-        g_autofree char *shown = whole != NULL ? qm__short_reason(whole) : NULL;
+        const char *whole =
+            told != NULL ? g_hash_table_lookup(told, f->node) : NULL;
+        g_autofree char *reason = f->reason;
+        g_autofree char *marked = NULL;
 
-        if (shown != NULL && strlen(whole) > strlen(f->reason) &&
-            g_str_has_prefix(shown, f->reason)) {
-            g_free(f->reason);
-            f->reason = g_strdup(whole);
-        }
+        if (whole == NULL || !is_whole_of(whole, reason))
+            whole = reason;
+        if (whole == reason && !f->past && strlen(reason) == QM_REASON_SHOWN)
+            whole = marked = g_strdup_printf(
+                "%s... (the rest is in the log of %s)", reason, f->node);
+        f->reason = qm__reason_tidy(whole, vm != NULL ? vm->uuid : NULL,
+                                    vm != NULL ? vm->name : NULL);
     }
 }
 
 /* --- messages ------------------------------------------------------------- */
 
+static bool
+has_failed_start(const qm_outage *down)
+{
+    for (guint i = 0; i < down->failures->len; i++) {
+        const qm_node_failure *f = down->failures->pdata[i];
+
+        if (!f->past && strcmp(f->action, "start") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Otherwise a cleanup would not start it. */
+static bool
+is_down_by_failures(const qm_outage *down)
+{
+    if (down->blocker == NULL)
+        return down->failures->len > 0;
+    return down->blocker->each_node && has_failed_start(down);
+}
+
+/* Most start failures begin with their step and node: "restore on n2: ".
+ * Returns the rest. */
+static const char *
+split_failure(const qm_node_failure *f, char **ret_step)
+{
+    const char *on = strchr(f->reason, ' ');
+    g_autofree char *here = g_strdup_printf(" on %s: ", f->node);
+    bool named = on != NULL && g_str_has_prefix(on, here);
+
+    *ret_step = named ? g_strndup(f->reason, (gsize) (on - f->reason))
+                      : g_strdup(f->action);
+    return named ? on + strlen(here) : f->reason;
+}
+
+/* Pacemaker tries one node after the other, so one mistake fails on all. */
+static bool
+is_repetition(const qm_node_failure *a, const qm_node_failure *b)
+{
+    g_autofree char *step_a = NULL, *step_b = NULL;
+
+    return !a->past && !b->past &&
+           strcmp(split_failure(a, &step_a), split_failure(b, &step_b)) == 0 &&
+           strcmp(step_a, step_b) == 0;
+}
+
+/* NULL: an earlier line covers it. */
+static char *
+failure_line(const GPtrArray *failures, guint index, bool merge)
+{
+    const qm_node_failure *f = failures->pdata[index];
+    g_autoptr(GString) nodes = g_string_new(f->node);
+    g_autofree char *step = NULL;
+    const char *reason = split_failure(f, &step);
+
+    for (guint i = 0; merge && i < failures->len; i++) {
+        const qm_node_failure *other = failures->pdata[i];
+
+        if (i == index || !is_repetition(f, other))
+            continue;
+        if (i < index)
+            return NULL;
+        g_string_append_printf(nodes, ", %s", other->node);
+    }
+    return g_strdup_printf("%s on %s%s%s", step, nodes->str,
+                           reason[0] != '\0' ? ": " : " failed", reason);
+}
+
+static char *
+lost_line(const qm_outage *down)
+{
+    if (qm__blocker_is_partition(down->blocker))
+        return g_strdup_printf(
+            "%s is unreachable from here, and may still run it", down->lost);
+    return g_strdup_printf("%s, which ran it, is lost and %s", down->lost,
+                           down->cannot_fence ? "cannot be fenced"
+                                              : "was not fenced yet");
+}
+
+static GStrv
+describe(const qm_outage *down, bool merge)
+{
+    const qm_blocker *b = down->blocker;
+    bool failures = is_down_by_failures(down);
+    GPtrArray *lines = g_ptr_array_new();
+
+    if (b != NULL && !failures &&
+        (down->lost == NULL || g_strcmp0(b->node, down->lost) != 0))
+        g_ptr_array_add(lines, g_strdup(b->text));
+    if (down->lost != NULL)
+        g_ptr_array_add(lines, lost_line(down));
+    for (guint i = 0; failures && i < down->failures->len; i++) {
+        char *line = failure_line(down->failures, i, merge);
+
+        if (line != NULL)
+            g_ptr_array_add(lines, line);
+    }
+    if (b != NULL && failures)
+        g_ptr_array_add(lines, g_strdup(b->text));
+    if (lines->len == 0)
+        g_ptr_array_add(
+            lines,
+            g_strdup("Pacemaker has not started it, and reports no reason"));
+    g_ptr_array_add(lines, NULL);
+    return (GStrv) g_ptr_array_free(lines, FALSE);
+}
+
 GStrv
 qm__outage_lines(const qm_outage *down)
 {
-    GPtrArray *lines = g_ptr_array_new();
-
-    if (down->lost != NULL)
-        g_ptr_array_add(
-            lines,
-            g_strdup_printf("%s, which ran it, is lost and %s", down->lost,
-                            down->cannot_fence ? "cannot be fenced"
-                                               : "was not fenced yet"));
-    for (guint i = 0; i < down->failures->len; i++)
-        g_ptr_array_add(lines, failure_text(down->failures->pdata[i]));
-    if (lines->len == 0)
-        g_ptr_array_add(
-            lines, g_strdup("no node may run it, or none has enough capacity"));
-    g_ptr_array_add(lines, NULL);
-    return (GStrv) g_ptr_array_free(lines, FALSE);
+    return describe(down, false);
 }
 
 char *
 qm__outage_text(const qm_outage *down)
 {
-    g_auto(GStrv) lines = qm__outage_lines(down);
+    g_auto(GStrv) lines = describe(down, true);
 
     return g_strjoinv("; ", lines);
 }
@@ -282,17 +393,27 @@ qm__outage_text(const qm_outage *down)
 char *
 qm__outage_fix(const qm_outage *down)
 {
-    if (down->lost != NULL && down->cannot_fence)
-        return g_strdup_printf("stonith_admin --confirm %s   # only after you "
-                               "have seen that the machine is off",
-                               down->lost);
+    if (down->blocker != NULL && !is_down_by_failures(down))
+        return g_strdup(down->blocker->fix);
     if (down->lost != NULL)
-        return g_strdup_printf("stonith_admin --fence %s", down->lost);
+        return qm__fencing_fix(down->lost, down->cannot_fence);
     if (down->resource == NULL)
         return g_strdup("quickmig status   # on a node of its cluster");
     if (down->failures->len > 0)
         return g_strdup_printf(
             "crm_resource --cleanup --resource %s   # when the cause is fixed",
             down->resource);
-    return g_strdup_printf("quickmig hosts %s", down->resource);
+    return g_strdup("crm_simulate --live-check --show-scores");
+}
+
+const char *
+qm__outage_cause(const qm_outage *down)
+{
+    if (down->blocker != NULL && !is_down_by_failures(down))
+        return qm__blocker_name(down->blocker->kind);
+    if (down->lost != NULL)
+        return qm__blocker_name(down->cannot_fence
+                                    ? QM_BLOCKER_FENCING_FAILED
+                                    : QM_BLOCKER_FENCING_PENDING);
+    return down->failures->len > 0 ? "failed" : "unknown";
 }

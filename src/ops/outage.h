@@ -9,12 +9,14 @@
  * history has older failures, and is used if the cluster is unreachable.
  */
 #include <quickmig/vault.h>
-#include "base/xml-walk.h"
+#include "blocker.h"
 
 typedef struct {
     char *node;
-    char *action; /* "start" */
-    char *reason; /* never NULL */
+    char *action;      /* "start" */
+    char *reason;      /* never NULL */
+    bool past;         /* only the vault remembers it */
+    uint64_t sequence; /* of its history entry */
 } qm_node_failure;
 
 typedef struct {
@@ -22,6 +24,7 @@ typedef struct {
     char *lost;          /* its node, if lost and not fenced; else NULL */
     bool cannot_fence;   /* it was tried, and failed */
     GPtrArray *failures; /* qm_node_failure */
+    qm_blocker *blocker; /* what else keeps it down; NULL: nothing known */
 } qm_outage;
 
 /* Each node's last failed start since the VM was stopped or saved, from its
@@ -32,18 +35,20 @@ GPtrArray *qm__failures_read(const GArray *entries);
  * NULL: no cluster answers; @past: of the above, may be NULL. */
 qm_outage *qm__outage_new(xmlNode *cib, xmlNode *monitor, const char *resource,
                           const GPtrArray *past);
-/* Gets the whole of reasons that were cut. */
-void qm__outage_complete(qm_outage *down, int64_t deadline);
+/* Gets the whole of reasons that were cut, and tidies them (base/reason.h).
+ * @vm may be NULL. */
+void
+qm__outage_complete(qm_outage *down, const qm_vault_info *vm, int64_t deadline);
 void qm__outage_free(qm_outage *down);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_outage, qm__outage_free)
 
 /* "n3, which ran it, is lost …", "restore on n2: …": one line each. */
 GStrv qm__outage_lines(const qm_outage *down);
-/* The same in one; the caller frees. */
+/* The same in one, with equal failures merged; the caller frees. */
 char *qm__outage_text(const qm_outage *down);
 /* What to do about it; the caller frees. */
 char *qm__outage_fix(const qm_outage *down);
-/* Has fencing of @node failed last time? */
-bool qm__cannot_fence(xmlNode *monitor, const char *node);
+/* For JSON: a qm__blocker_name(), "failed" or "unknown". */
+const char *qm__outage_cause(const qm_outage *down);
 
 #endif

@@ -25,6 +25,7 @@
 #include "registry.h"
 #include "resource-wait.h"
 #include "target-role.h"
+#include "vault/long-cause.h"
 
 #define CALL    (20 * QM_S)
 #define LOOK_MS 700
@@ -38,8 +39,11 @@ typedef struct {
     const char *id; /* of the resource */
     char *name;     /* of the VM */
     qm_placement at;
+    char *polled; /* the node whose state was queried last */
+    bool lost;    /* it is listed on a node that is not online */
     qm_record record;
-    bool known; /* the record is: its vault can be read */
+    char *cause; /* the whole of the record's */
+    bool known;  /* the record is: its vault can be read */
     int64_t began, deadline;
     char *said;   /* the last progress report */
     bool changed; /* it was not in the requested state before */
@@ -60,7 +64,7 @@ static bool
 runs(const power *p)
 {
     return p->at.nodes != NULL && g_strv_length(p->at.nodes) == 1 &&
-           p->at.pending == NULL && !p->at.failed &&
+           p->at.pending == NULL && !p->at.failed && !p->lost &&
            (!p->known || (p->record.state == QM_STATE_RUNNING &&
                           strcmp(p->record.owner.name, p->at.nodes[0]) == 0));
 }
@@ -74,9 +78,9 @@ describe(const power *p)
     g_autofree char *doing = NULL;
 
     if (p->known && p->record.state == QM_STATE_SAVING)
-        return g_strdup("its memory is saved");
+        return g_strdup("saving its memory");
     if (p->known && p->record.state == QM_STATE_RESTORING)
-        return g_strdup("its memory is restored");
+        return g_strdup("restoring its memory");
     if (p->at.pending == NULL)
         return NULL;
     doing = g_ascii_strdown(p->at.pending, -1);
@@ -94,18 +98,56 @@ say(power *p, const char *what)
     qm__op_progress(p->ctx, "%s: %s", p->name, what);
 }
 
+/* Pacemaker lists a VM on a lost node until that is fenced. */
+static bool
+poll_placement(power *p, GError **error)
+{
+    for (int tries = 0; tries < 2; tries++) {
+        qm_place place = {0};
+        const char *node;
+
+        qm__placement_clear_look(&p->at);
+        if (!qm__placement_poll(p->id, p->polled != NULL ? p->polled : "",
+                                &p->at, &place, error))
+            return false;
+        node = p->at.nodes != NULL ? p->at.nodes[0] : NULL;
+        p->lost = node != NULL && !place.online;
+        if (node == NULL || g_strcmp0(node, p->polled) == 0)
+            break;
+        g_free(p->polled);
+        p->polled = g_strdup(node);
+    }
+    return true;
+}
+
+/* Why Pacemaker starts nothing at all; NULL: no reason is known. */
+static qm_blocker *
+cluster_blocker(const power *p)
+{
+    qm_blocker *blocker = NULL;
+    qm_snapshot snapshot;
+
+    if (qm__snapshot_read(p->ctx, &snapshot, NULL))
+        blocker = qm__blocker_of_cluster(snapshot.cib, snapshot.monitor);
+    qm__snapshot_clear(&snapshot);
+    return blocker;
+}
+
 static bool
 look(power *p, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autofree char *doing = NULL;
-    qm_place place = {0};
 
-    qm__placement_clear_look(&p->at);
-    if (!qm__placement_poll(p->id, "", &p->at, &place, error))
+    if (!poll_placement(p, error))
         return false;
     p->known = qm__vm_ref_open(p->ctx, p->target, 0, &vault, NULL) &&
                qm_vault_read_record(vault, &p->record, NULL);
+    if (p->known) {
+        g_free(p->cause);
+        p->cause =
+            qm__vault_whole_cause(vault, p->record.sequence, p->record.cause);
+    }
     if (p->name == NULL)
         p->name = g_strdup(p->known ? qm_vault_get_info(vault)->name : p->id);
     if (p->deadline == 0)
@@ -133,8 +175,19 @@ begin(power *p, GError **error)
                           p->request->vm);
     if (!look(p, error))
         return false;
-    if (!p->at.managed)
-        return qm__refuse(error, "Pacemaker does not manage %s now", p->name);
+    if (!p->at.managed) {
+        g_autoptr(qm_blocker) b = cluster_blocker(p);
+
+        if (b != NULL)
+            return qm__refuse(error,
+                              "Pacemaker does not manage %s now: %s. Fix: %s",
+                              p->name, b->text, b->fix);
+        return qm__refuse(
+            error,
+            "Pacemaker does not manage %s now: it has is-managed=false, or it "
+            "or its node is in maintenance mode",
+            p->name);
+    }
     qm__op_begin_changes(p->ctx);
     return true;
 }
@@ -146,6 +199,8 @@ clear(power *p)
     qm__placement_clear_look(&p->at);
     g_free(p->name);
     g_free(p->said);
+    g_free(p->cause);
+    g_free(p->polled);
 }
 
 /* --- waiting ------------------------------------------------------------- */
@@ -173,7 +228,7 @@ explain(const power *p, GError **error)
     qm__snapshot_clear(&scene);
     return qm__refuse(error, "%s does not start: %s%s%s", p->name,
                       why != NULL ? why : "see crm_mon -1rf",
-                      mend != NULL ? ". Then: " : "", mend != NULL ? mend : "");
+                      mend != NULL ? ". Fix: " : "", mend != NULL ? mend : "");
 }
 
 /* Pacemaker is idle, and the VM runs nowhere. */
@@ -184,6 +239,21 @@ is_given_up(power *p)
            qm__cluster_await_rest_of(
                p->id, MIN(p->deadline, qm__deadline_in(REST)), NULL) &&
            look(p, NULL) && is_nowhere(p);
+}
+
+/* Pacemaker will not start it.  A DC election or fencing is waited for. */
+static bool
+is_hopeless(power *p)
+{
+    g_autoptr(qm_blocker) b =
+        is_nowhere(p) || p->lost ? cluster_blocker(p) : NULL;
+    g_autofree char *text = NULL;
+
+    if (b == NULL || !qm__blocker_is_transient(b))
+        return b != NULL || is_given_up(p);
+    text = g_strconcat("waiting: ", b->text, NULL);
+    say(p, text);
+    return false;
 }
 
 static bool
@@ -216,7 +286,7 @@ await(power *p, bool (*is_there)(const power *), bool start, GError **error)
             return true;
         if (!may_wait(p, error))
             return false;
-        if (start && is_given_up(p))
+        if (start && is_hopeless(p))
             return explain(p, error);
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
@@ -327,7 +397,7 @@ stop(power *p, GError **error)
         qm__op_warn(p->ctx,
                     "%s: its memory was NOT saved: %s; see the log of the node "
                     "that ran it",
-                    p->name, p->record.cause);
+                    p->name, p->cause);
     p->changed = !before;
     return true;
 }
@@ -472,6 +542,8 @@ reboot(power *p, GError **error)
 
     if (!begin(p, error))
         return false;
+    if (!runs(p) && p->lost)
+        return explain(p, error);
     if (!runs(p))
         return qm__refuse(error, "%s does not run: quickmig start %s", p->name,
                           p->id);
@@ -514,6 +586,21 @@ run(power *p, GError **error)
     g_assert_not_reached();
 }
 
+/* Pacemaker's tools only time out or fail, whatever the cluster lacks. */
+static void
+name_blocker(const power *p, GError **error)
+{
+    g_autoptr(qm_blocker) b = NULL;
+
+    if (p->name == NULL || error == NULL ||
+        !(g_error_matches(*error, QM_ERROR, QM_ERROR_TIMEOUT) ||
+          g_error_matches(*error, QM_ERROR, QM_ERROR_IO)))
+        return;
+    b = cluster_blocker(p);
+    if (b != NULL)
+        g_prefix_error(error, "%s: ", b->text);
+}
+
 bool
 qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
              qm_power_result *ret, GError **error)
@@ -537,8 +624,11 @@ qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
             .changed = p.changed,
             .has_record = p.known,
             .record = p.record,
+            .cause = p.known ? g_strdup(p.cause) : NULL,
             .total_us = qm__now() - p.began,
         };
+    else
+        name_blocker(&p, error);
     clear(&p);
     return ok;
 }
@@ -549,4 +639,5 @@ qm__power_result_clear(qm_power_result *result)
     g_clear_pointer(&result->vm, g_free);
     g_clear_pointer(&result->resource, g_free);
     g_clear_pointer(&result->node, g_free);
+    g_clear_pointer(&result->cause, g_free);
 }

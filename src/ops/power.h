@@ -29,6 +29,7 @@ typedef struct {
     bool changed;      /* false: it was in the requested state already */
     bool has_record;   /* false: its vault cannot be read on this node */
     qm_record record;
+    char *cause; /* the whole of the record's; NULL: no record */
     int64_t total_us;
 } qm_power_result;
 

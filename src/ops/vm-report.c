@@ -9,6 +9,7 @@
 #include "base/timeouts.h"
 #include "vm-report.h"
 #include "storage/attached.h"
+#include "vault/long-cause.h"
 
 #define AT_ONCE   8          /* vaults read in parallel */
 #define GATE_WAIT (1 * QM_S) /* for a gate's answer */
@@ -43,6 +44,7 @@ qm__vm_report_free(qm_vm_report *look)
     g_ptr_array_unref(look->reserved);
     qm__domxml_free(look->dom);
     g_strfreev(look->files);
+    g_free(look->cause);
     g_clear_pointer(&look->failures, g_ptr_array_unref);
     qm__source_note_free(look->sources);
     g_clear_error(&look->error);
@@ -132,9 +134,16 @@ look_at_failures(qm_vm_report *look, qm_vault *vault)
 {
     g_autoptr(GArray) entries = NULL;
 
-    if (!qm__has_owner(&look->record) &&
-        qm_vault_read_history(vault, &entries, NULL))
-        look->failures = qm__failures_read(entries);
+    if (qm__has_owner(&look->record) ||
+        !qm_vault_read_history(vault, &entries, NULL))
+        return;
+    look->failures = qm__failures_read(entries);
+    for (guint i = 0; i < look->failures->len; i++) {
+        qm_node_failure *f = look->failures->pdata[i];
+        g_autofree char *part = f->reason;
+
+        f->reason = qm__vault_whole_cause(vault, f->sequence, part);
+    }
 }
 
 static bool
@@ -150,6 +159,8 @@ look_at(const qm_op_context *ctx, qm_vm_report *look, GError **error)
         !qm__source_note_read(vault, &look->sources, error))
         return false;
     look->info = *qm_vault_get_info(vault);
+    look->cause =
+        qm__vault_whole_cause(vault, look->record.sequence, look->record.cause);
     look->files = qm__list_disk_files(xml);
     look_at_devices(look, look->dom);
     (void) qm__vm_report_poll_gates(look); /* there were none */
@@ -213,11 +224,9 @@ choose_by_name(const GPtrArray *looks, const char *name, qm_vm_report **ret,
         else if (strcmp(look->info.name, name) != 0)
             continue;
         else if (*ret != NULL)
-            return qm__refuse(error,
-                              "two VMs are called %s: say which resource it "
-                              "is, %s or %s",
-                              name, (*ret)->target->resource,
-                              look->target->resource);
+            return qm__refuse(
+                error, "two VMs are named %s: use the resource ID, %s or %s",
+                name, (*ret)->target->resource, look->target->resource);
         else
             *ret = look;
     }
@@ -299,10 +308,13 @@ qm__warn_cold_boot(const qm_op_context *ctx, const qm_vm_ref *target,
         return;
     for (guint i = 1; i < entries->len; i++) {
         const qm_history *h = &g_array_index(entries, qm_history, i);
+        g_autofree char *cause = NULL;
 
-        if (h->sequence > sequence && h->from == QM_STATE_SAVED &&
-            h->to == QM_STATE_RUNNING)
-            qm__op_warn(ctx, "%s was booted without its saved memory: %s",
-                        qm_vault_get_info(vault)->name, h[-1].cause);
+        if (h->sequence <= sequence || h->from != QM_STATE_SAVED ||
+            h->to != QM_STATE_RUNNING)
+            continue;
+        cause = qm__vault_whole_cause(vault, h[-1].sequence, h[-1].cause);
+        qm__op_warn(ctx, "%s was booted without its saved memory: %s",
+                    qm_vault_get_info(vault)->name, cause);
     }
 }

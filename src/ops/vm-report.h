@@ -24,6 +24,7 @@ typedef struct {
     qm_vm_ref *target;
     qm_vault_info info;
     qm_record record;
+    char *cause;            /* the whole of the record's */
     GPtrArray *gates;       /* qm_gate_report, one for each disk that has one */
     unsigned ungated_disks; /* protected by fencing only */
     GPtrArray *reserved;    /* char *: disks that the host has attached, and its

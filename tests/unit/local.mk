@@ -259,6 +259,10 @@ check_PROGRAMS += tests/unit/storage_attached_test
 TESTS += tests/unit/storage_attached_test
 tests_unit_storage_attached_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/reason_test
+TESTS += tests/unit/reason_test
+tests_unit_reason_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/record_codec_test
 TESTS += tests/unit/record_codec_test
 tests_unit_record_codec_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

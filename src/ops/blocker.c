@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Conditions in which Pacemaker starts no resource at all.
+ */
+#include "config.h"
+#include "blocker.h"
+#include "pacemaker/cib-read.h"
+
+qm_blocker *
+qm__blocker_new(qm_blocker_kind kind, char *text, char *fix)
+{
+    qm_blocker *blocker = g_new0(qm_blocker, 1);
+
+    *blocker = (qm_blocker){.kind = kind, .text = text, .fix = fix};
+    return blocker;
+}
+
+void
+qm__blocker_free(qm_blocker *blocker)
+{
+    if (blocker == NULL)
+        return;
+    g_free(blocker->text);
+    g_free(blocker->fix);
+    g_free(blocker->node);
+    g_free(blocker);
+}
+
+const char *
+qm__blocker_name(qm_blocker_kind kind)
+{
+    static const char *const names[] = {
+        [QM_BLOCKER_NO_DC] = "no-dc",
+        [QM_BLOCKER_NO_QUORUM] = "no-quorum",
+        [QM_BLOCKER_MAINTENANCE] = "maintenance",
+        [QM_BLOCKER_STOP_ALL] = "stop-all-resources",
+        [QM_BLOCKER_NO_FENCE_DEVICE] = "no-fence-device",
+        [QM_BLOCKER_FENCING_FAILED] = "fencing-failed",
+        [QM_BLOCKER_FENCING_PENDING] = "fencing-pending",
+        [QM_BLOCKER_UNMANAGED] = "unmanaged",
+        [QM_BLOCKER_DEPENDENCY] = "dependency",
+        [QM_BLOCKER_OFFLINE] = "offline",
+        [QM_BLOCKER_STANDBY] = "standby",
+        [QM_BLOCKER_CONSTRAINT] = "constraint",
+        [QM_BLOCKER_INELIGIBLE] = "ineligible",
+        [QM_BLOCKER_CAPACITY] = "capacity",
+    };
+
+    return names[kind];
+}
+
+bool
+qm__blocker_is_transient(const qm_blocker *blocker)
+{
+    return blocker->kind == QM_BLOCKER_NO_DC ||
+           blocker->kind == QM_BLOCKER_FENCING_PENDING;
+}
+
+bool
+qm__blocker_is_partition(const qm_blocker *blocker)
+{
+    return blocker != NULL && (blocker->kind == QM_BLOCKER_NO_DC ||
+                               blocker->kind == QM_BLOCKER_NO_QUORUM);
+}
+
+static bool
+is_true(const xmlNode *n, const char *name)
+{
+    return qm__walk_has(n, name, "true");
+}
+
+/* --- fencing ------------------------------------------------------------- */
+
+/* The newest event comes first. */
+bool
+qm__cannot_fence(xmlNode *monitor, const char *node)
+{
+    xmlNode *n = NULL;
+
+    while ((n = qm__cib_next(monitor, n, "fence_event")) != NULL)
+        if (qm__walk_has(n, "target", node) &&
+            !qm__walk_has(n, "status", "pending"))
+            return qm__walk_has(n, "status", "failed");
+    return false;
+}
+
+char *
+qm__fencing_fix(const char *node, bool failed)
+{
+    return failed ? g_strdup_printf("stonith_admin --confirm %s   # only after "
+                                    "you have seen that the machine is off",
+                                    node)
+                  : g_strdup_printf("stonith_admin --fence %s", node);
+}
+
+static bool
+has_fence_device(xmlNode *cib, xmlNode *monitor)
+{
+    g_autofree char *watchdog = qm__cib_property(cib, "have-watchdog");
+    xmlNode *n = NULL;
+
+    while ((n = qm__cib_next(monitor, n, "resource")) != NULL) {
+        g_autofree char *agent = qm__walk_get(n, "resource_agent");
+
+        if (agent != NULL && g_str_has_prefix(agent, "stonith:"))
+            return true;
+    }
+    return qm__cib_bool(watchdog, false);
+}
+
+/* Every start waits until all lost nodes are fenced. */
+static qm_blocker *
+unfenced_node(xmlNode *monitor)
+{
+    g_autofree char *node = NULL;
+    bool failed = false;
+    qm_blocker *blocker;
+    xmlNode *n = NULL;
+
+    while (!failed && (n = qm__cib_next_host(monitor, n)) != NULL) {
+        if (!is_true(n, "unclean"))
+            continue;
+        g_free(node);
+        node = qm__walk_get(n, "name");
+        failed = node != NULL && qm__cannot_fence(monitor, node);
+    }
+    if (node == NULL)
+        return NULL;
+    blocker = qm__blocker_new(
+        failed ? QM_BLOCKER_FENCING_FAILED : QM_BLOCKER_FENCING_PENDING,
+        g_strdup_printf("fencing of %s %s, and Pacemaker starts nothing until "
+                        "it succeeds",
+                        node, failed ? "has failed" : "is pending"),
+        qm__fencing_fix(node, failed));
+    blocker->node = g_steal_pointer(&node);
+    return blocker;
+}
+
+/* --- the cluster --------------------------------------------------------- */
+
+static qm_blocker *
+no_quorum(xmlNode *monitor)
+{
+    unsigned online = 0, all = 0;
+    xmlNode *n = NULL;
+
+    for (; (n = qm__cib_next_host(monitor, n)) != NULL; all++)
+        online += is_true(n, "online");
+    return qm__blocker_new(
+        QM_BLOCKER_NO_QUORUM,
+        g_strdup_printf("this partition has no quorum (%u of %u nodes online)",
+                        online, all),
+        g_strdup("corosync-quorumtool -s   # then start or reconnect the "
+                 "missing nodes"));
+}
+
+static qm_blocker *
+property_is_set(qm_blocker_kind kind, const char *text, const char *property)
+{
+    return qm__blocker_new(
+        kind, g_strdup(text),
+        g_strdup_printf(
+            "crm_attribute --type crm_config --name %s --update false",
+            property));
+}
+
+qm_blocker *
+qm__blocker_of_cluster(xmlNode *cib, xmlNode *monitor)
+{
+    const xmlNode *dc = qm__cib_next(monitor, NULL, "current_dc");
+    const xmlNode *options = qm__cib_next(monitor, NULL, "cluster_options");
+
+    if (dc == NULL || options == NULL)
+        return NULL;
+    if (!is_true(dc, "present"))
+        return qm__blocker_new(
+            QM_BLOCKER_NO_DC, g_strdup("the cluster has not elected a DC yet"),
+            g_strdup("crm_mon -1   # the election takes about 20 s"));
+    if (!is_true(dc, "with_quorum") &&
+        !qm__walk_has(options, "no-quorum-policy", "ignore"))
+        return no_quorum(monitor);
+    if (is_true(options, "maintenance-mode"))
+        return property_is_set(QM_BLOCKER_MAINTENANCE,
+                               "the cluster is in maintenance mode",
+                               "maintenance-mode");
+    if (is_true(options, "stop-all-resources"))
+        return property_is_set(
+            QM_BLOCKER_STOP_ALL,
+            "the cluster property stop-all-resources is true",
+            "stop-all-resources");
+    if (!is_true(options, "stonith-enabled") &&
+        !is_true(options, "fencing-enabled"))
+        return NULL;
+    if (!has_fence_device(cib, monitor))
+        return qm__blocker_new(
+            QM_BLOCKER_NO_FENCE_DEVICE,
+            g_strdup("fencing is enabled, but there is no fence device, so "
+                     "Pacemaker starts nothing"),
+            g_strdup("stonith_admin --list-installed   # then configure one"));
+    return unfenced_node(monitor);
+}
+
+char *
+qm__cluster_obstacle(xmlNode *cib, xmlNode *monitor)
+{
+    g_autoptr(qm_blocker) blocker = qm__blocker_of_cluster(cib, monitor);
+
+    return blocker != NULL ? g_strdup(blocker->text) : NULL;
+}

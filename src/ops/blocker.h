@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_BLOCKER_H
+#define QM_OPS_BLOCKER_H
+
+/*
+ * What keeps Pacemaker from starting a resource.  Pure.
+ *
+ * Cluster options and location rules are taken from crm_mon's XML (@monitor),
+ * where Pacemaker has already evaluated them.
+ */
+#include "base/xml-walk.h"
+
+typedef enum {
+    /* of the whole cluster */
+    QM_BLOCKER_NO_DC,
+    QM_BLOCKER_NO_QUORUM,
+    QM_BLOCKER_MAINTENANCE,
+    QM_BLOCKER_STOP_ALL,
+    QM_BLOCKER_NO_FENCE_DEVICE,
+    QM_BLOCKER_FENCING_FAILED,
+    QM_BLOCKER_FENCING_PENDING,
+    /* of one resource */
+    QM_BLOCKER_UNMANAGED,
+    QM_BLOCKER_DEPENDENCY,
+    /* of each node; the later, the more specific to the resource */
+    QM_BLOCKER_OFFLINE,
+    QM_BLOCKER_STANDBY,
+    QM_BLOCKER_CONSTRAINT,
+    QM_BLOCKER_INELIGIBLE,
+    QM_BLOCKER_CAPACITY,
+} qm_blocker_kind;
+
+typedef struct {
+    qm_blocker_kind kind;
+    char *text;
+    char *fix;      /* a command */
+    char *node;     /* the one to be fenced; else NULL */
+    bool each_node; /* it lists a reason for each node without a failed start */
+} qm_blocker;
+
+/* Takes @text and @fix. */
+qm_blocker *qm__blocker_new(qm_blocker_kind kind, char *text, char *fix);
+void qm__blocker_free(qm_blocker *blocker);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_blocker, qm__blocker_free)
+/* For JSON: "no-quorum". */
+const char *qm__blocker_name(qm_blocker_kind kind);
+/* Does it normally end within seconds, without an administrator? */
+bool qm__blocker_is_transient(const qm_blocker *blocker);
+/* Is it unknown here whether the unreachable nodes are still running? */
+bool qm__blocker_is_partition(const qm_blocker *blocker);
+
+/* Why nothing at all is started; NULL: no such reason. */
+qm_blocker *qm__blocker_of_cluster(xmlNode *cib, xmlNode *monitor);
+/* Only its text; the caller frees. */
+char *qm__cluster_obstacle(xmlNode *cib, xmlNode *monitor);
+/* Has the last attempt to fence @node failed? */
+bool qm__cannot_fence(xmlNode *monitor, const char *node);
+/* The command for a node that is lost and not fenced; the caller frees. */
+char *qm__fencing_fix(const char *node, bool failed);
+
+/* Why the stopped @resource is not started in a working cluster; NULL: unknown,
+ * or only because of the nodes in @failed, where its start has failed. */
+qm_blocker *
+qm__blocker_of_resource(xmlNode *cib, xmlNode *monitor, const char *resource,
+                        const char *const *failed);
+
+#endif

@@ -1,0 +1,164 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+#
+# quickmig status names what keeps a VM down, and capacity only if that is the
+# cause.  Each cluster is a CIB file; Pacemaker's scheduler confirms that it
+# would not start the VM.
+
+# shellcheck source-path=SCRIPTDIR source=cli-functions.sh
+. "${QM_SRC:?the source directory}/tests/functional/cli-functions.sh" || exit 1
+requires cibadmin crm_mon crm_simulate corosync corosync-cmapctl
+begin "$@"
+
+# Only for this node's name.
+mkdir -p /run/corosync /run/dir/web
+printf '%s\n' 'system {' 'state_dir: /run/corosync' '}' \
+    'totem {' 'version: 2' 'cluster_name: down' '}' \
+    'nodelist {' 'node {' 'name: n1' 'nodeid: 1' 'ring0_addr: 127.0.0.1' '}' '}' \
+    'quorum {' 'provider: corosync_votequorum' '}' \
+    'logging {' 'to_syslog: no' '}' >corosync.conf
+corosync -f -c /run/corosync.conf >corosync.log 2>&1 </dev/null &
+wait_until 20 corosync-cmapctl -g nodelist.local_node_pos || fail "corosync: $(<corosync.log)"
+
+domain_xml web "$UUID_A" 64 >web.xml
+expect 0 "$QUICKMIG" vault create /run/dir/web --xml web.xml
+export CIB_file=/run/cib.xml
+
+pairs() { # ELEMENT ID NAME=VALUE...
+    local pair
+    echo "<$1 id='$2'>"
+    for pair in "${@:3}"; do
+        echo "<nvpair id='$2-${pair%%=*}' name='${pair%%=*}' value='${pair#*=}'/>"
+    done
+    echo "</$1>"
+}
+
+# The result of an action: NODE RESOURCE ACTION CODE [ID [REASON]]
+result() {
+    local key="1:1:0:00000000-0000-0000-0000-00000000000${1#n}"
+    echo "<lrm_rsc_op id='$2_${5:-last}_0' operation_key='$2_$3_0' operation='$3'
+        call-id='1' rc-code='$4' op-status='0' interval='0' transition-key='$key'
+        transition-magic='0:$4;$key' exit-reason='${6:-}' last-rc-change='1'/>"
+}
+
+node_state() { # NODE
+    local id=${1#n} attributes=("${ATTRIBUTES[@]}")
+    if [[ $1 == "${LOST:-}" ]]; then
+        echo "<node_state id='$id' uname='$1' in_ccm='false' crmd='offline'
+            join='down' expected='member'/>"
+        return
+    fi
+    echo "<node_state id='$id' uname='$1' in_ccm='true' crmd='online' join='member'
+        expected='member'><lrm id='$id'><lrm_resources>"
+    if [[ " ${FAILED:-} " == *" $1 "* ]]; then
+        attributes+=('fail-count-web#start_0=INFINITY')
+        echo "<lrm_resource id='web' class='ocf' provider='quickmig' type='VirtualMachine'>
+            $(result "$1" web start 1 last_failure \
+            "domain $UUID_A: 2026-01-01T00:00:0$id.000000Z bad bus")
+            $(result "$1" web stop 0 | sed "s/call-id='1'/call-id='2'/")</lrm_resource>"
+    fi
+    [[ $1 != "${DB_ON:-}" ]] ||
+        echo "<lrm_resource id='db' class='ocf' provider='pacemaker' type='Dummy'>
+            $(result "$1" db start 0)</lrm_resource>"
+    echo "</lrm_resources></lrm><transient_attributes id='$id'>
+        $(pairs instance_attributes "status-$id" "${attributes[@]}" |
+        sed -E "s/(id='[^'#]*)#/\1./")</transient_attributes></node_state>"
+}
+
+# shellcheck disable=SC2086 # lists of pairs
+write_cib() {
+    local n web db
+    web="<primitive id='web' class='ocf' provider='quickmig' type='VirtualMachine'>
+        $(pairs instance_attributes web-p vault=/run/dir/web)
+        $(pairs meta_attributes web-m ${WEB:-})
+        $(pairs utilization web-u memory=64)</primitive>"
+    db="<primitive id='db' class='ocf' provider='pacemaker' type='Dummy'>
+        $(pairs meta_attributes db-m priority=1 ${DB:-})
+        $(pairs utilization db-u memory=50)</primitive>"
+    cat <<XML
+<cib crm_feature_set='3.16.2' validate-with='pacemaker-3.7' epoch='1' num_updates='0'
+  admin_epoch='0' have-quorum='${QUORUM:-1}' ${DC-dc-uuid='1'}><configuration>
+<crm_config>$(pairs cluster_property_set options ${OPTIONS:-})</crm_config>
+<nodes>$(for n in 1 2 3; do
+        echo "<node id='$n' uname='n$n'>$(pairs utilization u$n memory="${MEMORY:-10}")</node>"
+    done)</nodes>
+<resources>${FENCE-<primitive id='fence' class='stonith' type='fence_dummy'/>}
+  ${GROUP:+<group id='both'>}$db$web${GROUP:+</group>}</resources>
+<constraints>${CONSTRAINTS:-}</constraints></configuration>
+<status>$(for n in n1 n2 n3; do node_state $n; done)</status></cib>
+XML
+}
+
+would_start() {
+    crm_simulate --xml-file "$CIB_file" --run >simulated 2>&1 || fail "$(<simulated)"
+    grep -E 'Start +web ' simulated | grep -qv blocked
+}
+
+# is_down CAUSE TEXT [FIX]; STARTS=yes: the scheduler alone does not know it.
+is_down() {
+    write_cib >"$CIB_file"
+    if [[ -n ${STARTS:-} ]]; then
+        would_start || fail "$1: Pacemaker would not start it: $(<simulated)"
+    else
+        is_false would_start || fail "$1: Pacemaker would start it: $(<simulated)"
+    fi
+    expect 0 "$QUICKMIG" status --json web
+    json ".vms[0].down | .cause == \"$1\" and (.text | contains(\"$2\")) and
+        (.fix | contains(\"${3:-}\"))"
+    [[ $1 == capacity ]] || json '.vms[0].down.text | contains("capacity") | not'
+    echo "ok: $1: $(jq -r '.vms[0].down.text' out)"
+}
+
+ban() { # NODE
+    echo "<rsc_location id='ban-$1' rsc='web' node='$1' score='-INFINITY'/>"
+}
+
+rule() { # ID ATTRIBUTE OPERATION [VALUE]
+    echo "<rsc_location id='$1' rsc='web'><rule id='$1-r' score='-INFINITY'>
+        <expression id='$1-e' attribute='$2' operation='$3' ${4:+value=\"$4\"}/>
+        </rule></rsc_location>"
+}
+
+# No node has the memory, but only a placement strategy makes that count.
+ATTRIBUTES=()
+STARTS=yes is_down unknown "Pacemaker has not started it"
+OPTIONS=placement-strategy=balanced is_down capacity \
+    "n1, n2, n3: not enough capacity (memory: needs 64, 10 free)"
+OPTIONS=placement-strategy=balanced MEMORY=100 DB_ON=n1 CONSTRAINTS=$(ban n2 && ban n3) \
+    is_down capacity "n1: not enough capacity (memory: needs 64, 50 free); n2: banned"
+
+QUORUM=0 is_down no-quorum "no quorum" corosync-quorumtool
+QUORUM=0 OPTIONS=placement-strategy=balanced FAILED=n1 is_down no-quorum "no quorum"
+QUORUM=0 OPTIONS=no-quorum-policy=ignore STARTS=yes is_down unknown "not started"
+DC='' STARTS=yes is_down no-dc "not elected a DC"
+OPTIONS=maintenance-mode=true is_down maintenance "maintenance mode" maintenance-mode
+OPTIONS=stop-all-resources=true is_down stop-all-resources stop-all-resources
+FENCE='' is_down no-fence-device "no fence device"
+FENCE='' OPTIONS=stonith-enabled=false STARTS=yes is_down unknown "not started"
+LOST=n3 STARTS=yes is_down fencing-pending "fencing of n3 is pending"
+WEB=is-managed=false is_down unmanaged is-managed=false
+
+CONSTRAINTS=$(rule never '#uname' defined) \
+    is_down constraint "n1, n2, n3: banned by constraint never" 'id=\"never\"'
+OPTIONS=symmetric-cluster=false is_down constraint symmetric-cluster
+DB=target-role=Stopped CONSTRAINTS="<rsc_order id='o' first='db' then='web'/>" \
+    is_down dependency "depends on db (constraint o)"
+DB=target-role=Stopped GROUP=yes is_down dependency "depends on db (group both)"
+DB=target-role=Stopped CONSTRAINTS="<rsc_colocation id='c' score='INFINITY'>
+    <resource_set id='s'><resource_ref id='db'/><resource_ref id='web'/></resource_set>
+    </rsc_colocation>" is_down dependency "depends on db (constraint c)"
+DB_ON=n1 CONSTRAINTS="$(ban n2 && ban n3)
+    <rsc_colocation id='c' rsc='web' with-rsc='db' score='-INFINITY'/>" \
+    is_down constraint "n1: constraint c keeps it apart from db"
+CONSTRAINTS="<rsc_ticket id='t' rsc='web' ticket='site'/>" is_down dependency "ticket site"
+
+FAILED="n1 n2 n3" is_down failed "start on n1, n2, n3: VM web: bad bus" --cleanup
+FAILED="n1 n2" CONSTRAINTS=$(ban n3) is_down failed \
+    "bad bus; no other node may run it: n3: banned by constraint ban-n3"
+
+ATTRIBUTES=(standby=on)
+is_down standby "no node may run it: n1, n2, n3: in standby" "quickmig undrain"
+ATTRIBUTES=(quickmig-eligible-web=no "quickmig-reason-web=no bridge br5")
+CONSTRAINTS=$(rule eligible quickmig-eligible-web eq no) \
+    is_down ineligible "n1, n2, n3: no bridge br5"
