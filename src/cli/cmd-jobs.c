@@ -9,47 +9,13 @@
 #include "cli.h"
 #include "moves.h"
 #include "ops/cancel.h"
-#include "ops/registry.h"
+#include "ops/jobs.h"
+#include "print.h"
 #include "send/commands.h"
-#include "watch.h"
-
-#define REFRESH (500 * QM_MS) /* between two lines */
-/* A move that is not told of any more: its side is asked, then forgotten. */
-#define SILENT (3 * QM_S)
-#define GONE   (10 * QM_S)
-
-static bool
-is_wanted(const cli_options *o, const qm_migration *m)
-{
-    const qm_job *job = qm__migration_lead(m);
-
-    return !m->over &&
-           (o->args[0] == NULL ||
-            g_strv_contains((const char *const *) o->args, job->name) ||
-            g_strv_contains((const char *const *) o->args, job->resource));
-}
-
-/* This node's operations on the named VMs and nodes, or all. */
-static GArray *
-wanted_operations(const cli_options *o)
-{
-    GArray *ops = qm__ops_running();
-
-    for (guint i = ops->len; o->args[0] != NULL && i-- > 0;) {
-        const char *subject = g_array_index(ops, qm_running_op, i).subject;
-
-        if (subject == NULL ||
-            !g_strv_contains((const char *const *) o->args, subject))
-            g_array_remove_index(ops, i);
-    }
-    return ops;
-}
 
 static void
-operations_json(JsonBuilder *b, const cli_options *o)
+operations_json(JsonBuilder *b, const GArray *ops)
 {
-    g_autoptr(GArray) ops = wanted_operations(o);
-
     json_builder_set_member_name(b, "operations");
     json_builder_begin_array(b);
     for (guint i = 0; i < ops->len; i++) {
@@ -66,9 +32,8 @@ operations_json(JsonBuilder *b, const cli_options *o)
 }
 
 static void
-print_operations(const cli_options *o, GString *out)
+print_operations(const GArray *ops, GString *out)
 {
-    g_autoptr(GArray) ops = wanted_operations(o);
     g_autoptr(cli_table) t = cli_table_new("OPERATION|SUBJECT|>PID|SINCE");
 
     if (ops->len == 0)
@@ -86,26 +51,16 @@ print_operations(const cli_options *o, GString *out)
 }
 
 static void
-build_json(JsonBuilder *b, const cli_options *o, const GArray *moves)
+build_json(JsonBuilder *b, const qm_jobs *jobs)
 {
     json_builder_begin_object(b);
     json_builder_set_member_name(b, "jobs");
     json_builder_begin_array(b);
-    for (guint i = 0; i < moves->len; i++)
-        if (is_wanted(o, &g_array_index(moves, qm_migration, i)))
-            cli_move_json(b, &g_array_index(moves, qm_migration, i));
+    for (guint i = 0; i < jobs->migrations->len; i++)
+        cli_move_json(b, &g_array_index(jobs->migrations, qm_migration, i));
     json_builder_end_array(b);
-    operations_json(b, o);
+    operations_json(b, jobs->operations);
     json_builder_end_object(b);
-}
-
-static void
-print_json(const cli_options *o, const GArray *moves, GString *out)
-{
-    g_autoptr(JsonBuilder) b = json_builder_new();
-
-    build_json(b, o, moves);
-    cli_json_print(b, out);
 }
 
 static void
@@ -130,152 +85,64 @@ print_row(cli_table *t, const qm_migration *m)
 }
 
 static void
-print_table(const cli_options *o, const GArray *moves, GString *out)
+print_table(const qm_jobs *jobs, GString *out)
 {
     g_autoptr(cli_table) t =
         cli_table_new("VM|FROM|TO|MODE|PHASE|PROGRESS|>DONE|>OF|>SPEED|"
                       ">WRITTEN|>PAUSE|>SINCE");
-    guint n = 0;
 
-    for (guint i = 0; i < moves->len; i++)
-        if (is_wanted(o, &g_array_index(moves, qm_migration, i))) {
-            print_row(t, &g_array_index(moves, qm_migration, i));
-            n++;
-        }
-    if (n > 0)
+    for (guint i = 0; i < jobs->migrations->len; i++)
+        print_row(t, &g_array_index(jobs->migrations, qm_migration, i));
+    if (jobs->migrations->len > 0)
         cli_table_print(t, out);
     else
         g_string_append(out, "no migration is in progress\n");
-    print_operations(o, out);
+    print_operations(jobs->operations, out);
 }
-
-/* --- watching ------------------------------------------------------------ */
 
 typedef struct {
-    const cli_options *o;
-    qm_peer *peer;
-    GArray *moves;
-    char *said;
-    int64_t say_at, ask_at;
-    int operations; /* qm__ops_watch() */
-} watch;
+    bool json, watch;
+    GString *out; /* of a watch: what it has printed last */
+} printer;
 
-static char *
-describe(const watch *w)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-    GString *text;
-
-    if (w->o->json) {
-        b = json_builder_new();
-        build_json(b, w->o, w->moves);
-        return cli_json_line(b);
-    }
-    text = g_string_new(NULL);
-    print_table(w->o, w->moves, text);
-    return g_string_free(text, FALSE);
-}
-
-/* If it is another text than before.  What has ended is told once. */
-static void
-show(watch *w)
-{
-    char events[4096], *text;
-
-    while (read(w->operations, events, sizeof events) > 0)
-        continue; /* describe() reads the list again */
-    text = describe(w);
-    if (g_strcmp0(text, w->said) != 0) {
-        cli_watch_show(text, w->o->json);
-        w->say_at = qm__deadline_in(REFRESH);
-    }
-    g_free(w->said);
-    w->said = text;
-    for (guint i = 0; i < w->moves->len; i++) {
-        qm_migration *m = &g_array_index(w->moves, qm_migration, i);
-
-        m->over = m->over || qm__migration_ended(m);
-    }
-}
-
-/* Returns how many are going on; @ret_silent: one is not told of. */
-static guint
-count(watch *w, bool *ret_silent)
-{
-    guint n = 0;
-
-    *ret_silent = false;
-    for (guint i = w->moves->len; i-- > 0;) {
-        const qm_migration *m = &g_array_index(w->moves, qm_migration, i);
-        int64_t age = qm__now() - m->updated;
-
-        if (age > GONE) {
-            g_array_remove_index(w->moves, i);
-            continue;
-        }
-        n += !m->over;
-        *ret_silent |= !m->over && age > SILENT;
-    }
-    return n;
-}
-
-/* Whoever moves a VM tells so by itself: while nothing goes on, nobody is
- * asked.  Ends when nobody reads it, or nothing is left to be shown. */
 static bool
-follow(watch *w, GError **error)
+print_jobs(void *opaque, const qm_jobs *jobs)
 {
-    static const qm_message query = {.kind = QM_MESSAGE_QUERY};
-    int64_t next;
-    int fds[2];
+    const printer *p = opaque;
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_autofree char *line = NULL;
 
-    do {
-        bool silent, due;
-
-        if (!qm__migrations_receive(w->moves, w->peer, 0, NULL, NULL, error))
-            return false;
-        if (qm__passed(w->say_at))
-            show(w);
-        if (count(w, &silent) == 0 && w->o->until_done)
-            return true;
-        if (silent && qm__passed(w->ask_at)) {
-            qm__peer_send(w->peer, &query);
-            w->ask_at = qm__deadline_in(QM_S);
-        }
-        due = qm__passed(w->say_at); /* until then, news waits */
-        fds[0] = due ? qm__peer_fd(w->peer) : -1;
-        fds[1] = due ? w->operations : -1;
-        next = fds[0] < 0          ? w->say_at
-               : w->moves->len > 0 ? qm__deadline_in(QM_S)
-                                   : INT64_MAX;
-    } while (cli_watch_wait(fds, G_N_ELEMENTS(fds), next));
+    build_json(b, jobs);
+    if (!p->json)
+        print_table(jobs, text);
+    else if (p->watch)
+        g_string_assign(text, line = cli_json_line(b));
+    else
+        cli_json_print(b, text);
+    if (g_string_equal(text, p->out))
+        return false;
+    g_string_assign(p->out, text->str);
+    if (p->watch)
+        cli_watch_show(text->str, p->json);
     return true;
 }
 
 bool
 cli_jobs(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(GArray) moves = qm__migrations_new();
-    g_autoptr(qm_peer) peer = NULL;
-    watch w = {.o = o, .moves = moves};
-    bool ok;
+    g_autoptr(GString) last = g_string_new(NULL);
+    bool watch = o->watch || o->until_done;
+    printer p = {o->json, watch, watch ? last : out};
+    const qm_jobs_request request = {.names = o->args,
+                                     .mode = o->until_done ? QM_JOBS_UNTIL_DONE
+                                             : watch       ? QM_JOBS_WATCH
+                                                           : QM_JOBS_ONCE,
+                                     .hangup_fd = STDOUT_FILENO,
+                                     .update = print_jobs,
+                                     .opaque = &p};
 
-    if (!qm__peer_open(false, cli_deadline(o), &peer, error) ||
-        !qm__migrations_query(moves, peer, error))
-        return false;
-    w.peer = peer;
-    if (o->watch || o->until_done) {
-        w.operations = qm__ops_watch();
-        ok = follow(&w, error);
-        if (w.operations >= 0)
-            (void) close(w.operations); /* it was only read */
-        g_free(w.said);
-        return ok;
-    }
-    if (o->json)
-        print_json(o, moves, out);
-    else
-        print_table(o, moves, out);
-    return true;
+    return qm__op_jobs(&o->op, &request, error);
 }
 
 /* --- cancel -------------------------------------------------------------- */

@@ -98,7 +98,7 @@ print_row(cli_table *t, const qm_vm_report *look, bool down)
                   qm__has_owner(r) ? r->owner.name : "-",
                   r->target.id != 0 ? r->target.name : "-", generation, image,
                   failed, since, or_dash(gates), target->vault,
-                  or_dash(r->cause), NULL);
+                  or_dash(look->cause), NULL);
 }
 
 void
@@ -179,6 +179,7 @@ static void
 print_why_down(JsonBuilder *b, const qm_outage *down)
 {
     g_autofree char *mend = down != NULL ? qm__outage_fix(down) : NULL;
+    g_autofree char *text = down != NULL ? qm__outage_text(down) : NULL;
 
     json_builder_set_member_name(b, "down");
     if (down == NULL) {
@@ -186,6 +187,8 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
         return;
     }
     json_builder_begin_object(b);
+    cli_json_string(b, "cause", qm__outage_cause(down));
+    cli_json_string(b, "text", text);
     cli_json_string(b, "lost_node", down->lost);
     cli_json_bool(b, "fencing_fails", down->cannot_fence);
     json_builder_set_member_name(b, "failures");
@@ -235,6 +238,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
         cli_json_string(b, "vm", look->info.name);
         cli_json_uuid(b, "uuid", look->info.uuid);
         cli_json_record(b, &look->record);
+        cli_json_string(b, "cause", look->cause); /* replaces the record's */
         cli_json_number(b, "image_capacity", look->info.image_capacity);
         print_gates(b, look, steady);
         cli_json_number(b, "ungated_disks", look->ungated_disks);
@@ -273,17 +277,28 @@ add_node(JsonBuilder *b, const qm_snapshot *scene, const xmlNode *n)
     json_builder_end_object(b);
 }
 
-char *
-cli_status_nodes(const qm_snapshot *scene)
+void
+cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(qm_blocker) blocker =
+        qm__blocker_of_cluster(scene->cib, scene->monitor);
     xmlNode *n = NULL;
 
+    json_builder_set_member_name(b, "nodes");
     json_builder_begin_array(b);
     while ((n = qm__cib_next_host(scene->monitor, n)) != NULL)
         add_node(b, scene, n);
     json_builder_end_array(b);
-    return cli_json_line(b);
+    json_builder_set_member_name(b, "blocked");
+    if (blocker == NULL) {
+        json_builder_add_null_value(b);
+        return;
+    }
+    json_builder_begin_object(b);
+    cli_json_string(b, "cause", qm__blocker_name(blocker->kind));
+    cli_json_string(b, "text", blocker->text);
+    cli_json_string(b, "fix", blocker->fix);
+    json_builder_end_object(b);
 }
 
 static void

@@ -38,8 +38,6 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/print.h \
 	src/cli/status.h \
 	src/cli/watch-status.c \
-	src/cli/watch.c \
-	src/cli/watch.h \
 	$(NULL)
 src_cli_libqmcli_la_LIBADD = src/ops/libqmops.la src/libqmcore.la
 

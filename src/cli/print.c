@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <stdio.h>
+#include <unistd.h>
+#include "base/plain.h"
 #include "print.h"
 
 static void
@@ -64,11 +67,24 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
     for (char **line = lines; *line != NULL; line++)
         print_line(t, "  %s", *line);
     print_line(t, "  fix: %s", mend);
-    if (state == QM_STATE_SAVED)
+    if (state == QM_STATE_SAVED && down->failures->len == 0)
+        print_line(t, "  its memory is kept");
+    else if (state == QM_STATE_SAVED)
         print_line(t,
                    "  its memory is kept; to boot it without: quickmig discard "
                    "%s, then the same",
                    down->resource != NULL ? down->resource : vm);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
+}
+
+void
+cli_watch_show(const char *text, bool json)
+{
+    g_autofree char *plain = g_strdup(text);
+    bool terminal = !json && isatty(STDOUT_FILENO);
+
+    (void) printf("%s%s%s", terminal ? "\033[H\033[J" : "",
+                  terminal ? qm__plain_lines(plain) : plain, json ? "\n" : "");
+    (void) fflush(stdout);
 }

@@ -15,5 +15,7 @@ void cli_disks_now_json(JsonBuilder *b, const qm_source_note *note);
 /* @state: of @vm's record. */
 void cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
                       GString *out);
+/* For --watch: prints and flushes.  On a terminal, text replaces the screen. */
+void cli_watch_show(const char *text, bool json);
 
 #endif

@@ -13,8 +13,8 @@
 /* An object.  @steady: without what changes all the time. */
 void cli_status_json(JsonBuilder *b, const qm_vm_report *look,
                      const qm_vm_status *standing, bool steady);
-/* The cluster's nodes, an array in one line; the caller frees. */
-char *cli_status_nodes(const qm_snapshot *scene);
+/* Adds "nodes" and "blocked" to the object that is open. */
+void cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene);
 /* @looks: qm_vm_report; @standings: qm_vm_status of each. */
 void
 cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out);

@@ -45,6 +45,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/history.h \
 	src/ops/hosts.c \
 	src/ops/hosts.h \
+	src/ops/jobs.c \
+	src/ops/jobs.h \
 	src/ops/local-vm.c \
 	src/ops/local-vm.h \
 	src/ops/migrations.c \
@@ -84,6 +86,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource-plan.h \
 	src/ops/resource-wait.c \
 	src/ops/resource-wait.h \
+	src/ops/status-watch.c \
+	src/ops/status-watch.h \
 	src/ops/status.c \
 	src/ops/status.h \
 	src/ops/storage-deps.c \
@@ -110,6 +114,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/virtual-domain.h \
 	src/ops/vm-report.c \
 	src/ops/vm-report.h \
+	src/ops/watch.c \
+	src/ops/watch.h \
 	src/ops/weak-locks.c \
 	src/ops/weak-locks.h \
 	src/ops/xml-change.c \

@@ -2,43 +2,32 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <poll.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/resource.h>
-#include <unistd.h>
-#include <glib.h>
-#include "base/plain.h"
 #include "base/timeouts.h"
 #include "watch.h"
 
 #define FDS_MAX 4
 
-/* Of one processor: three watchers stay below 5 %. */
+/* Of one CPU: three watchers stay below 5 %. */
 #define SHARE         64
 #define SAVED_AT_MOST (2 * QM_S)
 
 bool
-cli_watch_wait(const int *fds, size_t n, int64_t deadline)
+qm__watch_wait(const qm_op_context *ctx, int hangup_fd, const int *fds,
+               size_t n, int64_t deadline)
 {
-    struct pollfd p[FDS_MAX + 1] = {{.fd = STDOUT_FILENO}};
+    struct pollfd p[FDS_MAX + 2] = {
+        {.fd = hangup_fd},
+        {.fd = g_cancellable_get_fd(ctx->cancellable), .events = POLLIN}};
     int ms = deadline == INT64_MAX ? -1 : qm__remaining_ms(deadline);
 
     for (size_t i = 0; i < n && i < FDS_MAX; i++)
-        p[i + 1] = (struct pollfd){.fd = fds[i], .events = POLLIN};
-    if (poll(p, (nfds_t) MIN(n, FDS_MAX) + 1, ms) < 0)
-        return true; /* a signal: the caller looks */
-    return p[0].revents == 0;
-}
-
-void
-cli_watch_show(const char *text, bool json)
-{
-    g_autofree char *plain = g_strdup(text);
-    bool terminal = !json && isatty(STDOUT_FILENO);
-
-    (void) printf("%s%s%s", terminal ? "\033[H\033[J" : "",
-                  terminal ? qm__plain_lines(plain) : plain, json ? "\n" : "");
-    (void) fflush(stdout);
+        p[i + 2] = (struct pollfd){.fd = fds[i], .events = POLLIN};
+    (void) poll(p, (nfds_t) MIN(n, FDS_MAX) + 2,
+                ms); /* a signal: as a timeout */
+    if (p[1].fd >= 0)
+        g_cancellable_release_fd(ctx->cancellable);
+    return p[0].revents == 0 && !qm__op_cancelled(ctx);
 }
 
 static int64_t
@@ -60,7 +49,7 @@ used(void)
 }
 
 int64_t
-cli_thrift_next(cli_thrift *t)
+qm__cpu_budget_next(qm_cpu_budget *t)
 {
     int64_t now = qm__now(), all = used();
 
@@ -75,7 +64,7 @@ cli_thrift_next(cli_thrift *t)
 }
 
 int64_t
-cli_thrift_used(const cli_thrift *t)
+qm__cpu_budget_used(const qm_cpu_budget *t)
 {
     return t->at == 0 ? 0 : used() - t->used;
 }
