@@ -31,6 +31,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/drain.c \
 	src/ops/drain.h \
 	src/ops/edit-from-running.c \
+	src/ops/explain.c \
+	src/ops/explain.h \
 	src/ops/firmware-transfer.c \
 	src/ops/firmware-transfer.h \
 	src/ops/forecast.c \

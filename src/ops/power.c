@@ -15,7 +15,7 @@
 #include "base/cause.h"
 #include "base/timeouts.h"
 #include "cluster-retry.h"
-#include "cluster-status.h"
+#include "explain.h"
 #include "discard.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
@@ -120,19 +120,6 @@ poll_placement(power *p, GError **error)
     return true;
 }
 
-/* Why Pacemaker starts nothing at all; NULL: no reason is known. */
-static qm_blocker *
-cluster_blocker(const power *p)
-{
-    qm_blocker *blocker = NULL;
-    qm_snapshot snapshot;
-
-    if (qm__snapshot_read(p->ctx, &snapshot, NULL))
-        blocker = qm__blocker_of_cluster(snapshot.cib, snapshot.monitor);
-    qm__snapshot_clear(&snapshot);
-    return blocker;
-}
-
 static bool
 look(power *p, GError **error)
 {
@@ -175,19 +162,8 @@ begin(power *p, GError **error)
                           p->request->vm);
     if (!look(p, error))
         return false;
-    if (!p->at.managed) {
-        g_autoptr(qm_blocker) b = cluster_blocker(p);
-
-        if (b != NULL)
-            return qm__refuse(error,
-                              "Pacemaker does not manage %s now: %s. Fix: %s",
-                              p->name, b->text, b->fix);
-        return qm__refuse(
-            error,
-            "Pacemaker does not manage %s now: it has is-managed=false, or it "
-            "or its node is in maintenance mode",
-            p->name);
-    }
+    if (!p->at.managed)
+        return qm__refuse_unmanaged(p->ctx, p->name, error);
     qm__op_begin_changes(p->ctx);
     return true;
 }
@@ -205,32 +181,6 @@ clear(power *p)
 
 /* --- waiting ------------------------------------------------------------- */
 
-/* Why it does not start. */
-static bool
-explain(const power *p, GError **error)
-{
-    g_autoptr(GPtrArray) looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
-    g_autofree char *why = NULL, *mend = NULL;
-    qm_vm_status standing = {0};
-    qm_snapshot scene;
-
-    g_ptr_array_add(looks, qm__vm_report_new(qm__vm_ref_copy(p->target)));
-    qm__vm_reports_read(p->ctx, looks);
-    if (qm__snapshot_read(p->ctx, &scene, NULL))
-        qm__vm_status_read(&scene, looks->pdata[0], qm__deadline_in(CALL),
-                           &standing);
-    if (standing.down != NULL) {
-        why = qm__outage_text(standing.down);
-        mend = qm__outage_fix(standing.down);
-    }
-    qm__vm_status_clear(&standing);
-    qm__snapshot_clear(&scene);
-    return qm__refuse(error, "%s does not start: %s%s%s", p->name,
-                      why != NULL ? why : "see crm_mon -1rf",
-                      mend != NULL ? ". Fix: " : "", mend != NULL ? mend : "");
-}
-
 /* Pacemaker is idle, and the VM runs nowhere. */
 static bool
 is_given_up(power *p)
@@ -246,7 +196,7 @@ static bool
 is_hopeless(power *p)
 {
     g_autoptr(qm_blocker) b =
-        is_nowhere(p) || p->lost ? cluster_blocker(p) : NULL;
+        is_nowhere(p) || p->lost ? qm__blocker_query(p->ctx) : NULL;
     g_autofree char *text = NULL;
 
     if (b == NULL || !qm__blocker_is_transient(b))
@@ -287,7 +237,7 @@ await(power *p, bool (*is_there)(const power *), bool start, GError **error)
         if (!may_wait(p, error))
             return false;
         if (start && is_hopeless(p))
-            return explain(p, error);
+            return qm__refuse_down(p->ctx, p->target, p->name, error);
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
 }
@@ -543,7 +493,7 @@ reboot(power *p, GError **error)
     if (!begin(p, error))
         return false;
     if (!runs(p) && p->lost)
-        return explain(p, error);
+        return qm__refuse_down(p->ctx, p->target, p->name, error);
     if (!runs(p))
         return qm__refuse(error, "%s does not run: quickmig start %s", p->name,
                           p->id);
@@ -586,21 +536,6 @@ run(power *p, GError **error)
     g_assert_not_reached();
 }
 
-/* Pacemaker's tools only time out or fail, whatever the cluster lacks. */
-static void
-name_blocker(const power *p, GError **error)
-{
-    g_autoptr(qm_blocker) b = NULL;
-
-    if (p->name == NULL || error == NULL ||
-        !(g_error_matches(*error, QM_ERROR, QM_ERROR_TIMEOUT) ||
-          g_error_matches(*error, QM_ERROR, QM_ERROR_IO)))
-        return;
-    b = cluster_blocker(p);
-    if (b != NULL)
-        g_prefix_error(error, "%s: ", b->text);
-}
-
 bool
 qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
              qm_power_result *ret, GError **error)
@@ -627,8 +562,8 @@ qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
             .cause = p.known ? g_strdup(p.cause) : NULL,
             .total_us = qm__now() - p.began,
         };
-    else
-        name_blocker(&p, error);
+    else if (p.name != NULL)
+        qm__blocker_prefix(ctx, error);
     clear(&p);
     return ok;
 }

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "explain.h"
+
+qm_blocker *
+qm__blocker_query(const qm_op_context *ctx)
+{
+    qm_blocker *blocker = NULL;
+    qm_snapshot snapshot;
+
+    if (qm__snapshot_read(ctx, &snapshot, NULL))
+        blocker = qm__blocker_of_cluster(snapshot.cib, snapshot.monitor);
+    qm__snapshot_clear(&snapshot);
+    return blocker;
+}
+
+void
+qm__blocker_prefix(const qm_op_context *ctx, GError **error)
+{
+    g_autoptr(qm_blocker) blocker = NULL;
+
+    if (error != NULL && (g_error_matches(*error, QM_ERROR, QM_ERROR_TIMEOUT) ||
+                          g_error_matches(*error, QM_ERROR, QM_ERROR_IO)))
+        blocker = qm__blocker_query(ctx);
+    if (blocker != NULL)
+        g_prefix_error(error, "%s: ", blocker->text);
+}
+
+bool
+qm__refuse_down(const qm_op_context *ctx, const qm_vm_ref *vm, const char *name,
+                GError **error)
+{
+    g_autoptr(GPtrArray) reports =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
+    g_autofree char *why = NULL, *fix = NULL;
+    qm_vm_status status = {0};
+    qm_snapshot snapshot;
+
+    g_ptr_array_add(reports, qm__vm_report_new(qm__vm_ref_copy(vm)));
+    qm__vm_reports_read(ctx, reports);
+    if (qm__snapshot_read(ctx, &snapshot, NULL))
+        qm__vm_status_read(&snapshot, reports->pdata[0], qm__op_deadline(ctx),
+                           &status);
+    if (status.down != NULL) {
+        why = qm__outage_text(status.down);
+        fix = qm__outage_fix(status.down);
+    }
+    qm__vm_status_clear(&status);
+    qm__snapshot_clear(&snapshot);
+    if (why == NULL)
+        return qm__refuse(error, "%s does not start: see crm_mon -1rf", name);
+    return qm__refuse(error, "%s does not start: %s. Fix: %s", name, why, fix);
+}
+
+bool
+qm__refuse_unmanaged(const qm_op_context *ctx, const char *name, GError **error)
+{
+    g_autoptr(qm_blocker) blocker = qm__blocker_query(ctx);
+
+    if (blocker != NULL && blocker->kind == QM_BLOCKER_MAINTENANCE)
+        return qm__refuse(error,
+                          "Pacemaker does not manage %s now: %s. Fix: %s", name,
+                          blocker->text, blocker->fix);
+    return qm__refuse(
+        error,
+        "Pacemaker does not manage %s now: it has is-managed=false, or it or "
+        "its node is in maintenance mode",
+        name);
+}
