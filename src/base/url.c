@@ -277,3 +277,16 @@ qm__url_plain(const qm_url *url)
                            url->secret != NULL ? "?secret=" : "",
                            url->secret != NULL ? url->secret : "");
 }
+
+const char *
+qm__url_secret_name(const qm_url *url)
+{
+    return url->secret != NULL ? url->secret : url->iqn;
+}
+
+bool
+qm__url_same_lun(const qm_url *a, const qm_url *b)
+{
+    return a->iqn != NULL && b->iqn != NULL &&
+           g_ascii_strcasecmp(a->iqn, b->iqn) == 0 && a->lun == b->lun;
+}

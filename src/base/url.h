@@ -14,5 +14,9 @@ char *qm__url_plain(const qm_url *url);
 /* A vault on a block device of this host: "/dev/disk/by-id/…".  Its path is
  * @url->dir, too. */
 bool qm__url_is_device(const qm_url *url);
+/* The libvirt secret with its CHAP password: a UUID or a usage. */
+const char *qm__url_secret_name(const qm_url *url);
+/* Do both name the same LUN of the same iSCSI target, by whichever portal? */
+bool qm__url_same_lun(const qm_url *a, const qm_url *b);
 
 #endif

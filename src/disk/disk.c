@@ -45,6 +45,18 @@ qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids)
 }
 
 bool
+qm__disk_ping(const qm_layer *layer, const qm_disk_host *host, GError **error)
+{
+    const qm_disk_ops *ops = type_of(layer);
+
+    if (ops != NULL && ops->ping != NULL)
+        return ops->ping(layer, host, error);
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                "%s: only QEMU can reach this type of storage", layer->name);
+    return false;
+}
+
+bool
 qm__disk_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
               qm_open_disk **ret_disk, GError **error)
 {

@@ -45,6 +45,10 @@ struct qm_disk_ops {
      * is identified by its address. */
     void (*identity)(const qm_layer *layer, const qm_disk_host *host,
                      GPtrArray *ids);
+    /* Sends one request that no cache can answer.  TIMEOUT: the storage hangs.
+     * NULL: only the QEMU that has the disk open can tell. */
+    bool (*ping)(const qm_layer *layer, const qm_disk_host *host,
+                 GError **error);
     /* What a fingerprint needs.  NULL: this type cannot be read.  @sync: make
      * the metadata durable first. */
     bool (*open)(const qm_layer *layer, const qm_disk_host *host, bool sync,
@@ -62,6 +66,10 @@ extern const qm_disk_ops qm__disk_network_ops; /* network.c */
 GStrv qm__disk_identity(const qm_layer *layer, const qm_disk_host *host);
 /* For disk types: the identity of a SCSI LUN, the same over every transport. */
 void qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids);
+
+/* See qm_disk_ops.ping.  UNSUPPORTED: this type has none. */
+bool
+qm__disk_ping(const qm_layer *layer, const qm_disk_host *host, GError **error);
 
 /* UNSUPPORTED: this type cannot be read. */
 bool qm__disk_open(const qm_layer *layer, const qm_disk_host *host, bool sync,

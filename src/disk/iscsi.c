@@ -7,6 +7,7 @@
 #include <string.h>
 #include "disk.h"
 #include "storage/reservation.h"
+#include "base/url.h"
 
 static bool
 log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
@@ -18,8 +19,7 @@ log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
     bool ok;
 
     if (url->user != NULL &&
-        !host->secret(host, url->secret != NULL ? url->secret : url->iqn,
-                      &secret, error))
+        !host->secret(host, qm__url_secret_name(url), &secret, error))
         return false;
     params.chap_secret = secret;
     ok = qm__lun_open(&params, host->deadline, ret_lun, error);

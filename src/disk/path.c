@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "base/bounded.h"
 #include "base/file-system.h"
+#include "base/spawn.h"
 #include "disk.h"
 #include "storage/attached.h"
 
@@ -122,6 +123,20 @@ run_read(void *data, GError **error)
     return true;
 }
 
+/* In a process of its own: a thread that waits for a block device would keep
+ * ours from exiting.  Without O_DIRECT, the open has still asked the server. */
+static bool
+path_ping(const qm_layer *layer, const qm_disk_host *host, GError **error)
+{
+    g_autofree char *input = g_strconcat("if=", layer->path, NULL);
+    const char *const argv[] = {"dd",      input,     "of=/dev/null",
+                                "bs=4096", "count=1", "iflag=direct,nonblock",
+                                NULL};
+    int code;
+
+    return qm__spawn(argv, host->deadline, &code, NULL, NULL, error);
+}
+
 static bool
 path_match(const qm_layer *layer)
 {
@@ -197,6 +212,7 @@ path_close(qm_open_disk *disk)
 const qm_disk_ops qm__disk_path_ops = {
     .match = path_match,
     .identity = path_identity,
+    .ping = path_ping,
     .open = path_open,
     .read = path_read,
     .close = path_close,

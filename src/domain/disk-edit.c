@@ -5,6 +5,7 @@
 #include <uuid/uuid.h>
 #include "disk-edit.h"
 #include "domxml-internal.h"
+#include "base/url.h"
 
 /* Where a disk can come and go while the guest runs; the first is for guests
  * whose own disk is elsewhere. */
@@ -65,7 +66,7 @@ set(xmlNodePtr node, const char *name, const char *value)
 static void
 add_login(xmlNodePtr disk, const qm_url *url)
 {
-    const char *name = url->secret != NULL ? url->secret : url->iqn;
+    const char *name = qm__url_secret_name(url);
     xmlNodePtr auth, secret;
     uuid_t uuid;
 

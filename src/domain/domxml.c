@@ -13,6 +13,7 @@
 #include <libxml/parser.h>
 #include <uuid/uuid.h>
 #include "domxml-internal.h"
+#include "base/url.h"
 
 #define VCPUS_MAX 65535
 
@@ -248,8 +249,7 @@ add_gated(qm_domxml *d, xmlNodePtr disk, const char *target, GError **error)
     for (guint i = 0; i < d->disks->len; i++) {
         const qm_disk *other = g_ptr_array_index(d->disks, i);
 
-        if (g_ascii_strcasecmp(other->url->iqn, url->iqn) == 0 &&
-            other->url->lun == url->lun)
+        if (qm__url_same_lun(other->url, url))
             return invalid(error, "disks %s and %s are the same LUN",
                            other->target, target);
     }

@@ -25,7 +25,8 @@
 #include "image/room.h"
 #include "storage/lun.h"
 #include "storage/reservation.h"
-#include "engine-private.h"
+#include "fencing.h"
+#include "base/url.h"
 
 static bool
 open_record(qm_engine *e, GError **error)
@@ -292,7 +293,7 @@ qm__engine_adopt(qm_engine *e, GError **error)
         return true;
     }
     if (e->record.state == QM_STATE_RUNNING &&
-        !disown(e, "not taken over: it runs on under libvirt", &also))
+        !disown(e, "not taken over: it keeps running under libvirt", &also))
         qm__engine_report(e, "adopt", "%s", also->message);
     g_propagate_error(error, why);
     return false;
@@ -413,8 +414,7 @@ free_lun(qm_engine *e, const qm_disk *disk, GError **error)
     uint16_t node_id = (uint16_t) qm__cluster_self(e->cluster)->id;
     qm_lun_params params = {
         .url = disk->url, .nexus = QM_NEXUS_WRITER, .node_id = node_id};
-    const char *name =
-        disk->url->secret != NULL ? disk->url->secret : disk->url->iqn;
+    const char *name = qm__url_secret_name(disk->url);
     int64_t deadline = qm__engine_storage(e);
     g_autoptr(qm_lun) lun = NULL;
     char *secret = NULL;
@@ -525,6 +525,7 @@ qm__engine_release(qm_engine *e, GError **error)
     e->leaving = true; /* so the host's LUNs are released, not acquired */
     return begin(e, error) && qm__engine_clear(e, e->t.end, error) &&
            free_disks(e, false, error) &&
-           qm__attached_acquire(e, qm__engine_storage(e), error) &&
+           qm__fencing_attached.acquire(e, false, qm__engine_storage(e),
+                                        error) &&
            disown(e, "handed back to libvirt, without its memory", error);
 }

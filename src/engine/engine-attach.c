@@ -20,6 +20,7 @@
 #include "guest/vm-resize.h"
 #include "storage/reservation.h"
 #include "engine-private.h"
+#include "base/url.h"
 
 #define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
 #define ASK_AGAIN  (5 * QM_MS)   /* whether QEMU has connected */
@@ -137,8 +138,7 @@ find_lun(const qm_engine *e, const qm_url *url)
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = e->dom->disks->pdata[i];
 
-        if (g_ascii_strcasecmp(disk->url->iqn, url->iqn) == 0 &&
-            disk->url->lun == url->lun)
+        if (qm__url_same_lun(disk->url, url))
             return disk;
     }
     return NULL;
@@ -346,8 +346,7 @@ free_lun(qm_engine *e, const qm_disk *disk, GError **error)
 {
     uint16_t node_id = (uint16_t) qm__cluster_self(e->cluster)->id;
     int64_t deadline = qm__engine_call(e, e->t.end);
-    const char *name =
-        disk->url->secret != NULL ? disk->url->secret : disk->url->iqn;
+    const char *name = qm__url_secret_name(disk->url);
     qm_lun_params params = {
         .url = disk->url, .nexus = QM_NEXUS_WRITER, .node_id = node_id};
     char *secret = NULL;

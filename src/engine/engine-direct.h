@@ -25,7 +25,7 @@ bool qm__direct_find(qm_engine *e, const char *live, qm_source_note *note,
 /* Before a cold boot: moves the LUNs of @note into the vault's XML. */
 bool qm__direct_before_boot(qm_engine *e, qm_source_note *note, GError **error);
 
-/* engine-disks.c: starts their standby gates.  A failure is only logged. */
+/* fencing-gate.c: starts their standby gates.  A failure is only logged. */
 void qm__disks_standby_direct(qm_engine *e);
 /* engine-attach.c: ends the gate of a disk that the VM no longer uses, and
  * releases its LUN.  A failure is only logged. */

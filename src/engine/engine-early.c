@@ -70,7 +70,7 @@ is_worth_it(qm_engine *e)
            qm__vm_get_state(e->vm, qm__engine_call(e, e->t.work), &state,
                             NULL) &&
            state == QM_VM_NONE && qm__engine_need_xml(e, NULL) &&
-           e->dom->disks->len > 0 && e->dom->n_disks == e->dom->disks->len &&
+           e->dom->disks->len > 0 && qm__disks_all_gated(e) &&
            e->dom->plain_disks && !qm__firmware_is_there(e);
 }
 

@@ -92,7 +92,7 @@ qm__files_claim(qm_engine *e, const char *xml)
     gid_t gid;
 
     /* Whatever fails here is left to libvirt, which reports it. */
-    if (e->dom->n_disks == e->dom->disks->len || !libvirt_changes_owners(e) ||
+    if (qm__disks_all_gated(e) || !libvirt_changes_owners(e) ||
         !qm__layers_of_domain(e->xml, defined, NULL) ||
         !qm__layers_of_domain(xml, layers, NULL) ||
         !qm__vm_qemu_user(e->vm, host.deadline, &uid, &gid, NULL))

@@ -127,8 +127,8 @@ write_pause(qm_engine *e, bool suspended, GError **error)
     entry.generation = e->record.generation;
     g_strlcpy(entry.node, self->name, sizeof entry.node);
     g_strlcpy(entry.cause,
-              suspended ? "somebody paused the guest"
-                        : "somebody resumed the guest",
+              suspended ? "guest paused outside quickmig"
+                        : "guest resumed outside quickmig",
               sizeof entry.cause);
     qm__engine_changed(e);
     return qm_vault_append_history(e->vault, &entry, error);

@@ -106,20 +106,6 @@ qm__disk_has_grown(qm_engine *e, const qm_disk *disk, uint64_t size)
     e->disks_new = true;
 }
 
-bool
-qm__disks_check_identity(qm_engine *e, int64_t deadline, GError **error)
-{
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
-
-        if (!qm__disk_check_identity(e, disk, deadline, error)) {
-            g_prefix_error(error, "disk %s: ", disk->target);
-            return false;
-        }
-    }
-    return qm__attached_check_identity(e, deadline, error);
-}
-
 void
 qm__disks_bar(qm_engine *e)
 {

@@ -108,7 +108,7 @@ qm__engine_await_locks(qm_engine *e, const char *xml, GError **error)
 {
     g_autoptr(GPtrArray) disks = NULL;
 
-    if (e->dom->n_disks == e->dom->disks->len ||
+    if (qm__disks_all_gated(e) ||
         !qm__sources_read(xml != NULL ? xml : e->xml, &disks, NULL))
         return true;
     for (guint i = 0; i < disks->len; i++) {

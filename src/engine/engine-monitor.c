@@ -127,7 +127,7 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
     qm_decision d;
 
     if (locked)
-        qm__attached_end_stale(e);
+        qm__disks_kill_stale(e);
     if (!qm_vault_read_record(e->vault, &e->record, error)) {
         /* It was there a moment ago. */
         *ret_running = qm__engine_vouched(e, NULL);

@@ -16,6 +16,7 @@
 #include "pacemaker/cib.h"
 #include "engine-private.h"
 #include "guest/state-file.h"
+#include "vault/vault-storage.h"
 
 #define LOOK_AGAIN (100 * QM_MS)
 
@@ -31,8 +32,9 @@ read_cib(qm_engine *e, xmlDoc **ret, GError **error)
 static bool
 may_be_below(const qm_engine *e)
 {
-    return e->url->dir != NULL && !qm__url_is_device(e->url) &&
-           !qm__state_is_shared(e->url->dir);
+    const char *dir = qm__vault_directory(e->url);
+
+    return dir != NULL && !qm__state_is_shared(dir);
 }
 
 bool
@@ -47,7 +49,7 @@ qm__engine_find_mount(qm_engine *e, GError **error)
     if (!read_cib(e, &doc, error))
         return false;
     carriers = qm__carriers(xmlDocGetRootElement(doc));
-    c = qm__carrier_of_mount(carriers, e->url->dir, true);
+    c = qm__carrier_of_mount(carriers, qm__vault_path(e->url), true);
     if (c == NULL)
         return true;
     e->mount = g_strdup(c->what);

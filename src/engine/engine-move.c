@@ -94,7 +94,7 @@ preflight(qm_engine *e, const qm_node *target, GError **error)
     return may_migrate(e, error) &&
            qm__disks_check(e, e->record.generation,
                            qm__engine_call(e, e->t.end), error) &&
-           qm__sources_may_move(e, error);
+           qm__disks_respond(e, error) && qm__sources_may_move(e, error);
 }
 
 /* --- quick or live ------------------------------------------------------- */
@@ -149,8 +149,7 @@ choose_mode(qm_engine *e, GError **error)
             e->copy = QM_COPY_LIVE;
     }
     if (e->precopy && e->copy != QM_COPY_LIVE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "its memory cannot be pre-copied: %s", why);
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s", why);
         return false;
     }
     qm__engine_report(e, "mode", "%s%s%s",
@@ -171,7 +170,7 @@ open_hints(qm_engine *e, const qm_node *target)
         .target = target->id,
         .live = e->copy == QM_COPY_LIVE,
         .phase = QM_PHASE_PREPARE,
-        .total = e->dom->memory,
+        .total = e->dom != NULL ? e->dom->memory : 0,
         .image_id = e->record.image_id + 1, /* SAVING raises it */
     };
 
@@ -339,21 +338,21 @@ move_marked(qm_engine *e, const char *target, GError **error)
         return false;
     if (done)
         return qm__engine_clear(e, e->t.end, error);
-    if (!qm__cluster_node(e->cluster, target, &node, error) ||
-        !preflight(e, &node, error))
+    if (!qm__cluster_node(e->cluster, target, &node, error))
         return false;
-    if (save_for(e, &node, &why)) {
+    if (preflight(e, &node, &why) && save_for(e, &node, &why)) {
         qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
         return true;
     }
     if (e->record.state == QM_STATE_RUNNING)
         qm__disks_unbar(e);
-    if (e->hints != NULL)
-        qm__hints_phase(e->hints,
-                        g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED)
-                            ? QM_PHASE_CANCELLED
-                            : QM_PHASE_FAILED,
-                        why->message);
+    if (e->hints == NULL) /* quickmig move waits for the reason */
+        open_hints(e, &node);
+    qm__hints_phase(e->hints,
+                    g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED)
+                        ? QM_PHASE_CANCELLED
+                        : QM_PHASE_FAILED,
+                    why->message);
     g_propagate_error(error, g_steal_pointer(&why));
     return false;
 }

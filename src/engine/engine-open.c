@@ -12,6 +12,7 @@
 #include "definition-sync.h"
 #include "engine-sources.h"
 #include "engine-private.h"
+#include "base/url.h"
 
 #define MOUNT_AT_MOST (10 * QM_S) /* it is being mounted at this moment */
 
@@ -156,7 +157,7 @@ fetch_vault_secret(qm_engine *e, GError **error)
 {
     static const uint8_t nobody[QM_UUID_LEN];
     g_autoptr(qm_vm) vm = NULL;
-    const char *name = e->url->secret != NULL ? e->url->secret : e->url->iqn;
+    const char *name = qm__url_secret_name(e->url);
     int64_t deadline = qm__engine_call(e, e->t.end);
 
     if (e->url->user == NULL)

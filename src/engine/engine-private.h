@@ -202,7 +202,7 @@ bool qm__engine_need_mount(qm_engine *e, int64_t until, GError **error);
 /* Does the VM go where its storage goes, stopped and started? */
 bool qm__engine_moves_along(qm_engine *e);
 
-/* --- engine-disks.c: all gates of the VM --------------------------------- */
+/* --- engine-disks.c: all disks of the VM; see fencing.h ------------------ */
 
 bool qm__disks_standby(qm_engine *e, int64_t deadline, GError **error);
 bool
@@ -223,24 +223,14 @@ char *qm__disks_trouble(qm_engine *e, int64_t deadline);
 bool qm__disks_check(qm_engine *e, uint64_t generation, int64_t deadline,
                      GError **error);
 
-/* --- engine-attached.c: disks that the host has attached ------------------ */
+/* Kills a guest that runs here although another node has taken a disk. */
+void qm__disks_kill_stale(qm_engine *e);
+/* Can QEMU open all disks, and run, before this node owns them? */
+bool qm__disks_all_gated(const qm_engine *e);
 
-/* Reserves them for this node, which nobody's earlier writes reach any more;
- * or, without reserve_disks, sees to it that nobody else has them reserved. One
- * that cannot be reserved is protected by fencing alone.  This node's guest
- * does not run. */
-bool qm__attached_acquire(qm_engine *e, int64_t deadline, GError **error);
-/* Are they the LUNs that the vault notes?  MISMATCH. */
-bool
-qm__attached_check_identity(qm_engine *e, int64_t deadline, GError **error);
-/* For a monitor, under the VM's lock: paths that have come back may write, and
- * a reservation that the target has lost is taken again. */
-bool qm__attached_mend(qm_engine *e, int64_t deadline, GError **error);
-/* Another node has one of them: the guest that runs here is a stale one, and is
- * killed. */
-void qm__attached_end_stale(qm_engine *e);
-/* There is no domain here any more.  A VM that is off has nothing reserved. */
-void qm__attached_end(qm_engine *e, int64_t deadline);
+/* engine-responsive.c.  TIMEOUT: a disk without a gate does not answer, so QEMU
+ * would hang when it pauses the guest. */
+bool qm__disks_respond(qm_engine *e, GError **error);
 
 /* --- engine-early.c: a boot, prepared before it is known whether it comes - */
 

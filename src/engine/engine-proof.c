@@ -20,6 +20,7 @@
 #include "guest/disk-host.h"
 #include "storage/reservation.h"
 #include "engine-private.h"
+#include "base/url.h"
 
 /* Of a device nobody can tell. */
 static bool
@@ -110,8 +111,7 @@ qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
                   GError **error)
 {
     int64_t deadline = qm__engine_call(e, e->t.end);
-    const char *name =
-        disk->url->secret != NULL ? disk->url->secret : disk->url->iqn;
+    const char *name = qm__url_secret_name(disk->url);
     qm_lun_params params = {
         .url = disk->url, .nexus = QM_NEXUS_READER, .own_session = true};
     qm_pr_state state = {0};

@@ -103,7 +103,7 @@ stream_in(qm_engine *e, const qm_following *following, qm_load *load,
     qm__image_reader_threads(r, qm__crew_size(e->params.threads));
     if (f->reader != NULL)
         *f->reader = r;
-    if (following != NULL && e->dom->n_disks == e->dom->disks->len)
+    if (following != NULL && qm__disks_all_gated(e))
         qm__image_reader_on_end(r, on_end, load->fifo);
     ok = qm__fifo_connect(load->fifo, qm__vm_job_fd(load->job), e->t.work,
                           error) &&
@@ -328,7 +328,7 @@ resume(qm_engine *e, GError **error)
 static bool
 run(qm_engine *e, const qm_figures *figures, GError **error)
 {
-    bool held = e->dom->n_disks == e->dom->disks->len;
+    bool held = qm__disks_all_gated(e);
     qm_decision d;
 
     if (!held) /* for who finds it, if we die */

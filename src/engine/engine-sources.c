@@ -26,6 +26,7 @@
 #include "definition-sync.h"
 #include "engine-private.h"
 #include "firmware.h"
+#include "vault/vault-storage.h"
 
 /* --- the note ------------------------------------------------------------ */
 
@@ -88,7 +89,7 @@ write_note(qm_engine *e, const qm_source_note *note, GError **error)
 static void
 complete(qm_engine *e, qm_source *s)
 {
-    s->kind = qm__place_of(s, e->url->dir, e->xml);
+    s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
     s->proof = qm__proof_make(e, s);
 }
 
@@ -115,7 +116,7 @@ find_changed(qm_engine *e, const char *live, qm_source_note *now,
     for (guint i = 0; i < now->added->len; i++) {
         qm_source *s = now->added->pdata[i];
 
-        s->kind = qm__place_of(s, e->url->dir, e->xml);
+        s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
     }
     g_strfreev(now->devices);
     now->devices = qm__devices_changed(e->xml, live);

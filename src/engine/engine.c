@@ -122,7 +122,7 @@ see_held(qm_engine *e, bool *ret_held, GError **error)
 
     *ret_held = false;
     if (qm__engine_need_xml(e, &why)) {
-        *ret_held = e->dom->n_disks == e->dom->disks->len;
+        *ret_held = qm__disks_all_gated(e);
         return true;
     }
     if (g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) ||

@@ -9,7 +9,6 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-adopt.c \
 	src/engine/engine-attach.c \
 	src/engine/engine-attach.h \
-	src/engine/engine-attached.c \
 	src/engine/engine-blind.c \
 	src/engine/engine-busy.c \
 	src/engine/engine-busy.h \
@@ -42,6 +41,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-receive.c \
 	src/engine/engine-reclaim.c \
 	src/engine/engine-reclaim.h \
+	src/engine/engine-responsive.c \
 	src/engine/engine-restore.c \
 	src/engine/engine-save.c \
 	src/engine/engine-settle.c \
@@ -59,6 +59,9 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-watermark.h \
 	src/engine/engine.c \
 	src/engine/engine.h \
+	src/engine/fencing-attached.c \
+	src/engine/fencing-gate.c \
+	src/engine/fencing.h \
 	src/engine/firmware-choose.c \
 	src/engine/firmware-choose.h \
 	src/engine/firmware-note.c \

@@ -19,6 +19,7 @@
 #include "guest/vm-busy.h"
 #include "ownership.h"
 #include "vm-layers.h"
+#include "base/url.h"
 
 #define THREADS 16
 #define VAULT   "vault" /* in place of a disk's target */
@@ -146,8 +147,7 @@ open_vault(const char *address, const qm_disk_host *host, qm_vault **ret_vault)
 
     if (!qm_url_parse(address, &url, NULL) ||
         (url->user != NULL &&
-         !host->secret(host, url->secret != NULL ? url->secret : url->iqn,
-                       &secret, NULL)))
+         !host->secret(host, qm__url_secret_name(url), &secret, NULL)))
         return false;
     params.chap_secret = secret;
     ok = qm_vault_open(&params, host->deadline, ret_vault, NULL);

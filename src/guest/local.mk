@@ -37,6 +37,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-job.c \
 	src/guest/vm-live.c \
 	src/guest/vm-orphan.c \
+	src/guest/vm-ping.c \
+	src/guest/vm-ping.h \
 	src/guest/vm-resize.c \
 	src/guest/vm-resize.h \
 	src/guest/vm-room.c \

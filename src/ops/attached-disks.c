@@ -10,6 +10,7 @@
 #include "resource-wait.h"
 #include "rating/facts.h"
 #include "storage/attached.h"
+#include "vault/vault-storage.h"
 
 #define ATTRIBUTE "quickmig-facts" /* published by quickmigd */
 #define TOLD      (60 * QM_S)      /* … so soon after its first start */
@@ -180,10 +181,12 @@ bool
 qm__attached_disks_check_vault(const qm_domxml *dom, const qm_url *vault,
                                GError **error)
 {
-    for (guint i = 0; qm__url_is_device(vault) && i < dom->devices->len; i++) {
+    const char *device = qm__vault_device(vault);
+
+    for (guint i = 0; device != NULL && i < dom->devices->len; i++) {
         const qm_device *d = dom->devices->pdata[i];
 
-        if (!is_same(d->path, vault->dir))
+        if (!is_same(d->path, device))
             continue;
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
                     "disk %s (%s) is the vault's LUN: a vault needs a LUN of "

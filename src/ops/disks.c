@@ -13,6 +13,7 @@
 #include "registry.h"
 #include "storage-owner.h"
 #include "xml-change.h"
+#include "base/url.h"
 
 static bool
 may_take(const qm_disk_request *request, const qm_disk_check *check,
@@ -62,8 +63,7 @@ has_lun(const char *xml, const qm_url *url)
     for (guint i = 0; i < dom->disks->len; i++) {
         const qm_disk *disk = dom->disks->pdata[i];
 
-        if (g_ascii_strcasecmp(disk->url->iqn, url->iqn) == 0 &&
-            disk->url->lun == url->lun)
+        if (qm__url_same_lun(disk->url, url))
             return true;
     }
     return false;

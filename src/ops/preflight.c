@@ -7,7 +7,6 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 #include "attached-disks.h"
 #include "base/units.h"
@@ -19,6 +18,7 @@
 #include "vault-access.h"
 #include "storage/reservation.h"
 #include "guest/vm.h"
+#include "vault/vault-storage.h"
 
 #define XML_MAX  (512 * 1024)
 #define MIN_DISK UINT64_C(1048576) /* bytes */
@@ -87,14 +87,14 @@ qm__domain_xml_decode(const char *file, const char *data, gsize length,
 }
 
 static bool
-open_lun(const qm_op_context *ctx, const qm_url *url, bool own, qm_lun **ret,
+open_lun(const qm_op_context *ctx, const qm_url *url, qm_lun **ret,
          GError **error)
 {
     qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
     char *secret = NULL;
     bool ok;
 
-    if (!qm__chap_secret(ctx, url, NULL, own, &secret, error))
+    if (!qm__chap_secret(ctx, url, NULL, false, &secret, error))
         return false;
     params.chap_secret = secret;
     ok = qm__lun_open(&params, qm__op_deadline(ctx), ret, error);
@@ -131,34 +131,6 @@ check_geometry(const qm_lun_info *info, GError **error)
 }
 
 static bool
-check_reservation(const qm_op_context *ctx, qm_lun *lun, uint32_t *ret_keys,
-                  bool *ret_held, GError **error)
-{
-    qm_pr_state state = {0};
-    bool ok;
-
-    if (!qm__pr_read(lun, qm__op_deadline(ctx), &state, error))
-        return false;
-    *ret_keys = state.keys != NULL ? state.keys->len : 0;
-    *ret_held = qm__key_is_ours(state.holder);
-    ok = state.holder == 0 || *ret_held;
-    if (!ok)
-        g_set_error(error, QM_ERROR, QM_ERROR_FOREIGN,
-                    "reserved by something that is not quickmig (key "
-                    "0x%016" G_GINT64_MODIFIER "x): release it there first",
-                    state.holder);
-    qm__pr_state_clear(&state);
-    return ok;
-}
-
-static bool
-is_same_lun(const qm_url *a, const qm_url *b)
-{
-    return a->iqn != NULL && b->iqn != NULL && strcmp(a->iqn, b->iqn) == 0 &&
-           a->lun == b->lun;
-}
-
-static bool
 check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
            const qm_url *vault, GError **error)
 {
@@ -166,7 +138,7 @@ check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
     g_autoptr(qm_lun) lun = NULL;
     g_autoptr(GError) e = NULL;
 
-    if (is_same_lun(disk->url, vault)) {
+    if (qm__url_same_lun(disk->url, vault)) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
                     "it is the vault's LUN: a vault needs a LUN of its own");
         return false;
@@ -175,7 +147,7 @@ check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
         check->result = QM_DISK_SKIPPED;
         return true;
     }
-    if (!open_lun(ctx, disk->url, false, &lun, &e)) {
+    if (!open_lun(ctx, disk->url, &lun, &e)) {
         if (!is_unreachable(e)) {
             g_propagate_error(error, g_steal_pointer(&e));
             return false;
@@ -188,7 +160,8 @@ check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
     check->size = qm__lun_info(lun)->size;
     if (!check_geometry(qm__lun_info(lun), error))
         return false;
-    if (check_reservation(ctx, lun, &check->keys, &check->held, &e))
+    if (qm__pr_check_usable(lun, qm__op_deadline(ctx), &check->keys,
+                            &check->held, &e))
         return true;
     check->unfenced = (flags & QM_PREFLIGHT_UNFENCED) &&
                       g_error_matches(e, QM_ERROR, QM_ERROR_UNSUPPORTED);
@@ -253,31 +226,17 @@ live_warning(const qm_domxml *dom, uint64_t has, uint64_t before)
 }
 
 static bool
-check_lun_size(const qm_op_context *ctx, const qm_domxml *dom,
-               const qm_url *vault, char **ret_warning, GError **error)
+check_size(const qm_domxml *dom, const qm_url *vault, uint64_t size,
+           char **ret_warning, GError **error)
 {
     uint64_t needed = qm__room_to_save(dom->memory) + QM_ROOM_BEFORE;
-    g_autofree char *has = NULL, *memory = NULL, *wants = NULL;
-    g_autoptr(qm_lun) lun = NULL;
-    uint32_t keys;
-    bool held;
+    g_autofree char *has = qm__bytes(size), *memory = qm__bytes(dom->memory),
+                    *wants = qm__bytes(needed);
 
-    if (!open_lun(ctx, vault, true, &lun, error)) {
-        g_prefix_error(error, "vault %s: ", vault->text);
-        return false;
-    }
-    if (!check_reservation(ctx, lun, &keys, &held, error)) {
-        g_prefix_error(error, "vault %s: ", vault->text);
-        return false;
-    }
-    if (qm__lun_info(lun)->size >= needed) {
-        *ret_warning =
-            live_warning(dom, qm__lun_info(lun)->size, QM_ROOM_BEFORE);
+    if (size >= needed) {
+        *ret_warning = live_warning(dom, size, QM_ROOM_BEFORE);
         return true;
     }
-    has = qm__bytes(qm__lun_info(lun)->size);
-    memory = qm__bytes(dom->memory);
-    wants = qm__bytes(needed);
     g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
                 "vault %s has %s; %s with %s of memory needs at least %s "
                 "(%" G_GUINT64_FORMAT " bytes): make the LUN larger",
@@ -285,27 +244,19 @@ check_lun_size(const qm_op_context *ctx, const qm_domxml *dom,
     return false;
 }
 
-static void
-check_free_space(const qm_domxml *dom, const qm_url *vault, char **ret_warning)
+static char *
+free_space_warning(const qm_domxml *dom, const qm_url *vault,
+                   uint64_t free_bytes)
 {
     uint64_t needed = qm__room_to_save(dom->memory);
-    struct statvfs fs;
-    uint64_t free_bytes;
+    g_autofree char *has = qm__bytes(free_bytes), *wants = qm__bytes(needed);
 
-    if (statvfs(vault->dir, &fs) != 0)
-        return; /* formatting reports the error */
-    free_bytes = (uint64_t) fs.f_bavail * fs.f_frsize;
-    if (free_bytes < needed) {
-        g_autofree char *has = qm__bytes(free_bytes);
-        g_autofree char *wants = qm__bytes(needed);
-
-        *ret_warning = g_strdup_printf(
-            "%s has %s free; saving %s needs %s: a save would fail: moves "
-            "would leave the guest where it is, and a stop would shut it down",
-            vault->dir, has, dom->name, wants);
-    } else {
-        *ret_warning = live_warning(dom, free_bytes, 0);
-    }
+    if (free_bytes >= needed)
+        return live_warning(dom, free_bytes, 0);
+    return g_strdup_printf(
+        "%s has %s free; saving %s needs %s: a save would fail: moves "
+        "would leave the guest where it is, and a stop would shut it down",
+        vault->text, has, dom->name, wants);
 }
 
 bool
@@ -313,11 +264,24 @@ qm__preflight_size(const qm_op_context *ctx, unsigned flags,
                    const qm_domxml *dom, const qm_url *vault,
                    char **ret_warning, GError **error)
 {
+    qm_vault_params params = {.url = vault->text};
+    qm_vault_space space;
+    char *secret = NULL;
+    bool ok;
+
     *ret_warning = NULL;
     if (flags & QM_PREFLIGHT_SKIP)
         return true;
-    if (vault->dir == NULL || qm__url_is_device(vault))
-        return check_lun_size(ctx, dom, vault, ret_warning, error);
-    check_free_space(dom, vault, ret_warning);
+    ok = qm__chap_secret(ctx, vault, NULL, true, &secret, error);
+    params.chap_secret = secret;
+    ok = ok && qm__vault_inspect(&params, qm__op_deadline(ctx), &space, error);
+    qm__secret_free(secret);
+    if (!ok) {
+        g_prefix_error(error, "vault %s: ", vault->text);
+        return false;
+    }
+    if (space.dedicated)
+        return check_size(dom, vault, space.bytes, ret_warning, error);
+    *ret_warning = free_space_warning(dom, vault, space.bytes);
     return true;
 }

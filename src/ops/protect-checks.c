@@ -16,6 +16,7 @@
 #include "storage-owner.h"
 #include "takeover.h"
 #include "weak-locks.h"
+#include "vault/vault-storage.h"
 
 typedef qm_protect_result protection;
 
@@ -248,7 +249,7 @@ check_storage(protection *p, GError **error)
     if (warning != NULL)
         qm__op_warn(p->ctx, "%s", warning);
     g_free(warning);
-    qm__weak_warn(p->ctx, p->dom->name, p->xml, p->url->dir);
+    qm__weak_warn(p->ctx, p->dom->name, p->xml, qm__vault_path(p->url));
     return qm__preflight_disks(p->ctx, p->request->preflight, p->dom, p->url,
                                &p->checks, error) &&
            (p->record.state != QM_STATE_SAVED || p->resuming ||
@@ -277,8 +278,8 @@ make_plan(protection *p, GError **error)
         return false;
     p->plan->bound = p->dom->bound != NULL;
     p->plan->reserve = qm__attached_disks_reservable(root, p->dom);
-    p->plan->ties =
-        qm__storage_deps_for(root, p->plan->id, p->hardware, p->url->dir);
+    p->plan->ties = qm__storage_deps_for(root, p->plan->id, p->hardware,
+                                         qm__vault_path(p->url));
 
     return qm__vm_checks_plan(p->ctx, root, p->dom->has_agent,
                               p->request->health_check, &p->plan->checks,

@@ -23,6 +23,7 @@
 #include "storage/attached.h"
 #include "unprotect.h"
 #include "vm-report.h"
+#include "vault/vault-storage.h"
 
 typedef qm_unprotect_result removal;
 
@@ -296,26 +297,20 @@ is_off(const qm_record *record, void *opaque, GError **error)
 }
 
 static bool
-release_lun(const removal *r, const qm_url *url, bool vault, GError **error)
+release_lun(const removal *r, const qm_url *url, GError **error)
 {
     qm_lun_params params = {
         .url = url, .nexus = QM_NEXUS_WRITER, .node_id = (uint16_t) r->self.id};
     char *secret = NULL;
     bool ok;
 
-    if (!qm__chap_secret(r->ctx, url, r->target->hypervisor, vault, &secret,
+    if (!qm__chap_secret(r->ctx, url, r->target->hypervisor, false, &secret,
                          error))
         return false;
     params.chap_secret = secret;
     ok = qm__pr_give_up(&params, qm__op_deadline(r->ctx), error);
     qm__secret_free(secret);
     return ok;
-}
-
-static bool
-is_directory(const qm_url *url)
-{
-    return url->dir != NULL && !qm__url_is_device(url);
 }
 
 /* The LUNs that the host has attached. */
@@ -338,10 +333,20 @@ release_devices(const removal *r, GError **error)
 static bool
 release_vault(const removal *r, GError **error)
 {
+    qm_vault_params params = {.url = r->target->vault,
+                              .node_id = (uint16_t) r->self.id};
     g_autoptr(qm_url) url = NULL;
+    char *secret = NULL;
+    bool ok;
 
-    return qm_url_parse(r->target->vault, &url, error) &&
-           (is_directory(url) || release_lun(r, url, true, error));
+    if (!qm_url_parse(params.url, &url, error) ||
+        !qm__chap_secret(r->ctx, url, r->target->hypervisor, true, &secret,
+                         error))
+        return false;
+    params.chap_secret = secret;
+    ok = qm__vault_release(&params, qm__op_deadline(r->ctx), error);
+    qm__secret_free(secret);
+    return ok;
 }
 
 /* Under the VM's lock, with the vault held until the disks are free. */
@@ -365,7 +370,7 @@ release_storage(const removal *r, GError **error)
 
         if (disk->read_only)
             continue;
-        if (!release_lun(r, disk->url, false, error)) {
+        if (!release_lun(r, disk->url, error)) {
             g_prefix_error(error, "disk %s: ", disk->target);
             return false;
         }

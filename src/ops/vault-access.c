@@ -18,6 +18,7 @@
 #include "guest/vm.h"
 #include "remote-vault.h"
 #include "vault-access.h"
+#include "vault/vault-storage.h"
 
 #define SECRET_MAX 4096 /* bytes of a secret's file */
 
@@ -63,7 +64,7 @@ qm__is_device(const char *address)
 {
     g_autoptr(qm_url) url = NULL;
 
-    return qm_url_parse(address, &url, NULL) && qm__url_is_device(url);
+    return qm_url_parse(address, &url, NULL) && qm__vault_device(url) != NULL;
 }
 
 bool
@@ -178,7 +179,7 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
 {
     static const uint8_t no_vm[QM_UUID_LEN];
     const char *uri = ctx->connect != NULL ? ctx->connect : hypervisor;
-    const char *name = url->secret != NULL ? url->secret : url->iqn;
+    const char *name = qm__url_secret_name(url);
     int64_t deadline = qm__op_deadline(ctx);
     g_autoptr(qm_vm) vm = NULL;
 
@@ -229,7 +230,8 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
         return false;
     }
     if (!qm_url_parse(t->vault, &url, error) ||
-        (url->dir != NULL && !qm__require_local_vault(ctx, url->dir, error)) ||
+        (qm__vault_path(url) != NULL &&
+         !qm__require_local_vault(ctx, qm__vault_path(url), error)) ||
         !qm__chap_secret(ctx, url, t->hypervisor, true, &secret, error))
         return false;
     params.chap_secret = secret;

@@ -19,6 +19,7 @@
 #include "vault-create.h"
 #include "weak-locks.h"
 #include "resource-plan.h"
+#include "vault/vault-storage.h"
 
 void
 qm__vault_create_result_clear(qm_vault_create_result *c)
@@ -75,7 +76,8 @@ collect_warnings(const qm_op_context *ctx, qm_vault_create_result *c,
     }
     plan_reservations(ctx, c, luns);
     g_ptr_array_extend_and_steal(
-        c->warnings, qm__weak_texts(c->dom->name, c->xml, c->url->dir));
+        c->warnings,
+        qm__weak_texts(c->dom->name, c->xml, qm__vault_path(c->url)));
     if (ungated > 0)
         g_ptr_array_add(
             c->warnings,
@@ -142,7 +144,7 @@ prepare(const qm_op_context *ctx, const qm_vault_create_request *request,
 {
     char *size_warning = NULL;
 
-    if (!qm__require_local_vault(ctx, c->url->dir, error) ||
+    if (!qm__require_local_vault(ctx, qm__vault_path(c->url), error) ||
         !check_unused(ctx, c->url, error) ||
         !qm__op_load_xml(ctx, request->xml, &c->xml, &c->dom, error) ||
         !qm__check_owner(ctx, c->xml, c->url->text, true, error) ||

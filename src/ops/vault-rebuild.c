@@ -22,6 +22,7 @@
 #include "storage-owner.h"
 #include "vault-rebuild.h"
 #include "vm-report.h"
+#include "vault/vault-storage.h"
 
 typedef struct {
     const qm_op_context *ctx;
@@ -82,7 +83,7 @@ begin(rebuild *r, GError **error)
     (void) qm__local_read(r->target->vault, &r->local, NULL); /* may be none */
     r->copy = qm__definition_find(r->target->vault, r->target->resource);
     return qm__parse_address(r->target->vault, &r->url, error) &&
-           qm__require_local_vault(r->ctx, r->url->dir, error) &&
+           qm__require_local_vault(r->ctx, qm__vault_path(r->url), error) &&
            qm__cluster_open(qm__op_deadline(r->ctx), &r->cluster, error);
 }
 
@@ -313,10 +314,10 @@ may_replace(const qm_record *old, void *opaque, GError **error)
 static bool
 make_directory(const rebuild *r, GError **error)
 {
-    const char *dir = r->url->dir;
+    const char *dir = qm__vault_directory(r->url);
     g_autofree char *existing = g_strdup(dir), *file_system = NULL;
 
-    if (dir == NULL || qm__url_is_device(r->url))
+    if (dir == NULL)
         return true;
     while (!g_file_test(existing, G_FILE_TEST_EXISTS)) {
         char *parent = g_path_get_dirname(existing);

@@ -63,7 +63,7 @@ qm__weak_text(const qm_weak_mount *m)
                         : g_strdup("");
 
     if (m->locks == QM_LOCKS_KEPT)
-        return g_strdup_printf("an NFS server of this version keeps a dead "
+        return g_strdup_printf("an NFS server of this version keeps a failed "
                                "node's locks until the node is back: meanwhile "
                                "%s%s cannot start elsewhere",
                                first, more);

@@ -42,6 +42,7 @@ src_libqmvault_la_SOURCES += \
 	src/storage/lun.h \
 	src/storage/portals.c \
 	src/storage/portals.h \
+	src/storage/reservation-check.c \
 	src/storage/reservation.c \
 	src/storage/reservation.h \
 	src/storage/ways.c \

@@ -165,7 +165,7 @@ static const qm_transition table[] = {
     REFUSE(SAVING, MOVE, "it does not run here"),
     GO(SAVING, COMMIT, SELF, D_NONE | D_PAUSED, I_ANY, R_ANY, SAVED, DESTROY,
        "state saved"),
-    REFUSE(SAVING, COMMIT, "another node owns it, or the guest runs on"),
+    REFUSE(SAVING, COMMIT, "another node owns it, or the guest still runs"),
     GO(SAVING, ROLLBACK, SELF, D_HERE, I_ANY, R_ANY, RUNNING, RESUME,
        "save failed: guest resumed here"),
     GO(SAVING, ROLLBACK, SELF, D_NONE, I_WHOLE, R_ANY, SAVED, NONE,
@@ -186,7 +186,7 @@ static const qm_transition table[] = {
     TAKE(SAVED, START, ANY, D_ANY, I_ANY, R_BOOT, RUNNING, COLD_BOOT,
          "booted: state could not be restored"),
     REFUSE(SAVED, START, "its state could not be restored, and "
-           "on_restore_failure=block: mend the cause, or use quickmig discard"),
+           "on_restore_failure=block: fix the cause, or use quickmig discard"),
     STAY(SAVED, STOP, ANY, D_ANY, I_ANY, R_ANY, DESTROY, "VM is saved"),
     STAY(SAVED, PROBE, ANY, D_NONE, I_ANY, R_ANY, NONE, "VM is saved"),
     STAY(SAVED, PROBE, ANY, D_PAUSED, I_ANY, R_ANY, DESTROY,
@@ -220,7 +220,7 @@ static const qm_transition table[] = {
        AGAIN, "restore interrupted: saved state kept"),
     STAY(RESTORING, START, SELF | OLD | GONE, D_HERE, I_ANY, R_BLOCK, REFUSE,
          "its state could not be restored, and on_restore_failure=block: "
-         "stop it, then mend the cause or use quickmig discard"),
+         "stop it, then fix the cause or use quickmig discard"),
     REFUSE(RESTORING, START,
            "another node is restoring it and may still run it"),
     GO(RESTORING, STOP, SELF | OLD, D_ANY, I_ANY, R_ANY, SAVED,

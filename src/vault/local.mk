@@ -28,5 +28,7 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-lun.c \
 	src/vault/vault-name.c \
 	src/vault/vault-name.h \
+	src/vault/vault-storage.c \
+	src/vault/vault-storage.h \
 	src/vault/vault.c \
 	$(NULL)

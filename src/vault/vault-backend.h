@@ -9,6 +9,7 @@
  */
 #include <quickmig/vault.h>
 #include "store.h"
+#include "vault-storage.h"
 
 /* Small named areas.  Each copy is replaced as a whole and made durable. */
 typedef enum {
@@ -28,6 +29,13 @@ typedef enum {
 typedef struct qm_backend qm_backend;
 
 typedef struct {
+    bool (*match)(const qm_url *url);
+    bool in_file_system; /* its address is a directory */
+    /* See vault-storage.h; release may be NULL. */
+    bool (*inspect)(const qm_url *url, const qm_vault_params *params,
+                    int64_t deadline, qm_vault_space *ret, GError **error);
+    bool (*release)(const qm_url *url, const qm_vault_params *params,
+                    int64_t deadline, GError **error);
     /* Opens for reading. */
     bool (*open)(const qm_url *url, const qm_vault_params *params,
                  int64_t deadline, qm_backend **ret, GError **error);
@@ -67,6 +75,7 @@ struct qm_backend {
 
 extern const qm_backend_ops qm__vault_lun_ops; /* vault-lun.c */
 extern const qm_backend_ops qm__vault_dir_ops; /* vault-dir.c */
+const qm_backend_ops *qm__vault_backend(const qm_url *url);
 
 #define QM_HISTORY_SLOTS 1024         /* entries kept */
 #define QM_HISTORY_SIZE  512          /* bytes, one encoded entry */

@@ -20,6 +20,7 @@
 #include <unistd.h>
 #include "base/timeouts.h"
 #include "vault-backend.h"
+#include "base/url.h"
 
 #define LOCK_POLL_US (10 * 1000)
 #define MAX_TRANSFER (1024 * 1024)
@@ -519,7 +520,29 @@ dir_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
     return true;
 }
 
+static bool
+dir_match(const qm_url *url)
+{
+    return url->dir != NULL && !qm__url_is_device(url);
+}
+
+/* Formatting reports a directory that is missing. */
+static bool
+dir_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
+            qm_vault_space *ret, GError **error)
+{
+    struct statvfs fs;
+
+    *ret = (qm_vault_space){.bytes = statvfs(url->dir, &fs) == 0
+                                         ? (uint64_t) fs.f_bavail * fs.f_frsize
+                                         : UINT64_MAX};
+    return true;
+}
+
 const qm_backend_ops qm__vault_dir_ops = {
+    .match = dir_match,
+    .in_file_system = true,
+    .inspect = dir_inspect,
     .open = dir_open,
     .close = dir_close,
     .read = dir_read,

@@ -445,7 +445,41 @@ lun_holder(qm_backend *base, uint64_t *ret_key, GError **error)
     return true;
 }
 
+static bool
+lun_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
+            qm_vault_space *ret, GError **error)
+{
+    qm_lun_params login = {.url = url,
+                           .nexus = QM_NEXUS_READER,
+                           .initiator = params->initiator,
+                           .chap_secret = params->chap_secret};
+    g_autoptr(qm_lun) lun = NULL;
+    uint32_t keys;
+    bool held;
+
+    if (!qm__lun_open(&login, deadline, &lun, error) ||
+        !qm__pr_check_usable(lun, deadline, &keys, &held, error))
+        return false;
+    *ret = (qm_vault_space){qm__lun_info(lun)->size, true};
+    return true;
+}
+
+static bool
+lun_release(const qm_url *url, const qm_vault_params *params, int64_t deadline,
+            GError **error)
+{
+    qm_lun_params login = {.url = url,
+                           .nexus = QM_NEXUS_WRITER,
+                           .initiator = params->initiator,
+                           .chap_secret = params->chap_secret,
+                           .node_id = params->node_id};
+
+    return qm__pr_give_up(&login, deadline, error);
+}
+
 const qm_backend_ops qm__vault_lun_ops = {
+    .inspect = lun_inspect,
+    .release = lun_release,
     .open = lun_open,
     .close = lun_close,
     .read = lun_read,

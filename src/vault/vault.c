@@ -31,9 +31,7 @@ qm__vault_open_backend(const qm_vault_params *params, int64_t deadline,
 
     if (!qm_url_parse(params->url, &v->url, error))
         return false;
-    v->ops = v->url->dir != NULL && !qm__url_is_device(v->url)
-                 ? &qm__vault_dir_ops
-                 : &qm__vault_lun_ops;
+    v->ops = qm__vault_backend(v->url);
     v->deadline = deadline;
     if (!v->ops->open(v->url, params, deadline, &v->backend, error))
         return prefix(v, error);

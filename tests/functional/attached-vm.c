@@ -23,7 +23,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/boot.h"
-#include "engine/engine-private.h"
+#include "engine/fencing.h"
 #include "engine/reserved.h"
 
 #define LIMIT  (60 * QM_S)
@@ -109,15 +109,17 @@ static bool
 step_take(tool *t, GError **error)
 {
     return open_all(t, error) &&
-           qm__attached_check_identity(&t->e, qm__deadline_in(LIMIT), error) &&
-           qm__attached_acquire(&t->e, qm__deadline_in(LIMIT), error);
+           qm__fencing_attached.identify(&t->e, qm__deadline_in(LIMIT),
+                                         error) &&
+           qm__fencing_attached.acquire(&t->e, false, qm__deadline_in(LIMIT),
+                                        error);
 }
 
 static bool
 step_mend(tool *t, GError **error)
 {
     return open_all(t, error) &&
-           qm__attached_mend(&t->e, qm__deadline_in(LIMIT), error);
+           qm__fencing_attached.check(&t->e, 0, qm__deadline_in(LIMIT), error);
 }
 
 static bool
@@ -125,7 +127,7 @@ step_stale(tool *t, GError **error)
 {
     if (!open_all(t, error))
         return false;
-    qm__attached_end_stale(&t->e);
+    qm__fencing_attached.kill_stale(&t->e);
     return true;
 }
 
@@ -143,7 +145,7 @@ step_off(tool *t, GError **error)
 {
     if (!open_all(t, error) || !write_state(t, QM_STATE_OFF, error))
         return false;
-    qm__attached_end(&t->e, qm__deadline_in(LIMIT));
+    qm__fencing_attached.release(&t->e, qm__deadline_in(LIMIT));
     return true;
 }
 

@@ -96,7 +96,7 @@ away() {
 }
 
 version_3() {
-    local text="keeps a dead node's locks until the node is back"
+    local text="keeps a failed node's locks until the node is back"
     works n1 quickmig stop web
     settled
     on_both mounts 3

@@ -14,7 +14,7 @@
 #include <string.h>
 #include "base/patience.h"
 #include "base/spawn.h"
-#include "engine-private.h"
+#include "fencing.h"
 #include "reserved.h"
 #include "storage/attached.h"
 
@@ -124,8 +124,9 @@ take(qm_engine *e, const char *target, const char *path, int64_t deadline,
     }
 }
 
-bool
-qm__attached_acquire(qm_engine *e, int64_t deadline, GError **error)
+/* Without reserve_disks it only frees what another node has left reserved. */
+static bool
+attached_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
 {
     g_autoptr(GPtrArray) taken = qm__reserved_new();
     bool reserve = e->params.reserve_disks && !e->leaving;
@@ -171,8 +172,8 @@ check_identity(qm_engine *e, const qm_device *d, int64_t deadline,
     return qm__disk_compare(e, &is, d->path, error);
 }
 
-bool
-qm__attached_check_identity(qm_engine *e, int64_t deadline, GError **error)
+static bool
+attached_identify(qm_engine *e, int64_t deadline, GError **error)
 {
     if (!e->params.reserve_disks || e->dom->devices->len == 0)
         return true;
@@ -257,8 +258,11 @@ look_after(qm_engine *e, const qm_reserved *r, GPtrArray *now,
     return mend(e, &l, now, deadline, error) || about(r->target, error);
 }
 
-bool
-qm__attached_mend(qm_engine *e, int64_t deadline, GError **error)
+/* Registers paths that have come back, and reserves again what the target has
+ * lost. */
+static bool
+attached_check(qm_engine *e, uint64_t generation, int64_t deadline,
+               GError **error)
 {
     g_autoptr(GPtrArray) all = qm__reserved_read(qm__engine_uuid(e));
     g_autoptr(GPtrArray) now = qm__reserved_new();
@@ -270,8 +274,8 @@ qm__attached_mend(qm_engine *e, int64_t deadline, GError **error)
     return !changed || qm__reserved_write(qm__engine_uuid(e), now, error);
 }
 
-void
-qm__attached_end_stale(qm_engine *e)
+static void
+attached_kill_stale(qm_engine *e)
 {
     const uint8_t *uuid = qm__engine_uuid(e);
     g_autoptr(GError) why = NULL;
@@ -284,8 +288,8 @@ qm__attached_end_stale(qm_engine *e)
 /* --- the end ------------------------------------------------------------- */
 
 /* What a saved guest has on its disks nobody shall touch before it goes on. */
-void
-qm__attached_end(qm_engine *e, int64_t deadline)
+static void
+attached_release(qm_engine *e, int64_t deadline)
 {
     const uint8_t *uuid = qm__engine_uuid(e);
     g_autoptr(GPtrArray) all = qm__reserved_read(uuid), none = NULL;
@@ -303,3 +307,11 @@ qm__attached_end(qm_engine *e, int64_t deadline)
     none = qm__reserved_new();
     (void) qm__reserved_write(uuid, none, NULL); /* the next start does */
 }
+
+const qm_fencing_ops qm__fencing_attached = {
+    .identify = attached_identify,
+    .acquire = attached_acquire,
+    .check = attached_check,
+    .kill_stale = attached_kill_stale,
+    .release = attached_release,
+};

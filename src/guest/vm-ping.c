@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Does a disk of a running guest respond?  Only QEMU has the session and the
+ * credentials of a network disk.  It starts an asynchronous read, which its
+ * statistics count when it ends; a synchronous one would block its monitor.
+ */
+#include "config.h"
+#include <stdlib.h>
+#include <string.h>
+#include <json-glib/json-glib.h>
+#include <libvirt/libvirt-qemu.h>
+#include "base/timeouts.h"
+#include "base/xml-walk.h"
+#include "vm-busy.h"
+#include "vm-internal.h"
+#include "vm-ping.h"
+
+#define WHAT       "checking a disk"
+#define POLL_FIRST (2 * QM_MS)
+#define POLL_LAST  (200 * QM_MS)
+
+static bool
+run_command(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, WHAT, error);
+    unsigned flags =
+        args->in[0] == '{' ? 0 : VIR_DOMAIN_QEMU_MONITOR_COMMAND_HMP;
+    char *reply = NULL;
+
+    if (domain == NULL)
+        return false;
+    if (virDomainQemuMonitorCommand(domain, args->in, &reply, flags) < 0)
+        return qm__vm_failed(vm, WHAT, error);
+    args->out = g_strdup(reply);
+    free(reply);
+    return true;
+}
+
+static bool
+command(qm_vm *vm, const char *text, int64_t deadline, char **ret_reply,
+        GError **error)
+{
+    static const qm__vm_op op = {WHAT, run_command, true};
+
+    return qm__vm_query(vm, &op, text, deadline, ret_reply, NULL, error);
+}
+
+static char *
+alias_of(xmlNode *root, const char *target)
+{
+    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
+        xmlNode *name =
+            qm__walk_is(n, "disk") ? qm__walk_child(n, "target") : NULL;
+
+        if (name != NULL && qm__walk_has(name, "dev", target) &&
+            qm__walk_child(n, "alias") != NULL)
+            return qm__walk_get(qm__walk_child(n, "alias"), "name");
+    }
+    return NULL;
+}
+
+static JsonObject *
+object_of(JsonNode *node)
+{
+    return node != NULL && JSON_NODE_HOLDS_OBJECT(node)
+               ? json_node_get_object(node)
+               : NULL;
+}
+
+/* @ret_device: QEMU's name of the device.  @ret_reads: those that have ended.
+ */
+static bool
+count_reads(qm_vm *vm, const char *alias, int64_t deadline, char **ret_device,
+            int64_t *ret_reads, GError **error)
+{
+    g_autofree char *below =
+        g_strconcat("/machine/peripheral/", alias, "/", NULL);
+    g_autofree char *reply = NULL;
+    g_autoptr(JsonNode) root = NULL;
+    JsonNode *list = NULL;
+    JsonArray *all = NULL;
+
+    if (!command(vm, "{\"execute\":\"query-blockstats\"}", deadline, &reply,
+                 error))
+        return false;
+    root = json_from_string(reply, NULL);
+    if (object_of(root) != NULL)
+        list = json_object_get_member(object_of(root), "return");
+    if (list != NULL && JSON_NODE_HOLDS_ARRAY(list))
+        all = json_node_get_array(list);
+    for (guint i = 0; all != NULL && i < json_array_get_length(all); i++) {
+        JsonObject *o = object_of(json_array_get_element(all, i));
+        JsonObject *stats =
+            o != NULL ? object_of(json_object_get_member(o, "stats")) : NULL;
+        const char *device =
+            stats != NULL
+                ? json_object_get_string_member_with_default(o, "qdev", "")
+                : "";
+
+        if (strcmp(device, alias) != 0 && !g_str_has_prefix(device, below))
+            continue;
+        if (ret_device != NULL)
+            *ret_device = g_strdup(device);
+        *ret_reads =
+            json_object_get_int_member_with_default(stats, "rd_operations", 0) +
+            json_object_get_int_member_with_default(stats,
+                                                    "failed_rd_operations", 0);
+        return true;
+    }
+    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                "QEMU has no block device %s", alias);
+    return false;
+}
+
+static bool
+start_read(qm_vm *vm, const char *device, int64_t deadline, GError **error)
+{
+    g_autofree char *text =
+        g_strdup_printf("qemu-io -d %s \"aio_read -q 0 4096\"", device);
+    g_autofree char *reply = NULL;
+
+    if (!command(vm, text, deadline, &reply, error))
+        return false;
+    if (g_strstrip(reply)[0] == '\0')
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "QEMU: %s", reply);
+    return false;
+}
+
+bool
+qm__vm_ping_disk(qm_vm *vm, const char *target, int64_t until, int64_t deadline,
+                 bool *ret_answered, GError **error)
+{
+    g_autofree char *xml = NULL, *alias = NULL, *device = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    int64_t before, now;
+
+    if (!qm__vm_live_xml(vm, deadline, &xml, error) ||
+        !qm__walk_parse(xml, "the domain's XML", &doc, error))
+        return false;
+    alias = alias_of(xmlDocGetRootElement(doc), target);
+    if (!count_reads(vm, alias != NULL ? alias : target, deadline, &device,
+                     &before, error) ||
+        !start_read(vm, device, deadline, error))
+        return false;
+    for (gulong pause = POLL_FIRST;; pause = MIN(2 * pause, POLL_LAST)) {
+        if (!count_reads(vm, device, deadline, NULL, &now, error))
+            return false;
+        if (now != before || qm__passed(until))
+            break;
+        g_usleep(pause);
+    }
+    *ret_answered = now != before;
+    return true;
+}
