@@ -45,6 +45,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/netmap.h \
 	src/domain/pins.c \
 	src/domain/pins.h \
+	src/domain/references.c \
+	src/domain/references.h \
 	src/domain/sources.c \
 	src/domain/sources.h \
 	src/domain/tpm.c \

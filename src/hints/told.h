@@ -16,17 +16,20 @@
  *   quickmig-initiator      its iSCSI initiator's name
  *   quickmig-doctor         what its quickmigd has found on it (examine.c)
  *   quickmig-storage        how its VMs' disks are: storage-word.h
+ *   quickmig-uplinks        carrier of its guest networks: rating/uplinks.h
+ *   quickmig-definition-UUID  it has changed that VM: definition-sync.c
  *   quickmig-rating-RES     score of a node that takes it (rating/spread.h)
  */
 #include <quickmig/error.h>
 #include <stdbool.h>
 
-#define QM_TOLD_FACTS     "quickmig-facts"
-#define QM_TOLD_DOCTOR    "quickmig-doctor"
-#define QM_TOLD_INITIATOR "quickmig-initiator"
-#define QM_TOLD_ELIGIBLE  "quickmig-eligible-"
-#define QM_TOLD_REASON    "quickmig-reason-"
-#define QM_TOLD_RATING    "quickmig-rating-"
+#define QM_TOLD_FACTS      "quickmig-facts"
+#define QM_TOLD_DOCTOR     "quickmig-doctor"
+#define QM_TOLD_INITIATOR  "quickmig-initiator"
+#define QM_TOLD_ELIGIBLE   "quickmig-eligible-"
+#define QM_TOLD_REASON     "quickmig-reason-"
+#define QM_TOLD_RATING     "quickmig-rating-"
+#define QM_TOLD_DEFINITION "quickmig-definition-"
 
 typedef struct qm_told qm_told;
 

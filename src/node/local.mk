@@ -19,6 +19,9 @@ src_node_quickmigd_SOURCES = \
 	src/node/process.c \
 	src/node/publish.c \
 	src/node/storage.c \
+	src/node/survey-check.c \
+	src/node/survey-evacuate.c \
+	src/node/survey-network.c \
 	src/node/survey-past.c \
 	src/node/survey-devices.c \
 	src/node/survey-read.c \

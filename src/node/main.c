@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <glib-unix.h>
@@ -40,9 +41,8 @@ typedef struct {
     bool survey_due;   /* a node has left, or a vault has changed */
     int fencing;       /* of qm__fencing_watch() */
     qm_kept *watcher;  /* of disks */
-    bool foreground, receive, send, survey, spread, monitors, disks, firmware;
-    bool examine;
-    bool balance;
+    char *uplinks;     /* of qm__uplinks_poll() */
+    bool foreground;
 } node;
 
 static gboolean take_seat(gpointer data);
@@ -67,8 +67,10 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__clocks_answer(n->peer, &m);
         qm__examine_handle(n->peer, n->self, &m);
         qm__moves_handle(n->moves, &m);
-        if (m.kind == QM_MESSAGE_CHANGED && qm__definitions_expire(m.job.uuid))
+        if (m.kind == QM_MESSAGE_CHANGED) {
+            (void) qm__definitions_expire(m.job.uuid); /* a new VM is due */
             n->survey_due = true;
+        }
     }
     if (!qm__peer_lost(n->peer))
         return G_SOURCE_CONTINUE;
@@ -145,6 +147,7 @@ look_for_leavers(gpointer data)
     guint now = n->peer != NULL ? qm__peer_daemons(n->peer) : 0;
 
     n->survey_due |= now < n->daemons && now > 0;
+    n->survey_due |= qm__uplinks_poll(&n->uplinks);
     if (n->survey_due &&
         n->survey_pid == 0) { /* one under way has not seen it */
         n->survey_due = false;
@@ -199,6 +202,7 @@ serve(node *n)
     qm__events_free(n->events);
     g_main_loop_unref(n->loop);
     qm__lock_release(n->lock);
+    g_free(n->uplinks);
     return EXIT_SUCCESS;
 }
 
@@ -213,15 +217,55 @@ static const char help[] =
     "  -h, --help        print this help and exit\n"
     "  -V, --version     print the version and exit\n";
 
-static const struct option options[] = {
-    {"foreground", no_argument, NULL, 'f'}, {"debug", no_argument, NULL, 'd'},
-    {"help", no_argument, NULL, 'h'},       {"version", no_argument, NULL, 'V'},
-    {"receive", no_argument, NULL, 'r'},    {"send", no_argument, NULL, 's'},
-    {"survey", no_argument, NULL, 'v'},     {"spread", no_argument, NULL, 'p'},
-    {"monitors", no_argument, NULL, 'm'},   {"watch", no_argument, NULL, 'w'},
-    {"firmware", no_argument, NULL, 'u'},   {"examine", no_argument, NULL, 'e'},
-    {"balance", no_argument, NULL, 'b'},    {NULL, 0, NULL, 0},
+static int
+receive_main(void)
+{
+    return qm__worker_main(false);
+}
+
+static int
+send_main(void)
+{
+    return qm__worker_main(true);
+}
+
+/* The daemon's child processes are this program with one of these options. */
+static const struct {
+    const char *option;
+    int (*run)(void);
+} roles[] = {
+    {"--balance", qm__balance_main},
+    {"--evacuate", qm__evacuate_main},
+    {"--examine", qm__examine_main},
+    {"--firmware", qm__firmware_main},
+    {"--monitors", qm__monitors_main},
+    {"--receive", receive_main},
+    {"--send", send_main},
+    {"--spread", qm__spread_main},
+    {"--survey", qm__survey_main},
+    {"--watch", qm__watch_main},
 };
+
+static const struct option options[] = {
+    {"foreground", no_argument, NULL, 'f'},
+    {"debug", no_argument, NULL, 'd'},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'V'},
+    {NULL, 0, NULL, 0},
+};
+
+/* Removes a role's option from @argv, and returns its index; -1: none. */
+static int
+take_role(int *argc, char **argv)
+{
+    for (int i = 1; i < *argc; i++)
+        for (size_t k = 0; k < G_N_ELEMENTS(roles); k++)
+            if (strcmp(argv[i], roles[k].option) == 0) {
+                argv[i] = argv[--*argc];
+                return (int) k;
+            }
+    return -1;
+}
 
 /* Returns -1 to go on, else the exit code. */
 static int
@@ -236,33 +280,6 @@ parse_options(node *n, int argc, char **argv)
             break;
         case 'd':
             qm__log_set_level(QM_LOG_DEBUG);
-            break;
-        case 'r':
-            n->receive = true;
-            break;
-        case 's':
-            n->send = true;
-            break;
-        case 'v':
-            n->survey = true;
-            break;
-        case 'p':
-            n->spread = true;
-            break;
-        case 'm':
-            n->monitors = true;
-            break;
-        case 'w':
-            n->disks = true;
-            break;
-        case 'u':
-            n->firmware = true;
-            break;
-        case 'e':
-            n->examine = true;
-            break;
-        case 'b':
-            n->balance = true;
             break;
         case 'h':
             (void) fputs(help, stdout);
@@ -286,6 +303,7 @@ int
 main(int argc, char **argv)
 {
     node n = {0};
+    int role = take_role(&argc, argv);
     int code = parse_options(&n, argc, argv);
 
     if (code >= 0)
@@ -293,22 +311,8 @@ main(int argc, char **argv)
     qm__no_dumps();
     (void) umask(077);
     qm__log_init("quickmigd", n.foreground);
-    if (n.receive || n.send)
-        return qm__worker_main(n.send);
-    if (n.survey)
-        return qm__survey_main();
-    if (n.spread)
-        return qm__spread_main();
-    if (n.monitors)
-        return qm__monitors_main();
-    if (n.disks)
-        return qm__watch_main();
-    if (n.firmware)
-        return qm__firmware_main();
-    if (n.examine)
-        return qm__examine_main();
-    if (n.balance)
-        return qm__balance_main();
+    if (role >= 0)
+        return roles[role].run();
     if (!n.foreground && daemon(0, 0) < 0) {
         perror("quickmigd: cannot go to the background");
         return EXIT_FAILURE;

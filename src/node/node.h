@@ -54,6 +54,17 @@ int qm__survey_main(void);
 /* No more surveys here: a "no" that nobody would take back must not stay. */
 void qm__survey_end(void);
 
+/* --- survey-network.c --- */
+
+/* In the daemon, every few seconds.  True: an uplink has lost or regained
+ * carrier, and a survey is due.  @phases: NULL at first; the caller frees. */
+bool qm__uplinks_poll(char **phases);
+
+/* --- survey-evacuate.c --- */
+
+/* What `quickmigd --evacuate` does; see there. */
+int qm__evacuate_main(void);
+
 /* --- survey-spread.c --- */
 
 /* What `quickmigd --spread` does; see there. */

@@ -41,8 +41,8 @@ problem_of(const qm_device *device, const qm_disk_note *was)
         qm__lun_same(was->serial, was->size, is.serial, is.size))
         return NULL;
     return g_strdup_printf(
-        "disk %s: %s is another LUN here, with serial \"%s\"", device->target,
-        device->path, is.serial);
+        "disk %s: %s is a different LUN here, with serial \"%s\"",
+        device->target, device->path, is.serial);
 }
 
 char *

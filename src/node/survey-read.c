@@ -6,6 +6,8 @@
  *
  *   RESOURCE.xml    of the vault's domain XML what it needs, without secrets;
  *                   as old as its file
+ *   RESOURCE.refs   the vault's address, a digest of the definition, and what
+ *                   it refers to (domain/references.h)
  *   RESOURCE.disks  which node alone has its newest data, and why; none: all
  *   RESOURCE.failed why its vault could not be read; as old as the last try
  *   RESOURCE.us     how long its record took to read, µs
@@ -17,11 +19,12 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <utime.h>
 #include <glib/gstdio.h>
 #include <quickmig/vault.h>
+#include "base/runtime.h"
 #include "pacemaker/carrier.h"
 #include "pacemaker/cib.h"
 #include "engine/local.h"
@@ -41,12 +44,11 @@
 #define FRESH_HERE (20 * QM_S) /* of a VM that runs here */
 #define VAULT_CALL (5 * QM_S)
 #define DAY        (86400 * QM_S)
-#define LOOPBACK   "lo:"
 
 /* A clock that was ahead when the host booted has left times that are still to
  * come: nobody knows how old that is. */
-static int64_t
-file_age(const char *path)
+int64_t
+survey_file_age(const char *path)
 {
     GStatBuf st;
     int64_t age;
@@ -57,8 +59,8 @@ file_age(const char *path)
     return age < 0 ? DAY : MIN(age, DAY);
 }
 
-static char *
-file_of(const char *dir, const char *resource, const char *suffix)
+char *
+survey_file(const char *dir, const char *resource, const char *suffix)
 {
     return g_strconcat(dir, "/", resource, suffix, NULL);
 }
@@ -72,6 +74,13 @@ free_vm(gpointer p)
     g_free(vm->vault);
     qm__needs_free(vm->needs);
     g_free(vm->problem);
+    qm__netmap_free(vm->map);
+    g_free(vm->digest);
+    g_clear_pointer(&vm->references, g_ptr_array_unref);
+    g_ptr_array_unref(vm->networks);
+    g_free(vm->missing);
+    g_free(vm->doubt);
+    g_free(vm->no_carrier);
     qm__local_clear(&vm->local);
     g_free(vm);
 }
@@ -111,11 +120,22 @@ forget_others(const GPtrArray *resources, const char *dir)
 }
 
 /* A copy that cannot be kept is read, or told, again the next time. */
-static void
-write_copy(const char *path, const char *text)
+void
+survey_write(const char *path, const char *text)
 {
-    (void) g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE,
-                                    0600, NULL);
+    (void) g_file_set_contents_full(path, text, -1,
+                                    G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
+}
+
+void
+survey_vm_expire(const char *dir, const char *resource)
+{
+    static const struct utimbuf long_ago;
+    g_autofree char *path = survey_file(dir, resource, ".xml");
+    g_autofree char *failed = survey_file(dir, resource, ".failed");
+
+    (void) utime(path, &long_ago); /* a missing one is due anyway */
+    (void) g_unlink(failed);
 }
 
 static char *
@@ -129,7 +149,7 @@ survey_facts_age(const char *dir)
 {
     g_autofree char *path = told_path(dir);
 
-    return file_age(path);
+    return survey_file_age(path);
 }
 
 void
@@ -137,7 +157,7 @@ survey_facts_told(const char *dir)
 {
     g_autofree char *path = told_path(dir);
 
-    write_copy(path, "yes\n");
+    survey_write(path, "yes\n");
 }
 
 /* --- vaults -------------------------------------------------------------- */
@@ -162,14 +182,12 @@ secret_for(const qm_resource *r, char **ret, GError **error)
 /* Of disks that are on one host only, because of a snapshot; or that this one
  * does not see. */
 static void
-note_disks(qm_vault *vault, const char *xml, const char *path)
+note_disks(qm_vault *vault, const char *xml, const qm_source_note *note,
+           const char *path)
 {
-    g_autoptr(qm_source_note) note = NULL;
     g_autofree char *text = NULL;
     const qm_source *s;
 
-    if (!qm__source_note_read(vault, &note, NULL))
-        return; /* who starts it says more */
     s = qm__source_note_bound(note, 0);
     text = s == NULL ? survey_devices(vault, xml) : NULL;
     if (s == NULL && text == NULL) {
@@ -181,13 +199,58 @@ note_disks(qm_vault *vault, const char *xml, const char *path)
             "%s\tdisk %s is on %s only (a snapshot): see quickmig "
             "status",
             note->node, s->target, note->node);
-    write_copy(path, text);
+    survey_write(path, text);
+}
+
+/* Of the XML as a start would use it: with the disks that snapshots or copies
+ * have put in the place of its own. */
+static bool
+write_references(const qm_resource *r, const char *dir, const char *xml,
+                 const qm_source_note *note, GError **error)
+{
+    g_autofree char *path = survey_file(dir, r->id, ".refs");
+    g_autoptr(GPtrArray) references = qm__references_new();
+    g_autofree char *digest = NULL, *lines = NULL, *text = NULL;
+    char *current = NULL;
+    bool ok;
+
+    if (note != NULL && note->disks->len > 0 &&
+        qm__sources_apply(xml, note->disks, &current, NULL))
+        xml = current;
+    ok = qm__references_of_domain(xml, references, error);
+    digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, xml, -1);
+    qm__secret_free(current);
+    lines = qm__references_format(references);
+    text = g_strjoin("\n", r->vault, digest, lines, NULL);
+    if (ok)
+        survey_write(path, text);
+    return ok;
+}
+
+/* The three parts of that file; NULL: there is none, or it is of another
+ * vault. */
+static GStrv
+read_references(const qm_resource *r, const char *dir)
+{
+    g_autofree char *path = survey_file(dir, r->id, ".refs");
+    g_autofree char *text = NULL;
+    g_auto(GStrv) parts = NULL;
+
+    if (!g_file_get_contents(path, &text, NULL, NULL))
+        return NULL;
+    parts = g_strsplit(text, "\n", 3);
+    return g_strv_length(parts) == 3 && g_strcmp0(parts[0], r->vault) == 0
+               ? g_steal_pointer(&parts)
+               : NULL;
 }
 
 static bool
-read_vault(const qm_resource *r, uint32_t node_id, const char *past,
-           const char *disks, char **ret_xml, int64_t *ret_us, GError **error)
+read_vault(const qm_resource *r, uint32_t node_id, const char *dir,
+           char **ret_xml, int64_t *ret_us, GError **error)
 {
+    g_autofree char *past = survey_file(dir, r->id, ".past");
+    g_autofree char *disks = survey_file(dir, r->id, ".disks");
+    g_autoptr(qm_source_note) note = NULL;
     qm_vault_params params = {.url = r->vault};
     g_autoptr(qm_vault) vault = NULL;
     char *secret = NULL;
@@ -209,35 +272,34 @@ read_vault(const qm_resource *r, uint32_t node_id, const char *past,
         return false;
     qm__definition_sync(vault, r->id);
     survey_past_read(vault, &record, node_id, past);
-    note_disks(vault, *ret_xml, disks);
-    return true;
+    if (qm__source_note_read(vault, &note, NULL)) /* else a start reports it */
+        note_disks(vault, *ret_xml, note, disks);
+    return write_references(r, dir, *ret_xml, note, error);
 }
 
 /* NULL: it went well; else why not, the caller frees. */
 static char *
 refresh(const qm_resource *r, const char *dir, uint32_t node_id)
 {
-    g_autofree char *path = file_of(dir, r->id, ".xml");
-    g_autofree char *us_path = file_of(dir, r->id, ".us");
-    g_autofree char *past = file_of(dir, r->id, ".past");
-    g_autofree char *disks = file_of(dir, r->id, ".disks");
-    g_autofree char *failed = file_of(dir, r->id, ".failed");
+    g_autofree char *path = survey_file(dir, r->id, ".xml");
+    g_autofree char *us_path = survey_file(dir, r->id, ".us");
+    g_autofree char *failed = survey_file(dir, r->id, ".failed");
     g_autofree char *copy = NULL, *text = NULL;
     g_autoptr(GError) why = NULL;
     char *xml = NULL;
     int64_t us = 0;
 
-    if (!read_vault(r, node_id, past, disks, &xml, &us, &why) ||
+    if (!read_vault(r, node_id, dir, &xml, &us, &why) ||
         !qm__needs_copy(xml, &copy, &why)) {
         qm__secret_free(xml);
-        write_copy(failed, why->message);
+        survey_write(failed, why->message);
         return g_strdup(why->message);
     }
     qm__secret_free(xml);
     (void) g_unlink(failed); /* mostly there is none */
     text = g_strdup_printf("%" PRIi64, us);
-    write_copy(path, copy);
-    write_copy(us_path, text);
+    survey_write(path, copy);
+    survey_write(us_path, text);
     return NULL;
 }
 
@@ -245,7 +307,7 @@ refresh(const qm_resource *r, const char *dir, uint32_t node_id)
 static bool
 is_bound(const char *dir, const char *resource)
 {
-    g_autofree char *path = file_of(dir, resource, ".disks");
+    g_autofree char *path = survey_file(dir, resource, ".disks");
 
     return g_file_test(path, G_FILE_TEST_EXISTS);
 }
@@ -254,7 +316,7 @@ is_bound(const char *dir, const char *resource)
 static char *
 read_bound(const char *dir, const char *resource, const char *self)
 {
-    g_autofree char *path = file_of(dir, resource, ".disks");
+    g_autofree char *path = survey_file(dir, resource, ".disks");
     g_autofree char *text = NULL;
     char *tab;
 
@@ -269,21 +331,60 @@ read_bound(const char *dir, const char *resource, const char *self)
 
 /* What it needs of this node: networks by the names that they have here. */
 static void
-take_copy(const qm_resource *r, const char *dir, const char *self,
-          survey_vm *vm)
+take_copy(const char *dir, const char *self, survey_vm *vm)
 {
-    g_autofree char *path = file_of(dir, vm->resource, ".xml");
+    g_autofree char *path = survey_file(dir, vm->resource, ".xml");
     g_autofree char *text = NULL, *xml = NULL, *mapped = NULL;
-    g_autoptr(qm_netmap) map = NULL;
 
     if (!g_file_get_contents(path, &text, NULL, NULL) ||
         !qm__needs_copy(text, &xml, NULL))
         return;
     if (strcmp(text, xml) != 0) /* an earlier version kept all of it */
-        write_copy(path, xml);
-    if (qm__netmap_parse(r->network_map, &map, NULL) &&
-        qm__netmap_apply(map, self, xml, &mapped, NULL))
+        survey_write(path, xml);
+    if (vm->map != NULL && qm__netmap_apply(vm->map, self, xml, &mapped, NULL))
         (void) qm__needs_parse(mapped, &vm->needs, NULL);
+}
+
+/* Vaults are read seldom, but what they need is checked every time. */
+static void
+add_parameters(const qm_resource *r, GPtrArray *references)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    if (r->image_secret != NULL && r->image_secret[0] != '\0')
+        qm__references_add(references, QM_REF_SECRET, QM_REF_READABLE,
+                           r->image_secret, NULL, "image_secret");
+    if (!qm_url_parse(r->vault, &url, NULL))
+        return;
+    if (url->dir != NULL)
+        qm__references_add(references, QM_REF_PATH, 0, url->dir, NULL, "vault");
+    else if (url->user != NULL)
+        qm__references_add(references, QM_REF_SECRET, QM_REF_READABLE,
+                           url->secret != NULL ? url->secret : url->iqn, NULL,
+                           "vault");
+}
+
+static void
+take_references(const qm_resource *r, const char *dir, const char *self,
+                survey_vm *vm)
+{
+    g_auto(GStrv) parts = read_references(r, dir);
+
+    if (parts == NULL)
+        return;
+    vm->digest = g_strdup(parts[1]);
+    vm->references = qm__references_parse(parts[2]);
+    for (guint i = vm->references->len; i-- > 0;) {
+        qm_reference *ref = vm->references->pdata[i];
+
+        if ((ref->flags & QM_REF_INTERFACE) != 0) {
+            g_ptr_array_add(vm->networks, ref->name);
+            ref->name = g_strdup(qm__netmap_find(vm->map, self, ref->name));
+        } else if (g_str_has_prefix(ref->name, qm__run_dir())) {
+            g_ptr_array_remove_index(vm->references, i); /* a gate's socket */
+        }
+    }
+    add_parameters(r, vm->references);
 }
 
 typedef struct {
@@ -297,12 +398,15 @@ typedef struct {
 static copy
 copy_of(const qm_resource *r, const char *dir)
 {
-    g_autofree char *path = file_of(dir, r->id, ".xml");
-    g_autofree char *why = file_of(dir, r->id, ".failed");
+    g_autofree char *path = survey_file(dir, r->id, ".xml");
+    g_autofree char *why = survey_file(dir, r->id, ".failed");
     bool failed = g_file_test(why, G_FILE_TEST_EXISTS);
+    g_auto(GStrv) known = read_references(r, dir);
 
     return (copy){r, failed, failed || is_bound(dir, r->id),
-                  file_age(failed ? why : path), g_random_int()};
+                  failed || known != NULL ? survey_file_age(failed ? why : path)
+                                          : DAY,
+                  g_random_int()};
 }
 
 /* What failed may fail again, and take its time: so it comes last. */
@@ -437,7 +541,10 @@ survey_vms_read(const char *cib, const qm_given *given, const char *dir,
         vm->resource = g_strdup(r->id);
         vm->vault = g_strdup(r->vault);
         vm->here = is_here(r, &vm->local);
-        take_copy(r, dir, self->name, vm);
+        vm->networks = g_ptr_array_new_with_free_func(g_free);
+        (void) qm__netmap_parse(r->network_map, &vm->map, NULL); /* or NULL */
+        take_copy(dir, self->name, vm);
+        take_references(r, dir, self->name, vm);
         take_problem(g_hash_table_lookup(problems, r->id), dir, self->name, vm);
         g_ptr_array_add(vms, vm);
     }
@@ -471,7 +578,7 @@ survey_latency(const GPtrArray *vms, const char *dir)
 
     for (guint i = 0; i < vms->len; i++) {
         const survey_vm *vm = vms->pdata[i];
-        g_autofree char *path = file_of(dir, vm->resource, ".us");
+        g_autofree char *path = survey_file(dir, vm->resource, ".us");
         g_autofree char *text = NULL;
         gint64 value;
 
@@ -483,50 +590,4 @@ survey_latency(const GPtrArray *vms, const char *dir)
         return 0;
     g_array_sort(values, by_value);
     return (uint32_t) g_array_index(values, gint64, values->len / 2);
-}
-
-/* --- network ------------------------------------------------------------- */
-
-/* All bytes in and out, but for the loopback. */
-static bool
-bytes_so_far(uint64_t *ret)
-{
-    g_autofree char *text = NULL;
-    g_auto(GStrv) lines = NULL;
-
-    if (!g_file_get_contents("/proc/net/dev", &text, NULL, NULL))
-        return false;
-    *ret = 0;
-    lines = g_strsplit(text, "\n", -1);
-    for (guint i = 0; lines[i] != NULL; i++) {
-        const char *name = g_strchug(lines[i]);
-        const char *colon = strchr(name, ':');
-        uint64_t in, out;
-
-        if (colon == NULL || g_str_has_prefix(name, LOOPBACK) ||
-            sscanf(colon + 1,
-                   "%" SCNu64 " %*u %*u %*u %*u %*u %*u %*u %" SCNu64, &in,
-                   &out) != 2)
-            continue;
-        *ret = MAX(*ret, MAX(in, out)); /* the busiest one, its busier way */
-    }
-    return true;
-}
-
-void
-survey_network(const char *dir, qm_node_facts *facts)
-{
-    g_autofree char *path = g_build_filename(dir, "net", NULL);
-    g_autofree char *text = NULL, *fresh = NULL;
-    uint64_t now, before;
-    int64_t then, time = qm__now();
-
-    if (!bytes_so_far(&now))
-        return;
-    if (g_file_get_contents(path, &text, NULL, NULL) &&
-        sscanf(text, "%" SCNu64 " %" SCNi64, &before, &then) == 2 &&
-        before <= now && then < time)
-        facts->net_mbs = (uint32_t) ((now - before) / (uint64_t) (time - then));
-    fresh = g_strdup_printf("%" PRIu64 " %" PRIi64, now, time);
-    (void) g_file_set_contents(path, fresh, -1, NULL); /* then not known */
 }

@@ -53,12 +53,13 @@ check_rules(const qm_given *given)
 
 bool
 survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-              const char *self, int64_t deadline, GError **error)
+              const char *self, int64_t deadline, qm_spread **ret_plan,
+              GError **error)
 {
     g_autofree char *state = NULL;
     g_autoptr(xmlDoc) cib_doc = NULL;
     g_autoptr(xmlDoc) state_doc = NULL;
-    g_autoptr(qm_spread) s = NULL;
+    qm_spread *s;
     int node;
 
     if (!qm__placement_query(MIN(qm__deadline_in(AT_MOST), deadline), &state,
@@ -69,6 +70,7 @@ survey_spread(const char *cib, const qm_told *told, const qm_given *given,
     check_rules(given);
     s = qm__spread_read(xmlDocGetRootElement(cib_doc),
                         xmlDocGetRootElement(state_doc), told, given);
+    *ret_plan = s;
     node = qm__spread_node(s, self);
     if (node < 0)
         return true;
@@ -83,6 +85,7 @@ qm__spread_main(void)
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_told) told = NULL;
+    g_autoptr(qm_spread) plan = NULL;
     g_autoptr(GError) error = NULL;
     g_autofree char *cib = NULL;
 
@@ -91,8 +94,8 @@ qm__spread_main(void)
                           &given, &error) &&
         qm__told_parse(cib, &told, &error) &&
         survey_spread(cib, told, given, qm__cluster_self(cluster)->name,
-                      deadline, &error))
+                      deadline, &plan, &error))
         return EXIT_SUCCESS;
-    qm__warning("cannot publish where VMs go: %s", error->message);
+    qm__warning("cannot publish the failover destinations: %s", error->message);
     return EXIT_FAILURE;
 }

@@ -15,6 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
+#include <uuid/uuid.h>
+#include "definitions.h"
+#include "rating/uplinks.h"
 #include "pacemaker/cib.h"
 #include "domain/cpu.h"
 #include "rating/eligible.h"
@@ -29,6 +32,7 @@
 #include "hints/told.h"
 
 #define AT_MOST     (40 * QM_S)
+#define WAIT        (45 * QM_S) /* for another survey */
 #define KILLED_S    90
 #define CALL        (10 * QM_S)
 #define END_AT_MOST (2 * QM_S) /* a stop waits for it */
@@ -45,7 +49,9 @@ typedef struct {
     int64_t deadline;
     qm_told *told;
     qm_given *given;
-    GPtrArray *vms; /* survey_vm */
+    qm_spread *plan;    /* NULL: not known */
+    GPtrArray *vms;     /* survey_vm */
+    GPtrArray *uplinks; /* qm_uplink */
     qm_host_view *view;
     qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
 } survey;
@@ -120,13 +126,52 @@ examine(const survey *s, guint i, char **ret_why)
                                      : NULL,
                       .cpu = s->view->cpu_problems->pdata[i],
                       .storage_problem = vm->problem};
+    const struct {
+        const char *why;
+        qm_finding finding;
+    } others[] = {{vm->missing, QM_FINDING_LIKELY},
+                  {vm->no_carrier, QM_FINDING_LIKELY},
+                  {vm->doubt, QM_FINDING_DOUBT}};
+    qm_finding finding;
     bool certain;
 
     *ret_why = qm__ineligible(&c, &certain, NULL);
-    if (*ret_why == NULL)
-        return QM_FINDING_NOTHING;
-    g_strdelimit(qm__one_line(*ret_why), "\t\"", ' ');
-    return certain ? QM_FINDING_CERTAIN : QM_FINDING_DOUBT;
+    finding = certain            ? QM_FINDING_CERTAIN
+              : *ret_why != NULL ? QM_FINDING_DOUBT
+                                 : QM_FINDING_NOTHING;
+    for (size_t n = 0; !certain && n < G_N_ELEMENTS(others); n++) {
+        if (others[n].why == NULL)
+            continue;
+        if (others[n].finding != finding) {
+            g_free(*ret_why);
+            *ret_why = g_strdup(others[n].why);
+        }
+        finding = others[n].finding;
+        break;
+    }
+    if (*ret_why != NULL)
+        g_strdelimit(qm__one_line(*ret_why), "\t\"", ' ');
+    return finding;
+}
+
+static bool
+is_stranded(const survey *s, const char *resource)
+{
+    for (guint i = 0; s->plan != NULL && i < s->plan->c->users->len; i++) {
+        const qm_capacity_user *user = s->plan->c->users->pdata[i];
+
+        if (g_strcmp0(user->id, resource) == 0)
+            return user->wanted && user->node < 0;
+    }
+    return false;
+}
+
+static const char *
+verdict_of(const survey *s, const char *resource, qm_finding finding)
+{
+    return is_stranded(s, resource)
+               ? qm__verdict_stranded(s->told, s->self, resource, finding)
+               : qm__verdict(s->told, s->self, resource, finding);
 }
 
 static void
@@ -155,7 +200,7 @@ reconsider(const survey *s, const char *resource)
 {
     if (said_no(s, resource))
         tell(s, QM_TOLD_ELIGIBLE, resource,
-             qm__verdict(s->told, s->self, resource, QM_FINDING_CERTAIN));
+             verdict_of(s, resource, QM_FINDING_CERTAIN));
 }
 
 /* The look at this host took its time: whether the VM has come meanwhile is
@@ -176,12 +221,20 @@ tell_vm(const survey *s, guint i)
     if (survey_vm_look(vm, &here)) {
         finding = here ? QM_FINDING_HERE : QM_FINDING_NOTHING;
         g_clear_pointer(&why, g_free);
-    } else if (vm->unread || (vm->needs == NULL && vm->problem == NULL)) {
+    } else if (vm->unread ||
+               ((vm->needs == NULL || !vm->checked) && vm->problem == NULL)) {
         reconsider(s, vm->resource);
         return;
     }
-    verdict = qm__verdict(s->told, s->self, vm->resource, finding);
+    verdict = verdict_of(s, vm->resource, finding);
     tell_verdict(s, vm->resource, verdict, why);
+    /* A start that has begun meanwhile may succeed, and a ban would stop it. */
+    if (g_strcmp0(verdict, "no") == 0 && survey_vm_look(vm, &here)) {
+        g_autofree char *name =
+            g_strconcat(QM_TOLD_ELIGIBLE, vm->resource, NULL);
+
+        (void) publish(s, name, "last");
+    }
 }
 
 static void
@@ -223,11 +276,12 @@ forget_old(const survey *s)
 
 /* First of all: it is quick, and the VMs of a starting cluster wait for it. */
 static void
-spread(const survey *s, const char *cib)
+spread(survey *s, const char *cib)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!survey_spread(cib, s->told, s->given, s->self, s->deadline, &why))
+    if (!survey_spread(cib, s->told, s->given, s->self, s->deadline, &s->plan,
+                       &why))
         qm__warning("%s", why->message);
 }
 
@@ -235,16 +289,13 @@ spread(const survey *s, const char *cib)
 static bool
 listen(survey *s, qm_cluster **ret_cluster, char **ret_cib, GError **error)
 {
-    if (!qm__runtime_prepare(NULL, error) ||
-        !qm__cluster_open(MIN(qm__deadline_in(CALL), s->deadline), ret_cluster,
+    if (!qm__cluster_open(MIN(qm__deadline_in(CALL), s->deadline), ret_cluster,
                           error) ||
         !qm__cib_query(MIN(qm__deadline_in(CALL), s->deadline), ret_cib,
                        error) ||
         !qm__told_parse(*ret_cib, &s->told, error))
         return false;
     s->self = g_strdup(qm__cluster_self(*ret_cluster)->name);
-    s->dir = g_build_filename(qm__run_dir(), "survey", NULL);
-    (void) g_mkdir(s->dir, 0700); /* it may be there */
     return true;
 }
 
@@ -284,6 +335,50 @@ running_cpu(const survey *s, const survey_vm *vm)
     return xml;
 }
 
+/* The message about a changed definition may be lost, or arrive while a survey
+ * reads the old one.  The attribute that backs it up stays. */
+static void
+expire_changed(const survey *s)
+{
+    g_autofree char *path = survey_file(s->dir, "changes", "");
+    g_autoptr(GString) now = g_string_new(NULL);
+    g_autofree char *seen = NULL;
+
+    (void) g_file_get_contents(path, &seen, NULL, NULL); /* none after a boot */
+    for (const char *const *n = qm__told_nodes(s->told); *n != NULL; n++) {
+        g_auto(GStrv) ids = qm__told_names(s->told, *n, QM_TOLD_DEFINITION);
+
+        for (char **id = ids; *id != NULL; id++) {
+            g_autofree char *line = g_strdup_printf(
+                "%s %s\n", *id,
+                qm__told_get(s->told, *n, QM_TOLD_DEFINITION, *id));
+            uuid_t uuid;
+
+            if (seen != NULL && strstr(seen, line) == NULL &&
+                uuid_parse(*id, uuid) == 0)
+                (void) qm__definitions_expire(uuid); /* an unknown one is due */
+            g_string_append(now, line);
+        }
+    }
+    survey_write(path, now->str);
+}
+
+static bool
+check(survey *s, const char *cib, GError **error)
+{
+    survey_host host = {s->dir, NULL, s->given, s->view, s->deadline};
+    g_autoptr(GHashTable) catalog = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (!qm__walk_parse(cib, "the cluster's configuration", &doc, error))
+        return false;
+    host.cib = xmlDocGetRootElement(doc);
+    if (!survey_check(&host, s->vms, &catalog, error))
+        return false;
+    s->uplinks = survey_uplinks(s->vms, catalog, s->deadline);
+    return true;
+}
+
 static bool
 look(survey *s, GError **error)
 {
@@ -302,6 +397,7 @@ look(survey *s, GError **error)
                        &s->given, error))
         return false;
     spread(s, cib);
+    expire_changed(s);
     if (!survey_vms_read(cib, s->given, s->dir, qm__cluster_self(cluster),
                          s->deadline, &s->vms, error))
         return false;
@@ -314,7 +410,8 @@ look(survey *s, GError **error)
         g_array_append_val(vms, ask);
     }
     return qm__host_read(NULL, vms, MIN(qm__deadline_in(CALL), s->deadline),
-                         &s->view, error);
+                         &s->view, error) &&
+           check(s, cib, error);
 }
 
 static void
@@ -347,39 +444,87 @@ clear(survey *s)
     g_free(s->self);
     qm__told_free(s->told);
     qm__given_free(s->given);
-    if (s->vms != NULL)
-        g_ptr_array_unref(s->vms);
+    qm__spread_free(s->plan);
+    g_clear_pointer(&s->vms, g_ptr_array_unref);
+    g_clear_pointer(&s->uplinks, g_ptr_array_unref);
     qm__host_view_free(s->view);
+}
+
+static void
+log_uplinks(const survey *s)
+{
+    g_autoptr(GPtrArray) before = qm__uplinks_parse(
+        qm__told_get(s->told, s->self, QM_TOLD_UPLINKS, NULL));
+
+    for (guint i = 0; i < s->uplinks->len; i++) {
+        const qm_uplink *now = s->uplinks->pdata[i];
+        const qm_uplink *was = qm__uplinks_find(before, now->network);
+
+        if (g_strcmp0(was != NULL ? was->problem : NULL, now->problem) == 0)
+            continue;
+        if (now->problem != NULL)
+            qm__warning("%s", now->problem);
+        else
+            qm__notice("the uplink of %s is stable again", now->network);
+    }
+}
+
+static void
+report(survey *s)
+{
+    g_autofree char *uplinks = qm__uplinks_format(s->uplinks);
+
+    s->view->facts->quickmig = g_strdup(PACKAGE_VERSION);
+    s->view->facts->features = QM_FEATURES;
+    s->view->facts->storage_us = survey_latency(s->vms, s->dir);
+    s->view->facts->storage_mbs = survey_rate(s->vms, s->dir);
+    survey_network(s->dir, s->view->facts);
+    log_uplinks(s);
+    tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
+    tell_facts(s);
+    steady(s);
+    if (s->view->cpu != NULL)
+        tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
+    for (guint i = 0; i < s->vms->len; i++)
+        tell_vm(s, i);
+    forget_old(s);
+    write_metrics(s);
+}
+
+/* One at a time, or the slower one would publish its older results last. */
+bool
+qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
+{
+    survey s = {.dir = g_build_filename(qm__run_dir(), "survey", NULL)};
+    g_autofree char *path = survey_file(s.dir, "lock", "");
+    g_autoptr(qm_lock) lock = NULL;
+    bool ok = qm__runtime_prepare(NULL, error);
+
+    if (ok)
+        (void) g_mkdir(s.dir, 0700); /* it may be there */
+    ok =
+        ok && qm__lock_take(path, "the periodic check",
+                            MIN(qm__deadline_in(WAIT), deadline), &lock, error);
+    for (guint i = 0; ok && resources != NULL && resources[i] != NULL; i++)
+        survey_vm_expire(s.dir, resources[i]);
+    s.deadline = MIN(qm__deadline_in(AT_MOST), deadline);
+    ok = ok && look(&s, error);
+    if (ok)
+        report(&s);
+    clear(&s);
+    return ok;
 }
 
 int
 qm__survey_main(void)
 {
-    survey s = {.deadline = qm__deadline_in(AT_MOST)};
     g_autoptr(GError) error = NULL;
-    bool ok;
 
     (void) alarm(KILLED_S); /* one that hangs keeps the next from starting */
-    ok = look(&s, &error);
-    if (ok) {
-        s.view->facts->quickmig = g_strdup(PACKAGE_VERSION);
-        s.view->facts->features = QM_FEATURES;
-        s.view->facts->storage_us = survey_latency(s.vms, s.dir);
-        s.view->facts->storage_mbs = survey_rate(s.vms, s.dir);
-        survey_network(s.dir, s.view->facts);
-        tell_facts(&s);
-        steady(&s);
-        if (s.view->cpu != NULL)
-            tell(&s, QM_TOLD_CPU, NULL, s.view->cpu);
-        for (guint i = 0; i < s.vms->len; i++)
-            tell_vm(&s, i);
-        forget_old(&s);
-        write_metrics(&s);
-    } else {
-        qm__warning("cannot rate this node: %s", error->message);
-    }
-    clear(&s);
-    return ok ? EXIT_SUCCESS : EXIT_FAILURE;
+    if (qm__survey_now(NULL, qm__deadline_in(WAIT + AT_MOST), &error))
+        return EXIT_SUCCESS;
+    qm__warning("cannot rate this node: %s", error->message);
+    return EXIT_FAILURE;
 }
 
 void
@@ -402,5 +547,7 @@ qm__survey_end(void)
                         !qm__cluster_change(s.self, QM_TOLD_ELIGIBLE, names,
                                             "last", s.deadline, &why)))
         qm__info("%s", why->message); /* it may be the cluster's end, too */
+    else /* nobody would report a loss of carrier */
+        tell(&s, QM_TOLD_UPLINKS, NULL, NULL);
     clear(&s);
 }

@@ -15,18 +15,45 @@
 #include "base/timeouts.h"
 #include "hints/told.h"
 #include "rating/spread.h"
+#include "domain/netmap.h"
+#include "rating/catalog.h"
+#include "rating/host.h"
 
 typedef struct {
     char *resource;
-    char *vault;      /* its address; NULL: not configured */
-    qm_needs *needs;  /* NULL: not known yet */
-    bool here;        /* it was started on this node, and has not left */
-    qm_local local;   /* when it is here */
-    char *problem;    /* with its storage; NULL: none, or not looked at now */
-    bool unread;      /* its vault could not be read, and was not tried again */
-    char *no_carrier; /* why a network of it is down on this node; NULL: none
-                         is */
+    char *vault;     /* its address; NULL: not configured */
+    qm_needs *needs; /* NULL: not known yet */
+    bool here;       /* it was started on this node, and has not left */
+    qm_local local;  /* when it is here */
+    char *problem;   /* with its storage; NULL: none, or not looked at now */
+    bool unread;     /* its vault could not be read, and was not tried again */
+    qm_netmap *map;  /* NULL: its parameter is invalid */
+    /* Of its definition; NULL: not known yet. */
+    char *digest;
+    GPtrArray *references; /* qm_reference, with this node's network names */
+    GPtrArray *networks;   /* char *: the vault's names of its networks */
+    /* From survey_check(): */
+    bool checked;  /* false: there was no time */
+    char *missing; /* what it refers to and this host lacks; NULL: nothing */
+    char *doubt;   /* the same, but a start may provide it */
+    /* From survey_uplinks(): */
+    char *no_carrier; /* why one of its networks is down here; NULL: none is */
+    bool cut_off;     /* and for long enough to leave */
 } survey_vm;
+
+/* Runs a survey in this process, after the one that may be in progress.  It
+ * reads the vaults of @resources (NULL-terminated, or NULL) again. */
+bool
+qm__survey_now(const char *const *resources, int64_t deadline, GError **error);
+
+/* The caller frees. */
+char *survey_file(const char *dir, const char *resource, const char *suffix);
+/* µs; a day at most, also if there is no such file. */
+int64_t survey_file_age(const char *path);
+/* Atomically, for root only.  A failure is ignored. */
+void survey_write(const char *path, const char *text);
+/* The next survey_vms_read() reads this VM's vault. */
+void survey_vm_expire(const char *dir, const char *resource);
 
 /* Every VM of the cluster, as GPtrArray with a free function set; reads the
  * vaults whose copies are oldest, some at a time. */
@@ -48,9 +75,32 @@ int64_t survey_facts_age(const char *dir);
 /* It did so now. */
 void survey_facts_told(const char *dir);
 
-/* Tells which VMs would come to this node; @told, @given: of the same @cib. */
+typedef struct {
+    const char *dir;
+    xmlNode *cib;
+    const qm_given *given;
+    const qm_host_view *view;
+    int64_t deadline;
+} survey_host;
+
+/* Checks the references of @vms.  Unref @ret_catalog. */
+bool survey_check(const survey_host *host, const GPtrArray *vms,
+                  qm_catalog **ret_catalog, GError **error);
+/* Checks the uplinks of the networks of @vms.  Returns an array of qm_uplink;
+ * unref it. */
+GPtrArray *survey_uplinks(const GPtrArray *vms, const qm_catalog *catalog,
+                          int64_t deadline);
+/* Starts to migrate the VMs that are cut off here and have protect_networks.
+ * @uplinks: this node's.  @plan may be NULL. */
+void survey_evacuate(const GPtrArray *vms, const qm_told *told,
+                     const qm_given *given, const char *self,
+                     const GPtrArray *uplinks, const qm_spread *plan);
+
+/* Tells which VMs would come to this node; @told, @given: of the same @cib.
+ * @ret_plan may be set on failure, too. */
 bool survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-                   const char *self, int64_t deadline, GError **error);
+                   const char *self, int64_t deadline, qm_spread **ret_plan,
+                   GError **error);
 
 /* Evens out the nodes' load, if it is to and this node's turn. */
 void survey_balance(const qm_spread *spread, const qm_told *told,

@@ -26,7 +26,8 @@ check_type(const qm_candidate *c)
     if (c->needs->type == NULL || c->host->types == NULL ||
         has(c->host->types, c->needs->type))
         return NULL;
-    return g_strdup_printf("no domains of type %s here", c->needs->type);
+    return g_strdup_printf("libvirt does not support domain type %s here",
+                           c->needs->type);
 }
 
 /* Another emulator has machines of its own. */
@@ -43,7 +44,7 @@ static char *
 check_machine(const qm_candidate *c)
 {
     return lacks(c, c->needs->machine)
-               ? g_strdup_printf("machine type %s is unknown here",
+               ? g_strdup_printf("QEMU does not support machine type %s here",
                                  c->needs->machine)
                : NULL;
 }
@@ -54,8 +55,8 @@ static char *
 check_running_machine(const qm_candidate *c)
 {
     return lacks(c, c->runs_as)
-               ? g_strdup_printf("it runs as machine type %s, which is unknown "
-                                 "here",
+               ? g_strdup_printf("it runs as machine type %s, which QEMU does "
+                                 "not support here",
                                  c->runs_as)
                : NULL;
 }
@@ -67,8 +68,9 @@ check_vendor(const qm_candidate *c)
         c->owner->cpu_vendor == NULL || c->facts->cpu_vendor == NULL ||
         g_strcmp0(c->owner->cpu_vendor, c->facts->cpu_vendor) == 0)
         return NULL;
-    return g_strdup_printf("CPU of %s here, of %s where it runs",
-                           c->facts->cpu_vendor, c->owner->cpu_vendor);
+    return g_strdup_printf(
+        "it cannot migrate: CPU of %s here, of %s on its current node",
+        c->facts->cpu_vendor, c->owner->cpu_vendor);
 }
 
 static char *
@@ -105,7 +107,7 @@ check_networks(const qm_candidate *c)
 
     for (unsigned i = 0; wanted != NULL && wanted[i] != NULL; i++)
         if (c->host->networks != NULL && !has(c->host->networks, wanted[i]))
-            return g_strdup_printf("libvirt's network %s is not active here",
+            return g_strdup_printf("libvirt network %s is not active here",
                                    wanted[i]);
     return NULL;
 }
@@ -191,9 +193,9 @@ lacks_pins(const char *wanted, const char *here, const char *what)
     there = all;
     if (qm__cpuset_keep(&there, &has) && qm__cpuset_equal(&there, &all))
         return NULL;
-    return g_strdup_printf("it is pinned to %s %s, here are %s: its pinning "
-                           "would be changed",
-                           what, wanted, here);
+    return g_strdup_printf(
+        "it is pinned to %s %s, here are %s: the pinning would be relaxed",
+        what, wanted, here);
 }
 
 static char *

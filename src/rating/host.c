@@ -15,11 +15,11 @@
 #include "domain/cpu.h"
 #include "domain/cpu-check.h"
 #include "host.h"
+#include "link-state.h"
 #include "base/timeouts.h"
 #include "guest/virt-open.h"
 #include "base/xml-walk.h"
 
-#define NET_DIR     "/sys/class/net"
 #define HOOKS       "/etc/libvirt/hooks"
 #define PROBLEM_MAX 160 /* bytes of libvirt's words */
 
@@ -425,21 +425,6 @@ read_load(qm_node_facts *facts)
         facts->load = (unsigned) (load[0] * 100 / MAX(facts->cpus, 1));
 }
 
-/* Mbit/s; 0: it does not say. */
-static uint32_t
-link_speed(const char *name)
-{
-    g_autofree char *path = g_build_filename(NET_DIR, name, "speed", NULL);
-    g_autofree char *text = NULL;
-    gint64 value = 0;
-
-    if (!g_file_get_contents(path, &text, NULL, NULL) ||
-        !g_ascii_string_to_signed(g_strchomp(text), 10, 1, 10000000, &value,
-                                  NULL))
-        return 0;
-    return (uint32_t) value;
-}
-
 /* The kernel finds a link by its other names, too, but does not list them. */
 static void
 add_other_names(GStrv wanted, GStrvBuilder *names)
@@ -449,20 +434,16 @@ add_other_names(GStrv wanted, GStrvBuilder *names)
             g_strv_builder_add(names, wanted[i]);
 }
 
-/* Of what has a device behind it, or none at all knows its speed. */
 static void
 read_links(qm_host_view *view, const GArray *vms)
 {
-    g_autoptr(GDir) dir = g_dir_open(NET_DIR, 0, NULL);
+    g_autoptr(GDir) dir = g_dir_open(QM_SYSFS_NET, 0, NULL);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
-        uint32_t mbs = link_speed(name) / 8;
-
+    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
         g_strv_builder_add(names, name);
-        view->facts->link_mbs = MAX(view->facts->link_mbs, mbs);
-    }
+    view->facts->link_mbs = qm__link_speed(QM_SYSFS_NET);
     for (guint i = 0; i < vms->len; i++) {
         const qm_needs *n = g_array_index(vms, qm_host_vm, i).needs;
 

@@ -7,16 +7,22 @@ src_libqmcore_la_SOURCES += \
 	src/rating/balance.h \
 	src/rating/capacity.c \
 	src/rating/capacity.h \
+	src/rating/catalog.c \
+	src/rating/catalog.h \
 	src/rating/eligible.c \
 	src/rating/eligible.h \
 	src/rating/facts.c \
 	src/rating/facts.h \
 	src/rating/host.c \
 	src/rating/host.h \
+	src/rating/link-state.c \
+	src/rating/link-state.h \
 	src/rating/rating.c \
 	src/rating/rating.h \
 	src/rating/readiness.c \
 	src/rating/readiness.h \
+	src/rating/resolve.c \
+	src/rating/resolve.h \
 	src/rating/spread-read.c \
 	src/rating/spread.c \
 	src/rating/spread.h \

@@ -68,21 +68,21 @@ qm__rating_rules_parse(const char *policy, const char *weights,
         ret->policy = QM_POLICY_CONSOLIDATE;
     } else if (policy != NULL && strcmp(policy, "balance") != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "policy \"%s\": neither balance nor consolidate", policy);
+                    "policy \"%s\": expected balance or consolidate", policy);
         return false;
     }
     for (unsigned i = 0; words[i] != NULL; i++)
         if (*words[i] != '\0' && !parse_weight(words[i], ret)) {
             g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                        "weight \"%s\": it is one of cpu=, memory=, disk=, "
-                        "network=, and 0 to %d",
+                        "weight \"%s\": expected cpu=, memory=, disk= or "
+                        "network= with a number from 0 to %d",
                         words[i], WEIGHT_MAX);
             return false;
         }
     if (has_weight(ret))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "weights \"%s\": one has to be more than 0", weights);
+                "weights \"%s\": at least one must be greater than 0", weights);
     return false;
 }
 

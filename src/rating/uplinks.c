@@ -29,8 +29,8 @@ qm__uplinks_new(void)
     return g_ptr_array_new_with_free_func(free_uplink);
 }
 
-static qm_uplink *
-find(const GPtrArray *uplinks, const char *network)
+qm_uplink *
+qm__uplinks_find(const GPtrArray *uplinks, const char *network)
 {
     for (guint i = 0; i < uplinks->len; i++)
         if (strcmp(((qm_uplink *) uplinks->pdata[i])->network, network) == 0)
@@ -49,7 +49,7 @@ void
 qm__uplinks_add(GPtrArray *uplinks, const char *network, const char *problem,
                 const char *resource)
 {
-    qm_uplink *u = find(uplinks, network);
+    qm_uplink *u = qm__uplinks_find(uplinks, network);
 
     if (u == NULL) {
         u = g_new0(qm_uplink, 1);
@@ -158,7 +158,7 @@ qm__uplinks_have_carrier(const qm_told *told, const char *node,
                          const char *network)
 {
     g_autoptr(GPtrArray) uplinks = uplinks_of(told, node);
-    const qm_uplink *u = find(uplinks, network);
+    const qm_uplink *u = qm__uplinks_find(uplinks, network);
 
     return u != NULL && u->problem == NULL;
 }

@@ -26,6 +26,8 @@ GPtrArray *qm__uplinks_new(void);
 /* Records that @resource uses @network.  @problem may be NULL. */
 void qm__uplinks_add(GPtrArray *uplinks, const char *network,
                      const char *problem, const char *resource);
+/* NULL: it is not listed. */
+qm_uplink *qm__uplinks_find(const GPtrArray *uplinks, const char *network);
 /* The attribute's value; NULL: there are none.  The caller frees. */
 char *qm__uplinks_format(const GPtrArray *uplinks);
 /* The reverse.  @text may be NULL or unreadable.  Never NULL; unref it. */

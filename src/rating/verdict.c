@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include "facts.h"
+#include "uplinks.h"
 #include "verdict.h"
 
 static bool
@@ -26,29 +27,41 @@ yields(const qm_told *told, const char *node)
                           QM_FEATURE_YIELDS);
 }
 
-/* May @self leave the VM to that node? */
+static bool
+has_carrier(const qm_told *told, const char *node, const char *resource)
+{
+    g_autofree char *problem = qm__uplinks_problem(told, node, resource);
+
+    return problem == NULL;
+}
+
+/* May @self, with this @finding, leave the VM to that node? */
 static bool
 takes_it(const qm_told *told, const char *node, const char *self,
-         const char *resource)
+         const char *resource, qm_finding finding)
 {
     const char *said = qm__told_get(told, node, QM_TOLD_ELIGIBLE, resource);
     int order = strcmp(node, self);
 
     if (order == 0 || !qm__told_is_online(told, node))
         return false;
-    return (said == NULL && yields(told, node)) || is(said, "here") ||
-           is(said, "yes") || is(said, "doubt") ||
-           (order < 0 &&
+    if (is(said, "here"))
+        return finding == QM_FINDING_CERTAIN ||
+               has_carrier(told, node, resource);
+    return (said == NULL && yields(told, node)) || is(said, "yes") ||
+           is(said, "doubt") ||
+           (finding == QM_FINDING_CERTAIN && order < 0 &&
             (is(said, "last") || (is(said, "no") && yields(told, node))));
 }
 
 static bool
-is_left_to_others(const qm_told *told, const char *self, const char *resource)
+is_left_to_others(const qm_told *told, const char *self, const char *resource,
+                  qm_finding finding)
 {
     const char *const *nodes = qm__told_nodes(told);
 
     for (guint i = 0; nodes[i] != NULL; i++)
-        if (takes_it(told, nodes[i], self, resource))
+        if (takes_it(told, nodes[i], self, resource, finding))
             return true;
     return false;
 }
@@ -66,10 +79,40 @@ qm__verdict(const qm_told *told, const char *self, const char *resource,
         return NULL;
     case QM_FINDING_DOUBT:
         return "doubt";
+    case QM_FINDING_REHEARSAL:
+        return "last";
     default:
         return (is(before, "last") || is(before, "no")) &&
-                       is_left_to_others(told, self, resource)
+                       is_left_to_others(told, self, resource, finding)
                    ? "no"
                    : "last";
     }
+}
+
+/* Has a start failed on another node that had expected it to? */
+static bool
+was_tried(const qm_told *told, const char *self, const char *resource)
+{
+    g_autofree char *start = g_strconcat(resource, "#start_0", NULL);
+
+    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
+        if (strcmp(*n, self) != 0 &&
+            is(qm__told_get(told, *n, QM_TOLD_ELIGIBLE, resource), "last") &&
+            qm__told_get(told, *n, "fail-count-", start) != NULL)
+            return true;
+    return false;
+}
+
+/* A second start that is certain to fail would show nothing new, and its fail
+ * count would keep the VM off this node after a repair. */
+const char *
+qm__verdict_stranded(const qm_told *told, const char *self,
+                     const char *resource, qm_finding finding)
+{
+    const char *verdict = qm__verdict(told, self, resource, finding);
+
+    return is(verdict, "no") && (finding != QM_FINDING_CERTAIN ||
+                                 !was_tried(told, self, resource))
+               ? "last"
+               : verdict;
 }

@@ -17,6 +17,10 @@ check_PROGRAMS += tests/unit/health_test
 TESTS += tests/unit/health_test
 tests_unit_health_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/link_state_test
+TESTS += tests/unit/link_state_test
+tests_unit_link_state_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/log_test
 TESTS += tests/unit/log_test
 tests_unit_log_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
@@ -544,6 +548,10 @@ tests_unit_lun_lanes_test_SOURCES = \
 	$(image_test_sources)
 tests_unit_lun_lanes_test_LDADD = \
 	src/libqmcore.la $(CMOCKA_LIBS) $(LIBISCSI_LIBS)
+
+check_PROGRAMS += tests/unit/references_test
+TESTS += tests/unit/references_test
+tests_unit_references_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/reservation_key_test
 TESTS += tests/unit/reservation_key_test

@@ -171,6 +171,90 @@ test_old_version(void **state)
     expect(nodes, "yes", "no", "");
 }
 
+/* A start that may work yields only to a node without any objection. */
+static void
+test_likely(void **state)
+{
+    node nodes[NODES] = {{"n1", QM_FINDING_CERTAIN, "no", false, false},
+                         {"n2", QM_FINDING_LIKELY, NULL, false, false},
+                         {"n3", QM_FINDING_HERE, "here", false, false}};
+
+    survey(nodes);
+    survey(nodes);
+    expect(nodes, "no", "no", "here");
+    nodes[2].offline = true;
+    for (int i = 0; i < 3; i++) {
+        survey(nodes);
+        expect(nodes, "last", "last", "");
+    }
+}
+
+static void
+test_failed_rehearsal(void **state)
+{
+    node nodes[NODES] = {{"n1", QM_FINDING_REHEARSAL, "no", false, false},
+                         {"n2", QM_FINDING_NOTHING, NULL, false, false},
+                         {"n3", QM_FINDING_HERE, "here", false, false}};
+
+    for (int i = 0; i < 3; i++) {
+        survey(nodes);
+        expect(nodes, "last", NULL, "here");
+    }
+}
+
+/* n2 has said "no"; n1 has said @says, and has one more attribute. */
+static qm_told *
+beside(const char *says, const char *name, const char *value)
+{
+    g_autofree char *cib = g_markup_printf_escaped(
+        "<cib><node_state uname='n1' in_ccm='true' crmd='online'>"
+        "<transient_attributes><nvpair name='quickmig-eligible-web' "
+        "value='%s'/><nvpair name='%s' value='%s'/></transient_attributes>"
+        "</node_state><node_state uname='n2' in_ccm='true' crmd='online'>"
+        "<transient_attributes><nvpair name='quickmig-eligible-web' "
+        "value='no'/></transient_attributes></node_state></cib>",
+        says, name, value);
+    qm_told *told = NULL;
+
+    CHECK_OK(qm__told_parse(cib, &told, &err));
+    return told;
+}
+
+/* When the switch has failed, the VM's own node is no better. */
+static void
+test_no_carrier_anywhere(void **state)
+{
+    g_autoptr(qm_told) all =
+        beside("here", "quickmig-uplinks",
+               "{\"b\":{\"problem\":\"x\",\"vms\":[\"web\"]}}");
+    g_autoptr(qm_told) one = beside("here", "quickmig-uplinks", "{\"b\":{}}");
+
+    assert_string_equal(qm__verdict(all, "n2", "web", QM_FINDING_LIKELY),
+                        "last");
+    assert_string_equal(qm__verdict(one, "n2", "web", QM_FINDING_LIKELY), "no");
+}
+
+/* n1 looks better, but a constraint or a fail count keeps the VM off it. */
+static void
+test_stranded(void **state)
+{
+    g_autoptr(qm_told) failed =
+        beside("yes", "fail-count-web#start_0", "INFINITY");
+    g_autoptr(qm_told) tried =
+        beside("last", "fail-count-web#start_0", "INFINITY");
+
+    assert_string_equal(qm__verdict(failed, "n2", "web", QM_FINDING_LIKELY),
+                        "no");
+    assert_string_equal(
+        qm__verdict_stranded(failed, "n2", "web", QM_FINDING_LIKELY), "last");
+    assert_string_equal(
+        qm__verdict_stranded(failed, "n2", "web", QM_FINDING_CERTAIN), "last");
+    assert_string_equal(
+        qm__verdict_stranded(tried, "n2", "web", QM_FINDING_LIKELY), "last");
+    assert_string_equal(
+        qm__verdict_stranded(tried, "n2", "web", QM_FINDING_CERTAIN), "no");
+}
+
 static bool
 takes_vms(const char *configured, const char *until_reboot)
 {
@@ -206,10 +290,17 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_certain),   cmocka_unit_test(test_doubt),
-        cmocka_unit_test(test_nobody),    cmocka_unit_test(test_owner_dies),
-        cmocka_unit_test(test_at_once),   cmocka_unit_test(test_old_version),
+        cmocka_unit_test(test_certain),
+        cmocka_unit_test(test_doubt),
+        cmocka_unit_test(test_nobody),
+        cmocka_unit_test(test_owner_dies),
+        cmocka_unit_test(test_at_once),
+        cmocka_unit_test(test_old_version),
         cmocka_unit_test(test_idle_node),
+        cmocka_unit_test(test_likely),
+        cmocka_unit_test(test_failed_rehearsal),
+        cmocka_unit_test(test_no_carrier_anywhere),
+        cmocka_unit_test(test_stranded),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Protected networks: VMs whose uplink has failed migrate to a node that has
+ * carrier.  Each survey writes who may go where to the file "evacuation";
+ * `quickmigd --evacuate` works through it, and reads it again before each
+ * migration, since the carrier may be back.
+ *
+ * Invariant: no guest is restarted and no other resource is stopped.  Each
+ * migration is simulated first, which holds only if they run one at a time.
+ */
+#include "config.h"
+#include <stdlib.h>
+#include <string.h>
+#include <glib/gstdio.h>
+#include "base/log.h"
+#include "base/runtime.h"
+#include "node.h"
+#include "ops/move-batch.h"
+#include "pacemaker/cib-read.h"
+#include "rating/uplinks.h"
+#include "survey.h"
+#include "terminal/terminal.h"
+
+#define GROUP        "destinations"
+#define RETRY        (30 * QM_S) /* doubles with each failure */
+#define FAILURES_MAX 5
+
+static char *
+path_of(const char *name, const char *suffix)
+{
+    g_autofree char *dir = g_build_filename(qm__run_dir(), "survey", NULL);
+
+    return survey_file(dir, name, suffix);
+}
+
+/* How often the VM has failed to leave. */
+static unsigned
+failures(const char *path)
+{
+    g_autofree char *text = NULL;
+
+    return g_file_get_contents(path, &text, NULL, NULL)
+               ? (unsigned) MIN(g_ascii_strtoull(text, NULL, 10), FAILURES_MAX)
+               : 0;
+}
+
+/* --- in a survey --------------------------------------------------------- */
+
+/* Each network that has an uplink on this node must have carrier there.  A
+ * bridge without an uplink, or a node that does not report, is no better. */
+static bool
+is_connected(const survey_vm *vm, const qm_told *told, const char *self,
+             const GPtrArray *uplinks, const char *node)
+{
+    g_autofree char *problem = qm__uplinks_problem(told, node, vm->resource);
+
+    for (guint i = 0; i < vm->networks->len; i++) {
+        const char *name = vm->networks->pdata[i];
+
+        if (qm__uplinks_find(uplinks, qm__netmap_find(vm->map, self, name)) !=
+                NULL &&
+            !qm__uplinks_have_carrier(told, node,
+                                      qm__netmap_find(vm->map, node, name)))
+            return false;
+    }
+    return problem == NULL;
+}
+
+/* The planned destination first, and nodes with a doubt last. */
+static GPtrArray *
+destinations(const survey_vm *vm, const qm_told *told, const char *self,
+             const GPtrArray *uplinks, const qm_spread *plan)
+{
+    const char *next =
+        plan != NULL ? qm__spread_next(plan, vm->resource) : NULL;
+    GPtrArray *nodes = g_ptr_array_new();
+    gint without_doubt = 0;
+
+    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++) {
+        bool doubt;
+        const char *why = qm__told_reason(told, *n, vm->resource, &doubt);
+
+        if (strcmp(*n, self) == 0 || !qm__told_is_online(told, *n) ||
+            (why != NULL && !doubt) ||
+            !is_connected(vm, told, self, uplinks, *n))
+            continue;
+        g_ptr_array_insert(nodes,
+                           doubt                      ? -1
+                           : g_strcmp0(*n, next) == 0 ? 0
+                                                      : without_doubt,
+                           (gpointer) *n);
+        without_doubt += !doubt;
+    }
+    return nodes;
+}
+
+static bool
+is_due(const survey_vm *vm, const qm_given *given)
+{
+    g_autofree char *path = path_of(vm->resource, ".stays");
+    unsigned failed = failures(path);
+
+    if (failed > 0 && (!vm->here || vm->no_carrier == NULL))
+        (void) g_unlink(path); /* else it only waits longer the next time */
+    return vm->here && vm->cut_off &&
+           qm__cib_bool(qm__given_get(given, vm->resource, "protect_networks"),
+                        false) &&
+           (failed == 0 || survey_file_age(path) >= RETRY << (failed - 1));
+}
+
+void
+survey_evacuate(const GPtrArray *vms, const qm_told *told,
+                const qm_given *given, const char *self,
+                const GPtrArray *uplinks, const qm_spread *plan)
+{
+    g_autofree char *path = path_of("evacuation", "");
+    g_autoptr(GKeyFile) file = g_key_file_new();
+    g_autoptr(GError) why = NULL;
+    GPid pid;
+
+    for (guint i = 0; i < vms->len; i++) {
+        const survey_vm *vm = vms->pdata[i];
+        g_autoptr(GPtrArray) nodes =
+            is_due(vm, given) ? destinations(vm, told, self, uplinks, plan)
+                              : NULL;
+
+        if (nodes != NULL && nodes->len > 0)
+            g_key_file_set_string_list(file, GROUP, vm->resource,
+                                       (const char *const *) nodes->pdata,
+                                       nodes->len);
+    }
+    if (!g_key_file_has_group(file, GROUP))
+        (void) g_unlink(path); /* mostly there is none */
+    else if (!g_key_file_save_to_file(file, path, &why) ||
+             !qm__node_spawn("--evacuate", NULL, -1, &pid, &why))
+        qm__warning("cannot migrate the VMs whose network has no carrier: %s",
+                    why->message);
+}
+
+/* --- the process --------------------------------------------------------- */
+
+/* Empty: nobody has to leave. */
+static GKeyFile *
+load(void)
+{
+    g_autofree char *path = path_of("evacuation", "");
+    GKeyFile *file = g_key_file_new();
+
+    (void) g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL);
+    return file;
+}
+
+/* NULL: it does not have to leave, or has left. */
+static GStrv
+destinations_now(const char *resource)
+{
+    g_autoptr(GKeyFile) file = load();
+    g_autofree char *vault = NULL;
+
+    return qm__local_find(resource, &vault, NULL) && vault != NULL
+               ? g_key_file_get_string_list(file, GROUP, resource, NULL, NULL)
+               : NULL;
+}
+
+static bool
+migrate(const qm_op_context *ctx, const qm_move_request *request)
+{
+    g_auto(GStrv) nodes = destinations_now(request->vm);
+    qm_move_request only = *request;
+    g_auto(qm_move_result) result = {0};
+    g_autoptr(GError) why = NULL;
+
+    if (nodes == NULL ||
+        !g_strv_contains((const char *const *) nodes, request->node))
+        return true;
+    qm__notice("%s: its network has no carrier on this node; migrating it to "
+               "%s",
+               request->vm, request->node);
+    if (qm__op_move(ctx, &only, &result, &why))
+        return true;
+    qm__warning("%s: not migrated to %s: %s", request->vm, request->node,
+                why->message);
+    return false;
+}
+
+static void
+count_failure(const char *resource)
+{
+    g_auto(GStrv) nodes = destinations_now(resource);
+    g_autofree char *path = path_of(resource, ".stays");
+    g_autofree char *text = g_strdup_printf("%u", failures(path) + 1);
+
+    if (nodes != NULL)
+        survey_write(path, text);
+}
+
+int
+qm__evacuate_main(void)
+{
+    static const qm_batch_options options = {.parallel = 1, .move = migrate};
+    cli_options o = {
+        .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
+    g_autofree char *path = path_of("evacuating", "");
+    g_autoptr(GKeyFile) file = load();
+    g_auto(GStrv) vms = g_key_file_get_keys(file, GROUP, NULL, NULL);
+    g_autoptr(qm_lock) lock = NULL;
+    g_auto(qm_batch) batch = {0};
+    g_autoptr(GError) why = NULL;
+
+    if (vms == NULL ||
+        !qm__lock_take(path, "the evacuation", qm__now(), &lock, NULL))
+        return EXIT_SUCCESS;  /* the next survey starts another one */
+    cli_connect_terminal(&o); /* so that SIGTERM cancels the migration */
+    if (!qm__batch_init(&batch, &o.op, &options, false, &why)) {
+        qm__warning("%s", why->message);
+        return EXIT_FAILURE;
+    }
+    for (char **vm = vms; *vm != NULL; vm++) {
+        g_auto(GStrv) nodes = destinations_now(*vm);
+
+        for (guint i = 0; nodes != NULL && nodes[i] != NULL; i++)
+            qm__batch_add(&batch, *vm, nodes[i]);
+    }
+    if (!qm__batch_run(&batch))
+        return EXIT_FAILURE;
+    for (char **vm = vms; *vm != NULL; vm++)
+        count_failure(*vm);
+    return EXIT_SUCCESS;
+}

@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A file server that hangs blocks stat(), so that runs on a thread which can be
+ * left behind, and a directory that has hung once is not tried again.
+ */
+#include "config.h"
+#include <errno.h>
+#include <net/if.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "base/bounded.h"
+#include "base/timeouts.h"
+#include "guest/disk-host.h"
+#include "pacemaker/carrier.h"
+#include "resolve.h"
+
+#define STAT_TIME (3 * QM_S)
+
+typedef struct {
+    char *path;
+    struct stat st;
+    int code; /* errno */
+} stat_box;
+
+static void
+clear_box(void *data)
+{
+    g_free(((stat_box *) data)->path);
+}
+
+static bool
+run_stat(void *data, GError **error)
+{
+    stat_box *b = data;
+
+    b->code = stat(b->path, &b->st) == 0 ? 0 : errno;
+    return true;
+}
+
+/* 0, or an errno. */
+static int
+bounded_stat(qm_resolver *resolver, const char *path, struct stat *ret)
+{
+    g_autofree char *directory = g_path_get_dirname(path);
+    int code = ETIMEDOUT;
+    stat_box *b;
+
+    if (resolver->hung == NULL)
+        resolver->hung =
+            g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    if (g_hash_table_contains(resolver->hung, directory))
+        return code;
+    b = g_atomic_rc_box_new0(stat_box);
+    b->path = g_strdup(path);
+    if (qm__bounded("checking a path", run_stat, b, clear_box,
+                    qm__deadline_in(STAT_TIME), NULL)) {
+        code = b->code;
+        *ret = b->st;
+    } else {
+        g_hash_table_add(resolver->hung, g_steal_pointer(&directory));
+    }
+    g_atomic_rc_box_release_full(b, clear_box);
+    return code;
+}
+
+void
+qm__resolver_clear(qm_resolver *resolver)
+{
+    g_clear_pointer(&resolver->hung, g_hash_table_unref);
+}
+
+/* --- paths --------------------------------------------------------------- */
+
+static bool
+moves_with_vm(const qm_resolver *resolver, const char *path)
+{
+    return qm__carrier_of_path(resolver->carriers, path, QM_DRBD_LINKS) != NULL;
+}
+
+/* NULL: it is there.  With root_squash only QEMU's user may be able to tell. */
+static char *
+check_path(qm_resolver *resolver, qm_reference_kind kind, const char *path,
+           GString *state)
+{
+    struct stat st = {0};
+    int code = bounded_stat(resolver, path, &st);
+
+    if (code == ENOENT || code == ENOTDIR)
+        return g_strdup_printf("%s does not exist here", path);
+    if (code != 0 && code != EACCES && code != EPERM)
+        return g_strdup_printf("cannot access %s: %s", path, g_strerror(code));
+    g_string_append_printf(state, "%ju %o ", (uintmax_t) st.st_ino,
+                           (unsigned) st.st_mode);
+    if (kind == QM_REF_FILE)
+        g_string_append_printf(state, "%jd %jd ", (intmax_t) st.st_size,
+                               (intmax_t) st.st_mtime);
+    return NULL;
+}
+
+static char *
+check_chain(qm_resolver *resolver, const char *path, GString *state)
+{
+    qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(STAT_TIME));
+    g_autoptr(GPtrArray) layers = qm__layers_new();
+    qm_layer *top = qm__layer_at(path, "", QM_USE_EXCLUSIVE);
+
+    if (top == NULL)
+        return NULL;
+    top->format = g_strdup("qcow2");
+    g_ptr_array_add(layers, top);
+    qm__disk_complete_chains(layers, &host);
+    for (guint i = 1; i < layers->len; i++) {
+        const qm_layer *l = layers->pdata[i];
+        g_autofree char *problem =
+            l->path != NULL && !moves_with_vm(resolver, l->path)
+                ? check_path(resolver, QM_REF_PATH, l->path, state)
+                : NULL;
+
+        if (problem != NULL)
+            return g_strconcat("backing chain: ", problem, NULL);
+    }
+    return NULL;
+}
+
+static char *
+resolve_path(qm_resolver *resolver, const qm_reference *r, const char *path,
+             GString *state)
+{
+    g_autofree char *input = g_strconcat(path, ".in", NULL);
+    struct stat st;
+    char *problem;
+
+    if (moves_with_vm(resolver, path))
+        return NULL;
+    if (r->kind == QM_REF_PIPE && bounded_stat(resolver, input, &st) == 0)
+        path = input;
+    problem = check_path(resolver, r->kind, path, state);
+    return problem == NULL && (r->flags & QM_REF_QCOW2) != 0
+               ? check_chain(resolver, path, state)
+               : problem;
+}
+
+/* --- devices ------------------------------------------------------------- */
+
+static char *
+read_id(const char *directory, const char *device, const char *file)
+{
+    g_autofree char *path = g_build_filename(directory, device, file, NULL);
+    char *text = NULL;
+
+    return g_file_get_contents(path, &text, NULL, NULL) ? g_strchomp(text)
+                                                        : NULL;
+}
+
+static bool
+has_usb_product(const qm_resolver *resolver, const char *id)
+{
+    g_autofree char *top =
+        g_build_filename(resolver->sysfs, "bus/usb/devices", NULL);
+    g_autoptr(GDir) dir = g_dir_open(top, 0, NULL);
+    const char *device;
+
+    while (dir != NULL && (device = g_dir_read_name(dir)) != NULL) {
+        g_autofree char *vendor = read_id(top, device, "idVendor");
+        g_autofree char *product = read_id(top, device, "idProduct");
+        g_autofree char *both = g_strjoin(":", vendor, product, NULL);
+
+        if (strcmp(both, id) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool
+has_device(const qm_resolver *resolver, const qm_reference *r)
+{
+    g_autofree char *path = NULL;
+
+    if (r->kind == QM_REF_USB)
+        return has_usb_product(resolver, r->detail);
+    path = g_str_has_prefix(r->detail, "/sys/")
+               ? g_strconcat(resolver->sysfs, r->detail + strlen("/sys"), NULL)
+               : g_strdup(r->detail);
+    return g_file_test(path, G_FILE_TEST_EXISTS);
+}
+
+/* @name may be NULL. */
+static char *
+check_link(const char *what, const char *name)
+{
+    return name != NULL && if_nametoindex(name) == 0
+               ? g_strdup_printf("no %s %s here", what, name)
+               : NULL;
+}
+
+/* --- libvirt's objects --------------------------------------------------- */
+
+/* libvirt does not notice that the bridge or the devices of an active network
+ * are gone.  One device of several will do. */
+static char *
+check_network(const qm_reference *r, const qm_catalog_entry *e)
+{
+    g_autofree char *problem = check_link("bridge", e->bridge);
+
+    for (guint i = 0; e->bridge == NULL && e->links[i] != NULL; i++) {
+        g_free(problem);
+        problem = check_link("network device", e->links[i]);
+        if (problem == NULL)
+            break;
+    }
+    return problem != NULL ? g_strdup_printf("network %s: %s", r->name, problem)
+                           : NULL;
+}
+
+static char *
+resolve_object(qm_resolver *resolver, const qm_reference *r,
+               const qm_catalog_entry *e, GString *state, qm_resolution *ret)
+{
+    if (e->path != NULL && moves_with_vm(resolver, e->path))
+        return NULL;
+    g_string_append(state, e->state->str);
+    ret->path = r->kind == QM_REF_VOLUME;
+    ret->doubt = e->doubt;
+    if (e->problem != NULL)
+        return g_strdup(e->problem);
+    if (r->kind == QM_REF_NETWORK)
+        return check_network(r, e);
+    return e->path != NULL ? resolve_path(resolver, r, e->path, state) : NULL;
+}
+
+static char *
+find_problem(qm_resolver *resolver, const qm_reference *r, GString *state,
+             qm_resolution *ret)
+{
+    const qm_catalog_entry *e = qm__catalog_get(resolver->catalog, r);
+
+    if (e != NULL)
+        return resolve_object(resolver, r, e, state, ret);
+    switch (r->kind) {
+    case QM_REF_PATH:
+    case QM_REF_FILE:
+    case QM_REF_DIRECTORY:
+    case QM_REF_PIPE:
+        ret->path = true;
+        return resolve_path(resolver, r, r->name, state);
+    case QM_REF_DEVICE:
+    case QM_REF_USB:
+        return has_device(resolver, r) ? NULL
+                                       : g_strdup_printf("no %s here", r->name);
+    case QM_REF_BRIDGE:
+        return check_link("bridge", r->name);
+    case QM_REF_LINK:
+        return check_link("network device", r->name);
+    default:
+        ret->doubt = true;
+        return g_strdup_printf("%s was not looked up", r->name);
+    }
+}
+
+bool
+qm__resolve(qm_resolver *resolver, const qm_reference *r, GString *state,
+            qm_resolution *ret)
+{
+    g_autofree char *problem = NULL;
+
+    if (qm__passed(resolver->deadline))
+        return false;
+    *ret = (qm_resolution){0};
+    problem = find_problem(resolver, r, state, ret);
+    g_string_append_printf(state, "%s\n", problem != NULL ? problem : "");
+    if (problem != NULL)
+        ret->problem = g_strconcat(r->user, ": ", problem, NULL);
+    return true;
+}
