@@ -57,6 +57,13 @@ PKG_CHECK_MODULES([PACEMAKER],
   [pacemaker pacemaker-cib pacemaker-pe_status pacemaker-fencing])
 PKG_CHECK_MODULES([LIBVIRT], [libvirt >= 8.2 libvirt-qemu])
 PKG_CHECK_MODULES([LIBISCSI], [libiscsi >= 1.19])
+# What libiscsi lacks is left to the built-in initiator.  iscsi_force_reconnect()
+# is not used: it identifies 1.20.0, which fixes pings during large writes.
+save_CPPFLAGS=$CPPFLAGS
+CPPFLAGS="$CPPFLAGS $LIBISCSI_CFLAGS"
+AC_CHECK_DECLS([iscsi_force_reconnect, iscsi_set_auth, iscsi_set_data_digest],
+  [], [], [[#include <iscsi/iscsi.h>]])
+CPPFLAGS=$save_CPPFLAGS
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1])
 
 # Autoconf 2.69 has no --runstatedir: pass runstatedir=DIR instead.

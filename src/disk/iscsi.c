@@ -13,8 +13,7 @@ static bool
 log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
        GError **error)
 {
-    qm_lun_params params = {
-        .url = url, .nexus = QM_NEXUS_READER, .own_session = true};
+    qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
     g_autofree char *secret = NULL;
     bool ok;
 

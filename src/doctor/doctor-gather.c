@@ -122,9 +122,7 @@ typedef struct {
 static bool
 look_at_lun(const lun_job *job, GError **error)
 {
-    qm_lun_params params = {.url = job->url,
-                            .nexus = QM_NEXUS_READER,
-                            .own_session = !job->lun->vault}; /* as gates */
+    qm_lun_params params = {.url = job->url, .nexus = QM_NEXUS_READER};
     int64_t deadline = qm__op_deadline(job->ctx);
     g_autoptr(qm_lun) lun = NULL;
     qm_pr_state state = {0};
@@ -140,7 +138,8 @@ look_at_lun(const lun_job *job, GError **error)
     if (!ok || !qm__pr_read(lun, deadline, &state, error))
         return false;
     job->lun->read_only = qm__lun_info(lun)->read_only;
-    job->lun->max_burst = qm__lun_info(lun)->max_burst;
+    job->lun->immediate = qm__lun_info(lun)->immediate;
+    job->lun->untuned = qm__lun_info(lun)->untuned;
     job->lun->holder = state.holder;
     job->lun->keys = state.keys != NULL ? state.keys->len : 0;
     qm__pr_state_clear(&state);

@@ -14,7 +14,6 @@
 
 #define RATING_MAX 100 /* of an earlier quickmigd: at most that much score */
 #define STICKINESS 200
-#define GOOD_BURST 1048576 /* bytes: MaxBurstLength */
 
 /* The operations that a VM needs, and what a VM without memory needs. */
 static const struct {
@@ -519,18 +518,18 @@ cli_check_target(cli_examination *x)
 
     for (guint i = 0; luns != NULL && i < luns->len; i++) {
         const cli_lun *l = luns->pdata[i];
-        g_autofree char *burst = qm__bytes(l->max_burst);
+        g_autofree char *immediate = qm__bytes(l->immediate);
 
-        if (l->error == NULL && l->max_burst > 0 && l->max_burst < GOOD_BURST)
+        if (l->error == NULL && l->untuned)
             cli_find(
                 x, CLI_INFO, l->resource,
-                g_strdup_printf("the target of its %s (%s) has a "
-                                "MaxBurstLength of %s: large transfers are two "
-                                "to three times slower than with 1 MiB",
-                                l->what, l->name, burst),
-                g_strdup("set MaxBurstLength 1048576, InitialR2T No and "
-                         "the others of the tutorial's step 2 at the "
-                         "target"));
+                g_strdup_printf("the iSCSI target of its %s (%s) accepts only "
+                                "%s of immediate data, which slows down large "
+                                "writes",
+                                l->what, l->name, immediate),
+                g_strdup("at the target, set ImmediateData to Yes, and "
+                         "FirstBurstLength and MaxRecvDataSegmentLength to "
+                         "262144; see the storage guide"));
     }
 }
 

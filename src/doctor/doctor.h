@@ -35,8 +35,9 @@ typedef struct {
     bool unfenced;      /* a disk that need not take reservations */
     GError *error;      /* NULL: reached, supports reservations */
     bool read_only;     /* write protected at the target */
-    uint32_t max_burst; /* bytes; 0: not known */
-    uint64_t holder;    /* key of the reservation; 0: none */
+    uint32_t immediate; /* see qm_lun_info */
+    bool untuned;
+    uint64_t holder; /* key of the reservation; 0: none */
     unsigned keys;
 } cli_lun;
 

@@ -112,8 +112,7 @@ qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
 {
     int64_t deadline = qm__engine_call(e, e->t.end);
     const char *name = qm__url_secret_name(disk->url);
-    qm_lun_params params = {
-        .url = disk->url, .nexus = QM_NEXUS_READER, .own_session = true};
+    qm_lun_params params = {.url = disk->url, .nexus = QM_NEXUS_READER};
     qm_pr_state state = {0};
     g_autoptr(qm_lun) lun = NULL;
     char *secret = NULL;

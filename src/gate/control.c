@@ -175,6 +175,8 @@ do_status(talker *t, JsonObject *o, GError **error)
     add_number(b, "pid", (uint64_t) getpid());
     add_text(b, "lun", g->settings->url.text);
     add_text(b, "serial", g->info.serial);
+    add_text(b, "initiator",
+             g->info.initiator != NULL ? g->info.initiator : "");
     add_number(b, "size", g->info.size);
     json_builder_set_member_name(b, "unfenced");
     json_builder_add_boolean_value(b, g->unfenced);

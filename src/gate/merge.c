@@ -62,7 +62,9 @@ by_place(const void *a, const void *b)
 static unsigned
 neighbours(const gate *g, request *const *r, unsigned n)
 {
-    uint32_t max = MIN(TOTAL_BYTES, g->info.max_transfer);
+    uint32_t max =
+        MIN(TOTAL_BYTES,
+            qm__lun_max_length(&g->info, r[0]->command != NBD_CMD_READ));
     uint32_t length = r[0]->length;
     unsigned i = 1;
 

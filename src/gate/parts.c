@@ -10,7 +10,9 @@
 static uint32_t
 part_max(const gate *g, const request *r)
 {
-    return nbd_has_payload(r->command) ? g->info.max_transfer : UINT32_MAX;
+    return nbd_has_payload(r->command)
+               ? qm__lun_max_length(&g->info, r->command != NBD_CMD_READ)
+               : UINT32_MAX;
 }
 
 unsigned

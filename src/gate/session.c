@@ -81,7 +81,7 @@ log_in(session_job *job, GError **error)
     qm_lun_params params = {
         .portals = portals,
         .avoid = job->order.avoid,
-        .own_session = true,
+        .bulk_writes = true,
         .connect_limit = CONNECT_LIMIT,
         .url = &s->url,
         .initiator = s->initiator,

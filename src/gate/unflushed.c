@@ -180,7 +180,8 @@ repeat_one(gate *g)
     unflushed *u = &g->unflushed;
     request *r = u->next;
     uint32_t rest = r->length - u->next_at;
-    uint32_t length = r->buf != NULL ? MIN(rest, g->info.max_transfer) : rest;
+    uint32_t length =
+        r->buf != NULL ? MIN(rest, qm__lun_max_length(&g->info, true)) : rest;
     uint64_t offset = r->offset + u->next_at;
     unflushed_piece *p = find_place(u, offset, length);
 

@@ -19,10 +19,8 @@
 
 #define ROUNDS_MAX 32    /* PDUs of a target that never comes to an end */
 #define TEXT_MAX   65536 /* bytes of one answer, all its PDUs together */
-#define PDU_MAX    8192  /* bytes of data in a login PDU (RFC 7143) */
 #define FIRST_SN   1
 #define TAG        1
-#define REDIRECT   1 /* status class */
 
 /* --- bytes --------------------------------------------------------------- */
 
@@ -33,8 +31,8 @@ fail(GError **error, int code, const char *why)
     return false;
 }
 
-static bool
-wait_for(int fd, short events, int64_t deadline, GError **error)
+bool
+qm__iscsi_wait(int fd, short events, int64_t deadline, GError **error)
 {
     for (;;) {
         struct pollfd p = {.fd = fd, .events = events};
@@ -49,9 +47,9 @@ wait_for(int fd, short events, int64_t deadline, GError **error)
     }
 }
 
-static bool
-send_all(int fd, const uint8_t *p, size_t length, int64_t deadline,
-         GError **error)
+bool
+qm__iscsi_send(int fd, const uint8_t *p, size_t length, int64_t deadline,
+               GError **error)
 {
     while (length > 0) {
         ssize_t n = send(fd, p, length, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -61,7 +59,7 @@ send_all(int fd, const uint8_t *p, size_t length, int64_t deadline,
         if (n > 0) {
             p += n;
             length -= (size_t) n;
-        } else if (!wait_for(fd, POLLOUT, deadline, error)) {
+        } else if (!qm__iscsi_wait(fd, POLLOUT, deadline, error)) {
             return false;
         }
     }
@@ -81,7 +79,7 @@ receive_all(int fd, uint8_t *p, size_t length, int64_t deadline, GError **error)
         if (n > 0) {
             p += n;
             length -= (size_t) n;
-        } else if (!wait_for(fd, POLLIN, deadline, error)) {
+        } else if (!qm__iscsi_wait(fd, POLLIN, deadline, error)) {
             return false;
         }
     }
@@ -108,7 +106,7 @@ send_pdu(int fd, const qm_login_identity *identity, uint8_t flags,
     qm__set_be32(pdu + QM_AT_EXP_STAT_SN, exp_stat_sn);
     if (text->len > 0)
         memcpy(pdu + QM_BHS, text->data, text->len);
-    ok = send_all(fd, pdu, QM_BHS + padded, deadline, error);
+    ok = qm__iscsi_send(fd, pdu, QM_BHS + padded, deadline, error);
     explicit_bzero(pdu, QM_BHS + padded);
     return ok;
 }
@@ -126,7 +124,7 @@ receive_pdu(int fd, uint8_t *bhs, GByteArray *text, int64_t deadline,
     length = qm__get_be24(bhs + QM_AT_LENGTH);
     padded = length + qm__pdu_pad(length);
     if ((bhs[0] & QM_OP_MASK) != QM_OP_LOGIN_RESPONSE || bhs[QM_AT_AHS] != 0 ||
-        length > PDU_MAX || at + length > TEXT_MAX ||
+        length > QM_LOGIN_PDU_MAX || at + length > TEXT_MAX ||
         qm__get_be32(bhs + QM_AT_TAG) != TAG)
         return fail(error, QM_ERROR_INVALID,
                     "its answer is not a login response");
@@ -139,17 +137,17 @@ receive_pdu(int fd, uint8_t *bhs, GByteArray *text, int64_t deadline,
     return true;
 }
 
-static bool
-refused(const uint8_t *bhs, const GByteArray *text, qm_login_refusal *refusal,
-        GError **error)
+bool
+qm__iscsi_refused(const uint8_t *bhs, const char *text, size_t length,
+                  qm_login_refusal *ret_refusal, GError **error)
 {
-    const char *to =
-        qm__text_value((const char *) text->data, text->len, "TargetAddress");
+    int status = bhs[QM_AT_LOGIN_CLASS] << 8 | bhs[QM_AT_LOGIN_DETAIL];
 
-    refusal->status = bhs[QM_AT_LOGIN_CLASS] << 8 | bhs[QM_AT_LOGIN_DETAIL];
-    if (bhs[QM_AT_LOGIN_CLASS] == REDIRECT)
-        refusal->redirect = g_strdup(to);
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "status %04x", refusal->status);
+    ret_refusal->status = status;
+    if (bhs[QM_AT_LOGIN_CLASS] == QM_LOGIN_CLASS_REDIRECT)
+        ret_refusal->redirect =
+            g_strdup(qm__text_value(text, length, "TargetAddress"));
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "status %04x", status);
     return false;
 }
 
@@ -180,7 +178,8 @@ exchange(dialogue *d, uint8_t flags, const GByteArray *out, GError **error)
             !receive_pdu(d->fd, d->bhs, d->text, d->deadline, error))
             return false;
         if (bhs[QM_AT_LOGIN_CLASS] != 0)
-            return refused(bhs, d->text, &d->refusal, error);
+            return qm__iscsi_refused(bhs, (const char *) d->text->data,
+                                     d->text->len, &d->refusal, error);
         d->session.exp_stat_sn = qm__get_be32(bhs + QM_AT_STAT_SN) + 1;
         d->session.max_cmd_sn = qm__get_be32(bhs + QM_AT_MAX_CMD_SN);
         if (!(bhs[QM_AT_FLAGS] & QM_LOGIN_CONTINUE))
@@ -252,13 +251,13 @@ qm__iscsi_login(int fd, const qm_login_identity *identity, int64_t deadline,
 
 /* --- connecting ---------------------------------------------------------- */
 
-static bool
-finish_connect(int fd, int64_t deadline, GError **error)
+bool
+qm__iscsi_await_connection(int fd, int64_t deadline, GError **error)
 {
     int code = 0;
     socklen_t length = sizeof code;
 
-    if (!wait_for(fd, POLLOUT, deadline, error))
+    if (!qm__iscsi_wait(fd, POLLOUT, deadline, error))
         return false;
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &length) < 0)
         code = errno;
@@ -278,7 +277,7 @@ connect_to(const struct addrinfo *ai, int64_t deadline, int *ret_fd,
     /* Only a faster way: failure is fine. */
     (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     if (connect(fd, ai->ai_addr, ai->ai_addrlen) == 0 ||
-        (errno == EINPROGRESS ? finish_connect(fd, deadline, error)
+        (errno == EINPROGRESS ? qm__iscsi_await_connection(fd, deadline, error)
                               : fail(error, QM_ERROR_IO, g_strerror(errno)))) {
         *ret_fd = fd;
         return true;

@@ -47,7 +47,8 @@ enum { /* byte 1 */
        QM_RESPONSE_UNDERFLOW = 0x02,
        QM_DATA_STATUS = 0x01,
        QM_LOGIN_TRANSIT = 0x80,
-       QM_LOGIN_CONTINUE = 0x40
+       QM_LOGIN_CONTINUE = 0x40,
+       QM_LOGIN_STAGE = 0x0c /* the current one; 0: security */
 };
 
 enum { /* byte offsets */

@@ -25,11 +25,16 @@
 #define FLAGS(now, next) ((uint8_t) (QM_LOGIN_TRANSIT | (now) << 2 | (next)))
 #define FLAGS_STAY(now)  ((uint8_t) ((now) << 2))
 
+const qm_login_terms qm__login_default_terms = {.send_max = DEFAULT_MAX,
+                                                .first_burst = 65536,
+                                                .max_burst = 262144,
+                                                .immediate = true};
+
 void
 qm__login_talk_init(qm_login_talk *talk, const qm_login_identity *identity)
 {
-    *talk = (qm_login_talk){.identity = identity,
-                            .terms = {.send_max = DEFAULT_MAX}};
+    *talk =
+        (qm_login_talk){.identity = identity, .terms = qm__login_default_terms};
 }
 
 /* --- texts --------------------------------------------------------------- */
@@ -161,11 +166,10 @@ respond(const qm_login_talk *talk, uint8_t id, const char *secret,
     return n;
 }
 
-/* What the target has to know; NULL: nothing. */
-static const char *
-target_secret(const qm_login_talk *talk)
+const char *
+qm__login_target_secret(const qm_login_identity *identity)
 {
-    const char *line = strchr(talk->identity->secret, '\n');
+    const char *line = strchr(identity->secret, '\n');
 
     return line != NULL && line[1] != '\0' && line[1] != '\n' ? line + 1 : NULL;
 }
@@ -174,7 +178,8 @@ target_secret(const qm_login_talk *talk)
 static bool
 challenge_target(qm_login_talk *talk, GByteArray *out, GError **error)
 {
-    const char *ours = talk->identity->secret, *its = target_secret(talk);
+    const char *ours = talk->identity->secret;
+    const char *its = qm__login_target_secret(talk->identity);
     size_t length = strcspn(ours, "\n");
     g_autofree char *id = NULL;
 
@@ -200,7 +205,7 @@ static bool
 check_target(const qm_login_talk *talk, const char *text, size_t length,
              GError **error)
 {
-    const char *secret = target_secret(talk);
+    const char *secret = qm__login_target_secret(talk->identity);
     const char *value = qm__text_value(text, length, "CHAP_R");
     g_autofree uint8_t *is = NULL;
     uint8_t expected[HASH_MAX];
@@ -313,10 +318,10 @@ take_digest(const char *text, size_t length, const char *key, bool *ret,
     return *ret || strcmp(value, "None") == 0 || nonsense(key, value, error);
 }
 
-static bool
-take_terms(qm_login_talk *talk, const char *text, size_t length, GError **error)
+bool
+qm__login_terms_update(qm_login_terms *t, const char *text, size_t length,
+                       GError **error)
 {
-    qm_login_terms *t = &talk->terms;
     const char *immediate = qm__text_value(text, length, "ImmediateData");
 
     if (!check_terms(text, length, error) ||
@@ -333,6 +338,12 @@ take_terms(qm_login_talk *talk, const char *text, size_t length, GError **error)
         t->immediate = strcmp(immediate, "Yes") == 0;
     t->send_max &= ~3u; /* so that only the last PDU can need padding */
     return true;
+}
+
+uint32_t
+qm__login_immediate(const qm_login_terms *terms)
+{
+    return terms->immediate ? MIN(terms->first_burst, terms->send_max) : 0;
 }
 
 static bool
@@ -389,9 +400,6 @@ go_to_terms(qm_login_talk *talk, GByteArray *out, uint8_t *ret_flags)
 {
     offer_terms(out);
     talk->step = QM_LOGIN_TERMS;
-    talk->terms.max_burst = 262144; /* RFC 7143's defaults: nothing is said */
-    talk->terms.first_burst = 65536;
-    talk->terms.immediate = true;
     *ret_flags = FLAGS(STAGE_TERMS, STAGE_FULL);
     return true;
 }
@@ -462,7 +470,7 @@ qm__login_talk_next(qm_login_talk *talk, const char *text, size_t length,
                     "the target refuses the CHAP response");
         return false;
     case QM_LOGIN_TERMS:
-        if (!take_terms(talk, text, length, error))
+        if (!qm__login_terms_update(&talk->terms, text, length, error))
             return false;
         if (transit)
             talk->step = QM_LOGIN_DONE;

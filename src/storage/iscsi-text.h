@@ -60,6 +60,15 @@ qm__login_talk_init(qm_login_talk *talk, const qm_login_identity *identity);
 bool qm__login_talk_next(qm_login_talk *talk, const char *text, size_t length,
                          bool transit, GByteArray *out, uint8_t *ret_flags,
                          GError **error);
+/* RFC 7143's defaults, for keys that the target does not answer. */
+extern const qm_login_terms qm__login_default_terms;
+/* Adds one of the target's answers to @terms.  UNSUPPORTED, INVALID. */
+bool qm__login_terms_update(qm_login_terms *terms, const char *text,
+                            size_t length, GError **error);
+/* Bytes of data that may be sent with a command. */
+uint32_t qm__login_immediate(const qm_login_terms *terms);
+/* For mutual CHAP: the second line of the secret.  NULL: there is none. */
+const char *qm__login_target_secret(const qm_login_identity *identity);
 /* The value of @key; NULL: not there.  @text may be anything. */
 const char *qm__text_value(const char *text, size_t length, const char *key);
 

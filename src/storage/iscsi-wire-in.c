@@ -159,7 +159,7 @@ copy_data(qm_wire *w)
         qm_wire_task *t = w->into;
         struct iovec iov[VECTOR];
         uint32_t want = (uint32_t) MIN(have, w->into_left);
-        int n = qm__wire_slice(t->iov, t->n_iov, t->moved, want, iov, VECTOR);
+        int n = qm__iov_slice(t->iov, t->n_iov, t->moved, want, iov, VECTOR);
 
         for (int i = 0; i < n; i++) {
             memcpy(iov[i].iov_base, w->in + w->in_start, iov[i].iov_len);
@@ -357,8 +357,8 @@ input_vector(qm_wire *w, struct iovec *iov, size_t *ret_direct)
         w->in_start = 0;
     }
     if (w->into_left > 0)
-        n = qm__wire_slice(t->iov, t->n_iov, t->moved, w->into_left, iov,
-                           VECTOR);
+        n = qm__iov_slice(t->iov, t->n_iov, t->moved, w->into_left, iov,
+                          VECTOR);
     for (int i = 0; i < n; i++)
         *ret_direct += iov[i].iov_len;
     if (*ret_direct < w->into_left)

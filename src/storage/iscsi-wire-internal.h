@@ -7,6 +7,7 @@
  * Shared by iscsi-wire*.c only.
  */
 #include <glib.h>
+#include "iov.h"
 #include "iscsi-wire.h"
 
 #define WIRE_TASKS     1024   /* under way; more wait for their turn */
@@ -82,8 +83,5 @@ bool qm__wire_end_call(qm_wire *w, uint8_t opcode, uint32_t tag, int response);
 /* Goes on with @crc over a part of @iov. */
 uint32_t qm__wire_crc(uint32_t crc, const struct iovec *iov, int n_iov,
                       uint32_t offset, uint32_t length);
-/* The parts of @iov from @offset on; returns how many of @ret. */
-int qm__wire_slice(const struct iovec *iov, int n_iov, uint32_t offset,
-                   uint32_t length, struct iovec *ret, int max);
 
 #endif

@@ -124,7 +124,7 @@ qm__wire_crc(uint32_t crc, const struct iovec *iov, int n_iov, uint32_t offset,
 {
     while (length > 0) {
         struct iovec part[BATCH];
-        int n = qm__wire_slice(iov, n_iov, offset, length, part, BATCH);
+        int n = qm__iov_slice(iov, n_iov, offset, length, part, BATCH);
 
         if (n == 0)
             break;
@@ -176,28 +176,6 @@ pdu_size(const qm_wire_pdu *pdu)
     return (size_t) pdu->bhs_length + pdu->length + pdu->tail_length;
 }
 
-int
-qm__wire_slice(const struct iovec *iov, int n_iov, uint32_t offset,
-               uint32_t length, struct iovec *ret, int max)
-{
-    int n = 0;
-
-    for (int i = 0; i < n_iov && length > 0 && n < max; i++) {
-        size_t part;
-
-        if (offset >= iov[i].iov_len) {
-            offset -= (uint32_t) iov[i].iov_len;
-            continue;
-        }
-        part = MIN(iov[i].iov_len - offset, length);
-        ret[n].iov_base = (uint8_t *) iov[i].iov_base + offset;
-        ret[n++].iov_len = part;
-        length -= (uint32_t) part;
-        offset = 0;
-    }
-    return n;
-}
-
 /* What is left of @pdu behind @skip bytes, as far as it fits into @max. */
 static int
 pdu_vector(const qm_wire_pdu *pdu, size_t skip, struct iovec *iov, int max)
@@ -215,9 +193,9 @@ pdu_vector(const qm_wire_pdu *pdu, size_t skip, struct iovec *iov, int max)
         struct iovec copy = {pdu->copy, pdu->length};
         bool own = pdu->copy != NULL;
 
-        n += qm__wire_slice(own ? &copy : pdu->task->iov,
-                            own ? 1 : pdu->task->n_iov, pdu->offset + at,
-                            pdu->length - at, iov + n, max - n);
+        n += qm__iov_slice(own ? &copy : pdu->task->iov,
+                           own ? 1 : pdu->task->n_iov, pdu->offset + at,
+                           pdu->length - at, iov + n, max - n);
         skip = end;
     }
     if (skip < pdu_size(pdu) && n < max) {

@@ -9,6 +9,8 @@ src_libqmvault_la_SOURCES += \
 	src/storage/attached.c \
 	src/storage/attached.h \
 	src/storage/barrier.c \
+	src/storage/iov.c \
+	src/storage/iov.h \
 	src/storage/iscsi-login.c \
 	src/storage/iscsi-login.h \
 	src/storage/iscsi-pdu.h \
@@ -18,6 +20,8 @@ src_libqmvault_la_SOURCES += \
 	src/storage/iscsi-wire-internal.h \
 	src/storage/iscsi-wire.c \
 	src/storage/iscsi-wire.h \
+	src/storage/libiscsi-login.c \
+	src/storage/libiscsi-login.h \
 	src/storage/lun-attached.c \
 	src/storage/lun-command.c \
 	src/storage/lun-internal.h \

@@ -110,7 +110,6 @@ log_in(const qm_lanes *all)
                                   .initiator = all->initiator,
                                   .chap_secret = all->secret,
                                   .nexus = QM_NEXUS_READER,
-                                  .own_session = true,
                                   .reads_only = true,
                                   .connect_limit = CONNECT_LIMIT,
                                   .portals = all->portals};

@@ -4,6 +4,9 @@
  * libiscsi as a link.  It forgets callbacks on some of its error paths and
  * promises little on others: a command that is not answered is ended by
  * whoever submitted it, after the link is gone.
+ *
+ * The invariants: after the first failure nothing more is sent, and libiscsi
+ * never touches the buffers of a command that was answered.
  */
 #include "config.h"
 #include <netinet/in.h>
@@ -12,13 +15,24 @@
 #include <sys/socket.h>
 #include "lun-link.h"
 
+#define SENSE_LENGTH 2  /* bytes before the sense data in a SCSI Response */
+#define SENSE_USED   14 /* bytes */
+
 typedef struct {
     qm_link link;
     struct iscsi_context *iscsi;
     int lun;
     bool ending;      /* its callbacks mean nothing any more */
+    bool broken;      /* libiscsi has cancelled a request */
     unsigned unsent;  /* PDUs that go out with the next send, at least */
+    bool corked;      /* TCP_CORK is set */
     GPtrArray *calls; /* call; not answered yet */
+    uint64_t canary;  /* the last one used */
+    uint32_t newest;  /* CmdSN of the last command submitted */
+    /* Tasks that were answered, see retire(). */
+    GPtrArray *retired;  /* before the command after CmdSN mark was submitted */
+    GPtrArray *retiring; /* since then */
+    uint32_t mark;
 } libiscsi_link;
 
 typedef struct {
@@ -40,60 +54,152 @@ self(const qm_link *link)
 
 /* --- commands ------------------------------------------------------------ */
 
+/* libiscsi does not count the data that arrive, and reports a read as complete
+ * even if there were none.  So a read's buffer ends in a random number until
+ * the data overwrite it.  NULL: this command has none. */
+static void *
+canary_of(const qm_link_command *c)
+{
+    const struct iovec *last;
+
+    if (c->request->direction != SCSI_XFER_READ || c->request->short_ok)
+        return NULL;
+    last = &c->iov[c->n_iov - 1];
+    return last->iov_len < sizeof c->canary
+               ? NULL
+               : (char *) last->iov_base + last->iov_len - sizeof c->canary;
+}
+
 static uint32_t
 moved(const qm_link_command *c)
 {
+    const void *canary = canary_of(c);
     uint32_t length = c->request->length;
     size_t rest = c->task->residual_status == SCSI_RESIDUAL_UNDERFLOW
                       ? c->task->residual
                       : 0;
 
+    if (canary != NULL && memcmp(canary, &c->canary, sizeof c->canary) == 0)
+        return 0;
     return rest < length ? length - (uint32_t) rest : 0;
+}
+
+/* libiscsi's own result is garbage if the sense data are short or missing. */
+static void
+read_sense(const struct scsi_data *in, struct scsi_sense *sense)
+{
+    uint8_t data[SENSE_USED] = {0};
+
+    if (in->size > SENSE_LENGTH)
+        memcpy(data, in->data + SENSE_LENGTH,
+               MIN((size_t) in->size - SENSE_LENGTH, sizeof data));
+    qm__link_sense(data, sense);
+}
+
+/* Gives the task a copy of the command's data, freed with the task. */
+static void
+copy_data(qm_link_command *c)
+{
+    struct scsi_iovec *iov =
+        scsi_malloc(c->task, sizeof *iov + c->request->length);
+    size_t at = 0;
+
+    if (iov == NULL)
+        return; /* costs the session if the data are needed */
+    *iov = (struct scsi_iovec){iov + 1, c->request->length};
+    for (int i = 0; i < c->n_iov && at < iov->iov_len; i++) {
+        size_t n = MIN(c->iov[i].iov_len, iov->iov_len - at);
+
+        memcpy((char *) iov->iov_base + at, c->iov[i].iov_base, n);
+        at += n;
+    }
+    scsi_task_set_iov_out(c->task, iov, 1);
+}
+
+/* A target can answer a write while data for its R2T are still queued, as after
+ * a LUN RESET, and libiscsi then goes on sending them from the task's buffers.
+ * So the task is detached from the caller's memory, and is kept until a command
+ * that was queued behind those data has been answered. */
+static void
+retire(libiscsi_link *l, qm_link_command *c, int status)
+{
+    c->task->iovector_out = (struct scsi_iovector){0};
+    if (status != SCSI_STATUS_GOOD && !l->broken &&
+        c->request->direction == SCSI_XFER_WRITE &&
+        c->request->length > l->link.immediate)
+        copy_data(c);
+    if (!l->broken && (int32_t) (c->task->cmdsn - l->mark) > 0) {
+        GPtrArray *emptied = l->retired;
+
+        g_ptr_array_set_size(emptied, 0);
+        l->retired = l->retiring;
+        l->retiring = emptied;
+        l->mark = l->newest;
+    }
+    g_ptr_array_add(l->retiring, g_steal_pointer(&c->task));
 }
 
 static void
 on_answer(struct iscsi_context *iscsi, int status, void *data, void *opaque)
 {
     qm_link_command *c = opaque;
+    libiscsi_link *l = self(c->link);
     qm_link_answer answer = {.status = status};
 
-    if (self(c->link)->ending)
+    if (l->ending)
         return;
-    answer.sense = c->task->sense;
+    if (status > UINT8_MAX) /* not a SCSI status, but one of libiscsi's */
+        l->broken = true;
+    if (status == SCSI_STATUS_CHECK_CONDITION)
+        read_sense(&c->task->datain, &answer.sense);
     answer.moved = moved(c);
+    retire(l, c, status);
     c->answered(c, &answer);
+}
+
+static void
+free_task(void *task)
+{
+    scsi_free_scsi_task(task);
 }
 
 static void
 forget(qm_link_command *c)
 {
-    scsi_free_scsi_task(c->task);
-    c->task = NULL;
+    g_clear_pointer(&c->task, free_task);
 }
 
 static bool
 submit(qm_link *link, qm_link_command *c)
 {
+    libiscsi_link *l = self(link);
     const qm_scsi_request *r = c->request;
     struct scsi_iovec *iov = (struct scsi_iovec *) c->iov;
+    void *canary = canary_of(c);
 
     c->link = link;
     c->task = scsi_create_task((int) r->cdb_length, (unsigned char *) r->cdb,
                                r->direction, (int) r->length);
     if (c->task == NULL)
         return false;
+    c->canary = ++l->canary;
+    if (canary != NULL)
+        memcpy(canary, &c->canary, sizeof c->canary);
     if (r->direction == SCSI_XFER_READ)
         scsi_task_set_iov_in(c->task, iov, c->n_iov);
     else if (r->direction == SCSI_XFER_WRITE)
         scsi_task_set_iov_out(c->task, iov, c->n_iov);
-    if (iscsi_scsi_command_async(self(link)->iscsi, self(link)->lun, c->task,
-                                 on_answer, NULL, c) == 0) {
-        /* A write is two pieces for libiscsi: header and data. */
-        self(link)->unsent += r->direction == SCSI_XFER_WRITE ? 2 : 1;
-        return true;
+    if (iscsi_scsi_command_async(l->iscsi, l->lun, c->task, on_answer, NULL,
+                                 c) != 0) {
+        forget(c);
+        return false;
     }
-    forget(c);
-    return false;
+    l->newest = c->task->cmdsn;
+    if (l->retiring->len == 0) /* nothing was answered yet */
+        l->mark = l->newest;
+    /* A write is two pieces for libiscsi: header and data. */
+    l->unsent += r->direction == SCSI_XFER_WRITE ? 2 : 1;
+    return true;
 }
 
 /* --- calls --------------------------------------------------------------- */
@@ -112,6 +218,7 @@ static void
 end_call(call *c, bool ok, int response)
 {
     g_ptr_array_remove_fast(c->link->calls, c);
+    c->link->broken |= !ok;
     c->done(c->opaque, ok && !c->link->ending, response);
     g_free(c);
 }
@@ -199,36 +306,59 @@ events(const qm_link *link)
     return (short) (POLLIN | iscsi_which_events(self(link)->iscsi));
 }
 
-/* libiscsi sends piece by piece; each one a packet, and the target woken for
- * each, if nobody holds them together.  Only a faster way: failure is fine. */
+/* Only a faster way: failure is fine. */
 static void
-hold_packets(const qm_link *link, int on)
+set_option(const qm_link *link, int option, int value)
 {
-    (void) setsockopt(fd_of(link), IPPROTO_TCP, TCP_CORK, &on, sizeof on);
+    (void) setsockopt(fd_of(link), IPPROTO_TCP, option, &value, sizeof value);
 }
 
-/* libiscsi cancels everything and returns 0 when it finds the connection
- * gone, and -1 from the next call on. */
+/* libiscsi sends each header and each piece of data with a system call of its
+ * own, and each would be a packet that wakes the target.  So the socket is
+ * corked for a batch, and stays so for the next one: setting TCP_NODELAY sends
+ * what the cork has held.  A single piece takes the cork out. */
 static bool
-service(qm_link *link, short revents)
+send_queued(libiscsi_link *l)
 {
-    /* One piece alone gains nothing; none of ours: data for an R2T. */
-    bool hold = (revents & POLLOUT) != 0 && self(link)->unsent != 1;
+    bool batch = l->unsent != 1; /* 0: data for an R2T */
     bool ok;
 
-    if (hold)
-        hold_packets(link, 1);
-    ok = iscsi_service(self(link)->iscsi, revents) >= 0;
-    if (hold)
-        hold_packets(link, 0);
-    if ((revents & POLLOUT) != 0)
-        self(link)->unsent = 0;
+    if (batch && !l->corked)
+        set_option(&l->link, TCP_CORK, 1);
+    l->unsent = 0;
+    ok = iscsi_service(l->iscsi, POLLOUT) >= 0;
+    if (batch)
+        set_option(&l->link, TCP_NODELAY, 1);
+    else if (l->corked)
+        set_option(&l->link, TCP_CORK, 0);
+    l->corked = batch;
     return ok;
 }
 
+/* When the connection fails, libiscsi cancels its requests but returns 0.  It
+ * logs out by itself if the target asks for that. */
+static bool
+service(qm_link *link, short revents)
+{
+    libiscsi_link *l = self(link);
+    bool ok = (revents & ~POLLOUT) == 0 ||
+              iscsi_service(l->iscsi, revents & ~POLLOUT) >= 0;
+
+    if (ok && !l->broken && (revents & events(link) & POLLOUT) != 0)
+        ok = send_queued(l);
+    return ok && !l->broken && iscsi_is_logged_in(l->iscsi);
+}
+
+/* In the first two cases libiscsi's text is that of an earlier error. */
 static const char *
 why(const qm_link *link)
 {
+    char byte;
+
+    if (!iscsi_is_logged_in(self(link)->iscsi))
+        return "the target ends the session";
+    if (recv(fd_of(link), &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+        return "the target closed the connection";
     return iscsi_get_error(self(link)->iscsi);
 }
 
@@ -238,6 +368,8 @@ free_link(qm_link *link)
     self(link)->ending = true;
     (void) iscsi_destroy_context(self(link)->iscsi); /* closes it */
     end_forgotten(self(link));
+    g_ptr_array_unref(self(link)->retired);
+    g_ptr_array_unref(self(link)->retiring);
     g_free(link);
 }
 
@@ -255,12 +387,19 @@ static const qm_link_ops ops = {
 };
 
 qm_link *
-qm__link_libiscsi(struct iscsi_context *iscsi, int lun)
+qm__link_libiscsi(struct iscsi_context *iscsi, const qm_login_terms *terms,
+                  int lun)
 {
     libiscsi_link *l = g_new0(libiscsi_link, 1);
 
     l->link.ops = &ops;
+    l->link.initiator = "libiscsi";
+    l->link.immediate = qm__login_immediate(terms);
+    l->link.digests = terms->data_digest;
     l->calls = g_ptr_array_new();
+    l->retired = g_ptr_array_new_with_free_func(free_task);
+    l->retiring = g_ptr_array_new_with_free_func(free_task);
+    l->canary = (uint64_t) g_random_int() << 32 | g_random_int();
     l->iscsi = iscsi;
     l->lun = qm__lun_address(lun);
     return &l->link;

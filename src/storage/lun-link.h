@@ -5,8 +5,8 @@
 
 /*
  * What carries a LUN's commands.  There are three: libiscsi (lun-libiscsi.c),
- * for everything that need not be fast, a session of our own (lun-wire.c), for
- * disks behind gates, and this host's kernel (lun-sg.c), for LUNs that it has
+ * the built-in initiator (lun-wire.c), for targets that need what libiscsi
+ * lacks, and this host's kernel (lun-sg.c), for LUNs that it has
  * attached.  Which answers fence, what is sent again and what becomes of
  * commands when the session ends is decided above, once for all.
  *
@@ -18,6 +18,8 @@
 #include "iscsi-wire.h"
 
 #define QM_CDB_MAX QM_CDB /* bytes */
+/* The most immediate data that libiscsi negotiates, in bytes. */
+#define QM_IMMEDIATE_TUNED (256 * 1024u)
 
 typedef struct qm_link qm_link;
 typedef struct qm_link_command qm_link_command;
@@ -49,6 +51,7 @@ struct qm_link_command {
     /* the link's */
     qm_link *link;
     struct scsi_task *task;
+    uint64_t canary; /* see lun-libiscsi.c */
     qm_wire_task wire;
     struct qm_sg_task *sg;
 };
@@ -76,19 +79,21 @@ typedef struct {
 
 struct qm_link {
     const qm_link_ops *ops;
-    uint32_t max_burst; /* as agreed with the target, bytes; 0: not known */
-    uint32_t immediate; /* data that go with a command, bytes */
-    bool digests;       /* of data */
+    const char *initiator; /* "libiscsi", "builtin"; NULL: not iSCSI */
+    uint32_t max_write;    /* see qm_lun_info */
+    uint32_t immediate;    /* data that go with a command, bytes */
+    bool digests;          /* of data */
 };
 
 /* Takes @iscsi: logged in. */
-qm_link *qm__link_libiscsi(struct iscsi_context *iscsi, int lun);
+qm_link *qm__link_libiscsi(struct iscsi_context *iscsi,
+                           const qm_login_terms *terms, int lun);
 /* Takes @fd: logged in. */
 qm_link *qm__link_wire(int fd, const qm_login_session *session, int lun);
 /* @disk: the kernel's name of a SCSI disk, "sda".  IO. */
 bool qm__link_sg(const char *disk, qm_link **ret, GError **error);
 
-/* Sense data, in either format. */
+/* Sense data, in either format: at least 14 bytes. */
 void qm__link_sense(const uint8_t *data, struct scsi_sense *sense);
 
 #endif

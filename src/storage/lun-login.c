@@ -3,31 +3,21 @@
 /*
  * The way to a logged-in session, with a deadline for every part of it, names
  * included, and an error that says which part of the address was wrong.
+ * libiscsi is tried first, and the built-in initiator only if libiscsi lacks
+ * something that the target needs.
  */
 #include "config.h"
-#include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/log.h"
+#include "libiscsi-login.h"
 #include "lun-internal.h"
 #include "ways.h"
 
 #define REDIRECTS_MAX 4
 #define STRING_MAX    255 /* libiscsi cuts longer names off, unasked */
-
-/* RFC 7143, 11.13.5: class << 8 | detail. */
-enum {
-    LOGIN_AUTHENTICATION = 0x0201,
-    LOGIN_AUTHORIZATION = 0x0202,
-    LOGIN_NOT_FOUND = 0x0203,
-    LOGIN_REMOVED = 0x0204,
-    LOGIN_TOO_MANY = 0x0206,
-    LOGIN_UNAVAILABLE = 0x0301, /* LIO: no such target, or it is disabled */
-    LOGIN_NO_RESOURCES = 0x0302
-};
 
 /* --- one attempt --------------------------------------------------------- */
 
@@ -39,58 +29,12 @@ typedef struct {
     int64_t deadline; /* of all attempts */
     int64_t limit;    /* of this one */
     int64_t connect_by;
-    struct iscsi_context *iscsi;
     qm_link *link;
     bool connected, done;
-    int status;
     int refusal;    /* class << 8 | detail; 0: none was said */
     char *redirect; /* the target wants us there */
-    char *why;      /* libiscsi's reason, before it overwrites it */
+    char *why;      /* it failed */
 } login;
-
-/* libiscsi tells the status of a login only in its error text. */
-static int
-refusal_in(const char *why)
-{
-    const char *text = why != NULL ? strstr(why, "Status: ") : NULL;
-    const char *number = text != NULL ? strrchr(text, '(') : NULL;
-
-    return number != NULL ? atoi(number + 1) : 0;
-}
-
-static void
-note(login *l, struct iscsi_context *iscsi, int status)
-{
-    const char *why = iscsi_get_error(iscsi);
-
-    l->done = true;
-    l->status = status;
-    if (*why != '\0')
-        l->why = g_strdup(why);
-    l->refusal = refusal_in(l->why);
-}
-
-static void
-on_login(struct iscsi_context *iscsi, int status, void *data, void *opaque)
-{
-    login *l = opaque;
-
-    note(l, iscsi, status);
-    if (status == SCSI_STATUS_REDIRECT)
-        l->redirect = g_strdup(iscsi_get_target_address(iscsi));
-}
-
-static void
-on_connect(struct iscsi_context *iscsi, int status, void *data, void *opaque)
-{
-    login *l = opaque;
-
-    l->connected = status == SCSI_STATUS_GOOD;
-    if (!l->connected)
-        note(l, iscsi, status);
-    else if (iscsi_login_async(iscsi, on_login, l) != 0)
-        note(l, iscsi, SCSI_STATUS_ERROR);
-}
 
 /* For messages: as it was named, where there is but one. */
 static const char *
@@ -106,8 +50,8 @@ login_refused(login *l, GError **error)
     int status = l->refusal;
 
     switch (status) {
-    case LOGIN_AUTHENTICATION:
-    case LOGIN_AUTHORIZATION:
+    case QM_LOGIN_AUTHENTICATION:
+    case QM_LOGIN_AUTHORIZATION:
         g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
                     "iSCSI target %s at %s refuses the login of %s%s%s "
                     "(status %04x): check %s",
@@ -118,21 +62,21 @@ login_refused(login *l, GError **error)
                         ? "the CHAP user and the secret"
                         : "its access list, and whether it requires CHAP");
         break;
-    case LOGIN_NOT_FOUND:
-    case LOGIN_REMOVED:
+    case QM_LOGIN_NOT_FOUND:
+    case QM_LOGIN_REMOVED:
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "there is no iSCSI target %s at %s for initiator %s "
                     "(status %04x): check its name and its access list",
                     url->iqn, where(l), l->initiator, status);
         break;
-    case LOGIN_UNAVAILABLE:
+    case QM_LOGIN_UNAVAILABLE:
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "there is no iSCSI target %s at %s, or it is disabled "
                     "(status %04x): check its name",
                     url->iqn, where(l), status);
         break;
-    case LOGIN_TOO_MANY:
-    case LOGIN_NO_RESOURCES:
+    case QM_LOGIN_TOO_MANY:
+    case QM_LOGIN_NO_RESOURCES:
         g_set_error(
             error, QM_ERROR, QM_ERROR_BUSY,
             "iSCSI target %s at %s is out of resources for another session "
@@ -190,40 +134,6 @@ isid_of(const qm_lun_params *params)
     return (isid){params->isid, params->node_id};
 }
 
-static bool
-make_context(login *l, GError **error)
-{
-    const qm_lun_params *p = l->params;
-    isid name = isid_of(p);
-
-    l->iscsi = iscsi_create_context(l->initiator);
-    if (l->iscsi == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "initiator name \"%s\" is not usable", l->initiator);
-        return false;
-    }
-    /* It cannot fail. */
-    (void) iscsi_set_isid_random(l->iscsi, name.random, name.qualifier);
-    iscsi_set_noautoreconnect(l->iscsi, 1);
-    if (iscsi_set_targetname(l->iscsi, p->url->iqn) == 0 &&
-        iscsi_set_session_type(l->iscsi, ISCSI_SESSION_NORMAL) == 0 &&
-        (p->url->user == NULL ||
-         iscsi_set_initiator_username_pwd(l->iscsi, p->url->user,
-                                          p->chap_secret) == 0))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "iSCSI target %s: %s",
-                p->url->iqn, iscsi_get_error(l->iscsi));
-    return false;
-}
-
-/* libiscsi keeps its copies as long as the session, which needs them no more:
- * it never logs in anew.  An empty name would leave all but the first byte. */
-static void
-forget_secret(struct iscsi_context *iscsi)
-{
-    (void) iscsi_set_initiator_username_pwd(iscsi, "-", "-");
-}
-
 /* What a session had not sent yet when it was given up must not arrive later,
  * by a path that is back: closing ends the connection, and drops it.  Without
  * this the target's reservation refuses it, as it does all of an old session.
@@ -236,123 +146,102 @@ drop_at_close(int fd)
     (void) setsockopt(fd, SOL_SOCKET, SO_LINGER, &now, sizeof now);
 }
 
-/* Connects without blocking (libiscsi sets TCP_NODELAY) and logs in. */
 static bool
-attempt_libiscsi(login *l, GError **error)
+builtin_login(qm_login_attempt *a, qm_link **ret_link, GError **error)
 {
-    if (!make_context(l, error))
-        return false;
-    if (iscsi_connect_async(l->iscsi, l->way, on_connect, l) != 0)
-        note(l, l->iscsi, SCSI_STATUS_ERROR);
-    else /* a child that kept it would keep the session alive */
-        (void) fcntl(iscsi_get_fd(l->iscsi), F_SETFD, FD_CLOEXEC);
-    while (!l->done) {
-        struct pollfd p = {.fd = iscsi_get_fd(l->iscsi),
-                           .events = (short) iscsi_which_events(l->iscsi)};
-
-        if (qm__passed(limit_of(l)) ||
-            (poll(&p, 1, qm__remaining_ms(limit_of(l))) < 0 &&
-             errno != EINTR) ||
-            iscsi_service(l->iscsi, p.revents) < 0)
-            break;
-    }
-    forget_secret(l->iscsi);
-    if (!l->done ||
-        (l->status != SCSI_STATUS_GOOD && l->status != SCSI_STATUS_REDIRECT))
-        return attempt_failed(l, error);
-    if (l->redirect == NULL) {
-        drop_at_close(iscsi_get_fd(l->iscsi));
-        l->link =
-            qm__link_libiscsi(g_steal_pointer(&l->iscsi), l->params->url->lun);
-    }
-    return true;
-}
-
-/* What our own login says in its own words is passed on with its code. */
-static bool
-own_failed(login *l, GError *why, GError **error)
-{
-    const qm_url *url = l->params->url;
-
-    l->done = !g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
-    l->why = g_strdup(why->message);
-    if (!l->connected || l->refusal != 0 ||
-        g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT)) {
-        g_error_free(why);
-        return attempt_failed(l, error);
-    }
-    g_propagate_prefixed_error(
-        error, why, "login to iSCSI target %s at %s: ", url->iqn, where(l));
-    return false;
-}
-
-static bool
-attempt_own(login *l, GError **error)
-{
-    const qm_lun_params *p = l->params;
-    isid name = isid_of(p);
-    const qm_login_identity identity = {
-        .initiator = l->initiator,
-        .target = p->url->iqn,
-        .user = p->url->user,
-        .secret = p->chap_secret,
-        .isid = {QM_ISID_RANDOM, (uint8_t) (name.random >> 16),
-                 (uint8_t) (name.random >> 8), (uint8_t) name.random,
-                 (uint8_t) (name.qualifier >> 8), (uint8_t) name.qualifier},
-    };
     qm_login_session session;
-    qm_login_refusal refusal = {0};
-    GError *why = NULL;
     int fd;
 
-    if (!qm__iscsi_connect(l->way, l->connect_by, &fd, &why))
-        return own_failed(l, why, error);
-    l->connected = true;
-    if (qm__iscsi_login(fd, &identity, l->limit, &session, &refusal, &why)) {
-        drop_at_close(fd);
-        l->link = qm__link_wire(fd, &session, p->url->lun);
-        return true;
+    a->connected = qm__iscsi_connect(a->portal, a->connect_by, &fd, error);
+    if (!a->connected)
+        return false;
+    if (!qm__iscsi_login(fd, &a->identity, a->deadline, &session, &a->refusal,
+                         error)) {
+        (void) close(fd); /* nothing was written to it that counts */
+        return false;
     }
-    (void) close(fd); /* nothing was written to it that counts */
-    l->refusal = refusal.status;
-    l->redirect = refusal.redirect;
-    if (l->redirect == NULL)
-        return own_failed(l, why, error);
-    g_error_free(why);
+    *ret_link = qm__link_wire(fd, &session, a->lun);
     return true;
+}
+
+/* QM_ISCSI_INITIATOR, "libiscsi" or "builtin", allows only that one. */
+static bool
+choose_initiator(qm_login_attempt *a, qm_link **ret_link, GError **error)
+{
+    const char *only = getenv("QM_ISCSI_INITIATOR");
+    g_autoptr(GError) why = NULL;
+
+    if (g_strcmp0(only, "builtin") == 0)
+        return builtin_login(a, ret_link, error);
+    if (qm__libiscsi_login(a, ret_link, &why))
+        return true;
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED) ||
+        g_strcmp0(only, "libiscsi") == 0) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    qm__debug("iSCSI target %s at %s: trying the built-in initiator; %s",
+              a->identity.target, a->portal, why->message);
+    if (a->connected) /* the portal is reachable */
+        a->connect_by = a->deadline;
+    return builtin_login(a, ret_link, error);
+}
+
+/* A reason other than a status or a timeout is passed on with its code. */
+static bool
+login_failed(login *l, const GError *why, GError **error)
+{
+    l->done = !g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    l->why = g_strdup(why->message);
+    if (!l->connected || l->refusal != 0 || !l->done)
+        return attempt_failed(l, error);
+    g_set_error(error, why->domain, why->code,
+                "login to iSCSI target %s at %s: %s", l->params->url->iqn,
+                where(l), why->message);
+    return false;
 }
 
 static void
 discard(login *l)
 {
-    if (l->iscsi != NULL)
-        (void) iscsi_destroy_context(l->iscsi);
-    l->iscsi = NULL;
     g_clear_pointer(&l->why, g_free);
 }
 
+/* true: there is a link, or a redirect. */
 static bool
 attempt(login *l, GError **error)
 {
-    int64_t limit = l->params->connect_limit;
+    const qm_lun_params *p = l->params;
+    const isid name = isid_of(p);
+    qm_login_attempt a = {
+        .portal = l->way,
+        .identity = {.initiator = l->initiator,
+                     .target = p->url->iqn,
+                     .user = p->url->user,
+                     .secret = p->chap_secret,
+                     .isid = {QM_ISID_RANDOM, (uint8_t) (name.random >> 16),
+                              (uint8_t) (name.random >> 8),
+                              (uint8_t) name.random,
+                              (uint8_t) (name.qualifier >> 8),
+                              (uint8_t) name.qualifier}},
+        .lun = p->url->lun,
+        .bulk_writes = p->bulk_writes && p->nexus == QM_NEXUS_WRITER,
+        .connect_by = p->connect_limit > 0
+                          ? MIN(qm__deadline_in(p->connect_limit), l->limit)
+                          : l->limit,
+        .deadline = l->limit,
+    };
     g_autoptr(GError) why = NULL;
 
-    l->connect_by =
-        limit > 0 ? MIN(qm__deadline_in(limit), l->limit) : l->limit;
-    l->connected = l->done = false;
-    l->refusal = 0;
-    /* libiscsi knows no CHAP but with MD5, no target that proves itself … */
-    if (l->params->own_session || l->params->url->user != NULL)
-        return attempt_own(l, error);
-    if (attempt_libiscsi(l, &why))
+    if (choose_initiator(&a, &l->link, &why)) {
+        drop_at_close(l->link->ops->fd(l->link));
         return true;
-    if (!l->connected || !l->done || l->refusal != 0) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
     }
-    discard(l); /* … and no digests of data */
-    l->connected = l->done = false;
-    return attempt_own(l, error);
+    l->connect_by = a.connect_by;
+    l->connected = a.connected;
+    l->refusal = a.refusal.status;
+    l->redirect = a.refusal.redirect;
+    return l->redirect != NULL || login_failed(l, why, error);
 }
 
 /* Another way, after what this one has said. */
@@ -361,9 +250,9 @@ may_help(const login *l)
 {
     switch (l->refusal) {
     case 0: /* no connection, or no answer that could be understood */
-    case LOGIN_NOT_FOUND:
-    case LOGIN_REMOVED:
-    case LOGIN_TOO_MANY:
+    case QM_LOGIN_NOT_FOUND:
+    case QM_LOGIN_REMOVED:
+    case QM_LOGIN_TOO_MANY:
         return true;
     default: /* trouble of the target's */
         return l->refusal >> 8 == 3;

@@ -163,7 +163,8 @@ transfer(qm_lun *lun, qm_lun_op op, const char *what, uint64_t offset,
         }
         p->batch = &b;
         p->iov.iov_base = buf + sent;
-        p->iov.iov_len = MIN(length - sent, lun->info.max_transfer);
+        p->iov.iov_len = MIN(
+            length - sent, qm__lun_max_length(&lun->info, op == QM_LUN_WRITE));
         if (qm__lun_submit(lun, op, offset + sent, &p->iov, 1, false, on_piece,
                            p)) {
             p->busy = true;

@@ -111,7 +111,8 @@ fill_same(range *r, qm_scsi_request *request)
 static int
 fill_write(range *r, qm_scsi_request *request)
 {
-    uint64_t most = MIN(r->lun->info.max_transfer, ZERO_PIECES * ZEROES);
+    uint64_t most =
+        MIN(qm__lun_max_length(&r->lun->info, true), ZERO_PIECES * ZEROES);
     int n = 0;
 
     r->length = MIN(r->end - r->at, most);

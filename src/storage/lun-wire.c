@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Our own session as a link.
+ * The built-in initiator as a link.
  */
 #include "config.h"
 #include <poll.h>
@@ -159,12 +159,9 @@ qm__link_wire(int fd, const qm_login_session *session, int lun)
     wire_link *l = g_new0(wire_link, 1);
 
     l->link.ops = &ops;
-    l->link.max_burst = session->terms.max_burst;
+    l->link.initiator = "builtin";
     l->link.digests = session->terms.data_digest;
-    l->link.immediate =
-        session->terms.immediate
-            ? MIN(session->terms.first_burst, session->terms.send_max)
-            : 0;
+    l->link.immediate = qm__login_immediate(&session->terms);
     l->wire = qm__wire_new(fd, session, lun);
     return &l->link;
 }

@@ -82,11 +82,18 @@ open_by_one(qm_lun *lun, const qm_lun_params *params, const char *initiator,
                        error))
         return false;
     lun->lost = false;
-    lun->info.max_burst = lun->link->max_burst;
+    lun->info.initiator = lun->link->initiator;
+    lun->info.immediate = lun->link->immediate;
+    lun->info.untuned = lun->link->immediate < QM_IMMEDIATE_TUNED;
     lun->info.digests = lun->link->digests;
     lun->choosy = ways->len > 0 || !last;
     ok = qm__lun_probe(lun, deadline, error);
     lun->choosy = false;
+    if (ok) {
+        uint32_t most = MIN(lun->link->max_write, lun->info.max_transfer);
+
+        lun->info.max_write = most - most % lun->info.block_size;
+    }
     return ok;
 }
 
@@ -122,14 +129,14 @@ leave_path(qm_lun *lun)
 
 /* --- all of them --------------------------------------------------------- */
 
-/* A guest's disk goes by the path that the target prefers, if that one works:
+/* A session goes by the path that the target prefers, if that one works:
  * the others are kept in @second until it is known. */
 static bool
 open_by_best(qm_lun *lun, const qm_lun_params *params, const char *initiator,
              GPtrArray *ways, int64_t deadline, char **ret_way, GError **error)
 {
     g_autoptr(GPtrArray) second = g_ptr_array_new_with_free_func(g_free);
-    bool choosy = params->own_session;
+    bool choosy = true;
 
     for (;;) {
         g_autoptr(GError) why = NULL;

@@ -28,7 +28,8 @@ typedef struct {
     const char *chap_secret; /* NULL: none */
     qm_nexus nexus;
     uint16_t node_id;      /* WRITER: corosync id, not 0 */
-    bool own_session;      /* our own initiator instead of libiscsi: fast */
+    bool bulk_writes;      /* WRITER: for a disk or an image; the caller keeps
+                              to qm__lun_max_length() */
     bool reads_only;       /* no command that brings data to the LUN is sent */
     int64_t connect_limit; /* µs for the connection alone, so that a new attempt
                               can follow; 0: as long as there is */
@@ -61,8 +62,10 @@ typedef struct {
     bool read_only;        /* write protected at the target */
     bool cached;           /* what is written may be lost until it is flushed;
                               also when the target does not tell */
-    uint32_t max_burst;    /* data in one burst, as agreed at the login, bytes;
-                              0: not known (libiscsi does not tell) */
+    const char *initiator; /* "libiscsi", "builtin"; NULL: not iSCSI */
+    uint32_t max_write;    /* see qm__lun_max_length(); 0: max_transfer */
+    uint32_t immediate;    /* iSCSI: bytes of data that go with a command … */
+    bool untuned;          /* … and more would be faster */
     bool digests;          /* data have a checksum on their way: they must not
                               change before their answer */
     bool second_best;      /* the target prefers another path to this one */
@@ -105,6 +108,13 @@ typedef enum {
     QM_LUN_ZERO,     /* they shall read as zeroes */
     QM_LUN_ZERO_KEEP /* … and stay allocated */
 } qm_lun_op;
+
+/* Bytes per command into which a transfer is to be split. */
+static inline uint32_t
+qm__lun_max_length(const qm_lun_info *info, bool writes)
+{
+    return writes && info->max_write > 0 ? info->max_write : info->max_transfer;
+}
 
 /* Logs in, reads capacity and block limits.  Of several ways it takes one that
  * answers, and that the target prefers.  NOT_FOUND (host name, target, LUN),

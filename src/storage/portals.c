@@ -13,10 +13,9 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
-#include <iscsi/iscsi.h>
-#include <iscsi/scsi-lowlevel.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "libiscsi-login.h"
 #include "portals.h"
 #include "ways.h"
 
@@ -124,11 +123,10 @@ on_connect(struct iscsi_context *iscsi, int status, void *data, void *opaque)
 static bool
 ask(const char *initiator, const char *way, int64_t deadline, discovery *d)
 {
-    struct iscsi_context *iscsi = iscsi_create_context(initiator);
+    struct iscsi_context *iscsi = qm__libiscsi_context(initiator);
 
     if (iscsi == NULL)
         return false;
-    iscsi_set_noautoreconnect(iscsi, 1);
     d->done = iscsi_set_session_type(iscsi, ISCSI_SESSION_DISCOVERY) != 0 ||
               iscsi_connect_async(iscsi, way, on_connect, d) != 0;
     while (!d->done && !qm__passed(deadline)) {

@@ -12,6 +12,7 @@
 #include <poll.h>
 #include <string.h>
 #include "base/timeouts.h"
+#include "storage/iov.h"
 #include "vault-lun-internal.h"
 
 #define MOVE_MIN (64 * 1024) /* bytes per command that an image needs */
@@ -30,8 +31,11 @@ typedef struct {
     uint64_t length;
     qm_store_cb cb;
     void *opaque;
+    unsigned pending;      /* commands that were not answered yet */
+    qm_scsi_status status; /* of the first one that failed */
+    struct iovec *slices;  /* of iov, for the commands */
     int n_iov;
-    struct iovec iov[]; /* libiscsi changes it on its way */
+    struct iovec iov[];
 } transfer;
 
 static lun_backend *
@@ -47,13 +51,42 @@ on_transfer(void *opaque, const qm_scsi_status *status)
     g_autoptr(GError) why = NULL;
 
     t->backend->heard = qm__now();
-    t->backend->busy -= t->length;
     if (status->result == QM_SCSI_FENCED || status->result == QM_SCSI_RESET)
         t->backend->doubt = t->backend->key != 0;
-    if (status->result != QM_SCSI_GOOD)
-        (void) qm__scsi_fail(t->lun, "transferring the image on", status, &why);
+    if (t->status.result == QM_SCSI_GOOD)
+        t->status = *status;
+    if (--t->pending > 0)
+        return;
+    t->backend->busy -= t->length;
+    if (t->status.result != QM_SCSI_GOOD)
+        (void) qm__scsi_fail(t->lun, "transferring the image on", &t->status,
+                             &why);
     t->cb(t->opaque, why);
+    g_free(t->slices);
     g_free(t);
+}
+
+/* In commands of the size that the session prefers.  The size of the image's
+ * chunks does not depend on it. */
+static void
+submit_commands(transfer *t)
+{
+    uint32_t most =
+        qm__lun_max_length(qm__lun_info(t->lun), t->op == QM_LUN_WRITE);
+    struct iovec *iov = t->slices =
+        g_new(struct iovec, (size_t) t->n_iov + t->length / most);
+
+    for (uint32_t at = 0; at < t->length; at += most) {
+        int n = qm__iov_slice(t->iov, t->n_iov, at, most, iov, t->n_iov);
+
+        if (!qm__lun_submit(t->lun, t->op, AT_IMAGE + t->offset + at, iov, n,
+                            false, on_transfer, t)) {
+            t->status.result = QM_SCSI_LOST;
+            return;
+        }
+        t->pending++;
+        iov += n;
+    }
 }
 
 /* By the session that the image is on. */
@@ -67,9 +100,11 @@ hand_in(transfer *t, GError **error)
     if (qm__lun_in_flight(b->on) == 0)
         b->heard = qm__now();
     t->lun = b->on;
-    if (!qm__lun_submit(b->on, t->op, AT_IMAGE + t->offset, t->iov, t->n_iov,
-                        false, on_transfer, t))
+    submit_commands(t);
+    if (t->pending == 0) {
+        g_clear_pointer(&t->slices, g_free);
         return lun_set_lost(error);
+    }
     b->busy += t->length;
     return true;
 }
@@ -226,6 +261,7 @@ store_begin_flush(qm_store *s, qm_store_cb cb, void *opaque, GError **error)
     t = g_new0(transfer, 1);
     t->backend = b;
     t->lun = b->on;
+    t->pending = 1;
     t->cb = cb;
     t->opaque = opaque;
     b->flushing =

@@ -31,7 +31,8 @@
 #   tgt_thin TID LUN               it takes blocks back
 #   tgt_account TID USER PASSWORD  who logs in has to say so (CHAP)
 #   tgt_no_account TID USER        not any more
-#   tgt_tune TID                   parameters for large transfers
+#   tgt_tune TID                   parameters for large transfers; tgt_target sets
+#                                  them for tgt, unless TGT_UNTUNED is set
 #   tgt_cut, tgt_heal              nothing gets through to it, or from it
 #   is_lio                         is it?
 
@@ -174,6 +175,7 @@ tgt_target() {
         fail "no target $2"
     tgtadm --lld iscsi --op bind --mode target --tid "$1" \
         --initiator-address ALL || fail "target $2 takes nobody"
+    [[ -n ${TGT_UNTUNED:-} ]] || tgt_tune "$1"
 }
 
 tgt_lun() {

@@ -18,7 +18,7 @@
  *   drop                     ends at once, without logout
  *
  * LUN_TOOL_INITIATOR, LUN_TOOL_SECRET (a file), LUN_TOOL_LIMIT (ms a step),
- * LUN_TOOL_OWN (our own initiator instead of libiscsi).
+ * LUN_TOOL_BULK (a session for bulk writes, like those of gates and vaults).
  */
 #include "config.h"
 #include <inttypes.h>
@@ -69,9 +69,10 @@ step_info(tool *t, GError **error)
     const qm_lun_info *i = qm__lun_info(t->lun);
 
     printf("block=%u size=%" PRIu64 " max=%u serial=%s fua=%d read-only=%d "
-           "cached=%d\n",
+           "cached=%d initiator=%s digests=%d\n",
            i->block_size, i->size, i->max_transfer, i->serial, i->fua,
-           i->read_only, i->cached);
+           i->read_only, i->cached,
+           i->initiator != NULL ? i->initiator : "kernel", i->digests);
     return true;
 }
 
@@ -318,7 +319,7 @@ log_in(tool *t, const char *text, GError **error)
     params.chap_secret = secret != NULL ? g_strchomp(secret) : NULL;
     params.nexus = t->node != 0 ? QM_NEXUS_WRITER : QM_NEXUS_READER;
     params.node_id = t->node;
-    params.own_session = getenv("LUN_TOOL_OWN") != NULL;
+    params.bulk_writes = getenv("LUN_TOOL_BULK") != NULL;
     return qm__lun_open(&params, limit(t), &t->lun, error);
 }
 

@@ -8,6 +8,8 @@
 #   target FILE SIZE      a target with FILE as LUN 1, at $URL
 #   node N STEP...        lun-tool as node N: an initiator, and a directory for
 #                         locks, of its own; N=0 is a reader
+#   uses INITIATOR STEP...  node 1 takes these steps, with libiscsi or builtin
+#   unless_lacking FUNCTION  "libiscsi" if it has that function, else "builtin"
 #   holder                key of the reservation's holder
 
 # shellcheck source-path=SCRIPTDIR source=functions.sh
@@ -32,6 +34,19 @@ node() {
     shift
     QM_RUN_DIR=/run/node$n LUN_TOOL_INITIATOR=iqn.2026-01.org.example:node$n \
         "$TOOL" "$URL" "$n" "$@"
+}
+
+uses() {
+    node 1 info "${@:2}" >"$TMPDIR/uses" 2>&1 || fail "${*:2}: $(<"$TMPDIR/uses")"
+    grep -q "initiator=$1 " "$TMPDIR/uses" || fail "not $1: $(<"$TMPDIR/uses")"
+}
+
+unless_lacking() {
+    if grep -qx "#define HAVE_DECL_${1^^} 1" "$QM_BUILD/config.h"; then
+        echo libiscsi
+    else
+        echo builtin
+    fi
 }
 
 holder() {

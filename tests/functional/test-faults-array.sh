@@ -19,9 +19,9 @@ faulty_gate() {
     TGT_PORTAL=$FAULTY gate ""
 }
 
-# Likewise another node: with our own initiator, and with libiscsi.
+# Likewise another node.
 faulty_other() { # LUN-TOOL STEP...
-    TGT_PORTAL=$FAULTY LUN_TOOL_OWN=1 other "$@" >out || fail "$*: $(<out)"
+    TGT_PORTAL=$FAULTY LUN_TOOL_BULK=1 other "$@" >out || fail "$*: $(<out)"
 }
 
 first_byte() {

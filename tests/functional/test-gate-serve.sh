@@ -183,6 +183,7 @@ tgt_lun 1 2 /run/lun2 64M 4096
 LUN=2 gate
 record RUNNING 1 5
 ready
+field_is initiator "${QM_ISCSI_INITIATOR:-libiscsi}" || fail "uses $(field initiator)"
 nbdinfo --json "$NBD" | jq -e '[.exports[0][]] | index(4096)' >/dev/null ||
     fail "no blocks of 4096"
 io "write -P 0x31 4k 4k" "read -P 0x31 4k 4k" "write -P 0x32 512 512" \

@@ -4,11 +4,11 @@
 # timeout: 90
 #
 # The kernel's own target, LIO, in a machine of its own: who may write, and what
-# becomes of a write that its medium holds up.  With our own initiator, which gates
-# and vaults use; lio-storage repeats it with libiscsi.
+# becomes of a write that its medium holds up.  With sessions like those of gates
+# and vaults; lio-storage repeats it with the built-in initiator.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-export QM_TARGET=lio LUN_TOOL_OWN=1
+export QM_TARGET=lio LUN_TOOL_BULK=1
 for name in reservation barrier; do
     echo "=== $name"
     TMPDIR=$(mktemp -d) "$here/test-storage-$name.sh"

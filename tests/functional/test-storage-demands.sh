@@ -17,25 +17,26 @@ demand() { # PARAMETER VALUE
         --value "$2" || fail "cannot set $1"
 }
 
-transfers() { # LUN-TOOL URL...
-    node 1 acquire write A 0 8391168 flush check A 0 8391168 release ||
-        fail "$1: libiscsi"
-    LUN_TOOL_OWN=1 node 1 acquire write B 512 8391168 flush \
-        check B 512 8391168 check A 0 512 release || fail "$1: our own session"
+transfers() { # WHAT INITIATOR: the one that is chosen
+    uses "$2" acquire write A 0 8391168 flush check A 0 8391168 release
+    QM_ISCSI_INITIATOR=builtin node 1 acquire write B 512 8391168 flush \
+        check B 512 8391168 check A 0 512 release || fail "$1: the built-in initiator"
 }
 
 step "digests"
 demand HeaderDigest CRC32C
-transfers "headers"
+transfers "headers" libiscsi
 demand DataDigest CRC32C
-transfers "headers and data"
+transfers "headers and data" "$(unless_lacking iscsi_set_data_digest)"
 demand HeaderDigest None
-transfers "data"
+transfers "data" "$(unless_lacking iscsi_set_data_digest)"
+grep -q digests=1 "$TMPDIR/uses" || fail "no data digests: $(<"$TMPDIR/uses")"
+demand DataDigest None
 
 step "LUN 300"
 tgt_lun 1 300 "$TMPDIR/lun300" 16M
 URL=iscsi://127.0.0.1/$IQN/300
-transfers "LUN 300"
+transfers "LUN 300" libiscsi
 [[ $(head -c 1 "$TMPDIR/lun300") == A ]] || fail "another LUN was written"
 
 step "a target that proves itself"
@@ -46,7 +47,7 @@ tgtadm --lld iscsi --op bind --mode account --tid 1 --user me --outgoing
 URL=iscsi://joe@127.0.0.1/$IQN/1
 printf 'open-sesame-12\nit-is-me-1234\n' >"$TMPDIR/both"
 printf 'open-sesame-12\nsomebody-else\n' >"$TMPDIR/other"
-LUN_TOOL_SECRET=$TMPDIR/both transfers "mutual CHAP"
+LUN_TOOL_SECRET=$TMPDIR/both transfers "mutual CHAP" builtin
 out=$(LUN_TOOL_SECRET=$TMPDIR/other node 0 login auth) ||
     fail "another target: $out"
 grep -q "mutual CHAP failed" <<<"$out" || fail "$out"

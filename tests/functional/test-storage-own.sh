@@ -1,14 +1,17 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 280
+# timeout: 500
 #
-# The other storage tests once more, with our own initiator, which is what
-# gates use: logins, reservations, lost sessions, takeovers.
+# The other storage tests once more, with the built-in initiator and with tgt's
+# default parameters: logins, reservations, lost sessions, takeovers.  With --all
+# also vaults and gates.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-export LUN_TOOL_OWN=1
-for name in login reservation lost barrier race takeover; do
+export QM_ISCSI_INITIATOR=builtin TGT_UNTUNED=1
+names=(storage-{login,reservation,lost,barrier,race,takeover})
+[[ ${QM_ALL:-} != yes ]] || names+=(storage-vault gate-{serve,fencing,reconnect} faults-array)
+for name in "${names[@]}"; do
     echo "=== $name"
-    TMPDIR=$(mktemp -d) "$here/test-storage-$name.sh"
+    TMPDIR=$(mktemp -d) "$here/test-$name.sh"
 done

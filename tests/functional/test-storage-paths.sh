@@ -147,7 +147,7 @@ path_heal 0
 step "what was sent by the dead path is refused when that is back"
 node() { # N PORTAL STEP...
     LUN_TOOL_INITIATOR=iqn.2026-01.org.example:n$1 QM_RUN_DIR=/run/node$1 \
-        LUN_TOOL_OWN=1 LUN_TOOL_LIMIT=30000 \
+        LUN_TOOL_BULK=1 LUN_TOOL_LIMIT=30000 \
         "$LUN_TOOL" "iscsi://$2/$IQN/1" "$1" "${@:3}"
 }
 node 3 "$PORTAL0" acquire write A 0 4096 touch in wait go \

@@ -313,7 +313,7 @@ storage(void **state)
     expect(&p, "one-lun-one-vm@db ");
     admit(&p, cib, monitor);
     add_lun(&p, "web", "iqn.x/1", 0);
-    ((cli_lun *) p.luns->pdata[0])->max_burst = 262144; /* worth knowing */
+    ((cli_lun *) p.luns->pdata[0])->untuned = true; /* worth knowing */
     expect(&p, "");
     admit(&p, cib, monitor);
     look = p.looks->pdata[0];
