@@ -76,7 +76,7 @@ measure() { # RESOURCE
         fail "$1: $(on n1 tail -n 5 "$(vm_console)")"
     arguments >"$TMPDIR/$1.arguments"
     [[ $1 != quickmig ]] || is_reserved || fail "the disk is not reserved"
-    on n1 sed -n "s/\r//; /^DONE/q; s/^BENCH \([^ ]*\) \([^ ]*\) \([0-9]*\)\$/{\"way\":\"$1\",\"case\":\"\1\",\"direction\":\"\2\",\"n\":\3}/p" \
+    on n1 sed -n "s/\r//; /^DONE/q; s/^BENCH \([^ ]*\) \([^ ]*\) \([0-9]*\) vd.\$/{\"way\":\"$1\",\"case\":\"\1\",\"direction\":\"\2\",\"n\":\3}/p" \
         "$(vm_console)"
     on n1 virsh destroy web >&2
     crm resource stop "$1"

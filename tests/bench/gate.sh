@@ -23,16 +23,6 @@ begin "$@"
 # shellcheck disable=SC2034 # functions.sh uses it
 CLEANUP=()
 
-tune() {
-    local set
-    for set in MaxRecvDataSegmentLength=262144 MaxXmitDataSegmentLength=262144 \
-        FirstBurstLength=262144 MaxBurstLength=1048576 InitialR2T=No \
-        ImmediateData=Yes MaxOutstandingR2T=8; do
-        tgtadm --lld iscsi --op update --mode target --tid 1 \
-            --name "${set%=*}" --value "${set#*=}" || fail "cannot set $set"
-    done
-}
-
 requests() { # SIZE: enough for about a second
     case $1 in
     4k) echo 40000 ;;
@@ -92,7 +82,6 @@ random() {
 tgtadm --lld iscsi --op delete --mode logicalunit --tid 1 --lun 1
 dd if=/dev/zero of=lun1 bs=1M count=64 conv=notrunc status=none
 tgt_lun 1 1 /run/lun1 64M
-tune
 
 # The built-in driver knows no reservation: it gets a LUN of its own, which is
 # the same memory.

@@ -37,7 +37,7 @@ measure() { # WAY KIND: a sample for each row
     guest_start
     wait "$GUEST"
     grep -aq ^DONE console || fail "$1: $(tail -n 3 console; tail -n 3 qemu.out)"
-    tr -d '\r' <console | sed -n 's/^BENCH \([^ ]*\) \([^ ]*\) \([0-9]*\)$/{"way":"'"$1"'","case":"\1","direction":"\2","n":\3}/p'
+    tr -d '\r' <console | sed -n 's/^BENCH \([^ ]*\) \([^ ]*\) \([0-9]*\) vda$/{"way":"'"$1"'","case":"\1","direction":"\2","n":\3}/p'
 }
 
 for ((round = 0; round < ROUNDS; round++)); do

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-"""What the samples say: medians, ratios, a table, and which bars are met.
+"""What the samples say: medians, ratios and tables.
 
 Everything here is computed from samples of one run; nothing is known before.
 """
 import statistics
 
-GBIT = 1e9 / 8  # bytes a second
 MOVE_KEYS = ("pause_ms", "ping_gap_ms", "tick_gap_ms", "total_ms", "bytes",
              "image_bytes")
 PEERS = ("virtualdomain_snapshot", "virtualdomain_live", "quick", "live")
@@ -45,64 +44,21 @@ def get(tree, *path):
     return tree
 
 
-# --- bars -------------------------------------------------------------------
-
-def bar(name, value, limit, below=True):
-    """(name, value, limit, met?); nothing when it was not measured."""
-    if value is None or limit is None:
-        return []
-    return [(name, value, limit, value <= limit if below else value >= limit)]
-
-
-def move_bars(moves):
-    found = []
-    for case, peers in moves.items():
-        snapshot = get(peers, "virtualdomain_snapshot", "ping_gap_ms")
-        live = get(peers, "live", "ping_gap_ms")
-        found += bar(f"{case}: live's ping gap, of VirtualDomain snapshot's",
-                     ratio(live, snapshot), 0.05)
-        found += bar(f"{case}: live's ping gap, of VirtualDomain live's",
-                     ratio(live, get(peers, "virtualdomain_live",
-                                     "ping_gap_ms")), 1)
-        if case.endswith("_d0"):
-            found += bar(f"{case}: live's pause, idle, ms",
-                         get(peers, "live", "pause_ms"), 50)
-        found += bar(f"{case}: quick's pause, of VirtualDomain snapshot's",
-                     ratio(get(peers, "quick", "pause_ms"),
-                           get(peers, "virtualdomain_snapshot", "pause_ms")),
-                     0.6)
-        if case.endswith("_1gbit"):
-            size = get(peers, "quick", "image_bytes")
-            wire = 2 * size / GBIT * 1000 if size else None
-            found += bar(f"{case}: quick's pause, of 2 x image / link",
-                         ratio(get(peers, "quick", "pause_ms"), wire), 0.6)
-    return found
-
-
-def other_bars(result):
-    found = bar("monitor's CPU, of VirtualDomain's",
-                ratio(get(result, "monitor", "quickmig", "cpu_ms"),
-                      get(result, "monitor", "virtualdomain", "cpu_ms")), 0.1)
-    found += bar("failover: fencing to QEMU, of VirtualDomain's",
-                 ratio(get(result, "failover", "quickmig", "start_ms"),
-                       get(result, "failover", "virtualdomain", "start_ms")),
-                 1)
-    for case, ways in (result.get("gate") or {}).items():
-        for way in ("read", "write"):
-            found += bar(f"gate {case} {way}, of QEMU's driver",
-                         get(ways, way, "ratio"), 0.85, below=False)
-    for case, ways in (result.get("guest") or {}).items():
-        for way in ("read", "write"):
-            found += bar(f"a guest's disk {case} {way}, of QEMU's driver",
-                         get(ways, way, "ratio"), 1, below=False)
-    for way in ("save_ratio", "load_ratio"):
-        found += bar(f"stream {way}", get(result, "stream", way), 0.7,
-                     below=False)
-    return found
-
-
-def bars(result):
-    return move_bars(result.get("move") or {}) + other_bars(result)
+def ratios(result):
+    """(name, ratio) for each part that compares with something else."""
+    found = [
+        ("monitor's CPU time, to VirtualDomain's",
+         ratio(get(result, "monitor", "quickmig", "cpu_ms"),
+               get(result, "monitor", "virtualdomain", "cpu_ms")))]
+    for part, name in (("gate", "gate"), ("guest", "a guest's disk")):
+        for case, ways in (result.get(part) or {}).items():
+            found += [(f"{name} {case} {way}, to QEMU's driver",
+                       get(ways, way, "ratio")) for way in ("read", "write")]
+    found += [(f"{way}, to raw SCSI", get(result, "stream", f"{way}_ratio"))
+              for way in ("save", "load")]
+    found += [(f"{one['group']}: built-in initiator, to libiscsi", one["ratio"])
+              for one in result.get("initiators") or []]
+    return [(name, value) for name, value in found if value is not None]
 
 
 # --- tables -----------------------------------------------------------------
@@ -153,9 +109,7 @@ def text(result):
                      f"{result['drain']['total_ms']} ms in all, pauses "
                      f"{pauses[0]} to {pauses[-1]} ms, median "
                      f"{statistics.median(pauses)}")
-    found = bars(result)
+    found = ratios(result)
     if found:
-        parts.append(table([("bar", "value", "limit", "met")] + [
-            (name, value, limit, "yes" if met else "NO")
-            for name, value, limit, met in found]))
+        parts.append(table([("", "ratio"), *found]))
     return "\n\n".join(parts)

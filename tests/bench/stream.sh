@@ -33,7 +33,6 @@ cleanup_fn tgt_kill
 mount -t tmpfs -o size=$((MIB + 64))M tmpfs /mnt
 tgt_start
 tgt_target 1 $IQN
-tgt_tune 1
 dd if=/dev/zero of=/mnt/lun bs=1M count=$((MIB + 16)) status=none
 tgt_lun 1 1 /mnt/lun $((MIB + 16))M
 url=iscsi://$TGT_PORTAL/$IQN/1

@@ -12,7 +12,6 @@ same_lun_twice() {
     tgtadm --lld iscsi --op delete --mode logicalunit --tid 1 --lun 1
     dd if=/dev/zero of=lun1 bs=1M count=64 conv=notrunc status=none
     tgt_lun 1 1 /run/lun1 64M
-    tgt_tune 1
     tgtadm --lld iscsi --op new --mode logicalunit --tid 1 --lun 2 \
         --backing-store /run/lun1 || fail "no second LUN"
     # shellcheck disable=SC2119 # no options

@@ -6,8 +6,9 @@
  *
  *   mode=check   writes and reads back for ever: "ROUND n" after each round,
  *                "BAD …" when something is not as it was written
- *   mode=bench   requests a second: "BENCH size:depth direction n"; seconds=S
- *                for each; rows=size:depth,… only these
+ *   mode=bench   requests a second: "BENCH size:depth direction n disk", for
+ *                each of its disks; seconds=S for each; rows=size:depth,…
+ *                only these; rounds=N times
  */
 #define _GNU_SOURCE
 #include <errno.h>
@@ -168,6 +169,44 @@ work(void *data)
     return (void *) n;
 }
 
+/* Requests a second. */
+static double
+measure(int depth, double seconds)
+{
+    pthread_t t[DEPTH_MAX];
+    double begun = now();
+    uintptr_t sum = 0;
+    void *n;
+
+    end = begun + seconds;
+    for (int k = 0; k < depth; k++)
+        (void) pthread_create(&t[k], NULL, work, (void *) (uintptr_t) k);
+    for (int k = 0; k < depth; k++) {
+        (void) pthread_join(t[k], &n);
+        sum += (uintptr_t) n;
+    }
+    return (double) sum / (now() - begun);
+}
+
+/* The disks take turns, and each round begins with the next one, so that a
+ * disturbance or a warm cache favours none of them. */
+static void
+measure_disks(const char *row, int depth, double seconds, int round)
+{
+    char path[] = "/dev/vda";
+    int disks = 0;
+
+    for (; access(path, F_OK) == 0; path[7]++)
+        disks++;
+    for (int i = 0; i < disks; i++) {
+        path[7] = (char) ('a' + (i + round) % disks);
+        close(disk);
+        disk = open(path, O_RDWR | O_DIRECT | O_CLOEXEC);
+        printf("BENCH %s %s %.0f %s\n", row, writes ? "write" : "read",
+               measure(depth, seconds), path + strlen("/dev/"));
+    }
+}
+
 static void
 bench(double seconds)
 {
@@ -180,29 +219,17 @@ bench(double seconds)
                 {"64k:8", 65536, 8},
                 {"1M:4", 1048576, 4}};
 
-    const char *only = getenv("rows");
+    const char *only = getenv("rows"), *rounds = getenv("rounds");
 
     puts("BEGIN");
-    for (unsigned i = 0; i < 2 * sizeof rows / sizeof rows[0]; i++) {
-        pthread_t t[DEPTH_MAX];
-        double begun = now();
-        uintptr_t sum = 0;
-        void *n;
-
-        if (only != NULL && strstr(only, rows[i / 2].name) == NULL)
-            continue;
-        block = rows[i / 2].block;
-        writes = i & 1;
-        end = begun + seconds;
-        for (int k = 0; k < rows[i / 2].depth; k++)
-            (void) pthread_create(&t[k], NULL, work, (void *) (uintptr_t) k);
-        for (int k = 0; k < rows[i / 2].depth; k++) {
-            (void) pthread_join(t[k], &n);
-            sum += (uintptr_t) n;
+    for (int round = 0; round < (rounds != NULL ? atoi(rounds) : 1); round++)
+        for (unsigned i = 0; i < 2 * sizeof rows / sizeof rows[0]; i++) {
+            if (only != NULL && strstr(only, rows[i / 2].name) == NULL)
+                continue;
+            block = rows[i / 2].block;
+            writes = i & 1;
+            measure_disks(rows[i / 2].name, rows[i / 2].depth, seconds, round);
         }
-        printf("BENCH %s %s %.0f\n", rows[i / 2].name,
-               writes ? "write" : "read", (double) sum / (now() - begun));
-    }
 }
 
 int

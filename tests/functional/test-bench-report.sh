@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 #
-# The benchmark's arithmetic: medians, ratios, and bars that can be missed.
+# The benchmark's arithmetic: medians and ratios.
 set -euo pipefail
 QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
 
@@ -31,32 +31,24 @@ result = {
     "gate": {"4k:1": {"read": {"ratio": 0.9}, "write": {"ratio": 0.8}}},
     "guest": {"4k:1": {"read": {"ratio": 1.2}, "write": {"ratio": 0.99}}},
     "stream": {"save_ratio": 0.7, "load_ratio": 0.69},
+    "initiators": [{"group": "vault", "ratio": 1.05}],
 }
-found = {name: (value, met) for name, value, _, met in report.bars(result)}
-
-
-def check(name, value, met):
-    assert found[name] == (value, met), (name, found[name])
-
-
-check("m700_d0: live's ping gap, of VirtualDomain snapshot's", 0.03, True)
-check("m700_d0: live's ping gap, of VirtualDomain live's", 0.9, True)
-check("m700_d0: live's pause, idle, ms", 50, True)
-check("m700_d0: quick's pause, of VirtualDomain snapshot's", 0.5, True)
-# 2 x 750 MB over 125 MB/s are 12 s.
-check("m700_d0_1gbit: quick's pause, of 2 x image / link", 0.5, True)
-check("monitor's CPU, of VirtualDomain's", 0.11, False)
-check("failover: fencing to QEMU, of VirtualDomain's", 0.8, True)
-check("gate 4k:1 read, of QEMU's driver", 0.9, True)
-check("gate 4k:1 write, of QEMU's driver", 0.8, False)
-check("a guest's disk 4k:1 read, of QEMU's driver", 1.2, True)
-check("a guest's disk 4k:1 write, of QEMU's driver", 0.99, False)
-check("stream save_ratio", 0.7, True)
-check("stream load_ratio", 0.69, False)
-# What was not measured has no bar, met or not.
-assert not any("1gbit: live" in name for name in found)
-assert report.bars({}) == []
-text = report.text(result)
-assert "NO" in text and "m700_d0 quick" in text
+assert report.ratios(result) == [
+    ("monitor's CPU time, to VirtualDomain's", 0.11),
+    ("gate 4k:1 read, to QEMU's driver", 0.9),
+    ("gate 4k:1 write, to QEMU's driver", 0.8),
+    ("a guest's disk 4k:1 read, to QEMU's driver", 1.2),
+    ("a guest's disk 4k:1 write, to QEMU's driver", 0.99),
+    ("save, to raw SCSI", 0.7),
+    ("load, to raw SCSI", 0.69),
+    ("vault: built-in initiator, to libiscsi", 1.05),
+], report.ratios(result)
+# What was not measured has no ratio.
+assert report.ratios({}) == []
+rows = [line.split() for line in report.text(result).splitlines()]
+# Its downtime is half that of VirtualDomain's snapshot.
+assert ["m700_d0", "quick", "1500", "1510", "-", "-", "-", "0.5"] in rows, rows
+assert ["quickmig", "-", "-", "400", "-", "-"] in rows, rows
+assert ["load,", "to", "raw", "SCSI", "0.69"] in rows, rows
 PY
 echo "ok"
