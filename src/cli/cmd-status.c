@@ -10,6 +10,7 @@
 #include "engine/engine-sources.h"
 #include "ops/cluster-status.h"
 #include "ops/disk-overrides.h"
+#include "ops/vm-problems.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/drain-record.h"
 #include "print.h"
@@ -66,9 +67,32 @@ or_dash(const char *text)
 
 /* --- for people ---------------------------------------------------------- */
 
-static void
-print_row(cli_table *t, const qm_vm_report *look, bool down)
+/* The reasons follow the table. */
+static char *
+describe_failover(const qm_failover_status *f)
 {
+    if (f == NULL)
+        return g_strdup("-");
+    if (f->state == QM_FAILOVER_READY || f->state == QM_FAILOVER_UNVERIFIED ||
+        f->general)
+        return qm__failover_describe(f, g_get_real_time());
+    return g_strdup("cannot fail over");
+}
+
+static char *
+describe_health(const qm_vm_report *look, const qm_vm_status *status)
+{
+    if (look->record.state != QM_STATE_RUNNING || status->down != NULL)
+        return g_strdup("-");
+    return g_strconcat(qm__guest_health_name(status->health),
+                       status->no_carrier != NULL ? ", no carrier" : "", NULL);
+}
+
+static void
+print_row(cli_table *t, const qm_vm_report *look, const qm_vm_status *status)
+{
+    g_autofree char *health = describe_health(look, status);
+    g_autofree char *failover = describe_failover(status->failover);
     const qm_record *r = &look->record;
     const qm_vm_ref *target = look->target;
     g_autofree char *image = NULL, *generation = NULL, *failed = NULL;
@@ -77,12 +101,13 @@ print_row(cli_table *t, const qm_vm_report *look, bool down)
     if (look->away != NULL) {
         cli_table_row(t, "?", or_dash(target->resource), "AWAY",
                       or_dash(look->away->runs_on), "-", "-", "-", "-", "-",
-                      "-", or_dash(target->vault), look->error->message, NULL);
+                      "-", "-", failover, or_dash(target->vault),
+                      look->error->message, NULL);
         return;
     }
     if (look->error != NULL) {
         cli_table_row(t, "?", or_dash(target->resource), "ERROR", "-", "-", "-",
-                      "-", "-", "-", "-", or_dash(target->vault),
+                      "-", "-", "-", "-", "-", failover, or_dash(target->vault),
                       look->error->message, NULL);
         return;
     }
@@ -94,11 +119,11 @@ print_row(cli_table *t, const qm_vm_report *look, bool down)
     since = qm__local_time(r->time_us);
     gates = describe_gates(look);
     cli_table_row(t, look->info.name, or_dash(target->resource),
-                  down && qm__has_owner(r) ? "DOWN" : state,
+                  status->down != NULL && qm__has_owner(r) ? "DOWN" : state,
                   qm__has_owner(r) ? r->owner.name : "-",
                   r->target.id != 0 ? r->target.name : "-", generation, image,
-                  failed, since, or_dash(gates), target->vault,
-                  or_dash(look->cause), NULL);
+                  failed, since, or_dash(gates), health, failover,
+                  target->vault, or_dash(look->cause), NULL);
 }
 
 void
@@ -106,11 +131,11 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
 {
     g_autoptr(cli_table) t =
         cli_table_new("VM|RESOURCE|STATE|OWNER|TARGET|>GEN|>IMAGE|>FAILED|"
-                      "SINCE|GATES HERE|VAULT|CAUSE");
+                      "SINCE|GATES HERE|HEALTH|FAILOVER|VAULT|CAUSE");
 
     for (guint i = 0; i < looks->len; i++)
         print_row(t, looks->pdata[i],
-                  g_array_index(standings, qm_vm_status, i).down != NULL);
+                  &g_array_index(standings, qm_vm_status, i));
     if (looks->len > 0)
         cli_table_print(t, out);
     for (guint i = 0; i < looks->len; i++) {
@@ -208,6 +233,69 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
     json_builder_end_object(b);
 }
 
+static void
+print_time(JsonBuilder *b, int64_t time_us)
+{
+    if (time_us > 0) {
+        cli_json_time(b, "rehearsed", time_us);
+        return;
+    }
+    cli_json_string(b, "rehearsed", NULL);
+    cli_json_string(b, "rehearsed_us", NULL);
+}
+
+static void
+print_failover(JsonBuilder *b, const qm_failover_status *f)
+{
+    json_builder_set_member_name(b, "failover");
+    if (f == NULL) {
+        json_builder_add_null_value(b);
+        return;
+    }
+    json_builder_begin_object(b);
+    cli_json_string(b, "state", qm__failover_state_name(f->state));
+    cli_json_string(b, "text", f->text);
+    print_time(b, f->time);
+    json_builder_set_member_name(b, "nodes");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < f->nodes->len; i++) {
+        const qm_failover_node *n =
+            &g_array_index(f->nodes, qm_failover_node, i);
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "node", n->node);
+        cli_json_string(b, "state", qm__failover_state_name(n->state));
+        cli_json_string(b, "reason", n->reason);
+        cli_json_string(b, "inspected", n->inspected);
+        print_time(b, n->time);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+}
+
+static void
+print_problems(JsonBuilder *b, const qm_vm_report *look,
+               const qm_vm_status *status)
+{
+    g_autoptr(GArray) problems =
+        qm__vm_problems(look, status, g_get_real_time());
+
+    json_builder_set_member_name(b, "problems");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < problems->len; i++) {
+        const qm_vm_problem *p = &g_array_index(problems, qm_vm_problem, i);
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "topic", qm__problem_topic_name(p->topic));
+        cli_json_string(b, "severity", p->error ? "error" : "warning");
+        cli_json_string(b, "text", p->text);
+        cli_json_string(b, "fix", p->fix);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+}
+
 /* Null: not known. */
 static void
 print_standing(JsonBuilder *b, const qm_vm_status *standing)
@@ -220,6 +308,8 @@ print_standing(JsonBuilder *b, const qm_vm_status *standing)
         json_builder_add_null_value(b);
     cli_json_string(b, "doing", standing->doing);
     cli_json_string(b, "storage", standing->storage);
+    cli_json_string(b, "health", qm__guest_health_name(standing->health));
+    print_failover(b, standing->failover);
 }
 
 void
@@ -234,6 +324,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
     if (look->away != NULL)
         cli_json_string(b, "away", or_dash(look->away->node));
     print_standing(b, standing);
+    print_problems(b, look, standing);
     if (look->error == NULL) {
         cli_json_string(b, "vm", look->info.name);
         cli_json_uuid(b, "uuid", look->info.uuid);
@@ -391,6 +482,21 @@ warn_of_paths(const qm_vm_report *look)
     }
 }
 
+static void
+warn_of_problems(const qm_vm_report *look, const qm_vm_status *status)
+{
+    g_autoptr(GArray) problems =
+        qm__vm_problems(look, status, g_get_real_time());
+
+    for (guint i = 0; i < problems->len; i++) {
+        const qm_vm_problem *p = &g_array_index(problems, qm_vm_problem, i);
+
+        cli_warn("%s: %s. Fix: %s",
+                 look->error == NULL ? look->info.name : look->target->resource,
+                 p->text, p->fix);
+    }
+}
+
 bool
 cli_status(const cli_options *o, GString *out, GError **error)
 {
@@ -409,6 +515,8 @@ cli_status(const cli_options *o, GString *out, GError **error)
     for (guint i = 0; i < looks->len; i++) {
         const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
 
+        warn_of_problems(looks->pdata[i],
+                         &g_array_index(result.statuses, qm_vm_status, i));
         warn_of_disks(looks->pdata[i]);
         warn_of_devices(looks->pdata[i]);
         warn_of_paths(looks->pdata[i]);

@@ -31,7 +31,9 @@ cli_check_cluster(cli_examination *x)
             g_strdup_printf("%s: nothing about the cluster could be checked",
                             p->cluster_error != NULL ? p->cluster_error->message
                                                      : "no cluster"),
-            g_strdup("systemctl start pacemaker"));
+            g_strdup(g_error_matches(p->cluster_error, QM_ERROR, QM_ERROR_AUTH)
+                         ? "sudo quickmig doctor"
+                         : "systemctl start pacemaker"));
         return;
     }
     dc = qm__cib_next(p->monitor, NULL, "current_dc");
@@ -222,25 +224,29 @@ cli_check_detection(cli_examination *x)
 void
 cli_check_nodes(cli_examination *x)
 {
+    g_autoptr(qm_blocker) blocker =
+        qm__blocker_of_cluster(x->patient->cib, x->patient->monitor);
     xmlNode *n = NULL;
 
     while ((n = qm__cib_next_host(x->patient->monitor, n)) != NULL) {
         g_autofree char *name = qm__walk_get(n, "name");
 
-        if (is_true(n, "unclean") &&
-            qm__cannot_fence(x->patient->monitor, name))
+        if (is_true(n, "unclean") && qm__blocker_is_partition(blocker))
+            cli_find(x, CLI_ERROR, name,
+                     g_strdup("it is unreachable from here, and may be running "
+                              "in another partition"),
+                     g_strdup(blocker->fix));
+        else if (is_true(n, "unclean") &&
+                 qm__cannot_fence(x->patient->monitor, name))
             cli_find(x, CLI_ERROR, name,
                      g_strdup("it is lost, and fencing it fails (has its BMC "
                               "lost power, too?): its VMs stay down"),
-                     g_strdup_printf("stonith_admin --confirm %s   # only "
-                                     "after you have seen that the machine is "
-                                     "off",
-                                     name));
+                     qm__fencing_fix(name, true));
         else if (is_true(n, "unclean"))
             cli_find(x, CLI_ERROR, name,
                      g_strdup("it is unclean: the cluster recovers its VMs "
                               "only after it was fenced"),
-                     g_strdup_printf("stonith_admin --fence %s", name));
+                     qm__fencing_fix(name, false));
         else if (!is_true(n, "online"))
             cli_find(x, CLI_WARNING, name,
                      g_strdup("it is offline: fewer nodes to move VMs to"),

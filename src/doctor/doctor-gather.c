@@ -84,20 +84,14 @@ look_at_vaults(const qm_op_context *ctx, cli_patient *p)
 }
 
 static void
-look_for_down(const qm_op_context *ctx, cli_patient *p)
+read_statuses(const qm_op_context *ctx, cli_patient *p)
 {
-    p->downs = g_ptr_array_new_with_free_func((GDestroyNotify) qm__outage_free);
-    for (guint i = 0; i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-        qm_outage *down = qm__outage_new(
-            p->cib, p->monitor, look->target->resource, look->failures);
+    /* It borrows the documents. */
+    qm_snapshot snapshot = {.cib = p->cib, .monitor = p->monitor};
 
-        if (down == NULL)
-            continue;
-        qm__outage_complete(down, look->error == NULL ? &look->info : NULL,
-                            qm__op_deadline(ctx));
-        g_ptr_array_add(p->downs, down);
-    }
+    qm__snapshot_add_reports(ctx, &snapshot);
+    p->statuses = qm__vm_statuses_read(ctx, &snapshot, p->looks);
+    qm__snapshot_clear(&snapshot);
 }
 
 static void
@@ -304,7 +298,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
         cli_patient_secrets(ctx, p);
     }
     if (p->looks != NULL) {
-        look_for_down(ctx, p);
+        read_statuses(ctx, p);
         look_at_luns(ctx, p);
         p->weak_mounts = cli_weak_mounts(p->looks, NULL);
         cli_patient_attached(p);
@@ -334,7 +328,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_pointer(&p->luns, g_ptr_array_unref);
     g_clear_pointer(&p->looks, g_ptr_array_unref);
     g_clear_error(&p->looks_error);
-    g_clear_pointer(&p->downs, g_ptr_array_unref);
+    g_clear_pointer(&p->statuses, g_array_unref);
     g_clear_pointer(&p->attached, g_ptr_array_unref);
     g_clear_pointer(&p->secrets, g_ptr_array_unref);
     qm__inventory_free(p->host);

@@ -313,10 +313,11 @@ cli_check_on_fail(cli_examination *x)
 static const qm_outage *
 down_of(const cli_patient *p, const char *id)
 {
-    for (guint i = 0; p->downs != NULL && i < p->downs->len; i++) {
-        const qm_outage *down = p->downs->pdata[i];
+    for (guint i = 0; p->statuses != NULL && i < p->statuses->len; i++) {
+        const qm_outage *down =
+            g_array_index(p->statuses, qm_vm_status, i).down;
 
-        if (g_strcmp0(down->resource, id) == 0)
+        if (down != NULL && g_strcmp0(down->resource, id) == 0)
             return down;
     }
     return NULL;

@@ -11,8 +11,7 @@
 #include "base/units.h"
 #include "domain/domxml.h"
 #include "guest/inventory.h"
-#include "ops/outage.h"
-#include "ops/vm-report.h"
+#include "ops/cluster-status.h"
 #include "ops/weak-locks.h"
 #include "base/xml-walk.h"
 #include "storage/attached.h"
@@ -108,7 +107,7 @@ typedef struct {
     GPtrArray *unfenced; /* char *: nodes that no device can fence */
     GPtrArray *looks;    /* qm_vm_report: each VM's vault; NULL: @looks_error */
     GError *looks_error;
-    GPtrArray *downs;    /* qm_outage: VMs that should run and do not */
+    GArray *statuses;    /* qm_vm_status of each of them; may be NULL */
     GPtrArray *luns;     /* cli_lun */
     GPtrArray *attached; /* cli_attached_lun; NULL: not looked for */
     bool takes_keys;     /* multipathd; not asked where no LUN needs it */
@@ -250,6 +249,11 @@ void cli_check_snapshots(cli_examination *x);
 void cli_check_moving_storage(cli_examination *x);
 /* Is it stopped and started where its storage goes? */
 bool cli_moves_along(const cli_patient *p, const char *resource);
+
+/* doctor-readiness.c */
+void cli_check_failover(cli_examination *x);
+void cli_check_guest_health(cli_examination *x);
+void cli_check_uplinks(cli_examination *x);
 
 /* doctor-load.c */
 void cli_check_load(cli_examination *x);

@@ -11,8 +11,10 @@ src_node_quickmigd_SOURCES = \
 	src/node/events.h \
 	src/node/examine.c \
 	src/node/main.c \
+	src/node/metrics-failover.c \
 	src/node/metrics.c \
 	src/node/firmware.c \
+	src/node/metrics.h \
 	src/node/monitors.c \
 	src/node/moves.c \
 	src/node/node.h \

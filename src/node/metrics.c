@@ -20,7 +20,7 @@
 #include <quickmig/lifecycle.h>
 #include "engine/gate-client.h"
 #include "guest/health.h"
-#include "survey.h"
+#include "metrics.h"
 
 #define GATE_CALL (2 * QM_S)
 
@@ -40,9 +40,9 @@ typedef struct {
 
 /* @type: counter, gauge or summary.  node_exporter reads them as Prometheus'
  * own text format, and refuses a whole file with another one, a "stateset". */
-static void
-family(GString *out, const char *name, const char *type, const char *unit,
-       const char *help)
+void
+metrics_family(GString *out, const char *name, const char *type,
+               const char *unit, const char *help)
 {
     g_string_append_printf(out, "# TYPE quickmig_%s %s\n", name, type);
     if (unit != NULL)
@@ -64,10 +64,9 @@ label(GString *out, const char *name, const char *value)
     g_string_append_c(out, '"');
 }
 
-/* @more: further labels as they are written, ",disk=\"vda\""; or "". */
-static void
-number(GString *out, const char *name, const char *resource, const char *more,
-       uint64_t value)
+void
+metrics_number(GString *out, const char *name, const char *resource,
+               const char *more, uint64_t value)
 {
     g_string_append_printf(out, "quickmig_%s{", name);
     label(out, "resource", resource);
@@ -89,7 +88,7 @@ seconds(GString *out, const char *name, const char *resource, const char *more,
 static void
 states(GString *out, const GArray *vms)
 {
-    family(out, "vm_state", "gauge", NULL, "State in the VM's record.");
+    metrics_family(out, "vm_state", "gauge", NULL, "State in the VM's record.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
@@ -97,8 +96,8 @@ states(GString *out, const GArray *vms)
             g_autofree char *more = g_strdup_printf(
                 ",quickmig_vm_state=\"%s\"", qm_state_name((qm_state) s));
 
-            number(out, "vm_state", v->vm->resource, more,
-                   (qm_state) s == v->past.state);
+            metrics_number(out, "vm_state", v->vm->resource, more,
+                           (qm_state) s == v->past.state);
         }
     }
 }
@@ -125,8 +124,8 @@ is_step(qm_state from, qm_state to)
 static void
 transitions(GString *out, const GArray *vms)
 {
-    family(out, "transitions", "counter", NULL,
-           "Steps of the record that this node made.");
+    metrics_family(out, "transitions", "counter", NULL,
+                   "Steps of the record that this node made.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
@@ -138,8 +137,8 @@ transitions(GString *out, const GArray *vms)
 
                 if (v->past.steps[f][t] > 0 ||
                     is_step((qm_state) f, (qm_state) t))
-                    number(out, "transitions_total", v->vm->resource, more,
-                           v->past.steps[f][t]);
+                    metrics_number(out, "transitions_total", v->vm->resource,
+                                   more, v->past.steps[f][t]);
             }
     }
 }
@@ -147,17 +146,18 @@ transitions(GString *out, const GArray *vms)
 static void
 pauses(GString *out, const GArray *vms)
 {
-    family(out, "pause_seconds", "summary", "seconds",
-           "How long moves that ended here paused the guest.");
+    metrics_family(out, "pause_seconds", "summary", "seconds",
+                   "How long moves that ended here paused the guest.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
-        number(out, "pause_seconds_count", v->vm->resource, "", v->past.pauses);
+        metrics_number(out, "pause_seconds_count", v->vm->resource, "",
+                       v->past.pauses);
         seconds(out, "pause_seconds_sum", v->vm->resource, "",
                 v->past.pause_us);
     }
-    family(out, "last_pause_seconds", "gauge", "seconds",
-           "How long the last move that ended here paused it.");
+    metrics_family(out, "last_pause_seconds", "gauge", "seconds",
+                   "How long the last move that ended here paused it.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
@@ -176,32 +176,58 @@ plain(GString *out, const GArray *vms, const char *name, const char *sample,
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
         if (v->past.known)
-            number(out, name, v->vm->resource, sample,
-                   *(const uint64_t *) (const void *) ((const char *) &v->past +
-                                                       offset));
+            metrics_number(
+                out, name, v->vm->resource, sample,
+                *(const uint64_t *) (const void *) ((const char *) &v->past +
+                                                    offset));
     }
 }
 
 static void
 health(GString *out, const GArray *vms)
 {
-    family(out, "vm_health_misses", "counter", NULL,
-           "Health checks that the guest missed here.");
+    metrics_family(out, "vm_health_misses", "counter", NULL,
+                   "Health checks that the guest missed here.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
         if (v->vm->here)
-            number(out, "vm_health_misses_total", v->vm->resource, "",
-                   v->health.misses);
+            metrics_number(out, "vm_health_misses_total", v->vm->resource, "",
+                           v->health.misses);
     }
-    family(out, "vm_health_misses_in_a_row", "gauge", NULL,
-           "Health checks missed since the guest's last good answer.");
+    metrics_family(out, "vm_health_misses_in_a_row", "gauge", NULL,
+                   "Health checks missed since the guest's last good answer.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
         if (v->vm->here)
-            number(out, "vm_health_misses_in_a_row", v->vm->resource, "",
-                   v->health.row);
+            metrics_number(out, "vm_health_misses_in_a_row", v->vm->resource,
+                           "", v->health.row);
+    }
+}
+
+static void
+guest_health(GString *out, const GArray *vms)
+{
+    static const qm_guest_health states[] = {QM_GUEST_UNKNOWN, QM_GUEST_GOOD,
+                                             QM_GUEST_SILENT, QM_GUEST_FAILING,
+                                             QM_GUEST_PANICKED};
+
+    metrics_family(out, "vm_health", "gauge", NULL,
+                   "Health of a guest on this node.");
+    for (guint i = 0; i < vms->len; i++) {
+        const vm_seen *v = &g_array_index(vms, vm_seen, i);
+        const char *now =
+            qm__guest_health_name(qm__health_current(&v->health, qm__now()));
+
+        for (size_t s = 0; v->vm->here && s < G_N_ELEMENTS(states); s++) {
+            const char *name = qm__guest_health_name(states[s]);
+            g_autofree char *more =
+                g_strdup_printf(",quickmig_vm_health=\"%s\"", name);
+
+            metrics_number(out, "vm_health", v->vm->resource, more,
+                           strcmp(name, now) == 0);
+        }
     }
 }
 
@@ -209,25 +235,34 @@ static void
 virtual_machines(GString *out, const GArray *vms)
 {
     states(out, vms);
-    family(out, "vm_here", "gauge", NULL,
-           "1: it was started on this node and has not left.");
+    metrics_family(out, "vm_here", "gauge", NULL,
+                   "1: it was started on this node and has not left.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
-        number(out, "vm_here", v->vm->resource, "", v->vm->here);
+        metrics_number(out, "vm_here", v->vm->resource, "", v->vm->here);
     }
-    family(out, "vm_generation", "gauge", NULL,
-           "Raised whenever the VM's owner changes.");
+    metrics_family(out, "vm_generation", "gauge", NULL,
+                   "Raised whenever the VM's owner changes.");
     plain(out, vms, "vm_generation", "", offsetof(survey_past, generation));
-    family(out, "vm_failed_restores", "gauge", NULL,
-           "Restores of its saved state that failed.");
+    metrics_family(out, "vm_failed_restores", "gauge", NULL,
+                   "Restores of its saved state that failed.");
     plain(out, vms, "vm_failed_restores", "",
           offsetof(survey_past, failed_restores));
     health(out, vms);
+    guest_health(out, vms);
+    metrics_family(out, "vm_no_carrier", "gauge", NULL,
+                   "1: a network of the VM has lost its uplink on this node.");
+    for (guint i = 0; i < vms->len; i++) {
+        const survey_vm *vm = g_array_index(vms, vm_seen, i).vm;
+
+        metrics_number(out, "vm_no_carrier", vm->resource, "",
+                       vm->no_carrier != NULL);
+    }
     transitions(out, vms);
     pauses(out, vms);
-    family(out, "image_bytes", "counter", "bytes",
-           "Saved state that this node wrote and read.");
+    metrics_family(out, "image_bytes", "counter", "bytes",
+                   "Saved state that this node wrote and read.");
     plain(out, vms, "image_bytes_total", ",direction=\"saved\"",
           offsetof(survey_past, saved_bytes));
     plain(out, vms, "image_bytes_total", ",direction=\"restored\"",
@@ -258,7 +293,7 @@ gate_family(GString *out, const GArray *vms, const gate_field *fields, size_t n)
                 g_autofree char *more =
                     g_strdup_printf(",disk=\"%s\"%s", g->disk, fields[f].more);
 
-                (fields[f].time ? seconds : number)(
+                (fields[f].time ? seconds : metrics_number)(
                     out, fields[f].name, v->vm->resource, more, value);
             }
     }
@@ -285,7 +320,7 @@ gates(GString *out, const GArray *vms)
     static const gate_field reconnects[] = {
         {"gate_reconnects_total", "", AT(reconnects), false}};
 
-    family(out, "gate_state", "gauge", NULL, "State of a disk's gate.");
+    metrics_family(out, "gate_state", "gauge", NULL, "State of a disk's gate.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
@@ -296,22 +331,24 @@ gates(GString *out, const GArray *vms)
                     ",disk=\"%s\",quickmig_gate_state=\"%s\"", g->disk,
                     qm__gate_state_name((qm_gate_state) s));
 
-                number(out, "gate_state", v->vm->resource, more,
-                       (int) g->status.state == s);
+                metrics_number(out, "gate_state", v->vm->resource, more,
+                               (int) g->status.state == s);
             }
     }
-    family(out, "gate_requests", "counter", NULL, "Requests that ended.");
+    metrics_family(out, "gate_requests", "counter", NULL,
+                   "Requests that ended.");
     gate_family(out, vms, requests, G_N_ELEMENTS(requests));
-    family(out, "gate_seconds", "counter", "seconds",
-           "Time from requests' arrival to their answer, summed.");
+    metrics_family(out, "gate_seconds", "counter", "seconds",
+                   "Time from requests' arrival to their answer, summed.");
     gate_family(out, vms, times, G_N_ELEMENTS(times));
-    family(out, "gate_bytes", "counter", "bytes",
-           "Data that the requests read or wrote.");
+    metrics_family(out, "gate_bytes", "counter", "bytes",
+                   "Data that the requests read or wrote.");
     gate_family(out, vms, bytes, G_N_ELEMENTS(bytes));
-    family(out, "gate_errors", "counter", NULL, "Requests that failed.");
+    metrics_family(out, "gate_errors", "counter", NULL,
+                   "Requests that failed.");
     gate_family(out, vms, errors, G_N_ELEMENTS(errors));
-    family(out, "gate_reconnects", "counter", NULL,
-           "Reconnections to the iSCSI target.");
+    metrics_family(out, "gate_reconnects", "counter", NULL,
+                   "Reconnections to the iSCSI target.");
     gate_family(out, vms, reconnects, G_N_ELEMENTS(reconnects));
 }
 
@@ -320,26 +357,27 @@ gates(GString *out, const GArray *vms)
 static void
 node(GString *out, const qm_node_facts *f)
 {
-    family(out, "node_memory_free_bytes", "gauge", "bytes",
-           "Memory for guests that is free.");
+    metrics_family(out, "node_memory_free_bytes", "gauge", "bytes",
+                   "Memory for guests that is free.");
     g_string_append_printf(out, "quickmig_node_memory_free_bytes %" PRIu64 "\n",
                            f->memory_free * 1024 * 1024);
-    family(out, "node_load_ratio", "gauge", "ratio",
-           "CPU load over a minute; 1: all CPUs are busy.");
+    metrics_family(out, "node_load_ratio", "gauge", "ratio",
+                   "CPU load over a minute; 1: all CPUs are busy.");
     g_string_append_printf(out, "quickmig_node_load_ratio %u.%02u\n",
                            f->load / 100, f->load % 100);
-    family(out, "node_storage_latency_seconds", "gauge", "seconds",
-           "To read one block of a vault; 0: not known.");
+    metrics_family(out, "node_storage_latency_seconds", "gauge", "seconds",
+                   "To read one block of a vault; 0: not known.");
     g_string_append_printf(
         out, "quickmig_node_storage_latency_seconds %u.%06u\n",
         (unsigned) (f->storage_us / QM_S), (unsigned) (f->storage_us % QM_S));
-    family(out, "node_storage_bytes_per_second", "gauge", NULL,
-           "Rate of the last image that was written or read; 0: not known.");
+    metrics_family(
+        out, "node_storage_bytes_per_second", "gauge", NULL,
+        "Rate of the last image that was written or read; 0: not known.");
     g_string_append_printf(
         out, "quickmig_node_storage_bytes_per_second %" PRIu64 "\n",
         (uint64_t) f->storage_mbs * 1000 * 1000);
-    family(out, "survey_timestamp_seconds", "gauge", "seconds",
-           "When this was written, since 1970.");
+    metrics_family(out, "survey_timestamp_seconds", "gauge", "seconds",
+                   "When this was written, since 1970.");
     g_string_append_printf(out,
                            "quickmig_survey_timestamp_seconds %" PRIi64 "\n",
                            g_get_real_time() / QM_S);

@@ -30,6 +30,7 @@
 #include "storage/lun.h"
 #include "survey.h"
 #include "hints/told.h"
+#include "metrics.h"
 
 #define AT_MOST     (40 * QM_S)
 #define WAIT        (45 * QM_S) /* for another survey */
@@ -432,7 +433,7 @@ write_metrics(const survey *s)
 
     if (path == NULL || path[0] == '\0')
         return;
-    text = survey_metrics(s->vms, s->dir, s->view->facts);
+    text = metrics_collect(s->vms, s->dir, s->view->facts);
     if (!survey_metrics_write(path, text, &why))
         qm__warning("%s", why->message);
 }

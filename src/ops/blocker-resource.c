@@ -8,26 +8,17 @@
 #include "config.h"
 #include <string.h>
 #include "blocker.h"
+#include "dependencies.h"
 #include "hints/told.h"
 #include "pacemaker/cib-read.h"
-
-#define INFINITE 1000000 /* Pacemaker's INFINITY */
-
-typedef enum { AFTER, WITH, APART } relation;
-
-/* A mandatory order or colocation that the resource depends on. */
-typedef struct {
-    relation how;
-    char *other;
-    char *source; /* "constraint ID", "group ID" */
-    bool promoted;
-} dependency;
 
 typedef struct {
     xmlNode *cib, *monitor, *constraints, *primitive;
     const char *id;
-    char *group; /* NULL: none */
-    GArray *dependencies;
+    char *group;            /* NULL: none */
+    GArray *dependencies;   /* qm_dependency */
+    GHashTable *capacities; /* "ATTRIBUTE NODE" to what is free; may be NULL */
+    bool failover; /* it runs, and what it is colocated with moves along */
 } subject;
 
 static bool
@@ -53,98 +44,6 @@ score_of(const xmlNode *n, const char *attribute)
 }
 
 /* --- dependencies -------------------------------------------------------- */
-
-static void
-clear_dependency(gpointer data)
-{
-    g_free(((dependency *) data)->other);
-    g_free(((dependency *) data)->source);
-}
-
-static bool
-is_promoted(const xmlNode *n, const char *attribute)
-{
-    return qm__walk_has(n, attribute, "Promoted") ||
-           qm__walk_has(n, attribute, "Master") ||
-           qm__walk_has(n, attribute, "promote");
-}
-
-/* Takes @other. */
-static void
-depend(subject *s, relation how, char *other, const xmlNode *source,
-       bool promoted)
-{
-    g_autofree char *id = qm__walk_get(source, "id");
-    dependency d = {how, other, NULL, promoted};
-
-    if (other == NULL)
-        return;
-    d.source = g_strdup_printf(
-        "%s %s", qm__walk_is(source, "group") ? "group" : "constraint", id);
-    g_array_append_val(s->dependencies, d);
-}
-
-/* A member depends on the earlier ones of its set.  Between sets, orders point
- * backwards and colocations forwards. */
-static void
-read_sets(subject *s, xmlNode *constraint, relation how)
-{
-    xmlNode *own = NULL, *n = NULL;
-    bool earlier = true;
-
-    while ((own = qm__cib_next(constraint, own, "resource_ref")) != NULL &&
-           !names_it(s, own, "id"))
-        continue;
-    while (own != NULL &&
-           (n = qm__cib_next(constraint, n, "resource_ref")) != NULL) {
-        const xmlNode *set = n->parent;
-
-        earlier = earlier && n != own;
-        if (set == own->parent
-                ? earlier && !qm__walk_has(set, "sequential", "false")
-                : earlier == (how == AFTER) &&
-                      !qm__walk_has(set, "require-all", "false"))
-            depend(s, how, qm__walk_get(n, "id"), constraint,
-                   is_promoted(set, how == AFTER ? "action" : "role"));
-    }
-}
-
-static void
-read_constraint(subject *s, xmlNode *c)
-{
-    int64_t score = score_of(c, "score");
-
-    if (qm__walk_is(c, "rsc_order")) {
-        if (qm__walk_has(c, "kind", "Optional") ||
-            qm__walk_has(c, "kind", "Serialize") ||
-            qm__walk_has(c, "score", "0") ||
-            qm__walk_has(c, "first-action", "stop") ||
-            qm__walk_has(c, "then-action", "stop"))
-            return;
-        if (names_it(s, c, "then"))
-            depend(s, AFTER, qm__walk_get(c, "first"), c,
-                   is_promoted(c, "first-action"));
-        read_sets(s, c, AFTER);
-    } else if (qm__walk_is(c, "rsc_colocation") && ABS(score) == INFINITE) {
-        if (names_it(s, c, "rsc"))
-            depend(s, score > 0 ? WITH : APART, qm__walk_get(c, "with-rsc"), c,
-                   is_promoted(c, "with-rsc-role"));
-        read_sets(s, c, score > 0 ? WITH : APART);
-    }
-}
-
-static void
-read_dependencies(subject *s)
-{
-    const xmlNode *parent = s->primitive->parent;
-
-    for (xmlNode *n = parent->children; s->group != NULL && n != s->primitive;
-         n = n->next)
-        if (qm__walk_is(n, "primitive"))
-            depend(s, WITH, qm__walk_get(n, "id"), parent, false);
-    for (xmlNode *c = s->constraints->children; c != NULL; c = c->next)
-        read_constraint(s, c);
-}
 
 /* On @node; NULL: anywhere. */
 static bool
@@ -180,7 +79,8 @@ is_active(xmlNode *status, bool promoted, const char *node)
     xmlNode *n = NULL;
 
     while ((n = qm__cib_next(status, n, "resource")) != NULL) {
-        bool active = runs_on(n, node) && (!promoted || is_promoted(n, "role"));
+        bool active =
+            runs_on(n, node) && (!promoted || qm__names_promoted(n, "role"));
 
         any = any || active;
         all = all && active;
@@ -192,10 +92,11 @@ static qm_blocker *
 missing_dependency(const subject *s)
 {
     for (guint i = 0; i < s->dependencies->len; i++) {
-        const dependency *d = &g_array_index(s->dependencies, dependency, i);
+        const qm_dependency *d =
+            &g_array_index(s->dependencies, qm_dependency, i);
         xmlNode *other = status_of(s, d->other);
 
-        if (d->how != APART && other != NULL &&
+        if (d->how != QM_APART && other != NULL &&
             !is_active(other, d->promoted, NULL))
             return qm__blocker_new(
                 QM_BLOCKER_DEPENDENCY,
@@ -312,8 +213,28 @@ banned(const subject *s, const char *node)
 
     while (bans != NULL && (n = qm__cib_next(bans, n, "ban")) != NULL)
         if (names_it(s, n, "resource") && qm__walk_has(n, "node", node) &&
-            score_of(n, "weight") == -INFINITE)
+            score_of(n, "weight") == -QM_SCORE_INFINITY)
             return explain_ban(s, n, node);
+    return NULL;
+}
+
+/* Pacemaker does not try a node again until its failures are cleaned up. */
+static qm_blocker *
+failed_before(const subject *s, const char *node)
+{
+    xmlNode *all = qm__walk_child(s->monitor, "node_history"), *n = NULL;
+
+    while (all != NULL &&
+           (n = qm__cib_next(all, n, "resource_history")) != NULL)
+        if (qm__walk_has(n, "id", s->id) &&
+            qm__walk_has(n->parent, "name", node) &&
+            score_of(n, "migration-threshold") > 0 &&
+            score_of(n, "fail-count") >= score_of(n, "migration-threshold"))
+            return qm__blocker_new(
+                QM_BLOCKER_INELIGIBLE,
+                g_strdup(
+                    "it has failed there, and reached its migration-threshold"),
+                g_strdup_printf("crm_resource --cleanup --resource %s", s->id));
     return NULL;
 }
 
@@ -349,15 +270,19 @@ static qm_blocker *
 colocation(const subject *s, const char *node)
 {
     for (guint i = 0; i < s->dependencies->len; i++) {
-        const dependency *d = &g_array_index(s->dependencies, dependency, i);
-        xmlNode *other = d->how != AFTER ? status_of(s, d->other) : NULL;
+        const qm_dependency *d =
+            &g_array_index(s->dependencies, qm_dependency, i);
+        xmlNode *other =
+            d->how == QM_APART || (d->how == QM_WITH && !s->failover)
+                ? status_of(s, d->other)
+                : NULL;
 
         if (other != NULL && is_active(other, d->promoted, NULL) &&
-            is_active(other, d->promoted, node) == (d->how == APART))
+            is_active(other, d->promoted, node) == (d->how == QM_APART))
             return constraint_blocker(
                 s, g_strdup_printf("%s %s %s", d->source,
-                                   d->how == APART ? "keeps it apart from"
-                                                   : "keeps it with",
+                                   d->how == QM_APART ? "keeps it apart from"
+                                                      : "keeps it with",
                                    d->other));
     }
     return NULL;
@@ -374,7 +299,7 @@ number(char *text)
 
 /* Of utilization attribute @name.  A node that does not define it has none. */
 static int64_t
-free_capacity(const subject *s, const char *node, const char *name)
+count_free(const subject *s, const char *node, const char *name)
 {
     g_autoptr(GHashTable) there =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
@@ -392,6 +317,23 @@ free_capacity(const subject *s, const char *node, const char *name)
             left -= number(qm__cib_utilization(s->cib, n, name));
     }
     return MAX(left, 0);
+}
+
+static int64_t
+free_capacity(const subject *s, const char *node, const char *name)
+{
+    g_autofree char *key = g_strconcat(name, " ", node, NULL);
+    int64_t *left;
+
+    if (s->capacities == NULL)
+        return count_free(s, node, name);
+    left = g_hash_table_lookup(s->capacities, key);
+    if (left == NULL) {
+        left = g_new(int64_t, 1);
+        *left = count_free(s, node, name);
+        g_hash_table_insert(s->capacities, g_steal_pointer(&key), left);
+    }
+    return *left;
 }
 
 static qm_blocker *
@@ -423,7 +365,7 @@ static qm_blocker *
 blocker_of_node(const subject *s, const xmlNode *n, const char *node)
 {
     static qm_blocker *(*const tests[])(const subject *, const char *) = {
-        banned, not_enabled, colocation, lacks_capacity};
+        banned, failed_before, not_enabled, colocation, lacks_capacity};
     qm_blocker *found = node_state(s, n, node);
 
     for (size_t i = 0; found == NULL && i < G_N_ELEMENTS(tests); i++)
@@ -506,29 +448,67 @@ unmanaged(const subject *s)
                         s->id, name, maintenance ? "false" : "true"));
 }
 
+/* False: there is no such resource.  Clear @s in any case. */
+static bool
+subject_init(subject *s, xmlNode *cib, xmlNode *monitor, const char *id)
+{
+    *s = (subject){.cib = cib,
+                   .monitor = monitor,
+                   .id = id,
+                   .constraints = qm__cib_next(cib, NULL, "constraints"),
+                   .primitive = qm__walk_find(cib, "primitive", id)};
+    if (s->primitive == NULL || s->constraints == NULL)
+        return false;
+    if (qm__walk_is(s->primitive->parent, "group"))
+        s->group = qm__walk_get(s->primitive->parent, "id");
+    s->dependencies = qm__dependencies_read(s->constraints, s->primitive);
+    return true;
+}
+
+static void
+subject_clear(subject *s)
+{
+    g_clear_pointer(&s->dependencies, g_array_unref);
+    g_free(s->group);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(subject, subject_clear)
+
 qm_blocker *
 qm__blocker_of_resource(xmlNode *cib, xmlNode *monitor, const char *resource,
                         const char *const *failed)
 {
-    subject s = {.cib = cib,
-                 .monitor = monitor,
-                 .id = resource,
-                 .constraints = qm__cib_next(cib, NULL, "constraints"),
-                 .primitive = qm__walk_find(cib, "primitive", resource)};
-    const xmlNode *status = status_of(&s, resource);
-    qm_blocker *found;
+    g_auto(subject) s = {0};
+    const xmlNode *status;
 
-    if (s.primitive == NULL || s.constraints == NULL || status == NULL)
+    if (!subject_init(&s, cib, monitor, resource) ||
+        (status = status_of(&s, resource)) == NULL)
         return NULL;
     if (qm__walk_has(status, "managed", "false") && !is_true(status, "blocked"))
         return unmanaged(&s);
-    if (qm__walk_is(s.primitive->parent, "group"))
-        s.group = qm__walk_get(s.primitive->parent, "id");
-    s.dependencies = g_array_new(FALSE, FALSE, sizeof(dependency));
-    g_array_set_clear_func(s.dependencies, clear_dependency);
-    read_dependencies(&s);
-    found = explain(&s, failed);
-    g_array_unref(s.dependencies);
-    g_free(s.group);
-    return found;
+    return explain(&s, failed);
+}
+
+GPtrArray *
+qm__blockers_of_failover(xmlNode *cib, xmlNode *monitor, const char *resource,
+                         GHashTable *capacities)
+{
+    GPtrArray *blockers =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__blocker_free);
+    g_auto(subject) s = {0};
+    xmlNode *n = NULL;
+
+    if (!subject_init(&s, cib, monitor, resource))
+        return blockers;
+    s.failover = true;
+    s.capacities = capacities;
+    while ((n = qm__cib_next_host(monitor, n)) != NULL) {
+        g_autofree char *node = qm__walk_get(n, "name");
+        qm_blocker *found = node != NULL ? blocker_of_node(&s, n, node) : NULL;
+
+        if (found == NULL)
+            continue;
+        found->node = g_steal_pointer(&node);
+        g_ptr_array_add(blockers, found);
+    }
+    return blockers;
 }

@@ -35,7 +35,7 @@ typedef struct {
     qm_blocker_kind kind;
     char *text;
     char *fix;      /* a command */
-    char *node;     /* the one to be fenced; else NULL */
+    char *node;     /* that it is about; NULL: not a single one */
     bool each_node; /* it lists a reason for each node without a failed start */
 } qm_blocker;
 
@@ -64,5 +64,12 @@ char *qm__fencing_fix(const char *node, bool failed);
 qm_blocker *
 qm__blocker_of_resource(xmlNode *cib, xmlNode *monitor, const char *resource,
                         const char *const *failed);
+
+/* The nodes on which the running @resource could not be started after a
+ * node failure: qm_blocker, each with its node.  @capacities: a cache for one
+ * snapshot, from g_hash_table_new_full() with g_free for keys and values. */
+GPtrArray *
+qm__blockers_of_failover(xmlNode *cib, xmlNode *monitor, const char *resource,
+                         GHashTable *capacities);
 
 #endif

@@ -7,47 +7,67 @@
 #include "config.h"
 #include "cluster-status.h"
 #include "hints/storage-word.h"
-#include "pacemaker/cib-read.h"
-#include "pacemaker/cib.h"
+#include "pacemaker/cluster.h"
 #include "pacemaker/placement.h"
+#include "rating/uplinks.h"
+
+qm_guest_health
+qm__vm_health(GHashTable *health, const qm_vm_report *look)
+{
+    if (health == NULL || look->error != NULL ||
+        look->target->resource == NULL ||
+        look->record.state != QM_STATE_RUNNING)
+        return QM_GUEST_UNKNOWN;
+    return qm__health_report_find(
+        g_hash_table_lookup(health, look->record.owner.name),
+        look->target->resource, look->record.generation, g_get_real_time());
+}
+
+static gboolean
+awaits_storage(gpointer node, gpointer report, gpointer resource)
+{
+    return qm__health_report_awaits_storage(report, resource,
+                                            g_get_real_time());
+}
 
 bool
-qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error)
+qm__vm_awaits_storage(GHashTable *health, const char *resource)
 {
-    *ret = (qm_snapshot){.storage = g_hash_table_new_full(
-                             g_str_hash, g_str_equal, g_free, g_free)};
-    if (qm__cib_load(qm__op_deadline(ctx), &ret->cib_doc, &ret->cib, error) &&
-        qm__status_load(qm__op_deadline(ctx), &ret->monitor_doc, &ret->monitor,
-                        error))
-        return true;
-    qm__snapshot_clear(ret);
-    return false;
+    return health != NULL && resource != NULL &&
+           g_hash_table_find(health, awaits_storage, (gpointer) resource) !=
+               NULL;
 }
 
-void
-qm__snapshot_clear(qm_snapshot *scene)
-{
-    g_clear_pointer(&scene->cib_doc, xmlFreeDoc);
-    g_clear_pointer(&scene->monitor_doc, xmlFreeDoc);
-    g_clear_pointer(&scene->storage, g_hash_table_unref);
-    scene->cib = scene->monitor = NULL;
-}
-
-/* As its node's gates report it; cached per node. */
+/* As its node's gates report it. */
 static const char *
 storage_of(const qm_snapshot *scene, const qm_vm_report *look)
 {
-    const char *node = look->record.owner.name;
-    gpointer told;
-
-    if (scene->cib == NULL || look->error != NULL || look->dom == NULL ||
+    if (look->error != NULL || look->dom == NULL ||
         look->dom->disks->len == 0 || look->record.state != QM_STATE_RUNNING)
         return NULL;
-    if (!g_hash_table_lookup_extended(scene->storage, node, NULL, &told)) {
-        told = qm__cib_transient(scene->cib, node, QM_ATTRIBUTE_STORAGE);
-        g_hash_table_insert(scene->storage, g_strdup(node), told);
+    return qm__storage_name(
+        qm__storage_find(qm__told_get(scene->told, look->record.owner.name,
+                                      QM_ATTRIBUTE_STORAGE, NULL),
+                         look->target->resource));
+}
+
+static void
+read_reports(const qm_snapshot *scene, const qm_vm_report *look,
+             qm_vm_status *status)
+{
+    const char *resource = look->target->resource;
+
+    status->storage = storage_of(scene, look);
+    if (status->down != NULL) {
+        status->down->awaits_storage =
+            qm__vm_awaits_storage(scene->health, resource);
+        return;
     }
-    return qm__storage_name(qm__storage_find(told, look->target->resource));
+    status->health = qm__vm_health(scene->health, look);
+    status->failover = qm__failover_status_new(scene, resource);
+    if (status->failover != NULL)
+        status->no_carrier =
+            qm__uplinks_problem(scene->told, status->failover->owner, resource);
 }
 
 void
@@ -61,8 +81,8 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
 
     *ret = (qm_vm_status){.down = qm__outage_new(scene->cib, scene->monitor,
                                                  resource, look->failures)};
-    if (resource != NULL)
-        ret->storage = storage_of(scene, look);
+    if (resource != NULL && scene->told != NULL)
+        read_reports(scene, look, ret);
     if (ret->down != NULL)
         qm__outage_complete(ret->down, look->error == NULL ? &look->info : NULL,
                             deadline);
@@ -75,12 +95,30 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
         ret->doing[0] = g_ascii_tolower(ret->doing[0]);
 }
 
+GArray *
+qm__vm_statuses_read(const qm_op_context *ctx, const qm_snapshot *scene,
+                     const GPtrArray *vms)
+{
+    GArray *statuses = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
+
+    g_array_set_clear_func(statuses, (GDestroyNotify) qm__vm_status_clear);
+    for (guint i = 0; i < vms->len; i++) {
+        qm_vm_status status;
+
+        qm__vm_status_read(scene, vms->pdata[i], qm__op_deadline(ctx), &status);
+        g_array_append_val(statuses, status);
+    }
+    return statuses;
+}
+
 bool
 qm__vm_status_is_same(const qm_vm_status *a, const qm_vm_status *b)
 {
     return a->down == NULL && b->down == NULL && a->known == b->known &&
            a->wanted == b->wanted && g_strcmp0(a->doing, b->doing) == 0 &&
-           g_strcmp0(a->storage, b->storage) == 0;
+           g_strcmp0(a->storage, b->storage) == 0 && a->health == b->health &&
+           g_strcmp0(a->no_carrier, b->no_carrier) == 0 &&
+           qm__failover_status_equal(a->failover, b->failover);
 }
 
 void
@@ -88,4 +126,6 @@ qm__vm_status_clear(qm_vm_status *standing)
 {
     g_clear_pointer(&standing->down, qm__outage_free);
     g_clear_pointer(&standing->doing, g_free);
+    g_clear_pointer(&standing->no_carrier, g_free);
+    g_clear_pointer(&standing->failover, qm__failover_status_free);
 }

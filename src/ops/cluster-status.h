@@ -4,21 +4,11 @@
 #define QM_OPS_CLUSTER_STATUS_H
 
 /*
- * A snapshot of the cluster, and one VM's status in it.
+ * One VM's status in a snapshot of the cluster.
  */
+#include "failover-status.h"
+#include "guest/health-report.h"
 #include "vm-report.h"
-#include "op.h"
-
-/* The cluster as it is at one moment. */
-typedef struct {
-    xmlDoc *cib_doc, *monitor_doc;
-    xmlNode *cib, *monitor; /* both NULL: it does not answer */
-    GHashTable *storage;    /* node -> published state of its VMs' disks */
-} qm_snapshot;
-
-bool
-qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error);
-void qm__snapshot_clear(qm_snapshot *scene);
 
 /* As Pacemaker and the VM's node report it. */
 typedef struct {
@@ -27,10 +17,21 @@ typedef struct {
     bool known;          /* @wanted is valid */
     bool wanted;         /* false: its target role is Stopped */
     const char *storage; /* "open" …; NULL: not known, or it does not run */
+    qm_guest_health health;
+    char *no_carrier;             /* of a network on its node; NULL: none */
+    qm_failover_status *failover; /* NULL: it does not run, or unknown */
 } qm_vm_status;
+
+/* @health: as in qm_snapshot. */
+qm_guest_health qm__vm_health(GHashTable *health, const qm_vm_report *look);
+/* Will a node start it when its storage is back? */
+bool qm__vm_awaits_storage(GHashTable *health, const char *resource);
 
 void qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
                         int64_t deadline, qm_vm_status *ret);
+/* A qm_vm_status for each qm_vm_report. */
+GArray *qm__vm_statuses_read(const qm_op_context *ctx, const qm_snapshot *scene,
+                             const GPtrArray *vms);
 /* False if unsure. */
 bool qm__vm_status_is_same(const qm_vm_status *a, const qm_vm_status *b);
 void qm__vm_status_clear(qm_vm_status *standing);

@@ -39,9 +39,11 @@ qm__refuse_down(const qm_op_context *ctx, const qm_vm_ref *vm, const char *name,
 
     g_ptr_array_add(reports, qm__vm_report_new(qm__vm_ref_copy(vm)));
     qm__vm_reports_read(ctx, reports);
-    if (qm__snapshot_read(ctx, &snapshot, NULL))
+    if (qm__snapshot_read(ctx, &snapshot, NULL)) {
+        qm__snapshot_add_reports(ctx, &snapshot);
         qm__vm_status_read(&snapshot, reports->pdata[0], qm__op_deadline(ctx),
                            &status);
+    }
     if (status.down != NULL) {
         why = qm__outage_text(status.down);
         fix = qm__outage_fix(status.down);

@@ -20,6 +20,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster-status.c \
 	src/ops/cluster-status.h \
 	src/ops/constraints.c \
+	src/ops/dependencies.c \
+	src/ops/dependencies.h \
 	src/ops/discard.c \
 	src/ops/discard.h \
 	src/ops/discover.c \
@@ -33,6 +35,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/edit-from-running.c \
 	src/ops/explain.c \
 	src/ops/explain.h \
+	src/ops/failover-status.c \
+	src/ops/failover-status.h \
 	src/ops/firmware-transfer.c \
 	src/ops/firmware-transfer.h \
 	src/ops/forecast.c \
@@ -88,6 +92,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource-plan.h \
 	src/ops/resource-wait.c \
 	src/ops/resource-wait.h \
+	src/ops/snapshot.c \
+	src/ops/snapshot.h \
 	src/ops/status-watch.c \
 	src/ops/status-watch.h \
 	src/ops/status.c \
@@ -114,6 +120,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vault-rebuild.h \
 	src/ops/virtual-domain.c \
 	src/ops/virtual-domain.h \
+	src/ops/vm-problems.c \
+	src/ops/vm-problems.h \
 	src/ops/vm-report.c \
 	src/ops/vm-report.h \
 	src/ops/watch.c \

@@ -360,6 +360,8 @@ describe(const qm_outage *down, bool merge)
         g_ptr_array_add(lines, g_strdup(b->text));
     if (down->lost != NULL)
         g_ptr_array_add(lines, lost_line(down));
+    if (failures && down->awaits_storage)
+        g_ptr_array_add(lines, g_strdup("waiting for storage"));
     for (guint i = 0; failures && i < down->failures->len; i++) {
         char *line = failure_line(down->failures, i, merge);
 
@@ -397,6 +399,9 @@ qm__outage_fix(const qm_outage *down)
         return g_strdup(down->blocker->fix);
     if (down->lost != NULL)
         return qm__fencing_fix(down->lost, down->cannot_fence);
+    if (down->awaits_storage)
+        return g_strdup(
+            "restore access to the storage; the VM then starts by itself");
     if (down->resource == NULL)
         return g_strdup("quickmig status   # on a node of its cluster");
     if (down->failures->len > 0)
@@ -415,5 +420,7 @@ qm__outage_cause(const qm_outage *down)
         return qm__blocker_name(down->cannot_fence
                                     ? QM_BLOCKER_FENCING_FAILED
                                     : QM_BLOCKER_FENCING_PENDING);
+    if (down->awaits_storage)
+        return "storage";
     return down->failures->len > 0 ? "failed" : "unknown";
 }

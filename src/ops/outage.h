@@ -24,6 +24,7 @@ typedef struct {
     char *lost;          /* its node, if lost and not fenced; else NULL */
     bool cannot_fence;   /* it was tried, and failed */
     GPtrArray *failures; /* qm_node_failure */
+    bool awaits_storage; /* its failed start is repeated when that is back */
     qm_blocker *blocker; /* what else keeps it down; NULL: nothing known */
 } qm_outage;
 
@@ -48,7 +49,7 @@ GStrv qm__outage_lines(const qm_outage *down);
 char *qm__outage_text(const qm_outage *down);
 /* What to do about it; the caller frees. */
 char *qm__outage_fix(const qm_outage *down);
-/* For JSON: a qm__blocker_name(), "failed" or "unknown". */
+/* For JSON: a qm__blocker_name(), "storage", "failed" or "unknown". */
 const char *qm__outage_cause(const qm_outage *down);
 
 #endif

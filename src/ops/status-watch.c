@@ -11,17 +11,20 @@
 #include "base/timeouts.h"
 #include "hints/peer.h"
 #include "pacemaker/cib-news.h"
+#include "pacemaker/cluster.h"
 #include "status-watch.h"
 #include "watch.h"
 
-#define SETTLE      (200 * QM_MS) /* changes come in bursts */
-#define SETTLE_MOST (2 * QM_S)
-#define SETTLE_COST 8 /* times the cost of the last refresh */
-#define GATES_EVERY (5 * QM_S)
-#define AGAIN       (5 * QM_S)  /* at a cluster that does not answer */
-#define AWAY_EVERY  (20 * QM_S) /* at vaults that cannot be read */
-#define BATCH       16          /* vaults per update */
-#define READ_S      3           /* for a vault that was there a moment ago */
+#define SETTLE       (200 * QM_MS) /* changes come in bursts */
+#define SETTLE_MOST  (2 * QM_S)
+#define SETTLE_COST  8 /* times the cost of the last refresh */
+#define GATES_EVERY  (5 * QM_S)
+#define AGAIN        (5 * QM_S)   /* at a cluster that does not answer */
+#define AWAY_EVERY   (20 * QM_S)  /* at vaults that cannot be read */
+#define HEALTH_EVERY (10 * QM_S)  /* its reports are not in the CIB */
+#define STALE_AFTER  (300 * QM_S) /* rehearsals become outdated by their age */
+#define BATCH        16           /* vaults per update */
+#define READ_S       3            /* for a vault that was there a moment ago */
 
 typedef struct {
     qm_vm_report *look;
@@ -45,7 +48,7 @@ typedef struct {
     bool due;           /* the cluster's status is to be read */
     bool configured;    /* so are its resources */
     bool failing;       /* it does not answer, and that was reported */
-    int64_t refresh_at, gates_at, away_at, peer_at;
+    int64_t refresh_at, gates_at, health_at, stale_at, away_at, peer_at;
     guint retried; /* index of the unreadable vault that was retried last */
     qm_cpu_budget budget;
 } watch;
@@ -289,6 +292,8 @@ refresh_cluster(watch *w, GError **error)
     read_vaults(w, &w->hasty, BATCH);
     if (!qm__snapshot_read(w->ctx, &snapshot, error))
         return false;
+    qm__snapshot_add_reports(w->ctx, &snapshot);
+    w->stale_at = qm__deadline_in(STALE_AFTER);
     for (guint i = 0; i < w->entries->len; i++) {
         entry *e = w->entries->pdata[i];
         qm_vm_status now;
@@ -335,6 +340,27 @@ poll_gates(watch *w)
     }
     if (any)
         publish(w, NULL);
+}
+
+static void
+poll_health(watch *w)
+{
+    g_autoptr(GHashTable) health = NULL;
+    bool changed = qm__passed(w->stale_at);
+
+    w->health_at = qm__deadline_in(HEALTH_EVERY);
+    if (w->due)
+        return;
+    (void) qm__cluster_get_told(QM_ATTRIBUTE_HEALTH, qm__op_deadline(&w->hasty),
+                                &health, NULL); /* else unknown */
+    for (guint i = 0; i < w->entries->len; i++) {
+        const entry *e = w->entries->pdata[i];
+
+        changed |= e->seen && e->standing.down == NULL &&
+                   qm__vm_health(health, e->look) != e->standing.health;
+    }
+    if (changed)
+        refresh_soon(w, 0);
 }
 
 /* --- events -------------------------------------------------------------- */
@@ -394,7 +420,7 @@ take_messages(watch *w)
 static int64_t
 next(const watch *w)
 {
-    int64_t at = MIN(w->gates_at, w->away_at);
+    int64_t at = MIN(MIN(w->gates_at, w->health_at), w->away_at);
 
     if (w->peer == NULL)
         at = MIN(at, w->peer_at);
@@ -413,6 +439,8 @@ follow(watch *w)
             refresh(w);
         if (qm__passed(w->gates_at))
             poll_gates(w);
+        if (qm__passed(w->health_at))
+            poll_health(w);
         if (qm__passed(w->away_at))
             retry_errors(w);
         fds[0] = w->news;
@@ -481,6 +509,7 @@ qm__op_watch_status(const qm_op_context *ctx,
     w.removed = g_ptr_array_new_with_free_func(g_free);
     w.phases = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
     w.gates_at = qm__deadline_in(GATES_EVERY);
+    w.health_at = qm__deadline_in(HEALTH_EVERY);
     w.away_at = qm__deadline_in(AWAY_EVERY);
     ok = begin(&w, error);
     if (ok)

@@ -46,27 +46,19 @@ qm__status_select(const qm_op_context *ctx, const char *vault, char **names,
     return true;
 }
 
-/* One qm_vm_status for each report. */
 static GArray *
 read_statuses(const qm_op_context *ctx, const GPtrArray *vms)
 {
-    GArray *statuses = g_array_new(FALSE, FALSE, sizeof(qm_vm_status));
     qm_snapshot snapshot = {0};
+    GArray *statuses;
     bool any = false;
 
-    g_array_set_clear_func(statuses, (GDestroyNotify) qm__vm_status_clear);
     for (guint i = 0; i < vms->len; i++)
         any |= ((const qm_vm_report *) vms->pdata[i])->target->resource != NULL;
-    if (any)
-        (void) qm__snapshot_read(ctx, &snapshot,
-                                 NULL); /* else only the vaults count */
-    for (guint i = 0; i < vms->len; i++) {
-        qm_vm_status status;
-
-        qm__vm_status_read(&snapshot, vms->pdata[i], qm__op_deadline(ctx),
-                           &status);
-        g_array_append_val(statuses, status);
-    }
+    /* Otherwise only the vaults count. */
+    if (any && qm__snapshot_read(ctx, &snapshot, NULL))
+        qm__snapshot_add_reports(ctx, &snapshot);
+    statuses = qm__vm_statuses_read(ctx, &snapshot, vms);
     qm__snapshot_clear(&snapshot);
     return statuses;
 }

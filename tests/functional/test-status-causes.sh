@@ -4,7 +4,8 @@
 #
 # quickmig status names what keeps a VM down, and capacity only if that is the
 # cause.  Each cluster is a CIB file; Pacemaker's scheduler confirms that it
-# would not start the VM.
+# would not start the VM.  For a running VM, status and doctor show where it can
+# fail over to.
 
 # shellcheck source-path=SCRIPTDIR source=cli-functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/cli-functions.sh" || exit 1
@@ -42,6 +43,7 @@ result() {
         transition-magic='0:$4;$key' exit-reason='${6:-}' last-rc-change='1'/>"
 }
 
+# The variable with the node's name may hold one more attribute.
 node_state() { # NODE
     local id=${1#n} attributes=("${ATTRIBUTES[@]}")
     if [[ $1 == "${LOST:-}" ]]; then
@@ -58,6 +60,10 @@ node_state() { # NODE
             "domain $UUID_A: 2026-01-01T00:00:0$id.000000Z bad bus")
             $(result "$1" web stop 0 | sed "s/call-id='1'/call-id='2'/")</lrm_resource>"
     fi
+    [[ $1 != "${WEB_ON:-}" ]] ||
+        echo "<lrm_resource id='web' class='ocf' provider='quickmig' type='VirtualMachine'>
+            $(result "$1" web start 0)</lrm_resource>"
+    [[ -z ${!1:-} ]] || attributes+=("${!1}")
     [[ $1 != "${DB_ON:-}" ]] ||
         echo "<lrm_resource id='db' class='ocf' provider='pacemaker' type='Dummy'>
             $(result "$1" db start 0)</lrm_resource>"
@@ -162,3 +168,46 @@ is_down standby "no node may run it: n1, n2, n3: in standby" "quickmig undrain"
 ATTRIBUTES=(quickmig-eligible-web=no "quickmig-reason-web=no bridge br5")
 CONSTRAINTS=$(rule eligible quickmig-eligible-web eq no) \
     is_down ineligible "n1, n2, n3: no bridge br5"
+
+# --- a running VM ---
+
+ATTRIBUTES=()
+WEB_ON=n1
+
+rehearsed() { # STATE HOURS_AGO
+    echo "quickmig-rehearsals={\"interval\":86400,\"vms\":{\"web\":{\"state\":\"$1\",\
+\"ms\":$(($(date +%s) - $2 * 3600))000,\"reason\":\"no secret\"}}}"
+}
+
+# fails_over STATE TEXT DOCTOR: the result of doctor's check "failover".
+fails_over() {
+    write_cib >"$CIB_file"
+    expect 0 "$QUICKMIG" status --json web
+    json ".vms[0].failover | .state == \"$1\" and (.text | contains(\"$2\"))"
+    echo "ok: $1: $(jq -r '.vms[0].failover.text' out)"
+    "$QUICKMIG" doctor --json >out 2>err || true # this is no real node
+    OUT=$(<out)
+    json "any(.checks[]; .name == \"failover\" and .result == \"$3\")"
+}
+
+PASSED=$(rehearsed passed 3) FAILS=$(rehearsed failed 3)
+fails_over unverified "failover is not verified" info
+n2=$PASSED n3=$PASSED fails_over ready "can fail over to n2, n3" info
+says "can fail over to n2, n3 (rehearsed 3 h ago)"
+expect 0 "$QUICKMIG" status web
+says "can fail over to n2, n3 (rehearsed 3 h ago)"
+n2=$FAILS n3=$PASSED fails_over ready "can fail over to n3" warning
+says "cannot fail over to n2: no secret"
+n2=$FAILS n3=$FAILS fails_over failed "n2, n3: no secret" error
+n2=$PASSED n3=$PASSED CONSTRAINTS=$(ban n2 && ban n3) \
+    fails_over excluded "n2: banned by constraint ban-n2" error
+n2=$PASSED n3=$PASSED OPTIONS=stonith-enabled=false \
+    fails_over excluded "fencing is disabled" fine # it has its own check
+n2=standby=on n3=standby=on fails_over excluded "n2, n3: in standby" error
+
+# Overdue counts from its start or its last rehearsal, whichever is later.
+n2=$(rehearsed passed 100) fails_over unverified "not verified" info
+for copy in 0 1; do
+    "$POKE" /run/dir/web/record.$copy 0 72 8 1 || fail "poke"
+done
+n2=$(rehearsed passed 100) fails_over unverified "not verified" warning

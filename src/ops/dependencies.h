@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_DEPENDENCIES_H
+#define QM_OPS_DEPENDENCIES_H
+
+/*
+ * The mandatory orders and colocations on which a primitive depends.  Pure.
+ */
+#include "base/xml-walk.h"
+
+#define QM_SCORE_INFINITY 1000000
+
+typedef enum { QM_AFTER, QM_WITH, QM_APART } qm_relation;
+
+typedef struct {
+    qm_relation how;
+    char *other;
+    char *source;  /* "constraint ID", "group ID" */
+    bool promoted; /* @other must be */
+} qm_dependency;
+
+/* GArray of qm_dependency, those of @primitive's group included. */
+GArray *qm__dependencies_read(xmlNode *constraints, const xmlNode *primitive);
+/* Does @n's @attribute name the promoted role, or its action? */
+bool qm__names_promoted(const xmlNode *n, const char *attribute);
+
+#endif

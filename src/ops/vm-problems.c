@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "base/timeouts.h"
+#include "vm-problems.h"
+
+/* Rehearsals are repeated daily, and within minutes of a change. */
+#define OVERDUE (25 * 3600 * QM_S)
+
+const char *
+qm__problem_topic_name(qm_problem_topic topic)
+{
+    static const char *const names[] = {"health", "network", "failover"};
+
+    return names[topic];
+}
+
+static void
+clear_problem(gpointer data)
+{
+    g_free(((qm_vm_problem *) data)->text);
+    g_free(((qm_vm_problem *) data)->fix);
+}
+
+/* Takes @text and @fix. */
+static void
+add(GArray *problems, qm_problem_topic topic, bool error, char *text, char *fix)
+{
+    qm_vm_problem problem = {topic, error, text, fix};
+
+    g_array_append_val(problems, problem);
+}
+
+static void
+add_health(GArray *problems, const char *resource, qm_guest_health health)
+{
+    bool crashed = qm__guest_has_crashed(health);
+
+    if (health == QM_GUEST_UNKNOWN || health == QM_GUEST_GOOD)
+        return;
+    add(problems, QM_PROBLEM_HEALTH, crashed,
+        g_strdup(qm__guest_health_text(health)),
+        g_strdup_printf(
+            "quickmig poweroff %s && quickmig start %s%s", resource, resource,
+            crashed ? "" : "   # only if the guest hangs: check it first"));
+}
+
+static bool
+is_overdue(const qm_vm_report *vm, const qm_failover_status *f, int64_t now)
+{
+    int64_t since = vm->error == NULL ? vm->record.time_us : now;
+
+    for (guint i = 0; i < f->nodes->len; i++) {
+        const qm_failover_node *n =
+            &g_array_index(f->nodes, qm_failover_node, i);
+
+        if (n->conclusive)
+            since = MAX(since, n->time);
+    }
+    return f->state == QM_FAILOVER_UNVERIFIED && now - since > OVERDUE;
+}
+
+static void
+add_failover(GArray *problems, const qm_vm_report *vm,
+             const qm_failover_status *f, int64_t now)
+{
+    if (f->state == QM_FAILOVER_FAILED || f->state == QM_FAILOVER_EXCLUDED) {
+        add(problems, QM_PROBLEM_FAILOVER, true, g_strdup(f->text),
+            g_strdup(f->fix));
+        return;
+    }
+    for (guint i = 0; i < f->nodes->len; i++) {
+        const qm_failover_node *n =
+            &g_array_index(f->nodes, qm_failover_node, i);
+
+        if (n->state == QM_FAILOVER_FAILED)
+            add(problems, QM_PROBLEM_FAILOVER, false,
+                g_strdup_printf("cannot fail over to %s: %s", n->node,
+                                n->reason),
+                g_strdup(n->fix));
+    }
+    if (is_overdue(vm, f, now))
+        add(problems, QM_PROBLEM_FAILOVER, false,
+            g_strdup("its failover has not been verified for more than a day"),
+            g_strdup(f->fix));
+}
+
+GArray *
+qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
+{
+    GArray *problems = g_array_new(FALSE, FALSE, sizeof(qm_vm_problem));
+    const qm_failover_status *f = status->failover;
+
+    g_array_set_clear_func(problems, clear_problem);
+    add_health(problems, vm->target->resource, status->health);
+    if (f != NULL && status->no_carrier != NULL)
+        add(problems, QM_PROBLEM_NETWORK, true,
+            g_strdup_printf("its network is down on %s: %s", f->owner,
+                            status->no_carrier),
+            g_strdup_printf("quickmig move %s   # or repair the link on %s",
+                            vm->target->resource, f->owner));
+    /* While it is migrating, Pacemaker lists either node. */
+    if (f != NULL && !f->general && status->doing == NULL)
+        add_failover(problems, vm, f, now);
+    return problems;
+}
