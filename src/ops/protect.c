@@ -19,6 +19,7 @@
 #include "resource-wait.h"
 #include "takeover.h"
 #include "vault/vault-name.h"
+#include "hints/hints.h"
 
 typedef qm_protect_result protection;
 
@@ -316,6 +317,8 @@ run(protection *p, qm_op_context *timed, GError **error)
                                !await_start(p, error))))
         return false;
     p->plan->daemon |= p->plan->daemon_made;
+    if (!request->dry_run) /* so that all nodes check it now */
+        qm__hints_changed(p->dom->uuid, p->dom->name, p->plan->id);
     return true;
 }
 
