@@ -87,7 +87,9 @@ block_device() {
     touch "$export"
     serve vm2 unshare --mount -- \
         --export "fuse,id=e,node-name=disk,writable=on,mountpoint=$export"
-    loop=$(losetup --find --show --direct-io=on "/proc/$SERVER/root$export")
+    loop=$(nsenter --mount --target "$SERVER" \
+        losetup --find --show --direct-io=on "$export")
+    [[ $(blockdev --getsize64 "$loop") -gt 0 ]] || die "$loop is empty"
     exec 9<"$loop" # the kernel frees it at the last close
     losetup --detach "$loop"
     mknod -m 666 "$device" b "$(stat -c %Hr "$loop")" "$(stat -c %Lr "$loop")"
