@@ -100,11 +100,11 @@ for n in $NODES; do expect_yes odd "$n"; done
 say "--- an uplink without carrier, and an nwfilter that only n1 has"
 on n3 ip link add name up5 master br5 up type veth peer name port5
 on n1 virsh -q nwfilter-define /dev/stdin <<<"<filter name='f1'/>" >/dev/null
-vault_sed modelled "s,</interface>,<filterref filter='f1'/>&,"
+vault_sed huge "s,</interface>,<filterref filter='f1'/>&,"
 surveyed
 expect_no bridged n3 'no carrier on up5, the uplink of bridge br5'
-expect_no modelled n2 'interface: nwfilter f1 is not defined here'
-expect_yes modelled n1
+expect_no huge n2 'interface: nwfilter f1 is not defined here'
+expect_doubt huge n1 'MiB of memory are free'
 on n3 ip link del up5
 
 say "--- no node can have it: one tries, and libvirt says why"
