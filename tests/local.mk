@@ -21,6 +21,11 @@ noinst_PROGRAMS += tests/functional/spread-tool
 tests_functional_spread_tool_SOURCES = tests/functional/spread-tool.c
 tests_functional_spread_tool_LDADD = src/libqmcore.la
 
+# Plans of moves, drains and failovers for a CIB file.
+noinst_PROGRAMS += tests/functional/planner-tool
+tests_functional_planner_tool_SOURCES = tests/functional/planner-tool.c
+tests_functional_planner_tool_LDADD = src/cli/libqmcli.la
+
 # A vault that says who may, and the gate's client.
 noinst_PROGRAMS += tests/functional/gate-tool
 tests_functional_gate_tool_SOURCES = tests/functional/gate-tool.c

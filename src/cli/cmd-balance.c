@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
+#include "effects.h"
 #include "ops/rebalance.h"
 
 static uint64_t
@@ -70,6 +71,7 @@ print_json(const cli_options *o, const qm_balance_result *b, GString *out)
         json_builder_end_object(j);
     }
     json_builder_end_array(j);
+    cli_effects_json(j, "effects", b->effects);
     json_builder_set_member_name(j, "nodes");
     json_builder_begin_array(j);
     for (guint i = 0; i < b->spread->c->nodes->len; i++) {

@@ -6,6 +6,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include "cli.h"
+#include "effects.h"
 #include "ops/hosts.h"
 
 #define MIB UINT64_C(1048576)
@@ -25,31 +26,46 @@ size(int64_t mib)
                                       : qm__bytes((uint64_t) mib * MIB);
 }
 
+static const qm_node_failure_plan *
+node_at(const qm_capacity_result *r, guint i)
+{
+    return &g_array_index(r->nodes, qm_node_failure_plan, i);
+}
+
 static char *
-describe(const GPtrArray *stranded)
+describe(const qm_node_failure_plan *f)
 {
     g_autoptr(GString) text = g_string_new(NULL);
 
-    for (guint i = 0; i < stranded->len; i++)
-        g_string_append_printf(
-            text, "%s%s", i > 0 ? ", " : "no capacity for ",
-            ((const qm_capacity_user *) stranded->pdata[i])->id);
+    for (guint i = 0; i < f->without_room->len; i++)
+        g_string_append_printf(text, "%s%s", i > 0 ? ", " : "no capacity for ",
+                               (const char *) f->without_room->pdata[i]);
+    for (guint i = 0; i < f->stopped->len; i++) {
+        const qm_effect *e = f->stopped->pdata[i];
+
+        if (e->capacity)
+            continue;
+        g_string_append_printf(text, "%s%s is down", text->len > 0 ? "; " : "",
+                               e->resource);
+        if (e->cause != NULL)
+            g_string_append_printf(text, " (%s)", e->cause);
+    }
     return text->len > 0 ? g_string_free(g_steal_pointer(&text), FALSE)
                          : g_strdup("all fit");
 }
 
 static void
-print_text(const qm_capacity *c, GString *out)
+print_text(const qm_capacity_result *r, GString *out)
 {
+    const qm_capacity *c = r->capacity;
     g_autoptr(cli_table) t =
-        cli_table_new("NODE|STATE|>CPUS|>USED|>MEMORY|>USED|IF IT DIES");
+        cli_table_new("NODE|STATE|>CPUS|>USED|>MEMORY|>USED|IF IT FAILS");
 
-    for (guint i = 0; i < c->nodes->len; i++) {
-        const qm_capacity_node *n = c->nodes->pdata[i];
-        g_autoptr(GPtrArray) stranded = qm__capacity_without(c, (int) i);
+    for (guint i = 0; i < r->nodes->len; i++) {
+        const qm_capacity_node *n = node_at(r, i)->node;
         g_autofree char *cpu = number(n->cpu), *cpus = number(n->cpu_used);
         g_autofree char *memory = size(n->memory), *used = size(n->memory_used);
-        g_autofree char *text = describe(stranded);
+        g_autofree char *text = describe(node_at(r, i));
 
         cli_table_row(t, n->name, n->usable ? "usable" : "not usable", cpu,
                       cpus, memory, used, text, NULL);
@@ -61,10 +77,9 @@ print_text(const qm_capacity *c, GString *out)
 }
 
 static void
-print_node(const qm_capacity *c, guint i, JsonBuilder *b)
+print_node(const qm_node_failure_plan *f, JsonBuilder *b)
 {
-    const qm_capacity_node *n = c->nodes->pdata[i];
-    g_autoptr(GPtrArray) stranded = qm__capacity_without(c, (int) i);
+    const qm_capacity_node *n = f->node;
 
     json_builder_begin_object(b);
     cli_json_string(b, "name", n->name);
@@ -83,56 +98,59 @@ print_node(const qm_capacity *c, guint i, JsonBuilder *b)
     cli_json_number(b, "memory_used", (uint64_t) n->memory_used * MIB);
     json_builder_set_member_name(b, "without_room");
     json_builder_begin_array(b);
-    for (guint k = 0; k < stranded->len; k++)
-        json_builder_add_string_value(
-            b, ((const qm_capacity_user *) stranded->pdata[k])->id);
+    for (guint i = 0; i < f->without_room->len; i++)
+        json_builder_add_string_value(b, f->without_room->pdata[i]);
     json_builder_end_array(b);
+    cli_effects_json(b, "stopped", f->stopped);
     json_builder_end_object(b);
 }
 
 static void
-print_json(const qm_capacity *c, GString *out)
+print_json(const qm_capacity_result *r, GString *out)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
 
     json_builder_begin_object(b);
-    cli_json_string(b, "placement_strategy", c->strategy);
+    cli_json_string(b, "placement_strategy", r->capacity->strategy);
     json_builder_set_member_name(b, "nodes");
     json_builder_begin_array(b);
-    for (guint i = 0; i < c->nodes->len; i++)
-        print_node(c, i, b);
+    for (guint i = 0; i < r->nodes->len; i++)
+        print_node(node_at(r, i), b);
     json_builder_end_array(b);
     json_builder_end_object(b);
     cli_json_print(b, out);
 }
 
 static bool
-judge(const qm_capacity *c, GError **error)
+check_node(const qm_node_failure_plan *f, GError **error)
 {
-    for (guint i = 0; i < c->nodes->len; i++) {
-        const qm_capacity_node *n = c->nodes->pdata[i];
-        g_autoptr(GPtrArray) stranded = qm__capacity_without(c, (int) i);
+    unsigned vms = 0;
 
-        if (stranded->len == 0)
-            continue;
+    for (guint i = 0; i < f->stopped->len; i++)
+        vms += ((const qm_effect *) f->stopped->pdata[i])->vm;
+    if (f->without_room->len > 0)
         g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS,
-                    "if %s fails, %u of its VMs fit on no other node", n->name,
-                    stranded->len);
-        return false;
-    }
-    return true;
+                    "if %s fails, there is no capacity for %u VMs",
+                    f->node->name, f->without_room->len);
+    else if (vms > 0)
+        g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS,
+                    "if %s fails, %u VMs will be down", f->node->name, vms);
+    return f->without_room->len == 0 && vms == 0;
 }
 
 bool
 cli_capacity(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(qm_capacity) c = NULL;
+    g_auto(qm_capacity_result) r = {0};
 
-    if (!qm__op_capacity(&o->op, &c, error))
+    if (!qm__op_capacity(&o->op, &r, error))
         return false;
     if (o->json)
-        print_json(c, out);
+        print_json(&r, out);
     else
-        print_text(c, out);
-    return judge(c, error);
+        print_text(&r, out);
+    for (guint i = 0; i < r.nodes->len; i++)
+        if (!check_node(node_at(&r, i), error))
+            return false;
+    return true;
 }

@@ -5,18 +5,61 @@
  */
 #include "config.h"
 #include "cli.h"
+#include "effects.h"
 #include "ops/drain.h"
 
 static void
-print_done(const cli_options *o, guint moved, GString *out)
+print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    json_builder_begin_object(b);
+    cli_json_string(b, "node", o->args[0]);
+    cli_json_bool(b, "dry_run", true);
+    json_builder_set_member_name(b, "moves");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < plan->moves->len; i++) {
+        const qm_planned_move *m =
+            &g_array_index(plan->moves, qm_planned_move, i);
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "resource", m->resource);
+        cli_json_string(b, "to", m->to);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    cli_effects_json(b, "effects", plan->effects);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+static void
+print_plan(const cli_options *o, const qm_node_plan *plan, GString *out)
+{
+    if (o->json) {
+        print_plan_json(o, plan, out);
+        return;
+    }
+    for (guint i = 0; i < plan->effects->len; i++) {
+        g_autofree char *text = qm__effect_text(plan->effects->pdata[i]);
+
+        g_string_append_printf(out, "%s\n", text);
+    }
+    if (plan->effects->len == 0)
+        g_string_append(out, "no resource would be affected\n");
+}
+
+static void
+print_done(const cli_options *o, const qm_drain_result *r, GString *out)
 {
     if (o->json) {
         g_autoptr(JsonBuilder) b = json_builder_new();
 
         json_builder_begin_object(b);
         cli_json_string(b, "node", o->args[0]);
-        cli_json_number(b, "moved", moved);
+        cli_json_number(b, "moved", r->moved);
         cli_json_bool(b, "safe", true);
+        cli_effects_json(b, "effects", r->plan.effects);
         json_builder_end_object(b);
         cli_json_print(b, out);
         return;
@@ -31,13 +74,19 @@ bool
 cli_drain(const cli_options *o, GString *out, GError **error)
 {
     const qm_drain_request request = {.node = o->args[0],
-                                      .batch = cli_batch_options(o)};
-    unsigned moved;
+                                      .batch = cli_batch_options(o),
+                                      .dry_run = o->dry_run};
+    qm_drain_result result = {0};
+    bool ok = qm__op_drain(&o->op, &request, &result, error);
 
-    if (!qm__op_drain(&o->op, &request, &moved, error))
-        return false;
-    print_done(o, moved, out);
-    return true;
+    if (result.refused && o->json)
+        cli_effects_refusal(*error, result.plan.effects, true, out);
+    else if (ok && o->dry_run)
+        print_plan(o, &result.plan, out);
+    else if (ok)
+        print_done(o, &result, out);
+    qm__node_plan_clear(&result.plan);
+    return ok;
 }
 
 static void
@@ -61,6 +110,7 @@ print_undrained(const cli_options *o, const qm_undrain_result *r, GString *out)
     for (char **id = r->stayed; *id != NULL; id++)
         json_builder_add_string_value(b, *id);
     json_builder_end_array(b);
+    cli_effects_json(b, "effects", r->plan.effects);
     json_builder_end_object(b);
     cli_json_print(b, out);
 }
@@ -68,13 +118,20 @@ print_undrained(const cli_options *o, const qm_undrain_result *r, GString *out)
 bool
 cli_undrain(const cli_options *o, GString *out, GError **error)
 {
-    const qm_drain_request request = {
-        .node = o->args[0], .batch = cli_batch_options(o), .stay = o->stay};
+    const qm_drain_request request = {.node = o->args[0],
+                                      .batch = cli_batch_options(o),
+                                      .dry_run = o->dry_run,
+                                      .stay = o->stay};
     qm_undrain_result result = {0};
     bool ok = qm__op_undrain(&o->op, &request, &result, error);
 
-    if (result.stayed != NULL)
+    if (result.refused && o->json)
+        cli_effects_refusal(*error, result.plan.effects, true, out);
+    else if (ok && o->dry_run)
+        print_plan(o, &result.plan, out);
+    else if (result.stayed != NULL)
         print_undrained(o, &result, out);
+    qm__node_plan_clear(&result.plan);
     g_strfreev(result.stayed);
     return ok;
 }

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
+#include "effects.h"
 #include "ops/hosts.h"
 
 #define STARS 5
@@ -28,16 +29,20 @@ part(const qm_node_rating *h, unsigned which)
                             : g_strdup("-");
 }
 
-static const char *
+static char *
 verdict(const qm_node_rating *h)
 {
+    bool unverified =
+        h->rehearsal != NULL && !qm__rehearsal_is_ready(h->rehearsal);
+
     if (h->obstacle != NULL)
-        return h->obstacle;
+        return g_strdup(h->obstacle);
     if (h->here)
-        return "runs here";
-    if (h->next)
-        return "yes, first choice";
-    return h->facts != NULL ? "yes" : "not known: is quickmigd running there?";
+        return g_strdup("runs here");
+    if (!h->next && h->facts == NULL)
+        return g_strdup("not known: is quickmigd running there?");
+    return g_strconcat(h->next ? "yes, first choice" : "yes",
+                       unverified ? " (not verified)" : "", NULL);
 }
 
 static void
@@ -55,16 +60,20 @@ print_host(cli_table *t, const qm_node_rating *h)
                                        : g_strdup("-");
     g_autofree char *pause =
         h->pause_us > 0 ? qm__duration(h->pause_us) : g_strdup("-");
+    g_autofree char *rehearsal =
+        h->rehearsal != NULL ? cli_rehearsal_text(h->rehearsal) : g_strdup("-");
+    g_autofree char *may_run = verdict(h);
 
     cli_table_row(t, h->node, shown, all, cpu, memory, disk, network,
-                  free_memory, pause, verdict(h), NULL);
+                  free_memory, pause, rehearsal, may_run, NULL);
 }
 
 static void
 print_text(const GArray *hosts, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(
-        "NODE|STARS|>RATING|>CPU|>MEMORY|>DISK|>NETWORK|>FREE|>PAUSE|MAY RUN");
+        "NODE|STARS|>RATING|>CPU|>MEMORY|>DISK|>NETWORK|>FREE|>PAUSE|"
+        "REHEARSAL|MAY RUN");
 
     for (guint i = 0; i < hosts->len; i++)
         print_host(t, &g_array_index(hosts, qm_node_rating, i));
@@ -98,14 +107,27 @@ print_parts(JsonBuilder *b, const qm_node_rating *h)
 }
 
 static void
-print_json(const qm_move_survey *l, const GArray *hosts, GString *out)
+print_simulated(JsonBuilder *b, const qm_node_rating *h)
 {
+    cli_json_bool(b, "can_move", h->can_move);
+    cli_json_bool(b, "can_force", h->can_force);
+    cli_json_bool(b, "can_fail_over", h->can_fail_over);
+    cli_effects_json(b, "effects", h->effects);
+    cli_rehearsal_json(b, h->rehearsal);
+}
+
+static void
+print_json(const qm_hosts_result *r, GString *out)
+{
+    const qm_move_survey *l = &r->survey;
+    const GArray *hosts = r->nodes;
     g_autoptr(JsonBuilder) b = json_builder_new();
 
     json_builder_begin_object(b);
     if (l->target != NULL) {
         cli_json_string(b, "vm", l->info.name);
         cli_json_number(b, "last_pause_us", l->pause_us);
+        cli_json_string(b, "failover_node", r->failover);
     }
     json_builder_set_member_name(b, "hosts");
     json_builder_begin_array(b);
@@ -122,6 +144,8 @@ print_json(const qm_move_survey *l, const GArray *hosts, GString *out)
         cli_json_bool(b, "doubt", h->doubt);
         cli_json_number(b, "expected_pause_us", h->pause_us);
         cli_json_bool(b, "known", h->facts != NULL);
+        if (l->target != NULL)
+            print_simulated(b, h);
         if (h->facts != NULL)
             print_parts(b, h);
         json_builder_end_object(b);
@@ -139,7 +163,7 @@ cli_hosts(const cli_options *o, GString *out, GError **error)
     if (!qm__op_hosts(&o->op, o->args[0], &result, error))
         return false;
     if (o->json)
-        print_json(&result.survey, result.nodes, out);
+        print_json(&result, out);
     else
         print_text(result.nodes, out);
     return true;

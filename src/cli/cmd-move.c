@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "base/plain.h"
 #include "cli.h"
+#include "effects.h"
 #include "moves.h"
 
 typedef struct {
@@ -71,11 +72,16 @@ run(const cli_options *o, qm_move_request request, GString *out, GError **error)
     request.notice = on_notice;
     request.opaque = &d;
     ok = qm__op_move(&o->op, &request, &r, error);
-    if (r.outcome == QM_MOVE_UNNEEDED)
+    if (r.outcome == QM_MOVE_HARMFUL || r.outcome == QM_MOVE_IMPOSSIBLE) {
+        if (o->json)
+            cli_effects_refusal(*error, r.effects, r.outcome == QM_MOVE_HARMFUL,
+                                out);
+    } else if (r.outcome == QM_MOVE_UNNEEDED) {
         cli_move_none(r.vm, r.node, o->json, out);
-    else if (r.outcome != QM_MOVE_UNKNOWN)
+    } else if (r.outcome != QM_MOVE_UNKNOWN) {
         cli_move_result(&r.last, r.vm, r.node, r.outcome == QM_MOVE_ARRIVED,
                         r.total_us, o->json, out);
+    }
     return ok;
 }
 
@@ -85,7 +91,8 @@ cli_move_vm(const cli_options *o, GString *out, GError **error)
     const qm_move_request request = {.vm = o->args[0],
                                      .node = o->args[1],
                                      .mode = o->mode,
-                                     .no_precopy = o->no_precopy};
+                                     .no_precopy = o->no_precopy,
+                                     .force = o->force};
 
     return run(o, request, out, error);
 }
@@ -111,5 +118,6 @@ qm_batch_options
 cli_batch_options(const cli_options *o)
 {
     return (qm_batch_options){.parallel = (unsigned) MAX(o->parallel, 0),
+                              .force = o->force,
                               .move = move_in_child};
 }

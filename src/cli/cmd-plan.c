@@ -4,9 +4,11 @@
  * quickmig plan, and the plan that quickmig move shows before it asks.
  */
 #include "config.h"
+#include <string.h>
 #include "base/plain.h"
 #include "base/timeouts.h"
 #include "cli.h"
+#include "effects.h"
 #include "ops/move-plan.h"
 
 static void
@@ -45,22 +47,45 @@ mode_text(const qm_move_plan *p)
     return "auto: live where QEMU can, else quick";
 }
 
+static bool
+is_other(const qm_move_plan *p, const qm_effect *e)
+{
+    return strcmp(e->resource, p->survey.target->resource) != 0;
+}
+
 static void
 print_others(const qm_move_plan *p, GString *out)
 {
-    const GPtrArray *others = p->preview.others;
+    unsigned n = 0;
 
-    if (others == NULL)
+    for (guint i = 0; p->effects != NULL && i < p->effects->len; i++) {
+        g_autofree char *text = qm__effect_text(p->effects->pdata[i]);
+
+        if (is_other(p, p->effects->pdata[i]))
+            g_string_append_printf(out, "  %-9s %s\n",
+                                   n++ == 0 ? "others:" : "", text);
+    }
+    if (n == 0)
         g_string_append_printf(
-            out, "  others:   not known%s%s\n",
-            p->preview_error != NULL ? ": " : "",
-            p->preview_error != NULL ? p->preview_error->message : "");
-    else if (others->len == 0)
-        g_string_append(out, "  others:   no other resource is touched\n");
-    else
-        for (guint i = 0; i < others->len; i++)
-            g_string_append_printf(out, "  %-9s %s\n", i == 0 ? "others:" : "",
-                                   (const char *) others->pdata[i]);
+            out, "  others:   %s\n",
+            p->effects != NULL ? "no other resource is touched" : "not known");
+}
+
+static void
+print_rehearsal(const qm_move_plan *p, GString *out)
+{
+    const qm_rehearsal *r = qm__move_survey_rehearsal(&p->survey, p->target);
+    g_autofree char *text = r != NULL ? cli_rehearsal_text(r) : NULL;
+
+    if (r == NULL)
+        return;
+    g_string_append_printf(out, "  verify:   rehearsal on %s: %s", p->target,
+                           text);
+    if (r->reason != NULL)
+        g_string_append_printf(out, " (%s)", r->reason);
+    if (r->inspected != NULL)
+        g_string_append_printf(out, "; only inspected: %s", r->inspected);
+    g_string_append_c(out, '\n');
 }
 
 static const char *
@@ -147,6 +172,7 @@ print_text(const qm_move_plan *p, GString *out)
                            "  copy:     %s in %s, at %s (%s)\n",
                            mode_text(p), bytes, took, rate, origin(f));
     print_pause(p, out);
+    print_rehearsal(p, out);
     print_others(p, out);
 }
 
@@ -209,14 +235,21 @@ print_json(const qm_move_plan *p, GString *out)
     print_parts(b, p);
     cli_json_string(b, "vault", p->survey.target->vault);
     json_builder_set_member_name(b, "others");
-    if (p->preview.others == NULL) {
+    if (p->effects == NULL) {
         json_builder_add_null_value(b);
     } else {
         json_builder_begin_array(b);
-        for (guint i = 0; i < p->preview.others->len; i++)
-            json_builder_add_string_value(b, p->preview.others->pdata[i]);
+        for (guint i = 0; i < p->effects->len; i++) {
+            const qm_effect *e = p->effects->pdata[i];
+
+            if (is_other(p, e))
+                json_builder_add_string_value(b, e->summary);
+        }
         json_builder_end_array(b);
     }
+    cli_effects_json(b, "effects", p->effects);
+    cli_json_bool(b, "can_force", p->can_force);
+    cli_rehearsal_json(b, qm__move_survey_rehearsal(&p->survey, p->target));
     json_builder_end_object(b);
     cli_json_print(b, out);
 }
@@ -224,8 +257,9 @@ print_json(const qm_move_plan *p, GString *out)
 static bool
 check_possible(const cli_options *o, const qm_move_plan *p, GError **error)
 {
-    return p->possible || qm__refuse(error, "%s cannot be moved to %s now",
-                                     o->args[0], p->target);
+    return p->possible || (o->force && p->can_force) ||
+           qm__refuse(error, "%s cannot be moved to %s now", o->args[0],
+                      p->target);
 }
 
 bool

@@ -32,6 +32,8 @@
 #define PARALLEL                                                               \
     CLI_OPTION("parallel", 0, INT, parallel, "N",                              \
                "maximum concurrent migrations (default 4)")
+#define OVERRIDE                                                               \
+    CLI_FLAG("force", force, "proceed even if resources would stop or restart")
 
 const cli_command cli_commands[] = {
     {"vault create", "VAULT --xml FILE",
@@ -136,17 +138,18 @@ const cli_command cli_commands[] = {
      "Pre-copies the guest's memory while it runs, then asks Pacemaker for\n"
      "the migration. The default NODE is the one with most free capacity. On\n"
      "a terminal it shows the plan and asks first. Ctrl-C cancels the\n"
-     "migration: the guest keeps running on the source.",
+     "migration: the guest keeps running on the source. Exit code 4: refused,\n"
+     "for example because another resource would stop.",
      1, 2,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, CLI_OPT_MODE,
                  CLI_FLAG("no-precopy", no_precopy,
                           "call Pacemaker without copying memory first"),
-                 CLI_OPT_JSON),
+                 OVERRIDE, CLI_OPT_JSON),
      cli_move_vm},
     {"hosts", "[VM]", "Show the nodes, and how well they suit a VM",
      "Stars and rating: the node's free capacity with the VM on it. MAY RUN:\n"
-     "yes, or why not; the first choice is the default destination of a\n"
-     "migration.",
+     "yes if the VM can migrate and fail over there, or why not. The first\n"
+     "choice is the default destination of a migration.",
      0, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_hosts},
     {"plan", "VM [NODE]", "Check a migration and estimate its downtime",
      "Changes nothing. The default NODE is the one with most free capacity.\n"
@@ -175,10 +178,11 @@ const cli_command cli_commands[] = {
      2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_resize},
     {"drain", "NODE", "Evacuate a node for maintenance",
      "Migrates its VMs to the other nodes, puts it into standby, and reports\n"
-     "when it is safe to switch it off.",
+     "when it is safe to switch it off. Exit code 4: refused, for example\n"
+     "because a resource would stop.",
      1, 1,
-     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, PARALLEL,
-                 CLI_OPT_JSON),
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, PARALLEL, DRY_RUN,
+                 OVERRIDE, CLI_OPT_JSON),
      cli_drain},
     {"undrain", "NODE", "Take a node out of standby, and migrate its VMs back",
      "Migrates back the VMs that a drain moved away. Exit code 4: one of\n"
@@ -186,7 +190,7 @@ const cli_command cli_commands[] = {
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, PARALLEL,
                  CLI_FLAG("stay", stay, "do not migrate the VMs back"),
-                 CLI_OPT_JSON),
+                 CLI_OPT_YES, DRY_RUN, OVERRIDE, CLI_OPT_JSON),
      cli_undrain},
     {"balance", "", "Even out the load of the nodes",
      "Migrates as few VMs as possible, and none against a constraint. Does\n"
@@ -194,7 +198,7 @@ const cli_command cli_commands[] = {
      "20 % or less.",
      0, 0,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, DRY_RUN, PARALLEL,
-                 CLI_OPT_JSON),
+                 OVERRIDE, CLI_OPT_JSON),
      cli_balance},
     {"jobs", "[VM]...", "Show the migrations and operations in progress",
      "Lists the migrations on all nodes, and the operations (drain, protect,\n"
@@ -236,8 +240,8 @@ const cli_command cli_commands[] = {
      cli_unprotect},
     {"capacity", "", "Show the nodes' free capacity",
      "Shows each node's capacity, how much of it is allocated, and which VMs\n"
-     "would not fit elsewhere if the node failed. Exit code 5: there are\n"
-     "such VMs.",
+     "would be down or would not fit elsewhere if the node failed. Exit code\n"
+     "5: there are such VMs.",
      0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_capacity},
     {"doctor", "", "Check the whole installation",
      "Checks the cluster, this node, and every VM's resource, vault and\n"

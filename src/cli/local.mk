@@ -30,6 +30,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/command.c \
 	src/cli/editor.c \
 	src/cli/editor.h \
+	src/cli/effects.c \
+	src/cli/effects.h \
 	src/cli/moves.c \
 	src/cli/moves.h \
 	src/cli/options.c \

@@ -90,7 +90,7 @@ begin(guint moves)
     char *argv[] = {program, name, option, NULL};
     g_autoptr(GError) why = NULL;
 
-    qm__notice("the nodes' load is uneven: moving %u VMs", moves);
+    qm__notice("the nodes' load is uneven: moving up to %u VMs", moves);
     if (!g_spawn_async("/", argv, NULL,
                        G_SPAWN_FILE_AND_ARGV_ZERO | G_SPAWN_STDOUT_TO_DEV_NULL |
                            G_SPAWN_STDERR_TO_DEV_NULL,

@@ -5,23 +5,19 @@
  * will be.  The vault has its real location.
  */
 #include "config.h"
-#include <poll.h>
 #include <string.h>
 #include "arrival.h"
 #include "base/timeouts.h"
 #include "cluster-retry.h"
 #include "pacemaker/placement.h"
-#include "pacemaker/preview.h"
-
-#define CALL    (20 * QM_S)
-#define TRIES   3
-#define LOOK_MS 700
+#include "vault/long-cause.h"
 
 bool
 qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
                     const char *node, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
+    g_autofree char *cause = NULL;
     qm_record r;
 
     if (!qm__vm_ref_open(ctx, target, 0, &vault, error) ||
@@ -29,11 +25,14 @@ qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
         return false;
     if (r.state == QM_STATE_RUNNING && strcmp(r.owner.name, node) == 0)
         return true;
+    if (error == NULL)
+        return false;
+    cause = qm__vault_whole_cause(vault, r.sequence, r.cause);
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "%s does not run on %s: its vault says %s%s%s: %s",
                 qm_vault_get_info(vault)->name, node, qm_state_name(r.state),
                 qm__has_owner(&r) ? " on " : "",
-                qm__has_owner(&r) ? r.owner.name : "", r.cause);
+                qm__has_owner(&r) ? r.owner.name : "", cause);
     return false;
 }
 
@@ -78,22 +77,4 @@ qm__arrival_clear(qm_arrival *arrival)
 {
     g_clear_pointer(&arrival->node, g_free);
     arrival->nowhere = false;
-}
-
-bool
-qm__arrival_would_leave(const char *resource, const char *node)
-{
-    qm_preview next = {0};
-    bool leaves;
-
-    for (unsigned i = 0; i < TRIES; i++) {
-        if (qm__preview_release(resource, node, qm__deadline_in(CALL), &next,
-                                NULL)) {
-            leaves = next.leaves;
-            qm__preview_clear(&next);
-            return leaves;
-        }
-        (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
-    }
-    return false;
 }

@@ -23,8 +23,4 @@ void qm__arrival_clear(qm_arrival *arrival);
 bool qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
                          const char *node, GError **error);
 
-/* Would other constraints move it off @node once the move's constraint is
- * removed?  False if unknown. */
-bool qm__arrival_would_leave(const char *resource, const char *node);
-
 #endif

@@ -1,26 +1,30 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Migrates each VM to the node that a plan for all of them chooses, then puts
- * the node into standby, which moves any that arrived meanwhile.  It succeeds
- * only if no VM is left.  The VMs are recorded in the CIB for undrain.
+ * Simulates the whole drain, migrates the independent VMs, then puts the node
+ * into standby, which moves the rest.  It succeeds only if the real final state
+ * has nothing left on the node, and nothing stopped that was not accepted.  The
+ * VMs are recorded in the CIB for undrain.
  */
 #include "config.h"
 #include "cluster-retry.h"
 #include "drain.h"
-#include "forecast.h"
-#include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/drain-record.h"
 #include "registry.h"
 #include "resource-defaults.h"
 #include "resource-plan.h"
+#include "vm-report.h"
 
 #define STANDBY (20 * QM_S)
+#define UNSURE  "%s is in standby, and may NOT be safe to switch off: "
 
 typedef struct {
     const qm_op_context *ctx;
+    const qm_drain_request *request;
     const char *node;
+    qm_planner *before; /* the cluster before any change */
+    qm_drain_result *result;
     GPtrArray *vms;  /* qm_vm_report: all VMs */
     GPtrArray *here; /* those of them that run on the node */
     qm_batch batch;
@@ -78,43 +82,10 @@ find_vms(drain *d, const qm_vm_report **ret_unknown, GError **error)
 
 /* --- moving -------------------------------------------------------------- */
 
-/* The vault of a VM that has just started may be ahead of this node's CIB. */
-static void
-place_new(qm_spread *s, const GPtrArray *vms)
-{
-    for (guint i = 0; i < vms->len; i++) {
-        const qm_vm_report *vm = vms->pdata[i];
-        const char *resource = vm->target->resource;
-
-        if (resource != NULL && place_of(vm) != NULL &&
-            qm__spread_where(s, resource) == NULL)
-            qm__spread_place(s, resource, place_of(vm));
-    }
-}
-
-/* Plans with the VMs that have left or are leaving, which the CIB may not show
- * yet.  NULL leaves the choice to the move. */
 static char *
 target_of(const qm_batch *batch, const qm_batch_move *next)
 {
-    const drain *d = batch->opaque;
-    g_autoptr(GError) why = NULL;
-    g_autoptr(qm_spread) s = NULL;
-
-    if (!qm__spread_query(batch->ctx, &s, &why)) {
-        qm__op_warn(d->ctx, "%s is moved without a plan for all VMs: %s",
-                    next->resource, why->message);
-        return NULL;
-    }
-    place_new(s, d->vms);
-    for (guint i = 0; i < batch->moves->len; i++) {
-        const qm_batch_move *t = &g_array_index(batch->moves, qm_batch_move, i);
-
-        if (t->target != NULL && (t->running || t->moved))
-            qm__spread_place(s, t->resource, t->target);
-    }
-    qm__spread_plan(s);
-    return g_strdup(qm__spread_next(s, next->resource));
+    return g_strdup(qm__node_plan_find(batch->opaque, next->resource)->to);
 }
 
 /* Standby moves the VMs whose vaults cannot be read.  They are recorded for
@@ -138,8 +109,7 @@ add_unknown(const drain *d, GPtrArray *resources)
     }
 }
 
-/* A storage resource takes all its VMs with it at once, so standby moves those.
- */
+/* Moves the VMs that the plan does not leave to standby. */
 static bool
 move_all(drain *d, GError **error)
 {
@@ -153,13 +123,13 @@ move_all(drain *d, GError **error)
     for (guint i = 0; i < d->here->len; i++) {
         const char *id =
             ((const qm_vm_report *) d->here->pdata[i])->target->resource;
-        g_autoptr(GPtrArray) carriers = qm__carriers_of(cib, id);
+        const qm_planned_move *m = qm__node_plan_find(&d->result->plan, id);
 
         g_ptr_array_add(resources, (gpointer) id);
-        if (carriers->len > 0)
-            g_ptr_array_add(d->moved, g_strdup(id));
-        else
+        if (m != NULL && m->alone)
             qm__batch_add(&d->batch, id, NULL);
+        else
+            g_ptr_array_add(d->moved, g_strdup(id));
     }
     add_unknown(d, resources);
     if (!qm__drain_record_write(cib, d->node, resources, false, error))
@@ -204,11 +174,33 @@ check_vaults(const drain *d, GError **error)
 }
 
 static bool
+plan(drain *d, GError **error)
+{
+    g_autofree char *what = g_strdup_printf("%s is not drained", d->node);
+    g_autoptr(GPtrArray) movable = g_ptr_array_new();
+    qm_drain_result *r = d->result;
+
+    for (guint i = 0; i < d->here->len; i++) {
+        const qm_vm_report *vm = d->here->pdata[i];
+
+        if (vm->away == NULL)
+            g_ptr_array_add(movable, vm->target->resource);
+    }
+    if (!qm__planner_query(d->ctx, true, &d->before, error) ||
+        !qm__plan_drain(d->before, d->node, movable, NULL, &r->plan, error))
+        return false;
+    r->refused = !qm__effects_accept(d->ctx, r->plan.effects,
+                                     d->request->batch.force, what, error);
+    return !r->refused;
+}
+
+static bool
 confirm(const drain *d, GError **error)
 {
     g_autofree char *question = g_strdup_printf(
         "Move %u VMs off %s and put it into standby?", d->here->len, d->node);
 
+    qm__effects_announce(d->ctx, d->result->plan.effects);
     return qm__op_confirm(d->ctx, question) == QM_ANSWER_YES ||
            qm__refuse(error, "not confirmed; without a terminal use --yes");
 }
@@ -235,6 +227,48 @@ runs(const qm_vm_report *vm)
                             : vm->record.state == QM_STATE_RUNNING;
 }
 
+/* Was the administrator warned that @resource would stop? */
+static bool
+may_stop(const drain *d, const char *resource)
+{
+    const qm_effect *e = qm__effects_last(d->result->plan.effects, resource);
+
+    return e != NULL && e->kind == QM_EFFECT_STOP;
+}
+
+/* Compares the real state of all resources with that before the drain. */
+static bool
+check_outcome(const drain *d, GError **error)
+{
+    g_autofree char *cib = NULL;
+    g_autoptr(GRefString) input = NULL;
+    g_autoptr(qm_schedule) now = NULL;
+    g_autoptr(GPtrArray) effects = NULL;
+    const qm_effect *stopped = NULL;
+
+    if (!qm__cib_query(qm__op_deadline(d->ctx), &cib, error) ||
+        !qm__schedule_compute(input = g_ref_string_new(cib), &now, error)) {
+        g_prefix_error(error, UNSURE, d->node);
+        return false;
+    }
+    effects = qm__drain_outcome(d->before, now, d->node);
+    for (guint i = 0; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+
+        if (e->kind == QM_EFFECT_STAY)
+            return qm__refuse(error,
+                              "%s is NOT safe to switch off: %s is still there",
+                              d->node, e->resource);
+        if (!may_stop(d, e->resource))
+            stopped = e;
+    }
+    return stopped == NULL ||
+           qm__refuse(error,
+                      "%s is in standby and runs nothing, but %s, which ran on "
+                      "%s, has stopped: see crm_mon -1rf",
+                      d->node, stopped->resource, stopped->node);
+}
+
 /* The node is empty.  Are its VMs running elsewhere? */
 static bool
 check_moved(const drain *d, GError **error)
@@ -242,8 +276,9 @@ check_moved(const drain *d, GError **error)
     for (guint i = 0; i < d->vms->len; i++) {
         const qm_vm_report *vm = d->vms->pdata[i];
 
-        if (!runs(vm) && g_ptr_array_find_with_equal_func(
-                             d->moved, vm->target->resource, g_str_equal, NULL))
+        if (!runs(vm) && !may_stop(d, vm->target->resource) &&
+            g_ptr_array_find_with_equal_func(d->moved, vm->target->resource,
+                                             g_str_equal, NULL))
             return qm__refuse(
                 error,
                 "%s is in standby and runs no VM, but %s, which "
@@ -284,11 +319,38 @@ idle_timeout(const drain *d)
     return qm__move_time(d->ctx->move_timeout, memory, 0);
 }
 
+/* The migrations took a while, so the rest is planned again. */
+static bool
+close_node(drain *d, GError **error)
+{
+    g_autofree char *what =
+        g_strdup_printf("%s is not drained, and not in standby", d->node);
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_planner) p = NULL;
+    g_auto(qm_node_plan) rest = {0};
+
+    if (!qm__placement_lock(&lock, error) ||
+        !qm__planner_query(d->ctx, true, &p, error) ||
+        !qm__plan_drain(p, d->node, NULL, d->moved, &rest, error) ||
+        (!d->request->batch.force &&
+         !qm__effects_accept(d->ctx, rest.effects, false, what, error)))
+        return false;
+    for (guint i = 0; i < rest.moves->len; i++) {
+        const qm_planned_move *m =
+            &g_array_index(rest.moves, qm_planned_move, i);
+
+        if (!g_ptr_array_find_with_equal_func(d->moved, m->resource,
+                                              g_str_equal, NULL))
+            g_ptr_array_add(d->moved, g_strdup(m->resource));
+    }
+    return qm__plan_apply(p, &rest, d->node, error);
+}
+
 /* Puts the node into standby, and checks again what runs there. */
 static bool
 enter_standby(drain *d, const qm_vm_report **ret_unknown, GError **error)
 {
-    bool closed = qm__node_set_standby(d->node, true, error);
+    bool closed = close_node(d, error);
     bool idle =
         closed &&
         qm__await_idle(d->ctx, qm__deadline_in(d->idle_timeout * QM_S), error);
@@ -297,27 +359,28 @@ enter_standby(drain *d, const qm_vm_report **ret_unknown, GError **error)
     if (idle && find_vms(d, ret_unknown, error))
         return true;
     if (closed)
-        g_prefix_error(
-            error,
-            "%s is in standby, and may NOT be safe to switch off: ", d->node);
+        g_prefix_error(error, UNSURE, d->node);
     return false;
 }
 
 static bool
-empty(drain *d, unsigned *ret_moved, GError **error)
+empty(drain *d, GError **error)
 {
     const qm_vm_report *unknown;
-    guint n;
 
     if (!find_vms(d, &unknown, error) || !check_vaults(d, error) ||
-        !confirm(d, error))
+        !plan(d, error))
+        return false;
+    if (d->request->dry_run)
+        return true;
+    if (!confirm(d, error))
         return false;
     if (unknown != NULL)
         qm__op_warn(d->ctx,
                     "the vault of %s cannot be read, so if it runs on %s it is "
-                    "moved last, wherever Pacemaker wants: %s",
+                    "moved last, without a pre-copy: %s",
                     name_of(unknown), d->node, unknown->error->message);
-    n = d->here->len;
+    d->result->moved = d->here->len;
     d->idle_timeout = idle_timeout(d);
     if (!move_all(d, error)) {
         remove_constraints(d);
@@ -327,10 +390,7 @@ empty(drain *d, unsigned *ret_moved, GError **error)
         return false;
     if (d->here->len > 0 || unknown != NULL)
         return refuse_not_empty(d, unknown, error);
-    if (!check_moved(d, error))
-        return false;
-    *ret_moved = n;
-    return true;
+    return check_moved(d, error) && check_outcome(d, error);
 }
 
 bool
@@ -345,21 +405,23 @@ qm__require_node(const qm_op_context *ctx, const char *name, GError **error)
 
 bool
 qm__op_drain(const qm_op_context *ctx, const qm_drain_request *request,
-             unsigned *ret_moved, GError **error)
+             qm_drain_result *ret, GError **error)
 {
     g_autoptr(qm_op_entry) entry = NULL;
     drain d = {.ctx = ctx,
+               .request = request,
                .node = request->node,
+               .result = ret,
                .here = g_ptr_array_new(),
                .moved = g_ptr_array_new_with_free_func(g_free)};
     bool ok = qm__batch_init(&d.batch, ctx, &request->batch, true, error);
 
     d.batch.choose = target_of;
-    d.batch.opaque = &d;
-    entry =
-        qm__op_register("drain", d.node); /* the launcher must not inherit it */
-    ok = ok && qm__require_node(ctx, d.node, error) &&
-         empty(&d, ret_moved, error);
+    d.batch.opaque = &ret->plan;
+    if (!request->dry_run) /* the launcher must not inherit it */
+        entry = qm__op_register("drain", d.node);
+    ok = ok && qm__require_node(ctx, d.node, error) && empty(&d, error);
+    qm__planner_free(d.before);
     qm__batch_clear(&d.batch);
     g_ptr_array_unref(d.here);
     g_ptr_array_unref(d.moved);

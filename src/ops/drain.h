@@ -8,19 +8,30 @@
  * fork: see qm__batch_init().
  */
 #include "move-batch.h"
+#include "planning.h"
 
 typedef struct {
     const char *node;
-    qm_batch_options batch;
+    qm_batch_options batch; /* its force accepts all harmful effects */
+    bool dry_run;
     bool stay; /* undrain: do not migrate the VMs back */
 } qm_drain_request;
 
-/* True: the node is in standby and safe to switch off.  @ret_moved: how many
- * VMs it had. */
+/* Zero a result before the call, and clear its plan even on failure. */
+typedef struct {
+    qm_node_plan plan;
+    bool refused;   /* because of the plan's effects; nothing was changed */
+    unsigned moved; /* how many VMs it had */
+} qm_drain_result;
+
+/* True, unless it is a dry run: the node is in standby and safe to switch off.
+ */
 bool qm__op_drain(const qm_op_context *ctx, const qm_drain_request *request,
-                  unsigned *ret_moved, GError **error);
+                  qm_drain_result *ret, GError **error);
 
 typedef struct {
+    qm_node_plan plan;
+    bool refused;
     bool up;        /* false: the node was found unable to run VMs */
     unsigned moved; /* VMs that returned */
     GStrv

@@ -3,7 +3,6 @@
 #include "config.h"
 #include <string.h>
 #include "pacemaker/cib.h"
-#include "pacemaker/placement.h"
 #include "domain/fit.h"
 #include "forecast.h"
 #include "base/timeouts.h"
@@ -71,44 +70,18 @@ take_storage(qm_move_survey *l, const char *cib, GError **error)
 
 /* --- where to ------------------------------------------------------------ */
 
-static bool
-plan(const qm_op_context *ctx, const char *cib, const qm_told *told,
-     const qm_given *given, qm_spread **ret, GError **error)
-{
-    g_autofree char *state = NULL;
-    g_autoptr(xmlDoc) cib_doc = NULL;
-    g_autoptr(xmlDoc) state_doc = NULL;
-
-    if (!qm__placement_query(qm__op_deadline(ctx), &state, error) ||
-        !qm__walk_parse(cib, "the cluster's configuration", &cib_doc, error) ||
-        !qm__walk_parse(state, "the cluster's state", &state_doc, error))
-        return false;
-    *ret = qm__spread_read(xmlDocGetRootElement(cib_doc),
-                           xmlDocGetRootElement(state_doc), told, given);
-    return true;
-}
-
 bool
-qm__spread_query(const qm_op_context *ctx, qm_spread **ret, GError **error)
+qm__move_survey_choose(qm_move_survey *l, GError **error)
 {
-    g_autofree char *cib = NULL;
-    g_autoptr(qm_given) given = NULL;
-    g_autoptr(qm_told) told = NULL;
+    qm_move_query query = {0};
 
-    return qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error) &&
-           qm__told_parse(cib, &told, error) &&
-           plan(ctx, cib, told, given, ret, error);
-}
-
-bool
-qm__next_node(const qm_op_context *ctx, const char *resource, char **ret_node,
-              GError **error)
-{
-    g_autoptr(qm_spread) s = NULL;
-
-    if (!qm__spread_query(ctx, &s, error))
-        return false;
-    *ret_node = g_strdup(qm__spread_alone(s, resource));
+    if (l->planner == NULL)
+        return true;
+    query.vm = l->target->resource;
+    if (qm__simulation_node(l->planner->base, query.vm) != NULL)
+        return qm__plan_best_move(l->planner, &query, &l->next,
+                                  &l->next_effects, error);
+    l->next = g_strdup(qm__spread_alone(l->planner->spread, query.vm));
     return true;
 }
 
@@ -120,7 +93,6 @@ read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GArray) entries = NULL;
-    g_autoptr(qm_spread) spread = NULL;
     g_autoptr(qm_source_note) note = NULL;
     g_autofree char *xml = NULL;
 
@@ -142,9 +114,9 @@ read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
     if (l->target->resource == NULL)
         return true;
     if (!take_storage(l, cib, error) ||
-        !plan(ctx, cib, l->told, given, &spread, error))
+        !qm__planner_new(cib, &l->planner, error))
         return false;
-    l->next = g_strdup(qm__spread_alone(spread, l->target->resource));
+    qm__planner_rate(l->planner, given);
     return true;
 }
 
@@ -177,7 +149,18 @@ qm__move_survey_clear(qm_move_survey *l)
     g_free(l->bound_to);
     g_free(l->mode);
     g_free(l->next);
+    g_clear_pointer(&l->next_effects, g_ptr_array_unref);
+    qm__planner_free(l->planner);
     g_clear_pointer(&l->steps, g_ptr_array_unref);
+}
+
+const qm_rehearsal *
+qm__move_survey_rehearsal(const qm_move_survey *l, const char *node)
+{
+    return l->planner != NULL && g_strcmp0(l->where, node) != 0
+               ? qm__readiness_get(l->planner->readiness, node,
+                                   l->target->resource)
+               : NULL;
 }
 
 qm_node_facts *
@@ -263,12 +246,19 @@ const char *
 qm__move_survey_obstacle(const qm_move_survey *l, const char *node,
                          bool *ret_doubt)
 {
+    const char *unfit;
+
     *ret_doubt = false;
     if (!qm__told_is_online(l->told, node))
         return "offline, or in standby";
     if (l->bound != NULL && strcmp(l->bound_to, node) != 0)
         return l->bound;
-    return l->target != NULL && l->target->resource != NULL
-               ? qm__told_reason(l->told, node, l->target->resource, ret_doubt)
-               : NULL;
+    if (l->planner == NULL)
+        return NULL;
+    unfit = g_strcmp0(l->where, node) != 0
+                ? qm__planner_unfit(l->planner, l->target->resource, node)
+                : NULL;
+    return unfit != NULL
+               ? unfit
+               : qm__told_reason(l->told, node, l->target->resource, ret_doubt);
 }

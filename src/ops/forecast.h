@@ -10,7 +10,7 @@
 #include "op.h"
 #include "pacemaker/carrier.h"
 #include "domain/needs.h"
-#include "rating/spread.h"
+#include "planning.h"
 #include "vm-report.h"
 #include "hints/told.h"
 
@@ -25,14 +25,16 @@ typedef struct {
     GStrv displays; /* addresses of one host that they listen on */
     char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
     char *bound_to;
-    char *mode;        /* the resource's; NULL: not set */
-    const char *where; /* node that it runs on; NULL: none */
-    char *next;        /* node that a move takes if none is named; NULL: none */
-    uint64_t bytes;    /* of its last image; 0: none yet */
-    uint64_t rate;     /* at which that was written, bytes/s */
-    uint64_t pause_us; /* of its last move; 0: none yet */
-    uint64_t save_pause_us; /* what its last save had of that */
-    uint64_t restore_us;    /* that its last restore took */
+    char *mode;              /* the resource's; NULL: not set */
+    const char *where;       /* node that it runs on; NULL: none */
+    qm_planner *planner;     /* NULL: the VM is no cluster resource */
+    char *next;              /* see qm__move_survey_choose(); NULL: none */
+    GPtrArray *next_effects; /* of a move there; NULL: the VM does not run */
+    uint64_t bytes;          /* of its last image; 0: none yet */
+    uint64_t rate;           /* at which that was written, bytes/s */
+    uint64_t pause_us;       /* of its last move; 0: none yet */
+    uint64_t save_pause_us;  /* what its last save had of that */
+    uint64_t restore_us;     /* that its last restore took */
     GPtrArray *steps; /* qm_carrier_step: storage that moves with it; or NULL */
 } qm_move_survey;
 
@@ -41,13 +43,12 @@ bool qm__move_survey_read(const qm_op_context *ctx, const char *vm,
                           qm_move_survey *ret, GError **error);
 void qm__move_survey_clear(qm_move_survey *outlook);
 
-/* The cluster as it is. */
-bool
-qm__spread_query(const qm_op_context *ctx, qm_spread **ret, GError **error);
-/* The default destination of @resource; NULL: no other node may run it. */
-bool qm__next_node(const qm_op_context *ctx, const char *resource,
-                   char **ret_node, GError **error);
+/* Finds the node that a move takes if none is named. */
+bool qm__move_survey_choose(qm_move_survey *outlook, GError **error);
 
+/* NULL: there is no VM, it is no cluster resource, or it runs on @node. */
+const qm_rehearsal *
+qm__move_survey_rehearsal(const qm_move_survey *outlook, const char *node);
 /* A node's published facts; NULL: none.  The caller frees. */
 qm_node_facts *
 qm__move_survey_facts(const qm_move_survey *outlook, const char *node);

@@ -12,16 +12,24 @@ typedef struct {
     const char *node;
     qm_node_facts *facts; /* NULL: it has published none */
     qm_rating rating;
-    const char *obstacle; /* why the VM cannot run there; or NULL */
-    bool doubt;           /* that is only a warning */
+    char *obstacle; /* why the VM cannot run there; or NULL */
+    bool doubt;     /* that is only a warning */
     bool here, online;
     bool next;         /* the default destination */
     uint64_t pause_us; /* expected downtime of a migration; 0: none */
+    /* The rest is set only for a VM that is a cluster resource. */
+    const qm_rehearsal *rehearsal; /* NULL on its own node */
+    bool can_move, can_force;      /* without, or only with --force */
+    bool can_fail_over;            /* or be started, if it is stopped */
+    GPtrArray *effects;            /* qm_effect: of a move; may be NULL */
+    GError *error;                 /* used while it is simulated */
 } qm_node_rating;
 
 typedef struct {
     qm_move_survey survey;
-    GArray *nodes; /* qm_node_rating, best first */
+    GArray *nodes;     /* qm_node_rating, best first */
+    char *failover;    /* the node that Pacemaker would pick; NULL: none */
+    char *no_failover; /* why not */
 } qm_hosts_result;
 
 /* @vm NULL: for any VM.  Zero @ret before the call, and clear it even on
@@ -31,7 +39,23 @@ bool qm__op_hosts(const qm_op_context *ctx, const char *vm,
 void qm__hosts_result_clear(qm_hosts_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_hosts_result, qm__hosts_result_clear)
 
-bool
-qm__op_capacity(const qm_op_context *ctx, qm_capacity **ret, GError **error);
+/* What follows if a node fails. */
+typedef struct {
+    const qm_capacity_node *node;
+    GPtrArray *stopped;      /* qm_effect: resources that would be down */
+    GPtrArray *without_room; /* char *: those for which there is no capacity */
+    GError *error;           /* used while it is simulated */
+} qm_node_failure_plan;
+
+typedef struct {
+    qm_capacity *capacity;
+    GArray *nodes; /* qm_node_failure_plan */
+} qm_capacity_result;
+
+/* Zero @ret before the call, and clear it even on failure. */
+bool qm__op_capacity(const qm_op_context *ctx, qm_capacity_result *ret,
+                     GError **error);
+void qm__capacity_result_clear(qm_capacity_result *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_capacity_result, qm__capacity_result_clear)
 
 #endif

@@ -59,6 +59,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/migrations.h \
 	src/ops/move-batch.c \
 	src/ops/move-batch.h \
+	src/ops/move-guard.c \
+	src/ops/move-guard.h \
 	src/ops/move-plan.c \
 	src/ops/move-plan.h \
 	src/ops/move-with-storage.c \
@@ -69,6 +71,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/op.h \
 	src/ops/outage.c \
 	src/ops/outage.h \
+	src/ops/planning.c \
+	src/ops/planning.h \
 	src/ops/power.c \
 	src/ops/power.h \
 	src/ops/preflight.c \

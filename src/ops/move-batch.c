@@ -64,6 +64,8 @@ launch(const launcher *l, const order *o)
     const qm_move_request request = {.vm = o->resource,
                                      .node = o->target[0] != '\0' ? o->target
                                                                   : NULL,
+                                     .force = l->options->force,
+                                     .only_migrate = l->options->only_migrate,
                                      .draining = l->draining};
     pid_t pid = fork();
 

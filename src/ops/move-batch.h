@@ -11,7 +11,8 @@
 #include "move.h"
 
 typedef struct {
-    unsigned parallel; /* concurrent migrations; 0: the default */
+    unsigned parallel;        /* concurrent migrations; 0: the default */
+    bool force, only_migrate; /* see qm_move_request */
     /* Called in a child process, with a copy of the caller's memory.  It runs
      * qm__op_move() and reports the result, and must cancel on SIGTERM once
      * begin_changes was called.  True: the VM has arrived. */

@@ -4,13 +4,10 @@
  * Checks a migration and predicts its cost.  Changes nothing.
  */
 #include "config.h"
-#include "base/timeouts.h"
 #include "base/units.h"
 #include "hardware.h"
 #include "image/room.h"
 #include "move-plan.h"
-
-#define PREVIEW (20 * QM_S)
 
 static void add_check(qm_move_plan *p, const char *what, bool ok,
                       const char *format, ...) G_GNUC_PRINTF(4, 5);
@@ -33,32 +30,43 @@ free_check(gpointer c)
     g_free(((qm_plan_check *) c)->text);
 }
 
-static bool
-all_ok(const qm_move_plan *p)
+static guint
+failures(const qm_move_plan *p)
 {
+    guint n = 0;
+
     for (guint i = 0; i < p->checks->len; i++)
-        if (!g_array_index(p->checks, qm_plan_check, i).ok)
-            return false;
-    return true;
+        n += !g_array_index(p->checks, qm_plan_check, i).ok;
+    return n;
 }
 
-/* Uses Pacemaker's own simulator, instead of guessing its rules. */
-static void
-check_preview(qm_move_plan *p)
+static bool
+check_pacemaker(qm_move_plan *p, GError **error)
 {
-    const char *resource = p->survey.target->resource;
+    const qm_move_survey *l = &p->survey;
+    const qm_move_query query = {.vm = l->target->resource, .node = p->target};
+    /* The effects include the destination's objection. */
+    bool unfit = qm__planner_unfit(l->planner, query.vm, p->target) != NULL;
+    guint failed = failures(p);
+    g_autofree char *harm = NULL;
+    const qm_effect *own;
 
-    if (!qm__preview_move(resource, p->target, qm__deadline_in(PREVIEW),
-                          &p->preview, &p->preview_error))
-        return;
-    if (p->preview.own == NULL && !all_ok(p))
-        return; /* another check has reported it */
-    add_check(p, "pacemaker", p->preview.arrives || p->preview.restarts, "%s",
-              p->preview.arrives       ? "would migrate it there"
-              : p->preview.restarts    ? "would stop it, and start it there"
-              : p->preview.own != NULL ? p->preview.own
-                                       : "would leave it where it is: see its "
-                                         "constraints");
+    if (l->next_effects != NULL)
+        p->effects = g_ptr_array_ref(l->next_effects);
+    else if (!qm__plan_move(l->planner, &query, &p->effects, error))
+        return false;
+    harm = qm__effects_harm(p->effects);
+    own = qm__effects_last(p->effects, query.vm);
+    p->can_force = harm != NULL && failed <= (unfit ? 1 : 0) &&
+                   qm__effects_can_force(p->effects, query.vm);
+    if (failed > 0 && (own == NULL || own->impact == QM_IMPACT_HARMFUL))
+        return true; /* another check has reported it */
+    add_check(p, "pacemaker", harm == NULL, "%s",
+              harm != NULL ? harm
+              : own != NULL && own->kind == QM_EFFECT_MOVE
+                  ? "would stop it, and start it there"
+                  : "would migrate it there");
+    return true;
 }
 
 static void
@@ -92,13 +100,13 @@ check_all(qm_move_plan *p)
 
         add_check(p, "display", true, "%s", text);
     }
-    if (runs && l->target->resource != NULL)
-        check_preview(p);
 }
 
 static bool
 choose(qm_move_plan *p, const char *node, GError **error)
 {
+    if (node == NULL && !qm__move_survey_choose(&p->survey, error))
+        return false;
     p->target = node != NULL ? node : p->survey.next;
     if (p->target != NULL &&
         g_strv_contains(qm__told_nodes(p->survey.told), p->target))
@@ -120,8 +128,11 @@ qm__op_plan(const qm_op_context *ctx, const char *vm, const char *node,
         !choose(ret, node, error))
         return false;
     check_all(ret);
+    if (ret->survey.record.state == QM_STATE_RUNNING &&
+        ret->survey.planner != NULL && !check_pacemaker(ret, error))
+        return false;
     qm__forecast_move(&ret->survey, ret->target, &ret->forecast);
-    ret->possible = all_ok(ret);
+    ret->possible = failures(ret) == 0;
     return true;
 }
 
@@ -129,7 +140,6 @@ void
 qm__move_plan_clear(qm_move_plan *p)
 {
     g_clear_pointer(&p->checks, g_array_unref);
-    qm__preview_clear(&p->preview);
-    g_clear_error(&p->preview_error);
+    g_clear_pointer(&p->effects, g_ptr_array_unref);
     qm__move_survey_clear(&p->survey);
 }

@@ -7,7 +7,6 @@
  * What a migration would do, and whether it is possible.
  */
 #include "forecast.h"
-#include "pacemaker/preview.h"
 
 typedef struct {
     const char *what;
@@ -20,9 +19,9 @@ typedef struct {
     const char *target; /* the destination node */
     GArray *checks;     /* qm_plan_check */
     bool possible;      /* all of them passed */
+    bool can_force;     /* only the effects of the move speak against it */
     qm_forecast forecast;
-    qm_preview preview;
-    GError *preview_error; /* why there is no preview */
+    GPtrArray *effects; /* qm_effect; NULL: the VM does not run */
 } qm_move_plan;
 
 /* @node NULL: the best one; it must outlive @ret.  Zero @ret before the call,

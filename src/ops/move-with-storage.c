@@ -10,18 +10,19 @@
 #include <string.h>
 #include "arrival.h"
 #include "cluster-retry.h"
+#include "explain.h"
+#include "move-guard.h"
 #include "move-with-storage.h"
 #include "pacemaker/cib.h"
 #include "remote-vault.h"
 #include "resource-defaults.h"
 #include "resource-plan.h"
 
-#define CALL (20 * QM_S)
-
 typedef struct {
     const qm_op_context *ctx;
     const qm_move_request *request;
     const qm_vm_ref *target;
+    const qm_job *job;
     const char *from, *to;
     const GPtrArray *carriers;
     int64_t began, deadline;
@@ -71,36 +72,6 @@ time_limit(const storage_move *a)
                          qm__slowest_rate(cib));
 }
 
-void
-qm__move_remove_constraint(const qm_op_context *ctx, char *resource,
-                           const char *from, const char *to)
-{
-    g_autoptr(GPtrArray) own = g_ptr_array_new();
-    g_autoptr(GError) why = NULL;
-
-    g_ptr_array_add(own, resource);
-    if (!qm__withdraw_moves(ctx, own, from, to, qm__deadline_in(CALL), &why))
-        qm__op_warn(ctx,
-                    "the move's constraint is left (%s): crm_resource --clear "
-                    "--resource %s",
-                    why->message, resource);
-}
-
-bool
-qm__move_keeps_constraint(const qm_op_context *ctx,
-                          const qm_move_request *request, const char *resource,
-                          const char *vm, const char *node)
-{
-    bool keeps = qm__arrival_would_leave(resource, node);
-
-    if (keeps && !request->draining)
-        qm__op_warn(ctx,
-                    "%s is kept on %s, which it would leave again by its other "
-                    "constraints, until: crm_resource --clear --resource %s",
-                    vm, node, resource);
-    return keeps;
-}
-
 /* @ret_node NULL: it runs nowhere. */
 static bool
 poll_node(const storage_move *a, char **ret_node, GError **error)
@@ -122,14 +93,13 @@ move_and_wait(const storage_move *a, char **ret_node, GError **error)
     g_autofree char *node = NULL;
     bool idle, known;
 
-    if (!qm__placement_move(a->target->resource, a->to, qm__deadline_in(CALL),
-                            error))
+    if (!qm__move_add_constraint(a->ctx, a->request, a->job, error))
         return false;
     idle = qm__await_idle(a->ctx, a->deadline, NULL);
     known = poll_node(a, &node, error);
     if (!idle || g_strcmp0(node, a->to) != 0 ||
-        !qm__move_keeps_constraint(a->ctx, a->request, a->target->resource,
-                                   a->request->vm, a->to))
+        !qm__move_keeps_constraint(a->ctx, a->target->resource, a->to,
+                                   a->request->draining))
         qm__move_remove_constraint(a->ctx, a->target->resource, a->from, a->to);
     if (!known)
         return false;
@@ -187,12 +157,8 @@ set_result(const storage_move *a, const char *node, qm_move_result *ret,
         return true;
     }
     if (node == NULL)
-        return qm__refuse(error, "%s does not run any more: quickmig status",
-                          a->request->vm);
-    return qm__refuse(error,
-                      "%s runs on %s: Pacemaker did not move it; see its "
-                      "constraints and scores (crm_simulate -sL)",
-                      a->request->vm, node);
+        return qm__refuse_down(a->ctx, a->target, a->request->vm, error);
+    return qm__move_refuse_unmoved(a->ctx, a->job, node, error);
 }
 
 bool
@@ -204,6 +170,7 @@ qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
     storage_move a = {.ctx = ctx,
                       .request = request,
                       .target = target,
+                      .job = job,
                       .from = job->source_name,
                       .to = job->target_name,
                       .carriers = carriers,

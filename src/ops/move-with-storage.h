@@ -4,7 +4,7 @@
 #define QM_OPS_MOVE_WITH_STORAGE_H
 
 /*
- * The parts of a move that are not in move.c.
+ * The move of a VM whose storage Pacemaker moves, too.
  */
 #include "move.h"
 #include "vault-access.h"
@@ -16,15 +16,5 @@ qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
                       const qm_vm_ref *target, const qm_job *job,
                       const GPtrArray *carriers, qm_move_result *ret,
                       GError **error);
-
-/* Must the move's constraint stay, because other constraints would move the VM
- * off @node again?  Warns if so, except in a drain. */
-bool
-qm__move_keeps_constraint(const qm_op_context *ctx,
-                          const qm_move_request *request, const char *resource,
-                          const char *vm, const char *node);
-/* Removes the constraint of this move, and no other.  Warns on failure. */
-void qm__move_remove_constraint(const qm_op_context *ctx, char *resource,
-                                const char *from, const char *to);
 
 #endif

@@ -11,10 +11,11 @@
 #include "base/timeouts.h"
 #include "cluster-retry.h"
 #include "disk-overrides.h"
-#include "forecast.h"
+#include "explain.h"
+#include "move-guard.h"
 #include "move-with-storage.h"
 #include "move.h"
-#include "pacemaker/cluster.h"
+#include "planning.h"
 #include "registry.h"
 #include "resource-plan.h"
 
@@ -39,14 +40,15 @@ typedef struct {
     qm_cluster *cluster;
     qm_peer *peer;
     GArray *moves;
-    qm_job job; /* identifies the migration in messages */
+    GPtrArray *effects; /* as simulated */
+    qm_job job;         /* identifies the migration in messages */
     int64_t began, deadline;
     int64_t begin_by; /* Pacemaker starts the migration by then, or never */
     bool constrained; /* our location constraint may exist */
     const char *cancelled; /* the reason; NULL: not cancelled */
     bool mode_set;         /* the source node has the mode attribute */
     bool done;             /* the destination has reported success */
-    bool tied;             /* other resources are colocated with it */
+    bool tied;             /* other resources move, too */
     bool idle;             /* Pacemaker has become idle since the move */
 } mover;
 
@@ -77,64 +79,6 @@ report_progress(const mover *v)
 /* --- checks -------------------------------------------------------------- */
 
 static bool
-check_place(const qm_place *place, const char *node, GError **error)
-{
-    if (!place->found) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no node of this cluster has the name %s", node);
-        return false;
-    }
-    if (!place->online)
-        return qm__refuse(error, "%s is offline", node);
-    if (place->standby)
-        return qm__refuse(error, "%s is in standby: quickmig undrain %s", node,
-                          node);
-    return !place->unusable ||
-           qm__refuse(error, "%s is in maintenance, or not usable now", node);
-}
-
-/* Is there something to move, and may it go there?  Fills in the job. */
-static bool
-check(mover *v, const char *node, GError **error)
-{
-    qm_placement at = {0};
-    qm_place place = {0};
-    qm_node from, to;
-    bool ok = false;
-
-    if (v->target->resource == NULL)
-        return qm__refuse(error, "%s is not a resource of this cluster",
-                          v->request->vm);
-    if (!qm__placement_look(v->target->resource, node, qm__deadline_in(CALL),
-                            &at, &place, error))
-        return false;
-    if (!at.found || !at.ours)
-        (void) qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
-                          v->target->resource);
-    else if (!at.managed || at.blocked)
-        (void) qm__refuse(error, "Pacemaker does not manage %s now",
-                          v->target->resource);
-    else if (at.nodes == NULL || at.nodes[0] == NULL)
-        (void) qm__refuse(error, "%s does not run", v->target->resource);
-    else if (at.nodes[1] != NULL || at.pending != NULL)
-        (void) qm__refuse(
-            error, "%s cannot be moved now: %s", v->target->resource,
-            at.pending != NULL ? at.pending : "it runs on two nodes");
-    else
-        ok = check_place(&place, node, error) &&
-             qm__cluster_node(v->cluster, at.nodes[0], &from, error) &&
-             qm__cluster_node(v->cluster, node, &to, error);
-    qm__placement_clear_look(&at);
-    if (!ok)
-        return false;
-    v->job.source = from.id;
-    v->job.target = to.id;
-    g_strlcpy(v->job.source_name, from.name, sizeof v->job.source_name);
-    g_strlcpy(v->job.target_name, to.name, sizeof v->job.target_name);
-    return true;
-}
-
-static bool
 identify(mover *v, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
@@ -150,7 +94,6 @@ identify(mover *v, GError **error)
         return false;
     memcpy(v->job.uuid, info->uuid, QM_UUID_LEN);
     g_strlcpy(v->job.name, info->name, sizeof v->job.name);
-    g_strlcpy(v->job.resource, v->target->resource, sizeof v->job.resource);
     return true;
 }
 
@@ -429,27 +372,40 @@ clear_mode(const mover *v)
         qm__op_warn(v->ctx, "%s", why->message);
 }
 
+/* The report that says why it failed; NULL: none. */
+static const qm_job *
+failure_of(const qm_migration *m)
+{
+    bool source = m != NULL && m->has_source && m->source.text[0] != '\0';
+
+    if (source && m->source.phase >= QM_PHASE_FAILED)
+        return &m->source;
+    if (m != NULL && m->has_target && m->target.phase == QM_PHASE_FAILED)
+        return &m->target;
+    return NULL;
+}
+
 /* The VM has ended up somewhere else. */
 static bool
 fail_unmoved(const mover *v, const char *node, GError **error)
 {
-    const qm_migration *m = qm__migrations_of(v->moves, v->job.uuid);
+    const qm_job *failure =
+        failure_of(qm__migrations_of(v->moves, v->job.uuid));
 
     if (node == NULL)
-        return qm__refuse(error, "%s does not run any more: quickmig status %s",
-                          v->job.name, v->target->resource);
-    if (m != NULL && m->has_source && m->source.text[0] != '\0')
+        return qm__refuse_down(v->ctx, v->target, v->job.name, error);
+    if (failure != NULL && failure->side == QM_SIDE_TARGET)
+        return qm__refuse(error, "%s runs on %s: %s could not resume it: %s",
+                          v->job.name, node, v->job.target_name, failure->text);
+    if (failure != NULL)
         return qm__refuse(error, "%s runs on %s: %s", v->job.name, node,
-                          m->source.text);
+                          failure->text);
     if (v->cancelled != NULL)
         return qm__refuse(error,
                           "%s runs on %s: the move is cancelled: quickmig "
                           "move %s",
                           v->job.name, node, v->cancelled);
-    return qm__refuse(error,
-                      "%s runs on %s: Pacemaker did not move it; see its "
-                      "constraints and scores (crm_simulate -sL)",
-                      v->job.name, node);
+    return qm__move_refuse_unmoved(v->ctx, &v->job, node, error);
 }
 
 static bool
@@ -467,11 +423,8 @@ migrate(mover *v, qm_move_result *ret, GError **error)
         cancel(v, TOO_LONG);
     } else {
         v->constrained = true;
-        if (!qm__placement_is_tied(v->target->resource, qm__deadline_in(CALL),
-                                   &v->tied, error) ||
-            !set_mode(v, error) ||
-            !qm__placement_move(v->target->resource, v->job.target_name,
-                                qm__deadline_in(CALL), error)) {
+        if (!set_mode(v, error) ||
+            !qm__move_add_constraint(v->ctx, v->request, &v->job, error)) {
             cancel(v, "failed"); /* discards the pre-copy */
             return false;
         }
@@ -496,21 +449,78 @@ migrate(mover *v, qm_move_result *ret, GError **error)
 static bool
 choose(mover *v, char **ret_node, GError **error)
 {
-    const char *resource = v->target->resource;
-    g_autofree char *best = NULL;
+    const qm_move_request *request = v->request;
 
-    *ret_node = g_strdup(v->request->node);
-    if (*ret_node != NULL || resource == NULL)
+    if (request->node != NULL && !request->draining) {
+        *ret_node = g_strdup(request->node);
         return true;
-    if (!qm__next_node(v->ctx, resource, &best, error))
+    }
+    if (!qm__move_choose(v->ctx, request, v->target->resource, ret_node,
+                         &v->effects, error))
         return false;
-    if (best == NULL)
-        return qm__refuse(error, "no other node can run %s: see quickmig hosts",
-                          v->request->vm);
-    notify(v, "%s goes to %s, which has the most free capacity", v->request->vm,
-           best);
-    *ret_node = g_steal_pointer(&best);
+    if (g_strcmp0(*ret_node, request->node) != 0 &&
+        qm__effects_count(v->effects, QM_IMPACT_HARMFUL) == 0)
+        notify(v, "%s goes to %s, which has the most free capacity",
+               request->vm, *ret_node);
     return true;
+}
+
+static bool
+approve(mover *v, qm_move_result *ret, GError **error)
+{
+    if (!qm__move_approve(v->ctx, v->request, &v->job, &v->effects, error)) {
+        if (v->effects != NULL)
+            ret->outcome = qm__effects_can_force(v->effects, v->job.resource)
+                               ? QM_MOVE_HARMFUL
+                               : QM_MOVE_IMPOSSIBLE;
+        return false;
+    }
+    for (guint i = 0; i < v->effects->len; i++)
+        v->tied =
+            v->tied || strcmp(((qm_effect *) v->effects->pdata[i])->resource,
+                              v->job.resource) != 0;
+    return true;
+}
+
+static bool
+move(mover *v, qm_move_result *ret, GError **error)
+{
+    const qm_move_request *request = v->request;
+    g_autoptr(GPtrArray) carriers = NULL;
+    g_autofree char *node = NULL;
+    bool ok;
+
+    if (v->target->resource == NULL)
+        return qm__refuse(error, "%s is not a resource of this cluster",
+                          request->vm);
+    if (!choose(v, &node, error) ||
+        !qm__move_check(v->ctx, v->cluster, v->target->resource, node, &v->job,
+                        error))
+        return false;
+    g_strlcpy(v->job.name, request->vm, sizeof v->job.name);
+    if (strcmp(v->job.source_name, v->job.target_name) == 0) {
+        *ret = (qm_move_result){.outcome = QM_MOVE_UNNEEDED,
+                                .vm = g_strdup(request->vm),
+                                .node = g_steal_pointer(&node)};
+        return true;
+    }
+    if (!qm__storage_resources_of(v->ctx, v->job.resource, &carriers, error) ||
+        (carriers->len == 0 && !identify(v, error)) || !approve(v, ret, error))
+        return false;
+    if (carriers->len > 0)
+        return qm__move_with_storage(v->ctx, request, v->target, &v->job,
+                                     carriers, ret, error);
+    if (request->confirm != NULL &&
+        !request->confirm(request->opaque, node, error))
+        return false;
+    qm__op_begin_changes(v->ctx);
+    ok = migrate(v, ret, error);
+    if (!ok || !v->constrained ||
+        !qm__move_keeps_constraint(v->ctx, v->job.resource, node,
+                                   request->draining))
+        remove_constraint(v);
+    clear_mode(v);
+    return ok;
 }
 
 bool
@@ -523,8 +533,6 @@ qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
     g_autoptr(GArray) moves = qm__migrations_new();
     g_autoptr(qm_peer) peer = NULL;
     mover v = {.ctx = ctx, .request = request, .moves = moves};
-    g_autoptr(GPtrArray) carriers = NULL;
-    g_autofree char *node = NULL;
     bool ok;
 
     v.began = qm__now();
@@ -536,30 +544,8 @@ qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
     v.target = target;
     v.cluster = cluster;
     v.peer = peer;
-    if (!choose(&v, &node, error) || !check(&v, node, error))
-        return false;
-    if (strcmp(v.job.source_name, v.job.target_name) == 0) {
-        *ret = (qm_move_result){.outcome = QM_MOVE_UNNEEDED,
-                                .vm = g_strdup(request->vm),
-                                .node = g_steal_pointer(&node)};
-        return true;
-    }
-    if (!qm__storage_resources_of(ctx, target->resource, &carriers, error))
-        return false;
-    if (carriers->len > 0)
-        return qm__move_with_storage(ctx, request, target, &v.job, carriers,
-                                     ret, error);
-    if ((request->confirm != NULL &&
-         !request->confirm(request->opaque, node, error)) ||
-        !identify(&v, error))
-        return false;
-    qm__op_begin_changes(ctx);
-    ok = migrate(&v, ret, error);
-    if (!ok || !v.constrained ||
-        !qm__move_keeps_constraint(ctx, request, target->resource, v.job.name,
-                                   v.job.target_name))
-        remove_constraint(&v);
-    clear_mode(&v);
+    ok = move(&v, ret, error);
+    ret->effects = v.effects;
     return ok;
 }
 
@@ -568,4 +554,5 @@ qm__move_result_clear(qm_move_result *result)
 {
     g_clear_pointer(&result->vm, g_free);
     g_clear_pointer(&result->node, g_free);
+    g_clear_pointer(&result->effects, g_ptr_array_unref);
 }

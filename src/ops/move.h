@@ -10,11 +10,15 @@
 #include "op.h"
 
 typedef struct {
-    const char *vm;   /* resource id or VM name */
-    const char *node; /* NULL: the one with most free capacity */
-    const char *mode; /* quick, live or auto; NULL: the resource's */
-    bool no_precopy;  /* do not copy memory before calling Pacemaker */
-    bool draining;    /* the caller removes a constraint that has to stay */
+    const char *vm;    /* resource id or VM name */
+    const char *node;  /* NULL: the one with most free capacity */
+    const char *mode;  /* quick, live or auto; NULL: the resource's */
+    bool no_precopy;   /* do not copy memory before calling Pacemaker */
+    bool force;        /* accept harmful effects */
+    bool only_migrate; /* a stop and start of the VM itself is harmful */
+    /* Another node may replace @node, and the caller removes a constraint that
+     * has to stay. */
+    bool draining;
     /* Each of these may be NULL, and gets @opaque. */
     bool (*confirm)(void *opaque, const char *node, GError **error);
     /* Several times a second; once with NULL at the end. */
@@ -24,8 +28,10 @@ typedef struct {
 } qm_move_request;
 
 typedef enum {
-    QM_MOVE_UNKNOWN,  /* the other fields are not set */
-    QM_MOVE_UNNEEDED, /* it was on the destination already */
+    QM_MOVE_UNKNOWN,    /* the other fields are not set */
+    QM_MOVE_HARMFUL,    /* refused because of its effects; force overrides */
+    QM_MOVE_IMPOSSIBLE, /* the same, but Pacemaker would not move it */
+    QM_MOVE_UNNEEDED,   /* it was on the destination already */
     QM_MOVE_ARRIVED,
     QM_MOVE_NOT_ARRIVED,
 } qm_move_outcome;
@@ -36,6 +42,7 @@ typedef struct {
     char *node;        /* where it runs now; NULL: nowhere */
     qm_migration last; /* zero: nothing was reported */
     int64_t total_us;
+    GPtrArray *effects; /* qm_effect, as simulated; may be NULL */
 } qm_move_result;
 
 /* Zero @ret before the call: it may be set on failure, too.  Cancelling aborts

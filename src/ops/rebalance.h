@@ -13,8 +13,9 @@
 typedef struct {
     qm_spread *spread; /* the cluster before */
     qm_balance *plan;
-    bool begun;     /* the plan was accepted */
-    qm_batch batch; /* then: one move for each of its shifts */
+    GPtrArray *effects; /* qm_effect: of the plan */
+    bool begun;         /* the plan was accepted */
+    qm_batch batch;     /* then: one move for each of its shifts */
 } qm_balance_result;
 
 typedef struct {

@@ -6,14 +6,16 @@
  * stopped.
  */
 #include "config.h"
+#include "base/timeouts.h"
+#include "cluster-retry.h"
 #include "drain.h"
-#include "pacemaker/carrier.h"
+#include "move-guard.h"
 #include "pacemaker/change.h"
-#include "pacemaker/cib.h"
 #include "pacemaker/drain-record.h"
-#include "pacemaker/placement.h"
 #include "pacemaker/rest.h"
 #include "registry.h"
+#include "resource-defaults.h"
+#include "resource-plan.h"
 
 #define CALL (20 * QM_S)
 /* For Pacemaker's own migrations: a base time, and more for each VM. */
@@ -24,9 +26,11 @@ typedef struct {
     const qm_op_context *ctx;
     const qm_drain_request *request;
     const char *node;
-    GStrv recorded;               /* resources that the drain recorded */
-    GPtrArray *stayed;            /* those that did not return */
-    qm_batch batch, with_storage; /* the latter with storage that moves */
+    char *refusal;      /* how its message begins */
+    qm_planner *before; /* the cluster before any change */
+    GStrv recorded;     /* resources that the drain recorded */
+    GPtrArray *stayed;  /* those that did not return */
+    qm_batch batch;
     unsigned moved;
     bool up; /* the node can run VMs, or was not checked */
 } undrain;
@@ -41,40 +45,95 @@ is_up(const undrain *u, const char *state)
            place.found && place.online && !place.standby && !place.unusable;
 }
 
-/* Moving one VM of a storage resource moves all of them. */
-static void
-add_with_storage(undrain *u, const char *resource, const GPtrArray *carriers,
-                 GPtrArray *coming)
+static bool
+is_elsewhere(const undrain *u, const char *state, const char *resource)
 {
-    const char *with = ((const qm_carrier *) carriers->pdata[0])->id;
-
-    if (g_ptr_array_find_with_equal_func(coming, with, g_str_equal, NULL))
-        return;
-    g_ptr_array_add(coming, g_strdup(with));
-    qm__batch_add(&u->with_storage, resource, u->node);
+    return qm__resource_location(state, resource, u->node) == QM_IS_ELSEWHERE;
 }
 
-static void
-plan(undrain *u, xmlNode *cib, const char *state)
+/* Adds the constraints of the VMs that are still elsewhere, as far as Pacemaker
+ * would move them. */
+static bool
+pin(const undrain *u, GStrv vms, qm_node_plan *plan, qm_planner **ret,
+    GError **error)
 {
-    g_autoptr(GPtrArray) coming = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(qm_lock) lock = NULL;
+
+    return qm__placement_lock(&lock, error) &&
+           qm__planner_query(u->ctx, false, ret, error) &&
+           qm__plan_undrain(*ret, u->node, vms, true, plan, error) &&
+           (u->request->batch.force ||
+            qm__effects_accept(u->ctx, plan->effects, false, u->refusal,
+                               error)) &&
+           qm__plan_apply(*ret, plan, NULL, error);
+}
+
+/* Moves @vms back in one transition.  An error is a warning: they stay. */
+static void
+move_together(const undrain *u, GStrv vms)
+{
+    g_autoptr(qm_planner) p = NULL;
+    g_auto(qm_node_plan) plan = {0};
+    g_autoptr(GError) why = NULL;
+    uint64_t memory = 0;
+    bool idle = false;
+
+    if (pin(u, vms, &plan, &p, &why)) {
+        for (char **vm = vms; *vm != NULL; vm++)
+            memory += qm__cib_vm_memory(qm__simulation_cib(p->base), *vm);
+        idle = qm__await_idle(
+            u->ctx,
+            qm__deadline_in(qm__move_time(u->ctx->move_timeout, memory, 0) *
+                            QM_S),
+            &why);
+    }
+    if (!idle)
+        qm__op_warn(u->ctx, "%s", why->message);
+    for (guint i = 0; plan.moves != NULL && i < plan.moves->len; i++) {
+        const qm_planned_move *m =
+            &g_array_index(plan.moves, qm_planned_move, i);
+
+        if (m->pinned && (!idle || !qm__move_keeps_constraint(
+                                       u->ctx, m->resource, u->node, false)))
+            qm__move_remove_constraint(
+                u->ctx, m->resource, qm__simulation_node(p->base, m->resource),
+                u->node);
+    }
+}
+
+/* False: cancelled. */
+static bool
+move_all(undrain *u, const qm_node_plan *plan, const char *state)
+{
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_auto(GStrv) together = NULL;
 
     for (char **id = u->recorded; *id != NULL; id++) {
-        g_autoptr(GPtrArray) carriers = NULL;
+        const qm_planned_move *m = qm__node_plan_find(plan, *id);
 
-        if (qm__resource_location(state, *id, u->node) != QM_IS_ELSEWHERE)
+        if (!is_elsewhere(u, state, *id))
             continue;
-        carriers = qm__carriers_of(cib, *id);
-        if (carriers->len > 0)
-            add_with_storage(u, *id, carriers, coming);
+        if (m != NULL && m->pinned)
+            g_strv_builder_add(builder, *id);
         else
             qm__batch_add(&u->batch, *id, u->node);
     }
+    together = g_strv_builder_end(builder);
+    if (qm__batch_run(&u->batch) && together[0] != NULL)
+        move_together(u, together);
+    return !qm__op_cancelled(u->ctx);
+}
+
+static bool
+record(const undrain *u, GError **error)
+{
+    return qm__drain_record_write(qm__simulation_cib(u->before->base), u->node,
+                                  u->stayed, true, error);
 }
 
 /* VMs that did not return stay recorded, for another attempt. */
 static bool
-bring_back(undrain *u, xmlNode *cib, GError **error)
+bring_back(undrain *u, const qm_node_plan *plan, GError **error)
 {
     g_autofree char *before = NULL, *state = NULL, *after = NULL;
     bool done;
@@ -92,13 +151,12 @@ bring_back(undrain *u, xmlNode *cib, GError **error)
         qm__deadline_in(IDLE + g_strv_length(u->recorded) * IDLE_ONE), NULL);
     if (!qm__placement_query(qm__deadline_in(CALL), &state, error))
         return false;
-    plan(u, cib, state);
-    done = qm__batch_run(&u->batch) && qm__batch_run(&u->with_storage);
+    done = move_all(u, plan, state);
     if (!qm__placement_query(qm__deadline_in(CALL), &after, error))
         return false;
     u->moved = qm__drain_count_returned(u->recorded, u->node, before, after,
                                         u->stayed);
-    if (!qm__drain_record_write(cib, u->node, u->stayed, true, error))
+    if (!record(u, error))
         return false;
     if (done)
         return true;
@@ -124,21 +182,43 @@ check_returned(const undrain *u, GError **error)
 }
 
 static bool
-return_vms(undrain *u, qm_undrain_result *ret, GError **error)
+plan(undrain *u, qm_undrain_result *ret, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    if (!qm__planner_query(u->ctx, false, &u->before, error))
+        return false;
+    u->recorded = u->request->stay
+                      ? g_new0(char *, 1)
+                      : qm__drain_record_read(
+                            qm__simulation_cib(u->before->base), u->node);
+    if (!qm__plan_undrain(u->before, u->node, u->recorded, false, &ret->plan,
+                          error))
+        return false;
+    ret->refused = !qm__effects_accept(
+        u->ctx, ret->plan.effects, u->request->batch.force, u->refusal, error);
+    return !ret->refused;
+}
 
-    if (!qm__cib_load(qm__op_deadline(u->ctx), &doc, &cib, error))
+/* --force is enough for a script. */
+static bool
+confirm(const undrain *u, const GPtrArray *effects, GError **error)
+{
+    qm__effects_announce(u->ctx, effects);
+    return qm__effects_count(effects, QM_IMPACT_HARMFUL) == 0 ||
+           qm__op_confirm(u->ctx, "Undrain it nevertheless?") != QM_ANSWER_NO ||
+           qm__refuse(error, "not confirmed");
+}
+
+static bool
+carry_out(undrain *u, qm_undrain_result *ret, GError **error)
+{
+    if (!confirm(u, ret->plan.effects, error) ||
+        !qm__node_set_standby(u->node, false, error) ||
+        !(u->recorded[0] != NULL ? bring_back(u, &ret->plan, error)
+                                 : record(u, error)))
         return false;
-    u->recorded = qm__drain_record_read(cib, u->node);
-    if (u->request->stay
-            ? !qm__drain_record_write(cib, u->node, u->stayed, true, error)
-            : u->recorded[0] != NULL && !bring_back(u, cib, error))
-        return false;
-    *ret = (qm_undrain_result){.up = u->up,
-                               .moved = u->moved,
-                               .stayed = g_new0(char *, u->stayed->len + 1)};
+    ret->up = u->up;
+    ret->moved = u->moved;
+    ret->stayed = g_new0(char *, u->stayed->len + 1);
     for (guint i = 0; i < u->stayed->len; i++)
         ret->stayed[i] = g_strdup(u->stayed->pdata[i]);
     return check_returned(u, error);
@@ -152,20 +232,20 @@ qm__op_undrain(const qm_op_context *ctx, const qm_drain_request *request,
     undrain u = {.ctx = ctx,
                  .request = request,
                  .node = request->node,
+                 .refusal =
+                     g_strdup_printf("%s is not undrained", request->node),
                  .stayed = g_ptr_array_new(),
                  .up = true};
-    bool ok =
-        qm__batch_init(&u.batch, ctx, &request->batch, false, error) &&
-        qm__batch_init(&u.with_storage, ctx, &request->batch, false, error);
+    bool ok = qm__batch_init(&u.batch, ctx, &request->batch, false, error);
 
-    u.with_storage.parallel = 1;
-    entry = qm__op_register("undrain", u.node);
-    ok = ok && qm__require_node(ctx, u.node, error) &&
-         qm__node_set_standby(u.node, false, error) &&
-         return_vms(&u, ret, error);
+    if (!request->dry_run)
+        entry = qm__op_register("undrain", u.node);
+    ok = ok && qm__require_node(ctx, u.node, error) && plan(&u, ret, error) &&
+         (request->dry_run || carry_out(&u, ret, error));
     qm__batch_clear(&u.batch);
-    qm__batch_clear(&u.with_storage);
     g_ptr_array_unref(u.stayed);
     g_strfreev(u.recorded);
+    qm__planner_free(u.before);
+    g_free(u.refusal);
     return ok;
 }

@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/timeouts.h"
+#include "change.h"
 #include "cib-read.h"
-#include "internal.h"
 #include "placement.h"
 #include "drain-record.h"
 
@@ -75,21 +75,11 @@ qm__drain_record_write(xmlNode *cib, const char *node,
     g_autofree char *before = text_of(cib, node);
     g_autofree char *text = qm__drain_record_text(
         anew ? NULL : before, resources, g_get_real_time() / QM_S);
-    const char *argv[] = {"crm_attribute",
-                          "--type",
-                          "nodes",
-                          "--node",
-                          node,
-                          "--name",
-                          ATTRIBUTE,
-                          text != NULL ? "--update" : "--delete",
-                          text,
-                          NULL};
 
     if (text == NULL && before == NULL)
         return true;
-    return qm__tool_check(argv, NULL, "record what ran on the node",
-                          qm__deadline_in(CALL), error);
+    return qm__node_set_attribute(node, ATTRIBUTE, text, qm__deadline_in(CALL),
+                                  error);
 }
 
 /* --- coming back --------------------------------------------------------- */

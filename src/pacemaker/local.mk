@@ -26,6 +26,10 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster.h \
 	src/pacemaker/drain-record.c \
 	src/pacemaker/drain-record.h \
+	src/pacemaker/effect-cause.c \
+	src/pacemaker/effect-cause.h \
+	src/pacemaker/effect.c \
+	src/pacemaker/effect.h \
 	src/pacemaker/fail-count.c \
 	src/pacemaker/fail-count.h \
 	src/pacemaker/failover.c \
@@ -35,14 +39,23 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/fence-watch.c \
 	src/pacemaker/fence-watch.h \
 	src/pacemaker/internal.h \
+	src/pacemaker/placement-edit.c \
+	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \
 	src/pacemaker/placement.h \
-	src/pacemaker/preview.c \
-	src/pacemaker/preview.h \
+	src/pacemaker/quorum.c \
+	src/pacemaker/quorum.h \
+	src/pacemaker/related.c \
+	src/pacemaker/related.h \
 	src/pacemaker/rest.c \
 	src/pacemaker/rest.h \
+	src/pacemaker/schedule-apply.c \
+	src/pacemaker/schedule.c \
+	src/pacemaker/schedule.h \
 	src/pacemaker/settle.c \
 	src/pacemaker/settle.h \
+	src/pacemaker/simulation.c \
+	src/pacemaker/simulation.h \
 	src/pacemaker/temporary.c \
 	src/pacemaker/temporary.h \
 	src/pacemaker/tool.c \

@@ -115,47 +115,6 @@ qm__placement_constraints(const char *resource, const char *self,
            qm__placement_parse_cib(xml, resource, self, ret, error);
 }
 
-/* Of a colocation: itself, or one of its sets. */
-static bool
-names(xmlNode *colocation, const char *id)
-{
-    if (id == NULL)
-        return false;
-    for (xmlNode *n = colocation; n != NULL; n = qm__walk_next(colocation, n))
-        if (qm__walk_has(n, "rsc", id) || qm__walk_has(n, "with-rsc", id) ||
-            (qm__walk_is(n, "resource_ref") && qm__walk_has(n, "id", id)))
-            return true;
-    return false;
-}
-
-bool
-qm__placement_parse_tied(const char *xml, const char *resource, bool *ret_tied,
-                         GError **error)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *group = NULL;
-    xmlNode *root;
-
-    if (!qm__walk_parse(xml, "the cluster's configuration", &doc, error))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    group = group_of(root, resource);
-    *ret_tied = group != NULL;
-    for (xmlNode *n = root; n != NULL && !*ret_tied; n = qm__walk_next(root, n))
-        *ret_tied = qm__walk_is(n, "rsc_colocation") && names(n, resource);
-    return true;
-}
-
-bool
-qm__placement_is_tied(const char *resource, int64_t deadline, bool *ret_tied,
-                      GError **error)
-{
-    g_autofree char *xml = NULL;
-
-    return qm__cib_query(deadline, &xml, error) &&
-           qm__placement_parse_tied(xml, resource, ret_tied, error);
-}
-
 static bool
 crm_resource(const char *const *argv, const char *what, int64_t deadline,
              GError **error)

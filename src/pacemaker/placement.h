@@ -29,12 +29,6 @@ qm__placement_constraints(const char *resource, const char *self,
 /* The pure part of it. */
 bool qm__placement_parse_cib(const char *xml, const char *resource,
                              const char *self, GPtrArray **ret, GError **error);
-/* Do other resources go where @resource goes, by a group or a colocation? */
-bool qm__placement_is_tied(const char *resource, int64_t deadline,
-                           bool *ret_tied, GError **error);
-/* The pure part of it. */
-bool qm__placement_parse_tied(const char *xml, const char *resource,
-                              bool *ret_tied, GError **error);
 /* Has Pacemaker stop @resource, and leave it so until somebody starts it. */
 bool qm__placement_stop(const char *resource, int64_t deadline, GError **error);
 /* Removes it.  It is gone already: success. */

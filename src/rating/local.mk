@@ -17,6 +17,12 @@ src_libqmcore_la_SOURCES += \
 	src/rating/host.h \
 	src/rating/link-state.c \
 	src/rating/link-state.h \
+	src/rating/planner-balance.c \
+	src/rating/planner-drain.c \
+	src/rating/planner-impact.c \
+	src/rating/planner-internal.h \
+	src/rating/planner.c \
+	src/rating/planner.h \
 	src/rating/rating.c \
 	src/rating/rating.h \
 	src/rating/readiness.c \

@@ -73,11 +73,6 @@ TESTS += tests/unit/cli_hardware_test
 tests_unit_cli_hardware_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)
 tests_unit_cli_hardware_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
-check_PROGRAMS += tests/unit/cli_preview_test
-TESTS += tests/unit/cli_preview_test
-tests_unit_cli_preview_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)
-tests_unit_cli_preview_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
-
 check_PROGRAMS += tests/unit/cli_protection_test
 TESTS += tests/unit/cli_protection_test
 tests_unit_cli_protection_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)
@@ -365,6 +360,10 @@ check_PROGRAMS += tests/unit/gate_settings_test
 TESTS += tests/unit/gate_settings_test
 tests_unit_gate_settings_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/src/gate
 tests_unit_gate_settings_test_LDADD = src/gate/libqmgate.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/schedule_parse_test
+TESTS += tests/unit/schedule_parse_test
+tests_unit_schedule_parse_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/secrets_wiped_test
 TESTS += tests/unit/secrets_wiped_test

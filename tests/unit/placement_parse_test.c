@@ -145,30 +145,6 @@ sees_what_goes_on_by_the_role(void **state)
 }
 
 static void
-knows_what_is_tied(void **state)
-{
-    static const char xml[] =
-        "<cib><resources><primitive id='vm1'/><primitive id='vm2'/>"
-        "<group id='g'><primitive id='vm3'/></group></resources><constraints>"
-        "<rsc_colocation id='a' rsc='ip' with-rsc='vm1' score='100'/>"
-        "<rsc_colocation id='b'><resource_set id='s'><resource_ref id='vm4'/>"
-        "</resource_set></rsc_colocation>"
-        "<rsc_order id='c' first='vm2' then='ip'/></constraints></cib>";
-    static const struct {
-        const char *resource;
-        bool tied;
-    } cases[] = {{"vm1", true}, {"vm2", false}, {"vm3", true}, {"vm4", true}};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        bool tied;
-
-        assert_true(
-            qm__placement_parse_tied(xml, cases[i].resource, &tied, NULL));
-        assert_int_equal(tied, cases[i].tied);
-    }
-}
-
-static void
 sees_one_that_is_off(void **state)
 {
     qm_placement p;
@@ -282,7 +258,6 @@ main(void)
         cmocka_unit_test(no_xml_is_an_error),
         cmocka_unit_test(sees_a_resource),
         cmocka_unit_test(sees_what_goes_on_by_the_role),
-        cmocka_unit_test(knows_what_is_tied),
         cmocka_unit_test(sees_one_that_is_off),
         cmocka_unit_test(sees_what_is_not_there),
         cmocka_unit_test(finds_where_it_came_from),

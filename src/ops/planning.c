@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Every change of placement is simulated twice: with the whole command before
+ * anything is touched, and again right before it is made, since a pre-copy can
+ * take minutes.
+ */
+#include "config.h"
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/placement-edit.h"
+#include "pacemaker/quorum.h"
+#include "planning.h"
+
+#define CALL (20 * QM_S)
+#define LOCK (120 * QM_S)
+
+bool
+qm__planner_query(const qm_op_context *ctx, bool rated, qm_planner **ret,
+                  GError **error)
+{
+    int64_t deadline = MAX(qm__op_deadline(ctx), qm__deadline_in(CALL));
+    g_autoptr(qm_given) given = NULL;
+    g_autofree char *cib = NULL;
+
+    if (!(rated ? qm__cluster_given(NULL, deadline, &cib, &given, error)
+                : qm__cib_query(deadline, &cib, error)) ||
+        !qm__planner_new(cib, ret, error))
+        return false;
+    if (rated)
+        qm__planner_rate(*ret, given);
+    return true;
+}
+
+void
+qm__planner_query_quorum(const qm_op_context *ctx, qm_planner *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__quorum_needs(qm__op_deadline(ctx), &p->quorum, &why))
+        qm__op_warn(ctx, "a loss of quorum is not considered: %s",
+                    why->message);
+}
+
+/* A read-only or full /run must not prevent an evacuation. */
+bool
+qm__placement_lock(qm_lock **ret, GError **error)
+{
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), "placement.lock", NULL);
+    g_autoptr(GError) why = NULL;
+
+    *ret = NULL;
+    if (!qm__runtime_prepare(NULL, NULL) ||
+        qm__lock_take(path, "the placement of VMs", qm__deadline_in(LOCK), ret,
+                      &why) ||
+        !g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
+        return true;
+    g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}
+
+bool
+qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
+                   bool force, const char *what, GError **error)
+{
+    g_autofree char *harm = qm__effects_harm(effects);
+
+    if (harm != NULL && !force)
+        return qm__refuse(error, "%s: %s; use --force to accept that", what,
+                          harm);
+    for (guint i = 0; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+        g_autofree char *text = qm__effect_text(e);
+
+        if (e->impact == QM_IMPACT_HARMFUL)
+            qm__op_warn(ctx, "%s", text);
+    }
+    return true;
+}
+
+void
+qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects)
+{
+    for (guint i = 0; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+        g_autofree char *text = qm__effect_text(e);
+
+        if (e->impact == QM_IMPACT_SIDE ||
+            (e->impact == QM_IMPACT_EXPECTED && e->kind == QM_EFFECT_MOVE &&
+             !e->fence))
+            qm__op_progress(ctx, "%s", text);
+    }
+}
+
+bool
+qm__plan_apply(const qm_planner *p, const qm_node_plan *plan,
+               const char *standby, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *after = NULL;
+    bool pinned = false;
+    xmlNode *cib;
+
+    if (!qm__walk_parse(p->cib, "the cluster's configuration", &doc, error))
+        return false;
+    cib = xmlDocGetRootElement(doc);
+    for (guint i = 0; i < plan->moves->len; i++) {
+        const qm_planned_move *m =
+            &g_array_index(plan->moves, qm_planned_move, i);
+
+        if (m->pinned)
+            qm__edit_move(cib, QM_MOVE_PREFIX, m->resource, m->to);
+        pinned = pinned || m->pinned;
+    }
+    if (!pinned)
+        return standby == NULL || qm__node_set_standby(standby, true, error);
+    if (standby != NULL)
+        qm__edit_standby(cib, standby, true);
+    after = qm__walk_text(doc, cib);
+    return qm__cib_patch(p->cib, after, error);
+}

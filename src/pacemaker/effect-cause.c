@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The scheduler gives no more than "node availability" as its reason.  So it is
+ * run again on the same input, with more and more suspects left out, until the
+ * effect disappears.  The last one left out is a cause.  Every chain of
+ * dependencies ends in a constraint on the affected resource or its group, so
+ * other constraints are no suspects.
+ */
+#include "config.h"
+#include <string.h>
+#include "cib-read.h"
+#include "effect-cause.h"
+#include "placement-edit.h"
+#include "schedule.h"
+
+#define SEARCHES_MAX 8
+#define BYTES_MAX    2000000 /* of scheduler input: then no search is begun */
+
+/* In the order in which they are left out. */
+typedef enum {
+    QUORUM,
+    DEPENDENCY, /* colocation, order or ticket */
+    CAPACITY,
+    FAILURES,
+    ASYMMETRY,
+    HEALTH,
+    LOCATION,
+    CLONE_DEPENDENCY,
+    GROUP,
+} suspect_kind;
+
+typedef struct {
+    suspect_kind kind;
+    char *id; /* of the constraint, group or cluster property */
+    char *text;
+} suspect;
+
+typedef struct {
+    const qm_effect *effect;
+    xmlDoc *doc; /* its input */
+    GArray *suspects;
+    size_t *bytes; /* of scheduler input so far */
+} search;
+
+/* --- suspects ------------------------------------------------------------ */
+
+static void add(search *s, suspect_kind kind, const char *id,
+                const char *format, ...) G_GNUC_PRINTF(4, 5);
+
+static void
+add(search *s, suspect_kind kind, const char *id, const char *format, ...)
+{
+    suspect x = {kind, g_strdup(id), NULL};
+    va_list ap;
+
+    va_start(ap, format);
+    x.text = g_strdup_vprintf(format, ap);
+    va_end(ap);
+    g_array_append_val(s->suspects, x);
+}
+
+static void
+clear_suspect(gpointer p)
+{
+    g_free(((suspect *) p)->id);
+    g_free(((suspect *) p)->text);
+}
+
+static gint
+by_kind(gconstpointer a, gconstpointer b)
+{
+    return (int) ((const suspect *) a)->kind -
+           (int) ((const suspect *) b)->kind;
+}
+
+static void
+add_constraint(search *s, const qm_related *related, xmlNode *n)
+{
+    g_autofree char *id = qm__walk_get(n, "id");
+    bool clone;
+
+    if (id == NULL || g_str_has_prefix(id, QM_SIMULATED_PREFIX) ||
+        qm__order_is_optional(n) ||
+        (!qm__related_refers(related, n, s->effect->resource, &clone) &&
+         qm__walk_has(n, "rsc-pattern", NULL)))
+        return;
+    add(s,
+        qm__walk_is(n, "rsc_location") ? LOCATION
+        : clone                        ? CLONE_DEPENDENCY
+                                       : DEPENDENCY,
+        id, "%s constraint %s", (const char *) n->name + strlen("rsc_"), id);
+}
+
+/* A cluster property, unless it has its default value. */
+static void
+add_property(search *s, suspect_kind kind, const char *name,
+             const char *otherwise, const char *meaning)
+{
+    g_autofree char *value =
+        qm__cib_property(xmlDocGetRootElement(s->doc), name);
+
+    if (value != NULL && g_ascii_strcasecmp(value, otherwise) != 0)
+        add(s, kind, name, "%s: %s=%s", meaning, name, value);
+}
+
+/* Counts the failures of @resource that the scheduler considers. */
+static unsigned
+failures(xmlNode *cib, const char *resource, bool clear)
+{
+    g_autofree char *count = g_strconcat("fail-count-", resource, "#", NULL);
+    g_autofree char *last = g_strconcat(resource, "_last_failure_0", NULL);
+    g_autoptr(GPtrArray) found = g_ptr_array_new();
+    xmlNode *status = qm__walk_child(cib, "status");
+    unsigned counted = 0;
+
+    for (xmlNode *n = status; n != NULL; n = qm__walk_next(status, n)) {
+        g_autofree char *name =
+            qm__walk_is(n, "nvpair") ? qm__walk_get(n, "name") : NULL;
+
+        if (name != NULL && g_str_has_prefix(name, count)) {
+            counted++;
+            g_ptr_array_add(found, n);
+        } else if (qm__walk_is(n, "lrm_rsc_op") &&
+                   qm__walk_has(n, "id", last)) {
+            /* A probe that found it running is recorded like a failure. */
+            counted += !qm__walk_has(n, "rc-code", "0");
+            g_ptr_array_add(found, n);
+        }
+    }
+    for (guint i = 0; clear && i < found->len; i++) {
+        xmlNode *n = found->pdata[i];
+        bool never_ran = qm__walk_has(n, "operation", "start") ||
+                         qm__walk_has(n, "rc-code", "5");
+
+        /* Its other record of that operation has the same result. */
+        while (never_ran && n->parent->children != n->parent->last)
+            qm__walk_drop(n->prev != NULL ? n->prev : n->next);
+        qm__walk_drop(n);
+    }
+    return counted;
+}
+
+static void
+find_suspects(search *s, const qm_related *related)
+{
+    const char *resource = s->effect->resource;
+    xmlNode *cib = xmlDocGetRootElement(s->doc);
+    const xmlNode *constraints = qm__edit_section(cib, "constraints");
+    const xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
+    g_autofree char *quorum = qm__walk_get(cib, "have-quorum");
+
+    if (!qm__cib_bool(quorum, false))
+        add(s, QUORUM, NULL, "no quorum");
+    for (xmlNode *n = constraints != NULL ? constraints->children : NULL;
+         n != NULL; n = n->next)
+        if (n->type == XML_ELEMENT_NODE)
+            add_constraint(s, related, n);
+    add_property(s, CAPACITY, "placement-strategy", "default",
+                 "not enough free capacity");
+    add_property(s, ASYMMETRY, "symmetric-cluster", "true",
+                 "no location constraint allows it there");
+    add_property(s, HEALTH, "node-health-strategy", "none", "node health");
+    if (failures(cib, resource, false) > 0)
+        add(s, FAILURES, NULL,
+            "earlier failures; clear them with crm_resource --cleanup "
+            "--resource %s",
+            resource);
+    if (primitive != NULL && qm__walk_is(primitive->parent, "group")) {
+        g_autofree char *group = qm__walk_get(primitive->parent, "id");
+
+        add(s, GROUP, group, "it is a member of group %s", group);
+    }
+    g_array_sort(s->suspects, by_kind);
+}
+
+/* --- leaving them out ---------------------------------------------------- */
+
+static void
+drop_property(xmlNode *cib, const char *name)
+{
+    xmlNode *config = qm__edit_section(cib, "crm_config"), *set = NULL;
+
+    while ((set = qm__cib_next(config, set, "cluster_property_set")) != NULL)
+        qm__walk_drop(qm__edit_child(set, "nvpair", "name", name));
+}
+
+static void
+drop_constraint(xmlNode *cib, const char *id)
+{
+    for (xmlNode *n = qm__edit_section(cib, "constraints")->children; n != NULL;
+         n = n->next)
+        if (n->type == XML_ELEMENT_NODE && qm__walk_has(n, "id", id)) {
+            qm__walk_drop(n);
+            return;
+        }
+}
+
+static void
+leave_out(xmlNode *cib, const suspect *x, const char *resource)
+{
+    switch (x->kind) {
+    case QUORUM:
+        qm__edit_set(cib, "have-quorum", "1", NULL);
+        break;
+    case CAPACITY:
+    case ASYMMETRY:
+    case HEALTH:
+        drop_property(cib, x->id);
+        break;
+    case FAILURES:
+        (void) failures(cib, resource, true);
+        break;
+    case GROUP:
+        qm__edit_meta(qm__walk_find(cib, "group", x->id), "ordered", "false");
+        qm__edit_meta(qm__walk_find(cib, "group", x->id), "collocated",
+                      "false");
+        break;
+    default:
+        drop_constraint(cib, x->id);
+    }
+}
+
+/* The transition without the first @n suspects; NULL: the scheduler failed. */
+static qm_schedule *
+run_without(const search *s, guint n)
+{
+    g_autoptr(xmlDoc) doc = xmlCopyDoc(s->doc, 1);
+    xmlNode *cib = xmlDocGetRootElement(doc);
+    g_autoptr(GRefString) input = NULL;
+    g_autofree char *text = NULL;
+    qm_schedule *t = NULL;
+
+    for (guint i = 0; i < n; i++)
+        leave_out(cib, &g_array_index(s->suspects, suspect, i),
+                  s->effect->resource);
+    text = qm__walk_text(doc, cib);
+    input = g_ref_string_new(text != NULL ? text : "");
+    *s->bytes += strlen(input);
+    /* The effect is reported without a cause then. */
+    (void) qm__schedule_compute(input, &t, NULL);
+    return t;
+}
+
+static bool
+is_avoided(const qm_schedule *t, const qm_effect *e)
+{
+    bool stay = e->kind == QM_EFFECT_STAY;
+
+    for (guint i = 0; t != NULL && i < t->effects->len; i++) {
+        const qm_effect *x = t->effects->pdata[i];
+
+        if (x->kind == QM_EFFECT_OTHER || strcmp(x->resource, e->resource) != 0)
+            continue;
+        if (stay && e->to != NULL && g_strcmp0(x->to, e->to) == 0)
+            return true;
+        if (stay && e->to == NULL && g_strcmp0(x->node, e->node) == 0)
+            return true;
+        if (!stay && g_strcmp0(x->node, e->node) == 0 &&
+            (x->kind == e->kind || x->kind == QM_EFFECT_STOP))
+            return false;
+    }
+    return t != NULL && !stay;
+}
+
+/* --- searching ----------------------------------------------------------- */
+
+static bool
+needs_cause(const qm_effect *e)
+{
+    return e->impact == QM_IMPACT_HARMFUL && e->cause == NULL;
+}
+
+/* One cause often has several effects.  @with NULL: the original transition. */
+static void
+blame(GPtrArray *effects, const search *s, const suspect *x,
+      const qm_schedule *with, const qm_schedule *without)
+{
+    for (guint i = 0; i < effects->len; i++) {
+        qm_effect *e = effects->pdata[i];
+
+        if (!needs_cause(e) || e->input != s->effect->input ||
+            !is_avoided(without, e) || is_avoided(with, e))
+            continue;
+        e->cause = g_strdup(x->text);
+        e->capacity = x->kind == CAPACITY;
+        if (x->kind == DEPENDENCY || x->kind == LOCATION ||
+            x->kind == CLONE_DEPENDENCY)
+            e->constraint = g_strdup(x->id);
+    }
+}
+
+/* Doubles the number left out until the effect disappears, then bisects. */
+static void
+bisect(GPtrArray *effects, const search *s)
+{
+    g_autoptr(qm_schedule) with = NULL;
+    g_autoptr(qm_schedule) without = NULL;
+    guint low = 0, high = s->suspects->len + 1;
+
+    while (high - low > 1) {
+        guint n = without != NULL ? (low + high) / 2
+                                  : MIN(MAX(2 * low, 1), s->suspects->len);
+        qm_schedule *t = run_without(s, n);
+        bool avoided = is_avoided(t, s->effect);
+
+        if (t == NULL)
+            return;
+        qm__schedule_unref(avoided ? without : with);
+        *(avoided ? &without : &with) = t;
+        *(avoided ? &high : &low) = n;
+    }
+    if (without != NULL)
+        blame(effects, s, &g_array_index(s->suspects, suspect, high - 1), with,
+              without);
+}
+
+static void
+explain(GPtrArray *effects, const qm_effect *e, const qm_related *related,
+        size_t *bytes)
+{
+    g_autoptr(GArray) suspects = g_array_new(FALSE, FALSE, sizeof(suspect));
+    g_autoptr(xmlDoc) doc = NULL;
+    search s = {.effect = e, .suspects = suspects, .bytes = bytes};
+
+    if (!qm__walk_parse(e->input, "the simulated cluster", &doc, NULL))
+        return;
+    s.doc = doc;
+    g_array_set_clear_func(suspects, clear_suspect);
+    find_suspects(&s, related);
+    bisect(effects, &s);
+}
+
+void
+qm__effects_explain(GPtrArray *effects, const qm_related *related)
+{
+    unsigned searches = 0;
+    size_t bytes = 0;
+
+    for (guint i = 0; i < effects->len; i++) {
+        qm_effect *e = effects->pdata[i];
+
+        if (needs_cause(e) && searches++ < SEARCHES_MAX && bytes < BYTES_MAX)
+            explain(effects, e, related, &bytes);
+        if (needs_cause(e) && e->reason != NULL)
+            e->cause = g_strconcat("due to ", e->reason, NULL);
+    }
+}

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_PACEMAKER_QUORUM_H
+#define QM_PACEMAKER_QUORUM_H
+
+/*
+ * Whether the cluster keeps its quorum when a node fails.  The CIB does not
+ * have the votes; corosync does.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <quickmig/error.h>
+
+/* The ids of the nodes without which the others have no quorum. */
+bool qm__quorum_needs(int64_t deadline, GStrv *ret_ids, GError **error);
+/* The pure part.  @text: printed by corosync-quorumtool -s.  CORRUPT. */
+bool qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error);
+
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_PACEMAKER_RELATED_H
+#define QM_PACEMAKER_RELATED_H
+
+/*
+ * Which primitives a constraint refers to, and which of them can affect each
+ * other.  Pure.
+ */
+#include "base/xml-walk.h"
+
+typedef struct qm_related qm_related;
+
+qm_related *qm__related_read(xmlNode *cib);
+void qm__related_free(qm_related *r);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_related, qm__related_free)
+
+/* Are they the same, or connected through groups, colocations or mandatory
+ * orders?  Clones connect nothing: they run on all nodes at once. */
+bool qm__related(const qm_related *r, const char *a, const char *b);
+/* Does @constraint refer to @primitive or a member of its group, also by a
+ * set, clone, tag or template?  @ret_clone: it refers to a clone. */
+bool qm__related_refers(const qm_related *r, xmlNode *constraint,
+                        const char *primitive, bool *ret_clone);
+/* Is it an order that never restarts anything? */
+bool qm__order_is_optional(const xmlNode *constraint);
+
+#endif

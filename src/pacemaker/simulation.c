@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The scheduler does not always reach its final placement in one transition,
+ * and with some configurations never.  So it is run again until it is idle, a
+ * few times at most.
+ */
+#include "config.h"
+#include <string.h>
+#include "cib-read.h"
+#include "placement-edit.h"
+#include "simulation.h"
+
+#define TRANSITIONS_MAX 5
+
+struct qm_simulation {
+    xmlDoc *doc;
+    xmlNode *cib;
+    qm_schedule *last;
+    char *input;          /* GRefString: the CIB right after the last change */
+    GPtrArray *effects;   /* since the pending transition */
+    GPtrArray *pending;   /* the effects of that transition */
+    GPtrArray *restless;  /* those that recur without any change */
+    unsigned constraints; /* added so far, for their ids */
+};
+
+/* --- running ------------------------------------------------------------- */
+
+/* A resource that moves back and forth by itself is not moved by us. */
+static bool
+is_news(const qm_simulation *s, const qm_effect *e)
+{
+    const qm_effect *before = qm__effects_last(s->restless, e->resource);
+
+    return e->kind != QM_EFFECT_OTHER &&
+           (before == NULL ||
+            (e->kind == QM_EFFECT_STOP && before->kind != QM_EFFECT_STOP));
+}
+
+static bool
+transition(qm_simulation *s, bool first, bool *ret_idle, GError **error)
+{
+    g_autofree char *text = qm__walk_text(s->doc, s->cib);
+    g_autoptr(GRefString) input = g_ref_string_new(text != NULL ? text : "");
+    qm_schedule *t;
+
+    if (!qm__schedule_compute(input, &t, error))
+        return false;
+    qm__schedule_unref(s->last);
+    s->last = t;
+    if (first) {
+        g_clear_pointer(&s->input, g_ref_string_release);
+        s->input = g_steal_pointer(&input);
+    }
+    qm__schedule_apply(t, s->cib);
+    *ret_idle = true;
+    for (guint i = 0; i < t->effects->len; i++) {
+        qm_effect *e = t->effects->pdata[i];
+
+        if (e->resource == NULL && first)
+            *ret_idle = false; /* fencing */
+        if (!is_news(s, e))
+            continue;
+        g_ptr_array_add(s->effects, g_atomic_rc_box_acquire(e));
+        *ret_idle = false;
+    }
+    return true;
+}
+
+bool
+qm__simulation_step(qm_simulation *s, GError **error)
+{
+    bool idle;
+
+    return transition(s, true, &idle, error);
+}
+
+bool
+qm__simulation_run(qm_simulation *s, GError **error)
+{
+    bool idle = false;
+
+    for (unsigned i = 0; i < TRANSITIONS_MAX && !idle; i++)
+        if (!transition(s, i == 0, &idle, error))
+            return false;
+    return true;
+}
+
+bool
+qm__simulation_new(const char *cib, qm_simulation **ret, GError **error)
+{
+    g_autoptr(qm_simulation) s = g_new0(qm_simulation, 1);
+
+    s->effects = qm__effects_new();
+    s->restless = qm__effects_new();
+    if (!qm__walk_parse(cib, "the cluster's configuration", &s->doc, error))
+        return false;
+    s->cib = xmlDocGetRootElement(s->doc);
+    /* The scheduler would evaluate rules for the time of the last change. */
+    (void) xmlUnsetProp(s->cib, (const xmlChar *) "execution-date");
+    if (!qm__simulation_run(s, error))
+        return false;
+    s->pending = g_steal_pointer(&s->effects);
+    s->effects = qm__effects_new();
+    g_ptr_array_unref(s->restless);
+    s->restless = g_ptr_array_ref(s->last->effects);
+    *ret = g_steal_pointer(&s);
+    return true;
+}
+
+qm_simulation *
+qm__simulation_copy(const qm_simulation *s)
+{
+    qm_simulation *copy = g_memdup2(s, sizeof *s);
+
+    copy->doc = xmlCopyDoc(s->doc, 1);
+    copy->cib = xmlDocGetRootElement(copy->doc);
+    copy->last = g_atomic_rc_box_acquire(s->last);
+    copy->input = g_ref_string_acquire(s->input);
+    copy->effects = qm__effects_copy(s->effects);
+    copy->pending = g_ptr_array_ref(s->pending);
+    copy->restless = g_ptr_array_ref(s->restless);
+    return copy;
+}
+
+void
+qm__simulation_free(qm_simulation *s)
+{
+    if (s == NULL)
+        return;
+    g_clear_pointer(&s->doc, xmlFreeDoc);
+    qm__schedule_unref(s->last);
+    g_clear_pointer(&s->input, g_ref_string_release);
+    g_clear_pointer(&s->effects, g_ptr_array_unref);
+    g_clear_pointer(&s->pending, g_ptr_array_unref);
+    g_clear_pointer(&s->restless, g_ptr_array_unref);
+    g_free(s);
+}
+
+/* --- changes ------------------------------------------------------------- */
+
+void
+qm__simulation_move(qm_simulation *s, const char *resource, const char *node)
+{
+    qm__edit_move(s->cib, QM_SIMULATED_PREFIX, resource, node);
+}
+
+void
+qm__simulation_release(qm_simulation *s, const char *resource)
+{
+    qm__edit_release(s->cib, resource);
+}
+
+/* A resource id cannot begin with a digit, so the ids differ from a move's. */
+void
+qm__simulation_score(qm_simulation *s, const char *resource, const char *node,
+                     int score)
+{
+    g_autofree char *id =
+        g_strdup_printf(QM_SIMULATED_PREFIX "%u", ++s->constraints);
+    g_autofree char *value = g_strdup_printf("%d", score);
+
+    (void) qm__edit_add(qm__edit_section(s->cib, "constraints"), "rsc_location",
+                        "id", id, "rsc", resource, "node", node, "score", value,
+                        NULL);
+}
+
+void
+qm__simulation_start(qm_simulation *s, const char *resource)
+{
+    xmlNode *primitive = qm__walk_find(s->cib, "primitive", resource);
+
+    if (primitive != NULL)
+        qm__edit_meta(primitive, "target-role", "Started");
+}
+
+void
+qm__simulation_standby(qm_simulation *s, const char *node, bool on)
+{
+    qm__edit_standby(s->cib, node, on);
+}
+
+void
+qm__simulation_fail(qm_simulation *s, const char *node, bool quorum)
+{
+    xmlNode *state = qm__edit_child(qm__walk_child(s->cib, "status"),
+                                    "node_state", "uname", node);
+
+    if (state == NULL)
+        return;
+    qm__edit_set(state, "in_ccm", "false", "crmd", "offline", "join", "down",
+                 NULL);
+    if (!quorum)
+        qm__edit_set(s->cib, "have-quorum", "0", NULL);
+}
+
+/* --- results ------------------------------------------------------------- */
+
+GPtrArray *
+qm__simulation_effects(const qm_simulation *s)
+{
+    return s->effects;
+}
+
+qm_effect *
+qm__simulation_add_stay(qm_simulation *s, const char *resource, const char *to)
+{
+    const qm_primitive *p = qm__simulation_primitive(s, resource);
+    qm_effect *e = qm__effect_new(QM_EFFECT_STAY, resource);
+
+    e->node = g_strdup(qm__simulation_node(s, resource));
+    e->to = g_strdup(to);
+    e->vm = p != NULL && p->vm;
+    e->input = g_ref_string_acquire(s->input);
+    e->impact = QM_IMPACT_HARMFUL;
+    if (p != NULL && !p->managed)
+        e->cause = g_strdup("it is unmanaged, or in maintenance");
+    g_ptr_array_add(s->effects, e);
+    return e;
+}
+
+const GPtrArray *
+qm__simulation_primitives(const qm_simulation *s)
+{
+    return s->last->primitives;
+}
+
+const qm_primitive *
+qm__simulation_primitive(const qm_simulation *s, const char *resource)
+{
+    return g_hash_table_lookup(s->last->by_id, resource);
+}
+
+const char *
+qm__simulation_node(const qm_simulation *s, const char *resource)
+{
+    const qm_primitive *p = qm__simulation_primitive(s, resource);
+
+    return p != NULL && p->nodes->len > 0 ? p->nodes->pdata[0] : NULL;
+}
+
+bool
+qm__simulation_runs_on(const qm_simulation *s, const char *resource,
+                       const char *node)
+{
+    const qm_primitive *p = qm__simulation_primitive(s, resource);
+
+    return p != NULL && node != NULL &&
+           g_ptr_array_find_with_equal_func(p->nodes, node, g_str_equal, NULL);
+}
+
+const char *
+qm__simulation_host(const qm_simulation *s, const char *node)
+{
+    const xmlNode *n = qm__edit_child(qm__walk_child(s->last->status, "nodes"),
+                                      "node", "name", node);
+    g_autofree char *container =
+        n != NULL ? qm__walk_get(n, "id_as_resource") : NULL;
+
+    return container != NULL ? qm__simulation_node(s, container) : node;
+}
+
+bool
+qm__simulation_was_pending(const qm_simulation *s, const char *resource)
+{
+    return qm__effects_last(s->pending, resource) != NULL;
+}
+
+xmlNode *
+qm__simulation_cib(const qm_simulation *s)
+{
+    return s->cib;
+}
+
+xmlNode *
+qm__simulation_status(const qm_simulation *s)
+{
+    return s->last->status;
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_PACEMAKER_SIMULATION_H
+#define QM_PACEMAKER_SIMULATION_H
+
+/*
+ * A copy of the cluster on which Pacemaker's own scheduler reacts to changes.
+ * Make some changes, run it, and repeat.  The real cluster is never contacted.
+ * Several threads may copy and query one simulation.
+ */
+#include "schedule.h"
+
+#define QM_SCORE_BAN (-1000000)
+
+typedef struct qm_simulation qm_simulation;
+
+/* Completes the transition that is pending in @cib, so that it does not count
+ * among the effects of later changes. */
+bool qm__simulation_new(const char *cib, qm_simulation **ret, GError **error);
+qm_simulation *qm__simulation_copy(const qm_simulation *s);
+void qm__simulation_free(qm_simulation *s);
+G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_simulation, qm__simulation_free)
+
+/* --- changes --- */
+
+/* As crm_resource --move, and its --clear. */
+void
+qm__simulation_move(qm_simulation *s, const char *resource, const char *node);
+void qm__simulation_release(qm_simulation *s, const char *resource);
+/* Adds a location constraint. */
+void qm__simulation_score(qm_simulation *s, const char *resource,
+                          const char *node, int score);
+/* Sets the target role to Started. */
+void qm__simulation_start(qm_simulation *s, const char *resource);
+void qm__simulation_standby(qm_simulation *s, const char *node, bool on);
+/* The node fails, and fencing succeeds.  @quorum: the others keep it. */
+void qm__simulation_fail(qm_simulation *s, const char *node, bool quorum);
+
+/* Runs transitions, in which all actions succeed, until the cluster is idle. */
+bool qm__simulation_run(qm_simulation *s, GError **error);
+/* Only the first of them. */
+bool qm__simulation_step(qm_simulation *s, GError **error);
+
+/* --- results; they belong to the simulation until its next run --- */
+
+/* The effects of all changes so far, in order. */
+GPtrArray *qm__simulation_effects(const qm_simulation *s);
+/* Adds the effect that @resource does not go to @to (NULL: anywhere) after the
+ * last change. */
+qm_effect *
+qm__simulation_add_stay(qm_simulation *s, const char *resource, const char *to);
+/* qm_primitive */
+const GPtrArray *qm__simulation_primitives(const qm_simulation *s);
+/* NULL: there is no such primitive. */
+const qm_primitive *
+qm__simulation_primitive(const qm_simulation *s, const char *resource);
+/* NULL: it runs nowhere.  Of a clone: any of its nodes. */
+const char *qm__simulation_node(const qm_simulation *s, const char *resource);
+bool qm__simulation_runs_on(const qm_simulation *s, const char *resource,
+                            const char *node);
+/* The host of a guest node; any other @node itself. */
+const char *qm__simulation_host(const qm_simulation *s, const char *node);
+/* Was Pacemaker about to act on it before any change? */
+bool qm__simulation_was_pending(const qm_simulation *s, const char *resource);
+/* The CIB, and the status in crm_mon's format.  Do not change them. */
+xmlNode *qm__simulation_cib(const qm_simulation *s);
+xmlNode *qm__simulation_status(const qm_simulation *s);
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_RATING_PLANNER_INTERNAL_H
+#define QM_RATING_PLANNER_INTERNAL_H
+
+/*
+ * Private to the planner's files.
+ */
+#include "planner.h"
+
+/* What the administrator asked for. */
+typedef struct {
+    const GPtrArray *vms; /* char *: those that are to move; may be NULL */
+    const char *from;     /* NULL: any node */
+    const char *to;       /* NULL: none in particular */
+    bool vacated;         /* all resources are to leave @from */
+    bool only_migrate;
+} qm_intent;
+
+/* Sets the impact of @s's effects. */
+void qm__impact_assess(const qm_planner *p, const qm_simulation *s,
+                       const qm_intent *intent);
+/* Marks the last move of @vm as harmful if it ends on an unfit node. */
+void qm__impact_check_destination(const qm_planner *p, const qm_simulation *s,
+                                  const char *vm);
+
+/* Removes the constraints of @vms, but for those that have to stay: they are
+ * added to @kept.  May replace @s. */
+bool qm__planner_release(qm_simulation **s, const GPtrArray *vms,
+                         GPtrArray *kept, GError **error);
+/* @s's effects, with the causes of the harmful ones. */
+GPtrArray *qm__planner_result(const qm_planner *p, const qm_simulation *s);
+/* Excludes @node from @spread's destinations for @vm. */
+void qm__planner_exclude(qm_spread *spread, const char *vm, const char *node);
+
+/* @ids: char *; may be NULL. */
+static inline bool
+qm__ids_contain(const GPtrArray *ids, const char *id)
+{
+    return ids != NULL && g_ptr_array_find_with_equal_func(
+                              (GPtrArray *) ids, id, g_str_equal, NULL);
+}
+
+#endif

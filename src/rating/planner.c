@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Plans for one VM, and for the failure of a node.  Each simulates the steps
+ * that src/ops takes, in the same order.
+ */
+#include "config.h"
+#include <string.h>
+#include "pacemaker/cib-read.h"
+#include "pacemaker/effect-cause.h"
+#include "pacemaker/placement-edit.h"
+#include "planner-internal.h"
+
+/* Further nodes to try once a move without harm, but with side effects, is
+ * found. */
+#define ALTERNATIVES 2
+
+bool
+qm__planner_new(const char *cib, qm_planner **ret, GError **error)
+{
+    g_autoptr(qm_planner) p = g_new0(qm_planner, 1);
+
+    if (!qm__told_parse(cib, &p->told, error) ||
+        !qm__simulation_new(cib, &p->base, error))
+        return false;
+    p->cib = g_strdup(cib);
+    p->related = qm__related_read(qm__simulation_cib(p->base));
+    p->readiness = qm__readiness_read(p->told, g_get_real_time());
+    *ret = g_steal_pointer(&p);
+    return true;
+}
+
+void
+qm__planner_free(qm_planner *p)
+{
+    if (p == NULL)
+        return;
+    g_free(p->cib);
+    qm__simulation_free(p->base);
+    qm__related_free(p->related);
+    g_clear_pointer(&p->readiness, qm__readiness_free);
+    g_clear_pointer(&p->told, qm__told_free);
+    qm__spread_free(p->spread);
+    g_strfreev(p->quorum);
+    g_free(p);
+}
+
+const char *
+qm__planner_unfit(const qm_planner *p, const char *vm, const char *node)
+{
+    const qm_rehearsal *rehearsal = qm__readiness_get(p->readiness, node, vm);
+    bool doubt = false;
+    const char *reason = qm__told_reason(p->told, node, vm, &doubt);
+
+    if (reason != NULL && !doubt)
+        return reason;
+    return rehearsal->state == QM_REHEARSAL_FAILED ? rehearsal->reason : NULL;
+}
+
+void
+qm__planner_exclude(qm_spread *spread, const char *vm, const char *node)
+{
+    int n = qm__spread_node(spread, node);
+
+    for (guint u = 0; n >= 0 && u < spread->c->users->len; u++)
+        if (strcmp(((qm_capacity_user *) spread->c->users->pdata[u])->id, vm) ==
+            0)
+            spread->scores[u * spread->c->nodes->len + (guint) n] =
+                QM_SPREAD_NEVER;
+}
+
+void
+qm__planner_rate(qm_planner *p, const qm_given *given)
+{
+    const qm_capacity *c;
+
+    p->spread = qm__spread_read(qm__simulation_cib(p->base),
+                                qm__simulation_status(p->base), p->told, given);
+    c = p->spread->c;
+    for (guint u = 0; u < c->users->len; u++)
+        for (guint n = 0; n < c->nodes->len; n++) {
+            const char *vm = ((qm_capacity_user *) c->users->pdata[u])->id;
+            const char *node = ((qm_capacity_node *) c->nodes->pdata[n])->name;
+
+            if (qm__planner_unfit(p, vm, node) != NULL &&
+                !qm__simulation_runs_on(p->base, vm, node))
+                qm__planner_exclude(p->spread, vm, node);
+        }
+    qm__spread_plan(p->spread);
+}
+
+GPtrArray *
+qm__planner_result(const qm_planner *p, const qm_simulation *s)
+{
+    GPtrArray *effects = qm__effects_copy(qm__simulation_effects(s));
+
+    qm__effects_explain(effects, p->related);
+    return effects;
+}
+
+/* --- one VM -------------------------------------------------------------- */
+
+static bool
+release(qm_simulation *s, const GPtrArray *vms, const GPtrArray *kept,
+        GError **error)
+{
+    bool changed = false;
+
+    for (guint i = 0; i < vms->len; i++)
+        if (!qm__ids_contain(kept, vms->pdata[i])) {
+            qm__simulation_release(s, vms->pdata[i]);
+            changed = true;
+        }
+    return !changed || qm__simulation_run(s, error);
+}
+
+/* Does an effect from index @first on interrupt anything? */
+static bool
+interrupts(const GPtrArray *effects, guint first)
+{
+    for (guint i = first; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+
+        if (!e->fence && e->kind != QM_EFFECT_START &&
+            e->kind != QM_EFFECT_MIGRATE && e->kind != QM_EFFECT_PROMOTE)
+            return true;
+    }
+    return false;
+}
+
+bool
+qm__planner_release(qm_simulation **s, const GPtrArray *vms, GPtrArray *kept,
+                    GError **error)
+{
+    g_autoptr(qm_simulation) trial = qm__simulation_copy(*s);
+    guint before = kept->len;
+
+    if (!release(trial, vms, kept, error))
+        return false;
+    for (guint i = 0; i < vms->len; i++)
+        if (g_strcmp0(qm__simulation_node(trial, vms->pdata[i]),
+                      qm__simulation_node(*s, vms->pdata[i])) != 0)
+            g_ptr_array_add(kept, vms->pdata[i]);
+    if (kept->len > before)
+        return release(*s, vms, kept, error);
+    if (interrupts(qm__simulation_effects(trial),
+                   qm__simulation_effects(*s)->len)) {
+        g_ptr_array_extend(kept, (GPtrArray *) vms, NULL, NULL);
+        return true;
+    }
+    qm__simulation_free(*s);
+    *s = g_steal_pointer(&trial);
+    return true;
+}
+
+bool
+qm__plan_needs_constraint(const qm_planner *p, const char *vm, bool *ret_needed,
+                          GError **error)
+{
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+    g_autoptr(GPtrArray) vms = g_ptr_array_new();
+    g_autoptr(GPtrArray) kept = g_ptr_array_new();
+
+    g_ptr_array_add(vms, (gpointer) vm);
+    if (!qm__planner_release(&s, vms, kept, error))
+        return false;
+    *ret_needed = kept->len > 0;
+    return true;
+}
+
+static bool
+simulate_move(const qm_planner *p, const qm_move_query *q, qm_simulation **ret,
+              GError **error)
+{
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+    g_autoptr(GPtrArray) vms = g_ptr_array_new();
+    g_autoptr(GPtrArray) kept = g_ptr_array_new();
+    const qm_intent intent = {.vms = vms,
+                              .from = qm__simulation_node(p->base, q->vm),
+                              .to = q->node,
+                              .only_migrate = q->only_migrate};
+    const qm_effect *last;
+
+    g_ptr_array_add(vms, (gpointer) q->vm);
+    qm__simulation_move(s, q->vm, q->node);
+    if (!qm__simulation_run(s, error))
+        return false;
+    last = qm__effects_last(qm__simulation_effects(s), q->vm);
+    if (qm__simulation_runs_on(s, q->vm, q->node)) {
+        if (!qm__planner_release(&s, vms, kept, error))
+            return false;
+    } else if (last == NULL || last->kind != QM_EFFECT_STOP) {
+        (void) qm__simulation_add_stay(s, q->vm, q->node);
+    }
+    qm__impact_assess(p, s, &intent);
+    qm__impact_check_destination(p, s, q->vm);
+    *ret = g_steal_pointer(&s);
+    return true;
+}
+
+bool
+qm__plan_move(const qm_planner *p, const qm_move_query *query,
+              GPtrArray **ret_effects, GError **error)
+{
+    g_autoptr(qm_simulation) s = NULL;
+
+    if (!simulate_move(p, query, &s, error))
+        return false;
+    *ret_effects = qm__planner_result(p, s);
+    return true;
+}
+
+bool
+qm__effects_can_force(const GPtrArray *effects, const char *vm)
+{
+    const qm_effect *last = qm__effects_last(effects, vm);
+
+    return last == NULL || last->kind != QM_EFFECT_STAY;
+}
+
+typedef enum { HARMLESS, SIDE_EFFECTS, HARMFUL, IMPOSSIBLE } grade;
+
+static grade
+grade_of(const qm_simulation *s, const qm_move_query *q)
+{
+    const GPtrArray *effects = qm__simulation_effects(s);
+
+    if (!qm__simulation_runs_on(s, q->vm, q->node))
+        return IMPOSSIBLE;
+    if (qm__effects_count(effects, QM_IMPACT_HARMFUL) > 0)
+        return HARMFUL;
+    return qm__effects_count(effects, QM_IMPACT_SIDE) > 0 ? SIDE_EFFECTS
+                                                          : HARMLESS;
+}
+
+bool
+qm__plan_best_move(const qm_planner *p, const qm_move_query *query,
+                   char **ret_node, GPtrArray **ret_effects, GError **error)
+{
+    gsize cells = (gsize) p->spread->c->users->len * p->spread->c->nodes->len;
+    g_autofree int64_t *scores =
+        g_memdup2(p->spread->scores, (cells + 1) * sizeof *scores);
+    g_autoptr(qm_simulation) best = NULL;
+    qm_spread left = *p->spread;
+    qm_move_query q = *query;
+    const char *node = NULL;
+    grade best_grade = IMPOSSIBLE;
+    unsigned alternatives = 0;
+
+    left.scores = scores;
+    if (q.node == NULL)
+        q.node = qm__spread_alone(&left, q.vm);
+    for (; q.node != NULL; q.node = qm__spread_alone(&left, q.vm)) {
+        g_autoptr(qm_simulation) s = NULL;
+
+        if (!simulate_move(p, &q, &s, error))
+            return false;
+        if (best == NULL || grade_of(s, &q) < best_grade) {
+            best_grade = grade_of(s, &q);
+            node = q.node;
+            qm__simulation_free(best);
+            best = g_steal_pointer(&s);
+        }
+        if (best_grade == HARMLESS ||
+            (best_grade == SIDE_EFFECTS && alternatives++ == ALTERNATIVES))
+            break;
+        qm__planner_exclude(&left, q.vm, q.node);
+    }
+    *ret_node = g_strdup(node);
+    *ret_effects = best != NULL ? qm__planner_result(p, best) : NULL;
+    return true;
+}
+
+/* --- failures ------------------------------------------------------------ */
+
+static void
+fail_node(const qm_planner *p, qm_simulation *s, const char *node)
+{
+    const xmlNode *n =
+        qm__edit_child(qm__walk_child(qm__simulation_status(s), "nodes"),
+                       "node", "name", node);
+    g_autofree char *id = n != NULL ? qm__walk_get(n, "id") : NULL;
+
+    qm__simulation_fail(s, node,
+                        id == NULL || p->quorum == NULL ||
+                            !g_strv_contains((const char **) p->quorum, id));
+}
+
+/* Why @resource is down; NULL: it runs, and not on @failed. */
+static qm_effect *
+outage_of(qm_simulation *s, const char *resource, const char *failed,
+          const char *wanted)
+{
+    const char *node = qm__simulation_node(s, resource);
+    qm_effect *e = qm__effects_last(qm__simulation_effects(s), resource);
+
+    if (node != NULL && g_strcmp0(node, failed) != 0)
+        return NULL;
+    if (e == NULL || e->kind != QM_EFFECT_STOP)
+        e = qm__simulation_add_stay(s, resource, wanted);
+    e->impact = QM_IMPACT_HARMFUL;
+    return e;
+}
+
+bool
+qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
+                 GError **error)
+{
+    const GPtrArray *all = qm__simulation_primitives(p->base);
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+    GPtrArray *down;
+
+    fail_node(p, s, node);
+    if (!qm__simulation_run(s, error))
+        return false;
+    down = qm__effects_new();
+    for (guint i = 0; i < all->len; i++) {
+        const qm_primitive *r = all->pdata[i];
+        qm_effect *e = r->nodes->len > 0 && !r->clone && !r->fence
+                           ? outage_of(s, r->id, node, NULL)
+                           : NULL;
+
+        if (e != NULL)
+            g_ptr_array_add(down, g_atomic_rc_box_acquire(e));
+    }
+    qm__effects_explain(down, p->related);
+    *ret_effects = down;
+    return true;
+}
+
+bool
+qm__plan_failover(const qm_planner *p, const char *vm, const char *node,
+                  char **ret_node, char **ret_why_not, GError **error)
+{
+    const char *owner = qm__simulation_node(p->base, vm);
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+    g_autoptr(GPtrArray) down = qm__effects_new();
+    qm_effect *e;
+
+    if (owner != NULL)
+        fail_node(p, s, owner);
+    else
+        qm__simulation_start(s, vm);
+    for (const char *const *other = qm__told_nodes(p->told);
+         node != NULL && *other != NULL; other++)
+        if (strcmp(*other, node) != 0)
+            qm__simulation_score(s, vm, *other, QM_SCORE_BAN);
+    if (!qm__simulation_run(s, error))
+        return false;
+    e = outage_of(s, vm, owner, node);
+    *ret_node = e == NULL ? g_strdup(qm__simulation_node(s, vm)) : NULL;
+    *ret_why_not = NULL;
+    if (e == NULL)
+        return true;
+    g_ptr_array_add(down, g_atomic_rc_box_acquire(e));
+    qm__effects_explain(down, p->related);
+    *ret_why_not =
+        g_strdup(e->cause != NULL ? e->cause : "see crm_simulate -sL");
+    return true;
+}
