@@ -69,5 +69,10 @@ bool cli_capacity(const cli_options *o, GString *out, GError **error);
 bool cli_doctor(const cli_options *o, GString *out, GError **error);
 bool cli_discover(const cli_options *o, GString *out, GError **error);
 bool cli_discard(const cli_options *o, GString *out, GError **error);
+bool cli_send(const cli_options *o, GString *out, GError **error);
+bool cli_import(const cli_options *o, GString *out, GError **error);
+/* @ret_found false: no send of that VM is recorded, and nothing was done. */
+bool cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
+                     GError **error);
 
 #endif

@@ -5,7 +5,6 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "send/commands.h"
 
 #define SECRETS                                                                \
     CLI_OPTION("connect", 'c', STRING, op.connect, "URI",                      \

@@ -10,9 +10,12 @@
  *                  It gets a new generation, and gates at its next restore.
  *
  * Either has written to the disks, so no saved state counts any more.
+ *
+ * The record also follows its owner to a new node name or ID.
  */
 #include "config.h"
 #include <inttypes.h>
+#include <string.h>
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "definition-sync.h"
@@ -81,6 +84,79 @@ register_guest(qm_engine *e, GError **error)
         return false;
     qm__watermark_raise(e);
     return true;
+}
+
+/* --- a new node name or ID ----------------------------------------------- */
+
+/* A gate reserves its disk again only if the record has the gate's node ID. */
+static bool
+replace_gates(qm_engine *e, GError **error)
+{
+    qm_vm_state state;
+
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+        return false;
+    if (state == QM_VM_NONE)
+        return true;
+    if (!qm__engine_need_xml(e, error))
+        return false;
+    for (guint i = 0; i < e->dom->disks->len; i++) {
+        const qm_disk *disk = e->dom->disks->pdata[i];
+
+        if (!qm__disk_is_direct(e, disk->target) &&
+            !qm__gate_kill(qm__engine_uuid(e), disk->target,
+                           qm__engine_call(e, e->t.end), error))
+            return false;
+    }
+    return qm__disks_mend(e, qm__engine_storage(e), error);
+}
+
+/* Other nodes look for the owner's fencing by the name in the record.  The new
+ * timestamp excludes fencings of a host that had the new name before. */
+static bool
+update_owner(qm_engine *e, GError **error)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+    qm_record was = e->record, next = e->record;
+    g_autofree char *cause = NULL;
+    bool former;
+
+    if (!qm__cluster_is_former_self(e->cluster, &was.owner,
+                                    qm__engine_call(e, e->t.work), &former,
+                                    error))
+        return false;
+    if (!former || owner_of(e) == QM_OWNER_NOBODY)
+        return true;
+    qm__engine_need_fencing(e);
+    next.owner = *self;
+    memcpy(next.owner.boot, was.owner.boot, QM_UUID_LEN);
+    next.fenced_us = e->fenced_us;
+    next.time_us = g_get_real_time();
+    cause =
+        g_strdup_printf("node %s (ID %" PRIu32 ") is now %s (ID %" PRIu32 ")",
+                        was.owner.name, was.owner.id, self->name, self->id);
+    e->right = qm__right_own;
+    if (!qm_vault_acquire(e->vault, is_unchanged, &was, qm__engine_storage(e),
+                          &e->record, error) ||
+        !qm__vault_amend(e->vault, self, &next, cause, error))
+        return false;
+    e->record = next;
+    qm__engine_report(e, "record", "%s", cause);
+    qm__engine_changed(e);
+    return was.owner.id == self->id || next.state != QM_STATE_RUNNING ||
+           replace_gates(e, error);
+}
+
+/* A failure must not stop the VM; the next action tries again. */
+static void
+follow_rename(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!update_owner(e, &why))
+        qm__engine_report(e, "record",
+                          "cannot update the owner's node name and ID: %s",
+                          why->message);
 }
 
 /* --- this node's own guest ----------------------------------------------- */
@@ -209,6 +285,8 @@ qm__engine_reclaim(qm_engine *e, bool monitor, GError **error)
     const qm_state_row *row;
 
     qm__local_clear(&note);
+    if (!behind)
+        follow_rename(e);
     if (!behind && owner_of(e) == QM_OWNER_SELF)
         return true;
     if (!qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error))

@@ -146,12 +146,14 @@ ask_of(xmlNode *cib, const char *node, GError **error)
 {
     xmlNode *configuration = qm__walk_child(cib, "configuration");
     xmlNode *configured = qm__cib_node(cib, node), *cut;
+    g_autofree char *uname = NULL;
 
     if (configuration == NULL || configured == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "the cluster's configuration has no node %s", node);
         return false;
     }
+    node = uname = qm__walk_get(configured, "uname"); /* in the CIB's case */
     cut = xmlNewDocNode(cib->doc, NULL, (const xmlChar *) "cut", NULL);
     keep_sections(configuration, cut);
     keep_only(configured->parent, "node", node, cut);

@@ -236,9 +236,12 @@ qm__cib_node(xmlNode *root, const char *name)
 {
     xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(root, n, "node")) != NULL)
-        if (qm__walk_has(n, "uname", name))
+    while (name != NULL && (n = qm__cib_next(root, n, "node")) != NULL) {
+        g_autofree char *uname = qm__walk_get(n, "uname");
+
+        if (uname != NULL && g_ascii_strcasecmp(uname, name) == 0)
             return n;
+    }
     return NULL;
 }
 

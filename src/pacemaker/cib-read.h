@@ -44,7 +44,7 @@ int64_t qm__cib_score(const char *text);
 /* true, yes, on, y, 1; NULL: @otherwise. */
 bool qm__cib_bool(const char *text, bool otherwise);
 
-/* The <node> of the configuration. */
+/* The <node> of the configuration.  Pacemaker ignores the case of names. */
 xmlNode *qm__cib_node(xmlNode *root, const char *name);
 /* A transient node attribute, from the status section. */
 char *qm__cib_transient(xmlNode *root, const char *node, const char *attribute);

@@ -31,10 +31,14 @@
  *   the record was written is a leftover of an earlier boot: no proof.
  * - Released: the owner's own word for exactly this generation; generations
  *   are not used twice.  It holds whether it is a member or has left.
+ * - Proofs go by the name in the record, never by the node ID alone, which
+ *   another host may have now.  A renamed node updates its records itself
+ *   (cluster-identity.c).
  */
 #include "config.h"
 #include <string.h>
 #include "base/cause.h"
+#include "cib-read.h"
 #include "internal.h"
 #include "placement.h"
 #include "base/timeouts.h"
@@ -124,6 +128,7 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
         return true;
     if (!qm__cib_load_nodes(deadline, &nodes, error))
         return false;
+    seen->removed = qm__cib_node(xmlDocGetRootElement(nodes), name) == NULL;
     seen->released =
         qm__attribute_released(xmlDocGetRootElement(nodes), name, vm_uuid);
     return !seen->member ||
@@ -160,31 +165,42 @@ explain(const qm_record *record, const qm_seen *seen, qm_gone gone)
         break;
     }
     if (seen->fencing)
-        return g_strdup_printf("fencing of %s is under way", name);
+        return g_strdup_printf("fencing of %s is in progress", name);
+    if (seen->removed)
+        return g_strdup_printf("%s was renamed or removed, but not fenced: if "
+                               "its QEMU has ended, stonith_admin --confirm %s",
+                               name, name);
     if (seen->member)
         return g_strdup_printf(
             "%s %s: it is in the cluster, and was neither fenced "
             "nor rebooted since %s",
             name, qm__cause_text(QM_CAUSE_OWNER_ALIVE), since);
     return g_strdup_printf("%s is lost, but was not fenced since %s: "
-                           "stonith_admin --fence %s, or if it is surely off, "
+                           "stonith_admin --fence %s, or if it is powered off, "
                            "--confirm %s",
                            name, since, name, name);
 }
 
-/* This node asks about itself: only its boot counts. */
 static bool
-is_self(qm_cluster *c, const qm_record *record, bool *ret_gone, char **ret_why)
+is_self(qm_cluster *c, const qm_record *record)
+{
+    qm_record owned = {.state = QM_STATE_RUNNING, .owner = record->owner};
+
+    return qm_lifecycle_owner(&owned, qm__cluster_self(c), false) !=
+           QM_OWNER_ALIVE;
+}
+
+/* For this node, only the boot counts. */
+static void
+self_gone(qm_cluster *c, const qm_record *record, bool *ret_gone,
+          char **ret_why)
 {
     const qm_node *self = qm__cluster_self(c);
     bool same = memcmp(record->owner.boot, self->boot, QM_UUID_LEN) == 0;
 
-    if (record->owner.id != self->id)
-        return false;
     *ret_gone = !same;
     *ret_why = g_strdup_printf("%s is this node, in %s boot", self->name,
                                same ? "this" : "an earlier");
-    return true;
 }
 
 static bool
@@ -209,11 +225,13 @@ gone_now(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
     *seen = (qm_seen){.now_us = g_get_real_time()};
     if (!has_owner(record, error))
         return false;
-    if (is_self(c, record, ret_gone, ret_why))
+    if (is_self(c, record)) {
+        self_gone(c, record, ret_gone, ret_why);
         return true;
+    }
     if (!look(c, vm_uuid, record, deadline, seen, error)) {
-        g_prefix_error(error,
-                       "cannot tell whether %s is gone: ", record->owner.name);
+        g_prefix_error(error, "cannot verify that %s has stopped the VM: ",
+                       record->owner.name);
         return false;
     }
     gone = qm__gone_decide(record, seen);
@@ -264,7 +282,7 @@ qm__cluster_wait_gone(qm_cluster *c, const uint8_t *vm_uuid,
 
         if (!gone_now(c, vm_uuid, record, deadline, &seen, &gone, &why, error))
             return false;
-        if (gone || record->owner.id == qm__cluster_self(c)->id ||
+        if (gone || is_self(c, record) ||
             (qm__passed(lag_end) && !seen.fencing) ||
             qm__remaining(deadline) < POLL_MAX + LAST_LOOK) {
             *ret_gone = gone;

@@ -26,15 +26,25 @@
 #define ID     "id"
 #define TIME   "time_us"
 
-/* A node's name is a host name; but it comes from outside. */
 static char *
-path_of(const char *node)
+file_of(const char *node)
 {
     g_autofree char *name = g_uri_escape_string(node, NULL, FALSE);
 
     if (g_str_has_prefix(name, "."))
         *name = '_';
     return g_build_filename(qm__state_dir(), "nodes", name, NULL);
+}
+
+/* Pacemaker ignores the case of node names; earlier releases kept it here. */
+static char *
+path_of(const char *node)
+{
+    g_autofree char *exact = file_of(node);
+    g_autofree char *lower = g_ascii_strdown(node, -1);
+
+    return g_file_test(exact, G_FILE_TEST_EXISTS) ? g_steal_pointer(&exact)
+                                                  : file_of(lower);
 }
 
 static GKeyFile *

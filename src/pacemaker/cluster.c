@@ -232,7 +232,8 @@ find_node(const qm_cluster *c, uint32_t id, const char *name)
     for (guint i = 0; i < c->list->nodes->len; i++) {
         const qm_node *node = &g_array_index(c->list->nodes, qm_node, i);
 
-        if (name != NULL ? g_strcmp0(node->name, name) == 0 : node->id == id)
+        if (name != NULL ? g_ascii_strcasecmp(node->name, name) == 0
+                         : node->id == id)
             return node;
     }
     return NULL;

@@ -22,9 +22,15 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_cluster, qm__cluster_close)
 
 /* This node: id, name, boot identity. */
 const qm_node *qm__cluster_self(const qm_cluster *c);
-/* Node id of a cluster node name; NOT_FOUND.  INVALID: id over 16 bits. */
+/* Node id of a cluster node name, in any case; NOT_FOUND.  INVALID: id over 16
+ * bits. */
 bool qm__cluster_node(qm_cluster *c, const char *name, qm_node *ret_node,
                       GError **error);
+/* Is @owner this host, under a node name or ID that it no longer has?  Also
+ * records this boot, to recognize it after a reboot. */
+bool
+qm__cluster_is_former_self(qm_cluster *c, const qm_node *owner,
+                           int64_t deadline, bool *ret_former, GError **error);
 /* These two allow corosync 3 s. */
 bool qm__cluster_quorate(qm_cluster *c, bool *ret_quorate, GError **error);
 bool qm__cluster_is_member(qm_cluster *c, uint32_t node_id, bool *ret_member,

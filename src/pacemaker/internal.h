@@ -14,6 +14,7 @@
 /* What can be seen of the node that owns a VM. */
 typedef struct {
     bool member;       /* of corosync's present membership */
+    bool removed;      /* the CIB has no node of its name */
     int64_t now_us;    /* wall clock of the node that asks */
     int64_t fenced_us; /* end of its last successful off or reboot, wall
                           clock µs; 0: none known */
@@ -35,6 +36,11 @@ typedef enum {
 
 /* The interlock against double start, pure. */
 qm_gone qm__gone_decide(const qm_record *record, const qm_seen *seen);
+
+/* cluster-identity.c, pure.  @owner has one of this host's boot IDs: may @self
+ * replace its name and ID?  @nodes: that section of the CIB. */
+bool qm__identity_is_former(const qm_node *owner, const qm_node *self,
+                            xmlNode *nodes);
 
 /* cib-load.c: the CIB's nodes section. */
 bool qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error);

@@ -21,6 +21,7 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster-capacity.c \
 	src/pacemaker/cluster-daemons.c \
 	src/pacemaker/cluster-gone.c \
+	src/pacemaker/cluster-identity.c \
 	src/pacemaker/cluster-noted.c \
 	src/pacemaker/cluster.c \
 	src/pacemaker/cluster.h \

@@ -313,9 +313,14 @@ qm_lifecycle_owner(const qm_record *record, const qm_node *self,
 {
     if (record->state == OFF || record->state == SAVED)
         return QM_OWNER_NOBODY;
-    if (record->owner.id == self->id)
-        return memcmp(record->owner.boot, self->boot, QM_UUID_LEN) == 0 ? SELF
-                                                                        : OLD;
+    if (record->owner.id == self->id) {
+        if (memcmp(record->owner.boot, self->boot, QM_UUID_LEN) == 0)
+            return SELF;
+        /* Under another name it may be another host, which had this ID. */
+        if (record->owner.name[0] == '\0' || self->name[0] == '\0' ||
+            g_ascii_strcasecmp(record->owner.name, self->name) == 0)
+            return OLD;
+    }
     return owner_gone ? GONE : ALIVE;
 }
 

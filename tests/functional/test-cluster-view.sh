@@ -158,7 +158,7 @@ lab fencing fail
 written=$(now)
 lab cut n3 cluster
 wait_until 30 is $no n1 member n3 || fail "n3 is not dropped"
-tool n1 $no "fencing of n3 is under way\|was not fenced since" \
+tool n1 $no "fencing of n3 is in progress\|was not fenced since" \
     gone n3 "$(boot_of n3)" "$written" 4 $UUID 20
 SECONDS_MAX=20 tool n1 $no "n3" wait-gone n3 "$(boot_of n3)" "$written" 4 $UUID 8
 tool n3 $no "" quorate

@@ -173,6 +173,10 @@ check_PROGRAMS += tests/unit/cib_given_test
 TESTS += tests/unit/cib_given_test
 tests_unit_cib_given_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/cluster_identity_test
+TESTS += tests/unit/cluster_identity_test
+tests_unit_cluster_identity_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/cluster_parse_test
 TESTS += tests/unit/cluster_parse_test
 tests_unit_cluster_parse_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

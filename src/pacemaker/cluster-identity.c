@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Recognizes this host in a record that has its former node name or node ID.
+ * Names and IDs can be changed and given to other hosts, so only the boot ID
+ * counts as evidence.
+ *
+ * /var/lib/quickmig/boots lists this host's latest boot IDs, one per line.
+ */
+#include "config.h"
+#include <string.h>
+#include <uuid/uuid.h>
+#include "base/runtime.h"
+#include "cib-read.h"
+#include "internal.h"
+
+#define BOOTS_KEPT 32
+
+static char *
+boots_path(void)
+{
+    return g_build_filename(qm__state_dir(), "boots", NULL);
+}
+
+static bool
+is_listed(const char *boots, const uint8_t *boot)
+{
+    char text[UUID_STR_LEN];
+
+    uuid_unparse_lower(boot, text);
+    return strstr(boots, text) != NULL;
+}
+
+/* Returns the list, which includes @boot. */
+static char *
+record_boot(const uint8_t *boot)
+{
+    g_autofree char *path = boots_path(), *before = NULL;
+    char text[UUID_STR_LEN], *boots;
+
+    if (g_file_get_contents(path, &before, NULL, NULL) &&
+        is_listed(before, boot))
+        return g_steal_pointer(&before);
+    uuid_unparse_lower(boot, text);
+    boots = g_strdup_printf("%s\n%.*s", text, (BOOTS_KEPT - 1) * UUID_STR_LEN,
+                            before != NULL ? before : "");
+    /* Without the file, an administrator has to confirm that this boot ended.
+     */
+    if (g_mkdir_with_parents(qm__state_dir(), 0700) == 0)
+        (void) g_file_set_contents_full(path, boots, -1,
+                                        G_FILE_SET_CONTENTS_CONSISTENT |
+                                            G_FILE_SET_CONTENTS_DURABLE,
+                                        0600, NULL);
+    return boots;
+}
+
+bool
+qm__identity_is_former(const qm_node *owner, const qm_node *self,
+                       xmlNode *nodes)
+{
+    bool this_boot = memcmp(owner->boot, self->boot, QM_UUID_LEN) == 0;
+    bool known = false, taken = false;
+
+    for (xmlNode *n = NULL; (n = qm__cib_next(nodes, n, "node")) != NULL;) {
+        g_autofree char *id_text = qm__walk_get(n, "id");
+        g_autofree char *name = qm__walk_get(n, "uname");
+        uint64_t id = id_text != NULL ? g_ascii_strtoull(id_text, NULL, 10) : 0;
+
+        if (name == NULL)
+            continue;
+        if (g_ascii_strcasecmp(name, self->name) == 0)
+            known |= id == self->id;
+        else
+            taken |=
+                id == owner->id || g_ascii_strcasecmp(name, owner->name) == 0;
+    }
+    /* corosync may have the new name before Pacemaker, which still fences by
+     * the old one.  A host that was cloned from another node has that node's
+     * list of boots, including the one that still runs. */
+    return known && (this_boot || !taken);
+}
+
+bool
+qm__cluster_is_former_self(qm_cluster *c, const qm_node *owner,
+                           int64_t deadline, bool *ret_former, GError **error)
+{
+    const qm_node *self = qm__cluster_self(c);
+    g_autofree char *boots = record_boot(self->boot);
+    g_autoptr(xmlDoc) nodes = NULL;
+
+    if ((owner->id == self->id &&
+         g_ascii_strcasecmp(owner->name, self->name) == 0) ||
+        !is_listed(boots, owner->boot)) {
+        *ret_former = false;
+        return true;
+    }
+    if (!qm__cib_load_nodes(deadline, &nodes, error))
+        return false;
+    *ret_former =
+        qm__identity_is_former(owner, self, xmlDocGetRootElement(nodes));
+    return true;
+}
