@@ -11,6 +11,7 @@
 #include <quickmig/error.h>
 #include "base/plain.h"
 #include "cli.h"
+#include "privileges.h"
 
 G_DEFINE_QUARK(quickmig - findings - quark, cli_findings)
 
@@ -93,7 +94,7 @@ run_command(const cli_command *command, char **argv, GString *out,
         return;
     }
     cli_connect_terminal(options);
-    if (command->handler(options, out, &e))
+    if (cli_run_handler(command, options, out, &e))
         return;
     if (options->json && out->len == 0)
         print_json_error(e, options->watch, out);

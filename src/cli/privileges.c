@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Only root can read the vaults, the iSCSI initiator name and /run/quickmig.  A
+ * member of haclient can change the CIB, so a command would get halfway and
+ * then misreport what it cannot read.  Therefore every command needs root,
+ * unless it is listed here.  This gives an early, accurate error; it is no
+ * access control.
+ */
+#include "config.h"
+#include <errno.h>
+#include <grp.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "base/runtime.h"
+#include "ops/vault-access.h"
+#include "privileges.h"
+
+static bool
+is_in_haclient(const cli_options *o)
+{
+    const struct group *haclient = getgrnam("haclient");
+
+    return haclient != NULL &&
+           (getegid() == haclient->gr_gid || group_member(haclient->gr_gid));
+}
+
+static bool
+is_own_directory(const char *vault)
+{
+    struct stat st;
+
+    return qm__is_address(vault) && stat(vault, &st) == 0 &&
+           S_ISDIR(st.st_mode) && st.st_uid == geteuid();
+}
+
+static bool
+names_own_vaults(const cli_options *o)
+{
+    for (char **vm = o->args; *vm != NULL; vm++)
+        if (!is_own_directory(*vm))
+            return false;
+    return o->vault != NULL ? is_own_directory(o->vault) : o->args[0] != NULL;
+}
+
+/* A member of haclient would see the cluster's resources but not their vaults,
+ * and so list protected VMs as unprotected. */
+static bool
+names_other_hosts(const cli_options *o)
+{
+    for (char **uri = o->args; *uri != NULL; uri++)
+        if (strstr(*uri, ":///system") != NULL)
+            return false;
+    return o->args[0] != NULL && !is_in_haclient(o);
+}
+
+/* libvirt decides, and reports its own refusal. */
+static bool
+stays_outside_cluster(const cli_options *o)
+{
+    return !o->to_cluster && (access("/run/libvirt/libvirt-sock", W_OK) == 0 ||
+                              access("/run/libvirt/virtqemud-sock", W_OK) == 0);
+}
+
+/* With QM_RUN_DIR, a user has an installation of their own. */
+static bool
+has_run_dir(void)
+{
+    g_autofree char *parent = g_path_get_dirname(qm__run_dir());
+
+    return access(qm__run_dir(), W_OK) == 0 ||
+           (errno == ENOENT && access(parent, W_OK) == 0);
+}
+
+static const struct {
+    const char *command;
+    bool (*works)(const cli_options *o);
+} unprivileged[] = {
+    {"capacity", is_in_haclient},      {"discover", names_other_hosts},
+    {"import", stays_outside_cluster}, {"history", names_own_vaults},
+    {"status", names_own_vaults},      {"vault create", names_own_vaults},
+    {"vault show", names_own_vaults},
+};
+
+static bool
+check_privileges(const cli_command *command, const cli_options *o,
+                 GError **error)
+{
+    if (geteuid() == 0 || has_run_dir())
+        return true;
+    for (size_t i = 0; i < G_N_ELEMENTS(unprivileged); i++)
+        if (strcmp(command->name, unprivileged[i].command) == 0 &&
+            unprivileged[i].works(o))
+            return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
+                "%s needs root privileges: run it as root or with sudo",
+                command->name);
+    return false;
+}
+
+bool
+cli_run_handler(const cli_command *command, const cli_options *o, GString *out,
+                GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!check_privileges(command, o, error))
+        return false;
+    if (command->handler(o, out, &why))
+        return true;
+    g_set_error(error, why->domain, why->code, "%s%s", why->message,
+                geteuid() != 0 && why->domain == QM_ERROR
+                    ? " (run without root privileges)"
+                    : "");
+    return false;
+}

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CLI_PRIVILEGES_H
+#define QM_CLI_PRIVILEGES_H
+
+/*
+ * Which commands an unprivileged user may run.
+ */
+#include "options.h"
+
+/* Runs the command.  AUTH: this user needs root for it. */
+bool cli_run_handler(const cli_command *command, const cli_options *o,
+                     GString *out, GError **error);
+
+#endif
