@@ -18,6 +18,7 @@
 #include "cluster.h"
 
 #define CHANGED "cib_diff_notify" /* T_CIB_DIFF_NOTIFY */
+#define MOVE_ID "cli-prefer-"     /* of crm_resource --move */
 #define AGAIN   (2 * QM_S)        /* while there is no Pacemaker */
 
 static struct {
@@ -117,16 +118,28 @@ brings(const xmlNode *change, const char *element)
     return qm__walk_child(change, element) != NULL;
 }
 
-/* The attribute of that name is new, another one, or gone. */
+/* Was an attribute that quickmig status shows added, changed or deleted?  An
+ * nvpair's ID ends with its name. */
 static bool
-is_of_storage(xmlNode *change, const char *path)
+is_shown(xmlNode *change, const char *path)
 {
-    if (strstr(path, "-" QM_ATTRIBUTE_STORAGE "'") != NULL) /* its id */
-        return true;
-    for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n))
-        if (qm__walk_is(n, "nvpair") &&
-            qm__walk_has(n, "name", QM_ATTRIBUTE_STORAGE))
+    static const char *const prefixes[] = {
+        QM_ATTRIBUTE_STORAGE, "quickmig-rehearsals", "quickmig-uplinks",
+        "quickmig-reason-", "standby"};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(prefixes); i++) {
+        g_autofree char *in_id = g_strconcat("-", prefixes[i], NULL);
+
+        if (strstr(path, in_id) != NULL)
             return true;
+        for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n)) {
+            g_autofree char *name =
+                qm__walk_is(n, "nvpair") ? qm__walk_get(n, "name") : NULL;
+
+            if (name != NULL && g_str_has_prefix(name, prefixes[i]))
+                return true;
+        }
+    }
     return false;
 }
 
@@ -135,7 +148,7 @@ read_status(xmlNode *change, const char *path, qm_cib_news *news)
 {
     if (strstr(path, "/transient_attributes") != NULL ||
         brings(change, "transient_attributes")) {
-        news->any |= is_of_storage(change, path);
+        news->any |= is_shown(change, path);
         return;
     }
     if (strstr(path, "/lrm") == NULL)
@@ -146,11 +159,26 @@ read_status(xmlNode *change, const char *path, qm_cib_news *news)
     read_actions(change, path, news);
 }
 
+/* Unlike the constraint of a move, others change where a VM can fail over. */
+static bool
+is_lasting_constraint(const xmlNode *change, const char *path)
+{
+    const xmlNode *added = xmlFirstElementChild((xmlNode *) change);
+    g_autofree char *id = NULL;
+
+    if (!g_str_has_suffix(path, "/constraints"))
+        return strstr(path, "[@id='" MOVE_ID) == NULL;
+    id = added != NULL ? qm__walk_get(added, "id") : NULL;
+    return id != NULL && !g_str_has_prefix(id, MOVE_ID);
+}
+
 static void
 read_configuration(const xmlNode *change, const char *path, qm_cib_news *news)
 {
-    if (strstr(path, "/constraints") != NULL)
+    if (strstr(path, "/constraints") != NULL) {
+        news->any |= is_lasting_constraint(change, path);
         return;
+    }
     news->any = true;
     news->resources |= strstr(path, "/resources") != NULL &&
                        strstr(path, "/meta_attributes") == NULL &&
@@ -257,7 +285,7 @@ qm__cib_news_listen(GError **error)
         return ear.fd;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot listen to the cluster: %s",
+                "cannot watch the CIB for changes: %s",
                 why != NULL ? why->message : g_strerror(errno));
     return -1;
 }

@@ -26,9 +26,9 @@ int qm__cib_news_listen(GError **error);
 /* What has come since the last call; clear it afterwards. */
 void qm__cib_news_take(qm_cib_news *ret);
 
-/* The pure part: adds what a notification of Pacemaker's tells.  Attributes of
- * nodes (but for QM_ATTRIBUTE_STORAGE), constraints, probes and monitors that
- * find all well are no news. */
+/* The pure part: adds what a notification of Pacemaker's tells.  Node
+ * attributes that status does not show, constraints of moves, and probes and
+ * monitors with expected results are ignored. */
 void qm__cib_news_read(xmlNode *notification, qm_cib_news *news);
 
 #endif

@@ -86,8 +86,7 @@ bool qm__cluster_tell(const char *name, const char *value, int64_t deadline,
  * at once. */
 bool qm__cluster_change(const char *node, const char *prefix, GStrv names,
                         const char *value, int64_t deadline, GError **error);
-/* How the disks of its VMs are, see hints/storage-word.h: the only one of them
- * that is news to those who listen to the cluster (cib-news.h). */
+/* How the disks of its VMs are, see hints/storage-word.h. */
 #define QM_ATTRIBUTE_STORAGE "quickmig-storage"
 /* What every node that is up has told by that name: node to value, unref it. */
 bool qm__cluster_get_told(const char *name, int64_t deadline,
