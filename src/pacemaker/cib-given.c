@@ -20,7 +20,7 @@
 #include "internal.h"
 
 #define CIB_TEXT   "the cluster's configuration"
-#define GRAPH_TEXT "what Pacemaker would do, as printed by crm_simulate"
+#define GRAPH_TEXT "crm_simulate's transition graph"
 #define PROBE      "_monitor_0"
 #define RESKEY     "OCF_RESKEY_"
 #define DAEMON     "" /* instead of its id, which is of no interest */
@@ -187,7 +187,7 @@ qm__cib_graph(const char *cib, int64_t deadline, char **ret_graph,
         return true;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "Pacemaker's scheduler does not say what it would do: %s "
+                "Pacemaker's scheduler cannot simulate the cluster: %s "
                 "(crm_simulate, exit %d)",
                 g_strdelimit(g_strstrip(err), "\r\n", ' '), code);
     return false;

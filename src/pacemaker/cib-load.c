@@ -43,8 +43,8 @@ qm__status_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
         return false;
     if (code != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "Pacemaker does not answer on this node (crm_mon, exit "
-                    "%d)",
+                    "cannot read the cluster's status (crm_mon, exit %d); is "
+                    "Pacemaker running on this node?",
                     code);
         return false;
     }

@@ -238,7 +238,7 @@ qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
         return false;
     if (known && memcmp(boot, self->boot, sizeof boot) == 0)
         return true;
-    return run_tool(argv, "publish this node's boot", deadline, NULL, error);
+    return run_tool(argv, "publish this node's boot ID", deadline, NULL, error);
 }
 
 /* --- released --- */
@@ -298,8 +298,7 @@ qm__cluster_set_mode(const char *resource, const char *node, const char *mode,
                           mode,
                           NULL};
 
-    return run_tool(argv, "publish the mode of the move", deadline, NULL,
-                    error);
+    return run_tool(argv, "publish the migration mode", deadline, NULL, error);
 }
 
 bool

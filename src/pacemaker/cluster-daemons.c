@@ -58,8 +58,8 @@ qm__cluster_attribute_managers(int64_t deadline, GArray **ret_nodes,
     bool ok;
 
     m->nodes = g_array_new(FALSE, FALSE, sizeof(uint32_t));
-    ok = qm__bounded("asking corosync for Pacemaker's daemons", load, m, clear,
-                     deadline, error);
+    ok = qm__bounded("querying corosync for Pacemaker's daemons", load, m,
+                     clear, deadline, error);
     if (ok)
         *ret_nodes = g_array_ref(m->nodes);
     g_atomic_rc_box_release_full(m, clear);

@@ -69,10 +69,10 @@ membership_clear(void *data)
 static bool
 corosync_failed(const char *what, cs_error_t rc, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "corosync: cannot %s: %s; is the cluster running on this "
-                "node?",
-                what, cs_strerror(rc));
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "corosync: cannot %s: %s; %s",
+                what, cs_strerror(rc),
+                rc == CS_ERR_ACCESS ? "this needs root privileges"
+                                    : "is the cluster running on this node?");
     return false;
 }
 
@@ -215,7 +215,7 @@ refresh_nodes(qm_cluster *c, int64_t deadline, GError **error)
 {
     node_list *list = node_list_new();
 
-    if (!ask(c, "asking corosync for the nodes", load_nodes, list,
+    if (!ask(c, "querying corosync's node list", load_nodes, list,
              node_list_clear, deadline, error)) {
         g_atomic_rc_box_release_full(list, node_list_clear);
         return false;
@@ -335,13 +335,13 @@ load_membership(void *box, GError **error)
     if (m->connected) /* the next call connects anew */
         (void) quorum_finalize(m->handle);
     m->connected = false;
-    return corosync_failed("ask for the members", rc, error);
+    return corosync_failed("query the membership", rc, error);
 }
 
 static bool
 refresh_members(qm_cluster *c, int64_t deadline, GError **error)
 {
-    return ask(c, "asking corosync for the members", load_membership,
+    return ask(c, "querying corosync's membership", load_membership,
                c->membership, membership_clear, deadline, error);
 }
 

@@ -39,7 +39,8 @@ on_fenced(stonith_t *fencer, stonith_event_t *event)
                                  &why))
         qm__notice("%s was fenced: recorded", event->target);
     else
-        qm__warning("%s was fenced: %s", event->target, why->message);
+        qm__warning("%s was fenced, but that could not be recorded: %s",
+                    event->target, why->message);
 }
 
 static void
@@ -48,7 +49,7 @@ look(void)
     g_autoptr(GError) why = NULL;
 
     if (!qm__cluster_note_boots(qm__deadline_in(CALL_LIMIT), &why))
-        qm__info("the nodes' boots: %s", why->message);
+        qm__info("cannot record the nodes' boot IDs: %s", why->message);
 }
 
 /* Until the fencer is gone. */

@@ -54,7 +54,7 @@ qm__rest_judge(const char *cib, const char *graph, const char *resource,
     bool rest;
 
     if (!qm__walk_parse(cib, "the cluster's state", &state, error) ||
-        !qm__walk_parse(graph, "what Pacemaker would do", &wanted, error))
+        !qm__walk_parse(graph, "Pacemaker's transition graph", &wanted, error))
         return false;
     rest = !is_wanted(xmlDocGetRootElement(wanted), resource);
     root = xmlDocGetRootElement(state);

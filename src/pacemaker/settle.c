@@ -85,8 +85,8 @@ may_settle(const uint8_t *uuid, bool asked_for, GError **error)
     if (!asked_for && !qm__settle_again(before, now)) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "a move failed %" PRIi64
-                    " s ago already, and Pacemaker would ask again: standby, "
-                    "scores or utilization want the VM elsewhere",
+                    " s ago, and Pacemaker would retry it: standby, scores or "
+                    "utilization place the VM on another node",
                     (now - before) / QM_S);
         return false;
     }

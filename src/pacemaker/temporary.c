@@ -93,7 +93,7 @@ qm__temporary_edit(xmlNode *cib, const char *resource, unsigned what,
 
     if (primitive == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the cluster has no resource %s any more", resource);
+                    "resource %s no longer exists", resource);
         return false;
     }
     drop(cib, resource);
