@@ -11,7 +11,6 @@
 #include "ops/cancel.h"
 #include "ops/jobs.h"
 #include "print.h"
-#include "send/commands.h"
 
 static void
 operations_json(JsonBuilder *b, const GArray *ops)
@@ -173,7 +172,7 @@ cli_cancel(const cli_options *o, GString *out, GError **error)
     qm_job job;
     bool found;
 
-    if (!send_cancel(o, &found, out, error))
+    if (!cli_cancel_send(o, &found, out, error))
         return false;
     if (found)
         return true;

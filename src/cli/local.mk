@@ -15,11 +15,13 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-drain.c \
 	src/cli/cmd-history.c \
 	src/cli/cmd-hosts.c \
+	src/cli/cmd-import.c \
 	src/cli/cmd-jobs.c \
 	src/cli/cmd-move.c \
 	src/cli/cmd-plan.c \
 	src/cli/cmd-power.c \
 	src/cli/cmd-protect.c \
+	src/cli/cmd-send.c \
 	src/cli/cmd-status.c \
 	src/cli/cmd-unprotect.c \
 	src/cli/cmd-vault-cpu.c \
@@ -38,6 +40,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/options.h \
 	src/cli/print.c \
 	src/cli/print.h \
+	src/cli/privileges.c \
+	src/cli/privileges.h \
 	src/cli/status.h \
 	src/cli/watch-status.c \
 	$(NULL)

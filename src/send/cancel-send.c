@@ -83,18 +83,24 @@ source_of(const send_note *note)
 
 /* What is left of it is this command's.  @ret_stays: it was undone. */
 static bool
-clear(const cli_options *o, const char *name, const uint8_t *uuid,
-      bool *ret_there, bool *ret_stays, GError **error)
+clear(const qm_op_context *ctx, const qm_cancel_send_request *request,
+      const char *name, const uint8_t *uuid, bool *ret_there, bool *ret_stays,
+      GError **error)
 {
-    send_job job = {.o = o, .tell = {.json = false, .vm = name}};
+    const qm_send_request send = {.vm = name};
+    send_job job = {
+        .ctx = ctx,
+        .request = &send,
+        .tell = {.ctx = ctx, .listener = request->listener, .vm = name}};
     g_autoptr(qm_lock) lock = NULL;
-    bool ok = qm__lock_vm(&o->op, uuid, &lock, error) &&
-              send_note_read(uuid, &job.note, error) &&
-              (job.note == NULL ||
-               (send_host_open(source_of(job.note), cli_deadline(o), &job.here,
-                               error) &&
-                send_settle(&job, o->target_lost ? SEND_LOST : SEND_CANCEL,
-                            ret_there, error)));
+    bool ok =
+        qm__lock_vm(ctx, uuid, &lock, error) &&
+        send_note_read(uuid, &job.note, error) &&
+        (job.note == NULL ||
+         (send_host_open(source_of(job.note), qm__op_deadline(ctx), &job.here,
+                         error) &&
+          send_settle(&job, request->destination_lost ? SEND_LOST : SEND_CANCEL,
+                      ret_there, error)));
 
     *ret_stays = job.note != NULL && !*ret_there;
     send_tell_end(&job.tell);
@@ -104,12 +110,13 @@ clear(const cli_options *o, const char *name, const uint8_t *uuid,
 
 /* Of a move that its own command has ended. */
 static bool
-is_here(const cli_options *o, const send_note *note, bool *ret, GError **error)
+is_here(const qm_op_context *ctx, const send_note *note, bool *ret,
+        GError **error)
 {
     g_autoptr(send_host) here = NULL;
     g_autoptr(virDomain) domain = NULL;
 
-    if (!send_host_open(source_of(note), cli_deadline(o), &here, error) ||
+    if (!send_host_open(source_of(note), qm__op_deadline(ctx), &here, error) ||
         !send_find_domain(here, note->uuid, &domain, error))
         return false;
     *ret = domain != NULL && virDomainIsActive(domain) > 0;
@@ -117,35 +124,30 @@ is_here(const cli_options *o, const send_note *note, bool *ret, GError **error)
 }
 
 bool
-send_cancel(const cli_options *o, bool *ret_found, GString *out, GError **error)
+qm__op_cancel_send(const qm_op_context *ctx,
+                   const qm_cancel_send_request *request,
+                   qm_cancel_send_result *ret, GError **error)
 {
     g_autoptr(send_note) note = NULL;
-    g_autoptr(JsonBuilder) b = NULL;
-    bool there = false, here = false, ok;
+    bool there = false, here = false;
 
-    *ret_found = send_note_find(o->args[0], &note);
-    if (!*ret_found)
+    if (!send_note_find(request->vm, &note))
         return true;
-    ok = send_events_begin(error) && stop_sender(note, error) &&
-         clear(o, note->name, note->uuid, &there, &here, error) &&
-         (here || is_here(o, note, &here, error));
-    send_events_end();
-    if (!ok)
+    ret->vm = g_strdup(note->name);
+    ret->from = g_strdup(note->from);
+    if (!send_events_begin(error) || !stop_sender(note, error) ||
+        !clear(ctx, request, note->name, note->uuid, &there, &here, error) ||
+        (!here && !is_here(ctx, note, &here, error)))
         return false;
     if (there || !here)
-        return cli_refuse(error, "too late: %s has moved to %s%s", note->name,
+        return qm__refuse(error, "too late: %s has moved to %s%s", note->name,
                           note->to, there ? "" : ", or has ended");
-    if (!o->json) {
-        g_string_append_printf(out, "%s stays on %s\n", note->name,
-                               note->from != NULL ? note->from : "this host");
-        return true;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", note->name);
-    cli_json_bool(b, "cancelled", true);
-    cli_json_string(b, "node", g_get_host_name());
-    json_builder_end_object(b);
-    cli_json_print(b, out);
     return true;
+}
+
+void
+qm__cancel_send_result_clear(qm_cancel_send_result *result)
+{
+    g_clear_pointer(&result->vm, g_free);
+    g_clear_pointer(&result->from, g_free);
 }

@@ -158,7 +158,7 @@ send_copy_file(send_job *job, send_disk *d, unsigned n, GError **error)
     return volume != NULL &&
            send_upload(job->there, volume, from, send_tell_bytes, &job->tell,
                        error) &&
-           (!job->o->verify || verify(job, d, n, volume, error));
+           (!job->request->verify || verify(job, d, n, volume, error));
 }
 
 /* Of all disks, the files that the guest wrote to before checkpoint @n + 1. */
@@ -184,7 +184,7 @@ claim(const send_job *job, send_disk *d, GError **error)
         !send_volume_exists(job->there, d->pool, d->name, &taken, error))
         return false;
     d->claimed = !taken;
-    return !taken || cli_refuse(error, "%s has a file %s/%s already",
+    return !taken || qm__refuse(error, "%s has a file %s/%s already",
                                 job->there->name, d->dir, d->name);
 }
 
@@ -243,7 +243,7 @@ check_no_new_disk(const send_job *job, const char *xml, GError **error)
         const send_disk *d = disks->pdata[i];
 
         if (!send_is_sent(job->note->disks, d))
-            return cli_refuse(
+            return qm__refuse(
                 error,
                 "disk %s (%s) was attached during the copy: repeat the command",
                 d->target, d->path);
@@ -256,12 +256,12 @@ char *
 send_xml_there(const send_job *job, virDomainPtr domain, unsigned flags,
                GError **error)
 {
-    const send_places places = {.disks = job->note->disks,
-                                .there = true,
-                                .rounds = job->note->rounds,
-                                .missing = (const char *const *) job->media,
-                                .networks =
-                                    (const char *const *) job->o->networks};
+    const send_places places = {
+        .disks = job->note->disks,
+        .there = true,
+        .rounds = job->note->rounds,
+        .missing = (const char *const *) job->media,
+        .networks = (const char *const *) job->request->networks};
     g_autofree char *xml = send_domain_xml(
         job->here, domain, flags | VIR_DOMAIN_XML_SECURE, error);
     char *placed = NULL;
@@ -337,5 +337,5 @@ send_carry(send_job *job, virDomainPtr domain, GError **error)
                     written(job, job->note->rounds));
     return copy(job, job->note->rounds, error) &&
            load(job, domain, memory, error) && send_mark(job, error) &&
-           send_go_on(error);
+           send_go_on(job->ctx, error);
 }

@@ -124,16 +124,16 @@ send_say_route(const send_job *job, GString *out)
 
 /* Those of the command line, or of the file. */
 static GStrv
-read_uris(const cli_options *o, GError **error)
+read_uris(const qm_send_request *request, GError **error)
 {
     g_autoptr(GStrvBuilder) found = g_strv_builder_new();
     g_autofree char *text = NULL;
     g_auto(GStrv) lines = NULL;
 
-    if (o->args[1] != NULL)
-        return g_strdupv(o->args + 1);
+    if (request->destinations[0] != NULL)
+        return g_strdupv(request->destinations);
     if (!g_file_get_contents(HOSTS, &text, NULL, NULL)) {
-        (void) cli_refuse(error,
+        (void) qm__refuse(error,
                           "no destination: give the other host's libvirt URI, "
                           "or list URIs in " HOSTS ", one per line");
         return NULL;
@@ -177,14 +177,17 @@ forget(send_job *job)
 bool
 send_choose(send_job *job, virDomainPtr domain, GError **error)
 {
-    g_auto(GStrv) uris = read_uris(job->o, error);
+    g_auto(GStrv) uris = read_uris(job->request, error);
     guint n = uris != NULL ? g_strv_length(uris) : 0;
     bool found = false;
 
     if (uris == NULL)
         return false;
     for (guint i = 0; i < n; i++) {
-        send_job one = {.o = job->o, .here = job->here, .tell = job->tell};
+        send_job one = {.ctx = job->ctx,
+                        .request = job->request,
+                        .here = job->here,
+                        .tell = job->tell};
         g_autoptr(GError) why = NULL;
 
         if (!try_host(&one, uris[i], domain, &why)) {
@@ -205,8 +208,8 @@ send_choose(send_job *job, virDomainPtr domain, GError **error)
         forget(&one);
     }
     if (!found && n != 1)
-        return cli_refuse(error, "none of %u hosts can run it", n);
-    if (found && (job->o->dry_run || (!job->o->yes && cli_can_ask())))
+        return qm__refuse(error, "none of %u hosts can run it", n);
+    if (found && (job->request->dry_run || job->request->confirm))
         measure_rate(job);
     return found;
 }

@@ -92,8 +92,9 @@ delete_disks(const send_job *job, const send_users *users)
             continue;
         reason = reason_to_keep(job, users, d);
         if (reason != NULL || !delete_disk(job, d))
-            cli_warn("%s is left on %s: %s", d->path, job->here->name,
-                     reason != NULL ? reason : "it cannot be deleted");
+            qm__op_warn(job->ctx, "%s is left on %s: %s", d->path,
+                        job->here->name,
+                        reason != NULL ? reason : "it cannot be deleted");
     }
 }
 
@@ -115,8 +116,8 @@ send_may_delete_firmware(const send_job *job, virDomainPtr domain)
         reason = send_users_of(users, firmware.nvram);
     }
     if (reason != NULL)
-        cli_warn("%s is left on %s: %s", firmware.nvram, job->here->name,
-                 reason);
+        qm__op_warn(job->ctx, "%s is left on %s: %s", firmware.nvram,
+                    job->here->name, reason);
     qm__firmware_clear(&firmware);
     return reason == NULL;
 }
@@ -155,9 +156,10 @@ send_delete_source(const send_job *job, virDomainPtr domain, GError **error)
         const send_disk *d = note->disks->pdata[i];
 
         if (!has_copy(job, d)) {
-            cli_warn("%s and its disks are left on %s: cannot find %s/%s on %s",
-                     note->name, job->here->name, d->dir, d->name,
-                     job->there->name);
+            qm__op_warn(
+                job->ctx,
+                "%s and its disks are left on %s: cannot find %s/%s on %s",
+                note->name, job->here->name, d->dir, d->name, job->there->name);
             return true;
         }
     }

@@ -33,7 +33,7 @@ send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
     int state;
 
     if ((reasons[reason].states & IN(note->state)) == 0)
-        return cli_refuse(error, "%s on %s: not %s in the state \"%s\"",
+        return qm__refuse(error, "%s on %s: not %s in the state \"%s\"",
                           note->name, host->name, step,
                           send_state_name(note->state));
     if (virDomainGetState(domain, &state, NULL, 0) < 0)
@@ -42,7 +42,7 @@ send_destroy(const send_note *note, const send_host *host, virDomainPtr domain,
     if (state == VIR_DOMAIN_SHUTOFF)
         return true;
     if (state != VIR_DOMAIN_PAUSED)
-        return cli_refuse(
+        return qm__refuse(
             error,
             "%s on %s: not %s, because it has been resumed: "
             "check both hosts with virsh list, then repeat the command",

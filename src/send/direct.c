@@ -406,7 +406,7 @@ hand_over(migration *m, GError **error)
     if (!send_find_domain(job->there, job->note->uuid, &there, error))
         return false;
     if (there == NULL)
-        return cli_refuse(error, "it has disappeared from the destination");
+        return qm__refuse(error, "it has disappeared from the destination");
     if (!send_mark(job, error))
         return false;
     forbid_autostart(job);
@@ -415,7 +415,7 @@ hand_over(migration *m, GError **error)
         return false;
     QM_CRASH_POINT("send-asked");
     if (!has_left(m))
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "libvirt here has not reported its completion");
     QM_CRASH_POINT("send-left");
     if (virDomainResume(there) < 0) /* it is looked at again */

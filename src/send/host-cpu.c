@@ -103,7 +103,7 @@ send_check_host_cpu(const send_job *job, const char *xml, GError **error)
                         !qm__walk_has(cpu, "mode", "maximum")))
         return true;
     return compare_hosts(job, xmlDocGetRootElement(doc), &why) ||
-           cli_refuse(error,
+           qm__refuse(error,
                       "%s uses the host CPU of %s and cannot keep running on "
                       "%s (%s): shut it down and use --offline",
                       job->note->name, job->here->name, job->there->name,

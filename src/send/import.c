@@ -11,16 +11,18 @@
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include "base/plain.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "ops/vault-access.h"
+#include "ops/registry.h"
 #include "import-xml.h"
 #include "send.h"
 #include "target-host.h"
@@ -28,13 +30,15 @@
 #include "volume.h"
 
 #define LOOK    (120 * QM_S)
-#define PROTECT (3600 * QM_S)
+#define POLL_US (100 * QM_MS)
+#define CLEANUP (30 * QM_S)         /* for virt-v2v, once it is told to exit */
 #define SLOWEST (UINT64_C(2) << 20) /* bytes/s, when reading an OVA */
 #define STARS   5
 #define VSOCK   "/dev/vhost-vsock"
 
 typedef struct {
-    const cli_options *o;
+    const qm_op_context *ctx;
+    const qm_import_request *request;
     send_host *here;
     char *name; /* as it will be called */
     char *pool; /* its directory: where the disks go */
@@ -77,16 +81,16 @@ static const struct {
 static bool
 add_source(const importer *m, GStrvBuilder *argv, GError **error)
 {
-    char *from = m->o->args[0], *vm = m->o->args[1];
+    const char *from = m->request->source, *vm = m->request->name;
 
     if (strstr(from, "://") != NULL) {
         if (vm == NULL)
-            return cli_refuse(error, "specify which VM of %s to import", from);
+            return qm__refuse(error, "specify which VM of %s to import", from);
         g_strv_builder_add(argv, "-ic");
         g_strv_builder_add(argv, from);
-        if (m->o->op.secret_file != NULL) {
+        if (m->request->password_file != NULL) {
             g_strv_builder_add(argv, "-ip");
-            g_strv_builder_add(argv, m->o->op.secret_file);
+            g_strv_builder_add(argv, m->request->password_file);
         }
         g_strv_builder_add(argv, vm);
         return true;
@@ -110,20 +114,20 @@ add_source(const importer *m, GStrvBuilder *argv, GError **error)
         g_strv_builder_add(argv, from);
         return true;
     }
-    return cli_refuse(error,
+    return qm__refuse(error,
                       "%s: unknown file type: expected .ova, .vmx, .vhdx, "
                       ".vhd, .vmdk, .qcow2, .img, .raw, or a libvirt XML",
                       from);
 }
 
 static char *
-name_of(const cli_options *o)
+name_of(const qm_import_request *request)
 {
-    g_autofree char *base = g_path_get_basename(o->args[0]);
+    g_autofree char *base = g_path_get_basename(request->source);
     char *dot = strrchr(base, '.');
 
-    if (o->args[1] != NULL)
-        return g_strdup(o->args[1]);
+    if (request->name != NULL)
+        return g_strdup(request->name);
     if (dot != NULL && dot != base)
         *dot = '\0';
     return g_steal_pointer(&base);
@@ -134,7 +138,8 @@ static int64_t
 source_deadline(const importer *m)
 {
     struct stat st;
-    uint64_t size = stat(m->o->args[0], &st) == 0 ? (uint64_t) st.st_size : 0;
+    uint64_t size =
+        stat(m->request->source, &st) == 0 ? (uint64_t) st.st_size : 0;
 
     return qm__deadline_in(LOOK + qm__transfer_time(size, SLOWEST));
 }
@@ -144,7 +149,8 @@ source_deadline(const importer *m)
 static bool
 find_pool(importer *m, GError **error)
 {
-    const char *wanted = m->o->pool != NULL ? m->o->pool : "default";
+    const char *wanted =
+        m->request->pool != NULL ? m->request->pool : "default";
     g_autoptr(GPtrArray) pools = NULL;
 
     if (!send_pools(m->here, &pools, error))
@@ -155,8 +161,8 @@ find_pool(importer *m, GError **error)
         if (strcmp(p->name, wanted) == 0 && p->active && !p->devices)
             m->pool = g_strdup(p->dir);
     }
-    if (m->pool == NULL && m->o->pool != NULL)
-        return cli_refuse(
+    if (m->pool == NULL && m->request->pool != NULL)
+        return qm__refuse(
             error, "no active file-based storage pool %s on this host", wanted);
     if (m->pool == NULL)
         m->pool = g_strdup(SEND_IMAGES);
@@ -170,9 +176,9 @@ check_free(const importer *m, GError **error)
     g_autoptr(virDomain) domain = virDomainLookupByName(m->here->conn, m->name);
 
     if (strchr(m->name, '/') != NULL || strchr(".-", m->name[0]) != NULL)
-        return cli_refuse(error, "%s is not a valid VM name", m->name);
+        return qm__refuse(error, "%s is not a valid VM name", m->name);
     return domain == NULL ||
-           cli_refuse(error,
+           qm__refuse(error,
                       "%s has a VM %s already: import it as another one "
                       "(quickmig import SOURCE NAME)",
                       m->here->name, m->name);
@@ -218,7 +224,7 @@ make_work(importer *m, GError **error)
     if (flock(m->lock, LOCK_EX | LOCK_NB) < 0) {
         (void) close(m->lock);
         m->lock = -1;
-        return cli_refuse(error, "%s is being imported already", m->name);
+        return qm__refuse(error, "%s is being imported already", m->name);
     }
     clear_work(m);
     return true;
@@ -226,11 +232,28 @@ make_work(importer *m, GError **error)
 
 /* --- virt-v2v ------------------------------------------------------------ */
 
-/* What it says is for the user, and standard output is ours. */
-static void
-to_stderr(gpointer ignored)
+/* A conversion takes as long as its disks need, unless it is cancelled. */
+static bool
+await_conversion(const importer *m, pid_t pid, GError **error)
 {
-    (void) dup2(STDERR_FILENO, STDOUT_FILENO);
+    int64_t kill_at = 0;
+    int status = -1;
+
+    while (waitpid(pid, &status, WNOHANG) == 0) {
+        if (kill_at == 0 && qm__op_cancelled(m->ctx)) {
+            (void) kill(pid, SIGTERM); /* it may just have exited */
+            kill_at = qm__deadline_in(CLEANUP);
+        } else if (kill_at != 0 && qm__passed(kill_at)) {
+            (void) kill(pid, SIGKILL);
+        }
+        g_usleep(POLL_US);
+    }
+    if (!send_go_on(m->ctx, error))
+        return false;
+    if (status != 0)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "virt-v2v could not convert it: see its messages above");
+    return status == 0;
 }
 
 static bool
@@ -238,8 +261,13 @@ convert(importer *m, GError **error)
 {
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
     g_auto(GStrv) all = NULL;
+    /* Its own way to start QEMU needs no libvirt that may read the files. */
+    g_auto(GStrv) environment = g_environ_setenv(
+        g_get_environ(), "LIBGUESTFS_BACKEND", "direct", FALSE);
     g_autoptr(GError) why = NULL;
-    int status;
+    const qm_import_request *r = m->request;
+    GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD;
+    pid_t pid;
 
     if (!make_work(m, error))
         return false;
@@ -255,18 +283,14 @@ convert(importer *m, GError **error)
     g_strv_builder_add(argv, "-os");
     g_strv_builder_add(argv, m->work);
     all = g_strv_builder_end(argv);
-    /* Its own way to start QEMU needs no libvirt that may read the files. */
-    (void) g_setenv("LIBGUESTFS_BACKEND", "direct", FALSE);
-    if (!g_spawn_sync(NULL, all, NULL,
-                      G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN,
-                      to_stderr, NULL, NULL, NULL, &status, &why) ||
-        status != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "virt-v2v could not convert it: %s",
-                    why != NULL ? why->message : "see its messages above");
-        return false;
-    }
-    return send_go_on(error);
+    if (r->output_fd < 0)
+        flags |= G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL;
+    if (g_spawn_async_with_fds(NULL, all, environment, flags, NULL, NULL, &pid,
+                               r->input_fd, r->output_fd, r->output_fd, &why))
+        return await_conversion(m, pid, error);
+    g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                "virt-v2v could not convert it: %s", why->message);
+    return false;
 }
 
 /* --- this host ----------------------------------------------------------- */
@@ -293,11 +317,11 @@ look_at_host(importer *m)
 static bool
 check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
 {
-    const send_import_host host = {.kvm = m->kvm,
-                                   .vsock = access(VSOCK, R_OK | W_OK) == 0,
-                                   .networks =
-                                       (const char *const *) m->networks,
-                                   .map = (const char *const *) m->o->networks};
+    const send_import_host host = {
+        .kvm = m->kvm,
+        .vsock = access(VSOCK, R_OK | W_OK) == 0,
+        .networks = (const char *const *) m->networks,
+        .map = (const char *const *) m->request->networks};
     g_autofree char *mine = NULL;
     send_fit fit = {0};
     bool ok;
@@ -307,7 +331,7 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
                        error))
         return false;
     ok = fit.obstacle == NULL ||
-         cli_refuse(error, "%s cannot run here: %s%s", m->name, fit.obstacle,
+         qm__refuse(error, "%s cannot run here: %s%s", m->name, fit.obstacle,
                     fit.network ? " (--network OLD=NEW selects another one)"
                                 : "");
     if (ok)
@@ -410,59 +434,19 @@ define(const importer *m, GError **error)
     return false;
 }
 
+/* --- the operation ------------------------------------------------------- */
+
 static bool
-protect(const importer *m, GString *out, GError **error)
+confirm(const importer *m, const char *plan, GError **error)
 {
-    g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
-    g_auto(GStrv) all = NULL;
-    g_autofree char *said = NULL, *text = NULL;
-    int code;
+    g_autofree char *question = g_strconcat(plan, "Import it?", NULL);
 
-    g_strv_builder_add(argv, "/proc/self/exe");
-    g_strv_builder_add(argv, "protect");
-    g_strv_builder_add(argv, m->name);
-    if (m->o->vault != NULL) {
-        g_strv_builder_add(argv, "--vault");
-        g_strv_builder_add(argv, m->o->vault);
-    }
-    if (m->o->force)
-        g_strv_builder_add(argv, "--force");
-    all = g_strv_builder_end(argv);
-    if (!qm__spawn((const char *const *) all, qm__deadline_in(PROTECT), &code,
-                   &said, &text, error))
-        return false;
-    if (!m->o->json)
-        g_string_append(out, qm__plain_lines(said));
-    return code == 0 || qm__spawn_failed("quickmig protect", "protect it", code,
-                                         text, error);
-}
-
-/* --- the command --------------------------------------------------------- */
-
-static void
-say(const importer *m, GString *out)
-{
-    g_autoptr(JsonBuilder) b = NULL;
-
-    if (!m->o->json && m->o->dry_run)
-        return; /* it was told before */
-    if (!m->o->json) {
-        g_string_append_printf(out, "%s is here, and off: virsh start %s\n",
-                               m->name, m->name);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", m->name);
-    cli_json_string(b, "host", m->here->name);
-    cli_json_number(b, "stars", m->rating.stars);
-    cli_json_bool(b, "dry_run", m->o->dry_run);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    return qm__op_confirm(m->ctx, question) != QM_ANSWER_NO ||
+           qm__refuse(error, "not imported");
 }
 
 static bool
-import(importer *m, GString *out, GError **error)
+import(importer *m, qm_import_result *ret, GError **error)
 {
     g_autofree char *source = NULL;
 
@@ -471,41 +455,53 @@ import(importer *m, GString *out, GError **error)
         !look_at_source(m, &source, error))
         return false;
     if (m->doubt != NULL)
-        cli_warn("%s", m->doubt);
-    if (m->o->dry_run || (!m->o->yes && cli_can_ask()))
-        g_printerr("%s\n%s suits this host: %.*s%.*s\nIts disks go to %s\n",
-                   qm__plain_lines(source), m->name, (int) m->rating.stars,
-                   "*****", STARS - (int) m->rating.stars, ".....", m->pool);
-    if (m->o->dry_run) {
-        say(m, out);
-        return true;
+        qm__op_warn(m->ctx, "%s", m->doubt);
+    ret->plan = g_strdup_printf(
+        "%s\n%s suits this host: %.*s%.*s\nIts disks go to %s\n",
+        qm__plain_lines(source), m->name, (int) m->rating.stars, "*****",
+        STARS - (int) m->rating.stars, ".....", m->pool);
+    if (!m->request->dry_run) {
+        if (!confirm(m, ret->plan, error))
+            return false;
+        qm__op_begin_changes(m->ctx);
+        if (!convert(m, error) || !read_result(m, error) || !define(m, error))
+            return false;
     }
-    if (!m->o->yes && cli_can_ask() && !cli_ask("Import it?"))
-        return cli_refuse(error, "not imported");
-    send_mind_signals();
-    if (!convert(m, error) || !read_result(m, error) || !define(m, error))
-        return false;
-    say(m, out);
-    return !m->o->to_cluster || protect(m, out, error);
+    ret->vm = g_strdup(m->name);
+    ret->host = g_strdup(m->here->name);
+    ret->stars = m->rating.stars;
+    return true;
 }
 
 bool
-cli_import(const cli_options *o, GString *out, GError **error)
+qm__op_import(const qm_op_context *ctx, const qm_import_request *request,
+              qm_import_result *ret, GError **error)
 {
     g_autofree char *program = g_find_program_in_path("virt-v2v");
-    importer m = {.o = o, .name = name_of(o), .lock = -1};
+    g_autoptr(qm_op_entry) entry = NULL;
+    importer m = {.ctx = ctx, .request = request, .lock = -1};
     bool ok;
 
     if (program == NULL) {
-        clear(&m);
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "virt-v2v is missing: install the package of that name");
         return false;
     }
+    m.name = name_of(request);
+    if (!request->dry_run)
+        entry = qm__op_register("import", m.name);
     ok = send_events_begin(error) &&
-         send_host_open(SEND_HERE, cli_deadline(o), &m.here, error) &&
-         import(&m, out, error);
+         send_host_open(SEND_HERE, qm__op_deadline(ctx), &m.here, error) &&
+         import(&m, ret, error);
     drop_work(&m);
     clear(&m);
     return ok;
+}
+
+void
+qm__import_result_clear(qm_import_result *result)
+{
+    g_clear_pointer(&result->vm, g_free);
+    g_clear_pointer(&result->host, g_free);
+    g_clear_pointer(&result->plan, g_free);
 }

@@ -25,7 +25,7 @@ read_luks(const send_job *job, send_disk *image, GError **error)
                         SEND_HEADER_SIZE, &file, error))
         return false;
     return send_luks_parse(file.data, file.length, &image->luks) ||
-           cli_refuse(error,
+           qm__refuse(error,
                       "%s has <encryption> in the XML but no LUKS1 header: "
                       "correct the definition",
                       image->path);
@@ -37,17 +37,17 @@ check_header(const send_disk *image, GError **error)
     const send_header *h = &image->header;
 
     if (h->qcow2 != (strcmp(image->format, "qcow2") == 0))
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s is declared as %s but has %s qcow2 header: "
                           "correct the format",
                           image->path, image->format, h->qcow2 ? "a" : "no");
     if (h->unsupported != NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s %s: make a plain image of it with qemu-img "
                           "convert",
                           image->path, h->unsupported);
     return !h->encrypted || image->encryption != NULL ||
-           cli_refuse(error,
+           qm__refuse(error,
                       "%s is encrypted but the XML names no secret for "
                       "it: add <encryption> to its <source>",
                       image->path);
@@ -93,7 +93,7 @@ follow_header(const send_job *job, send_disk *image, GError **error)
         return true;
     }
     if (path == NULL || h->backing_format == NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s does not name its backing file by path and "
                           "format: set both with qemu-img rebase -u -b FILE -F "
                           "FORMAT",
@@ -111,7 +111,7 @@ inspect_image(const send_job *job, send_disk *image, GError **error)
     g_auto(send_file) file = {0};
 
     if (!raw && strcmp(image->format, "qcow2") != 0)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s has the format %s: convert it to raw or "
                           "qcow2",
                           image->path, image->format);
@@ -151,7 +151,7 @@ check_secret(const send_host *host, const char *encryption, GError **error)
         return virSecretFree(secret) == 0;
     if (virGetLastErrorCode() != VIR_ERR_NO_SECRET)
         return send_failed(host, "looking up a secret", error);
-    return cli_refuse(error,
+    return qm__refuse(error,
                       "%s does not have its LUKS secret %s: create it there "
                       "with virsh secret-define and secret-set-value",
                       host->name, uuid != NULL ? uuid : usage);
@@ -164,7 +164,7 @@ send_inspect(const send_job *job, send_disk *disk, GError **error)
 
     for (send_disk *image = disk; image != NULL; image = image->backing) {
         if (++depth > MAX_CHAIN)
-            return cli_refuse(error,
+            return qm__refuse(error,
                               "the backing chain of %s is a loop or has "
                               "more than %d images",
                               disk->path, MAX_CHAIN);

@@ -2,12 +2,10 @@
 # Copyright (C) 2026 the quickmig authors
 # quickmig send and import.
 
-src_cli_libqmcli_la_SOURCES += \
+src_ops_libqmops_la_SOURCES += \
 	src/send/cancel-send.c \
 	src/send/carry.c \
 	src/send/choose.c \
-	src/send/cmd-send.c \
-	src/send/commands.h \
 	src/send/delete.c \
 	src/send/destroy.c \
 	src/send/direct.c \
@@ -29,6 +27,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/send/merge.h \
 	src/send/method.c \
 	src/send/off.c \
+	src/send/operations.h \
 	src/send/own-cluster.c \
 	src/send/protect-there.c \
 	src/send/reader.c \
@@ -37,6 +36,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/send/script.c \
 	src/send/send-note.c \
 	src/send/send-note.h \
+	src/send/send.c \
 	src/send/send.h \
 	src/send/settle.c \
 	src/send/source-file.c \

@@ -39,7 +39,7 @@ look(const send_host *host, virDomainPtr domain, const char *target,
     }
     if (n == NULL || qm__walk_child(n, "source") == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the VM has no disk %s any more", target);
+                    "the VM no longer has disk %s", target);
         return false;
     }
     *ret_file = qm__walk_get(qm__walk_child(n, "source"), "file");

@@ -85,12 +85,12 @@ check_readable(const send_disk *image, GError **error)
 {
     for (; image != NULL; image = image->backing) {
         if (image->network)
-            return cli_refuse(error,
+            return qm__refuse(error,
                               "%s is on network storage, which only a live "
                               "migration of a writable disk copies",
                               image->path);
         if (image->overridden)
-            return cli_refuse(
+            return qm__refuse(
                 error,
                 "the XML and the header of %s disagree about "
                 "its backing file or format: correct <backingStore>, or the "
@@ -159,7 +159,7 @@ send_choose_method(send_job *job, send_disk *d, GError **error)
         d->flat = !d->mirrored && obstacle == NULL;
     }
     if (must_convert && obstacle != NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s %s, so it cannot become a raw logical volume: "
                           "choose a directory pool with --pool",
                           d->path, obstacle);

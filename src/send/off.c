@@ -60,7 +60,7 @@ send_carry_off(send_job *job, virDomainPtr domain, GError **error)
         return false;
     after = changed(job);
     if (virDomainIsActive(domain) != 0 || strcmp(after, before) != 0)
-        return cli_refuse(
+        return qm__refuse(
             error,
             "it was started, or its disks were written to, during the copy");
     xml = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);

@@ -6,7 +6,6 @@
  * answer is another matter than none.
  */
 #include "config.h"
-#include "commands.h"
 #include "ops/vm-report.h"
 #include "ops/resource-wait.h"
 #include "ops/virtual-domain.h"
@@ -14,15 +13,15 @@
 #include "send.h"
 
 static bool
-is_member(const cli_options *o)
+is_member(const qm_op_context *ctx)
 {
     g_autoptr(qm_cluster) cluster = NULL;
 
-    return qm__cluster_open(cli_deadline(o), &cluster, NULL);
+    return qm__cluster_open(qm__op_deadline(ctx), &cluster, NULL);
 }
 
 bool
-send_check_cluster(const cli_options *o, const char *name, GError **error)
+send_check_cluster(const qm_op_context *ctx, const char *name, GError **error)
 {
     g_autoptr(xmlDoc) cib = NULL;
     g_autoptr(qm_vd) other = NULL;
@@ -30,20 +29,20 @@ send_check_cluster(const cli_options *o, const char *name, GError **error)
     g_autoptr(GError) why = NULL;
     xmlNode *root;
 
-    if (!qm__cib_load(cli_deadline(o), &cib, &root, &why))
-        return !is_member(o) ||
-               cli_refuse(error,
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, &root, &why))
+        return !is_member(ctx) ||
+               qm__refuse(error,
                           "this host belongs to a cluster, but cannot check "
                           "whether that runs %s: %s",
                           name, why->message);
     other = qm__vd_find(root, name, qm__vd_name_of);
     if (other != NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "Pacemaker runs %s here (resource %s), and would "
                           "start it again: delete that resource first",
                           name, other->id);
-    if (qm__vm_ref_find(&o->op, name, &own, &why))
-        return cli_refuse(error,
+    if (qm__vm_ref_find(ctx, name, &own, &why))
+        return qm__refuse(error,
                           "the cluster runs %s (resource %s), and would start "
                           "it again: quickmig unprotect it first",
                           name, own->resource);

@@ -22,12 +22,12 @@ command_of(const send_job *job)
     GString *command = g_string_new("quickmig protect ");
 
     g_string_append(command, name);
-    if (job->o->vault != NULL) {
-        g_autofree char *vault = g_shell_quote(job->o->vault);
+    if (job->request->vault != NULL) {
+        g_autofree char *vault = g_shell_quote(job->request->vault);
 
         g_string_append_printf(command, " --vault %s", vault);
     }
-    if (job->o->force)
+    if (job->request->force)
         g_string_append(command, " --force");
     return g_string_free(command, FALSE);
 }
@@ -51,7 +51,7 @@ send_check_protect(const send_job *job, GError **error)
     int code;
 
     if (!send_is_ssh(job->there->uri))
-        return cli_refuse(
+        return qm__refuse(
             error,
             "--protect runs a command on %s, which needs SSH (qemu+ssh://...). "
             " Otherwise run this there after the move: %s",
@@ -60,13 +60,13 @@ send_check_protect(const send_job *job, GError **error)
              &text, error))
         return false;
     return code == 0 || code == LACKING ||
-           cli_refuse(error, "%s is not a node of a quickmig cluster: %s",
+           qm__refuse(error, "%s is not a node of a quickmig cluster: %s",
                       job->there->name,
                       text != NULL ? qm__one_line(text) : "no reason given");
 }
 
 bool
-send_protect(const send_job *job, GString *out, GError **error)
+send_protect(const send_job *job, char **ret_output, GError **error)
 {
     g_autofree char *command = command_of(job);
     g_autofree char *said = NULL, *text = NULL;
@@ -76,12 +76,12 @@ send_protect(const send_job *job, GString *out, GError **error)
     if (run(job, command, qm__deadline_in(PROTECT), &code, &said, &text,
             &why) &&
         code == 0) {
-        if (!job->o->json)
-            g_string_append(out, qm__plain_lines(said));
+        *ret_output = g_steal_pointer(&said);
         return true;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "%s is on %s, and not protected yet: %s.  There: %s",
+                "%s has moved to %s, but is not protected: %s.  Run this on "
+                "that host: %s",
                 job->note->name, job->there->name,
                 why != NULL    ? why->message
                 : text != NULL ? qm__one_line(text)

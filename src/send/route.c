@@ -86,8 +86,9 @@ measure(const send_job *job, virDomainPtr domain, send_disk *d, GError **error)
     d->size = info.physical;
     d->data = MIN(info.allocation, info.physical);
     d->capacity = info.capacity;
-    if (d->ignores_flush && !d->fixed && !job->off && job->o->delete_disks)
-        return cli_refuse(error,
+    if (d->ignores_flush && !d->fixed && !job->off &&
+        job->request->delete_disks)
+        return qm__refuse(error,
                           "with cache='unsafe' QEMU never flushes its copy: "
                           "omit --delete-disks, or use --offline");
     return send_inspect(job, d, error);
@@ -107,7 +108,7 @@ check_definition(send_job *job, virDomainPtr domain, GError **error)
         const send_disk *d = disks->pdata[i];
 
         if (!send_is_sent(job->note->disks, d))
-            return cli_refuse(error,
+            return qm__refuse(error,
                               "%s has a disk in its persistent definition that "
                               "is not attached (%s): restart it first",
                               job->note->name, d->path);
@@ -123,7 +124,7 @@ state_size(const send_job *job, const char *path)
     virStorageVolInfo info = {0};
     struct stat st;
 
-    if (job->o->from == NULL)
+    if (job->request->from == NULL)
         return stat(path, &st) == 0 ? (uint64_t) st.st_size : 0;
     volume = send_volume_at(job->here, path, NULL);
     return volume != NULL && virStorageVolGetInfo(volume, &info) == 0
@@ -167,23 +168,23 @@ static bool
 check_state(send_job *job, virDomainPtr domain, int state, const qm_domxml *dom,
             GError **error)
 {
-    if (job->off && !job->o->offline)
-        return cli_refuse(error, "%s is off: use --offline to send it",
+    if (job->off && !job->request->offline)
+        return qm__refuse(error, "%s is off: use --offline to send it",
                           dom->name);
-    if (!job->off && job->o->offline)
-        return cli_refuse(
+    if (!job->off && job->request->offline)
+        return qm__refuse(
             error, "%s is not off: omit --offline to send it while it runs",
             dom->name);
     if (job->off && virDomainHasManagedSaveImage(domain, 0) > 0)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s has a saved state, which would stay here: start "
                           "it first",
                           dom->name);
     if (!job->off && state != VIR_DOMAIN_RUNNING)
-        return cli_refuse(error, "%s is suspended: virsh resume it first",
+        return qm__refuse(error, "%s is suspended: virsh resume it first",
                           dom->name);
     return job->off || dom->bound == NULL ||
-           cli_refuse(error,
+           qm__refuse(error,
                       "the memory of %s cannot be saved: %s; shut it down, "
                       "then --offline",
                       dom->name, dom->bound);
@@ -214,15 +215,15 @@ read_vm(send_job *job, virDomainPtr domain, int state, const char *xml,
         if (!measure(job, domain, note->disks->pdata[i], error))
             return disk_failed(job, note->disks->pdata[i], error);
     if (note->disks->len == 0)
-        return cli_refuse(error, "%s has no disk to send: use virsh migrate",
+        return qm__refuse(error, "%s has no disk to send: use virsh migrate",
                           note->name);
     job->has_history = virDomainSnapshotNum(domain, 0) > 0 ||
                        virDomainListAllCheckpoints(domain, NULL, 0) > 0;
     if (job->has_history)
         remark(job, SEND_HISTORY_STAYS);
     /* Those of a cluster have none; and from here it cannot be asked. */
-    if (job->o->from != NULL && !note->persistent)
-        return cli_refuse(
+    if (job->request->from != NULL && !note->persistent)
+        return qm__refuse(
             error,
             "%s has no definition on %s: if a cluster runs it there, it would "
             "start it again.  Run quickmig send on that host, which can check",
@@ -243,7 +244,7 @@ check_free(const send_job *job, GError **error)
     if (domain == NULL)
         domain = virDomainLookupByName(job->there->conn, job->note->name);
     return domain == NULL ||
-           cli_refuse(error, "%s has a VM %s already%s", job->there->name,
+           qm__refuse(error, "%s has a VM %s already%s", job->there->name,
                       virDomainGetName(domain),
                       virDomainIsActive(domain) > 0
                           ? ""
@@ -261,8 +262,8 @@ choose_pool(const send_job *job, const GPtrArray *pools, const send_disk *d)
     for (guint i = 0; i < pools->len; i++) {
         const send_pool *p = pools->pdata[i];
 
-        if (job->o->pool != NULL && !is_state(d)) {
-            if (strcmp(p->name, job->o->pool) == 0)
+        if (job->request->pool != NULL && !is_state(d)) {
+            if (strcmp(p->name, job->request->pool) == 0)
                 return p;
         } else if (strcmp(p->dir, dir) == 0) {
             return p;
@@ -304,7 +305,7 @@ use_pool(send_job *job, const GPtrArray *pools, const send_pool *p,
          send_disk *d, GError **error)
 {
     if (!p->active)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "the storage pool %s of %s is not active: virsh "
                           "pool-start %s there",
                           p->name, job->there->name, p->name);
@@ -325,9 +326,9 @@ check_unused(const send_job *job, const send_disk *d, GError **error)
         return true;
     if (!send_volume_exists(job->there, d->pool, d->name, &taken, error))
         return false;
-    return !taken || cli_refuse(error,
-                                "%s has a file %s/%s already: another --pool, "
-                                "or delete it there",
+    return !taken || qm__refuse(error,
+                                "%s has a file %s/%s already: delete it there, "
+                                "or choose another --pool",
                                 job->there->name, d->dir, d->name);
 }
 
@@ -341,9 +342,9 @@ place_disk(send_job *job, const GPtrArray *pools, send_disk *d, GError **error)
                   : g_path_get_basename(d->path);
     if (p != NULL)
         return use_pool(job, pools, p, d, error);
-    if (job->o->pool != NULL && !is_state(d))
-        return cli_refuse(error, "%s has no storage pool %s for disks",
-                          job->there->name, job->o->pool);
+    if (job->request->pool != NULL && !is_state(d))
+        return qm__refuse(error, "%s has no storage pool %s for disks",
+                          job->there->name, job->request->pool);
     d->made = true;
     d->dir = d->device ? g_strdup(SEND_IMAGES) : g_path_get_dirname(d->path);
     d->pool = send_pool_name(d->dir);
@@ -360,7 +361,7 @@ check_names(const GPtrArray *disks, GError **error)
             const send_disk *a = disks->pdata[i], *b = disks->pdata[k];
 
             if (strcmp(a->dir, b->dir) == 0 && strcmp(a->name, b->name) == 0)
-                return cli_refuse(error,
+                return qm__refuse(error,
                                   "%s and %s would both become %s/%s there",
                                   a->path, b->path, a->dir, a->name);
         }
@@ -387,7 +388,7 @@ check_space(const send_job *job, const GPtrArray *pools, GError **error)
             g_autofree char *have = qm__bytes(p->space);
             g_autofree char *want = qm__bytes(need);
 
-            return cli_refuse(error,
+            return qm__refuse(error,
                               "the storage pool %s of %s has %s left, and %s "
                               "are needed",
                               p->name, job->there->name, have, want);
@@ -458,10 +459,10 @@ begin_look(const send_job *job, const char *xml, send_looking **ret,
            GError **error)
 {
     g_autoptr(GPtrArray) none = g_ptr_array_new();
-    const send_places there = {.disks = none,
-                               .there = true,
-                               .networks =
-                                   (const char *const *) job->o->networks};
+    const send_places there = {
+        .disks = none,
+        .there = true,
+        .networks = (const char *const *) job->request->networks};
     g_autofree char *moved = NULL;
 
     if (!send_xml_place(xml, &there, &moved, error))
@@ -483,7 +484,7 @@ end_look(send_job *job, send_looking *looking, bool ok, GError **error)
         return false;
     }
     ok = fit.obstacle == NULL ||
-         cli_refuse(error, "%s cannot run on %s: %s%s", job->note->name,
+         qm__refuse(error, "%s cannot run on %s: %s%s", job->note->name,
                     job->there->name, fit.obstacle,
                     fit.network ? " (--network OLD=NEW selects another one)"
                                 : "");
@@ -502,13 +503,13 @@ check_route(send_job *job, virDomainPtr domain, int state, const char *xml,
     if (!read_vm(job, domain, state, xml, error))
         return false;
     if (send_same_host(job->here, job->there))
-        return cli_refuse(error, "%s is this host", job->there->uri);
+        return qm__refuse(error, "%s is this host", job->there->uri);
     if (!check_free(job, error) ||
         (!job->off && !send_check_host_cpu(job, xml, error)) ||
         !send_choose_way(job, error) || !place_disks(job, error))
         return false;
     look_for_media(job, xml);
-    if (job->o->delete_disks)
+    if (job->request->delete_disks)
         report_shared_disks(job);
     return true;
 }
@@ -521,10 +522,10 @@ send_route(send_job *job, virDomainPtr domain, GError **error)
     int state;
 
     job->note = send_note_new();
-    job->note->from = g_strdup(job->o->from);
+    job->note->from = g_strdup(job->request->from);
     job->note->to = g_strdup(job->there->uri);
-    job->note->undefine = job->o->undefine || job->o->delete_disks;
-    job->note->delete_disks = job->o->delete_disks;
+    job->note->undefine = job->request->undefine || job->request->delete_disks;
+    job->note->delete_disks = job->request->delete_disks;
     job->remarks = g_ptr_array_new_with_free_func(g_free);
     if (xml == NULL)
         return false;

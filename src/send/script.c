@@ -149,7 +149,8 @@ delete_source(const send_job *job, virDomainPtr domain, GString *out)
         if (reason == NULL)
             line(out, "rm -f %s", path);
         else
-            cli_warn("the script does not delete %s: %s", d->path, reason);
+            qm__op_warn(job->ctx, "the script does not delete %s: %s", d->path,
+                        reason);
     }
 }
 
@@ -158,12 +159,12 @@ static bool
 check_disks(const send_job *job, GError **error)
 {
     if (job->off)
-        return cli_refuse(error, "--script is for a running VM");
+        return qm__refuse(error, "--script needs a running VM");
     for (guint i = 0; i < job->note->disks->len; i++) {
         const send_disk *d = job->note->disks->pdata[i];
 
         if (d->backing != NULL || d->device || d->flat)
-            return cli_refuse(
+            return qm__refuse(
                 error,
                 "disk %s of %s is a device, has a backing file or "
                 "has to be converted: send it without --script",

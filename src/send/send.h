@@ -19,7 +19,8 @@
  *                cancel, and when an earlier command was cut off
  *     delete.c   what is removed from the source host
  */
-#include "commands.h"
+#include "base/units.h"
+#include "operations.h"
 #include "rating/rating.h"
 #include "send-note.h"
 #include "tell.h"
@@ -36,7 +37,8 @@ typedef enum {
 } send_way;
 
 typedef struct {
-    const cli_options *o;
+    const qm_op_context *ctx;
+    const qm_send_request *request;
     send_host *here;
     send_host *there; /* NULL: it did not answer */
     send_note *note;
@@ -170,8 +172,8 @@ bool send_carry_direct(send_job *job, virDomainPtr domain, GError **error);
 
 /* Is it a cluster's node? */
 bool send_check_protect(const send_job *job, GError **error);
-/* Hands it to that cluster. */
-bool send_protect(const send_job *job, GString *out, GError **error);
+/* Hands it to that cluster.  @ret_output: of quickmig protect. */
+bool send_protect(const send_job *job, char **ret_output, GError **error);
 
 /* --- cancel-send.c --- */
 
@@ -188,6 +190,7 @@ send_settle(send_job *job, send_event event, bool *ret_there, GError **error);
 /* --- own-cluster.c --- */
 
 /* REFUSED: Pacemaker runs the VM @name on this host's cluster, or may do so. */
-bool send_check_cluster(const cli_options *o, const char *name, GError **error);
+bool
+send_check_cluster(const qm_op_context *ctx, const char *name, GError **error);
 
 #endif

@@ -230,7 +230,7 @@ check_not_saved(const send_job *job, const send_host *host, virDomainPtr domain,
                 GError **error)
 {
     return virDomainHasManagedSaveImage(domain, 0) <= 0 ||
-           cli_refuse(error,
+           qm__refuse(error,
                       "%s was saved on %s before its disks were merged: "
                       "virsh start it there, then repeat the command",
                       job->note->name, host->name);
@@ -266,7 +266,7 @@ merge_there(const send_job *job, virDomainPtr domain, GError **error)
     if (job->note->rounds == 0)
         return true;
     if (domain == NULL)
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "%s ran on %s, and has neither domain nor definition "
                           "there now: its newest data is in *.quickmig%u in "
                           "its storage pool",
@@ -383,9 +383,10 @@ undo(send_job *job, view *v, bool there, GError **error)
     if (there)
         drop_pools(job);
     else
-        cli_warn("%s does not answer: the copied data stays there until you "
-                 "repeat the command",
-                 note->to);
+        qm__op_warn(job->ctx,
+                    "%s does not answer: the copied data stays there until you "
+                    "repeat the command",
+                    note->to);
     if (there)
         send_note_remove(note->uuid);
     return true;
@@ -416,9 +417,10 @@ finish(send_job *job, view *v, bool there, GError **error)
         return false;
     QM_CRASH_POINT("send-ended");
     if (!there) {
-        cli_warn("%s does not answer: repeat the command to merge its disks "
-                 "there and clean up here",
-                 job->note->to);
+        qm__op_warn(job->ctx,
+                    "%s does not answer: repeat the command to merge its disks "
+                    "there and clean up here",
+                    job->note->to);
         return true;
     }
     send_tell_phase(&job->tell, SEND_PHASE_MERGE, 0);
@@ -501,7 +503,7 @@ send_settle(send_job *job, send_event event, bool *ret_there, GError **error)
             ok = finish(job, &v, row->action == SEND_FINISH, error);
             break;
         default:
-            ok = cli_refuse(error, "%s: %s", job->note->name, row->why);
+            ok = qm__refuse(error, "%s: %s", job->note->name, row->why);
         }
         clear_view(&v);
         if (!ok || done)

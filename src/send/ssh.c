@@ -108,7 +108,7 @@ make_dir(const send_host *host, const char *name, const char *dir,
     if (ok && pool != NULL && virStoragePoolBuild(pool, 0) == 0)
         return pool;
     if (ok)
-        (void) send_failed(host, "making a directory for sockets", error);
+        (void) send_failed(host, "creating a directory for sockets", error);
     if (pool != NULL) {
         (void) virStoragePoolUndefine(pool);
         (void) virStoragePoolFree(pool);
@@ -264,7 +264,7 @@ send_tunnel_open(const send_job *job, send_tunnel **ret, GError **error)
     t->disks =
         g_strdup_printf("unix://%s/disks" NAMED "%s", dir, job->note->name);
     if (strlen(t->memory) - strlen("unix://") >= sizeof address.sun_path) {
-        (void) cli_refuse(error, "its name is too long for a tunnel");
+        (void) qm__refuse(error, "its name is too long for a tunnel");
     } else if (open_tunnel(job, t, name, dir, error)) {
         *ret = t;
         return true;

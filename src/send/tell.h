@@ -4,12 +4,9 @@
 #define QM_TELL_H
 
 /*
- * What people and programs see of a VM on its way: lines on standard error, or
- * a stream of JSON on standard output.
+ * Reports the progress of a send to its listener.
  */
-#include <stdbool.h>
-#include <stdint.h>
-#include <quickmig/error.h>
+#include "operations.h"
 
 typedef enum {
     SEND_PHASE_CHECK,
@@ -24,17 +21,16 @@ typedef enum {
 } send_phase;
 
 typedef struct {
-    bool json;
+    const qm_op_context *ctx;
+    qm_send_listener listener;
     const char *vm;
     send_phase phase;
     uint64_t done, total; /* bytes of this phase; total 0: not known */
     int64_t began;        /* the phase, monotonic µs */
     int64_t shown;        /* when it was shown last */
     uint64_t sent;        /* bytes that went out, in all phases */
-    bool line;            /* one is open on the terminal */
 } send_tell;
 
-const char *send_phase_name(send_phase phase);
 void send_tell_phase(send_tell *tell, send_phase phase, uint64_t total);
 /* As a send_meter; @opaque: the send_tell.  CANCELLED: somebody asked for it.
  */
@@ -44,12 +40,7 @@ void
 send_tell_text(send_tell *tell, const char *format, ...) G_GNUC_PRINTF(2, 3);
 void send_tell_end(send_tell *tell);
 
-/* SIGINT, SIGTERM and the end of the terminal (unless it was begun with nohup)
- * are noted from now on, and end nothing. */
-void send_mind_signals(void);
-/* CANCELLED. */
-bool send_go_on(GError **error);
-/* What follows is not to be cut short. */
-void send_forget_signals(void);
+/* CANCELLED if the operation is. */
+bool send_go_on(const qm_op_context *ctx, GError **error);
 
 #endif

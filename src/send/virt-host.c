@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include <libvirt/virterror.h>
 #include "base/bounded.h"
+#include "operations.h"
 #include "virt-host.h"
 
 #define ALIVE_EVERY 3 /* seconds */
@@ -81,7 +82,7 @@ is_child(const char *pid)
 /* libvirt starts one for each connection by SSH.  Where it waits for a host
  * that does not answer, nobody else ends it for minutes. */
 void
-send_events_end(void)
+qm__send_end_children(void)
 {
     g_autoptr(GDir) all = g_dir_open("/proc", 0, NULL);
     const char *name;

@@ -27,8 +27,6 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStream, virStreamFree)
 
 /* Before this process opens its first connection.  IO. */
 bool send_events_begin(GError **error);
-/* At the end of a command: no process of a connection outlives it. */
-void send_events_end(void);
 /* IO, TIMEOUT. */
 bool send_host_open(const char *uri, int64_t deadline, send_host **ret,
                     GError **error);

@@ -55,7 +55,7 @@ look_for_direct(send_job *job)
 
     job->ssh = send_is_ssh(job->there->uri);
     if (job->ssh)
-        return job->o->from == NULL
+        return job->request->from == NULL
                    ? NULL
                    : g_strdup(
                          "over SSH it must be started on the VM's own host");
@@ -66,7 +66,7 @@ look_for_direct(send_job *job)
         strcmp(transport, "+tls") != 0)
         return g_strdup_printf("it does not support %s URIs", scheme);
     job->tls = transport == NULL || strcmp(transport, "+tls") == 0;
-    if (job->o->from == NULL && !is_reached(g_uri_get_host(uri)))
+    if (job->request->from == NULL && !is_reached(g_uri_get_host(uri)))
         return g_strdup_printf("%s does not answer at port %d, which libvirt's "
                                "own migration needs",
                                job->there->name, PORT);
@@ -95,8 +95,8 @@ check_copy(const send_job *job, const char *why, GError **error)
 {
     if (job->off)
         return true;
-    if (job->o->from != NULL)
-        return cli_refuse(error,
+    if (job->request->from != NULL)
+        return qm__refuse(error,
                           "with --from a running VM needs libvirt's own "
                           "migration%s%s: run quickmig on %s instead",
                           why != NULL ? ", and " : "", why != NULL ? why : "",
@@ -105,7 +105,7 @@ check_copy(const send_job *job, const char *why, GError **error)
         const send_disk *d = job->note->disks->pdata[i];
 
         if (d->network)
-            return cli_refuse(error,
+            return qm__refuse(error,
                               "disk %s (%s) is neither a file nor a device, "
                               "and needs libvirt's own migration%s%s",
                               d->target, d->path, why != NULL ? ", but " : "",
@@ -117,20 +117,20 @@ check_copy(const send_job *job, const char *why, GError **error)
 bool
 send_choose_way(send_job *job, GError **error)
 {
-    const char *mode = job->o->mode;
-    bool live = job->o->live || g_strcmp0(mode, "live") == 0;
+    const char *mode = job->request->mode;
+    bool live = job->request->live || g_strcmp0(mode, "live") == 0;
     g_autofree char *why = NULL, *no_way = NULL;
 
     job->way = SEND_BY_COPY;
-    if (job->off || job->no_direct || job->o->verify || job->o->script ||
-        g_strcmp0(mode, "quick") == 0)
+    if (job->off || job->no_direct || job->request->verify ||
+        job->request->script || g_strcmp0(mode, "quick") == 0)
         return check_copy(job, NULL, error);
     why = send_mirror_obstacle(job);
     if (why == NULL && !check_live(job, &why, error))
         return false;
     no_way = look_for_direct(job);
     if (live && why != NULL)
-        return cli_refuse(error, "--live: %s", why);
+        return qm__refuse(error, "--live: %s", why);
     if (why == NULL && (live || no_way == NULL)) {
         job->way = SEND_DIRECT;
         return true;

@@ -4,7 +4,7 @@
 #define QM_TERMINAL_TERMINAL_H
 
 /*
- * What the commands of src/cli and src/send share: option values, warnings and
+ * What the commands share: option values, warnings and
  * prompts, and an operation's context made from them.
  */
 #include "ops/op.h"

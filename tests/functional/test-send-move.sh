@@ -56,6 +56,8 @@ on n1 quickmig send vm1 "$(uri n2)" >"$QM_LAB_DIR/cancelled" 2>&1 &
 sending=$!
 lab_wait_until 60 grep -q "copying memory" "$QM_LAB_DIR/cancelled" ||
     fail "it does not come to its memory"
+[[ $(on n1 cat /run/quickmig/ops/"$(on n1 ls /run/quickmig/ops)") == *$'send\nvm1' ]] ||
+    fail "it is not registered as an operation"
 tutorial 3 n1 n2 || fail "not cancelled"
 ! wait $sending || fail "it was sent all the same"
 lab limit n1 none cluster

@@ -60,7 +60,7 @@ upward() {
 }
 
 # upward_symbols BUILD SOURCE...: the undefined symbols that break the rule.
-# src/ops must not use the terminal or signals either.
+# src/ops and src/send must not use the terminal or signals either.
 upward_symbols() {
     local build=$1 source dir name object objects=()
     shift
@@ -95,7 +95,7 @@ upward_symbols() {
                 "std(in|out|err)|signal|sigaction)$"
             for (i = 1; i <= n; i++) {
                 s = symbol[i]
-                if (from[i] == "src/ops" && s ~ terminal)
+                if (from[i] ~ /^src\/(ops|send)$/ && s ~ terminal)
                     print user[i] " " s ": use the context (ops/op.h)"
                 else if (s in home && !((from[i], s) in defines) &&
                     floor[home[s]] >= floor[from[i]])

@@ -63,7 +63,7 @@ __wrap_qm__vm_ref_find(const qm_op_context *ctx, const char *what,
 static void
 a_silent_cluster_is_one(void **state)
 {
-    static const cli_options o = {.op.timeout = 1};
+    static const qm_op_context o = {.timeout = 1};
 
     cib = NULL;
     member = false;
@@ -75,7 +75,7 @@ a_silent_cluster_is_one(void **state)
 static void
 whose_vm(void **state)
 {
-    static const cli_options o = {.op.timeout = 1};
+    static const qm_op_context o = {.timeout = 1};
 
     member = true;
     cib = VIRTUAL_DOMAIN;

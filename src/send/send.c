@@ -5,13 +5,12 @@
  * one, and its disks go with it.
  */
 #include "config.h"
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <libvirt/virterror.h>
 #include "base/plain.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "ops/registry.h"
 #include "ops/vault-access.h"
 #include "send.h"
 
@@ -29,70 +28,53 @@ find_vm(const send_host *here, const char *name, virDomainPtr *ret,
     return false;
 }
 
-/* --- what it will be ----------------------------------------------------- */
+static char *
+plan_of(const send_job *job)
+{
+    GString *text = g_string_new(NULL);
+
+    send_say_route(job, text);
+    return g_string_free(text, FALSE);
+}
 
 static bool
 confirm(const send_job *job, GError **error)
 {
-    g_autoptr(GString) text = g_string_new(NULL);
+    g_autofree char *plan = NULL, *question = NULL;
 
-    if (job->o->yes || !cli_can_ask())
+    if (!job->request->confirm)
         return true;
-    send_say_route(job, text);
-    g_printerr("%s", qm__plain_lines(text->str));
-    return cli_ask("Send it?") || cli_refuse(error, "not sent");
+    plan = plan_of(job);
+    question = g_strconcat(qm__plain_lines(plan), "Send it?", NULL);
+    return qm__op_confirm(job->ctx, question) == QM_ANSWER_YES ||
+           qm__refuse(error, "not sent");
 }
-
-/* In place of the deed. */
-static void
-say_plan(send_job *job, GString *out)
-{
-    g_autoptr(GString) text = g_string_new(NULL);
-
-    send_say_route(job, job->o->json ? text : out);
-    if (job->o->json)
-        send_tell_text(&job->tell, "%s", text->str);
-}
-
-/* --- how it went --------------------------------------------------------- */
 
 static void
-say_result(const send_job *job, int64_t began, GString *out)
+set_result(const send_job *job, int64_t began, qm_send_result *ret)
 {
-    g_autofree char *pause = qm__duration((uint64_t) job->pause);
-    g_autofree char *took = qm__duration((uint64_t) (qm__now() - began));
-    g_autofree char *sent = qm__bytes(job->tell.sent);
-    g_autoptr(JsonBuilder) b = NULL;
-    g_autoptr(JsonNode) root = NULL;
-    g_autofree char *line = NULL;
-
-    if (!job->o->json && job->tell.sent == 0) {
-        g_string_append_printf(out, "%s is on %s: its move is finished\n",
-                               job->note->name, job->there->name);
-        return;
-    }
-    if (!job->o->json) {
-        g_string_append_printf(
-            out, "%s %s %s: %s sent in %s%s%s\n", job->note->name,
-            job->off ? "is on" : "runs on", job->there->name, sent, took,
-            job->off ? "" : ", paused for ", job->off ? "" : pause);
-        return;
-    }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", job->note->name);
-    cli_json_string(b, "phase", "done");
-    cli_json_string(b, "host", job->there->name);
-    cli_json_number(b, "sent", job->tell.sent);
-    cli_json_number(b, "pause_ms", (uint64_t) (job->pause / QM_MS));
-    cli_json_number(b, "took_ms", (uint64_t) ((qm__now() - began) / QM_MS));
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
-    line = json_to_string(root, FALSE);
-    g_string_append_printf(out, "%s\n", line);
+    ret->vm = g_strdup(job->note->name);
+    ret->host = g_strdup(job->there->name);
+    ret->off = job->off;
+    ret->sent = job->tell.sent;
+    ret->pause_us = job->pause;
+    ret->total_us = qm__now() - began;
 }
 
-/* --- the command --------------------------------------------------------- */
+static bool
+make_script(const send_job *job, virDomainPtr domain, char **ret_script,
+            GError **error)
+{
+    g_autoptr(GString) script = g_string_new(NULL);
+
+    if (job->request->from != NULL)
+        return qm__refuse(error,
+                          "--script only works on the host that has the VM");
+    if (!send_script(job, domain, script, error))
+        return false;
+    *ret_script = g_string_free(g_steal_pointer(&script), FALSE);
+    return true;
+}
 
 /* What an earlier command has left is brought to its end first.  @ret_there:
  * so it has moved already. */
@@ -104,8 +86,8 @@ take_up(send_job *job, const uint8_t *uuid, bool *ret_there, GError **error)
         return false;
     if (job->note == NULL)
         return true;
-    if (g_strcmp0(job->note->from, job->o->from) != 0)
-        return cli_refuse(
+    if (g_strcmp0(job->note->from, job->request->from) != 0)
+        return qm__refuse(
             error,
             "a move from %s to %s was interrupted: repeat that command first",
             job->note->from != NULL ? job->note->from : "this host",
@@ -124,7 +106,8 @@ may_copy(send_job *job, virDomainPtr domain, GError **error)
 {
     bool there;
 
-    if (!job->no_way || job->o->live || g_strcmp0(job->o->mode, "live") == 0)
+    if (!job->no_way || job->request->live ||
+        g_strcmp0(job->request->mode, "live") == 0)
         return false;
     send_tell_text(&job->tell,
                    "%s; so its memory is copied over libvirt's connection, and "
@@ -167,17 +150,16 @@ carry_out(send_job *job, virDomainPtr domain, GError **error)
     send_event event = SEND_LOOK;
     bool there = false;
 
-    send_mind_signals();
+    qm__op_begin_changes(job->ctx);
     if (carry(job, domain, &event, &why) &&
         send_settle(job, event, &there, error)) {
         if (there)
             return true;
-        return cli_refuse(error, "%s keeps running here: %s could not run it",
+        return qm__refuse(error, "%s keeps running here: %s could not run it",
                           job->note->name, job->note->to);
     }
     if (why == NULL)
         return false;
-    send_forget_signals();
     send_tell_end(&job->tell);
     if (send_settle(job, SEND_CANCEL, &there, &worse))
         g_set_error(error, why->domain, why->code, "%s %s: %s", job->note->name,
@@ -186,8 +168,9 @@ carry_out(send_job *job, virDomainPtr domain, GError **error)
                                : "keeps running here",
                     why->message);
     else
-        g_set_error(error, why->domain, why->code, "%s; and then: %s",
-                    why->message, worse->message);
+        g_set_error(error, why->domain, why->code,
+                    "%s; the cleanup also failed: %s", why->message,
+                    worse->message);
     return false;
 }
 
@@ -196,12 +179,12 @@ static bool
 identify(const send_job *job, virDomainPtr *ret_domain, uint8_t *ret_uuid,
          GError **error)
 {
-    const char *name = job->o->args[0];
+    const char *name = job->request->vm;
     g_autoptr(send_note) note = NULL;
 
     if (find_vm(job->here, name, ret_domain, error))
         return virDomainGetUUID(*ret_domain, ret_uuid) == 0 ||
-               send_failed(job->here, "asking for the VM's UUID", error);
+               send_failed(job->here, "querying the VM's UUID", error);
     if (!send_note_find(name, &note))
         return false;
     g_clear_error(error);
@@ -210,8 +193,8 @@ identify(const send_job *job, virDomainPtr *ret_domain, uint8_t *ret_uuid,
 }
 
 static bool
-send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid, GString *out,
-        GError **error)
+send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid,
+        qm_send_result *ret, GError **error)
 {
     int64_t began = qm__now();
     bool there;
@@ -219,12 +202,13 @@ send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid, GString *out,
     if (!take_up(job, uuid, &there, error))
         return false;
     if (there) {
-        say_result(job, began, out);
+        set_result(job, began, ret);
         return true;
     }
     if (domain == NULL)
-        return cli_refuse(error, "%s is not here any more", job->o->args[0]);
-    if (!send_check_cluster(job->o, virDomainGetName(domain), error))
+        return qm__refuse(error, "%s is no longer on this host",
+                          job->request->vm);
+    if (!send_check_cluster(job->ctx, virDomainGetName(domain), error))
         return false;
     g_clear_pointer(&job->note, send_note_free);
     g_clear_pointer(&job->there, send_host_free);
@@ -232,42 +216,57 @@ send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid, GString *out,
     if (!send_choose(job, domain, error))
         return false;
     send_tell_end(&job->tell);
-    if (job->o->to_cluster && !send_check_protect(job, error))
+    if (job->request->protect && !send_check_protect(job, error))
         return false;
-    if (job->o->dry_run) {
-        say_plan(job, out);
+    if (job->request->dry_run) {
+        ret->plan = plan_of(job);
         return true;
     }
-    if (job->o->script && job->o->from != NULL)
-        return cli_refuse(error,
-                          "--script only works on the host that has the VM");
-    if (job->o->script)
-        return send_script(job, domain, out, error);
+    if (job->request->script)
+        return make_script(job, domain, &ret->script, error);
     if (!confirm(job, error) || !carry_out(job, domain, error))
         return false;
     send_tell_end(&job->tell);
     if (job->has_history)
-        cli_warn("%s: " SEND_HISTORY_STAYS, job->note->name);
-    say_result(job, began, out);
-    return !job->o->to_cluster || send_protect(job, out, error);
+        qm__op_warn(job->ctx, "%s: " SEND_HISTORY_STAYS, job->note->name);
+    set_result(job, began, ret);
+    return !job->request->protect ||
+           send_protect(job, &ret->protect_output, error);
 }
 
 bool
-cli_send(const cli_options *o, GString *out, GError **error)
+qm__op_send(const qm_op_context *ctx, const qm_send_request *request,
+            qm_send_result *ret, GError **error)
 {
-    send_job job = {.o = o, .tell = {.json = o->json, .vm = o->args[0]}};
+    g_autoptr(qm_op_entry) entry = request->dry_run || request->script
+                                       ? NULL
+                                       : qm__op_register("send", request->vm);
+    send_job job = {
+        .ctx = ctx,
+        .request = request,
+        .tell = {.ctx = ctx, .listener = request->listener, .vm = request->vm}};
     g_autoptr(virDomain) domain = NULL;
     g_autoptr(qm_lock) lock = NULL;
     uint8_t uuid[QM_UUID_LEN];
     bool ok = send_events_begin(error) &&
-              send_host_open(o->from != NULL ? o->from : SEND_HERE,
-                             cli_deadline(o), &job.here, error) &&
+              send_host_open(request->from != NULL ? request->from : SEND_HERE,
+                             qm__op_deadline(ctx), &job.here, error) &&
               identify(&job, &domain, uuid, error) &&
-              qm__lock_vm(&o->op, uuid, &lock, error) &&
-              send_vm(&job, domain, uuid, out, error);
+              qm__lock_vm(ctx, uuid, &lock, error) &&
+              send_vm(&job, domain, uuid, ret, error);
 
     send_tell_end(&job.tell);
     send_job_clear(&job);
-    send_events_end();
     return ok;
+}
+
+void
+qm__send_result_clear(qm_send_result *result)
+{
+    g_free(result->plan);
+    g_free(result->script);
+    g_free(result->vm);
+    g_free(result->host);
+    g_free(result->protect_output);
+    *result = (qm_send_result){0};
 }
