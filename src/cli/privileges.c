@@ -17,6 +17,7 @@
 #include "ops/vault-access.h"
 #include "privileges.h"
 
+/* Pacemaker admits every member of haclient. */
 static bool
 is_in_haclient(const cli_options *o)
 {
@@ -24,6 +25,21 @@ is_in_haclient(const cli_options *o)
 
     return haclient != NULL &&
            (getegid() == haclient->gr_gid || group_member(haclient->gr_gid));
+}
+
+/* corosync admits only those whose primary group it is, such as hacluster. */
+static bool
+runs_as_haclient(const cli_options *o)
+{
+    const struct group *haclient = getgrnam("haclient");
+
+    return haclient != NULL && getegid() == haclient->gr_gid;
+}
+
+static bool
+only_ends_standby(const cli_options *o)
+{
+    return o->stay && runs_as_haclient(o);
 }
 
 static bool
@@ -77,10 +93,14 @@ static const struct {
     const char *command;
     bool (*works)(const cli_options *o);
 } unprivileged[] = {
-    {"capacity", is_in_haclient},      {"discover", names_other_hosts},
-    {"import", stays_outside_cluster}, {"history", names_own_vaults},
-    {"status", names_own_vaults},      {"vault create", names_own_vaults},
-    {"vault show", names_own_vaults},
+    {"capacity", is_in_haclient},      {"jobs", runs_as_haclient},
+    {"cancel", runs_as_haclient},      {"start", runs_as_haclient},
+    {"stop", runs_as_haclient},        {"shutdown", runs_as_haclient},
+    {"poweroff", runs_as_haclient},    {"reboot", runs_as_haclient},
+    {"undrain", only_ends_standby},    {"status", names_own_vaults},
+    {"history", names_own_vaults},     {"vault create", names_own_vaults},
+    {"vault show", names_own_vaults},  {"discover", names_other_hosts},
+    {"import", stays_outside_cluster},
 };
 
 static bool
