@@ -6,6 +6,8 @@
 #include "config.h"
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
+#include "cib-read.h"
 #include "fence-devices.h"
 #include "internal.h"
 
@@ -31,6 +33,51 @@ qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
     return true;
 }
 
+/* @hosts: "n1 n2", or "n1:1;n2:2,3".  May be NULL. */
+static bool
+names_node(const char *hosts, const char *node)
+{
+    g_auto(GStrv) entries =
+        g_strsplit_set(hosts != NULL ? hosts : "", " \t,;", -1);
+
+    for (char **entry = entries; *entry != NULL; entry++) {
+        (*entry)[strcspn(*entry, ":=")] = '\0';
+        if (g_ascii_strcasecmp(*entry, node) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The local fencer omits devices that may not run on this node, and a device is
+ * usually banned from the node that it fences. */
+static bool
+lacks_running_device(const char *node, int64_t deadline)
+{
+    g_autoptr(xmlDoc) cib_doc = NULL, status_doc = NULL;
+    xmlNode *cib, *status, *n = NULL;
+
+    if (!qm__cib_load(deadline, &cib_doc, &cib, NULL) ||
+        !qm__status_load(deadline, &status_doc, &status, NULL))
+        return false;
+    while ((n = qm__cib_next(status, n, "resource")) != NULL) {
+        g_autofree char *id = qm__walk_get(n, "id");
+        g_autofree char *list = NULL, *map = NULL;
+        const xmlNode *device = id != NULL && qm__walk_has(n, "role", "Started")
+                                    ? qm__walk_find(cib, "primitive", id)
+                                    : NULL;
+
+        if (device == NULL)
+            continue;
+        list =
+            qm__cib_value(cib, device, "instance_attributes", "pcmk_host_list");
+        map =
+            qm__cib_value(cib, device, "instance_attributes", "pcmk_host_map");
+        if (names_node(list, node) || names_node(map, node))
+            return false;
+    }
+    return true;
+}
+
 bool
 qm__lacks_fence_device(const char *node, int64_t deadline)
 {
@@ -39,7 +86,7 @@ qm__lacks_fence_device(const char *node, int64_t deadline)
 
     return qm__library_call(request, NULL, "list the fence devices", deadline,
                             &out, NULL) &&
-           *out == '\0';
+           *out == '\0' && lacks_running_device(node, deadline);
 }
 
 char *

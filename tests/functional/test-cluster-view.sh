@@ -99,6 +99,17 @@ tool n1 $yes "" threads
 tool n1 $yes "" can-fence n2
 tool n1 $no "" can-fence n9
 
+step "a fence device that is banned from the node that asks"
+runs_elsewhere() {
+    [[ $(lab exec n1 crm_resource -r fence_lab --locate) == *"on: n"[23]* &&
+        -z $(lab exec n1 "$QM_PCMK_PROGRAM" fence-devices n1) ]]
+}
+lab exec n1 crm_resource -r fence_lab --ban --node n1 --quiet
+wait_until 30 runs_elsewhere || fail "the ban has no effect"
+tool n1 $yes "" can-fence n1
+tool n1 $no "" can-fence n9
+lab exec n1 crm_resource -r fence_lab --clear
+
 step "Pacemaker's ACLs apply"
 tool n1 $yes "" configure "<configuration><crm_config><cluster_property_set id='acl'>
     <nvpair id='acl-on' name='enable-acl' value='true'/></cluster_property_set>
