@@ -160,7 +160,9 @@ id_reused() {
 cluster_up 3
 vm_create vm1 lun
 vm_start vm1
-for step in ${QM_STEPS:-new_name new_id new_case new_name_and_boot id_reused}; do
-    "$step"
-done
+new_name
+new_id
+new_case
+new_name_and_boot
+id_reused
 say "PASS"
