@@ -33,9 +33,9 @@
 #endif
 
 #if defined(HAVE_DECL_ISCSI_SET_DATA_DIGEST) && HAVE_DECL_ISCSI_SET_DATA_DIGEST
-#define HAS_DATA_DIGEST 1
+#define CAN_OFFER_DIGEST 1
 #else
-#define HAS_DATA_DIGEST 0
+#define CAN_OFFER_DIGEST 0
 #endif
 
 #if defined(HAVE_DECL_ISCSI_SET_AUTH) && HAVE_DECL_ISCSI_SET_AUTH
@@ -110,7 +110,7 @@ configure(const login *l)
     (void) iscsi_set_initial_r2t(l->iscsi, ISCSI_INITIAL_R2T_YES);
     if (id->user != NULL)
         set_credentials(l->iscsi, id);
-#if HAS_DATA_DIGEST
+#if CAN_OFFER_DIGEST
     (void) iscsi_set_data_digest(l->iscsi, ISCSI_DATA_DIGEST_NONE_CRC32C);
 #endif
 #if HAS_SHA256
@@ -235,7 +235,9 @@ check_terms(login *l, const char *text, size_t length, GError **error)
 
     if (!qm__login_terms_update(&l->terms, text, length, &why))
         return unsupported(error, why->message);
-    if (l->terms.data_digest && !HAS_DATA_DIGEST)
+    /* libiscsi has them from 1.20.1 on, but drops the session whenever a digest
+     * arrives later than its data (seen in 1.20.3). */
+    if (l->terms.data_digest)
         return unsupported(error, "the target requires data digests");
     /* Without an answer, libiscsi would assume that there are digests. */
     if (qm__text_value(text, length, "HeaderDigest") != NULL &&
@@ -293,7 +295,7 @@ step(login *l, bool logging_in, GError **error)
     if (!qm__iscsi_wait(iscsi_get_fd(l->iscsi), event, l->attempt->deadline,
                         error))
         return false;
-    if (logging_in && event == POLLOUT && !HAS_DATA_DIGEST)
+    if (logging_in && event == POLLOUT && !CAN_OFFER_DIGEST)
         return send_with_digest_offer(l, error);
     if (logging_in && event == POLLIN && !inspect_response(l, error))
         return false;

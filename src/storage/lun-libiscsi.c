@@ -23,16 +23,15 @@ typedef struct {
     struct iscsi_context *iscsi;
     int lun;
     bool ending;      /* its callbacks mean nothing any more */
-    bool broken;      /* libiscsi has cancelled a request */
+    bool broken;      /* libiscsi has failed a request */
     unsigned unsent;  /* PDUs that go out with the next send, at least */
-    bool corked;      /* TCP_CORK is set */
+    char *why;        /* libiscsi failed; NULL: it has not */
     GPtrArray *calls; /* call; not answered yet */
-    uint64_t canary;  /* the last one used */
-    uint32_t newest;  /* CmdSN of the last command submitted */
+    uint64_t serial;  /* of the last command; it starts at random */
     /* Tasks that were answered, see retire(). */
-    GPtrArray *retired;  /* before the command after CmdSN mark was submitted */
+    GPtrArray *retired;  /* before the command after mark was submitted */
     GPtrArray *retiring; /* since then */
-    uint32_t mark;
+    uint64_t mark;       /* a serial */
 } libiscsi_link;
 
 typedef struct {
@@ -55,7 +54,7 @@ self(const qm_link *link)
 /* --- commands ------------------------------------------------------------ */
 
 /* libiscsi does not count the data that arrive, and reports a read as complete
- * even if there were none.  So a read's buffer ends in a random number until
+ * even if there were none.  So a read's buffer ends in its serial number until
  * the data overwrite it.  NULL: this command has none. */
 static void *
 canary_of(const qm_link_command *c)
@@ -65,9 +64,9 @@ canary_of(const qm_link_command *c)
     if (c->request->direction != SCSI_XFER_READ || c->request->short_ok)
         return NULL;
     last = &c->iov[c->n_iov - 1];
-    return last->iov_len < sizeof c->canary
+    return last->iov_len < sizeof c->serial
                ? NULL
-               : (char *) last->iov_base + last->iov_len - sizeof c->canary;
+               : (char *) last->iov_base + last->iov_len - sizeof c->serial;
 }
 
 static uint32_t
@@ -79,7 +78,7 @@ moved(const qm_link_command *c)
                       ? c->task->residual
                       : 0;
 
-    if (canary != NULL && memcmp(canary, &c->canary, sizeof c->canary) == 0)
+    if (canary != NULL && memcmp(canary, &c->serial, sizeof c->serial) == 0)
         return 0;
     return rest < length ? length - (uint32_t) rest : 0;
 }
@@ -128,13 +127,13 @@ retire(libiscsi_link *l, qm_link_command *c, int status)
         c->request->direction == SCSI_XFER_WRITE &&
         c->request->length > l->link.immediate)
         copy_data(c);
-    if (!l->broken && (int32_t) (c->task->cmdsn - l->mark) > 0) {
+    if (!l->broken && (int64_t) (c->serial - l->mark) > 0) {
         GPtrArray *emptied = l->retired;
 
         g_ptr_array_set_size(emptied, 0);
         l->retired = l->retiring;
         l->retiring = emptied;
-        l->mark = l->newest;
+        l->mark = l->serial;
     }
     g_ptr_array_add(l->retiring, g_steal_pointer(&c->task));
 }
@@ -182,9 +181,9 @@ submit(qm_link *link, qm_link_command *c)
                                r->direction, (int) r->length);
     if (c->task == NULL)
         return false;
-    c->canary = ++l->canary;
+    c->serial = ++l->serial;
     if (canary != NULL)
-        memcpy(canary, &c->canary, sizeof c->canary);
+        memcpy(canary, &c->serial, sizeof c->serial);
     if (r->direction == SCSI_XFER_READ)
         scsi_task_set_iov_in(c->task, iov, c->n_iov);
     else if (r->direction == SCSI_XFER_WRITE)
@@ -194,9 +193,6 @@ submit(qm_link *link, qm_link_command *c)
         forget(c);
         return false;
     }
-    l->newest = c->task->cmdsn;
-    if (l->retiring->len == 0) /* nothing was answered yet */
-        l->mark = l->newest;
     /* A write is two pieces for libiscsi: header and data. */
     l->unsent += r->direction == SCSI_XFER_WRITE ? 2 : 1;
     return true;
@@ -306,60 +302,76 @@ events(const qm_link *link)
     return (short) (POLLIN | iscsi_which_events(self(link)->iscsi));
 }
 
-/* Only a faster way: failure is fine. */
+/* libiscsi sends each header and each piece of data with a system call of its
+ * own, and each would be a packet that wakes the target.  Only a faster way:
+ * failure is fine. */
 static void
-set_option(const qm_link *link, int option, int value)
+hold_packets(const qm_link *link, int on)
 {
-    (void) setsockopt(fd_of(link), IPPROTO_TCP, option, &value, sizeof value);
+    (void) setsockopt(fd_of(link), IPPROTO_TCP, TCP_CORK, &on, sizeof on);
 }
 
-/* libiscsi sends each header and each piece of data with a system call of its
- * own, and each would be a packet that wakes the target.  So the socket is
- * corked for a batch, and stays so for the next one: setting TCP_NODELAY sends
- * what the cork has held.  A single piece takes the cork out. */
+/* libiscsi's last error is that it cannot reconnect; the cause is the one
+ * before.  Its log function has no context. */
+static _Thread_local char last_error[256], cause[sizeof last_error];
+
+static void
+note_error(int level, const char *message)
+{
+    memcpy(cause, last_error, sizeof cause);
+    g_strlcpy(last_error, message, sizeof last_error);
+}
+
+static bool
+run(libiscsi_link *l, int revents)
+{
+    char byte;
+
+    last_error[0] = '\0';
+    if (iscsi_service(l->iscsi, revents) >= 0)
+        return !l->broken;
+    if (recv(fd_of(&l->link), &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
+        l->why = g_strdup("the target closed the connection");
+    else
+        l->why = g_strdup(cause);
+    return false;
+}
+
 static bool
 send_queued(libiscsi_link *l)
 {
-    bool batch = l->unsent != 1; /* 0: data for an R2T */
+    /* One piece alone gains nothing; none of ours: data for an R2T. */
+    bool hold = l->unsent != 1;
     bool ok;
 
-    if (batch && !l->corked)
-        set_option(&l->link, TCP_CORK, 1);
+    if (hold)
+        hold_packets(&l->link, 1);
+    ok = run(l, POLLOUT);
+    if (hold)
+        hold_packets(&l->link, 0);
     l->unsent = 0;
-    ok = iscsi_service(l->iscsi, POLLOUT) >= 0;
-    if (batch)
-        set_option(&l->link, TCP_NODELAY, 1);
-    else if (l->corked)
-        set_option(&l->link, TCP_CORK, 0);
-    l->corked = batch;
     return ok;
 }
 
-/* When the connection fails, libiscsi cancels its requests but returns 0.  It
- * logs out by itself if the target asks for that. */
+/* libiscsi logs out by itself if the target asks for that. */
 static bool
 service(qm_link *link, short revents)
 {
     libiscsi_link *l = self(link);
-    bool ok = (revents & ~POLLOUT) == 0 ||
-              iscsi_service(l->iscsi, revents & ~POLLOUT) >= 0;
 
-    if (ok && !l->broken && (revents & events(link) & POLLOUT) != 0)
-        ok = send_queued(l);
-    return ok && !l->broken && iscsi_is_logged_in(l->iscsi);
+    return ((revents & ~POLLOUT) == 0 || run(l, revents & ~POLLOUT)) &&
+           ((revents & events(link) & POLLOUT) == 0 || send_queued(l)) &&
+           iscsi_is_logged_in(l->iscsi);
 }
 
-/* In the first two cases libiscsi's text is that of an earlier error. */
 static const char *
 why(const qm_link *link)
 {
-    char byte;
+    const libiscsi_link *l = self(link);
 
-    if (!iscsi_is_logged_in(self(link)->iscsi))
+    if (!iscsi_is_logged_in(l->iscsi))
         return "the target ends the session";
-    if (recv(fd_of(link), &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
-        return "the target closed the connection";
-    return iscsi_get_error(self(link)->iscsi);
+    return l->why != NULL ? l->why : iscsi_get_error(l->iscsi);
 }
 
 static void
@@ -370,6 +382,7 @@ free_link(qm_link *link)
     end_forgotten(self(link));
     g_ptr_array_unref(self(link)->retired);
     g_ptr_array_unref(self(link)->retiring);
+    g_free(self(link)->why);
     g_free(link);
 }
 
@@ -399,7 +412,15 @@ qm__link_libiscsi(struct iscsi_context *iscsi, const qm_login_terms *terms,
     l->calls = g_ptr_array_new();
     l->retired = g_ptr_array_new_with_free_func(free_task);
     l->retiring = g_ptr_array_new_with_free_func(free_task);
-    l->canary = (uint64_t) g_random_int() << 32 | g_random_int();
+    l->mark = l->serial = (uint64_t) g_random_int() << 32 | g_random_int();
+    /* With automatic reconnects off, the first attempt only cancels what is
+     * pending, and all later ones fail.  So a failure from now on is reported
+     * by iscsi_service() and makes no callbacks, not even where libiscsi 1.20.3
+     * sends from within a submit. */
+    iscsi_set_noautoreconnect(iscsi, 1);
+    (void) iscsi_reconnect(iscsi); /* always 0 */
+    iscsi_set_log_fn(iscsi, note_error);
+    iscsi_set_log_level(iscsi, 1); /* errors */
     l->iscsi = iscsi;
     l->lun = qm__lun_address(lun);
     return &l->link;

@@ -51,7 +51,7 @@ struct qm_link_command {
     /* the link's */
     qm_link *link;
     struct scsi_task *task;
-    uint64_t canary; /* see lun-libiscsi.c */
+    uint64_t serial; /* see lun-libiscsi.c */
     qm_wire_task wire;
     struct qm_sg_task *sg;
 };

@@ -158,6 +158,15 @@ qm__ascq_text(int ascq)
     return text != NULL ? text : "additional sense";
 }
 
+/* libiscsi 1.19 has no name for some keys, such as MEDIUM ERROR. */
+static const char *
+key_text(int key)
+{
+    const char *text = scsi_sense_key_str(key);
+
+    return text != NULL ? text : "an error";
+}
+
 bool
 qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
               GError **error)
@@ -196,7 +205,7 @@ qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
                     status->ascq == WRITE_PROTECTED ? QM_ERROR_READ_ONLY
                                                     : QM_ERROR_IO,
                     "%s %s: the target reports %s, %s (%x/%04x)", what,
-                    lun->name, scsi_sense_key_str(status->key),
+                    lun->name, key_text(status->key),
                     qm__ascq_text(status->ascq), status->key, status->ascq);
     }
     return false;

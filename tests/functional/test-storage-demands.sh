@@ -27,9 +27,9 @@ step "digests"
 demand HeaderDigest CRC32C
 transfers "headers" libiscsi
 demand DataDigest CRC32C
-transfers "headers and data" "$(unless_lacking iscsi_set_data_digest)"
+transfers "headers and data" builtin
 demand HeaderDigest None
-transfers "data" "$(unless_lacking iscsi_set_data_digest)"
+transfers "data" builtin
 grep -q digests=1 "$TMPDIR/uses" || fail "no data digests: $(<"$TMPDIR/uses")"
 demand DataDigest None
 
