@@ -109,7 +109,7 @@ static unsigned
 failures(xmlNode *cib, const char *resource, bool clear)
 {
     g_autofree char *count = g_strconcat("fail-count-", resource, "#", NULL);
-    g_autofree char *last = g_strconcat(resource, "_last_failure_0", NULL);
+    g_autofree char *last = g_strconcat(resource, QM_FAILURE_SUFFIX, NULL);
     g_autoptr(GPtrArray) found = g_ptr_array_new();
     xmlNode *status = qm__walk_child(cib, "status");
     unsigned counted = 0;

@@ -123,9 +123,11 @@ qm__edit_meta(xmlNode *resource, const char *name, const char *value)
     g_autofree char *set_id =
         g_strconcat(QM_SIMULATED_PREFIX, owner, ".", name, NULL);
     g_autofree char *pair_id = g_strconcat(set_id, ".value", NULL);
-    xmlNode *set = qm__edit_add(resource, "meta_attributes", "id", set_id,
-                                "score", "INFINITY", NULL);
+    xmlNode *set;
 
+    qm__walk_drop(qm__edit_child(resource, "meta_attributes", "id", set_id));
+    set = qm__edit_add(resource, "meta_attributes", "id", set_id, "score",
+                       "INFINITY", NULL);
     (void) qm__edit_add(set, "nvpair", "id", pair_id, "name", name, "value",
                         value, NULL);
     /* A group's members must come last. */

@@ -86,7 +86,7 @@ record(xmlNode *cib, const qm_primitive *p, const char *node, int rc)
             qm__walk_is(op, "lrm_rsc_op") ? qm__walk_get(op, "id") : NULL;
 
         next = op->next;
-        if (id == NULL || !g_str_has_suffix(id, "_last_failure_0"))
+        if (id == NULL || !g_str_has_suffix(id, QM_FAILURE_SUFFIX))
             qm__walk_drop(op);
     }
     add_op(history, p->id, node, 1, "start", RC_OK);

@@ -9,6 +9,8 @@
 #include "base/xml-walk.h"
 #include "effect.h"
 
+#define QM_FAILURE_SUFFIX "_last_failure_0" /* of its id in the history */
+
 /* A primitive.  The instances of an anonymous clone share one. */
 typedef struct {
     char *id;

@@ -24,6 +24,56 @@ struct qm_simulation {
     unsigned constraints; /* added so far, for their ids */
 };
 
+/* --- trimming ------------------------------------------------------------ */
+
+static bool
+is_failure(const xmlNode *op)
+{
+    g_autofree char *id = qm__walk_get(op, "id");
+
+    return id != NULL && g_str_has_suffix(id, QM_FAILURE_SUFFIX);
+}
+
+/* Operations without parameters of their own matter only after a failure. */
+static bool
+is_irrelevant(const xmlNode *n, GHashTable *failed)
+{
+    const xmlNode *owner = n->parent;
+    g_autofree char *id = NULL;
+
+    if (qm__walk_is(n, "op") && xmlFirstElementChild((xmlNode *) n) == NULL &&
+        qm__walk_is(owner->parent, "primitive"))
+        owner = owner->parent;
+    else if (!qm__walk_is(n, "lrm_rsc_op") || qm__walk_has(n, "interval", "0"))
+        return xmlIsBlankNode(n);
+    id = qm__walk_get(owner, "id");
+    return id != NULL && strchr(id, ':') == NULL &&
+           !g_hash_table_contains(failed, id);
+}
+
+/* The scheduler spends most of its time on reading XML. */
+static void
+trim(xmlNode *cib)
+{
+    g_autoptr(GHashTable) failed =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    g_autoptr(GPtrArray) irrelevant = g_ptr_array_new();
+    xmlNode *n = NULL;
+
+    while ((n = qm__cib_next(cib, n, "lrm_rsc_op")) != NULL) {
+        g_autofree char *id =
+            is_failure(n) ? qm__walk_get(n->parent, "id") : NULL;
+
+        if (id != NULL)
+            (void) g_hash_table_add(failed, g_strndup(id, strcspn(id, ":")));
+    }
+    for (n = cib; (n = qm__walk_next(cib, n)) != NULL;)
+        if (is_irrelevant(n, failed))
+            g_ptr_array_add(irrelevant, n);
+    for (guint i = irrelevant->len; i-- > 0;) /* children first */
+        qm__walk_drop(irrelevant->pdata[i]);
+}
+
 /* --- running ------------------------------------------------------------- */
 
 /* A resource that moves back and forth by itself is not moved by us. */
@@ -96,8 +146,7 @@ qm__simulation_new(const char *cib, qm_simulation **ret, GError **error)
     if (!qm__walk_parse(cib, "the cluster's configuration", &s->doc, error))
         return false;
     s->cib = xmlDocGetRootElement(s->doc);
-    /* The scheduler would evaluate rules for the time of the last change. */
-    (void) xmlUnsetProp(s->cib, (const xmlChar *) "execution-date");
+    trim(s->cib);
     if (!qm__simulation_run(s, error))
         return false;
     s->pending = g_steal_pointer(&s->effects);
@@ -166,12 +215,13 @@ qm__simulation_score(qm_simulation *s, const char *resource, const char *node,
 }
 
 void
-qm__simulation_start(qm_simulation *s, const char *resource)
+qm__simulation_set_meta(qm_simulation *s, const char *resource,
+                        const char *name, const char *value)
 {
     xmlNode *primitive = qm__walk_find(s->cib, "primitive", resource);
 
     if (primitive != NULL)
-        qm__edit_meta(primitive, "target-role", "Started");
+        qm__edit_meta(primitive, name, value);
 }
 
 void

@@ -30,8 +30,9 @@ void qm__simulation_release(qm_simulation *s, const char *resource);
 /* Adds a location constraint. */
 void qm__simulation_score(qm_simulation *s, const char *resource,
                           const char *node, int score);
-/* Sets the target role to Started. */
-void qm__simulation_start(qm_simulation *s, const char *resource);
+/* Overrides a meta attribute of a primitive. */
+void qm__simulation_set_meta(qm_simulation *s, const char *resource,
+                             const char *name, const char *value);
 void qm__simulation_standby(qm_simulation *s, const char *node, bool on);
 /* The node fails, and fencing succeeds.  @quorum: the others keep it. */
 void qm__simulation_fail(qm_simulation *s, const char *node, bool quorum);

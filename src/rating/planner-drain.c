@@ -12,7 +12,7 @@
 #include <string.h>
 #include "planner-internal.h"
 
-#define SEARCHES 3 /* for destinations without side effects */
+#define SEARCHES 4 /* for destinations without side effects */
 /* More than quickmig-rating-RES, less than an administrator's usual scores. */
 #define HINT 2
 
@@ -76,6 +76,22 @@ is_independent(const job *j, const char *vm)
     return true;
 }
 
+/* Moved on its own, a VM could push that resource to the node that it leaves.
+ */
+static bool
+displaces(const qm_simulation *trial, const char *node)
+{
+    const GPtrArray *effects = qm__simulation_effects(trial);
+
+    for (guint i = 0; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+
+        if (e->impact != QM_IMPACT_EXPECTED && g_strcmp0(e->node, node) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* The moves in @trial, in which all VMs move at once.  @movable: see
  * qm__plan_drain(). */
 static GArray *
@@ -93,7 +109,8 @@ moves_of(const job *j, const qm_simulation *trial, const GPtrArray *movable,
                              .to = e != NULL ? g_strdup(e->to) : NULL};
 
         m.alone = m.to != NULL && e->kind == QM_EFFECT_MIGRATE &&
-                  qm__ids_contain(movable, vm) && is_independent(j, vm);
+                  qm__ids_contain(movable, vm) && is_independent(j, vm) &&
+                  !displaces(trial, m.to);
         m.pinned = pin && m.to != NULL && !m.alone;
         g_array_append_val(moves, m);
     }
@@ -124,9 +141,12 @@ migrate(job *j, qm_simulation **s, const GArray *moves, bool alone,
         GError **error)
 {
     g_autoptr(GPtrArray) vms = constrain(*s, moves, alone);
+    bool done;
 
-    return vms->len == 0 || (qm__simulation_run(*s, error) &&
-                             qm__planner_release(s, vms, j->kept, error));
+    return vms->len == 0 ||
+           (qm__simulation_step(*s, error) &&
+            qm__planner_try_release(s, vms, &done, error) &&
+            (done || qm__planner_release(s, vms, j->kept, error)));
 }
 
 /* --- drain: destinations ------------------------------------------------- */
@@ -142,6 +162,8 @@ hinted(const job *j)
         const char *vm = j->vms->pdata[i];
         const char *next = qm__spread_next(j->p->spread, vm);
 
+        /* Then resources that may stay get their capacity first. */
+        qm__simulation_score(s, vm, j->node, QM_SCORE_BAN);
         if (next != NULL)
             qm__simulation_score(s, vm, next, HINT);
         for (const char *const *node = qm__told_nodes(j->p->told);
@@ -153,10 +175,10 @@ hinted(const job *j)
 }
 
 /* The VM that displaces the resource of @e in @trial: one that is connected to
- * it, else the last one to take capacity from its node.  NULL: none. */
+ * it, else the last one to take capacity on its node.  NULL: none. */
 static const char *
 intruder(const job *j, const qm_simulation *trial, const qm_effect *e,
-         const GPtrArray *banned)
+         const GPtrArray *handled)
 {
     const char *last = NULL;
 
@@ -164,7 +186,7 @@ intruder(const job *j, const qm_simulation *trial, const qm_effect *e,
         const char *vm = j->vms->pdata[i];
 
         if (!qm__simulation_runs_on(trial, vm, e->node) ||
-            qm__ids_contain(banned, vm))
+            qm__ids_contain(handled, vm))
             continue;
         if (qm__related(j->p->related, vm, e->resource))
             return vm;
@@ -173,25 +195,31 @@ intruder(const job *j, const qm_simulation *trial, const qm_effect *e,
     return qm__capacity_is_counted(j->p->spread->c) ? last : NULL;
 }
 
-/* Bans the VMs that displace others in @trial.  False: there are none. */
+/* Changes @next so that it may avoid the unwanted effects of @trial: a VM that
+ * found no node chooses first, and one that displaced a resource is banned from
+ * its node.  False: there is nothing to try. */
 static bool
-ban_intruders(const job *j, const qm_simulation *trial, qm_simulation *next)
+refine(const job *j, const qm_simulation *trial, qm_simulation *next)
 {
     const GPtrArray *effects = qm__simulation_effects(trial);
-    g_autoptr(GPtrArray) banned = g_ptr_array_new();
+    g_autoptr(GPtrArray) handled = g_ptr_array_new();
 
     for (guint i = 0; i < effects->len; i++) {
         const qm_effect *e = effects->pdata[i];
-        const char *vm = e->impact != QM_IMPACT_EXPECTED
-                             ? intruder(j, trial, e, banned)
-                             : NULL;
+        bool homeless = qm__ids_contain(j->vms, e->resource);
+        const char *vm = NULL;
 
+        if (e->impact != QM_IMPACT_EXPECTED)
+            vm = homeless ? e->resource : intruder(j, trial, e, handled);
         if (vm == NULL)
             continue;
-        qm__simulation_score(next, vm, e->node, QM_SCORE_BAN);
-        g_ptr_array_add(banned, (gpointer) vm);
+        if (homeless)
+            qm__simulation_set_meta(next, vm, "priority", "INFINITY");
+        else
+            qm__simulation_score(next, vm, e->node, QM_SCORE_BAN);
+        g_ptr_array_add(handled, (gpointer) vm);
     }
-    return banned->len > 0;
+    return handled->len > 0;
 }
 
 static bool
@@ -216,11 +244,11 @@ search(const job *j, qm_simulation **ret, GError **error)
         if (j->vms->len > 0 && !qm__simulation_step(trial, error))
             return false;
         qm__impact_assess(j->p, trial, &j->intent);
-        more = ban_intruders(j, trial, question);
-        if (best == NULL || is_better(trial, best)) {
-            qm__simulation_free(best);
-            best = g_steal_pointer(&trial);
-        }
+        more = refine(j, trial, question);
+        if (best != NULL && !is_better(trial, best))
+            break;
+        qm__simulation_free(best);
+        best = g_steal_pointer(&trial);
     }
     *ret = g_steal_pointer(&best);
     return true;
@@ -254,20 +282,22 @@ drain(job *j, const GArray *moves, const GPtrArray *moved, qm_simulation **ret,
 {
     g_autoptr(qm_simulation) s = qm__simulation_copy(j->p->base);
     g_autoptr(GPtrArray) pinned = NULL;
+    bool done;
 
     g_ptr_array_set_size(j->kept, 0);
     if (!migrate(j, &s, moves, true, error))
         return false;
     qm__simulation_standby(s, j->node, true);
     pinned = constrain(s, moves, false);
-    if (!qm__simulation_run(s, error))
-        return false;
     g_ptr_array_extend(pinned, j->kept, NULL, NULL);
     if (moved != NULL)
         g_ptr_array_extend(pinned, (GPtrArray *) moved, NULL, NULL);
-    for (guint i = 0; i < pinned->len; i++)
+    if (!qm__simulation_step(s, error) ||
+        !qm__planner_try_release(&s, pinned, &done, error))
+        return false;
+    for (guint i = 0; !done && i < pinned->len; i++)
         qm__simulation_release(s, pinned->pdata[i]);
-    if (pinned->len > 0 && !qm__simulation_run(s, error))
+    if (!done && pinned->len > 0 && !qm__simulation_run(s, error))
         return false;
     assess_drain(j, s);
     *ret = g_steal_pointer(&s);

@@ -24,6 +24,11 @@ void qm__impact_assess(const qm_planner *p, const qm_simulation *s,
 void qm__impact_check_destination(const qm_planner *p, const qm_simulation *s,
                                   const char *vm);
 
+/* A shortcut after the first transition with the constraints of @vms: removes
+ * them if then nothing else happens.  If not @ret_done, @s is idle with them.
+ * May replace @s. */
+bool qm__planner_try_release(qm_simulation **s, const GPtrArray *vms,
+                             bool *ret_done, GError **error);
 /* Removes the constraints of @vms, but for those that have to stay: they are
  * added to @kept.  May replace @s. */
 bool qm__planner_release(qm_simulation **s, const GPtrArray *vms,

@@ -128,6 +128,26 @@ interrupts(const GPtrArray *effects, guint first)
     return false;
 }
 
+/* If nothing moves without the constraints, nothing would have with them. */
+bool
+qm__planner_try_release(qm_simulation **s, const GPtrArray *vms, bool *ret_done,
+                        GError **error)
+{
+    g_autoptr(qm_simulation) trial = qm__simulation_copy(*s);
+
+    for (guint i = 0; i < vms->len; i++)
+        qm__simulation_release(trial, vms->pdata[i]);
+    if (!qm__simulation_step(trial, error))
+        return false;
+    *ret_done =
+        qm__simulation_effects(trial)->len == qm__simulation_effects(*s)->len;
+    if (!*ret_done)
+        return qm__simulation_run(*s, error);
+    qm__simulation_free(*s);
+    *s = g_steal_pointer(&trial);
+    return true;
+}
+
 bool
 qm__planner_release(qm_simulation **s, const GPtrArray *vms, GPtrArray *kept,
                     GError **error)
@@ -180,14 +200,18 @@ simulate_move(const qm_planner *p, const qm_move_query *q, qm_simulation **ret,
                               .to = q->node,
                               .only_migrate = q->only_migrate};
     const qm_effect *last;
+    bool done = false;
 
     g_ptr_array_add(vms, (gpointer) q->vm);
     qm__simulation_move(s, q->vm, q->node);
-    if (!qm__simulation_run(s, error))
+    if (!qm__simulation_step(s, error) ||
+        (qm__simulation_runs_on(s, q->vm, q->node)
+             ? !qm__planner_try_release(&s, vms, &done, error)
+             : !qm__simulation_run(s, error)))
         return false;
     last = qm__effects_last(qm__simulation_effects(s), q->vm);
     if (qm__simulation_runs_on(s, q->vm, q->node)) {
-        if (!qm__planner_release(&s, vms, kept, error))
+        if (!done && !qm__planner_release(&s, vms, kept, error))
             return false;
     } else if (last == NULL || last->kind != QM_EFFECT_STOP) {
         (void) qm__simulation_add_stay(s, q->vm, q->node);
@@ -340,7 +364,7 @@ qm__plan_failover(const qm_planner *p, const char *vm, const char *node,
     if (owner != NULL)
         fail_node(p, s, owner);
     else
-        qm__simulation_start(s, vm);
+        qm__simulation_set_meta(s, vm, "target-role", "Started");
     for (const char *const *other = qm__told_nodes(p->told);
          node != NULL && *other != NULL; other++)
         if (strcmp(*other, node) != 0)

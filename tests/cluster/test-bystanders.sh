@@ -69,8 +69,10 @@ anti_colocation() {
         .can_fail_over and (.verified | not)' hosts b
     expect 0 '.moved == 0' drain n3 --yes
     refused a stop 'constraint apart' drain n2
-    refused a stop 'constraint apart' move b n1
     expect 4 '.can_force | not' move a n2
+    expect 0 '.others == ["Migrate a ( n1 -> n2 )"]' plan b n1
+    constrain "<rsc_location id='not-n2' rsc='a' node='n2' score='-INFINITY'/>"
+    refused a stop 'constraint apart' move b n1
     expect 4 '(.possible | not) and .can_force' plan b n1
     expect 0 '.failover_node == null and all(.hosts[]; .here or
         (.eligible | not))' hosts a

@@ -7,7 +7,8 @@
 # quickmig drain: a node with several VMs is emptied without one reboot, and only
 # then called safe; one whose VM cannot be moved is not put into standby.  The
 # VMs are spread over the other nodes; so are those of a node that dies
-# afterwards, and the one that was drained takes its share.
+# afterwards, and the one that was drained takes its share.  A drain that would
+# stop another resource is refused.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -104,6 +105,24 @@ kept_away() {
 }
 with_all kept_away
 generation=$(vm_record d1 generation)
+
+say "--- a drain that would stop a resource on another node is refused"
+on n1 cibadmin --modify --allow-create --scope configuration --xml-text \
+    "<configuration><resources><primitive id='app' class='ocf'
+    provider='pacemaker' type='Dummy'/></resources><constraints>
+    <rsc_colocation id='apart' rsc='app' with-rsc='d1' score='-INFINITY'/>
+    <rsc_location id='app-not-n3' rsc='app' node='n3' score='-INFINITY'/>
+    <rsc_location id='d1-not-n3' rsc='d1' node='n3' score='-INFINITY'/>
+    </constraints></configuration>"
+code=0
+on n3 quickmig drain n2 --yes >"$QM_LAB_DIR/out" 2>&1 || code=$?
+if [[ $code -ne 4 || $(standby_of n2) != off || $(vm_node d2) != n2 ]] ||
+    ! grep -q 'app would be stopped on n1 (colocation constraint apart)' \
+        "$QM_LAB_DIR/out"; then
+    die "exit code $code: $(<"$QM_LAB_DIR/out")"
+fi
+on n1 cibadmin --delete-all --force --xpath \
+    "//constraints/*[@rsc='app' or @id='d1-not-n3'] | //primitive[@id='app']"
 
 say "--- drain"
 # shellcheck disable=SC2086 # several

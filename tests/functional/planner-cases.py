@@ -59,7 +59,10 @@ def apart(nodes):
 @case
 def anti_colocation():
     cluster = apart(2)
-    refuses(cluster.plan("drain", "n2"), "a", "stop", "constraint apart")
+    plan = cluster.plan("drain", "n2")
+    refuses(plan, "a", "stop", "constraint apart")
+    assert [e["node"] for e in plan["effects"] if e["resource"] == "a"] == [
+        "n1"], plan
     refuses(cluster.plan("drain", "n1"), "a", "stop", "constraint apart")
     refuses(cluster.plan("failure", "n2"), "a", "stop", "constraint apart")
     refuses(cluster.plan("move", "a", "n2"), "a", "stay", "constraint apart")
@@ -93,6 +96,18 @@ def order():
             "web", "restart", "order constraint db-first")
     moves = accepts(running(c, db="n1", web="n1").plan("drain", "n1"))
     assert moves["db"]["pinned"] and moves["web"]["pinned"]
+
+
+@case
+def the_last_capacity_goes_to_the_vm_that_needs_it():
+    for free, bound in (("a", "b"), ("b", "a")):
+        c = vms(3, "a", "b", "x", "y", placement_strategy="utilization")
+        c.constraint("colocation", "apart", rsc=bound, with_rsc="x",
+                     score="-INFINITY")
+        c.constraint("location", "likes", rsc=free, node="n3", score=20)
+        moves = accepts(running(c, a="n1", b="n1", x="n2", y="n3").plan(
+            "drain", "n1"))
+        assert (moves[free]["to"], moves[bound]["to"]) == ("n2", "n3")
 
 
 @case
