@@ -124,18 +124,21 @@ print_json(const qm_capacity_result *r, GString *out)
 static bool
 check_node(const qm_node_failure_plan *f, GError **error)
 {
-    unsigned vms = 0;
+    const char *vm =
+        f->without_room->len > 0 ? f->without_room->pdata[0] : NULL;
 
-    for (guint i = 0; i < f->stopped->len; i++)
-        vms += ((const qm_effect *) f->stopped->pdata[i])->vm;
-    if (f->without_room->len > 0)
+    for (guint i = 0; vm == NULL && i < f->stopped->len; i++) {
+        const qm_effect *e = f->stopped->pdata[i];
+
+        vm = e->vm ? e->resource : NULL;
+    }
+    if (vm != NULL)
         g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS,
-                    "if %s fails, there is no capacity for %u VMs",
-                    f->node->name, f->without_room->len);
-    else if (vms > 0)
-        g_set_error(error, CLI_FINDINGS, CLI_EXIT_WARNINGS,
-                    "if %s fails, %u VMs will be down", f->node->name, vms);
-    return f->without_room->len == 0 && vms == 0;
+                    f->without_room->len > 0
+                        ? "if %s fails, there is no capacity for %s"
+                        : "if %s fails, %s will be down",
+                    f->node->name, vm);
+    return vm == NULL;
 }
 
 bool

@@ -50,7 +50,8 @@ print_json(const qm_power_result *r, GString *out)
 static bool
 run(const cli_options *o, qm_power_action action, GString *out, GError **error)
 {
-    const qm_power_request request = {.vm = o->args[0], .action = action};
+    const qm_power_request request = {
+        .vm = o->args[0], .action = action, .force = o->force};
     g_auto(qm_power_result) result = {0};
 
     if (!qm__op_power(&o->op, &request, &result, error))

@@ -111,27 +111,29 @@ const cli_command cli_commands[] = {
     {"start", "VM", "Start a VM",
      "Pacemaker starts it, and it resumes from its saved memory if it has\n"
      "any. Waits until it runs. Exit code 4: no node could start it.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON), cli_start},
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     cli_start},
     {"stop", "VM", "Stop a VM until it is started again",
      "Pacemaker stops it. Its memory is saved, unless its resource's\n"
      "stop_action says otherwise. Waits until it is stopped. Before you\n"
      "change or restore its disks, use shutdown or poweroff instead.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON), cli_stop},
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     cli_stop},
     {"shutdown", "VM", "Shut a VM's guest down and leave it off",
      "Works through Pacemaker, from any node. A saved or paused guest is\n"
      "resumed first. One that does not shut down in time is powered off,\n"
      "with a warning. The next start is a cold boot.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      cli_shutdown},
     {"poweroff", "VM", "Power a VM off at once and leave it off",
      "Like pulling the plug: the guest is not notified, and saved memory is\n"
      "discarded. Works through Pacemaker, from any node.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      cli_poweroff},
     {"reboot", "VM", "Shut a VM's guest down and boot it on the same node",
      "Works through Pacemaker, from any node, and applies changes of the\n"
      "domain XML. A guest that does not shut down in time is powered off.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      cli_reboot},
     {"move", "VM [NODE]", "Migrate a running VM to another node",
      "Pre-copies the guest's memory while it runs, then asks Pacemaker for\n"

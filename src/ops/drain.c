@@ -332,8 +332,8 @@ close_node(drain *d, GError **error)
     if (!qm__placement_lock(&lock, error) ||
         !qm__planner_query(d->ctx, true, &p, error) ||
         !qm__plan_drain(p, d->node, NULL, d->moved, &rest, error) ||
-        (!d->request->batch.force &&
-         !qm__effects_accept(d->ctx, rest.effects, false, what, error)))
+        !qm__effects_recheck(rest.effects, d->result->plan.effects, what,
+                             error))
         return false;
     for (guint i = 0; i < rest.moves->len; i++) {
         const qm_planned_move *m =

@@ -101,13 +101,18 @@ simulate(const qm_op_context *ctx, const qm_job *job, bool only_migrate,
            qm__plan_move(p, &query, ret_effects, error);
 }
 
+static char *
+refusal(const qm_job *job)
+{
+    return g_strdup_printf("%s runs on %s: it is not moved to %s", job->name,
+                           job->source_name, job->target_name);
+}
+
 bool
 qm__move_approve(const qm_op_context *ctx, const qm_move_request *request,
                  const qm_job *job, GPtrArray **effects, GError **error)
 {
-    g_autofree char *what =
-        g_strdup_printf("%s runs on %s: it is not moved to %s", job->name,
-                        job->source_name, job->target_name);
+    g_autofree char *what = refusal(job);
     g_autofree char *harm = NULL;
 
     if (*effects == NULL &&
@@ -122,14 +127,15 @@ qm__move_approve(const qm_op_context *ctx, const qm_move_request *request,
 bool
 qm__move_add_constraint(const qm_op_context *ctx,
                         const qm_move_request *request, const qm_job *job,
-                        GError **error)
+                        const GPtrArray *accepted, GError **error)
 {
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GPtrArray) effects = NULL;
     g_autoptr(GError) why = NULL;
-    bool ok =
-        qm__placement_lock(&lock, &why) &&
-        (request->force || qm__move_approve(ctx, request, job, &effects, &why));
+    g_autofree char *what = refusal(job);
+    bool ok = qm__placement_lock(&lock, &why) &&
+              simulate(ctx, job, request->only_migrate, &effects, &why) &&
+              qm__effects_recheck(effects, accepted, what, &why);
 
     /* Ctrl-C also kills the scheduler. */
     if (qm__op_cancelled(ctx)) {

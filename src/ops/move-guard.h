@@ -23,10 +23,10 @@ bool qm__move_choose(const qm_op_context *ctx, const qm_move_request *request,
  * from above, or NULL; then it is set. */
 bool qm__move_approve(const qm_op_context *ctx, const qm_move_request *request,
                       const qm_job *job, GPtrArray **effects, GError **error);
-/* Approves the move again, and adds its constraint. */
+/* Adds its constraint, unless that would now do more harm than @accepted. */
 bool qm__move_add_constraint(const qm_op_context *ctx,
                              const qm_move_request *request, const qm_job *job,
-                             GError **error);
+                             const GPtrArray *accepted, GError **error);
 /* Must the constraint stay, because other constraints would move the VM off
  * @node again?  Warns if so, unless @quiet. */
 bool qm__move_keeps_constraint(const qm_op_context *ctx, const char *resource,

@@ -24,7 +24,7 @@ typedef struct {
     const qm_vm_ref *target;
     const qm_job *job;
     const char *from, *to;
-    const GPtrArray *carriers;
+    const GPtrArray *effects, *carriers;
     int64_t began, deadline;
 } storage_move;
 
@@ -93,7 +93,7 @@ move_and_wait(const storage_move *a, char **ret_node, GError **error)
     g_autofree char *node = NULL;
     bool idle, known;
 
-    if (!qm__move_add_constraint(a->ctx, a->request, a->job, error))
+    if (!qm__move_add_constraint(a->ctx, a->request, a->job, a->effects, error))
         return false;
     idle = qm__await_idle(a->ctx, a->deadline, NULL);
     known = poll_node(a, &node, error);
@@ -164,8 +164,8 @@ set_result(const storage_move *a, const char *node, qm_move_result *ret,
 bool
 qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
                       const qm_vm_ref *target, const qm_job *job,
-                      const GPtrArray *carriers, qm_move_result *ret,
-                      GError **error)
+                      const GPtrArray *effects, const GPtrArray *carriers,
+                      qm_move_result *ret, GError **error)
 {
     storage_move a = {.ctx = ctx,
                       .request = request,
@@ -173,6 +173,7 @@ qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
                       .job = job,
                       .from = job->source_name,
                       .to = job->target_name,
+                      .effects = effects,
                       .carriers = carriers,
                       .began = qm__now()};
     g_autofree char *with = storage_names(&a);

@@ -10,11 +10,11 @@
 #include "vault-access.h"
 
 /* Moves @target with its storage resources @carriers: Pacemaker stops (saves)
- * it, moves the storage, and starts (restores) it. */
+ * it, moves the storage, and starts (restores) it.  @effects: as approved. */
 bool
 qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
                       const qm_vm_ref *target, const qm_job *job,
-                      const GPtrArray *carriers, qm_move_result *ret,
-                      GError **error);
+                      const GPtrArray *effects, const GPtrArray *carriers,
+                      qm_move_result *ret, GError **error);
 
 #endif

@@ -424,7 +424,8 @@ migrate(mover *v, qm_move_result *ret, GError **error)
     } else {
         v->constrained = true;
         if (!set_mode(v, error) ||
-            !qm__move_add_constraint(v->ctx, v->request, &v->job, error)) {
+            !qm__move_add_constraint(v->ctx, v->request, &v->job, v->effects,
+                                     error)) {
             cancel(v, "failed"); /* discards the pre-copy */
             return false;
         }
@@ -509,7 +510,7 @@ move(mover *v, qm_move_result *ret, GError **error)
         return false;
     if (carriers->len > 0)
         return qm__move_with_storage(v->ctx, request, v->target, &v->job,
-                                     carriers, ret, error);
+                                     v->effects, carriers, ret, error);
     if (request->confirm != NULL &&
         !request->confirm(request->opaque, node, error))
         return false;

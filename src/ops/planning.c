@@ -6,6 +6,7 @@
  * take minutes.
  */
 #include "config.h"
+#include <string.h>
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/placement-edit.h"
@@ -76,6 +77,64 @@ qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
         if (e->impact == QM_IMPACT_HARMFUL)
             qm__op_warn(ctx, "%s", text);
     }
+    return true;
+}
+
+static bool
+harms(const GPtrArray *effects, const char *resource)
+{
+    for (guint i = 0; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+
+        if (e->impact == QM_IMPACT_HARMFUL &&
+            strcmp(e->resource, resource) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool
+qm__effects_recheck(const GPtrArray *effects, const GPtrArray *accepted,
+                    const char *what, GError **error)
+{
+    g_autoptr(GPtrArray) added = g_ptr_array_new();
+    g_autofree char *harm = NULL;
+
+    for (guint i = 0; i < effects->len; i++)
+        if (!harms(accepted, ((const qm_effect *) effects->pdata[i])->resource))
+            g_ptr_array_add(added, effects->pdata[i]);
+    harm = qm__effects_harm(added);
+    return harm == NULL ||
+           qm__refuse(error, "%s: the cluster has changed, and now %s", what,
+                      harm);
+}
+
+bool
+qm__effects_confirm(const qm_op_context *ctx, const GPtrArray *effects,
+                    GError **error)
+{
+    qm__effects_announce(ctx, effects);
+    return qm__effects_count(effects, QM_IMPACT_HARMFUL) == 0 ||
+           qm__op_confirm(ctx, "Proceed?") != QM_ANSWER_NO ||
+           qm__refuse(error, "not confirmed");
+}
+
+bool
+qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
+                  bool stop, bool force, GError **error)
+{
+    g_autofree char *what = g_strdup_printf("%s is left as it is", vm);
+    g_autoptr(qm_planner) p = NULL;
+    g_autoptr(GPtrArray) effects = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (qm__planner_query(ctx, false, &p, &why) &&
+        qm__plan_power(p, vm, start, stop, &effects, &why))
+        return qm__effects_accept(ctx, effects, force, what, error) &&
+               qm__effects_confirm(ctx, effects, error);
+    /* A VM must be stoppable and startable whatever else is broken. */
+    qm__op_warn(ctx, "the effects on other VMs are not known: %s",
+                why->message);
     return true;
 }
 

@@ -25,8 +25,20 @@ bool qm__placement_lock(qm_lock **ret, GError **error);
  * @force it warns of each instead. */
 bool qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
                         bool force, const char *what, GError **error);
+/* REFUSED: @effects harm a resource that the @accepted ones did not. */
+bool qm__effects_recheck(const GPtrArray *effects, const GPtrArray *accepted,
+                         const char *what, GError **error);
 /* Reports the effects that are not harmful, but worth knowing beforehand. */
 void qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects);
+/* The same, then asks if any is harmful.  With nobody to ask, force is enough.
+ */
+bool qm__effects_confirm(const qm_op_context *ctx, const GPtrArray *effects,
+                         GError **error);
+
+/* Before @vm is started, stopped or both.  REFUSED: another VM would be
+ * interrupted, or that is not confirmed; see qm__effects_accept(). */
+bool qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
+                       bool stop, bool force, GError **error);
 
 /* Adds the constraints of @plan's pinned moves, and puts @standby (may be NULL)
  * into standby, in one change of the CIB. */

@@ -21,6 +21,7 @@
 #include "pacemaker/rest.h"
 #include "engine/stop-request.h"
 #include "pacemaker/temporary.h"
+#include "planning.h"
 #include "power.h"
 #include "registry.h"
 #include "resource-wait.h"
@@ -153,6 +154,9 @@ look(power *p, GError **error)
 static bool
 begin(power *p, GError **error)
 {
+    qm_power_action action = p->request->action;
+    bool starts;
+
     p->began = qm__now();
     if (!qm__vm_ref_find(p->ctx, p->request->vm, &p->target, error))
         return false;
@@ -164,6 +168,13 @@ begin(power *p, GError **error)
         return false;
     if (!p->at.managed)
         return qm__refuse_unmanaged(p->ctx, p->name, error);
+    /* A saved guest is resumed for its shutdown. */
+    starts = action == QM_POWER_START || action == QM_POWER_REBOOT ||
+             (action == QM_POWER_SHUTDOWN && p->known &&
+              p->record.state == QM_STATE_SAVED);
+    if (!qm__approve_power(p->ctx, p->id, starts, action != QM_POWER_START,
+                           p->request->force, error))
+        return false;
     qm__op_begin_changes(p->ctx);
     return true;
 }

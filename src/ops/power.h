@@ -20,6 +20,7 @@ typedef enum {
 typedef struct {
     const char *vm; /* resource id or VM name */
     qm_power_action action;
+    bool force; /* even if other VMs are interrupted */
 } qm_power_request;
 
 typedef struct {

@@ -26,10 +26,11 @@ typedef struct {
     const qm_op_context *ctx;
     const qm_drain_request *request;
     const char *node;
-    char *refusal;      /* how its message begins */
-    qm_planner *before; /* the cluster before any change */
-    GStrv recorded;     /* resources that the drain recorded */
-    GPtrArray *stayed;  /* those that did not return */
+    char *refusal;             /* how its message begins */
+    qm_planner *before;        /* the cluster before any change */
+    const GPtrArray *accepted; /* the effects that were planned */
+    GStrv recorded;            /* resources that the drain recorded */
+    GPtrArray *stayed;         /* those that did not return */
     qm_batch batch;
     unsigned moved;
     bool up; /* the node can run VMs, or was not checked */
@@ -62,9 +63,7 @@ pin(const undrain *u, GStrv vms, qm_node_plan *plan, qm_planner **ret,
     return qm__placement_lock(&lock, error) &&
            qm__planner_query(u->ctx, false, ret, error) &&
            qm__plan_undrain(*ret, u->node, vms, true, plan, error) &&
-           (u->request->batch.force ||
-            qm__effects_accept(u->ctx, plan->effects, false, u->refusal,
-                               error)) &&
+           qm__effects_recheck(plan->effects, u->accepted, u->refusal, error) &&
            qm__plan_apply(*ret, plan, NULL, error);
 }
 
@@ -193,25 +192,16 @@ plan(undrain *u, qm_undrain_result *ret, GError **error)
     if (!qm__plan_undrain(u->before, u->node, u->recorded, false, &ret->plan,
                           error))
         return false;
+    u->accepted = ret->plan.effects;
     ret->refused = !qm__effects_accept(
         u->ctx, ret->plan.effects, u->request->batch.force, u->refusal, error);
     return !ret->refused;
 }
 
-/* --force is enough for a script. */
-static bool
-confirm(const undrain *u, const GPtrArray *effects, GError **error)
-{
-    qm__effects_announce(u->ctx, effects);
-    return qm__effects_count(effects, QM_IMPACT_HARMFUL) == 0 ||
-           qm__op_confirm(u->ctx, "Undrain it nevertheless?") != QM_ANSWER_NO ||
-           qm__refuse(error, "not confirmed");
-}
-
 static bool
 carry_out(undrain *u, qm_undrain_result *ret, GError **error)
 {
-    if (!confirm(u, ret->plan.effects, error) ||
+    if (!qm__effects_confirm(u->ctx, ret->plan.effects, error) ||
         !qm__node_set_standby(u->node, false, error) ||
         !(u->recorded[0] != NULL ? bring_back(u, &ret->plan, error)
                                  : record(u, error)))

@@ -295,6 +295,40 @@ qm__plan_best_move(const qm_planner *p, const qm_move_query *query,
     return true;
 }
 
+static bool
+set_role(qm_simulation *s, const char *vm, bool started, GError **error)
+{
+    qm__simulation_set_meta(s, vm, "target-role",
+                            started ? "Started" : "Stopped");
+    return qm__simulation_run(s, error);
+}
+
+/* Other resources that depend on a VM are meant to stop with it. */
+bool
+qm__plan_power(const qm_planner *p, const char *vm, bool start, bool stop,
+               GPtrArray **ret_effects, GError **error)
+{
+    bool runs = qm__simulation_node(p->base, vm) != NULL;
+    g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
+    const qm_intent nothing = {0};
+    GPtrArray *effects;
+
+    if (((runs ? stop : start) && !set_role(s, vm, !runs, error)) ||
+        (start && stop && !set_role(s, vm, runs, error)))
+        return false;
+    qm__impact_assess(p, s, &nothing);
+    effects = qm__effects_copy(qm__simulation_effects(s));
+    for (guint i = effects->len; i-- > 0;) {
+        const qm_effect *e = effects->pdata[i];
+
+        if (!e->vm || strcmp(e->resource, vm) == 0)
+            g_ptr_array_remove_index(effects, i);
+    }
+    qm__effects_explain(effects, p->related);
+    *ret_effects = effects;
+    return true;
+}
+
 /* --- failures ------------------------------------------------------------ */
 
 static void

@@ -60,6 +60,11 @@ bool qm__effects_can_force(const GPtrArray *effects, const char *vm);
 bool qm__plan_needs_constraint(const qm_planner *p, const char *vm,
                                bool *ret_needed, GError **error);
 
+/* The effects on other VMs if @vm is started, stopped, or both: in the order
+ * that leaves it as it is. */
+bool qm__plan_power(const qm_planner *p, const char *vm, bool start, bool stop,
+                    GPtrArray **ret_effects, GError **error);
+
 /* --- failures --- */
 
 /* The resources that would be down after @node has failed. */

@@ -115,6 +115,12 @@ together() {
     cluster_idle
     refused c restart 'constraint a-first' move a n3
     on n1 crm_resource -r a --meta -p allow-migrate -v true
+    expect 4 '.error.message | test("c would be stopped.*a-first")' stop a
+    expect 0 true stop a --force
+    [[ -z $(vm_node c) ]] || die "c runs without a"
+    expect 0 true start a
+    cluster_idle
+    place n1 n2 n1
     expect 0 '.safe and .moved == 2' drain n1 --yes
     expect 0 '.moved == 2' undrain n1
     [[ $(vm_node a) == n1 && $(vm_node c) == n1 ]] || die "they did not return"
@@ -157,7 +163,7 @@ starts() {
 }
 
 random_round() { # SEED
-    local before code=0 node id started
+    local before code=0 node spare id started
     RANDOM=$1
     for id in r1 r2; do
         random_constraint $id
@@ -165,6 +171,12 @@ random_round() { # SEED
         constrain "$XML"
     done
     node=$(vm_node a)
+    spare=n$((${node#n} % 3 + 1))
+    # With two usable nodes, more drains are refused.
+    if (($1 % 2 == 0)); then
+        on n1 crm_standby -N "$spare" -v on
+        cluster_idle
+    fi
     before=$(state)
     started=$(starts)
     OUT=$(on n1 quickmig drain "$node" --yes --json) || code=$?
@@ -183,6 +195,7 @@ random_round() { # SEED
         die "a VM was stopped"
     unconstrain
     expect 0 true undrain "$node" --stay
+    expect 0 true undrain "$spare" --stay
     undisturbed
 }
 
@@ -201,7 +214,7 @@ place n1 n2 n1
 no_capacity
 together
 surprise
-for seed in ${SEEDS:-1 2 3}; do
+for seed in ${SEEDS:-1 2 6 10}; do
     random_round "$seed"
 done
 say "ok"

@@ -125,13 +125,13 @@ class Cluster:
                 raise Restless from error
             raise
         done = [(a.get("resource").split(":")[0], a.get("op"), a.get("node"))
-                for a in result.iterfind("transition/rsc_action")]
+                for a in result.iterfind(".//transition/rsc_action")]
         migrated = {(r, node) for r, op, node in done if op == "migrate_to"}
         self.migrated |= {r for r, _ in migrated}
         self.stops |= {(r, node) for r, op, node in done
                        if op == "stop"} - migrated
         self.places = {}
-        for r in result.find("revised_cluster_status").iter("resource"):
+        for r in result.find(".//revised_cluster_status").iter("resource"):
             self.places.setdefault(r.get("id").split(":")[0], set()).update(
                 node.get("name") for node in r.iter("node"))
         return any(op != "monitor" for _, op, _ in done)

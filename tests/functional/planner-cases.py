@@ -111,6 +111,17 @@ def the_last_capacity_goes_to_the_vm_that_needs_it():
 
 
 @case
+def start_and_stop():
+    cluster = running(ordered(), db="n1", web="n2")
+    for command in ("stop", "reboot"):
+        refuses(cluster.plan(command, "db"), "web", "stop", "db-first")
+        accepts(cluster.plan(command, "web"))
+    c = vms(1, "a", "b", placement_strategy="utilization")
+    c.primitive("vip", memory=4, priority=10, target_role="Stopped")
+    refuses(running(c).plan("start", "vip"), "b", "stop", "capacity")
+
+
+@case
 def what_belongs_to_the_node():
     c = vms(2, "a")
     c.primitive("ip", DUMMY)

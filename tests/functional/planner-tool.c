@@ -4,7 +4,8 @@
  * Plans for the CIB on standard input, and prints the result as JSON.
  *
  *   planner-tool move VM [NODE] | drain NODE | undrain NODE [VM]... |
- *                balance | failure NODE | failover VM [NODE]
+ *                balance | failure NODE | failover VM [NODE] |
+ *                start VM | stop VM | reboot VM
  */
 #include "config.h"
 #include <stdio.h>
@@ -90,6 +91,9 @@ plan(qm_planner *p, char **args, JsonBuilder *b, GError **error)
         ok = qm__plan_failure(p, args[1], &effects, error);
     else if (strcmp(args[0], "failover") == 0)
         ok = qm__plan_failover(p, args[1], args[2], &node, &why, error);
+    else if (strcmp(args[0], "move") != 0)
+        ok = qm__plan_power(p, args[1], strcmp(args[0], "stop") != 0,
+                            strcmp(args[0], "start") != 0, &effects, error);
     else if (query.node != NULL)
         ok = qm__plan_move(p, &query, &effects, error);
     else
