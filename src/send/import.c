@@ -232,6 +232,41 @@ make_work(importer *m, GError **error)
 
 /* --- virt-v2v ------------------------------------------------------------ */
 
+/* GLib closes the descriptors that it is given in the child, even if they are
+ * the standard ones: so it gets copies. */
+static int
+copy_for_child(int fd)
+{
+    return fd >= 0 ? fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : -1;
+}
+
+static bool
+start_conversion(const qm_import_request *request, char **argv, pid_t *ret_pid,
+                 GError **error)
+{
+    /* Its own way to start QEMU needs no libvirt that may read the files. */
+    g_auto(GStrv) environment = g_environ_setenv(
+        g_get_environ(), "LIBGUESTFS_BACKEND", "direct", FALSE);
+    g_autoptr(GError) why = NULL;
+    GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD;
+    int fds[] = {copy_for_child(request->input_fd),
+                 copy_for_child(request->output_fd),
+                 copy_for_child(request->output_fd)};
+
+    if (fds[1] < 0)
+        flags |= G_SPAWN_STDOUT_TO_DEV_NULL;
+    if (fds[2] < 0)
+        flags |= G_SPAWN_STDERR_TO_DEV_NULL;
+    if (!g_spawn_async_with_fds(NULL, argv, environment, flags, NULL, NULL,
+                                ret_pid, fds[0], fds[1], fds[2], &why))
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "virt-v2v could not convert it: %s", why->message);
+    for (size_t i = 0; i < G_N_ELEMENTS(fds); i++)
+        if (fds[i] >= 0)
+            (void) close(fds[i]); /* only a copy */
+    return why == NULL;
+}
+
 /* A conversion takes as long as its disks need, unless it is cancelled. */
 static bool
 await_conversion(const importer *m, pid_t pid, GError **error)
@@ -261,12 +296,6 @@ convert(importer *m, GError **error)
 {
     g_autoptr(GStrvBuilder) argv = g_strv_builder_new();
     g_auto(GStrv) all = NULL;
-    /* Its own way to start QEMU needs no libvirt that may read the files. */
-    g_auto(GStrv) environment = g_environ_setenv(
-        g_get_environ(), "LIBGUESTFS_BACKEND", "direct", FALSE);
-    g_autoptr(GError) why = NULL;
-    const qm_import_request *r = m->request;
-    GSpawnFlags flags = G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD;
     pid_t pid;
 
     if (!make_work(m, error))
@@ -283,14 +312,8 @@ convert(importer *m, GError **error)
     g_strv_builder_add(argv, "-os");
     g_strv_builder_add(argv, m->work);
     all = g_strv_builder_end(argv);
-    if (r->output_fd < 0)
-        flags |= G_SPAWN_STDOUT_TO_DEV_NULL | G_SPAWN_STDERR_TO_DEV_NULL;
-    if (g_spawn_async_with_fds(NULL, all, environment, flags, NULL, NULL, &pid,
-                               r->input_fd, r->output_fd, r->output_fd, &why))
-        return await_conversion(m, pid, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "virt-v2v could not convert it: %s", why->message);
-    return false;
+    return start_conversion(m->request, all, &pid, error) &&
+           await_conversion(m, pid, error);
 }
 
 /* --- this host ----------------------------------------------------------- */
