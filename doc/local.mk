@@ -28,6 +28,7 @@ dist_guides_DATA = \
 	doc/guides/packages.md \
 	doc/guides/policies.md \
 	doc/guides/protect.md \
+	doc/guides/protected-networks.md \
 	doc/guides/recovery.md \
 	doc/guides/sbd.md \
 	doc/guides/storage.md \

@@ -167,7 +167,6 @@ static bool
 migrate(const qm_op_context *ctx, const qm_move_request *request)
 {
     g_auto(GStrv) nodes = destinations_now(request->vm);
-    qm_move_request only = *request;
     g_auto(qm_move_result) result = {0};
     g_autoptr(GError) why = NULL;
 
@@ -177,7 +176,7 @@ migrate(const qm_op_context *ctx, const qm_move_request *request)
     qm__notice("%s: its network has no carrier on this node; migrating it to "
                "%s",
                request->vm, request->node);
-    if (qm__op_move(ctx, &only, &result, &why))
+    if (qm__op_move(ctx, request, &result, &why))
         return true;
     qm__warning("%s: not migrated to %s: %s", request->vm, request->node,
                 why->message);
@@ -198,7 +197,8 @@ count_failure(const char *resource)
 int
 qm__evacuate_main(void)
 {
-    static const qm_batch_options options = {.parallel = 1, .move = migrate};
+    static const qm_batch_options options = {
+        .parallel = 1, .only_migrate = true, .move = migrate};
     cli_options o = {
         .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
     g_autofree char *path = path_of("evacuating", "");

@@ -490,6 +490,7 @@ report(survey *s)
         tell_vm(s, i);
     forget_old(s);
     write_metrics(s);
+    survey_evacuate(s->vms, s->told, s->given, s->self, s->uplinks, s->plan);
 }
 
 /* One at a time, or the slower one would publish its older results last. */

@@ -96,8 +96,8 @@ peer_bridge(const char *net, const char *name)
 /* --- stacks -------------------------------------------------------------- */
 
 /* A container's veth looks like an uplink, so virtual ones count only where
- * there is no physical one. */
-typedef enum { NONE, VIRTUAL, PHYSICAL } rank;
+ * there is no physical one.  LOCAL: a veth to a bridge without an uplink. */
+typedef enum { NONE, LOCAL, VIRTUAL, PHYSICAL } rank;
 
 typedef struct {
     rank rank;
@@ -173,7 +173,7 @@ follow_below(const stack *s, const char *name)
         return uplink_new(NONE, false); /* the way back */
     u = follow(s, bridge);
     if (u.rank == NONE)
-        u = (uplink){VIRTUAL, true, u.dead};
+        u = (uplink){LOCAL, true, u.dead};
     return u;
 }
 
