@@ -347,14 +347,22 @@ is_ejected(const xmlNode *n)
            !qm__walk_has(n, "type", "volume");
 }
 
+/* A character device that keeps trying to connect. */
+static bool
+reconnects(const xmlNode *n)
+{
+    return child_has(n, "reconnect", "enabled", "yes") &&
+           qm__walk_has(n->parent, "type", "unix");
+}
+
 static bool
 is_needed(const xmlNode *n)
 {
     return n->type == XML_ELEMENT_NODE && n->ns == NULL &&
-           !is_one_of(n, ignored) && !is_ejected(n) &&
+           !is_one_of(n, ignored) && !is_ejected(n) && !reconnects(n) &&
            !child_has(n, "source", "startupPolicy", "optional") &&
            !qm__walk_has(n, "enabled", "no") &&
-           /* libvirt chooses these anew at each start */
+           /* libvirt chooses these at each start */
            !(qm__walk_is(n, "source") &&
              (qm__walk_has(n->parent, "type", "pty") ||
               (qm__walk_is(n->parent, "reservations") &&

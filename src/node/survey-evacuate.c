@@ -110,6 +110,14 @@ is_due(const survey_vm *vm, const qm_given *given)
 }
 
 void
+survey_evacuate_end(void)
+{
+    g_autofree char *path = path_of("evacuation", "");
+
+    (void) g_unlink(path); /* mostly there is none */
+}
+
+void
 survey_evacuate(const GPtrArray *vms, const qm_told *told,
                 const qm_given *given, const char *self,
                 const GPtrArray *uplinks, const qm_spread *plan)
@@ -131,7 +139,7 @@ survey_evacuate(const GPtrArray *vms, const qm_told *told,
                                        nodes->len);
     }
     if (!g_key_file_has_group(file, GROUP))
-        (void) g_unlink(path); /* mostly there is none */
+        survey_evacuate_end();
     else if (!g_key_file_save_to_file(file, path, &why) ||
              !qm__node_spawn("--evacuate", NULL, -1, &pid, &why))
         qm__warning("cannot migrate the VMs whose network has no carrier: %s",

@@ -539,6 +539,7 @@ qm__survey_end(void)
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) all = NULL, names = NULL;
 
+    survey_evacuate_end();
     if (listen(&s, &cluster, &cib, &why))
         all = qm__told_names(s.told, s.self, QM_TOLD_ELIGIBLE);
     for (guint i = 0; all != NULL && all[i] != NULL; i++)

@@ -95,6 +95,8 @@ GPtrArray *survey_uplinks(const GPtrArray *vms, const qm_catalog *catalog,
 void survey_evacuate(const GPtrArray *vms, const qm_told *told,
                      const qm_given *given, const char *self,
                      const GPtrArray *uplinks, const qm_spread *plan);
+/* No further migration begins. */
+void survey_evacuate_end(void);
 
 /* Tells which VMs would come to this node; @told, @given: of the same @cib.
  * @ret_plan may be set on failure, too. */

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <libxml/xpath.h>
 #include "domain/domxml-internal.h"
+#include "domain/references.h"
 #include "fuzz.h"
 
 /* As libvirt finds them. */
@@ -37,6 +38,20 @@ count(const char *xml, const char *path)
     return n;
 }
 
+/* They are stored as lines, whatever is in their names. */
+static void
+check_references(const char *xml)
+{
+    g_autoptr(GPtrArray) found = qm__references_new();
+    g_autoptr(GPtrArray) stored = NULL;
+    g_autofree char *lines = NULL;
+
+    FUZZ_CHECK(qm__references_of_domain(xml, found, NULL));
+    lines = qm__references_format(found);
+    stored = qm__references_parse(lines);
+    FUZZ_CHECK(stored->len == found->len);
+}
+
 void
 fuzz_domxml(const uint8_t *data, size_t size)
 {
@@ -51,6 +66,7 @@ fuzz_domxml(const uint8_t *data, size_t size)
         return;
     FUZZ_CHECK(d->name[0] != '\0' && strlen(d->name) < QM_NAME_MAX);
     FUZZ_CHECK(d->n_disks > 0 && d->n_disks >= d->disks->len);
+    check_references(out);
     FUZZ_CHECK(count(out, PAST_THE_GATES) == 0);
     FUZZ_CHECK(qm__domxml_parse(out, &again, NULL));
     FUZZ_CHECK(again->disks->len == 0 && again->n_disks == d->n_disks);

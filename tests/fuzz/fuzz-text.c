@@ -15,6 +15,7 @@
 #include "fuzz.h"
 #include "hints/job.h"
 #include "hints/told.h"
+#include "rating/uplinks.h"
 
 void
 fuzz_url(const uint8_t *data, size_t size)
@@ -64,6 +65,7 @@ look_at_node(const qm_told *told, const char *node)
     bool ok;
 
     (void) qm__told_is_online(told, node);
+    g_free(qm__uplinks_problem(told, node, "vm"));
     if (line != NULL) {
         FUZZ_TRY(ok, qm__cpu_parse(line, &cpu, &err));
         qm__cpu_clear(&cpu);

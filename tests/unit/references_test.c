@@ -95,6 +95,9 @@ static const char *const found[][2] = {
      "</console><channel type='unix'><source mode='bind' "
      "path='/var/lib/libvirt/qemu/channel/target/domain-1-a/x'/></channel>",
      "directory /l; directory /m; path /dev/ttyS9; pipe /p"},
+    {"<channel type='unix'><source mode='connect' path='/s'><reconnect "
+     "enabled='yes' timeout='1'/></source></channel>",
+     ""},
     {"<rng><backend model='random'>/dev/hwrng</backend></rng>"
      "<graphics type='vnc' passwd='/SESAME'><listen type='network' "
      "network='n'/></graphics>",
