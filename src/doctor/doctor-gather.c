@@ -299,6 +299,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
     }
     if (p->looks != NULL) {
         read_statuses(ctx, p);
+        cli_patient_simulate(ctx, p);
         look_at_luns(ctx, p);
         p->weak_mounts = cli_weak_mounts(p->looks, NULL);
         cli_patient_attached(p);
@@ -328,6 +329,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_pointer(&p->luns, g_ptr_array_unref);
     g_clear_pointer(&p->looks, g_ptr_array_unref);
     g_clear_error(&p->looks_error);
+    g_clear_error(&p->simulation_error);
     g_clear_pointer(&p->statuses, g_array_unref);
     g_clear_pointer(&p->attached, g_ptr_array_unref);
     g_clear_pointer(&p->secrets, g_ptr_array_unref);

@@ -88,7 +88,7 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_VMS, cli_check_file_locks},
     {"image-secrets", "this node has the secrets of encrypted saved states",
      CLI_NEEDS_VMS, cli_check_image_secret},
-    {"libvirt", "libvirt answers on this node", CLI_NEEDS_NOTHING,
+    {"libvirt", "libvirt responds on this node", CLI_NEEDS_NOTHING,
      cli_check_libvirt},
     {"libvirt-daemons", "libvirt is enabled at boot, with only one daemon",
      CLI_NEEDS_NOTHING, cli_check_daemons},

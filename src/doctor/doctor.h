@@ -107,12 +107,13 @@ typedef struct {
     GPtrArray *unfenced; /* char *: nodes that no device can fence */
     GPtrArray *looks;    /* qm_vm_report: each VM's vault; NULL: @looks_error */
     GError *looks_error;
-    GArray *statuses;    /* qm_vm_status of each of them; may be NULL */
-    GPtrArray *luns;     /* cli_lun */
-    GPtrArray *attached; /* cli_attached_lun; NULL: not looked for */
-    bool takes_keys;     /* multipathd; not asked where no LUN needs it */
-    GPtrArray *secrets;  /* cli_image_secret; NULL: not looked for */
-    qm_inventory *host;  /* NULL: @host_error */
+    GArray *statuses;         /* qm_vm_status of each of them; may be NULL */
+    GError *simulation_error; /* node failures could not be simulated */
+    GPtrArray *luns;          /* cli_lun */
+    GPtrArray *attached;      /* cli_attached_lun; NULL: not looked for */
+    bool takes_keys;          /* multipathd; not asked where no LUN needs it */
+    GPtrArray *secrets;       /* cli_image_secret; NULL: not looked for */
+    qm_inventory *host;       /* NULL: @host_error */
     GError *host_error;
     char *initiator; /* NULL: @initiator_error */
     GError *initiator_error;
@@ -129,6 +130,8 @@ typedef struct {
 void cli_patient_gather(const qm_op_context *ctx, cli_patient *p);
 /* doctor-secret.c: part of it */
 void cli_patient_secrets(const qm_op_context *ctx, cli_patient *p);
+/* doctor-readiness.c: likewise; corrects @statuses */
+void cli_patient_simulate(const qm_op_context *ctx, cli_patient *p);
 /* doctor-attached.c: likewise */
 void cli_patient_attached(cli_patient *p);
 /* doctor-host.c: likewise */

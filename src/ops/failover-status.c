@@ -187,6 +187,18 @@ loses_quorum(const qm_snapshot *s, const xmlNode *owner, const xmlNode *options)
            !qm__walk_has(options, "no-quorum-policy", "ignore");
 }
 
+void
+qm__failover_status_exclude(qm_failover_status *status, const char *cause,
+                            const char *fix)
+{
+    g_free(status->text);
+    g_free(status->fix);
+    status->state = QM_FAILOVER_EXCLUDED;
+    status->text = g_strconcat("cannot fail over: ", cause, NULL);
+    status->fix = g_strdup(fix);
+    status->time = 0;
+}
+
 qm_failover_status *
 qm__failover_status_new(const qm_snapshot *s, const char *resource)
 {
@@ -209,13 +221,12 @@ qm__failover_status_new(const qm_snapshot *s, const char *resource)
     if (cause == NULL && !status->general && loses_quorum(s, at, options))
         cause = g_strdup_printf("without %s, the cluster has no quorum", owner);
     if (cause != NULL) {
-        status->state = QM_FAILOVER_EXCLUDED;
         status->general = true;
-        status->text = g_strconcat("cannot fail over: ", cause, NULL);
-        status->fix = g_strdup(status->configured
-                                   ? "quickmig doctor"
-                                   : "corosync-quorumtool -s   # then start "
-                                     "the missing nodes, or add a vote");
+        qm__failover_status_exclude(
+            status, cause,
+            status->configured ? "quickmig doctor"
+                               : "corosync-quorumtool -s   # then start the "
+                                 "missing nodes, or add a vote");
     } else if (qm__failover_count(status, QM_FAILOVER_READY) > 0) {
         summarize_ready(status);
     } else if (qm__failover_count(status, QM_FAILOVER_UNVERIFIED) > 0) {

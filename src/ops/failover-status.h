@@ -45,6 +45,9 @@ typedef struct {
 /* NULL: @resource does not run.  @snapshot needs its reports. */
 qm_failover_status *
 qm__failover_status_new(const qm_snapshot *snapshot, const char *resource);
+/* No node can be used, whatever their own states are. */
+void qm__failover_status_exclude(qm_failover_status *status, const char *cause,
+                                 const char *fix);
 void qm__failover_status_free(qm_failover_status *status);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_failover_status, qm__failover_status_free)
 /* Either may be NULL. */

@@ -2,7 +2,9 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "guest/health-report.h"
+#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/quorum.h"
 #include "snapshot.h"
 
 bool
@@ -15,6 +17,18 @@ qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error)
         return true;
     qm__snapshot_clear(ret);
     return false;
+}
+
+/* Three or more nodes that are all online can lose any one. */
+static bool
+may_lose_quorum(xmlNode *monitor)
+{
+    unsigned online = 0, all = 0;
+    xmlNode *n = NULL;
+
+    for (; (n = qm__cib_next_host(monitor, n)) != NULL; all++)
+        online += qm__walk_has(n, "online", "true");
+    return online < MAX(all, 3);
 }
 
 void
@@ -30,6 +44,9 @@ qm__snapshot_add_reports(const qm_op_context *ctx, qm_snapshot *s)
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     (void) qm__cluster_get_told(QM_ATTRIBUTE_HEALTH, qm__op_deadline(ctx),
                                 &s->health, NULL); /* else unknown */
+    if (may_lose_quorum(s->monitor))
+        (void) qm__quorum_needs(qm__op_deadline(ctx), &s->quorum_needs,
+                                NULL); /* likewise */
 }
 
 void

@@ -12,11 +12,11 @@
 requires cibadmin crm_mon crm_simulate corosync corosync-cmapctl
 begin "$@"
 
-# Only for this node's name.
+# Only for this node's name.  With ID 9, its one vote belongs to no node of the CIB.
 mkdir -p /run/corosync /run/dir/web
 printf '%s\n' 'system {' 'state_dir: /run/corosync' '}' \
     'totem {' 'version: 2' 'cluster_name: down' '}' \
-    'nodelist {' 'node {' 'name: n1' 'nodeid: 1' 'ring0_addr: 127.0.0.1' '}' '}' \
+    'nodelist {' 'node {' 'name: n1' 'nodeid: 9' 'ring0_addr: 127.0.0.1' '}' '}' \
     'quorum {' 'provider: corosync_votequorum' '}' \
     'logging {' 'to_syslog: no' '}' >corosync.conf
 corosync -f -c /run/corosync.conf >corosync.log 2>&1 </dev/null &
@@ -204,6 +204,13 @@ n2=$PASSED n3=$PASSED CONSTRAINTS=$(ban n2 && ban n3) \
 n2=$PASSED n3=$PASSED OPTIONS=stonith-enabled=false \
     fails_over excluded "fencing is disabled" fine # it has its own check
 n2=standby=on n3=standby=on fails_over excluded "n2, n3: in standby" error
+n2=$PASSED n3=$PASSED OPTIONS=placement-strategy=balanced \
+    fails_over excluded "not enough capacity" error
+# Only doctor's simulation sees that its dependency cannot follow.
+n2=$PASSED n3=$PASSED DB_ON=n1 CONSTRAINTS="$({ ban n2 && ban n3; } | sed s/web/db/)
+    <rsc_colocation id='c' rsc='web' with-rsc='db' score='INFINITY'/>" \
+    fails_over ready "can fail over" error
+says "if n1 fails, Pacemaker starts it nowhere"
 
 # Overdue counts from its start or its last rehearsal, whichever is later.
 n2=$(rehearsed passed 100) fails_over unverified "not verified" info
