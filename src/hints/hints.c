@@ -176,7 +176,8 @@ qm__hints_check(qm_hints *h, GError **error)
     }
     if (h->heard != 0 && (h->other.phase == QM_PHASE_FAILED ||
                           h->other.phase == QM_PHASE_CANCELLED)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s gives up: %s",
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "%s aborted the migration: %s",
                     h->job.side == QM_SIDE_SOURCE ? h->job.target_name
                                                   : h->job.source_name,
                     h->other.text);

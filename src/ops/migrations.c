@@ -74,7 +74,7 @@ qm__migrations_receive(GArray *moves, qm_peer *peer, int64_t deadline,
             record_message(moves, &message);
         if (qm__peer_lost(peer)) {
             g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "corosync is gone from this node");
+                        "lost the connection to corosync on this node");
             return false;
         }
         if (qm__passed(deadline) || (enough != NULL && enough(moves, opaque)))

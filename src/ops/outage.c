@@ -134,6 +134,13 @@ runs(xmlNode *monitor, const xmlNode *resource, char **ret_lost)
     return false;
 }
 
+static gint
+by_node(gconstpointer a, gconstpointer b)
+{
+    return strcmp((*(qm_node_failure *const *) a)->node,
+                  (*(qm_node_failure *const *) b)->node);
+}
+
 /* Pacemaker remembers the last failure of an action beside its last result. */
 static void
 add_failures(qm_outage *down, xmlNode *cib)
@@ -157,6 +164,7 @@ add_failures(qm_outage *down, xmlNode *cib)
             g_ptr_array_add(down->failures, failure_new(node, action, reason));
         }
     }
+    g_ptr_array_sort(down->failures, by_node);
 }
 
 /* What Pacemaker does not know any more. */

@@ -462,7 +462,7 @@ shut_down(power *p, const char *node, GError **error)
 {
     unsigned how = QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_HERE;
 
-    say(p, "the guest is asked to shut down");
+    say(p, "shutting down the guest");
     /* A stop gets the parameters of the last start or reload. */
     if (!set_temporary(p, how, node, error) ||
         !qm__cluster_await_rest_of(

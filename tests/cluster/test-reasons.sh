@@ -77,7 +77,7 @@ move_fails() {
 settings() {
     local node
     say "--- cluster settings"
-    ends 0 n1 poweroff vm1 --yes
+    ends 0 n1 poweroff vm1
     property maintenance-mode true
     ends 4 n1 start vm1
     says "maintenance mode"
