@@ -23,6 +23,8 @@ export interface Task {
     /** a dialog shows it */
     watched: boolean;
     stop: () => void;
+    /** repeats it with --force; returns the new task */
+    force?: () => number;
 }
 
 let tasks: Task[] = [];
@@ -61,15 +63,18 @@ export async function takeUpDrains(): Promise<void> {
 function follow<T>(id: number, key: string, title: string, running: Running<T>, told: (result: T) => string): number {
     change([...tasks.filter(t => t.key !== key || t.state === "running"),
         { id, key, title, state: "running", text: "", error: null, watched: false, stop: running.stop }]);
-    running.answer.then(
-        result => { update(id, { state: "done", text: told(result) }); },
+    running.answer.then(told).then(
+        text => { update(id, { state: "done", text }); },
         (error: unknown) => { update(id, { state: "failed", error: asError(error) }); });
     return id;
 }
 
 /** @told: what to say of its result. */
 export function begin<T>(key: string, title: string, command: string[], told: (result: T) => string): number {
-    return follow(++lastId, key, title, run<T>(...command), told);
+    const id = follow(++lastId, key, title, run<T>(...command), told);
+
+    update(id, { force: () => begin(key, title, command.toSpliced(1, 0, "--force"), told) });
+    return id;
 }
 
 /** A VM leaves for a host outside of the cluster. */

@@ -27,7 +27,7 @@ const button = (where, name) => where.getByRole("button", { name, exact: true })
 const say = text => process.stdout.write(`${text.replace(/\s+/g, " ").trim()}\n`);
 
 async function go(page, part) {
-    await page.getByRole("navigation", { name: "Parts" }).getByRole("link", { name: part }).click();
+    await page.getByRole("navigation", { name: "Sections" }).getByRole("link", { name: part }).click();
 }
 
 /** Without what comes and goes: messages, and the mouse on a button. */
@@ -50,12 +50,13 @@ async function choose(page, vm) {
 }
 
 /** ... and to the move itself. */
-async function begin(page, vm, target) {
+async function begin(page, vm, target, shown = true) {
     const dialog = await choose(page, vm);
     await dialog.getByRole("radio", { name: target }).check();
-    await picture(page, "target");
+    if (shown)
+        await picture(page, "target");
     await button(dialog, "Next").click();
-    await dialog.getByText("What else Pacemaker does").waitFor();
+    await dialog.getByText("Effects on other resources", { exact: true }).waitFor();
     await dialog.getByText(/^br0/).waitFor();
     await button(dialog, "Move").click();
     return page.getByRole("dialog");
@@ -120,7 +121,7 @@ const steps = {
     async row(page, vm, moved) {
         await row(page, vm).getByText("Running").waitFor();
         if (moved)
-            await row(page, moved).locator("td[data-label='Last pause']").getByText(/[0-9]/).waitFor();
+            await row(page, moved).locator("td[data-label='Last downtime']").getByText(/[0-9]/).waitFor();
         await picture(page, "vms", 420);
         say(await row(page, vm).innerText());
     },
@@ -131,6 +132,54 @@ const steps = {
         say(await dialog.innerText());
         await button(dialog, "Close").last().click();
         await row(page, vm).locator("td[data-label=Node]").getByText(target, { exact: true }).waitFor();
+    },
+
+    /** Not green before the rehearsal. */
+    async verify(page, vm) {
+        const cell = row(page, vm).locator("td[data-label=Failover]");
+        await cell.getByText(/^(Not verified|Can fail over)/).waitFor();
+        const before = await row(page, vm).innerText();
+        await button(cell, `Verify now: ${vm}`).click();
+        const message = page.locator(".pf-v6-c-alert-group li").first();
+        await message.waitFor({ timeout: LONG });
+        const outcome = await message.innerText();
+        await cell.getByText(/^Can fail over to n., n./).waitFor();
+        say(`${before} | ${outcome} | ${await cell.innerText()}`);
+    },
+
+    /** A VM's problems, and its history. */
+    async problems(page, vm) {
+        await row(page, vm).getByText("Down", { exact: true }).waitFor();
+        await button(row(page, vm), /problem/).click();
+        const details = await row(page, vm).innerText();
+        await check(page, "problems");
+        await go(page, "Jobs and history");
+        await page.getByRole("searchbox", { name: "VM" }).or(page.getByRole("textbox", { name: "VM" })).fill(vm);
+        await page.getByText("Start failed").first().waitFor();
+        say(`${details} | ${await page.locator("table").innerText()}`);
+    },
+
+    /** A drain of @from is refused; so is the move to @target, until it is overridden. */
+    async override(page, vm, from, target) {
+        await go(page, "Nodes");
+        await button(node(page, from), `Drain ${from}`).click();
+        await button(page.getByRole("dialog"), "Drain anyway").waitFor();
+        const drain = await page.getByRole("dialog").innerText();
+        await check(page, "effects");
+        await button(page.getByRole("dialog"), "Cancel").click();
+        await go(page, "Virtual machines");
+        const dialog = await begin(page, vm, target, false);
+        await button(dialog, "Move anyway").waitFor();
+        const move = await dialog.innerText();
+        await button(dialog, "Move anyway").click();
+        await dialog.getByText(`${vm} runs on ${target}`).waitFor();
+        say(`${drain} | ${move}`);
+    },
+
+    async blocked(page) {
+        const banner = page.locator(".pf-v6-c-alert").filter({ hasText: "The cluster starts no VMs" });
+        await banner.getByText("no quorum").waitFor();
+        say(await banner.innerText());
     },
 
     /** Why a VM may not go somewhere. */
@@ -154,7 +203,7 @@ const steps = {
         await go(page, "Nodes");
         await button(node(page, name), `Drain ${name}`).click();
         await button(page.getByRole("dialog"), "Drain").click();
-        await node(page, name).getByText("Being emptied").waitFor();
+        await node(page, name).getByText("Draining").waitFor();
         await node(page, name).getByText("Safe to switch off").waitFor();
         await picture(page, "nodes", 320);
         say(await node(page, name).innerText());
@@ -165,10 +214,10 @@ const steps = {
         await go(page, "Nodes");
         await button(node(page, name), `Drain ${name}`).click();
         await button(page.getByRole("dialog"), "Drain").click();
-        await node(page, name).getByText("Being emptied").waitFor();
+        await node(page, name).getByText("Draining").waitFor();
         await page.getByText("Copying its memory").first().waitFor();
         await page.reload();
-        const stop = button(node(page, name), `Stop emptying ${name}`);
+        const stop = button(node(page, name), `Stop draining ${name}`);
         await stop.click();
         await stop.waitFor({ state: "detached" });
         await node(page, name).getByText("Online").waitFor();
@@ -177,9 +226,9 @@ const steps = {
 
     async back(page, name) {
         await go(page, "Nodes");
-        await button(node(page, name), `Use again: ${name}`).click();
+        await button(node(page, name), `Undrain ${name}`).click();
         await node(page, name).getByText("Online").waitFor();
-        await page.getByText(`${name} takes VMs again`).waitFor();
+        await page.getByText(`${name} is out of standby`).waitFor();
     },
 
     /** Makes the file @ready when it looks; prints when it saw it, in ms since 1970. */
@@ -187,7 +236,7 @@ const steps = {
         await go(page, "Nodes");
         await node(page, name).getByText("Online").waitFor();
         writeFileSync(ready, "");
-        await node(page, name).getByText(/^(Lost|Offline)/).waitFor();
+        await node(page, name).getByText(/^(Unreachable|Offline)/).waitFor();
         say(String(Date.now()));
     },
 
@@ -197,9 +246,9 @@ const steps = {
         const dialog = page.getByRole("dialog");
         const choice = dialog.getByLabel("VM of this host");
         await choice.selectOption({ label: await choice.locator("option", { hasText: vm }).first().innerText() });
-        await dialog.getByLabel("Address of its vault").fill(vault);
+        await dialog.getByLabel("Vault address").fill(vault);
         await button(dialog, "Check only").click();
-        await dialog.getByText("Nothing speaks against it").waitFor();
+        await dialog.getByText("All checks passed").waitFor();
         await check(page, "protect");
         await button(dialog, "Protect").click();
         const message = page.locator(".pf-v6-c-alert-group li").first();
@@ -212,7 +261,7 @@ const steps = {
     async send(page, vm, uri) {
         const dialog = await choose(page, vm);
         await dialog.getByRole("radio", { name: "A host outside of the cluster" }).check();
-        await dialog.getByLabel("Address of its libvirt").fill(uri);
+        await dialog.getByLabel("libvirt URI").fill(uri);
         await button(dialog, "Next").click();
         await dialog.getByText("It can leave the cluster without a restart").waitFor();
         await check(page, "outside");
@@ -227,7 +276,7 @@ const steps = {
     /** Follows the doctor's advice for a resource. */
     async mend(page, resource) {
         await go(page, "Doctor");
-        const mends = page.getByRole("button", { name: new RegExp(`^Run it: crm_resource .* ${resource}$`) });
+        const mends = page.getByRole("button", { name: new RegExp(`^Run: crm_resource .* ${resource}$`) });
         await mends.first().waitFor({ timeout: LONG });
         say(await mends.first().getAttribute("aria-label"));
         await mends.first().click();

@@ -10,7 +10,8 @@
 # cannot have the VM, and why; a move is cancelled; a node is drained and taken back;
 # a node's death is seen as soon as the cluster sees it; a VM is rebooted, protected,
 # and sent to a host outside of the cluster; the doctor's advice is followed; a drain
-# is stopped; 200 VMs on three pages cost little.
+# is stopped; a failover is verified; a failed start is one problem; a refused move is
+# overridden; lost quorum is named; 200 VMs on three pages cost little.
 # QM_PICTURES=DIR: pictures of the page go there.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
@@ -114,6 +115,65 @@ moved() {
     says "$NAME runs on $to"
     vm_wait_node vm1 "$to"
     undisturbed
+}
+
+verified() {
+    say "--- the failover is rehearsed"
+    page verify "$NAME"
+    says "Unknown"
+    says "passed on"
+    undisturbed
+}
+
+start_failed() {
+    local kernel
+    say "--- a start that fails on every node"
+    VAULT_SIZE=256M vm_create typo lun -- --memory 96 --fill 8
+    kernel=$(sed -n 's,.*<kernel>\(.*\)</kernel>.*,\1,p' "$QM_LAB_DIR/typo.xml")
+    cp "$kernel" "$QM_LAB_DIR/shared/kernel"
+    sed -i "s,<kernel>[^<]*,<kernel>$SHARED/kernel," "$QM_LAB_DIR/typo.xml"
+    on n1 quickmig vault edit typo --xml "$QM_LAB_DIR/typo.xml" >/dev/null
+    rm "$QM_LAB_DIR/shared/kernel"
+    is_refused on n1 quickmig start typo || die "it starts"
+    page problems typo
+    says "1 problem"
+    says "$SHARED/kernel"
+    [[ $SAID != *Booted* && $SAID != *"$(vm_record typo uuid)"* ]] ||
+        die "it says Booted, or the UUID"
+    on n1 cibadmin --delete --xpath "//primitive[@id='typo']"
+    cluster_idle
+}
+
+# vm1's only other node has a resource that cannot run beside it.
+overridden() {
+    local from to third
+    from=$(vm_node vm1)
+    to=$(other_than "$from")
+    third=$(other_than "$from" "$to")
+    say "--- a move to $to that stops a bystander"
+    configure_all "<primitive id='bystander' class='ocf' provider='pacemaker' type='Dummy'/>" "
+        <rsc_location id='by-1' rsc='bystander' node='$from' score='-INFINITY'/>
+        <rsc_location id='by-2' rsc='bystander' node='$third' score='-INFINITY'/>
+        <rsc_location id='by-3' rsc='vm1' node='$third' score='-INFINITY'/>
+        <rsc_location id='by-4' rsc='vm1' node='$from' score='10'/>
+        <rsc_colocation id='by-5' rsc='bystander' with-rsc='vm1' score='-INFINITY'/>"
+    cluster_idle
+    page override "$NAME" "$from" "$to"
+    [[ $SAID == *bystander*"|"*bystander* ]] || die "the bystander is not named twice"
+    vm_wait_node vm1 "$to"
+    on n1 cibadmin --delete-all --force --xpath "//constraints/*[starts-with(@id, 'by-')]"
+    on n1 crm_resource --clear --resource vm1
+    on n1 cibadmin --delete --xpath "//primitive[@id='bystander']"
+    cluster_idle
+    undisturbed
+}
+
+# After dies().
+no_quorum() {
+    say "--- n1 is alone"
+    lab kill n3
+    page blocked
+    says "1 of 3 nodes"
 }
 
 # Two more, for a page that has something to show.
@@ -304,12 +364,15 @@ for node in n1 n2 n3; do
 done
 BOOT=$(guest_boot_id vm1)
 moved
+with_all verified
 with_all others
 with_all accessible
 with_all refused
 with_all cancelled
 with_all drained
 with_all past
+with_all start_failed
+with_all overridden
 with_all rebooted
 with_all protected
 with_all sent_away
@@ -317,4 +380,5 @@ with_all mended
 with_all drain_stopped
 with_all costs_little
 with_all dies
+with_all no_quorum
 say "ok"

@@ -5,13 +5,14 @@
  * failure.  A command that found something to complain of ends with an exit
  * code, and its result counts all the same.
  */
-import type { Failure } from "./report.ts";
+import type { Effect, Failure } from "./report.ts";
 import { _, fill } from "./text.ts";
 
 export class CommandError extends Error {
     readonly code: string;
 
-    constructor(failure: Failure) {
+    /** @effects: why the scheduler's simulation refused it; @canForce: --force overrides that. */
+    constructor(failure: Failure, readonly effects: Effect[] = [], readonly canForce = false) {
         super(failure.message);
         this.code = failure.code;
     }
@@ -28,9 +29,11 @@ function isObject(value: unknown): value is Record<string, unknown> {
     return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
+const OF_A_REFUSAL = ["error", "effects", "can_force"];
+
 function failureOf(value: Record<string, unknown>): Failure | null {
     const error = value.error;
-    if (Object.keys(value).length !== 1 || !isObject(error))
+    if (!Object.keys(value).every(key => OF_A_REFUSAL.includes(key)) || !isObject(error))
         return null;
     return {
         code: typeof error.code === "string" ? error.code : "internal",
@@ -49,7 +52,7 @@ function without(ending: Ending | null, command: string): CommandError {
     const said = (ending?.message ?? "").trim().replace(/^quickmig: /, "");
     return new CommandError({
         code: problem === "" ? "internal" : problem,
-        message: said !== "" ? said : _("It ended without an answer."),
+        message: said !== "" ? said : _("The command ended without output."),
     });
 }
 
@@ -64,7 +67,8 @@ export function readAnswer<T>(output: string, ending: Ending | null, command = "
         throw without(ending, command);
     const failure = failureOf(value);
     if (failure !== null)
-        throw new CommandError(failure);
+        throw new CommandError(failure, Array.isArray(value.effects) ? value.effects as Effect[] : [],
+            value.can_force === true);
     return value as T;
 }
 

@@ -4,11 +4,12 @@
  * The cluster as the lines of "status --watch" tell it: each has only what has
  * changed since the one before.
  */
-import type { ClusterNode, Failure, StatusLine, Vm } from "./report.ts";
+import type { Blocked, ClusterNode, Failure, StatusLine, Vm } from "./report.ts";
 
 export interface Cluster {
     vms: Vm[];
     nodes: ClusterNode[];
+    blocked: Blocked | null;
     /** it does not answer; the rest is as it was before */
     error: Failure | null;
 }
@@ -37,6 +38,7 @@ export function apply(before: Cluster | null, line: StatusLine): Cluster {
         vms: [...known.values()].sort((a, b) =>
             nameOf(a).localeCompare(nameOf(b), undefined, { numeric: true })),
         nodes: line.nodes ?? before?.nodes ?? [],
+        blocked: line.blocked !== undefined ? line.blocked : before?.blocked ?? null,
         error: line.error ?? null,
     };
 }

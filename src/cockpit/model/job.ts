@@ -32,7 +32,7 @@ const PHASES: Record<Phase, () => string> = {
     prepare: () => _("Preparing"),
     ready: () => _("Ready to copy"),
     copy: () => _("Copying its memory"),
-    wait: () => _("Copied; Pacemaker is asked"),
+    wait: () => _("Copied; waiting for Pacemaker"),
     paused: () => _("Handing over"),
     loaded: () => _("Handing over"),
     committed: () => _("State saved"),
@@ -64,6 +64,6 @@ export function progressText(job: Job): string {
     if (job.phase === "copy" && side.dirty_rate > 0)
         parts.push(fill(_("the guest writes $0"), speed(side.dirty_rate)));
     if (side.expected_pause_ms > 0)
-        parts.push(fill(_("expected pause $0"), duration(side.expected_pause_ms * 1000)));
+        parts.push(fill(_("expected downtime $0"), duration(side.expected_pause_ms * 1000)));
     return parts.join(", ");
 }

@@ -53,7 +53,7 @@ export function readSent(output: string, ending: Ending | null): SendResult {
             throw error;
         throw new CommandError({
             code: error.code,
-            message: fill(_("$0. It has left the cluster, and is this host's: protect it again."), error.message),
+            message: fill(_("$0. It has left the cluster and remains on this host: protect it again."), error.message),
         });
     }
 }

@@ -7,7 +7,7 @@ import type { Cluster } from "./cluster.ts";
 import { nameOf } from "./cluster.ts";
 import type { ClusterNode, Host, Job, NodeRoom, Vm } from "./report.ts";
 import type { Judgement } from "./vm.ts";
-import { nodeOf } from "./vm.ts";
+import { failoverOf, nodeOf } from "./vm.ts";
 import { _, fill } from "./text.ts";
 
 export interface NodeView {
@@ -16,6 +16,9 @@ export interface NodeView {
     room?: NodeRoom;
     /** names of the VMs that are there, or still hold something there */
     vms: string[];
+    /** those of them that cannot fail over, or are not verified */
+    stranded: string[];
+    unverified: string[];
     leaving: Job[];
     /** of which nobody knows where they are */
     unknown: string[];
@@ -41,6 +44,8 @@ export function viewNodes(cluster: Cluster, jobs: Job[], hosts: Host[], rooms: N
             ...(host !== undefined && { host }),
             ...(room !== undefined && { room }),
             vms: vms.map(nameOf),
+            stranded: vms.filter(vm => failoverOf(vm)?.level === "danger").map(nameOf),
+            unverified: vms.filter(vm => vm.failover?.state !== "ready").map(nameOf),
             leaving,
             unknown,
             safe: node.standby && !node.lost && cluster.error === null &&
@@ -49,10 +54,26 @@ export function viewNodes(cluster: Cluster, jobs: Job[], hosts: Host[], rooms: N
     });
 }
 
+/** What its failure would do to the VMs; null: not known. */
+export function judgeFailure({ node, room, stranded, unverified }: NodeView): Judgement | null {
+    if (room === undefined || !node.online)
+        return null;
+    if (stranded.length > 0)
+        return { level: "danger", text: fill(_("$0 cannot fail over"), stranded.join(", ")) };
+    const stopped = (room.stopped ?? []).filter(effect => effect.vm).map(effect => effect.resource);
+    if (stopped.length > 0)
+        return { level: "danger", text: fill(_("$0 would stay down"), stopped.join(", ")) };
+    if (room.without_room.length > 0)
+        return { level: "warning", text: fill(_("No capacity for $0"), room.without_room.join(", ")) };
+    return unverified.length > 0
+        ? { level: "unknown", text: _("Enough capacity; failover not verified") }
+        : { level: "success", text: _("All VMs can fail over") };
+}
+
 export function judgeNode(view: NodeView): Judgement {
     const { node } = view;
     if (node.lost)
-        return { level: "danger", text: _("Lost, not fenced yet") };
+        return { level: "danger", text: _("Unreachable, not fenced yet") };
     if (!node.online)
         return { level: "danger", text: _("Offline") };
     if (node.maintenance)
@@ -60,8 +81,8 @@ export function judgeNode(view: NodeView): Judgement {
     if (view.safe)
         return { level: "success", text: _("Safe to switch off") };
     if (node.standby && view.vms.length === 0 && view.unknown.length > 0)
-        return { level: "warning", text: fill(_("Takes no VMs, but $0 may be there"), view.unknown.join(", ")) };
+        return { level: "warning", text: fill(_("In standby, but $0 may be there"), view.unknown.join(", ")) };
     if (node.standby)
-        return { level: "info", text: _("Takes no VMs") };
+        return { level: "info", text: _("In standby") };
     return { level: "success", text: _("Online") };
 }

@@ -7,7 +7,8 @@
 import type { HistoryEntry, VmHistory, VmState } from "./report.ts";
 import { _ } from "./text.ts";
 
-export type EventKind = "moved" | "restored" | "booted" | "recovered" | "saved" | "stopped" | "stayed";
+export type EventKind = "moved" | "restored" | "booted" | "recovered" | "saved" | "stopped" | "stayed" |
+    "failed" | "changed";
 
 export interface PastEvent {
     id: string;
@@ -26,10 +27,12 @@ export const KINDS: Record<EventKind, () => string> = {
     moved: () => _("Moved"),
     restored: () => _("Restored"),
     booted: () => _("Booted"),
-    recovered: () => _("Recovered after its node was lost"),
+    recovered: () => _("Failed over"),
     saved: () => _("Saved"),
     stopped: () => _("Shut down"),
-    stayed: () => _("Stayed: the move was aborted"),
+    failed: () => _("Start failed"),
+    changed: () => _("Configuration changed"),
+    stayed: () => _("Migration aborted"),
 };
 
 function runs(state: VmState): boolean {
@@ -43,7 +46,17 @@ interface Saving {
     bytes: number;
 }
 
-function kindOf(entry: HistoryEntry, runsOn: string | null, saving: Saving | null): EventKind | null {
+/* A boot is recorded before it is tried.  If it fails, a later entry has the reason,
+ * and the stop that cleans up is no event. */
+function kindOf(entry: HistoryEntry, before: HistoryEntry | undefined, runsOn: string | null,
+    saving: Saving | null): EventKind | null {
+    const sameRun = entry.generation !== undefined && entry.generation === before?.generation;
+    if (entry.failed)
+        return runs(entry.to) && !sameRun ? null : "failed";
+    if (before?.failed && runs(before.to) && entry.to === "OFF")
+        return null;
+    if (runs(entry.from) && runs(entry.to) && sameRun)
+        return "changed";
     if (entry.from === "RESTORING" && runs(entry.to))
         return saving !== null && saving.node !== entry.node ? "moved" : "restored";
     if (entry.from === "SAVING" && runs(entry.to) && entry.node === runsOn)
@@ -77,21 +90,21 @@ function eventsOf(history: VmHistory): PastEvent[] {
         });
     };
 
-    for (const entry of history.entries) {
-        const kind = kindOf(entry, runsOn, saving);
+    for (const [i, entry] of history.entries.entries()) {
+        const kind = kindOf(entry, history.entries[i - 1], runsOn, saving);
         if (entry.to === "SAVING")
             saving = { beganUs: entry.time_us, node: entry.node, bytes: 0 };
         else if (entry.to === "SAVED" && saving !== null)
             saving.bytes = entry.bytes;
-        if (kind !== null) {
+        if (kind !== null)
             add(kind, entry);
+        if (kind !== null && !entry.failed)
             saving = null;
-        }
-        if (runs(entry.to))
+        if (runs(entry.to) && !entry.failed && kind !== "changed")
             runsOn = entry.node;
     }
     const last = history.entries.at(-1);
-    if (last?.to === "SAVED")
+    if (last?.to === "SAVED" && !last.failed)
         add("saved", last);
     return events;
 }

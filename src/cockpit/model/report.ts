@@ -10,6 +10,15 @@ export interface Failure {
     message: string;
 }
 
+/** What Pacemaker would do to one resource. */
+export interface Effect {
+    resource: string | null;
+    action: string;
+    vm: boolean;
+    harmful: boolean;
+    text: string;
+}
+
 export type VmState = "OFF" | "RUNNING" | "SAVING" | "SAVED" | "RESTORING";
 export type GateState = string;
 
@@ -31,10 +40,43 @@ export interface DiskNow {
 }
 
 export interface Down {
+    cause?: string;
+    /** all reasons in one sentence */
+    text?: string;
     lost_node: string | null;
     fencing_fails: boolean;
     failures: { node: string | null; action: string | null; reason: string | null }[];
     fix: string | null;
+}
+
+export type FailoverState = "ready" | "unverified" | "failed" | "excluded";
+
+export interface FailoverNode {
+    node: string;
+    state: FailoverState;
+    reason: string | null;
+    /** what could not be rehearsed */
+    inspected: string | null;
+    rehearsed_us: number | null;
+}
+
+export interface Failover {
+    state: FailoverState;
+    text: string;
+    rehearsed_us: number | null;
+    nodes: FailoverNode[];
+}
+
+export interface VmProblem {
+    topic: "health" | "network" | "failover";
+    severity: "warning" | "error";
+    text: string;
+    fix: string | null;
+}
+
+export interface VerifyReport {
+    ok: boolean;
+    vms: { can_fail_over_to: string[]; nodes: { node: string; state: string; reason: string | null }[] }[];
 }
 
 /** One of status' "vms".  With an error only resource, vault and error are there. */
@@ -70,6 +112,10 @@ export interface Vm {
     wanted?: boolean | null;
     /** what Pacemaker does with it now */
     doing?: string | null;
+    health?: "unknown" | "good" | "unresponsive" | "unhealthy" | "crashed";
+    /** null: it does not run */
+    failover?: Failover | null;
+    problems?: VmProblem[];
 }
 
 export interface ClusterNode {
@@ -83,10 +129,18 @@ export interface ClusterNode {
     returns: string[];
 }
 
+/** Why Pacemaker starts nothing at all. */
+export interface Blocked {
+    cause: string;
+    text: string;
+    fix: string;
+}
+
 /** A line of status --watch: what has changed since the line before. */
 export interface StatusLine {
     vms?: Vm[];
     nodes?: ClusterNode[];
+    blocked?: Blocked | null;
     removed?: string[];
     error?: Failure | null;
 }
@@ -104,6 +158,7 @@ export interface DrainResult {
     moved: number;
     safe?: boolean;
     stayed?: string[];
+    effects?: Effect[];
 }
 
 export interface JobSide {
@@ -156,6 +211,8 @@ export interface Host {
     reason: string | null;
     first_choice: boolean;
     doubt: boolean;
+    can_move?: boolean;
+    can_force?: boolean;
     expected_pause_us: number;
     known: boolean;
     rating?: number;
@@ -185,11 +242,15 @@ export interface Plan {
     expected_us: number;
     expected_pause_us: number;
     others: string[] | null;
+    can_force?: boolean;
 }
 
 export interface HistoryEntry {
     time_us: number;
     sequence: number;
+    generation?: number;
+    /** it belongs to a start that failed */
+    failed?: boolean;
     node: string | null;
     from: VmState;
     to: VmState;
@@ -219,6 +280,8 @@ export interface NodeRoom {
     cpus_used: number;
     memory_used: number;
     without_room: string[];
+    /** what would be down after it fails */
+    stopped?: Effect[];
 }
 
 export interface CapacityReport {
@@ -243,7 +306,7 @@ export interface DoctorReport {
     errors: number;
     warnings: number;
     findings: Finding[];
-    nodes?: { node: string; error: Failure | null }[];
+    nodes?: { node: string; error: string | null }[];
 }
 
 export interface Obstacle {

@@ -5,10 +5,10 @@
  * fixes that, its storage, and what may be done with it now.
  */
 import { commandName } from "./cluster.ts";
-import type { ClusterNode, Gate, Job, Vm } from "./report.ts";
+import type { ClusterNode, Gate, Job, Vm, VmProblem } from "./report.ts";
 import { _, count, fill } from "./text.ts";
 
-export type Level = "success" | "info" | "warning" | "danger";
+export type Level = "success" | "unknown" | "info" | "warning" | "danger";
 
 export interface Judgement {
     level: Level;
@@ -18,9 +18,10 @@ export interface Judgement {
 export interface Problem extends Judgement {
     /** a command that helps */
     fix?: string;
+    topic?: VmProblem["topic"];
 }
 
-const RANK: Level[] = ["success", "info", "warning", "danger"];
+const RANK: Level[] = ["success", "unknown", "info", "warning", "danger"];
 
 export function worst(levels: Level[]): Level {
     return levels.reduce((a, b) => RANK.indexOf(b) > RANK.indexOf(a) ? b : a, "success");
@@ -39,7 +40,7 @@ function ownerIsLost(vm: Vm, nodes: ClusterNode[]): boolean {
 const DOING: Record<string, () => string> = {
     starting: () => _("Starting"),
     stopping: () => _("Stopping"),
-    migrating: () => _("Under migration"),
+    migrating: () => _("Migrating"),
 };
 
 const STATES: Record<string, () => Judgement> = {
@@ -52,13 +53,15 @@ const STATES: Record<string, () => Judgement> = {
 
 export function stateOf(vm: Vm, nodes: ClusterNode[], job?: Job): Judgement {
     if (job !== undefined)
-        return { level: "info", text: _("Under migration") };
+        return { level: "info", text: _("Migrating") };
     if (vm.away !== undefined)
         return { level: "info", text: _("Unreachable from here") };
+    if (vm.down?.cause === "storage")
+        return { level: "danger", text: _("Waiting for storage") };
     if (vm.error !== null)
-        return { level: "danger", text: _("Not known") };
+        return { level: "danger", text: _("Unknown") };
     if (ownerIsLost(vm, nodes))
-        return { level: "danger", text: _("Its node is lost") };
+        return { level: "danger", text: _("Node unreachable") };
     const doing = DOING[vm.doing ?? ""];
     if (doing !== undefined)
         return { level: "info", text: doing() };
@@ -69,32 +72,23 @@ export function stateOf(vm: Vm, nodes: ClusterNode[], job?: Job): Judgement {
     return STATES[vm.state ?? ""]?.() ?? { level: "warning", text: vm.state ?? "?" };
 }
 
-function whyDown(vm: Vm): Problem[] {
-    const down = vm.down;
+/* One problem, however many nodes have tried. */
+function whyDown({ down }: Vm): Problem[] {
     if (!down)
         return [];
-    const problems: Problem[] = down.failures.map(f => ({
-        level: "danger" as const,
-        text: [f.node, f.action, f.reason].filter(Boolean).join(": "),
-    }));
-    if (down.lost_node !== null)
-        problems.unshift({
-            level: "danger",
-            text: down.fencing_fails
-                ? fill(_("$0 is lost, and cannot be fenced: the VM may still run there."),
-                    down.lost_node)
-                : fill(_("It was on $0, which is lost."), down.lost_node),
-        });
-    if (problems.length === 0 || down.fix !== null)
-        problems.push({ level: "danger", text: _("It should run, and does not."),
-            ...down.fix !== null && { fix: down.fix } });
-    return problems;
+    const text = down.text ?? down.failures.map(f => [f.node, f.action, f.reason].filter(Boolean).join(": ")).join("; ");
+    return [{ level: "danger", text, ...down.fix !== null && { fix: down.fix } }];
+}
+
+function reported(vm: Vm): Problem[] {
+    return (vm.problems ?? []).map(({ topic, severity, text, fix }) =>
+        ({ level: severity === "error" ? "danger" : "warning", text, topic, ...fix !== null && { fix } }));
 }
 
 function ofDisks(vm: Vm): Problem[] {
     const where = (vm.disks_now ?? []).filter(d => d.only_on !== null).map(d => ({
         level: "warning" as const,
-        text: fill(_("Disk $0 is on $1 only since a snapshot: the VM is bound to that node."),
+        text: fill(_("Since a snapshot, disk $0 exists only on $1: the VM cannot leave that node."),
             d.disk, d.only_on ?? ""),
     }));
     const gates = (vm.gates ?? []).flatMap((gate): Problem[] => {
@@ -114,17 +108,17 @@ function ofDisks(vm: Vm): Problem[] {
 /** Everything that is worth telling, the worst first. */
 export function problemsOf(vm: Vm, nodes: ClusterNode[]): Problem[] {
     if (vm.away !== undefined)
-        return vm.error ? [{ level: "info", text: vm.error.message }] : [];
+        return [...reported(vm), ...vm.error ? [{ level: "info" as const, text: vm.error.message }] : []];
     if (vm.error !== null)
-        return [{ level: "danger", text: vm.error.message }];
+        return vm.down ? whyDown(vm) : [{ level: "danger", text: vm.error.message }, ...reported(vm)];
     const found: Problem[] = [];
-    if (ownerIsLost(vm, nodes))
+    if (ownerIsLost(vm, nodes) && !vm.down)
         found.push({
             level: "danger",
-            text: fill(_("$0 does not answer. The VM is booted elsewhere as soon as that node is fenced."),
+            text: fill(_("$0 is unreachable. The VM fails over when that node has been fenced."),
                 nodeOf(vm) ?? ""),
         });
-    found.push(...whyDown(vm), ...ofDisks(vm));
+    found.push(...whyDown(vm), ...reported(vm), ...ofDisks(vm));
     if (vm.state === "RUNNING" && vm.paused)
         found.push({ level: "warning", text: _("The guest has been paused."),
             fix: `virsh resume ${vm.vm ?? ""}` });
@@ -132,21 +126,43 @@ export function problemsOf(vm: Vm, nodes: ClusterNode[]): Problem[] {
         found.push({ level: "warning", text: count("Its state could not be restored once.",
             "Its state could not be restored $0 times.", vm.failed_restores ?? 0) });
     for (const change of vm.devices_changed ?? [])
-        found.push({ level: "info", text: fill(_("$0 since it was started; its next boot is as before."), change),
+        found.push({ level: "info", text: fill(_("$0 since it was started; the next boot reverts this."), change),
             fix: `quickmig vault edit ${commandName(vm)} --from-running` });
     return found.sort((a, b) => RANK.indexOf(b.level) - RANK.indexOf(a.level));
 }
 
-/** Null: it is off, and nothing is wrong. */
+const UNHEALTHY: Record<string, () => string> = {
+    crashed: () => _("Crashed"),
+    unresponsive: () => _("Guest agent not responding"),
+    unhealthy: () => _("Health check failing"),
+};
+
+/** Without its failover.  Null: it is off, and nothing is wrong. */
 export function healthOf(vm: Vm, nodes: ClusterNode[]): Judgement | null {
-    const problems = problemsOf(vm, nodes);
+    const problems = problemsOf(vm, nodes).filter(p => p.topic !== "failover" && p.level !== "info");
     const level = worst(problems.map(p => p.level));
-    if (level === "success" || level === "info")
-        return vm.state === "RUNNING" || vm.away !== undefined
-            ? { level: "success", text: _("Good") }
-            : null;
-    return { level, text: count("$0 problem", "$0 problems",
-        problems.filter(p => p.level === level).length) };
+    const only = problems.length === 1 ? problems[0]?.topic : undefined;
+    if (only !== undefined)
+        return { level, text: only === "network" ? _("No carrier") : UNHEALTHY[vm.health ?? ""]?.() ?? _("Unknown") };
+    if (problems.length > 0)
+        return { level, text: count("$0 problem", "$0 problems", problems.filter(p => p.level === level).length) };
+    if (vm.state !== "RUNNING" && vm.away === undefined)
+        return null;
+    return vm.health === "good" ? { level: "success", text: _("Good") } : { level: "unknown", text: _("Unknown") };
+}
+
+/** Green only after a rehearsal.  Null: it does not run. */
+export function failoverOf(vm: Vm): Judgement | null {
+    const failover = vm.failover;
+    if (!failover)
+        return null;
+    const warned = (vm.problems ?? []).some(p => p.topic === "failover");
+    if (failover.state === "unverified")
+        return { level: warned ? "warning" : "unknown", text: _("Not verified") };
+    if (failover.state !== "ready")
+        return { level: "danger", text: _("Cannot fail over") };
+    const ready = failover.nodes.filter(n => n.state === "ready").map(n => n.node);
+    return { level: warned ? "warning" : "success", text: fill(_("Can fail over to $0"), ready.join(", ")) };
 }
 
 /* --- storage --- */
@@ -160,7 +176,7 @@ function judgeGate(gate: Gate): Judgement | null {
             ? { level: "warning", text: _("Open, without a reservation") }
             : { level: "success", text: _("Open") };
     case "reconnecting":
-        return { level: "danger", text: _("Reconnecting: the guest waits") };
+        return { level: "danger", text: _("Reconnecting: guest I/O is blocked") };
     case "fenced":
         return { level: "danger", text: _("Taken over by another node") };
     default:

@@ -30,9 +30,9 @@ test("a VM's state in words", () => {
     assert.equal(stateOf(aVm(), nodes).text, "Running");
     assert.equal(stateOf(aVm({ paused: true }), nodes).text, "Paused");
     assert.equal(stateOf(aVm({ state: "OFF", owner: null }), nodes).text, "Off");
-    assert.equal(stateOf(aVm(), nodes, aJob("copy")).text, "Under migration");
+    assert.equal(stateOf(aVm(), nodes, aJob("copy")).text, "Migrating");
     assert.equal(stateOf(aVm({ doing: "starting" }), nodes).text, "Starting");
-    assert.deepEqual(stateOf(aVm(), lost), { level: "danger", text: "Its node is lost" });
+    assert.deepEqual(stateOf(aVm(), lost), { level: "danger", text: "Node unreachable" });
     assert.equal(abilitiesOf(aVm(), lost).move, false);
 });
 
@@ -47,7 +47,7 @@ test("storage is as good as its worst disk", () => {
     assert.equal(text(aGate(null)), undefined);
     assert.equal(text(aGate("open")), "Open");
     assert.equal(text(aGate("open"), aGate("open", { unfenced: true })), "Open, without a reservation");
-    assert.equal(text(aGate("open"), aGate("reconnecting")), "Reconnecting: the guest waits");
+    assert.equal(text(aGate("open"), aGate("reconnecting")), "Reconnecting: guest I/O is blocked");
     assert.equal(text(aGate("fenced"), aGate("open")), "Taken over by another node");
     assert.equal(storageOf(aVm({ ungated_disks: 1 }), nodes)?.text, "Protected by fencing alone");
     assert.equal(storageOf(aVm({ reserved_disks: 1 }), nodes)?.text, "Reserved");
@@ -59,10 +59,10 @@ test("storage on another node is as that node says", () => {
     assert.equal(text(null), undefined);
     assert.equal(text("open"), "Open");
     assert.equal(text("unfenced"), "Open, without a reservation");
-    assert.equal(text("reconnecting"), "Reconnecting: the guest waits");
+    assert.equal(text("reconnecting"), "Reconnecting: guest I/O is blocked");
     assert.equal(text("fenced"), "Taken over by another node");
     assert.equal(storageOf(aVm({ gates: [aGate("reconnecting")], storage: "open" }), nodes)?.text,
-        "Reconnecting: the guest waits", "this node knows better");
+        "Reconnecting: guest I/O is blocked", "this node knows better");
     assert.equal(storageOf(aVm({ storage: "open" }), [aNode("n1", { online: false, lost: true })]), null,
         "the word of a node that is lost");
 });

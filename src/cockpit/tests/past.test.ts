@@ -55,7 +55,7 @@ test("jobs: whose, how far, and whether they can be cancelled", () => {
     assert.equal(canCancel(aJob("committed")), false);
     const source = { phase: "copy" as const, bytes: 1024, total: 2048, rate: 80e6, dirty_rate: 0,
         expected_pause_ms: 49, pause_ms: 0, elapsed_ms: 1, text: null };
-    assert.equal(progressText(aJob("copy", { source })), "1 KiB of 2 KiB, 80 MB/s, expected pause 49 ms");
+    assert.equal(progressText(aJob("copy", { source })), "1 KiB of 2 KiB, 80 MB/s, expected downtime 49 ms");
 });
 
 test("sizes, times and numbers", () => {

@@ -10,7 +10,7 @@ export function aVm(changes: Partial<Vm> = {}): Vm {
         resource: "web", vault: "iscsi://10.0.0.5/iqn.2026-11.org.example:web/1", error: null, down: null,
         vm: "web", uuid: "b9e9", state: "RUNNING", paused: false, owner: "n1", last_owner: "n1", target: null,
         generation: 1, sequence: 1, failed_restores: 0, since_us: 1, cause: "", gates: [], ungated_disks: 0,
-        disks_now: [], devices_changed: [], wanted: true, doing: null, ...changes,
+        disks_now: [], devices_changed: [], wanted: true, doing: null, health: "good", ...changes,
     };
 }
 

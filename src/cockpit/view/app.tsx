@@ -4,7 +4,9 @@
  * The page: its parts, and what became of what somebody has asked for.
  */
 import type { ReactNode } from "react";
-import { Alert, AlertActionCloseButton, AlertGroup, Nav, NavItem, NavList, Page, PageSection } from "../patternfly.ts";
+import {
+    Alert, AlertActionCloseButton, AlertGroup, Button, Nav, NavItem, NavList, Page, PageSection,
+} from "../patternfly.ts";
 import { useCluster, useJobs } from "../feed.ts";
 import type { Cluster } from "../model/cluster.ts";
 import type { Job } from "../model/report.ts";
@@ -14,7 +16,7 @@ import { dismiss, useTasks } from "../tasks.ts";
 import { DoctorPage } from "./doctor.tsx";
 import { JobsPage } from "./jobs.tsx";
 import { NodesPage } from "./nodes.tsx";
-import { Loading, Trouble } from "./parts.tsx";
+import { Command, Loading, Reason, Trouble } from "./parts.tsx";
 import { VmsPage } from "./vms.tsx";
 
 interface Part {
@@ -45,7 +47,10 @@ function Outcomes() {
                         title={task.state === "done" ? task.text : task.title}
                         actionClose={<AlertActionCloseButton onClose={() => { dismiss(task.id); }} />}
                         {...task.state === "done" && { timeout: 10_000, onTimeout: () => { dismiss(task.id); } }}>
-                    {task.error?.message}
+                    {task.error && <Reason error={task.error} />}
+                    {task.error?.canForce && <Button variant="danger" size="sm" onClick={task.force}>
+                        {_("Continue anyway")}
+                    </Button>}
                 </Alert>)}
         </AlertGroup>
     );
@@ -58,11 +63,16 @@ function Content({ part }: { part: Part }) {
     if (cluster.state === null)
         return cluster.error !== null ? <Trouble error={cluster.error} /> : <Loading />;
     const error = cluster.error ?? cluster.state.error;
+    const blocked = cluster.state.blocked;
     return (
         <>
             {error !== null &&
-                <Alert isInline component="h2" variant="danger" title={_("The cluster does not answer: showing its last known state")}>
+                <Alert isInline component="h2" variant="danger" title={_("The cluster is not responding: showing its last known state")}>
                     {error.message}
+                </Alert>}
+            {error === null && blocked !== null &&
+                <Alert isInline component="h2" variant="danger" title={_("The cluster starts no VMs")}>
+                    <p>{blocked.text}</p><Command>{blocked.fix}</Command>
                 </Alert>}
             {part.show(cluster.state, jobs.state ?? [])}
         </>
@@ -77,7 +87,7 @@ export function App() {
         <Page className="pf-m-no-sidebar" mainAriaLabel={part.title()} isContentFilled>
             <h1 className="pf-v6-screen-reader">{part.title()}</h1>
             <PageSection type="subnav">
-                <Nav variant="horizontal-subnav" aria-label={_("Parts")}>
+                <Nav variant="horizontal-subnav" aria-label={_("Sections")}>
                     <NavList>
                         {PARTS.map(p => <NavItem key={p.name} itemId={p.name} isActive={p === part} to={`#/${p.name}`}>
                             {p.title()}

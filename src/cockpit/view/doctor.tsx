@@ -21,7 +21,7 @@ const LEVELS: Record<Severity, { level: Level; text: () => string }> = {
     error: { level: "danger", text: () => _("Error") },
     warning: { level: "warning", text: () => _("Warning") },
     info: { level: "info", text: () => _("Note") },
-    fine: { level: "success", text: () => _("Fine") },
+    fine: { level: "success", text: () => _("OK") },
 };
 
 function Fix({ fix, done }: { fix: string; done: () => void }) {
@@ -39,8 +39,8 @@ function Fix({ fix, done }: { fix: string; done: () => void }) {
         <div className="qm-fix">
             <Command>{fix}</Command>
             {program !== null && <Button variant="secondary" size="sm" isLoading={busy} isDisabled={busy}
-                aria-label={fill(_("Run it: $0"), fix)} onClick={() => { runFix(program); }}>{_("Run it")}</Button>}
-            <Refusal title={_("It did not help")} error={error} />
+                aria-label={fill(_("Run: $0"), fix)} onClick={() => { runFix(program); }}>{_("Run")}</Button>}
+            <Refusal title={_("The command failed")} error={error} />
         </div>
     );
 }
@@ -51,11 +51,11 @@ function Row({ finding, done }: { finding: Finding; done: () => void }) {
     return (
         <Tr data-check={finding.check}>
             <Td dataLabel={_("Severity")}><Status judged={{ level, text: text() }} /></Td>
-            <Td dataLabel={_("What")}>
+            <Td dataLabel={_("Details")}>
                 <div><strong>{finding.subject ?? finding.check}</strong>: {finding.text}</div>
                 {finding.fix !== null && <Fix fix={finding.fix} done={done} />}
             </Td>
-            <Td dataLabel={_("Seen on")}>
+            <Td dataLabel={_("Found on")}>
                 <div className="qm-names">
                     {(finding.nodes ?? []).map(node => <Label key={node} isCompact>{node}</Label>)}
                 </div>
@@ -88,8 +88,8 @@ export function DoctorPage() {
                 </ToolbarContent>
             </Toolbar>
             {(report?.nodes ?? []).filter(n => n.error !== null).map(n =>
-                <Alert key={n.node} isInline component="h2" variant="warning" title={fill(_("$0 has not answered"), n.node)}>
-                    {n.error?.message}
+                <Alert key={n.node} isInline component="h2" variant="warning" title={fill(_("The results of $0 are incomplete"), n.node)}>
+                    {n.error}
                 </Alert>)}
             {doctor.error !== null && <Trouble error={doctor.error} again={doctor.again} />}
             {report === null && doctor.error === null && <Loading />}
@@ -98,7 +98,7 @@ export function DoctorPage() {
                     <EmptyStateBody>{_("Fencing, quorum, storage, clocks and every VM were checked.")}</EmptyStateBody>
                 </EmptyState>}
             {findings.length > 0 && <Table variant="compact" aria-label={_("Findings")} gridBreakPoint="grid-md">
-                <Thead><Tr><Th>{_("Severity")}</Th><Th>{_("What")}</Th><Th>{_("Seen on")}</Th></Tr></Thead>
+                <Thead><Tr><Th>{_("Severity")}</Th><Th>{_("Details")}</Th><Th>{_("Found on")}</Th></Tr></Thead>
                 <Tbody>
                     {findings.map(f =>
                         <Row key={f.check + (f.subject ?? "") + f.text} finding={f} done={doctor.again} />)}

@@ -43,7 +43,7 @@ function Pauses({ events }: { events: PastEvent[] }) {
     if (pauses.length === 0)
         return null;
     const { bars, lines } = chartOf(times, width - LEFT, HEIGHT);
-    const summary = `${count("Pause of the last move", "Pauses of the last $0 moves", pauses.length)}: ` +
+    const summary = `${count("Downtime of the last migration", "Downtime of the last $0 migrations", pauses.length)}: ` +
         fill(_("median $0, longest $1"), duration(median(times)), duration(Math.max(...times)));
     return (
         <Card isCompact>
@@ -80,21 +80,21 @@ function orDash(value: number, shown: (value: number) => string): string {
 
 function Past({ events }: { events: PastEvent[] }) {
     return (
-        <Table variant="compact" aria-label={_("What has happened")} gridBreakPoint="grid-lg">
+        <Table variant="compact" aria-label={_("History")} gridBreakPoint="grid-lg">
             <Thead>
                 <Tr>
-                    <Th>{_("Time")}</Th><Th>{_("VM")}</Th><Th>{_("What")}</Th><Th>{_("Node")}</Th><Th>{_("Pause")}</Th>
-                    <Th>{_("Took")}</Th><Th>{_("Copied")}</Th><Th>{_("Cause")}</Th>
+                    <Th>{_("Time")}</Th><Th>{_("VM")}</Th><Th>{_("Event")}</Th><Th>{_("Node")}</Th><Th>{_("Downtime")}</Th>
+                    <Th>{_("Duration")}</Th><Th>{_("Copied")}</Th><Th>{_("Cause")}</Th>
                 </Tr>
             </Thead>
             <Tbody>
                 {events.slice(0, ROWS).map(event => <Tr key={event.id + event.kind}>
                     <Td dataLabel={_("Time")} modifier="nowrap">{moment(event.timeUs)}</Td>
                     <Td dataLabel={_("VM")} modifier="breakWord">{event.vm}</Td>
-                    <Td dataLabel={_("What")}>{KINDS[event.kind]()}</Td>
+                    <Td dataLabel={_("Event")}>{KINDS[event.kind]()}</Td>
                     <Td dataLabel={_("Node")} modifier="nowrap">{whereOf(event)}</Td>
-                    <Td dataLabel={_("Pause")} modifier="nowrap">{orDash(event.pauseUs, duration)}</Td>
-                    <Td dataLabel={_("Took")} modifier="nowrap">{orDash(event.tookUs, duration)}</Td>
+                    <Td dataLabel={_("Downtime")} modifier="nowrap">{orDash(event.pauseUs, duration)}</Td>
+                    <Td dataLabel={_("Duration")} modifier="nowrap">{orDash(event.tookUs, duration)}</Td>
                     <Td dataLabel={_("Copied")} modifier="nowrap">{orDash(event.bytes, bytes)}</Td>
                     <Td dataLabel={_("Cause")}>{event.cause}</Td>
                 </Tr>)}
@@ -109,9 +109,10 @@ export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
     const change = (changes: Partial<typeof filter>) => {
         open(["jobs"], Object.fromEntries(Object.entries({ ...filter, ...changes }).filter(([, text]) => text !== "")));
     };
-    const ended = jobs.filter(job => job.phase === "done").length;
-    const history = useAnswer<HistoryReport>(["history", "--limit", "100"], String(ended));
     const running = underWay(jobs);
+    /* A migration has ended, or a start has failed. */
+    const turn = [jobs.length - running.length, ...cluster.vms.filter(vm => vm.down).map(vm => vm.sequence)].join();
+    const history = useAnswer<HistoryReport>(["history", "--limit", "100"], turn);
     const events = filterPast(pastOf(history.value?.vms ?? []), filter);
 
     return (
@@ -119,7 +120,7 @@ export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
             <Card isCompact>
                 <CardTitle component="h2">{_("In progress")}</CardTitle>
                 <CardBody>
-                    {running.length === 0 && <p>{_("No VM is being moved.")}</p>}
+                    {running.length === 0 && <p>{_("No migration is in progress.")}</p>}
                     {running.map(job => <JobProgress key={job.uuid} job={job} />)}
                 </CardBody>
             </Card>
@@ -142,7 +143,7 @@ export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
             {history.error !== null && <Trouble error={history.error} again={history.again} />}
             {history.value === null && history.error === null && <Loading />}
             {history.value !== null && events.length === 0 &&
-                <EmptyState headingLevel="h2" titleText={_("Nothing has happened yet")} />}
+                <EmptyState headingLevel="h2" titleText={_("No events yet")} />}
             {events.length > 0 && <Past events={events} />}
         </>
     );

@@ -49,16 +49,16 @@ function Parts({ parts }: { parts: Record<Part, number> }) {
 
 function verdictOf(host: Host): string {
     if (host.here)
-        return _("It runs here");
+        return _("Current node");
     if (host.reason !== null)
         return host.doubt ? fill(_("Warning: $0"), host.reason) : host.reason;
     if (host.first_choice)
         return _("Yes, the best choice");
-    return host.known ? _("Yes") : _("Not known: does quickmigd run there?");
+    return host.known ? _("Yes") : _("Unknown: is quickmigd running there?");
 }
 
 function mayGoTo(host: Host): boolean {
-    return !host.here && (host.eligible || host.doubt);
+    return !host.here && ((host.can_move ?? (host.eligible || host.doubt)) || host.can_force === true);
 }
 
 interface TargetsProps {
@@ -70,11 +70,11 @@ interface TargetsProps {
 
 function Targets({ name, hosts, chosen, choose }: TargetsProps) {
     return (
-        <Table variant="compact" aria-label={fill(_("Where $0 may go"), name)} gridBreakPoint="grid-lg">
+        <Table variant="compact" aria-label={fill(_("Destinations for $0"), name)} gridBreakPoint="grid-lg">
             <Thead>
                 <Tr>
-                    <Th>{_("Node")}</Th><Th>{_("Rating")}</Th><Th>{_("In detail")}</Th>
-                    <Th>{_("Pause")}</Th><Th>{_("Can it go there?")}</Th>
+                    <Th>{_("Node")}</Th><Th>{_("Rating")}</Th><Th>{_("Resources")}</Th>
+                    <Th>{_("Downtime")}</Th><Th>{_("Eligible")}</Th>
                 </Tr>
             </Thead>
             <Tbody>
@@ -84,13 +84,13 @@ function Targets({ name, hosts, chosen, choose }: TargetsProps) {
                             isDisabled={!mayGoTo(host)} onChange={() => { choose(host.node); }} />
                     </Td>
                     <Td dataLabel={_("Rating")}>{host.known ? <Stars stars={host.stars ?? 0} /> : "–"}</Td>
-                    <Td dataLabel={_("In detail")}>
+                    <Td dataLabel={_("Resources")}>
                         {host.parts && <Parts parts={host.parts} />}
                     </Td>
-                    <Td dataLabel={_("Pause")} modifier="nowrap">
+                    <Td dataLabel={_("Downtime")} modifier="nowrap">
                         {host.expected_pause_us > 0 ? duration(host.expected_pause_us) : "–"}
                     </Td>
-                    <Td dataLabel={_("Can it go there?")} className="qm-verdict">{verdictOf(host)}</Td>
+                    <Td dataLabel={_("Eligible")} className="qm-verdict">{verdictOf(host)}</Td>
                 </Tr>)}
             </Tbody>
         </Table>
@@ -108,9 +108,9 @@ function Fact({ term, children }: { term: string; children: React.ReactNode }) {
 
 function Others({ others }: { others: string[] | null }) {
     if (others === null)
-        return _("Not known");
+        return _("Unknown");
     if (others.length === 0)
-        return _("Nothing: no other resource is touched");
+        return _("None");
     return <List isPlain>{others.map(other => <ListItem key={other}>{other}</ListItem>)}</List>;
 }
 
@@ -159,22 +159,24 @@ function Forecast({ vm, node }: { vm: Vm; node: string }) {
     return (
         <>
             {!plan.possible &&
-                <Alert isInline component="h2" variant="danger" title={fill(_("It cannot be moved to $0 now"), node)} />}
+                <Alert isInline component="h2" variant="danger" title={fill(_("It cannot be moved to $0 now"), node)}>
+                    {plan.can_force && _("You can override this in the next step.")}
+                </Alert>}
             <List isPlain className="qm-checks" aria-label={_("Checks")}>
                 {plan.checks.map(check => <ListItem key={check.check + check.text}>
                     <Status judged={{ level: check.ok ? "success" : "danger", text: `${check.check}: ${check.text}` }} />
                 </ListItem>)}
             </List>
             <DescriptionList isCompact isHorizontal>
-                <Fact term={_("Expected pause")}><strong>{duration(plan.expected_pause_us)}</strong></Fact>
+                <Fact term={_("Expected downtime")}><strong>{duration(plan.expected_pause_us)}</strong></Fact>
                 <Fact term={_("Copied")}>
                     {fill(_("$0 in $1, at $2"), bytes(plan.bytes), duration(plan.expected_us), speed(plan.rate))}
-                    {!plan.measured && ` (${_("a guess: nothing was measured yet")})`}
+                    {!plan.measured && ` (${_("estimated: no measurement yet")})`}
                 </Fact>
                 <Fact term={_("Networks")}><Networks vm={vm} /></Fact>
-                <Fact term={_("What else Pacemaker does")}><Others others={plan.others} /></Fact>
+                <Fact term={_("Effects on other resources")}><Others others={plan.others} /></Fact>
             </DescriptionList>
-            <ExpandableSection toggleText={_("The same as a script")} isExpanded={isExpanded}
+            <ExpandableSection toggleText={_("Equivalent script")} isExpanded={isExpanded}
                     onToggle={(_event, expanded) => { expand(expanded); }}>
                 {isExpanded && <Script vm={vm} node={node} />}
             </ExpandableSection>
@@ -184,11 +186,14 @@ function Forecast({ vm, node }: { vm: Vm; node: string }) {
 }
 
 /* @outside: of the cluster; then it is no job of the cluster's. */
-function Moving({ vm, node, outside, jobs, task, close }:
-{ vm: Vm; node: string; outside: boolean; jobs: Job[]; task: number; close: () => void }) {
+function Moving({ vm, node, outside, jobs, task, follow, close }: {
+    vm: Vm; node: string; outside: boolean; jobs: Job[]; task: number;
+    follow: (task: number) => void; close: () => void;
+}) {
     const job = jobOf(jobs, vm);
     const state = useTasks().find(t => t.id === task);
     const name = nameOf(vm);
+    const force = state?.error?.canForce ? state.force : undefined;
 
     useEffect(() => watch(task), [task]);
     return (
@@ -200,7 +205,7 @@ function Moving({ vm, node, outside, jobs, task, close }:
                 {state?.state === "running" && job === undefined &&
                     <p role="status"><Spinner size="md" aria-hidden /> {state.text !== ""
                         ? state.text
-                        : _("Pacemaker and both nodes are asked")}</p>}
+                        : _("Preparing the migration")}</p>}
                 {state?.state === "done" && <Alert isInline component="h2" variant="success" title={state.text} />}
                 <Refusal title={fill(_("$0 was not moved"), name)} error={state?.error ?? null} />
             </ModalBody>
@@ -208,6 +213,7 @@ function Moving({ vm, node, outside, jobs, task, close }:
                 <Button variant={state?.state === "running" ? "secondary" : "primary"} onClick={close}>
                     {_("Close")}
                 </Button>
+                {force && <Button variant="danger" onClick={() => { follow(force()); }}>{_("Move anyway")}</Button>}
                 {outside && state?.state === "running" &&
                     <Button variant="link" onClick={state.stop}>{_("Cancel")}</Button>}
             </ModalFooter>
@@ -216,7 +222,7 @@ function Moving({ vm, node, outside, jobs, task, close }:
 }
 
 function ranOn(vm: string, node: string, pauseMs: number): string {
-    const pause = pauseMs > 0 ? fill(_("; it was paused for $0"), duration(pauseMs * 1000)) : "";
+    const pause = pauseMs > 0 ? fill(_("; downtime $0"), duration(pauseMs * 1000)) : "";
     return fill(_("$0 runs on $1"), vm, node) + pause;
 }
 
@@ -235,7 +241,8 @@ export function MoveDialog({ vm, jobs, close }: { vm: Vm; jobs: Job[]; close: ()
     const without = target === null || target === "";
 
     if (task !== null && target !== null)
-        return <Moving vm={vm} node={target} outside={uri !== null} jobs={jobs} task={task} close={close} />;
+        return <Moving vm={vm} node={target} outside={uri !== null} jobs={jobs} task={task}
+            follow={setTask} close={close} />;
     const move = () => {
         if (uri !== null)
             setTask(beginSend({ resource: commandName(vm), uuid: vm.uuid ?? "" }, uri.trim(),
@@ -250,7 +257,7 @@ export function MoveDialog({ vm, jobs, close }: { vm: Vm; jobs: Job[]; close: ()
             <Wizard onClose={close} onSave={move} height={560} navAriaLabel={_("Steps")}
                     header={<WizardHeader title={fill(_("Move $0"), name)} onClose={close}
                         closeButtonAriaLabel={_("Close")} />}>
-                <WizardStep id="target" name={_("Where to")} footer={{ isNextDisabled: without,
+                <WizardStep id="target" name={_("Destination")} footer={{ isNextDisabled: without,
                     nextButtonText: _("Next"), cancelButtonText: _("Cancel"), backButtonText: _("Back") }}>
                     {answer.error !== null && <Trouble error={answer.error} again={answer.again} />}
                     {answer.value === null && answer.error === null && <Loading />}
@@ -258,7 +265,7 @@ export function MoveDialog({ vm, jobs, close }: { vm: Vm; jobs: Job[]; close: ()
                         choose={to => { setUri(null); choose(to); }} />}
                     {answer.value !== null && vm.state === "RUNNING" && <Outside uri={uri} choose={setUri} />}
                 </WizardStep>
-                <WizardStep id="plan" name={_("What it costs")} isDisabled={without}
+                <WizardStep id="plan" name={_("Review")} isDisabled={without}
                         footer={{
                             isNextDisabled: uri !== null && !mayLeave, nextButtonText: _("Move"), cancelButtonText: _("Cancel"), backButtonText: _("Back"),
                         }}>

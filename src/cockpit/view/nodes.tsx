@@ -6,19 +6,19 @@
  */
 import { useEffect, useState } from "react";
 import {
-    Alert, Button, List, ListItem, Modal, ModalBody, ModalFooter, ModalHeader, Table, Tbody, Td, Th, Thead, Tr,
+    Button, List, ListItem, Modal, ModalBody, ModalFooter, ModalHeader, Table, Tbody, Td, Th, Thead, Tr,
 } from "../patternfly.ts";
 import { useAnswer } from "../answers.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { bytes } from "../model/format.ts";
 import { underWay } from "../model/job.ts";
-import { judgeNode, viewNodes } from "../model/node.ts";
+import { judgeFailure, judgeNode, viewNodes } from "../model/node.ts";
 import type { NodeView } from "../model/node.ts";
 import type { CapacityReport, DrainResult, HostsReport, Job } from "../model/report.ts";
 import { _, count, fill } from "../model/text.ts";
 import { begin, drainKey, takeUpDrains, useTasks } from "../tasks.ts";
 import type { Task } from "../tasks.ts";
-import { JobProgress, Meter, Status, Trouble } from "./parts.tsx";
+import { Effects, JobProgress, Meter, Refusal, Status, Trouble } from "./parts.tsx";
 
 const MIB = 1024 * 1024;
 
@@ -30,19 +30,9 @@ function Memory({ view }: { view: NodeView }) {
         text={fill(_("$0 free"), bytes(free * MIB))} />;
 }
 
-function IfItDied({ view }: { view: NodeView }) {
-    const without = view.room?.without_room;
-
-    if (without === undefined || !view.node.online)
-        return "–";
-    if (without.length === 0)
-        return <Status judged={{ level: "success", text: _("Its VMs would fit elsewhere") }} />;
-    return <Status judged={{ level: "warning", text: fill(_("No capacity for $0"), without.join(", ")) }} />;
-}
-
 function back(node: string): void {
-    begin<DrainResult>(`undrain ${node}`, fill(_("Use $0 again"), node), ["undrain", "--", node],
-        result => [fill(_("$0 takes VMs again"), node),
+    begin<DrainResult>(`undrain ${node}`, fill(_("Undrain $0"), node), ["undrain", "--", node],
+        result => [fill(_("$0 is out of standby"), node),
             ...result.moved > 0 ? [count("$0 VM came back", "$0 VMs came back", result.moved)] : []].join("; "));
 }
 
@@ -51,10 +41,10 @@ function Actions({ view, draining, ask }: { view: NodeView; draining: Task | und
 
     if (draining !== undefined)
         return <Button variant="secondary" size="sm" onClick={draining.stop}
-            aria-label={fill(_("Stop emptying $0"), node)}>{_("Stop")}</Button>;
+            aria-label={fill(_("Stop draining $0"), node)}>{_("Stop")}</Button>;
     if (standby)
         return <Button variant="secondary" size="sm" onClick={() => { back(node); }} isDisabled={!online}
-            aria-label={fill(_("Use again: $0"), node)}>{_("Use again")}</Button>;
+            aria-label={fill(_("Undrain $0"), node)}>{_("Undrain")}</Button>;
     return <Button variant="secondary" size="sm" onClick={ask} isDisabled={!online}
         aria-label={fill(_("Drain $0"), node)}>{_("Drain")}</Button>;
 }
@@ -63,6 +53,7 @@ function Row({ view, tasks, ask }: { view: NodeView; tasks: Task[]; ask: () => v
     const { node } = view.node;
     const draining = tasks.find(t => t.key === drainKey(node) && t.state === "running");
     const load = view.host?.load_percent;
+    const failure = judgeFailure(view);
 
     return (
         <Tbody data-node={node}>
@@ -70,8 +61,8 @@ function Row({ view, tasks, ask }: { view: NodeView; tasks: Task[]; ask: () => v
                 <Td dataLabel={_("Node")}><strong>{node}</strong></Td>
                 <Td dataLabel={_("State")}>
                     {draining !== undefined
-                        ? <Status judged={{ level: "info", text: count("Being emptied: $0 VM left",
-                            "Being emptied: $0 VMs left", view.vms.length) }} />
+                        ? <Status judged={{ level: "info", text: count("Draining: $0 VM left",
+                            "Draining: $0 VMs left", view.vms.length) }} />
                         : <Status judged={judgeNode(view)} />}
                 </Td>
                 <Td dataLabel={_("VMs")}>{view.vms.length}</Td>
@@ -79,7 +70,7 @@ function Row({ view, tasks, ask }: { view: NodeView; tasks: Task[]; ask: () => v
                     {load === undefined ? "–" : <Meter used label={_("Load")} value={load} text={`${String(load)} %`} />}
                 </Td>
                 <Td dataLabel={_("Memory")}><Memory view={view} /></Td>
-                <Td dataLabel={_("If it fails")}><IfItDied view={view} /></Td>
+                <Td dataLabel={_("If it fails")}>{failure !== null ? <Status judged={failure} /> : "–"}</Td>
                 <Td modifier="fitContent" className="qm-last"><Actions view={view} draining={draining} ask={ask} /></Td>
             </Tr>
             {view.leaving.length > 0 && <Tr><Td colSpan={7}>
@@ -91,28 +82,36 @@ function Row({ view, tasks, ask }: { view: NodeView; tasks: Task[]; ask: () => v
 
 function DrainDialog({ view, close }: { view: NodeView; close: () => void }) {
     const { node } = view.node;
-    const without = view.room?.without_room ?? [];
+    const { value: plan, error, busy } = useAnswer<DrainResult>(["drain", "--dry-run", "--", node]);
+    const force = error?.canForce === true;
     const drain = () => {
-        begin<DrainResult>(drainKey(node), fill(_("Drain $0"), node), ["drain", "--yes", "--", node],
-            () => fill(_("$0 is empty: it is safe to switch it off"), node));
+        begin<DrainResult>(drainKey(node), fill(_("Drain $0"), node),
+            ["drain", "--yes", ...force ? ["--force"] : [], "--", node],
+            result => fill(result.safe === false
+                ? _("$0 is in standby, but not safe to switch off")
+                : _("$0 is empty: it is safe to switch it off"), node));
         close();
     };
 
     return (
         <Modal isOpen variant="small" onClose={close} aria-labelledby="drain-title">
             <ModalHeader title={fill(_("Drain $0?"), node)} labelId="drain-title"
-                description={_("Its VMs move to the other nodes, and it takes none until you say so.")} />
+                description={_("Its VMs migrate to the other nodes, and it stays in standby until you undrain it.")} />
             <ModalBody className="qm-content">
-                {without.length > 0 && <Alert isInline component="h2" variant="warning"
-                    title={fill(_("The other nodes may have no capacity for $0"), without.join(", "))} />}
                 {view.vms.length === 0
                     ? <p>{_("No VM runs there.")}</p>
                     : <List aria-label={_("VMs that move")}>
                         {view.vms.map(vm => <ListItem key={vm}>{vm}</ListItem>)}
                     </List>}
+                <Refusal title={fill(force ? _("Draining $0 has harmful effects") : _("$0 cannot be drained"), node)}
+                    error={error} />
+                <Effects effects={(plan?.effects ?? []).filter(effect => !effect.vm || effect.action !== "migrate")} />
             </ModalBody>
             <ModalFooter>
-                <Button variant="primary" onClick={drain}>{_("Drain")}</Button>
+                <Button variant={force ? "danger" : "primary"} onClick={drain} isLoading={busy}
+                        isDisabled={plan === null && !force}>
+                    {force ? _("Drain anyway") : _("Drain")}
+                </Button>
                 <Button variant="link" onClick={close}>{_("Cancel")}</Button>
             </ModalFooter>
         </Modal>

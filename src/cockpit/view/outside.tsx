@@ -31,12 +31,12 @@ export function Outside({ uri, choose }: OutsideProps) {
             <Radio id="target-outside" name="target" label={_("A host outside of the cluster")}
                 isChecked={uri !== null} onChange={() => { choose(known[0] ?? ""); }} />
             {uri !== null && <div ref={scrollTo}>
-                <TextInput id="outside-uri" value={uri} list="outside-known" aria-label={_("Address of its libvirt")}
+                <TextInput id="outside-uri" value={uri} list="outside-known" aria-label={_("libvirt URI")}
                     aria-describedby="outside-help" placeholder="qemu+ssh://HOST/system"
                     onChange={(_event, value) => { choose(value); }} />
                 <datalist id="outside-known">{known.map(host => <option key={host} value={host}>{host}</option>)}</datalist>
                 <FormHelperText><HelperText id="outside-help"><HelperTextItem>
-                    {_("Root of this node has to reach it. Hosts in /etc/quickmig/hosts are offered.")}
+                    {_("This node connects to it as root. The suggestions come from /etc/quickmig/hosts.")}
                 </HelperTextItem></HelperText></FormHelperText>
             </div>}
         </div>
@@ -51,8 +51,8 @@ function judgeHost(report: DiscoverReport | null, vm: Vm): Judgement | null {
     if (host.error)
         return { level: "danger", text: host.error.message };
     if (host.vms?.some(other => other.uuid === vm.uuid || other.name === vm.vm))
-        return { level: "danger", text: fill(_("$0 has such a VM already"), host.hostname ?? host.uri) };
-    return { level: "success", text: fill(_("$0 answers"), host.hostname ?? host.uri) };
+        return { level: "danger", text: fill(_("$0 already has a VM with this name or UUID"), host.hostname ?? host.uri) };
+    return { level: "success", text: fill(_("$0 is reachable"), host.hostname ?? host.uri) };
 }
 
 interface LeavingProps {
@@ -85,10 +85,10 @@ export function Leaving({ vm, uri, decide }: LeavingProps) {
                     : { level: "success", text: _("It can leave the cluster without a restart") }} /></ListItem>
             </List>
             <Alert isInline component="h2" variant="warning"
-                    title={fill(_("$0 will not be the cluster's any more"), nameOf(vm))}>
+                    title={fill(_("The cluster will no longer manage $0"), nameOf(vm))}>
                 {_("It is not restarted elsewhere if its host fails. Its disks move with it. If the other host cannot take it, it stays here, outside of the cluster.")}
             </Alert>
-            <List isPlain className="qm-checks" aria-label={_("The same by hand")}>
+            <List isPlain className="qm-checks" aria-label={_("Equivalent commands")}>
                 <ListItem><Command>{`quickmig unprotect ${commandName(vm)}`}</Command></ListItem>
                 <ListItem><Command>{`quickmig send ${vm.uuid ?? ""} ${uri}`}</Command></ListItem>
             </List>

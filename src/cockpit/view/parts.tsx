@@ -6,12 +6,12 @@
 import { useId } from "react";
 import type { ReactNode } from "react";
 import {
-    Alert, Button, ClipboardCopy, EmptyState, EmptyStateActions, EmptyStateBody, EmptyStateFooter, Label, Progress,
-    Spinner,
+    Alert, Button, ClipboardCopy, EmptyState, EmptyStateActions, EmptyStateBody, EmptyStateFooter, Label, List,
+    ListItem, Progress, Spinner,
 } from "../patternfly.ts";
 import type { CommandError } from "../model/answer.ts";
 import { canCancel, phaseName, progressText } from "../model/job.ts";
-import type { Job } from "../model/report.ts";
+import type { Effect, Job } from "../model/report.ts";
 import type { Judgement } from "../model/vm.ts";
 import { _, fill } from "../model/text.ts";
 import { begin, useTasks } from "../tasks.ts";
@@ -22,11 +22,27 @@ export function scrollTo(element: HTMLElement | null): void {
 }
 
 export function Status({ judged, onClick }: { judged: Judgement; onClick?: () => void }) {
-    return <Label isCompact status={judged.level} variant="outline" {...onClick && { onClick }}>{judged.text}</Label>;
+    const { level, text } = judged;
+    return <Label isCompact variant="outline" {...level !== "unknown" && { status: level }} {...onClick && { onClick }}>
+        {text}
+    </Label>;
+}
+
+/** What Pacemaker would do besides, the harmful first. */
+export function Effects({ effects }: { effects: Effect[] }) {
+    return effects.length > 0 && <List isPlain className="qm-checks" aria-label={_("Effects on other resources")}>
+        {effects.toSorted((a, b) => Number(b.harmful) - Number(a.harmful)).map(({ harmful, text }) =>
+            <ListItem key={text}><Status judged={{ level: harmful ? "danger" : "info", text }} /></ListItem>)}
+    </List>;
+}
+
+/** The effects stand in for the message, which repeats them and names command line options. */
+export function Reason({ error }: { error: CommandError }) {
+    return error.canForce && error.effects.length > 0 ? <Effects effects={error.effects} /> : error.message;
 }
 
 export function Loading() {
-    return <EmptyState headingLevel="h2" titleText={_("Asking the cluster")} icon={Spinner} />;
+    return <EmptyState headingLevel="h2" titleText={_("Loading")} icon={Spinner} />;
 }
 
 const TITLES: Record<string, () => string> = {
@@ -38,7 +54,7 @@ const TITLES: Record<string, () => string> = {
 export function Trouble({ error, again }: { error: CommandError; again?: () => void }) {
     return (
         <EmptyState status="danger" headingLevel="h2"
-                titleText={(TITLES[error.code] ?? (() => _("The cluster does not answer")))()}>
+                titleText={(TITLES[error.code] ?? (() => _("The cluster is not responding")))()}>
             <EmptyStateBody>{error.message}</EmptyStateBody>
             {again && <EmptyStateFooter><EmptyStateActions>
                 <Button variant="link" onClick={again}>{_("Try again")}</Button>
@@ -106,5 +122,5 @@ export function Meter({ label, value, text, used = false }: MeterProps) {
 
 /** What went wrong with a command that a dialog has run. */
 export function Refusal({ title, error }: { title: string; error: CommandError | null }): ReactNode {
-    return error && <Alert isInline component="h2" variant="danger" title={title}>{error.message}</Alert>;
+    return error && <Alert isInline component="h2" variant="danger" title={title}><Reason error={error} /></Alert>;
 }

@@ -21,7 +21,7 @@ const LEVELS = { blocks: "danger", doubt: "warning", note: "info" } as const;
 
 function Obstacles({ obstacles }: { obstacles: Obstacle[] }) {
     return (
-        <List isPlain aria-label={_("What to know first")}>
+        <List isPlain aria-label={_("Obstacles")}>
             {obstacles.map(o => <ListItem key={o.text}>
                 <Status judged={{ level: LEVELS[o.severity], text: o.text }} />
             </ListItem>)}
@@ -30,7 +30,7 @@ function Obstacles({ obstacles }: { obstacles: Obstacle[] }) {
 }
 
 function describe(vm: FoundVm): string {
-    const state = vm.running ? _("runs") : _("off");
+    const state = vm.running ? _("running") : _("off");
     return vm.memory === undefined ? `${vm.name} (${state})` : `${vm.name} (${state}, ${bytes(vm.memory)})`;
 }
 
@@ -77,7 +77,7 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                         </FormSelect>
                     </FormGroup>
                     {vm !== undefined && vm.obstacles.length > 0 && <Obstacles obstacles={vm.obstacles} />}
-                    <FormGroup label={_("Address of its vault")} isRequired fieldId="protect-vault">
+                    <FormGroup label={_("Vault address")} isRequired fieldId="protect-vault">
                         <TextInput id="protect-vault" isRequired value={vault} aria-describedby="protect-vault-help"
                             onChange={(_event, value) => { setVault(value); }} />
                         <FormHelperText><HelperText id="protect-vault-help"><HelperTextItem>
@@ -87,8 +87,8 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                     <Checkbox id="protect-restart" label={_("Restart the guest if its memory cannot be kept")}
                         isChecked={restart} onChange={(_event, value) => { setRestart(value); }} />
                 </Form>
-                {checked.fine && <Alert isInline component="h2" variant="success" title={_("Nothing speaks against it")} />}
-                <Refusal title={_("It cannot be protected like this")} error={checked.error} />
+                {checked.fine && <Alert isInline component="h2" variant="success" title={_("All checks passed")} />}
+                <Refusal title={_("It cannot be protected")} error={checked.error} />
             </ModalBody>
             <ModalFooter>
                 <Button variant="primary" isDisabled={blocked} onClick={protect}>{_("Protect")}</Button>

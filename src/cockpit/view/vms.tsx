@@ -4,7 +4,7 @@
  * The VMs of the cluster, one row each, with what may be done with them.
  */
 import { useState } from "react";
-import type { Ref } from "react";
+import type { ReactNode, Ref } from "react";
 import {
     ActionsColumn, Button, DescriptionList, DescriptionListDescription, DescriptionListGroup,
     DescriptionListTerm, EllipsisVIcon, EmptyState, EmptyStateBody, ExpandableRowContent, List, ListItem, MenuToggle,
@@ -22,6 +22,7 @@ import { abilitiesOf, healthOf, nodeOf, problemsOf, stateOf, storageOf } from ".
 import { _, count, fill } from "../model/text.ts";
 import { open } from "../place.ts";
 import { Command, JobProgress, Status } from "./parts.tsx";
+import { FailoverCell, FailoverNodes } from "./failover.tsx";
 import { MoveDialog } from "./move.tsx";
 import { PowerDialog } from "./power.tsx";
 import type { Power } from "./power.tsx";
@@ -36,7 +37,8 @@ interface Shown {
 
 function Details({ vm, cluster }: { vm: Vm; cluster: Cluster }) {
     const problems = problemsOf(vm, cluster.nodes);
-    const facts: [string, string | null | undefined][] = [
+    const facts: [string, ReactNode][] = [
+        [_("Failover"), vm.failover && <FailoverNodes failover={vm.failover} />],
         [_("Resource"), vm.resource],
         [_("Vault"), vm.vault],
         [_("Last change"), vm.since_us ? `${moment(vm.since_us)}: ${vm.cause ?? ""}` : null],
@@ -110,10 +112,11 @@ function Row(props: RowProps) {
                         <div className="qm-quiet">{ago(vm.since_us, now)}</div>}
                 </Td>
                 <Td dataLabel={_("Health")}>{health !== null
-                    ? <Status judged={health} {...health.level !== "success" && { onClick: toggle }} />
+                    ? <Status judged={health} {...health.level !== "success" && health.level !== "unknown" && { onClick: toggle }} />
                     : "–"}</Td>
+                <Td dataLabel={_("Failover")}><FailoverCell vm={vm} now={now} explain={toggle} /></Td>
                 <Td dataLabel={_("Storage")}>{storage !== null ? <Status judged={storage} /> : "–"}</Td>
-                <Td dataLabel={_("Last pause")}>{pause !== undefined ? duration(pause) : "–"}</Td>
+                <Td dataLabel={_("Last downtime")}>{pause !== undefined ? duration(pause) : "–"}</Td>
                 <Td modifier="fitContent" className="qm-last"><div className="qm-actions">
                     <Button variant="secondary" size="sm" isDisabled={!abilitiesOf(vm, cluster.nodes, job).move}
                             aria-label={fill(_("Move $0"), name)} onClick={() => { show({ kind: "move", vm }); }}>
@@ -125,9 +128,9 @@ function Row(props: RowProps) {
                             aria-label={fill(_("More for $0"), name)} />} />
                 </div></Td>
             </Tr>
-            {job !== undefined && <Tr><Td colSpan={8}><JobProgress job={job} /></Td></Tr>}
+            {job !== undefined && <Tr><Td colSpan={9}><JobProgress job={job} /></Td></Tr>}
             <Tr isExpanded={isExpanded}>
-                <Td colSpan={8}>{isExpanded && <Details vm={vm} cluster={cluster} />}</Td>
+                <Td colSpan={9}>{isExpanded && <Details vm={vm} cluster={cluster} />}</Td>
             </Tr>
         </Tbody>
     );
@@ -135,7 +138,7 @@ function Row(props: RowProps) {
 
 function Nobody({ filtered }: { filtered: boolean }) {
     return (
-        <EmptyState headingLevel="h2" titleText={filtered ? _("No VM has such a name") : _("No VM yet")}>
+        <EmptyState headingLevel="h2" titleText={filtered ? _("No matching VM") : _("No VM yet")}>
             {!filtered && <EmptyStateBody>
                 {_("Protect a VM of this host: then the cluster runs it, moves it, and boots it elsewhere if its host fails.")}
             </EmptyStateBody>}
@@ -180,7 +183,8 @@ export function VmsPage({ cluster, jobs }: Shown) {
                     <Tr>
                         <Th screenReaderText={_("Details")} />
                         <Th>{_("Name")}</Th><Th>{_("Node")}</Th><Th>{_("State")}</Th><Th>{_("Health")}</Th>
-                        <Th>{_("Storage")}</Th><Th modifier="nowrap">{_("Last pause")}</Th><Th screenReaderText={_("Actions")} />
+                        <Th>{_("Failover")}</Th><Th>{_("Storage")}</Th><Th modifier="wrap">{_("Last downtime")}</Th>
+                        <Th screenReaderText={_("Actions")} />
                     </Tr>
                 </Thead>
                 {vms.map((vm, index) => <Row key={keyOf(vm)} vm={vm} index={index} cluster={cluster} jobs={jobs}
