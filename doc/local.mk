@@ -22,6 +22,7 @@ dist_guides_DATA = \
 	doc/guides/console-target.png \
 	doc/guides/console-vms.png \
 	doc/guides/console.md \
+	doc/guides/failover-readiness.md \
 	doc/guides/from-virtualdomain.md \
 	doc/guides/operations.md \
 	doc/guides/other-tools.md \

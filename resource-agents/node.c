@@ -20,6 +20,7 @@
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
+#include "pacemaker/cib-read.h"
 
 #define DAEMON     QM_SBINDIR "/quickmigd"
 #define LOOK_MS    50
@@ -82,6 +83,15 @@ static const char metadata[] =
     "      </longdesc>\n"
     "      <shortdesc lang=\"en\">Metrics file</shortdesc>\n"
     "      <content type=\"string\" default=\"\"/>\n"
+    "    </parameter>\n"
+    "    <parameter name=\"verify_interval\" required=\"0\">\n"
+    "      <longdesc lang=\"en\">\n"
+    "How often quickmigd rehearses the failover of each VM to its node. It "
+    "also does after a change, and retries failures. 0: only when \"quickmig "
+    "verify\" asks.\n"
+    "      </longdesc>\n"
+    "      <shortdesc lang=\"en\">Time between rehearsals</shortdesc>\n"
+    "      <content type=\"string\" default=\"24h\"/>\n"
     "    </parameter>\n"
     "  </parameters>\n"
     "  <actions>\n"
@@ -222,7 +232,15 @@ validate(void)
 {
     const char *metrics = g_getenv("OCF_RESKEY_metrics");
     g_autofree char *dir = metrics != NULL ? g_path_get_dirname(metrics) : NULL;
+    const char *interval = g_getenv("OCF_RESKEY_verify_interval");
 
+    if (interval != NULL && interval[0] != '\0' && qm__cib_time(interval) < 0) {
+        (void) fprintf(stderr,
+                       "ocf-exit-reason:parameter verify_interval=\"%s\": "
+                       "expected a time such as 12h, or 0\n",
+                       interval);
+        return OCF_ERR_CONFIGURED;
+    }
     if (metrics != NULL && metrics[0] != '\0' &&
         (!g_path_is_absolute(metrics) ||
          !g_file_test(dir, G_FILE_TEST_IS_DIR))) {

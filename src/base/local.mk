@@ -33,6 +33,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/reason.h \
 	src/base/runtime.c \
 	src/base/runtime.h \
+	src/base/socket-label.c \
+	src/base/socket-label.h \
 	src/base/spawn.c \
 	src/base/spawn.h \
 	src/base/timeouts.c \

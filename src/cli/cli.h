@@ -52,6 +52,7 @@ bool cli_drain(const cli_options *o, GString *out, GError **error);
 bool cli_undrain(const cli_options *o, GString *out, GError **error);
 bool cli_balance(const cli_options *o, GString *out, GError **error);
 bool cli_hosts(const cli_options *o, GString *out, GError **error);
+bool cli_verify(const cli_options *o, GString *out, GError **error);
 bool cli_plan(const cli_options *o, GString *out, GError **error);
 /* Shows the plan on standard error, and asks.  REFUSED: no, or it cannot be. */
 bool cli_plan_confirm(const cli_options *o, const char *node, GError **error);

@@ -13,7 +13,7 @@
                    "read the vault's CHAP secret from FILE, not libvirt")
 #define NO_CHECK                                                               \
     CLI_FLAG("no-check", no_check,                                             \
-             "do not check the disks' LUNs and the vault's size")
+             "skip the checks of LUNs, vault size and by libvirt")
 #define UNFENCED                                                               \
     CLI_FLAG("allow-unfenced", allow_unfenced,                                 \
              "accept disks that do not support reservations")
@@ -152,6 +152,14 @@ const cli_command cli_commands[] = {
      "yes if the VM can migrate and fail over there, or why not. The first\n"
      "choice is the default destination of a migration.",
      0, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_hosts},
+    {"verify", "[VM...]", "Rehearse the failover of VMs on the other nodes",
+     "Each node builds the VM, paused and under another name, and reads its\n"
+     "disks and vault. The VM keeps running. The default is all VMs.\n"
+     "Exit code 1: a rehearsal failed or was inconclusive.",
+     0, G_MAXUINT,
+     CLI_OPTIONS(CLI_TEXT("node", node, "NODE", "rehearse only on NODE"),
+                 SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_verify},
     {"plan", "VM [NODE]", "Check a migration and estimate its downtime",
      "Changes nothing. The default NODE is the one with most free capacity.\n"
      "Exit code 4: the VM cannot migrate there now.",

@@ -28,6 +28,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-vault-create.c \
 	src/cli/cmd-vault-rebuild.c \
 	src/cli/cmd-vault.c \
+	src/cli/cmd-verify.c \
 	src/cli/command-table.c \
 	src/cli/command.c \
 	src/cli/editor.c \

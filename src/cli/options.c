@@ -29,6 +29,7 @@ cli_options_free(cli_options *options)
     g_free(options->op.secret_file);
     g_free(options->mode);
     g_free(options->health_check);
+    g_free(options->node);
     g_free(options->pool);
     g_free(options->from);
     g_strfreev(options->networks);

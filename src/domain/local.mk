@@ -37,6 +37,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/genid.h \
 	src/domain/layers.c \
 	src/domain/layers.h \
+	src/domain/machine-type.c \
+	src/domain/machine-type.h \
 	src/domain/needs-copy.c \
 	src/domain/needs-copy.h \
 	src/domain/needs.c \
@@ -47,6 +49,9 @@ src_libqmvault_la_SOURCES += \
 	src/domain/pins.h \
 	src/domain/references.c \
 	src/domain/references.h \
+	src/domain/scratch-disks.c \
+	src/domain/scratch.c \
+	src/domain/scratch.h \
 	src/domain/sources.c \
 	src/domain/sources.h \
 	src/domain/tpm.c \

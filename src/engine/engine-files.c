@@ -24,8 +24,8 @@
 /* --- files whose owner quickmig sets ------------------------------------- */
 
 /* No API reports this setting. */
-static bool
-libvirt_changes_owners(const qm_engine *e)
+bool
+qm__libvirt_changes_owners(const qm_engine *e)
 {
     g_autofree char *conf = NULL;
 
@@ -92,7 +92,8 @@ qm__files_claim(qm_engine *e, const char *xml)
     gid_t gid;
 
     /* Whatever fails here is left to libvirt, which reports it. */
-    if (qm__disks_all_gated(e) || !libvirt_changes_owners(e) ||
+    if (e->rehearsal || qm__disks_all_gated(e) ||
+        !qm__libvirt_changes_owners(e) ||
         !qm__layers_of_domain(e->xml, defined, NULL) ||
         !qm__layers_of_domain(xml, layers, NULL) ||
         !qm__vm_qemu_user(e->vm, host.deadline, &uid, &gid, NULL))

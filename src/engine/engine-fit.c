@@ -18,6 +18,7 @@
 #include "base/topology.h"
 #include "domain/fit.h"
 #include "engine-sources.h"
+#include "guest/pools.h"
 #include "engine-private.h"
 
 /* A drive of the host's own. */
@@ -126,6 +127,7 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
     host.addresses = (const char *const *) addresses;
     if (!qm__fit(xml, &host, ret_xml, &changes, error))
         return false;
+    qm__pools_prepare(e->params.hypervisor, xml, qm__engine_call(e, e->t.end));
     labelled = qm__files_claim(e, *ret_xml != NULL ? *ret_xml : xml);
     if (labelled != NULL) {
         g_free(*ret_xml);

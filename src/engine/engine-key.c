@@ -14,8 +14,7 @@
 #include <uuid/uuid.h>
 #include "engine-private.h"
 
-#define MARK_PLAIN   "plain" /* in an offer: the state is not encrypted */
-#define MARK_MISSING "none"  /* in the attribute: nothing that can be a key */
+#define MARK_PLAIN "plain" /* in an offer: the state is not encrypted */
 
 _Static_assert(sizeof(((qm_offer *) NULL)->key_mark) == QM_KEY_MARK_MAX,
                "a mark does not fit into an offer");
@@ -86,7 +85,7 @@ qm__engine_check_mark(const qm_engine *e, const char *source,
 void
 qm__engine_tell_key(qm_engine *e)
 {
-    char mark[QM_KEY_MARK_MAX] = MARK_MISSING;
+    char mark[QM_KEY_MARK_MAX] = QM_KEY_MARK_MISSING;
     g_autoptr(GError) why = NULL;
     g_autoptr(GError) also = NULL;
 
@@ -132,8 +131,8 @@ qm__engine_target_has_key(qm_engine *e, const qm_node *target, GError **error)
     g_set_error(error, QM_ERROR, QM_ERROR_KEY,
                 "image_secret %s on %s; fix it, then: crm_resource --refresh "
                 "-r %s -N %s (secret %s, as the last probe found it)",
-                strcmp(theirs, MARK_MISSING) == 0 ? "is missing"
-                                                  : "has another value",
+                strcmp(theirs, QM_KEY_MARK_MISSING) == 0 ? "is missing"
+                                                         : "has another value",
                 target->name, e->resource != NULL ? e->resource : "VM",
                 target->name, secret);
     return false;

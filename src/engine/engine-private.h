@@ -74,12 +74,13 @@ struct qm_engine {
     bool late;            /* its turn would have come too late */
     char *firmware_doubt; /* for the history of a boot; see firmware.h */
     qm_copy copy;
-    bool restored; /* the guest goes on from a saved state */
-    bool found;    /* a start had nothing to do: it ran here already */
-    bool ran_on;   /* somebody resumed it before its save was committed */
-    bool precopy;  /* a move that waits for migrate_to before its end */
-    bool adopted;  /* it has no gates yet: what is saved gets them; adopt.h */
-    bool leaving;  /* what was saved goes on without gates */
+    bool restored;  /* the guest goes on from a saved state */
+    bool found;     /* a start had nothing to do: it ran here already */
+    bool ran_on;    /* somebody resumed it before its save was committed */
+    bool precopy;   /* a move that waits for migrate_to before its end */
+    bool adopted;   /* it has no gates yet: what is saved gets them; adopt.h */
+    bool leaving;   /* what was saved goes on without gates */
+    bool rehearsal; /* the VM runs elsewhere: its files must not be touched */
     bool last_save_known;
     qm_history last_save; /* zero: there was none */
 };
@@ -148,6 +149,9 @@ bool qm__engine_transition(qm_engine *e, qm_event event,
                            qm_decision *ret_decision, GError **error);
 
 /* --- engine-key.c --------------------------------------------------------- */
+
+/* Published by a node that has nothing that can be a key. */
+#define QM_KEY_MARK_MISSING "none"
 
 /* Reads the secret of encrypted images once, where the resource has one. */
 bool qm__engine_need_key(qm_engine *e, GError **error);

@@ -422,6 +422,29 @@ judge(qm_engine *e, bool boot, GError **error)
 }
 
 bool
+qm__sources_would_start(qm_engine *e, GError **error)
+{
+    bool boot = e->record.state != QM_STATE_SAVED;
+    g_autofree char *why = NULL;
+    const char *choice;
+
+    if (e->sources->disks->len == 0)
+        return true;
+    if (e->sources->generation >= e->record.generation) {
+        if (!find_obstacle(e, boot, &why, &choice, error))
+            return false;
+        if (why == NULL)
+            return true;
+        if (!may_go_without(e, boot)) {
+            g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED, why);
+            return false;
+        }
+    }
+    g_ptr_array_set_size(e->sources->disks, 0);
+    return true;
+}
+
+bool
 qm__sources_may_start(qm_engine *e, bool boot, GError **error)
 {
     g_autoptr(qm_source_note) now = NULL;

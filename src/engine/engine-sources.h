@@ -41,6 +41,8 @@ void qm__sources_ended(qm_engine *e);
  * nobody can tell which they are.  @boot: not a restore, which brings its own
  * list of disks. */
 bool qm__sources_may_start(qm_engine *e, bool boot, GError **error);
+/* The same for a rehearsal, which has read the XML: writes nothing. */
+bool qm__sources_would_start(qm_engine *e, GError **error);
 /* The note goes on counting when the record's generation rises. */
 bool qm__sources_keep(qm_engine *e, GError **error);
 /* The disks are taken, and the guest does not run yet. */
@@ -54,6 +56,8 @@ void qm__checkpoints_look(qm_engine *e, qm_source_note *now);
 
 /* --- engine-files.c ------------------------------------------------------- */
 
+/* Does libvirt give a domain's files to QEMU's user? */
+bool qm__libvirt_changes_owners(const qm_engine *e);
 /* Gives the files of @xml's disks to QEMU's user.  Returns @xml with labels
  * that keep libvirt from taking them back; NULL: unchanged.  The caller frees.
  */

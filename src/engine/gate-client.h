@@ -50,6 +50,8 @@
 #include "disk/recent-writes.h"
 #include "domain/domxml.h"
 
+#define QM_GATE_PROGRAM QM_LIBEXECDIR "/quickmig/quickmig-gate"
+
 typedef enum {
     QM_GATE_STANDBY,      /* logged in, unregistered: reads only */
     QM_GATE_ACQUIRING,    /* taking the reservation */

@@ -22,7 +22,6 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 
-#define PROGRAM    QM_LIBEXECDIR "/quickmig/quickmig-gate"
 #define LOOK_AGAIN (10 * QM_MS) /* while a gate comes up, or its guest goes */
 
 #ifndef SO_PEERPIDFD
@@ -152,7 +151,8 @@ static bool
 spawn(int *ret_input, int *ret_output, GPid *ret_pid, GError **error)
 {
     const char *program = secure_getenv("QM_GATE_PROGRAM");
-    char *argv[] = {g_strdup(program != NULL ? program : PROGRAM), NULL};
+    char *argv[] = {g_strdup(program != NULL ? program : QM_GATE_PROGRAM),
+                    NULL};
     int in[2] = {-1, -1}, out[2] = {-1, -1};
     g_autoptr(GError) why = NULL;
     bool ok = false;

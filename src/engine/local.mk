@@ -41,6 +41,10 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-receive.c \
 	src/engine/engine-reclaim.c \
 	src/engine/engine-reclaim.h \
+	src/engine/engine-rehearse-disks.c \
+	src/engine/engine-rehearse-host.c \
+	src/engine/engine-rehearse.c \
+	src/engine/engine-rehearse.h \
 	src/engine/engine-responsive.c \
 	src/engine/engine-restore.c \
 	src/engine/engine-save.c \
@@ -52,6 +56,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-start.c \
 	src/engine/engine-stop.c \
 	src/engine/engine-stream.c \
+	src/engine/engine-trial.h \
 	src/engine/engine-turn.c \
 	src/engine/engine-turn.h \
 	src/engine/engine-validate.c \

@@ -18,8 +18,6 @@ src_gate_libqmgate_la_SOURCES = \
 	src/gate/gate.h \
 	src/gate/keeper.c \
 	src/gate/keeper.h \
-	src/gate/label.c \
-	src/gate/label.h \
 	src/gate/loop.c \
 	src/gate/loop.h \
 	src/gate/merge.c \

@@ -25,7 +25,7 @@
 #include "control.h"
 #include "base/crash.h"
 #include "base/harden.h"
-#include "label.h"
+#include "base/socket-label.h"
 #include "base/log.h"
 #include "base/runtime.h"
 #include "sandbox.h"
@@ -243,10 +243,10 @@ open_queues(program *p, GError **error)
     p->gate->flight = vhost_flight_new();
     if (p->gate->flight < 0)
         return fail(error, "make", "memory for requests in progress");
-    gate_label_begin();
+    qm__socket_label_begin();
     p->vhost = listen_at(p->settings->vhost, p->settings->qemu_uid,
                          p->settings->qemu_gid, error);
-    gate_label_end();
+    qm__socket_label_end();
     if (p->vhost < 0)
         return false;
     p->vhost_source = loop_add(p->loop, p->vhost, EPOLLIN, queues_ready, p);
@@ -259,9 +259,9 @@ open_sockets(program *p, GError **error)
     const gate_settings *s = p->settings;
     int fd;
 
-    gate_label_begin();
+    qm__socket_label_begin();
     p->nbd = listen_at(s->socket, s->qemu_uid, s->qemu_gid, error);
-    gate_label_end();
+    qm__socket_label_end();
     if (p->nbd < 0 || !open_queues(p, error))
         return false;
     fd = listen_at(s->control, geteuid(), getegid(), error);

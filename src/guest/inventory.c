@@ -11,6 +11,7 @@
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 #include "base/bounded.h"
+#include "domain/scratch.h"
 #include "inventory.h"
 #include "base/xml-walk.h"
 
@@ -159,7 +160,9 @@ read_domains(const box *b, virConnectPtr conn, qm_inventory *found,
     for (int i = 0; i < n; i++) {
         qm_inventory_domain *d = read_domain(list[i]);
 
-        if (d != NULL)
+        if (d != NULL && qm__is_scratch(d->uuid))
+            free_domain(d);
+        else if (d != NULL)
             g_ptr_array_add(found->domains, d);
         (void) virDomainFree(list[i]);
     }

@@ -10,6 +10,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/cpu-baseline.c \
 	src/guest/disk-host.c \
 	src/guest/disk-host.h \
+	src/guest/disk-stand-in.c \
+	src/guest/disk-stand-in.h \
 	src/guest/health-report.c \
 	src/guest/health-report.h \
 	src/guest/health.c \
@@ -18,6 +20,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/inventory.h \
 	src/guest/live.c \
 	src/guest/live.h \
+	src/guest/pools.c \
+	src/guest/pools.h \
 	src/guest/state-file.c \
 	src/guest/state-file.h \
 	src/guest/virt-open.c \
@@ -43,6 +47,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-resize.h \
 	src/guest/vm-room.c \
 	src/guest/vm-room.h \
+	src/guest/vm-scratch.c \
+	src/guest/vm-scratch.h \
 	src/guest/vm-states.c \
 	src/guest/vm-states.h \
 	src/guest/vm-tpm.c \

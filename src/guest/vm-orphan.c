@@ -25,6 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "domain/scratch.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
 
@@ -178,7 +179,8 @@ qm__vm_processes(GArray **ret_uuids, GError **error)
     if (dir == NULL)
         return false;
     while ((name = g_dir_read_name(dir)) != NULL)
-        if (g_ascii_isdigit(name[0]) && read_uuid(name, uuid) && is_near(name))
+        if (g_ascii_isdigit(name[0]) && read_uuid(name, uuid) &&
+            !qm__is_scratch(uuid) && is_near(name))
             g_array_append_vals(uuids, uuid, 1);
     *ret_uuids = g_steal_pointer(&uuids);
     return true;

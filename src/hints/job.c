@@ -30,6 +30,7 @@ static const char *const kind_names[] = {
     [QM_MESSAGE_PRECOPY] = "precopy", [QM_MESSAGE_ASK_TIME] = "ask-time",
     [QM_MESSAGE_TIME] = "time",       [QM_MESSAGE_CHANGED] = "changed",
     [QM_MESSAGE_EXAMINE] = "examine", [QM_MESSAGE_EXAMINES] = "examines",
+    [QM_MESSAGE_VERIFY] = "verify",   [QM_MESSAGE_VERIFIES] = "verifies",
 };
 
 static const char *const side_names[] = {
@@ -203,7 +204,8 @@ static bool
 has_time(qm_message_kind kind)
 {
     return kind == QM_MESSAGE_ASK_TIME || kind == QM_MESSAGE_TIME ||
-           kind == QM_MESSAGE_EXAMINE || kind == QM_MESSAGE_EXAMINES;
+           kind == QM_MESSAGE_EXAMINE || kind == QM_MESSAGE_EXAMINES ||
+           kind == QM_MESSAGE_VERIFY || kind == QM_MESSAGE_VERIFIES;
 }
 
 char *

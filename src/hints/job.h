@@ -106,6 +106,9 @@ typedef enum {
     QM_MESSAGE_EXAMINES, /* quickmigd: it does */
     QM_MESSAGE_CHANGED,  /* anybody: the vault of job.uuid is another one, and
                             Pacemaker did not do it */
+    QM_MESSAGE_VERIFY,   /* anybody: job.target is to rehearse job.resource;
+                            time.question */
+    QM_MESSAGE_VERIFIES, /* quickmigd: it will, after time.now_us */
     QM_MESSAGE_COUNT
 } qm_message_kind;
 
@@ -120,7 +123,7 @@ typedef struct {
     uint32_t from; /* node id, as corosync says; set on receipt */
     qm_job job;
     qm_offer offer; /* OFFER, PRECOPY */
-    qm_time time;   /* ASK_TIME, TIME, EXAMINE, EXAMINES */
+    qm_time time;   /* ASK_TIME, TIME, EXAMINE(S), VERIFY, VERIFIES */
 } qm_message;
 
 #define QM_MESSAGE_MAX 8192 /* bytes, encoded */

@@ -20,6 +20,10 @@ src_node_quickmigd_SOURCES = \
 	src/node/node.h \
 	src/node/process.c \
 	src/node/publish.c \
+	src/node/rehearsal-results.c \
+	src/node/rehearsal-run.c \
+	src/node/rehearsals.c \
+	src/node/rehearsals.h \
 	src/node/storage.c \
 	src/node/survey-check.c \
 	src/node/survey-evacuate.c \

@@ -16,6 +16,7 @@
 #include "hints/clocks.h"
 #include "base/log.h"
 #include "node.h"
+#include "rehearsals.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "base/harden.h"
@@ -66,6 +67,7 @@ on_message(gint fd, GIOCondition condition, gpointer data)
     while (qm__peer_next(n->peer, &m)) {
         qm__clocks_answer(n->peer, &m);
         qm__examine_handle(n->peer, n->self, &m);
+        qm__rehearsals_handle(n->peer, n->self, &m);
         qm__moves_handle(n->moves, &m);
         if (m.kind == QM_MESSAGE_CHANGED) {
             (void) qm__definitions_expire(m.job.uuid); /* a new VM is due */
@@ -188,6 +190,7 @@ serve(node *n)
     n->watcher = qm__node_keep("--watch", "snapshots are noticed later");
     n->fencing = qm__fencing_watch();
     qm__firmware_keep();
+    qm__rehearsals_begin();
     if (take_seat(n) == G_SOURCE_CONTINUE)
         (void) g_timeout_add_seconds(TRY_AGAIN_S, take_seat, n);
     (void) g_timeout_add_seconds(SURVEY_S, survey, n);
@@ -197,6 +200,7 @@ serve(node *n)
     qm__notice("ends");
     if (n->survey_pid != 0) /* its word would come after the last one */
         (void) kill(n->survey_pid, SIGKILL);
+    qm__rehearsals_end();
     qm__survey_end();
     leave_seat(n);
     qm__events_free(n->events);
@@ -240,6 +244,8 @@ static const struct {
     {"--firmware", qm__firmware_main},
     {"--monitors", qm__monitors_main},
     {"--receive", receive_main},
+    {"--rehearsals", qm__rehearsals_main},
+    {"--rehearse", qm__rehearse_main},
     {"--send", send_main},
     {"--spread", qm__spread_main},
     {"--survey", qm__survey_main},

@@ -27,6 +27,8 @@ typedef struct qm_kept qm_kept;
 qm_kept *qm__node_keep(const char *option, const char *without);
 /* SIGUSR1 */
 void qm__node_wake(const qm_kept *kept);
+/* SIGKILL, to a child of qm__node_spawn() that was not waited for yet. */
+void qm__node_kill(GPid pid);
 
 /* --- worker.c: a process of its own for one side of one move --- */
 

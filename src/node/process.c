@@ -94,3 +94,9 @@ qm__node_wake(const qm_kept *k)
     if (k != NULL && k->pid != 0)
         (void) kill(k->pid, SIGUSR1);
 }
+
+void
+qm__node_kill(GPid pid)
+{
+    (void) kill(pid, SIGKILL); /* it may have ended */
+}

@@ -27,6 +27,7 @@
 #include "node.h"
 #include "rating/verdict.h"
 #include "base/runtime.h"
+#include "rehearsals.h"
 #include "storage/lun.h"
 #include "survey.h"
 #include "hints/told.h"
@@ -50,9 +51,10 @@ typedef struct {
     int64_t deadline;
     qm_told *told;
     qm_given *given;
-    qm_spread *plan;    /* NULL: not known */
-    GPtrArray *vms;     /* survey_vm */
-    GPtrArray *uplinks; /* qm_uplink */
+    qm_spread *plan;        /* NULL: not known */
+    GPtrArray *vms;         /* survey_vm */
+    GPtrArray *uplinks;     /* qm_uplink */
+    GHashTable *rehearsals; /* resource -> qm_rehearsal */
     qm_host_view *view;
     qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
 } survey;
@@ -127,11 +129,15 @@ examine(const survey *s, guint i, char **ret_why)
                                      : NULL,
                       .cpu = s->view->cpu_problems->pdata[i],
                       .storage_problem = vm->problem};
+    const qm_rehearsal *last = g_hash_table_lookup(s->rehearsals, vm->resource);
+    bool failed =
+        last != NULL && last->state == QM_REHEARSAL_FAILED && !last->outdated;
     const struct {
         const char *why;
         qm_finding finding;
     } others[] = {{vm->missing, QM_FINDING_LIKELY},
                   {vm->no_carrier, QM_FINDING_LIKELY},
+                  {failed ? last->reason : NULL, QM_FINDING_REHEARSAL},
                   {vm->doubt, QM_FINDING_DOUBT}};
     qm_finding finding;
     bool certain;
@@ -486,8 +492,11 @@ report(survey *s)
     steady(s);
     if (s->view->cpu != NULL)
         tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
+    s->rehearsals =
+        survey_rehearsals(s->told, s->given, s->self, s->vms, s->deadline);
     for (guint i = 0; i < s->vms->len; i++)
         tell_vm(s, i);
+    g_clear_pointer(&s->rehearsals, g_hash_table_unref);
     forget_old(s);
     write_metrics(s);
     survey_evacuate(s->vms, s->told, s->given, s->self, s->uplinks, s->plan);

@@ -22,6 +22,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/constraints.c \
 	src/ops/dependencies.c \
 	src/ops/dependencies.h \
+	src/ops/definition-check.c \
+	src/ops/definition-check.h \
 	src/ops/discard.c \
 	src/ops/discard.h \
 	src/ops/discover.c \
@@ -122,6 +124,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vault-edit.h \
 	src/ops/vault-rebuild.c \
 	src/ops/vault-rebuild.h \
+	src/ops/verify.c \
+	src/ops/verify.h \
 	src/ops/virtual-domain.c \
 	src/ops/virtual-domain.h \
 	src/ops/vm-problems.c \

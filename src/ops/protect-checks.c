@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "attached-disks.h"
+#include "definition-check.h"
 #include "domain/fit.h"
 #include "domain/tpm.h"
 #include "pacemaker/cib.h"
@@ -154,6 +155,11 @@ inspect(protection *p, const char *name, GError **error)
     if (strcmp(p->dom->name, name) != 0)
         return qm__refuse(error, "%s is the XML of %s, not of %s",
                           p->request->xml, p->dom->name, name);
+    /* A VM that is protected again keeps its vault as it is. */
+    if (!p->reprotect &&
+        !qm__definition_check(p->ctx, p->request->preflight & QM_PREFLIGHT_SKIP,
+                              &p->xml, error))
+        return false;
     warn_about_displays(p);
     return qm__vm_open(p->ctx->connect, p->dom->uuid, deadline, &p->vm,
                        error) &&

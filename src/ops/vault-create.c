@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include "attached-disks.h"
 #include "cluster-retry.h"
+#include "definition-check.h"
 #include "guest/vm.h"
 #include "pacemaker/cib.h"
 #include "preflight.h"
@@ -147,6 +148,8 @@ prepare(const qm_op_context *ctx, const qm_vault_create_request *request,
     if (!qm__require_local_vault(ctx, qm__vault_path(c->url), error) ||
         !check_unused(ctx, c->url, error) ||
         !qm__op_load_xml(ctx, request->xml, &c->xml, &c->dom, error) ||
+        !qm__definition_check(ctx, request->preflight & QM_PREFLIGHT_SKIP,
+                              &c->xml, error) ||
         !qm__check_owner(ctx, c->xml, c->url->text, true, error) ||
         !qm__preflight_size(ctx, request->preflight, c->dom, c->url,
                             &size_warning, error))

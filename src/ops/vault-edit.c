@@ -8,6 +8,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/units.h"
+#include "definition-check.h"
 #include "disk-overrides.h"
 #include "firmware-transfer.h"
 #include "image/room.h"
@@ -85,14 +86,17 @@ get_new_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
 
     if (request->xml != NULL)
         return qm__op_load_xml(ctx, request->xml, ret, &dom, error) &&
-               check_new_xml(request, vault, dom, error);
+               check_new_xml(request, vault, dom, error) &&
+               qm__definition_check(ctx, request->no_check, ret, error);
     for (;;) {
         g_autoptr(GError) e = NULL;
 
         if (!request->edit(request->opaque, old, ret, error))
             return false;
         if (qm__domxml_parse(*ret, &dom, &e) &&
-            check_new_xml(request, vault, dom, &e))
+            check_new_xml(request, vault, dom, &e) &&
+            (strcmp(*ret, old) == 0 ||
+             qm__definition_check(ctx, request->no_check, ret, &e)))
             return true;
         if (!request->edit_again(request->opaque, e)) {
             g_propagate_error(error, g_steal_pointer(&e));
@@ -108,7 +112,8 @@ replace_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
             qm_vault *vault, qm_node *self, qm_vault_edit_result *ret,
             GError **error)
 {
-    unsigned flags = request->xml != NULL ? QM_XML_REPAIR : 0;
+    unsigned flags =
+        QM_XML_CHECKED | (request->xml != NULL ? QM_XML_REPAIR : 0);
     g_autoptr(qm_domxml) dom = NULL;
     g_autofree char *old = NULL, *new = NULL;
     qm_record record;

@@ -22,7 +22,7 @@ typedef struct {
     const char *vm;
     qm_edit_action action;
     const char *xml; /* file with the new XML; NULL: use the callbacks */
-    bool no_check;   /* of the vault's size */
+    bool no_check;   /* of the vault's size, and by libvirt */
     bool (*edit)(void *opaque, const char *old, char **ret, GError **error);
     /* The edited XML was rejected: call edit again? */
     bool (*edit_again)(void *opaque, const GError *why);

@@ -17,6 +17,7 @@
 #include "engine/firmware.h"
 #include "guest/vm.h"
 #include "local-vm.h"
+#include "definition-check.h"
 #include "preflight.h"
 #include "registry.h"
 #include "storage-owner.h"
@@ -154,6 +155,8 @@ use_file(rebuild *r, GError **error)
     if (memcmp(r->dom->uuid, r->copy->uuid, QM_UUID_LEN) != 0)
         return qm__refuse(error, "%s does not have the UUID of %s",
                           r->request->xml, r->target->resource);
+    if (!qm__definition_check(r->ctx, r->request->no_check, &xml, error))
+        return false;
     g_free(r->copy->xml);
     r->copy->xml = g_steal_pointer(&xml);
     return true;

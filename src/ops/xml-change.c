@@ -8,6 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include <quickmig/lifecycle.h>
+#include "definition-check.h"
 #include "domain/sources.h"
 #include "engine/definition-sync.h"
 #include "vault/vault-backend.h"
@@ -121,15 +122,18 @@ check_name(const qm_record *record, const char *was, const char *will,
 
 bool
 qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
-               const char *old, const char *xml, GError **error)
+               const char *old, const char *new, GError **error)
 {
+    g_autofree char *xml = g_strdup(new);
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     g_autofree char *now = NULL;
     qm_record record;
     qm_node self;
 
-    if (!qm__this_node(&self, error) ||
+    if ((!(flags & QM_XML_CHECKED) &&
+         !qm__definition_check(ctx, false, &xml, error)) ||
+        !qm__this_node(&self, error) ||
         !qm__lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) ||
         !qm_vault_acquire(vault, qm__xml_may_change, &self,
                           qm__op_deadline(ctx), &record, error) ||

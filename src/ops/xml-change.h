@@ -12,6 +12,7 @@
 typedef enum {
     QM_XML_REPAIR = 1 << 0,       /* the stored XML may be damaged */
     QM_XML_FROM_RUNNING = 1 << 1, /* the new disks are the running VM's */
+    QM_XML_CHECKED = 1 << 2,      /* by qm__definition_check() */
 } qm_xml_flag;
 
 /* A qm_right_fn; @self: qm_node.  REFUSED: the VM is in use elsewhere. */
@@ -20,7 +21,8 @@ bool qm__xml_may_change(const qm_record *record, void *self, GError **error);
  * back. */
 bool qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                   char **ret, GError **error);
-/* Writes @xml and a history entry.  CONFLICT: @old was changed meanwhile. */
+/* Validates and writes @xml, with a history entry.  CONFLICT: @old was changed
+ * meanwhile. */
 bool qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                     const char *old, const char *xml, GError **error);
 

@@ -11,15 +11,21 @@
 #include <string.h>
 #include <json-glib/json-glib.h>
 #include "base/plain.h"
+#include "base/reason.h"
 #include "base/timeouts.h"
 #include "readiness.h"
 
-/* Characters.  Many long reasons are shortened to keep the CIB small. */
+/* Bytes.  Many long reasons are shortened to keep the CIB small. */
 #define TEXT_MAX     600
 #define TEXT_MIN     60
 #define ALL_TEXT_MAX 30000
 #define OVERDUE_S    3600 /* after twice the interval */
 #define MS_MAX       (INT64_MAX / QM_MS)
+/* Changes come in bursts, and a node that has just started has VMs to start. */
+#define QUIET       (60 * QM_S)
+#define QUIET_FIRST (300 * QM_S)
+#define RETRY_FIRST (60 * QM_S) /* doubles with each failure */
+#define RETRY_MAX   (1800 * QM_S)
 
 struct qm_readiness {
     const qm_told *told;
@@ -54,22 +60,32 @@ qm__rehearsal_is_ready(const qm_rehearsal *r)
     return r->state == QM_REHEARSAL_PASSED && !r->outdated;
 }
 
+bool
+qm__rehearsal_is_due(const qm_rehearsal *last, const qm_rehearsal_timing *t)
+{
+    int64_t retry = MIN(RETRY_FIRST << MIN(t->repeats, 10), RETRY_MAX), age;
+
+    if (t->interval <= 0 || t->quiet < MIN(QUIET, t->interval / 4))
+        return false;
+    if (last == NULL)
+        return t->up >= MIN(QUIET_FIRST, t->interval / 4);
+    age = t->now - last->time;
+    return last->outdated || age < 0 || age >= t->interval ||
+           (last->state != QM_REHEARSAL_PASSED && age >= retry);
+}
+
 /* --- writing ------------------------------------------------------------- */
 
 static void
 set_text(JsonObject *o, const char *name, const char *text, glong max)
 {
-    g_autofree char *valid = NULL;
-    g_autofree char *head = NULL, *cut = NULL;
+    g_autofree char *valid = NULL, *fitted = NULL;
 
     if (text == NULL)
         return;
-    valid = qm__one_line(g_utf8_make_valid(text, -1));
-    if (g_utf8_strlen(valid, -1) > max) {
-        head = g_utf8_substring(valid, 0, max - 3);
-        cut = g_strconcat(head, "...", NULL);
-    }
-    json_object_set_string_member(o, name, cut != NULL ? cut : valid);
+    valid = qm__one_line(g_strdup(text));
+    fitted = qm__reason_fit(valid, (size_t) max);
+    json_object_set_string_member(o, name, fitted);
 }
 
 static glong

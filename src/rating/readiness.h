@@ -37,6 +37,19 @@ const char *qm__rehearsal_state_name(qm_rehearsal_state state);
 /* It passed and is not outdated: the only result to show as green. */
 bool qm__rehearsal_is_ready(const qm_rehearsal *rehearsal);
 
+/* All in µs. */
+typedef struct {
+    int64_t now;      /* since 1970 */
+    int64_t interval; /* between automatic rehearsals; 0: they are off */
+    int64_t quiet;    /* since the definition or the host changed */
+    int64_t up;       /* since quickmigd started */
+    unsigned repeats; /* how many before the last one did not pass either */
+} qm_rehearsal_timing;
+
+/* Is an automatic one due?  @last NULL: there was none. */
+bool qm__rehearsal_is_due(const qm_rehearsal *last,
+                          const qm_rehearsal_timing *timing);
+
 typedef struct qm_readiness qm_readiness;
 
 /* @told must outlive the result.  @now: µs since 1970.  Unreadable attributes

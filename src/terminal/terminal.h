@@ -36,6 +36,7 @@ typedef struct {
     gint limit;          /* entries; 0: all */
     gboolean watch;      /* go on showing */
     gboolean until_done; /* … until no move is left */
+    char *node;          /* only this one; NULL: all */
     char *mode;          /* of a move; NULL: as configured */
     char *health_check;  /* of protect; NULL: by the VM's XML */
     gboolean no_precopy;

@@ -262,6 +262,10 @@ check_PROGRAMS += tests/unit/storage_attached_test
 TESTS += tests/unit/storage_attached_test
 tests_unit_storage_attached_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/readiness_test
+TESTS += tests/unit/readiness_test
+tests_unit_readiness_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/reason_test
 TESTS += tests/unit/reason_test
 tests_unit_reason_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
@@ -368,6 +372,9 @@ tests_unit_gate_settings_test_LDADD = src/gate/libqmgate.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/schedule_parse_test
 TESTS += tests/unit/schedule_parse_test
 tests_unit_schedule_parse_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+check_PROGRAMS += tests/unit/scratch_test
+TESTS += tests/unit/scratch_test
+tests_unit_scratch_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/secrets_wiped_test
 TESTS += tests/unit/secrets_wiped_test

@@ -13,7 +13,7 @@
 #include <unistd.h>
 #include <glib.h>
 #include "base/log.h"
-#include "label.h"
+#include "socket-label.h"
 
 #define ENABLED "/sys/fs/selinux/enforce"
 #define NONE    "\n" /* as without us */
@@ -41,7 +41,7 @@ set(const char *path, const char *label)
 }
 
 void
-gate_label_begin(void)
+qm__socket_label_begin(void)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(labels); i++)
         if (access(ENABLED, F_OK) == 0)
@@ -49,7 +49,7 @@ gate_label_begin(void)
 }
 
 void
-gate_label_end(void)
+qm__socket_label_end(void)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(labels); i++)
         if (access(ENABLED, F_OK) == 0)

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig verify.
+ */
+#include "config.h"
+#include "cli.h"
+#include "ops/verify.h"
+
+static char *
+detail(const qm_rehearsal *r)
+{
+    if (r->reason != NULL)
+        return g_strdup(r->reason);
+    if (r->outdated)
+        return g_strdup("but the definition or the host has changed since");
+    return r->inspected != NULL
+               ? g_strconcat("only inspected: ", r->inspected, NULL)
+               : g_strdup("");
+}
+
+static void
+print_text(const GPtrArray *vms, GString *out)
+{
+    if (vms->len == 0)
+        g_string_append(out, "The cluster has no VMs.\n");
+    for (guint i = 0; i < vms->len; i++) {
+        const qm_verified_vm *vm = vms->pdata[i];
+        g_autoptr(cli_table) t = cli_table_new(NULL);
+
+        g_string_append_printf(out, "%s (%s%s): %s\n", vm->resource,
+                               vm->owner != NULL ? "on " : "stopped",
+                               vm->owner != NULL ? vm->owner : "", vm->summary);
+        for (guint k = 0; k < vm->nodes->len; k++) {
+            const qm_verified_node *n = vm->nodes->pdata[k];
+            g_autofree char *text = detail(n->result);
+
+            cli_table_row(t, "", n->node,
+                          qm__rehearsal_state_name(n->result->state), text,
+                          NULL);
+        }
+        cli_table_print(t, out);
+    }
+}
+
+static void
+print_node(JsonBuilder *b, const qm_verified_node *n)
+{
+    json_builder_begin_object(b);
+    cli_json_string(b, "node", n->node);
+    cli_json_string(b, "state", qm__rehearsal_state_name(n->result->state));
+    if (n->result->time != 0)
+        cli_json_time(b, "time", n->result->time);
+    else
+        cli_json_string(b, "time", NULL);
+    cli_json_bool(b, "outdated", n->result->outdated);
+    cli_json_string(b, "reason", n->result->reason);
+    cli_json_string(b, "inspected", n->result->inspected);
+    json_builder_end_object(b);
+}
+
+static void
+print_json(const GPtrArray *vms, bool ok, GString *out)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    json_builder_begin_object(b);
+    cli_json_bool(b, "ok", ok);
+    json_builder_set_member_name(b, "vms");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < vms->len; i++) {
+        const qm_verified_vm *vm = vms->pdata[i];
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "resource", vm->resource);
+        cli_json_string(b, "owner", vm->owner);
+        json_builder_set_member_name(b, "can_fail_over_to");
+        json_builder_begin_array(b);
+        for (char **node = vm->ready; *node != NULL; node++)
+            json_builder_add_string_value(b, *node);
+        json_builder_end_array(b);
+        json_builder_set_member_name(b, "nodes");
+        json_builder_begin_array(b);
+        for (guint k = 0; k < vm->nodes->len; k++)
+            print_node(b, vm->nodes->pdata[k]);
+        json_builder_end_array(b);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+bool
+cli_verify(const cli_options *o, GString *out, GError **error)
+{
+    const qm_verify_request request = {(const char *const *) o->args, o->node};
+    g_auto(qm_verify_result) result = {0};
+    guint failed = 0;
+
+    if (!qm__op_verify(&o->op, &request, &result, error))
+        return false;
+    for (guint i = 0; i < result.vms->len; i++)
+        failed += !((const qm_verified_vm *) result.vms->pdata[i])->ok;
+    if (o->json)
+        print_json(result.vms, failed == 0, out);
+    else
+        print_text(result.vms, out);
+    if (failed > 0)
+        g_set_error(error, CLI_FINDINGS, CLI_EXIT_FAILURE,
+                    "%u of %u VMs did not pass on every node", failed,
+                    result.vms->len);
+    return failed == 0;
+}

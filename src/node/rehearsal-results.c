@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * This node's results of rehearsals.  Each is stored with the survey's digest
+ * of its inputs, and is outdated while the current digest differs.
+ *
+ *   RESOURCE.result  the last rehearsal
+ *   interval         the parameter verify_interval, in seconds
+ *   due              what the daemon is to rehearse
+ *   started          as old as the daemon
+ *   publish          locked by whoever publishes
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include <glib/gstdio.h>
+#include "base/log.h"
+#include "base/runtime.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/cluster.h"
+#include "rehearsals.h"
+#include "survey.h"
+
+#define SUFFIX   ".result"
+#define GROUP    "rehearsal"
+#define INTERVAL (86400 * QM_S)
+#define CALL     (10 * QM_S)
+
+/* --- files --------------------------------------------------------------- */
+
+char *
+qm__rehearsal_path(const char *file)
+{
+    g_autofree char *dir = g_build_filename(qm__run_dir(), "rehearsal", NULL);
+
+    (void) g_mkdir(dir, 0700); /* it is mostly there */
+    return g_build_filename(dir, file, NULL);
+}
+
+static char *
+result_path(const char *resource)
+{
+    g_autofree char *file = g_strconcat(resource, SUFFIX, NULL);
+
+    return qm__rehearsal_path(file);
+}
+
+static char *
+inputs_path(const char *resource)
+{
+    return g_strdup_printf("%s/survey/%s.inputs", qm__run_dir(), resource);
+}
+
+/* "": there is none. */
+static char *
+read_text(const char *path)
+{
+    char *text;
+
+    return g_file_get_contents(path, &text, NULL, NULL) ? text : g_strdup("");
+}
+
+static void
+write_text(const char *path, const char *text)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!g_file_set_contents_full(path, text, -1,
+                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why)) {
+        qm__warning("%s", why->message);
+        (void) g_unlink(path); /* an old result must not pass for the new one */
+    }
+}
+
+/* A missing file, or one from the future, counts as old. */
+static int64_t
+age_of(const char *path)
+{
+    GStatBuf st;
+    int64_t age =
+        g_stat(path, &st) == 0 ? g_get_real_time() - st.st_mtime * QM_S : -1;
+
+    return age >= 0 ? age : INT64_MAX;
+}
+
+char *
+qm__rehearsal_inputs(const char *resource)
+{
+    g_autofree char *path = inputs_path(resource);
+
+    return read_text(path);
+}
+
+static qm_rehearsal *
+load(const char *resource, unsigned *ret_repeats)
+{
+    g_autofree char *path = result_path(resource);
+    g_autofree char *then = NULL, *now = NULL;
+    g_autoptr(GKeyFile) file = g_key_file_new();
+    qm_rehearsal *r;
+    int state;
+
+    *ret_repeats = 0;
+    if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL))
+        return NULL;
+    state = g_key_file_get_integer(file, GROUP, "state", NULL);
+    then = g_key_file_get_string(file, GROUP, "inputs", NULL);
+    now = qm__rehearsal_inputs(resource);
+    r = g_new0(qm_rehearsal, 1);
+    if (state == QM_REHEARSAL_PASSED || state == QM_REHEARSAL_FAILED)
+        r->state = (qm_rehearsal_state) state;
+    r->time = g_key_file_get_int64(file, GROUP, "time", NULL);
+    r->outdated = g_strcmp0(then, now) != 0;
+    r->reason = g_key_file_get_string(file, GROUP, "reason", NULL);
+    r->inspected = g_key_file_get_string(file, GROUP, "inspected", NULL);
+    *ret_repeats =
+        (unsigned) g_key_file_get_uint64(file, GROUP, "repeats", NULL);
+    return r;
+}
+
+qm_rehearsal *
+qm__rehearsal_load(const char *resource)
+{
+    unsigned repeats;
+
+    return load(resource, &repeats);
+}
+
+void
+qm__rehearsal_store(const char *resource, const qm_rehearsal *r,
+                    const char *inputs)
+{
+    g_autofree char *path = result_path(resource), *text = NULL;
+    g_autoptr(GKeyFile) file = g_key_file_new();
+    unsigned repeats;
+    g_autoptr(qm_rehearsal) last = load(resource, &repeats);
+    bool repeated =
+        last != NULL && last->state != QM_REHEARSAL_PASSED && !last->outdated;
+
+    g_key_file_set_integer(file, GROUP, "state", (int) r->state);
+    g_key_file_set_int64(file, GROUP, "time", r->time);
+    g_key_file_set_string(file, GROUP, "inputs", inputs);
+    g_key_file_set_uint64(file, GROUP, "repeats", repeated ? repeats + 1 : 0);
+    if (r->reason != NULL)
+        g_key_file_set_string(file, GROUP, "reason", r->reason);
+    if (r->inspected != NULL)
+        g_key_file_set_string(file, GROUP, "inspected", r->inspected);
+    text = g_key_file_to_data(file, NULL, NULL);
+    write_text(path, text);
+}
+
+/* @keep: the resources whose results are not deleted; NULL: all. */
+static GHashTable *
+load_all(GHashTable *keep)
+{
+    GHashTable *results = qm__rehearsals_parse(NULL, 0);
+    g_autofree char *dir = qm__rehearsal_path(NULL);
+    g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
+    const char *name;
+
+    while (files != NULL && (name = g_dir_read_name(files)) != NULL) {
+        g_autofree char *path = g_build_filename(dir, name, NULL);
+        g_autofree char *resource = NULL;
+        qm_rehearsal *r;
+
+        if (!g_str_has_suffix(name, SUFFIX))
+            continue;
+        resource = g_strndup(name, strlen(name) - strlen(SUFFIX));
+        if (keep != NULL && !g_hash_table_contains(keep, resource))
+            (void) g_unlink(path); /* the next survey tries again */
+        else if ((r = qm__rehearsal_load(resource)) != NULL)
+            g_hash_table_insert(results, g_steal_pointer(&resource), r);
+    }
+    return results;
+}
+
+/* --- publishing ---------------------------------------------------------- */
+
+/* NULL: there is nothing to publish. */
+static char *
+format(GHashTable *results)
+{
+    g_autofree char *path = qm__rehearsal_path("interval");
+    g_autofree char *interval = read_text(path);
+
+    return g_hash_table_size(results) > 0
+               ? qm__rehearsals_format(results,
+                                       g_ascii_strtoll(interval, NULL, 10))
+               : NULL;
+}
+
+static void
+publish(const char *value, int64_t deadline)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__cluster_tell(QM_TOLD_REHEARSALS, value,
+                          MIN(deadline, qm__deadline_in(CALL)), &why))
+        qm__warning("%s", why->message); /* the next survey tries again */
+}
+
+void
+qm__rehearsals_publish(int64_t deadline)
+{
+    g_autoptr(GHashTable) results = load_all(NULL);
+    g_autofree char *value = format(results);
+
+    publish(value, deadline);
+}
+
+/* --- in a survey --------------------------------------------------------- */
+
+static int64_t
+read_interval(const qm_given *given)
+{
+    const char *text = qm__given_setting(given, "verify_interval");
+    int64_t ms = text != NULL ? qm__cib_time(text) : -1;
+    int64_t interval = ms >= 0 ? ms * QM_MS : INTERVAL;
+    g_autofree char *path = qm__rehearsal_path("interval");
+    g_autofree char *old = read_text(path);
+    g_autofree char *new = g_strdup_printf("%" PRIi64, interval / QM_S);
+
+    if (strcmp(old, new) != 0)
+        write_text(path, new);
+    return interval;
+}
+
+static bool
+is_due(const char *resource, int64_t interval, int64_t up)
+{
+    g_autofree char *inputs = inputs_path(resource);
+    qm_rehearsal_timing t = {g_get_real_time(), interval, age_of(inputs), up,
+                             0};
+    g_autoptr(qm_rehearsal) last = load(resource, &t.repeats);
+
+    return qm__rehearsal_is_due(last, &t);
+}
+
+static void
+list_due(const GPtrArray *vms, int64_t interval)
+{
+    g_autofree char *path = qm__rehearsal_path("due");
+    g_autofree char *started = qm__rehearsal_path("started");
+    g_autoptr(GString) due = g_string_new(NULL);
+    int64_t up = age_of(started);
+
+    for (guint i = 0; i < vms->len; i++) {
+        const survey_vm *vm = vms->pdata[i];
+
+        if (!vm->here && is_due(vm->resource, interval, up))
+            g_string_append_printf(due, "%s ", vm->resource);
+    }
+    if (due->len > 0)
+        write_text(path, due->str);
+    else
+        (void) g_unlink(path); /* mostly there is none */
+}
+
+/* A VM that runs here has disproved its failed rehearsal. */
+static GHashTable *
+results_to_keep(const GPtrArray *vms)
+{
+    GHashTable *keep = g_hash_table_new(g_str_hash, g_str_equal);
+
+    for (guint i = 0; i < vms->len; i++) {
+        const survey_vm *vm = vms->pdata[i];
+        g_autoptr(qm_rehearsal) r =
+            vm->here ? qm__rehearsal_load(vm->resource) : NULL;
+
+        if (r == NULL || r->state != QM_REHEARSAL_FAILED)
+            g_hash_table_add(keep, vm->resource);
+    }
+    return keep;
+}
+
+/* A requested batch holds the lock: it publishes after its own survey, so that
+ * the verdicts are up to date when quickmig verify returns. */
+GHashTable *
+survey_rehearsals(const qm_told *told, const qm_given *given, const char *self,
+                  const GPtrArray *vms, int64_t deadline)
+{
+    g_autofree char *path = qm__rehearsal_path("publish"), *value = NULL;
+    g_autoptr(GHashTable) keep = results_to_keep(vms);
+    g_autoptr(qm_lock) lock = NULL;
+    bool ours = qm__lock_take(path, "the rehearsals' results", 0, &lock, NULL);
+    GHashTable *results = load_all(keep);
+
+    list_due(vms, read_interval(given));
+    value = format(results);
+    if (ours && g_strcmp0(value, qm__told_get(told, self, QM_TOLD_REHEARSALS,
+                                              NULL)) != 0)
+        publish(value, deadline);
+    return results;
+}

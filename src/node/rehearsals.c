@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Starts one batch of rehearsals at a time; requested ones come first.
+ *
+ * Anybody who may talk to corosync can send a request, so it only names a
+ * resource, whose parameters the rehearsal reads from the CIB.  The result is a
+ * node attribute, which such a sender cannot forge.
+ */
+#include "config.h"
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include <glib-unix.h>
+#include <glib/gstdio.h>
+#include "base/log.h"
+#include "engine/engine-rehearse.h"
+#include "node.h"
+#include "rehearsals.h"
+
+#define DUE_S        3   /* between checks for due rehearsals */
+#define GATHER_MS    100 /* for the other requests of one command */
+#define REQUESTS_MAX 1000
+#define END_AT_MOST  QM_S /* a stop waits for it */
+
+static struct {
+    GPid pid;            /* of the batch; 0: none */
+    int input;           /* our end of its standard input; -1: closed */
+    GPtrArray *waiting;  /* resources */
+    GHashTable *queued;  /* "QUESTION RESOURCE" of those */
+    GHashTable *running; /* the same of the batch */
+    guint gather;        /* a timer */
+} now = {.input = -1};
+
+static void start_next(void);
+
+static void
+close_input(void)
+{
+    if (now.input >= 0)
+        (void) close(now.input);
+    now.input = -1;
+}
+
+static void start(const char *variable, const char *list);
+
+/* What was listed as due meanwhile may have been in the batch. */
+static void
+on_end(GPid pid, gint status, gpointer sweeping)
+{
+    g_autofree char *due = qm__rehearsal_path("due");
+
+    g_spawn_close_pid(pid);
+    now.pid = 0;
+    close_input();
+    g_hash_table_remove_all(now.running);
+    (void) g_unlink(due);
+    if (status != 0 && sweeping == NULL)
+        start(QM_REHEARSE_DUE, "");
+    else
+        start_next();
+}
+
+/* An empty @list only sweeps. */
+static void
+start(const char *variable, const char *list)
+{
+    g_auto(GStrv) environment =
+        g_environ_setenv(g_get_environ(), variable, list, TRUE);
+    g_autoptr(GError) why = NULL;
+    int ends[2] = {-1, -1};
+
+    if (g_unix_open_pipe(ends, FD_CLOEXEC, &why) &&
+        qm__node_spawn("--rehearsals", environment, ends[0], &now.pid, &why))
+        (void) g_child_watch_add(now.pid, on_end, *list == '\0' ? &now : NULL);
+    (void) close(ends[0]);
+    now.input = ends[1];
+    if (why == NULL)
+        return;
+    qm__warning("cannot rehearse failovers: %s", why->message);
+    now.pid = 0;
+    close_input();
+    g_hash_table_remove_all(now.running);
+}
+
+static void
+start_next(void)
+{
+    g_autofree char *due = qm__rehearsal_path("due"), *list = NULL;
+    GHashTable *empty = now.running;
+
+    if (now.pid != 0 || now.gather != 0)
+        return;
+    if (now.waiting->len > 0) {
+        g_ptr_array_add(now.waiting, NULL);
+        list = g_strjoinv(" ", (char **) now.waiting->pdata);
+        g_ptr_array_set_size(now.waiting, 0);
+        now.running = now.queued;
+        now.queued = empty;
+        start(QM_REHEARSE_REQUESTED, list);
+    } else if (g_file_get_contents(due, &list, NULL, NULL)) {
+        start(QM_REHEARSE_DUE, g_strstrip(list));
+    }
+}
+
+static gboolean
+on_tick(gpointer data)
+{
+    start_next();
+    return G_SOURCE_CONTINUE;
+}
+
+static gboolean
+on_gathered(gpointer data)
+{
+    now.gather = 0;
+    start_next();
+    return G_SOURCE_REMOVE;
+}
+
+void
+qm__rehearsals_begin(void)
+{
+    g_autofree char *started = qm__rehearsal_path("started");
+
+    now.waiting = g_ptr_array_new_with_free_func(g_free);
+    now.queued = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    now.running = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    (void) g_file_set_contents(started, "", 0, NULL); /* else no quiet time */
+    start(QM_REHEARSE_DUE, "");
+    (void) g_timeout_add_seconds(DUE_S, on_tick, NULL);
+}
+
+/* Requests are repeated, in case this daemon has restarted. */
+static bool
+enqueue(uint64_t question, const char *resource)
+{
+    g_autofree char *key =
+        g_strdup_printf("%" PRIu64 " %s", question, resource);
+
+    if (g_hash_table_contains(now.queued, key) ||
+        g_hash_table_contains(now.running, key))
+        return true;
+    if (g_hash_table_size(now.queued) >= REQUESTS_MAX)
+        return false;
+    g_hash_table_add(now.queued, g_steal_pointer(&key));
+    if (!g_ptr_array_find_with_equal_func(now.waiting, resource, g_str_equal,
+                                          NULL))
+        g_ptr_array_add(now.waiting, g_strdup(resource));
+    close_input(); /* a batch of due ones yields */
+    if (now.gather == 0)
+        now.gather = g_timeout_add(GATHER_MS, on_gathered, NULL);
+    return true;
+}
+
+void
+qm__rehearsals_handle(qm_peer *peer, uint32_t self, const qm_message *m)
+{
+    const char *resource = m->job.resource;
+    qm_message accepted = {.kind = QM_MESSAGE_VERIFIES, .job = m->job};
+
+    if (m->kind != QM_MESSAGE_VERIFY || m->job.target != self ||
+        resource[0] == '\0' || strpbrk(resource, "/ ") != NULL ||
+        !enqueue(m->time.question, resource))
+        return;
+    accepted.time = (qm_time){m->time.question, (uint64_t) g_get_real_time()};
+    qm__peer_send(peer, &accepted);
+}
+
+void
+qm__rehearsals_end(void)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (now.pid != 0) {
+        qm__node_kill(now.pid);
+        (void) qm__rehearsal_sweep(NULL, qm__deadline_in(END_AT_MOST), NULL);
+    }
+    if (!qm__cluster_tell(QM_TOLD_REHEARSALS, NULL,
+                          qm__deadline_in(END_AT_MOST), &why))
+        qm__info("%s", why->message); /* the cluster may be stopping, too */
+}

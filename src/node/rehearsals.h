@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_NODE_REHEARSALS_H
+#define QM_NODE_REHEARSALS_H
+
+/*
+ * quickmigd's failover rehearsals: which are due, running them one at a time,
+ * and this node's results.
+ */
+#include "hints/peer.h"
+#include "pacemaker/cib-given.h"
+#include "rating/readiness.h"
+
+/* --- rehearsal-results.c: files below /run/quickmig/rehearsal ------------- */
+
+/* Once in each survey: drops the results of deleted VMs, publishes the others
+ * and lists what is due.  @vms: survey_vm.  Returns resource -> qm_rehearsal;
+ * unref it. */
+GHashTable *
+survey_rehearsals(const qm_told *told, const qm_given *given, const char *self,
+                  const GPtrArray *vms, int64_t deadline);
+
+/* The caller frees. */
+char *qm__rehearsal_path(const char *file);
+/* What the survey last saw of all that the VM's start depends on. */
+char *qm__rehearsal_inputs(const char *resource);
+/* NULL: there is none. */
+qm_rehearsal *qm__rehearsal_load(const char *resource);
+/* @inputs: as they were before the rehearsal began. */
+void qm__rehearsal_store(const char *resource, const qm_rehearsal *result,
+                         const char *inputs);
+/* The caller holds the lock file "publish". */
+void qm__rehearsals_publish(int64_t deadline);
+
+/* --- rehearsal-run.c ------------------------------------------------------ */
+
+/* For `quickmigd --rehearsals`: the resources, separated by spaces. */
+#define QM_REHEARSE_REQUESTED "QM_REHEARSE_REQUESTED"
+#define QM_REHEARSE_DUE       "QM_REHEARSE_DUE"
+
+/* `quickmigd --rehearsals`: sweeps, then runs a batch.  One of due rehearsals
+ * ends early when its standard input is closed. */
+int qm__rehearsals_main(void);
+/* `quickmigd --rehearse`: the resource on standard input, the result on
+ * standard output. */
+int qm__rehearse_main(void);
+
+/* --- rehearsals.c: in the daemon ------------------------------------------ */
+
+void qm__rehearsals_begin(void);
+void
+qm__rehearsals_handle(qm_peer *peer, uint32_t self, const qm_message *message);
+/* Withdraws the results: nothing would mark them as outdated. */
+void qm__rehearsals_end(void);
+
+#endif
