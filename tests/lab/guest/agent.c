@@ -7,7 +7,8 @@
  * answers them; its file systems are only said to be frozen, and of
  * guest-shutdown it only tells on the console. With
  * lab-silent {"ms": N} it answers that, and then nothing for so long: what it
- * is sent is lost.
+ * is sent is lost.  After answering, lab-panic makes the kernel panic without
+ * a reboot, lab-halt halts it, and lab-quit ends the agent.
  */
 #include "guest.h"
 
@@ -15,10 +16,12 @@
 #include <fcntl.h>
 #include <glob.h>
 #include <poll.h>
+#include <pthread.h>
 #include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/reboot.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -167,15 +170,35 @@ answer_freeze(const char *command, char *reply, size_t size)
     return true;
 }
 
-/* Returns after the wake-up. */
 static void
-suspend_to_ram(void)
+write_file(const char *path, const char *text)
 {
-    int fd = open("/sys/power/state", O_WRONLY | O_CLOEXEC);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
 
-    if (write(fd, "mem", 3) != 3)
-        guest_print("AGENT cannot suspend\n");
+    if (write(fd, text, strlen(text)) < 0)
+        guest_print("AGENT cannot write %s\n", path);
     (void) close(fd);
+}
+
+/* What follows the answer to a lab-* command. */
+static void
+misbehave(int fd, const char *command, const char *line)
+{
+    char number[24];
+
+    if (strcmp(command, "lab-silent") == 0) {
+        get(line, "ms", number, sizeof number);
+        silent_until = guest_now_ns() + atoll(number) * 1000000LL;
+        guest_print("SILENT %s ms\n", number);
+    } else if (strcmp(command, "lab-panic") == 0) {
+        write_file("/proc/sys/kernel/panic", "0");
+        write_file("/proc/sysrq-trigger", "c");
+    } else if (strcmp(command, "lab-halt") == 0) {
+        (void) reboot(RB_HALT_SYSTEM);
+    } else if (strcmp(command, "lab-quit") == 0) {
+        (void) close(fd);
+        pthread_exit(NULL);
+    }
 }
 
 static void
@@ -191,7 +214,7 @@ answer(int fd, const char *line)
         return;
     }
     if (strcmp(command, "guest-suspend-ram") == 0) {
-        suspend_to_ram();
+        write_file("/sys/power/state", "mem"); /* until the wake-up */
         return;
     }
     get(line, "id", number, sizeof number);
@@ -210,7 +233,7 @@ answer(int fd, const char *line)
     else if (strcmp(command, "guest-set-time") == 0)
         answer_set_time(line, reply, sizeof reply);
     else if (strcmp(command, "guest-ping") == 0 ||
-             strcmp(command, "lab-silent") == 0)
+             strncmp(command, "lab-", 4) == 0)
         (void) snprintf(reply, sizeof reply, "{\"return\": {}}\n");
     else
         (void) snprintf(reply, sizeof reply,
@@ -218,11 +241,7 @@ answer(int fd, const char *line)
                         "\"desc\": \"%s\"}}\n",
                         command);
     (void) !write(fd, reply, strlen(reply));
-    if (strcmp(command, "lab-silent") == 0) {
-        get(line, "ms", number, sizeof number);
-        silent_until = guest_now_ns() + atoll(number) * 1000000LL;
-        guest_print("SILENT %s ms\n", number);
-    }
+    misbehave(fd, command, line);
 }
 
 /* The ports come some time after their module. */
