@@ -56,15 +56,11 @@ With
 .B health_command
 it returns 6 if the domain has no channel for the guest agent.
 .SH "GUEST HEALTH CHECKS"
-A
-.B monitor
-at level 10 also asks the QEMU guest agent whether the guest is alive.
-Add it as a second operation, with a different interval from the level 0 monitor:
-.PP
-.nf
-op monitor timeout=30s interval=30s OCF_CHECK_LEVEL=10
-.fi
-.PP
+The monitor checks every guest for a crash; see
+.BR on_guest_crash .
+With
+.B health_check
+it also asks the QEMU guest agent whether the guest is alive.
 The domain needs a channel for the agent, and the guest the package
 qemu\-guest\-agent:
 .PP
@@ -74,21 +70,28 @@ qemu\-guest\-agent:
 &lt;/channel&gt;
 .fi
 .PP
-Add the channel first, then the operation: without the channel the monitor returns 6,
-and Pacemaker stops the VM on all nodes.
-.PP
-The VM fails after
-.B health_misses
-consecutive failed checks.
-A failed guest is not saved, whatever
+A guest that is restarted for failed checks is not saved, whatever
 .B stop_action
 says: it would hang again after the restore.
 It is asked to shut down, powered off after
 .BR shutdown_timeout ,
 and booted.
 Failed checks do not count while the VM is paused, saved or migrating.
+.PP
+A second monitor operation, at level 10 and with an interval of its own, also checks the
+guest, and restarts it unless
+.B health_check
+is
+.BR report :
+.PP
+.nf
+op monitor timeout=30s interval=30s OCF_CHECK_LEVEL=10
+.fi
+.PP
+Add the channel first, then the operation: without the channel this monitor returns 6,
+and Pacemaker stops the VM on all nodes.
 .B health_misses
-times the interval should be longer than a reboot of the guest takes.
+times its interval should be longer than a reboot of the guest takes.
 </xsl:text>
 <xsl:copy-of select="document('')/*/xsl:variable[@name='rest']/text()"/>
 </xsl:template>

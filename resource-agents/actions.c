@@ -15,6 +15,7 @@
 #include "base/plain.h"
 #include "pacemaker/placement.h"
 #include "engine/engine-ownership.h"
+#include "engine/engine-outage.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
@@ -129,8 +130,7 @@ open_engine(qm_agent *a, GError **error)
     return open_with(a, qm__engine_open, error);
 }
 
-/* Storage that restarts comes back; and a start that fails at once, here and
- * on every other node, leaves the VM down until somebody cleans up. */
+/* Storage that restarts comes back sooner than quickmigd would retry. */
 static bool
 open_for_start(qm_agent *a, GError **error)
 {
@@ -143,7 +143,7 @@ typedef bool (*engine_step)(qm_agent *a, GError **error);
  * NULL: nothing. */
 static ocf_code
 with_engine(qm_agent *a, engine_step open, engine_step step,
-            void (*or_else)(qm_agent *a))
+            void (*or_else)(qm_agent *a, const GError *error))
 {
     g_autoptr(GError) error = NULL;
     ocf_code code = OCF_SUCCESS;
@@ -151,7 +151,7 @@ with_engine(qm_agent *a, engine_step open, engine_step step,
     if (!open(a, &error) || !step(a, &error)) {
         code = qm__agent_failed(a, error);
         if (or_else != NULL)
-            or_else(a);
+            or_else(a, error);
     } else {
         qm__info("%s done in %" PRIi64 " ms", a->action->name,
                  (qm__now() - a->began) / QM_MS);
@@ -196,15 +196,30 @@ start_step(qm_agent *a, GError **error)
         !qm__engine_may_use_storage(a->engine, error) ||
         !start_by(a, qm__engine_start, error))
         return false;
+    qm__engine_start_ended(a->engine, NULL);
     if (qm__engine_has(a->engine, QM_ENGINE_WAS_RUNNING))
         forgive(a);
     return true;
 }
 
+static bool
+begin_start(qm_agent *a, GError **error)
+{
+    begin_engine(a);
+    qm__engine_start_begins(a->engine);
+    return qm__engine_open_patiently(a->engine, error);
+}
+
+static void
+start_failed(qm_agent *a, const GError *error)
+{
+    qm__engine_start_ended(a->engine, error);
+}
+
 ocf_code
 qm__do_start(qm_agent *a)
 {
-    return with_engine(a, open_for_start, start_step, NULL);
+    return with_engine(a, begin_start, start_step, start_failed);
 }
 
 static bool
@@ -252,7 +267,7 @@ migrate_to_step(qm_agent *a, GError **error)
 }
 
 static void
-settle_move(qm_agent *a)
+settle_move(qm_agent *a, const GError *error)
 {
     qm__engine_settle_move(a->engine);
 }
@@ -393,7 +408,8 @@ check_health(qm_agent *a)
 {
     g_autoptr(GError) error = NULL;
 
-    if (a->probe || a->depth < 10 || qm__engine_health(a->engine, &error))
+    if (a->probe ||
+        qm__engine_health(a->engine, a->depth >= 10, a->interval_ms, &error))
         return OCF_SUCCESS;
     (void) qm__agent_failed(a, error);
     return g_error_matches(error, QM_ERROR, QM_ERROR_UNSUPPORTED)
@@ -411,9 +427,11 @@ qm__do_monitor(qm_agent *a)
     if (a->watched && !a->probe && a->depth == 0) {
         begin_engine(a);
         running = qm__engine_seen_lately(a->engine);
+        if (running)
+            code = check_health(a);
         end_engine(a);
         if (running)
-            return OCF_SUCCESS;
+            return code;
     }
     if (!open_to_look(a, &vouched, &error) ||
         (!vouched && (!a->probe || qm__engine_is_own_vm(a->engine, NULL)) &&

@@ -56,11 +56,12 @@ typedef struct {
     qm_engine *engine;    /* NULL: none yet */
     const char *resource; /* OCF_RESOURCE_INSTANCE */
     const char *migrate_target;
-    bool probe;         /* monitor without an interval */
-    bool watched;       /* quickmigd runs it, and watches the VM */
-    unsigned depth;     /* OCF_CHECK_LEVEL */
-    int64_t timeout_ms; /* of the action; 0: not given */
-    int64_t began;      /* monotonic µs */
+    bool probe;          /* monitor without an interval */
+    int64_t interval_ms; /* of a monitor */
+    bool watched;        /* quickmigd runs it, and watches the VM */
+    unsigned depth;      /* OCF_CHECK_LEVEL */
+    int64_t timeout_ms;  /* of the action; 0: not given */
+    int64_t began;       /* monotonic µs */
 } qm_agent;
 
 struct qm_agent_action {

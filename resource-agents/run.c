@@ -125,7 +125,8 @@ qm__agent_run(const char *name, char *const *environment)
         a.resource = "VirtualMachine";
     a.migrate_target = get(environment, "OCF_RESKEY_CRM_meta_migrate_target");
     a.timeout_ms = get_number(environment, "OCF_RESKEY_CRM_meta_timeout");
-    a.probe = get_number(environment, "OCF_RESKEY_CRM_meta_interval") == 0;
+    a.interval_ms = get_number(environment, "OCF_RESKEY_CRM_meta_interval");
+    a.probe = a.interval_ms == 0;
     a.watched = get(environment, QM_MONITORS_WATCHED) != NULL;
     a.depth = (unsigned) get_number(environment, "OCF_CHECK_LEVEL");
     qm__log_set_context(a.resource, NULL);

@@ -12,6 +12,7 @@
  *   vm/UUID/settled    when a move that failed was settled with Pacemaker
  *   vm/UUID/resume     a save paused the guest, and has to resume it
  *   vm/UUID/health     what the guest's agent answered last; see health.h
+ *   vm/UUID/reset      when the guest last rebooted inside its QEMU
  *   vm/UUID/reserved   disks of the host that are reserved; see reserved.h
  *   vm/UUID/firmware   UEFI variables and TPM, as the vault has them
  *   gate/UUID-vda.sock      NBD, owned by QEMU's user, 0600
@@ -19,6 +20,7 @@
  *   gate/UUID-vda.control   control socket, root, 0600
  *   lun/…              one login a node and LUN (lock files)
  *   turn/UUID          whose memory is copied, or waits for that; see turn.h
+ *   storage-wait/, storage-retry/  see engine/storage-wait.h
  * All of it vanishes at a reboot, as do the processes it speaks of.
  */
 #include <stdbool.h>

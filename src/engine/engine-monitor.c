@@ -7,9 +7,11 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "engine-health.h"
 #include "engine-sources.h"
 #include "engine-turn.h"
 #include "firmware.h"
+#include "guest/vm-crash.h"
 #include "guest/vm-room.h"
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
@@ -19,17 +21,23 @@
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
 
 bool
-qm__engine_try_lock(qm_engine *e)
+qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid)
 {
     g_autofree char *path = NULL;
     g_autoptr(GError) busy = NULL;
 
     if (e->lock != NULL)
         return true;
-    if (!qm__runtime_prepare(qm__engine_uuid(e), &busy))
+    if (!qm__runtime_prepare(uuid, &busy))
         return false;
-    path = qm__vm_path(qm__engine_uuid(e), "lock");
+    path = qm__vm_path(uuid, "lock");
     return qm__lock_take(path, e->action, 0, &e->lock, &busy);
+}
+
+bool
+qm__engine_try_lock(qm_engine *e)
+{
+    return qm__engine_try_lock_vm(e, qm__engine_uuid(e));
 }
 
 /* Storage that is full is as full on every other node, and a restart costs the
@@ -85,6 +93,15 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
     /* While an action works on the VM its gates may be in any state. */
     return !locked || qm__disks_check(e, e->record.generation,
                                       qm__engine_call(e, e->t.end), error);
+}
+
+/* By its watchdog or an internal error, and not by an administrator. */
+static bool
+paused_itself(qm_engine *e, const qm_state_row *row)
+{
+    return row->kind == QM_VM_PAUSED && !e->record.suspended &&
+           e->params.on_guest_crash != QM_ON_CRASH_IGNORE &&
+           qm__vm_looks_crashed(e->vm, e->t.work);
 }
 
 /* What the record says is not so: write down how it ended. */
@@ -154,7 +171,8 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
         if (!check_running(e, row, locked, error))
             return false;
         if (locked) {
-            qm__engine_note_pause(e, row->kind);
+            if (!paused_itself(e, row))
+                qm__engine_note_pause(e, row->kind);
             qm__firmware_watch(e);
             if (e->record.state == QM_STATE_RUNNING && !e->record.suspended)
                 qm__engine_seen(e);

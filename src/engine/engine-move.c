@@ -18,6 +18,7 @@
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
 #include "engine-private.h"
+#include "engine-health.h"
 
 #define READY_AT_MOST  (3 * QM_S)  /* for the target to log in to the storage */
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
@@ -51,11 +52,13 @@ may_migrate(qm_engine *e, GError **error)
 
     if (!qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error))
         return false;
-    if (!row->migrates)
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "VM %s cannot migrate: it is %s; stop and start it instead",
-                    qm_vault_get_info(e->vault)->name, row->name);
-    return row->migrates;
+    if (row->migrates && qm__engine_find_crash(e) == QM_GUEST_UNKNOWN)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "VM %s cannot migrate: it is %s; stop and start it instead",
+                qm_vault_get_info(e->vault)->name,
+                row->migrates ? "crashed" : row->name);
+    return false;
 }
 
 /* Refuse before anything is touched. */

@@ -233,6 +233,14 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
     }
 }
 
+static bool
+open_vault_patiently(qm_engine *e, GError **error)
+{
+    e->storage_failed =
+        !patiently(e, qm__address_is_known(e->params.vault), open_vault, error);
+    return !e->storage_failed;
+}
+
 bool
 qm__engine_open(qm_engine *e, GError **error)
 {
@@ -251,8 +259,7 @@ qm__engine_open_patiently(qm_engine *e, GError **error)
            qm__engine_need_mount(
                e, MIN(qm__deadline_in(MOUNT_AT_MOST), e->t.storage), error) &&
            patiently(e, false, fetch_vault_secret, error) &&
-           patiently(e, qm__address_is_known(e->params.vault), open_vault,
-                     error) &&
+           open_vault_patiently(e, error) &&
            patiently(e, false, open_libvirt, error);
 }
 

@@ -43,12 +43,13 @@ struct qm_engine {
     qm_cluster *cluster;
     qm_vault *vault;
     qm_url *url;
-    char *mount;        /* the file system that the vault is in, where Pacemaker
-                           mounts it; NULL: none */
-    char *mounted_by;   /* its resource; NULL: none, or not asked */
-    bool mount_moves;   /* to one node at a time */
-    bool unmounted;     /* it is not here: why the engine could not be opened */
-    char *vault_secret; /* CHAP; NULL: none */
+    char *mount;      /* the file system that the vault is in, where Pacemaker
+                         mounts it; NULL: none */
+    char *mounted_by; /* its resource; NULL: none, or not asked */
+    bool mount_moves; /* to one node at a time */
+    bool unmounted;   /* it is not here: why the engine could not be opened */
+    bool storage_failed;     /* the vault or a LUN was waited for in vain */
+    char *vault_secret;      /* CHAP; NULL: none */
     qm_image_key *image_key; /* NULL: not yet, or none */
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */

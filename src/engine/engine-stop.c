@@ -9,7 +9,6 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "base/cause.h"
 #include "base/crash.h"
 #include "engine-shutdown.h"
 #include "engine-sources.h"
@@ -22,6 +21,7 @@
 #include "guest/vm-states.h"
 #include "stop-request.h"
 #include "engine-private.h"
+#include "engine-health.h"
 
 /* Off, disks flushed, and written so. */
 static bool
@@ -68,20 +68,27 @@ ask_guest(qm_engine *e, bool yield, GError **error)
 static bool
 force_off(qm_engine *e, qm_kill_reason reason, GError **error)
 {
+    g_autofree char *cause = qm__engine_power_off_cause(e);
+
     if (e->params.stop_action == QM_STOP_POWEROFF)
         reason = QM_KILL_REQUESTED;
     return qm__engine_destroy(e, qm__engine_uuid(e), reason, e->t.end, error) &&
-           power_off(e, qm__cause_text(QM_CAUSE_POWERED_OFF), error);
+           power_off(e, cause, error);
 }
 
 /* The last attempt.  A guest that has failed does not hold up a failover. */
 static bool
 shut_down(qm_engine *e, qm_kill_reason or_else, GError **error)
 {
+    bool failed = or_else == QM_KILL_FAILED;
     g_autoptr(GError) why = NULL;
 
-    if (ask_guest(e, or_else == QM_KILL_FAILED, &why))
-        return power_off(e, "the guest shut down", error);
+    if (ask_guest(e, failed, &why))
+        return power_off(
+            e,
+            failed ? "the guest shut down: it failed its health checks"
+                   : "the guest shut down",
+            error);
     qm__engine_report(e, "stop", "the guest did not shut down: %s",
                       why->message);
     return force_off(e, or_else, error);
@@ -198,8 +205,9 @@ has_crashed(qm_engine *e)
 {
     const qm_state_row *row;
 
-    return qm__vm_get_row(e->vm, qm__engine_call(e, e->t.work), &row, NULL) &&
-           row->stop == QM_ON_STOP_POWER_OFF;
+    return qm__engine_find_crash(e) != QM_GUEST_UNKNOWN ||
+           (qm__vm_get_row(e->vm, qm__engine_call(e, e->t.work), &row, NULL) &&
+            row->stop == QM_ON_STOP_POWER_OFF);
 }
 
 static bool

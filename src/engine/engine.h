@@ -121,9 +121,11 @@ bool qm__engine_never_here(qm_engine *e, GError **error);
 bool
 qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error);
 
-/* After a monitor that saw it run: does the guest answer?  UNSUPPORTED: it has
- * no channel for that.  Other errors: it failed, as the parameters have it. */
-bool qm__engine_health(qm_engine *e, GError **error);
+/* After a monitor that saw it run, also one of qm__engine_seen_lately(): checks
+ * the guest itself.  @interval_ms: the monitor's.  UNSUPPORTED: @level_10, and
+ * it has no agent channel.  Other errors: it has to be restarted. */
+bool qm__engine_health(qm_engine *e, bool level_10, int64_t interval_ms,
+                       GError **error);
 
 /* After a probe: publishes this node's image key and watermark. */
 void qm__engine_probed(qm_engine *e);

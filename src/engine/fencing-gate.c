@@ -45,6 +45,7 @@ wait_for_disk(qm_engine *e, const qm_disk *disk, qm_patience *patience,
     bool again = qm__patience_again(patience, why);
 
     if (!again) {
+        e->storage_failed = true;
         g_propagate_error(error, why);
         return false;
     }

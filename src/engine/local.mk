@@ -25,6 +25,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-fit.c \
 	src/engine/engine-guest.c \
 	src/engine/engine-health.c \
+	src/engine/engine-health.h \
 	src/engine/engine-identity.c \
 	src/engine/engine-key.c \
 	src/engine/engine-locks.c \
@@ -32,6 +33,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-mount.c \
 	src/engine/engine-move.c \
 	src/engine/engine-open.c \
+	src/engine/engine-outage.c \
+	src/engine/engine-outage.h \
 	src/engine/engine-ownership.c \
 	src/engine/engine-ownership.h \
 	src/engine/engine-private.h \
@@ -87,6 +90,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/reserved.h \
 	src/engine/stop-request.c \
 	src/engine/stop-request.h \
+	src/engine/storage-wait.c \
+	src/engine/storage-wait.h \
 	src/engine/turn.c \
 	src/engine/turn.h \
 	src/engine/vm-layers.c \

@@ -32,6 +32,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-call.c \
 	src/guest/vm-checkpoints.c \
 	src/guest/vm-checkpoints.h \
+	src/guest/vm-crash.c \
+	src/guest/vm-crash.h \
 	src/guest/vm-define.c \
 	src/guest/vm-define.h \
 	src/guest/vm-devices.c \

@@ -37,6 +37,7 @@
 #include "pacemaker/change.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
+#include "guest/health.h"
 #include "guest/vm-room.h"
 
 #define URI         "qemu:///system"
@@ -46,7 +47,7 @@
 #define KEEPALIVE_S 5
 #define KEEPALIVES  3
 #define REPORTERS   4
-#define HEARD       2 /* kinds of events */
+#define HEARD       3 /* kinds of events */
 
 struct qm_events {
     char *node;
@@ -281,6 +282,16 @@ on_block_job(virConnectPtr conn, virDomainPtr domain, const char *disk,
     qm__node_wake(events->watcher);
 }
 
+/* The health checks must not take a reboot for a guest that has gone silent. */
+static void
+on_reboot(virConnectPtr conn, virDomainPtr domain, void *opaque)
+{
+    uint8_t uuid[QM_UUID_LEN];
+
+    if (virDomainGetUUID(domain, uuid) == 0)
+        qm__health_record_reset(uuid);
+}
+
 typedef struct {
     qm_events *events;
     virConnectPtr conn; /* NULL: libvirtd is not there */
@@ -358,6 +369,9 @@ listen_to(connected *c)
     c->heard[1] = virConnectDomainEventRegisterAny(
         c->conn, NULL, VIR_DOMAIN_EVENT_ID_BLOCK_JOB_2,
         VIR_DOMAIN_EVENT_CALLBACK(on_block_job), c->events, NULL);
+    c->heard[2] = virConnectDomainEventRegisterAny(
+        c->conn, NULL, VIR_DOMAIN_EVENT_ID_REBOOT,
+        VIR_DOMAIN_EVENT_CALLBACK(on_reboot), NULL, NULL);
     return c->heard[0] >= 0;
 }
 

@@ -19,11 +19,15 @@ src_node_quickmigd_SOURCES = \
 	src/node/moves.c \
 	src/node/node.h \
 	src/node/process.c \
+	src/node/publish-health.c \
+	src/node/publish-health.h \
 	src/node/publish.c \
 	src/node/rehearsal-results.c \
 	src/node/rehearsal-run.c \
 	src/node/rehearsals.c \
 	src/node/rehearsals.h \
+	src/node/storage-retry.c \
+	src/node/storage-retry.h \
 	src/node/storage.c \
 	src/node/survey-check.c \
 	src/node/survey-evacuate.c \

@@ -6,7 +6,8 @@
  * node's death costs what was written to it.  Where something has changed, the
  * agent's monitor is run ahead of its time; it notes it.  A merge or a copy
  * that ends does send an event: then the daemon wakes this process at once.
- * Now and then it looks at the disks' gates, too (storage.c).
+ * Now and then it looks at the disks' gates, too (storage.c), publishes the
+ * guests' health, and retries starts that failed for their storage.
  */
 #include "config.h"
 #include <poll.h>
@@ -24,7 +25,9 @@
 #include "engine/local.h"
 #include "engine/reserved.h"
 #include "node.h"
+#include "publish-health.h"
 #include "resource-agents/agent.h"
+#include "storage-retry.h"
 
 #define URI      "qemu:///system"
 #define EVERY_MS 2000
@@ -112,9 +115,9 @@ look_closely(const char *resource, const uint8_t *uuid, bool taken)
     _exit(EXIT_SUCCESS);
 }
 
-/* @gates: look at them, too. */
+/* @gates: look at them, too, and add its health to @health. */
 static void
-look_at(virDomainPtr domain, GHashTable *known, bool gates)
+look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
 {
     uint8_t uuid[QM_UUID_LEN];
     char id[VIR_UUID_STRING_BUFLEN];
@@ -128,8 +131,10 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates)
         return; /* not ours */
     if (note.resource != NULL && note.generation != 0)
         now = summarize(domain, uuid);
-    if (gates && note.resource != NULL && note.generation != 0)
+    if (gates && note.resource != NULL && note.generation != 0) {
         qm__storage_look(&note);
+        qm__health_collect(health, &note);
+    }
     before = g_hash_table_lookup(known, id);
     if (now != NULL && g_str_has_suffix(now, TAKEN))
         look_closely(note.resource, uuid, true); /* until it is gone */
@@ -150,14 +155,18 @@ look_at_all(virConnectPtr conn, GHashTable *known)
     int n = virConnectListAllDomains(conn, &domains,
                                      VIR_CONNECT_LIST_DOMAINS_ACTIVE);
     bool gates = n >= 0 && qm__storage_due();
+    g_autoptr(GString) health = g_string_new(NULL);
 
     for (int i = 0; i < n; i++) {
-        look_at(domains[i], known, gates);
+        look_at(domains[i], known, gates, health);
         (void) virDomainFree(domains[i]);
     }
     free(domains);
-    if (gates)
-        qm__storage_tell();
+    if (!gates)
+        return;
+    qm__storage_tell();
+    qm__storage_retry(health);
+    qm__health_publish(health->str);
 }
 
 static void
@@ -197,6 +206,7 @@ qm__watch_main(void)
             look_at_all(conn, known);
     }
     qm__storage_end();
+    qm__health_withdraw();
     if (conn != NULL)
         (void) virConnectClose(conn);
     return EXIT_SUCCESS;

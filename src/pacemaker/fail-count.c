@@ -2,12 +2,18 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <poll.h>
+#include <string.h>
 #include "base/timeouts.h"
+#include "cib-read.h"
 #include "internal.h"
 #include "fail-count.h"
 
 #define COUNTED (3 * QM_S) /* for Pacemaker to count it */
 #define LOOK_MS 200
+
+#define STATUS_PENDING   "-1" /* PCMK_EXEC_PENDING */
+#define STATUS_TIMED_OUT "2"  /* PCMK_EXEC_TIMEOUT */
+#define CODE_GENERIC     "1"  /* OCF_ERR_GENERIC */
 
 static char *
 name_of(const char *resource)
@@ -89,4 +95,63 @@ qm__fail_count_end(const char *resource, const char *node, bool told,
     } while (now != before + 1 && !qm__passed(until));
     return now > before || now < before - 1 ||
            set(name, node, before + 1, deadline, error);
+}
+
+/* --- failed starts ------------------------------------------------------- */
+
+static bool
+restarts_on_failure(xmlNode *cib, const xmlNode *primitive)
+{
+    xmlNode *op = qm__cib_op(cib, primitive, "start");
+    g_autofree char *policy = op != NULL ? qm__walk_get(op, "on-fail") : NULL;
+
+    if (policy == NULL)
+        policy = qm__cib_default(cib, "op_defaults", "on-fail");
+    return policy == NULL || strcmp(policy, "restart") == 0;
+}
+
+/* @which: "last" or "last_failure" */
+static xmlNode *
+find_action(xmlNode *cib, const char *resource, const char *node,
+            const char *which)
+{
+    g_autofree char *id = g_strdup_printf("%s_%s_0", resource, which);
+    xmlNode *state = NULL;
+
+    while ((state = qm__cib_next(cib, state, "node_state")) != NULL)
+        if (qm__walk_has(state, "uname", node))
+            return qm__walk_find(state, "lrm_rsc_op", id);
+    return NULL;
+}
+
+qm_start_result
+qm__failed_start_find(xmlNode *cib, const char *resource, const char *node,
+                      bool timed_out)
+{
+    xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
+    xmlNode *last = find_action(cib, resource, node, "last");
+    xmlNode *failure = find_action(cib, resource, node, "last_failure");
+
+    if (primitive == NULL || !restarts_on_failure(cib, primitive))
+        return QM_START_NOT_FAILED;
+    if (last == NULL || qm__walk_has(last, "op-status", STATUS_PENDING))
+        return QM_START_UNDECIDED;
+    if (failure == NULL || !qm__walk_has(failure, "operation", "start"))
+        return QM_START_NOT_FAILED;
+    return qm__walk_has(failure, "op-status", STATUS_TIMED_OUT) ||
+                   (!timed_out &&
+                    qm__walk_has(failure, "rc-code", CODE_GENERIC))
+               ? QM_START_FAILED
+               : QM_START_NOT_FAILED;
+}
+
+bool
+qm__failed_start_clear(const char *resource, const char *node, int64_t deadline,
+                       GError **error)
+{
+    const char *argv[] = {"crm_resource", "--cleanup", "--resource",  resource,
+                          "--node",       node,        "--operation", "start",
+                          "--force",      NULL};
+
+    return qm__tool_check(argv, NULL, "clear a failed start", deadline, error);
 }

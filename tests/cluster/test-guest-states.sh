@@ -124,7 +124,7 @@ cluster_up 3
 cp "${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}"/guest/kernel/boot/vmlinuz-* \
     "$QM_LAB_DIR/guest/vmlinuz"
 create_on_n1 web "s|</devices>|<panic model='isa'/>&|; s|/vmlinux|/vmlinuz|" \
-    lun -- --agent --on-crash preserve
+    lun on_guest_crash=preserve -- --agent --on-crash preserve
 sleeping_guest_is_asked
 sleeping_guest
 hanging_agent

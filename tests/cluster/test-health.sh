@@ -5,7 +5,8 @@
 #
 # Guest health: an answer by the agent and by a command; one miss touches
 # nothing; a silent guest is booted anew, not saved; a move begins the count
-# again; a VM without a channel is refused; metrics tell the misses.
+# again; a VM without a channel is refused; metrics tell the misses; a guest
+# that panics is booted again.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -181,6 +182,18 @@ well_again() {
     [[ $(count "$1" vm1) == "0 "* ]] && has_answered "$1" vm1
 }
 
+# The guest has no panic device.  More cases: guest-crash.
+panics() {
+    say "a kernel panic"
+    vm_remember vm1
+    on "$(vm_node vm1)" virsh -q qemu-agent-command vm1 '{"execute":"lab-panic"}' \
+        >/dev/null 2>&1 || true # it may not get to answer
+    vm_other_boot vm1
+    grep -q 'VM vm1 has crashed' "$QM_LAB_DIR"/nodes/*/log/quickmig/quickmig.log ||
+        die "not for its crash"
+    cluster_idle
+}
+
 # The agent is asked as well as the power button.
 asked_to_shut_down() {
     say "stop_action=shutdown: its agent is asked, too"
@@ -211,5 +224,6 @@ no_channel
 with_all a_move_begins_anew
 with_all metrics_tell
 pacemaker_watches
+panics
 with_all asked_to_shut_down
 say "ok"

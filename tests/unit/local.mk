@@ -254,6 +254,10 @@ check_PROGRAMS += tests/unit/crc32c_vectors_test
 TESTS += tests/unit/crc32c_vectors_test
 tests_unit_crc32c_vectors_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/storage_wait_test
+TESTS += tests/unit/storage_wait_test
+tests_unit_storage_wait_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/storage_word_test
 TESTS += tests/unit/storage_word_test
 tests_unit_storage_word_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
@@ -451,6 +455,10 @@ check_PROGRAMS += tests/unit/vm_call_test
 TESTS += tests/unit/vm_call_test
 tests_unit_vm_call_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 tests_unit_vm_call_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=virConnectOpen
+
+check_PROGRAMS += tests/unit/vm_crash_test
+TESTS += tests/unit/vm_crash_test
+tests_unit_vm_crash_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/vm_orphans_test
 TESTS += tests/unit/vm_orphans_test
