@@ -69,13 +69,17 @@ qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    if (!lenient && is_cluster_node()) {
+    if (why->code != QM_ERROR_INVALID && !is_cluster_node()) {
+        qm__op_progress(ctx, "The domain XML is not validated: libvirt does "
+                             "not answer on this host");
+        return true;
+    }
+    if (lenient)
+        qm__op_warn(ctx, "the domain XML is not validated: %s", reason_of(why));
+    else
         g_set_error(error, QM_ERROR, why->code,
                     "cannot validate the domain XML (--no-check stores it "
                     "anyway): %s",
                     reason_of(why));
-        return false;
-    }
-    qm__op_warn(ctx, "the domain XML is not validated: %s", reason_of(why));
-    return true;
+    return lenient;
 }

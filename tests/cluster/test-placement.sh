@@ -61,12 +61,12 @@ forget_cpu() { # NODE MODEL
 }
 
 # Changes what the vault of a VM says; surveys see it at once.
-vault_sed() { # VM EXPRESSION
+vault_sed() { # VM EXPRESSION [OPTION...]
     local n
     on n1 quickmig vault show "$1" --xml | sed "$2" \
         >"$QM_LAB_DIR/shared/changed.xml"
     on n1 quickmig vault edit "$1" --no-check --xml "$SHARED/changed.xml" \
-        >/dev/null
+        "${@:3}" >/dev/null
     for n in $NODES; do
         on "$n" rm -f "/run/quickmig/survey/$1.xml"
     done
@@ -126,7 +126,9 @@ soon says_why || die "not libvirt's error: $(on n1 crm_mon -1)"
 ask_cluster crm_resource -r odd --meta -p target-role -v Stopped
 ask_cluster crm_resource -r odd --cleanup
 cluster_idle
-vault_sed odd "s/bridge='br9'/bridge='br0'/"
+# An alias, as earlier releases stored it: only libvirt could pin it.
+vault_sed odd "s/bridge='br9'/bridge='br0'/; s/machine='[^']*'/machine='q35'/" \
+    --connect 'qemu+unix:///system?socket=/run/no-libvirt'
 
 say "--- every node is short of memory, and the VM runs"
 printf 'MemTotal: 8388608 kB\nMemFree: 9000 kB\nMemAvailable: 10240 kB\n' \

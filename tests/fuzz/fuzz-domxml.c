@@ -9,6 +9,7 @@
 #include <libxml/xpath.h>
 #include "domain/domxml-internal.h"
 #include "domain/references.h"
+#include "domain/scratch.h"
 #include "fuzz.h"
 
 /* As libvirt finds them. */
@@ -52,6 +53,20 @@ check_references(const char *xml)
     FUZZ_CHECK(stored->len == found->len);
 }
 
+static void
+check_scratch(const char *xml)
+{
+    static const char *const none[] = {NULL};
+    static const qm_scratch_host host = {"/scratch", none, true};
+    g_autoptr(qm_scratch) scratch = NULL;
+    g_autofree char *out = NULL;
+
+    FUZZ_CHECK(qm__scratch_new(xml, &host, &scratch, NULL));
+    out = qm__scratch_text(scratch);
+    FUZZ_CHECK(count(out, "/domain/devices/hostdev | /domain/devices/lease | "
+                          "/domain/devices/interface/mac") == 0);
+}
+
 void
 fuzz_domxml(const uint8_t *data, size_t size)
 {
@@ -71,4 +86,5 @@ fuzz_domxml(const uint8_t *data, size_t size)
     FUZZ_CHECK(qm__domxml_parse(out, &again, NULL));
     FUZZ_CHECK(again->disks->len == 0 && again->n_disks == d->n_disks);
     FUZZ_CHECK(memcmp(again->uuid, d->uuid, QM_UUID_LEN) == 0);
+    check_scratch(out);
 }

@@ -11,6 +11,7 @@
 #include "domain/cpu.h"
 #include "rating/eligible.h"
 #include "rating/facts.h"
+#include "rating/readiness.h"
 #include "rating/spread.h"
 #include "fuzz.h"
 #include "hints/job.h"
@@ -74,6 +75,7 @@ look_at_node(const qm_told *told, const char *node)
         (void) qm__told_where(told, *n);
     if (text == NULL)
         return;
+    g_hash_table_unref(qm__rehearsals_parse(text, 0));
     FUZZ_TRY(ok, qm__facts_from_json(text, &facts, &err));
     if (ok) {
         g_autofree char *json = qm__facts_to_json(facts);
