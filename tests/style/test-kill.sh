@@ -23,6 +23,7 @@ src/node/moves.c
 src/node/process.c
 src/ops/move-batch.c
 src/send/cancel-send.c
+src/send/import.c
 src/send/ssh.c
 src/send/virt-host.c
 LIST
