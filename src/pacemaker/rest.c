@@ -36,11 +36,14 @@ is_of(const xmlNode *op, const char *resource)
            (op->parent != NULL && qm__walk_has(op->parent, "id", resource));
 }
 
+/* Pseudo-actions do not count: with a placement-strategy, every graph has one
+ * for each node. */
 static bool
 is_wanted(xmlNode *graph, const char *resource)
 {
     return resource == NULL
-               ? qm__cib_next(graph, NULL, "synapse") != NULL
+               ? qm__cib_next(graph, NULL, "rsc_op") != NULL ||
+                     qm__cib_next(graph, NULL, "crm_event") != NULL
                : qm__walk_find(graph, "primitive", resource) != NULL;
 }
 

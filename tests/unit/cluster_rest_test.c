@@ -15,6 +15,9 @@
     "<lrm_rsc_op operation='" name "' interval='" interval                     \
     "' op-status='" status "'/>"
 #define NOTHING "<transition_graph transition_id='0'/>"
+#define ONLY(action)                                                           \
+    "<transition_graph><synapse><action_set><" action                          \
+    "/></action_set></synapse></transition_graph>"
 #define A_STOP                                                                 \
     "<transition_graph transition_id='0'><synapse id='0'><action_set>"         \
     "<rsc_op operation='stop'><primitive "                                     \
@@ -30,6 +33,8 @@ what_is_rest(void **state)
         {CIB(""), NOTHING, true},
         {CIB(OP("start", "0", "0") OP("monitor", "10000", "0")), NOTHING, true},
         {CIB(""), A_STOP, false},
+        {CIB(""), ONLY("pseudo_event operation='load_stopped_n1'"), true},
+        {CIB(""), ONLY("crm_event operation='stonith'"), false},
         {CIB(OP("start", "0", "-1")), NOTHING, false},
         /* A probe. */
         {CIB(OP("monitor", "0", "-1")), NOTHING, false},
