@@ -82,6 +82,7 @@ dist_decisions_DATA = \
 	doc/internals/decisions/0013-chaos.md \
 	doc/internals/decisions/0014-monitors.md \
 	doc/internals/decisions/0015-attached-luns.md \
+	doc/internals/decisions/0016-libiscsi.md \
 	doc/internals/decisions/0017-pacemaker-libraries.md \
 	$(NULL)
 
