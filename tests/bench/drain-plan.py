@@ -6,7 +6,8 @@
 usage: drain-plan.py [--vms N] [--nodes N...] [--repeat N]
 
 It times tests/functional/planner-tool in $QM_BUILD, which makes the same plan
-as "quickmig drain --dry-run" without reading the VMs' vaults.
+as "quickmig drain --dry-run" without reading the VMs' vaults.  The figures
+are medians; CPU time includes the scheduler's.
 """
 import argparse
 import json
@@ -57,6 +58,13 @@ def situations(vms, nodes):
     }
 
 
+def timed(tool, cib):
+    began, before = time.monotonic(), sum(os.times()[2:4])
+    plan = subprocess.check_output([tool, "drain", "n1"], input=cib.encode())
+    return (time.monotonic() - began, sum(os.times()[2:4]) - before,
+            json.loads(plan))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=(
         argparse.RawDescriptionHelpFormatter))
@@ -66,17 +74,15 @@ def main():
     options = parser.parse_args()
     tool = os.environ["QM_BUILD"] + "/tests/functional/planner-tool"
     scheduler.read_digests()
-    print("nodes  situation               median  moves  harmful  first cause")
+    print("nodes  situation              elapsed     CPU  moves  harmful  why")
     for nodes in options.nodes:
         for name, cib in situations(options.vms, nodes).items():
-            seconds = []
-            for _ in range(options.repeat):
-                began = time.monotonic()
-                plan = json.loads(subprocess.check_output(
-                    [tool, "drain", "n1"], input=cib.encode()))
-                seconds.append(time.monotonic() - began)
+            runs = [timed(tool, cib) for _ in range(options.repeat)]
+            elapsed, cpu = (statistics.median(run[i] for run in runs)
+                            for i in (0, 1))
+            plan = runs[0][2]
             harm = [e["cause"] for e in plan["effects"] if e["harmful"]]
-            print(f"{nodes:5}  {name:22} {statistics.median(seconds):5.2f} s"
+            print(f"{nodes:5}  {name:22} {elapsed:5.2f} s {cpu:5.2f} s"
                   f"  {len(plan['moves']):5}  {len(harm):7}  "
                   f"{harm[0] if harm else '-'}", flush=True)
 

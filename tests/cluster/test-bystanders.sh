@@ -103,8 +103,12 @@ no_capacity() {
     cluster_idle
     refused '[ac]' stop capacity drain n2
     expect 5 '.nodes[] | select(.name == "n2") | .without_room != []' capacity
-    on n1 crm_attribute --name placement-strategy --delete
     expect 0 '.moved == 0' undrain n3
+    say "--- with a third node there is"
+    expect 0 '.safe and any(.effects[]; .resource == "b" and .to == "n3")' \
+        drain n2 --yes
+    expect 0 '.moved == 1' undrain n2
+    on n1 crm_attribute --name placement-strategy --delete
     undisturbed
 }
 

@@ -114,35 +114,38 @@ class Cluster:
         function(config)
         ET.ElementTree(config.root).write(self.path)
 
-    def transition(self, *options):
+    def transition(self):
         """True if it did anything."""
         try:
             result = ET.fromstring(self.tool(
                 "crm_simulate", "--simulate", "--in-place", "--output-as=xml",
-                "--xml-file", self.path, *options))
+                "--xml-file", self.path))
         except subprocess.CalledProcessError as error:
             if b"<revised_cluster_status>" in error.output:
                 raise Restless from error
             raise
         done = [(a.get("resource").split(":")[0], a.get("op"), a.get("node"))
-                for a in result.iterfind(".//transition/rsc_action")]
+                for a in result.iterfind("transition/rsc_action")]
         migrated = {(r, node) for r, op, node in done if op == "migrate_to"}
         self.migrated |= {r for r, _ in migrated}
         self.stops |= {(r, node) for r, op, node in done
                        if op == "stop"} - migrated
         self.places = {}
-        for r in result.find(".//revised_cluster_status").iter("resource"):
+        for r in result.find("revised_cluster_status").iter("resource"):
             self.places.setdefault(r.get("id").split(":")[0], set()).update(
                 node.get("name") for node in r.iter("node"))
         return any(op != "monitor" for _, op, _ in done)
 
-    def settle(self, *options):
-        busy = self.transition(*options) or bool(options)
-        for _ in range(4):
-            busy = busy and self.transition()
-        if busy:
+    def settle(self):
+        if all(self.transition() for _ in range(5)):
             raise Restless
         return self
+
+    def fail(self, node):
+        self.tool("crm_simulate", "--in-place", "--quiet", "--node-fail", node,
+                  "--xml-file", self.path)
+        self.transition()  # it may do nothing but fence
+        return self.settle()
 
     def idle(self):
         """A copy after the pending transition, with nothing recorded."""

@@ -232,7 +232,7 @@ def check_balance(r, cluster, before):
 def check_failure(r, cluster, before, vm, nodes):
     owner = before.node(vm)
     plan = cluster.plan("failure", owner)
-    after = before.idle().settle("--node-fail", owner)
+    after = before.idle().fail(owner)
     down = {name for name, at in after.places.items()
             if before.places[name] and at <= {owner}
             and name not in ("fence", "daemon", "drbd")}
@@ -245,7 +245,7 @@ def check_failure(r, cluster, before, vm, nodes):
     for other in set(nodes) - {node}:
         after.edit(lambda e, n=other: e.constraint(
             "location", f"not-{n}", rsc=vm, node=n, score="-INFINITY"))
-    after.settle("--node-fail", owner)
+    after.fail(owner)
     expect((plan["node"] == node) == (after.node(vm) == node),
            f"failover of {vm} to {node}: {plan}, on {after.node(vm)}", plan)
 
