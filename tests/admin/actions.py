@@ -84,7 +84,8 @@ def move(s, how):
               "move-with-constraint", s.name, to)
         s.lab.wait_idle()
         return s.crm_resource("--clear")
-    if not s.quickmig("move", to, "--yes", "--mode", how):
+    options = ("--force",) if how == "force" else ("--mode", how)
+    if not s.quickmig("move", to, "--yes", *options):
         return False
     s.claims(f"on {to}", lambda nodes: nodes == [to])
     return True
@@ -104,6 +105,26 @@ def checked_move(s):
     return True
 
 
+def verify(s, how):
+    """In whatever state the VM is, a rehearsal must not change it."""
+    if how == "whole":
+        return s.quickmig("verify")
+    return s.run("timeout", "-s", "KILL", f"{0.3 * (1 + s.step % 5):.1f}",
+                 "quickmig", "verify", s.name)
+
+
+def lose_uplink(s):
+    """The VM has to leave, unless something prevents a migration."""
+    node = s.vm.node
+    s.lab.set_uplink(node, "down")
+    if s.vm.tags & (OBSTACLES | {"snapshot"}):
+        s.let_monitor_run()
+    else:
+        s.oracle.wait(90, f"{s.name} stays on {node} without an uplink",
+                      lambda: node not in s.lab.copies(s.vm))
+    s.lab.set_uplink(node, "up")
+
+
 def interrupt(s, command):
     """Ctrl-C."""
     args = (s.other_node(), "--yes") if command == "move" else ()
@@ -117,10 +138,10 @@ def interrupt(s, command):
 def standby(s, tool):
     s.may_stop()
     s.standby_node = s.vm.node
-    if tool != "quickmig":
+    if tool in ("crm", "pcs"):
         s.run(tool, "node", "standby", s.vm.node)
-    elif s.run("quickmig", "drain", s.vm.node, "--yes") and \
-            "plain" not in s.vm.tags:
+    elif s.run("quickmig", "drain", s.vm.node, "--yes",
+               *["--force"] * (tool == "force")) and "plain" not in s.vm.tags:
         s.claims("drained", lambda nodes: s.standby_node not in nodes)
 
 
@@ -140,6 +161,7 @@ def node_failure(s):
                         s.lab.fenced(since, time.time()) and
                         s.lab.says(node) in ("S_NOT_DC", "S_IDLE"), 1)
     s.oracle.fencing_excused = time.time()
+    s.lab.add_guest_network(node)
 
 
 # --- cluster configuration
@@ -223,11 +245,24 @@ def wake(s):
     return s.virsh("dompmwakeup")
 
 
-def panic(s):
+def _wait_for_restart(s, boot):
+    s.oracle.wait(60, f"invariant 5: {s.name} was not restarted", lambda:
+                  s.oracle.console().boot != boot or
+                  s.vm.tags & OBSTACLES and not s.lab.copies(s.vm))
+
+
+def panic(s, policy):
     """Writes to the panic device's port, as a guest kernel does."""
+    boot = s.oracle.console().boot
+    s.crm_resource("-p", "on_guest_crash", "-v", policy)
+    s.lab.wait_idle()
     s.oracle.give_up_memory()
     s.virsh("qemu-monitor-command", "--hmp", "o /b 0x505 1")
-    s.let_monitor_run()
+    if policy == "preserve":
+        s.vm.tags.add("halted")
+        s.let_monitor_run()
+    else:
+        _wait_for_restart(s, boot)
 
 
 def hang_agent(s):
@@ -249,9 +284,7 @@ def end_guest(s, command):
     s.oracle.give_up_memory()
     if not s.virsh(command, *args.get(command, ())):
         return False
-    s.oracle.wait(60, f"invariant 5: {s.name} was not restarted", lambda:
-                  s.oracle.console().boot != boot or
-                  s.vm.tags & OBSTACLES and not s.lab.copies(s.vm))
+    _wait_for_restart(s, boot)
     return True
 
 

@@ -19,6 +19,7 @@ CACHE = pathlib.Path(os.environ.get("QM_LAB_CACHE",
 DISK_SIZE = "64M"
 VAULT_SIZE = "256M"
 POOL = "shared"  # libvirt's name for the shared directory
+BRIDGE = "br-guests"
 MONITOR_INTERVAL = 3  # seconds
 
 
@@ -86,6 +87,7 @@ class Vm:
         self.layers = []      # Volumes of vda, the base first
         self.vault = None
         self.can_sleep = False
+        self.has_network = False
         self.shares_memory = False  # vhost-user needs that
         self.tags = set()     # see sequence.py
         self.node = lab.nodes[0]  # where it runs, or ran last
@@ -117,7 +119,8 @@ class Vm:
             "--disk-file", address or disk.address, "--memory", "96",
             "--fill", "1", "--verify", "2", "--tick", str(self.period),
             "--disk", str(self.period), "--agent", "--live-safe",
-            "--on-crash", "preserve", *["--shared"] * self.shares_memory)
+            "--on-crash", "preserve", *["--shared"] * self.shares_memory,
+            *["--ip", "10.77.0.101", "--bridge", BRIDGE] * self.has_network)
         text = disk.retype(text)
         text = text.replace("type='raw'",
                             f"type='{disk.format}' error_policy='stop'")
@@ -193,8 +196,8 @@ class Vm:
 class AdminLab(chaoslab.ChaosLab):
     """Has one VM of its own, the bystander, which no action may harm."""
 
-    def __init__(self, nodes, keep):
-        super().__init__(0, keep)
+    def __init__(self, nodes, keep, parent=None):
+        super().__init__(0, keep, parent)
         self.nodes = self.nodes[:nodes]
         self.env.pop("TMPDIR", None)  # closed to the users of the nodes
         self.bystander = Vm(self, "bystander", 1000)
@@ -211,8 +214,18 @@ class AdminLab(chaoslab.ChaosLab):
             self.on(node, "virsh", f"pool-define-as {POOL} dir --target "
                     f"{benchlab.SHARED}; pool-autostart {POOL}; "
                     f"pool-start {POOL}")
+            self.add_guest_network(node)
         self.bystander.create_storage("lun", "lun")
         self.bystander.protect()
+
+    def add_guest_network(self, node):
+        """Its uplink eth2 has carrier while the other end, "port", is up."""
+        self.on(node, "sh", "-ec", f"ip link add {BRIDGE} up type bridge; "
+                f"ip link add eth2 up master {BRIDGE} type veth peer port")
+        self.set_uplink(node, "up")
+
+    def set_uplink(self, node, state):
+        self.on(node, "ip", "link", "set", "port", state)
 
     def write(self, name, text):
         (self.dir / name).write_text(text)

@@ -47,10 +47,11 @@ class Machine:
 
 
 class ChaosLab(benchlab.Lab):
-    def __init__(self, vms, keep):
+    def __init__(self, vms, keep, parent=None):
         self.nodes = ["n1", "n2", "n3"]
         self.keep = keep or bool(os.environ.get("QM_LAB_KEEP"))
-        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="quickmig-lab."))
+        self.dir = pathlib.Path(tempfile.mkdtemp(prefix="quickmig-lab.",
+                                                 dir=parent))
         self.dir.chmod(0o755)
         self.env = dict(os.environ, QM_LAB_DIR=str(self.dir))
         self.machines = [Machine(i) for i in range(vms)]
@@ -71,13 +72,14 @@ class ChaosLab(benchlab.Lab):
         subprocess.run([benchlab.LAB, "down", "--purge"], env=self.env,
                        check=False, capture_output=True)
 
-    def bring_up(self, *options):
+    def bring_up(self, *options, auto_reboot=True):
         if not benchlab.DEST.is_dir():
             subprocess.run(["make", "-C", str(benchlab.BUILD), "-s", "install",
                             f"DESTDIR={benchlab.DEST}"], check=True,
                            stdout=subprocess.DEVNULL)
         self.lab("up", "--nodes", str(len(self.nodes)), "--overlay",
-                 str(benchlab.DEST), "--auto-reboot", *options)
+                 str(benchlab.DEST), *["--auto-reboot"] * auto_reboot,
+                 *options)
 
     def set_up(self):
         self.bring_up()

@@ -1,13 +1,21 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 900
+# timeout: 1200
 #
-# A short form of tests/admin/run (doc/internals/admin-test.md): one written round on
-# LUNs, then seeded rounds on three other types of disk.
-# With --all, every pair of disk and vault.
+# A short form of tests/admin/run (doc/internals/admin-test.md): one written round of
+# each kind, then seeded rounds of actions on three other types of disk.
+# With --all, every pair of disk and vault, and seeded rounds of the other kinds.
 set -euo pipefail
+run=$(dirname "$0")/../admin/run
 rounds=1-3
-[[ ${QM_ALL:-no} != yes ]] || rounds=1-14
-exec "$(dirname "$0")/../admin/run" --seed 14 --steps 6 --only "$rounds" \
+if [[ ${QM_ALL:-no} == yes ]]; then
+    rounds=1-14
+    "$run" --kind failover --only 12-16
+    "$run" --kind placement --only 1-3
+fi
+failover="failover verify n2 chap/dir@n3,disk-secret:missing@n3"
+failover+=" raw/dir@n1,edit:qemu-device@n1+n3 volume/dir@n1,pool:stale@n1"
+exec "$run" --seed 14 --steps 6 --only "$rounds" --do "$failover" \
+    --do "placement a@n1 b@n3 apart:a:b ban:a:n2 ban:b:n2 drain:n3 move:a:n3" \
     --do "lun/lun clone:alias hang-agent stop:quickmig restore-disk:overwrite"
