@@ -152,7 +152,7 @@ const cli_command cli_commands[] = {
      "yes if the VM can migrate and fail over there, or why not. The first\n"
      "choice is the default destination of a migration.",
      0, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_hosts},
-    {"verify", "[VM...]", "Rehearse the failover of VMs on the other nodes",
+    {"verify", "[VM]...", "Rehearse the failover of VMs on the other nodes",
      "Each node builds the VM, paused and under another name, and reads its\n"
      "disks and vault. The VM keeps running. The default is all VMs.\n"
      "Exit code 1: a rehearsal failed or was inconclusive.",

@@ -137,7 +137,8 @@ run_machine(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     text = virConnectGetDomainCapabilities(conn, needs->emulator, needs->arch,
                                            needs->machine, needs->type, 0);
     if (text == NULL)
-        return rejected(vm, conn, error);
+        return virGetLastErrorCode() == VIR_ERR_NO_SUPPORT ||
+               rejected(vm, conn, error);
     if (!qm__walk_parse(text, "libvirt's domain capabilities", &doc, error))
         return false;
     args->out =

@@ -20,7 +20,7 @@ bool qm__vm_sweep_scratch(qm_vm *vm, int64_t deadline, GError **error);
 bool
 qm__vm_validate(qm_vm *vm, const char *xml, int64_t deadline, GError **error);
 /* The versioned machine type that @xml gets on this host.  INVALID: QEMU does
- * not have its type. */
+ * not have its type.  @ret_machine NULL: the driver has no machine types. */
 bool qm__vm_machine_type(qm_vm *vm, const char *xml, int64_t deadline,
                          char **ret_machine, GError **error);
 

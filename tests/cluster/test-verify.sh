@@ -82,9 +82,15 @@ storage_faults() {
     mv "$QM_LAB_DIR/shared/vm1-data-base.qcow2" "$empty/base"
     expect n3 "^failed disk sdb: .*vm1-data-base.qcow2: No such file"
     mv "$empty/base" "$QM_LAB_DIR/shared/vm1-data-base.qcow2"
-    lun_flag vm1-vault 1
-    expect n3 "^failed vault .*write-protected"
-    lun_flag vm1-vault 0
+}
+
+# tgt shows that only while nobody has reserved the LUN.
+write_protected() {
+    local url
+    url=$(lab lun create protected 8M)
+    lun_flag protected 1
+    lab vm-xml vm2 --disk-url "$url" | store vm2 >/dev/null
+    expect n3 "^failed disk vda: .*write-protected" vm2
 }
 
 other_domain() {
@@ -178,6 +184,7 @@ with_all missing_secret
 with_all storage_faults
 with_all other_domain
 with_all vm_create vm2 file
+with_all write_protected
 with_all devices
 with_all stale_pool
 vm_same_boot vm1
