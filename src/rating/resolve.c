@@ -38,36 +38,48 @@ run_stat(void *data, GError **error)
     return true;
 }
 
-/* 0, or an errno. */
+static void
+release_box(gpointer b)
+{
+    g_atomic_rc_box_release_full(b, clear_box);
+}
+
+/* 0, or an errno.  Many VMs share an emulator, firmware and base images. */
 static int
 bounded_stat(qm_resolver *resolver, const char *path, struct stat *ret)
 {
     g_autofree char *directory = g_path_get_dirname(path);
-    int code = ETIMEDOUT;
     stat_box *b;
 
-    if (resolver->hung == NULL)
+    if (resolver->hung == NULL) {
         resolver->hung =
             g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    if (g_hash_table_contains(resolver->hung, directory))
-        return code;
-    b = g_atomic_rc_box_new0(stat_box);
-    b->path = g_strdup(path);
-    if (qm__bounded("checking a path", run_stat, b, clear_box,
-                    qm__deadline_in(STAT_TIME), NULL)) {
-        code = b->code;
-        *ret = b->st;
-    } else {
-        g_hash_table_add(resolver->hung, g_steal_pointer(&directory));
+        resolver->paths =
+            g_hash_table_new_full(g_str_hash, g_str_equal, NULL, release_box);
     }
-    g_atomic_rc_box_release_full(b, clear_box);
-    return code;
+    if (g_hash_table_contains(resolver->hung, directory))
+        return ETIMEDOUT;
+    b = g_hash_table_lookup(resolver->paths, path);
+    if (b == NULL) {
+        b = g_atomic_rc_box_new0(stat_box);
+        b->path = g_strdup(path);
+        if (!qm__bounded("checking a path", run_stat, b, clear_box,
+                         qm__deadline_in(STAT_TIME), NULL)) {
+            g_hash_table_add(resolver->hung, g_steal_pointer(&directory));
+            release_box(b);
+            return ETIMEDOUT;
+        }
+        g_hash_table_insert(resolver->paths, b->path, b);
+    }
+    *ret = b->st;
+    return b->code;
 }
 
 void
 qm__resolver_clear(qm_resolver *resolver)
 {
     g_clear_pointer(&resolver->hung, g_hash_table_unref);
+    g_clear_pointer(&resolver->paths, g_hash_table_unref);
 }
 
 /* --- paths --------------------------------------------------------------- */

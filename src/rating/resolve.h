@@ -15,7 +15,9 @@ typedef struct {
                                   VM is not checked */
     const char *sysfs;         /* "/sys", but for tests */
     int64_t deadline;
-    GHashTable *hung; /* directories that have not responded; its own */
+    /* Its own; NULL at first. */
+    GHashTable *paths; /* those that were checked */
+    GHashTable *hung;  /* directories that have not responded */
 } qm_resolver;
 
 void qm__resolver_clear(qm_resolver *resolver);
