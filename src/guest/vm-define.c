@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "domain/scratch.h"
 #include "domain/tpm.h"
 #include "vm-define.h"
 #include "vm-tpm.h"
@@ -50,6 +51,7 @@ static bool
 run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(virDomain) domain = virDomainLookupByName(conn, args->in);
+    uint8_t uuid[QM_UUID_LEN];
     char *xml;
 
     if (domain == NULL && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN) {
@@ -59,6 +61,11 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     }
     if (domain == NULL)
         return qm__vm_failed(vm, "looking it up", error);
+    if (virDomainGetUUID(domain, uuid) == 0 && qm__is_scratch(uuid)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "%s is a scratch domain of quickmig, not a VM", args->in);
+        return false;
+    }
     xml = virDomainGetXMLDesc(domain,
                               VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
     if (xml == NULL)

@@ -16,6 +16,7 @@
 
 LUKS_UUID=5ec2e700-0000-4000-8000-0000000000aa
 PASSPHRASE=open-sesame
+SCRATCH_UUID=716d2d73- # how they begin
 
 result() {
     local json
@@ -80,5 +81,6 @@ is_clean() {
     on "$1" sh -c 'domains=$(virsh -q list --all --name) &&
         ! echo "$domains" | grep quickmig- && ! pgrep -f "guest=[q]uickmig-" &&
         ! ls -d /run/quickmig/stand-in 2>/dev/null &&
-        ! ls /run/quickmig/gate/716d2d73-* 2>/dev/null'
+        ! ls /run/quickmig/gate /var/lib/libvirt/swtpm 2>/dev/null | grep "$0"' \
+        "$SCRATCH_UUID"
 }

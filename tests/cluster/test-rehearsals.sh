@@ -49,7 +49,7 @@ everything() {
     find "$QM_LAB_DIR"/{shared,guest/} "$QM_LAB_DIR"/{console/vm2.log,luns/vm2-*.img} \
         -printf '%p %u:%g %m %s %T@ %C@\n' | sort
     on n2 find /var/lib/libvirt/swtpm /var/lib/libvirt/qemu/nvram -type f \
-        -printf '%p %u %T@ %C@\n' 2>/dev/null || true
+        ! -path "*/$SCRATCH_UUID*" -printf '%p %u %T@ %C@\n' 2>/dev/null || true
     for lun in vm2-disk vm2-vault; do
         on n1 "$LUN_TOOL" "$(lab lun url "$lun")" 0 state
     done
@@ -100,8 +100,9 @@ is_no_vm() {
         on n2 virsh -q create --paused /dev/stdin
     on n2 quickmig discover --json >"$CONTROL/found"
     is_false grep quickmig-rehearsal "$CONTROL/found" || die "it is discovered"
-    on n2 quickmig protect quickmig-rehearsal --dry-run --vault "$SHARED/none" \
-        >/dev/null 2>&1 && die "it can be protected"
+    is_refused on n2 quickmig protect quickmig-rehearsal --dry-run \
+        --vault "$SHARED/none" 2>"$CONTROL/refusal" || die "it can be protected"
+    grep -q 'scratch domain' "$CONTROL/refusal" || die "$(<"$CONTROL/refusal")"
     expect n2 '^passed' vm2
     is_clean n2 || die "the leftover was not swept"
 }
@@ -114,6 +115,7 @@ kill_on_n2() { # PATTERN
 
 kills() {
     local phase
+    everything >"$CONTROL/before"
     for phase in prepare started; do
         hold "$phase" vm2
         kill_on_n2 '/exe --rehearse$'
@@ -170,9 +172,9 @@ by_itself() {
     becomes 'passed outdated'
     on n1 crm_resource -r node -p verify_interval -v 8s
     becomes passed
-    on n2 chmod -x /usr/libexec/quickmig/quickmig-gate
+    on n2 mount --bind /dev/null /usr/libexec/quickmig/quickmig-gate
     becomes failed
-    on n2 chmod +x /usr/libexec/quickmig/quickmig-gate
+    on n2 umount /usr/libexec/quickmig/quickmig-gate
     becomes passed
     on n1 crm_resource -r node-clone --meta -p target-role -v Stopped
     lab_wait_until 60 is_published none || die "a result outlives its daemon"
