@@ -16,7 +16,7 @@ const modules = createRequire(`${PAGE_MODULES}/`);
 const { chromium } = modules("playwright-core");
 const PATIENCE = Number(PAGE_PATIENCE ?? 1);
 const LONG = 120_000 * PATIENCE; /* for what moves data, or asks every node */
-const WIDTH = 1000;
+const WIDTH = 1200;
 const NARROW = 380; /* a telephone */
 const faults = [];
 
@@ -122,7 +122,7 @@ const steps = {
         await row(page, vm).getByText("Running").waitFor();
         if (moved)
             await row(page, moved).locator("td[data-label='Last downtime']").getByText(/[0-9]/).waitFor();
-        await picture(page, "vms", 420);
+        await picture(page, "vms", 480);
         say(await row(page, vm).innerText());
     },
 

@@ -83,8 +83,9 @@ function Past({ events }: { events: PastEvent[] }) {
         <Table variant="compact" aria-label={_("History")} gridBreakPoint="grid-lg">
             <Thead>
                 <Tr>
-                    <Th>{_("Time")}</Th><Th>{_("VM")}</Th><Th>{_("Event")}</Th><Th>{_("Node")}</Th><Th>{_("Downtime")}</Th>
-                    <Th>{_("Duration")}</Th><Th>{_("Copied")}</Th><Th>{_("Cause")}</Th>
+                    <Th>{_("Time")}</Th><Th>{_("VM")}</Th><Th>{_("Event")}</Th><Th>{_("Node")}</Th>
+                    <Th modifier="nowrap">{_("Downtime")}</Th><Th modifier="nowrap">{_("Duration")}</Th>
+                    <Th>{_("Copied")}</Th><Th>{_("Cause")}</Th>
                 </Tr>
             </Thead>
             <Tbody>

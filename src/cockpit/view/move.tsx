@@ -74,7 +74,7 @@ function Targets({ name, hosts, chosen, choose }: TargetsProps) {
             <Thead>
                 <Tr>
                     <Th>{_("Node")}</Th><Th>{_("Rating")}</Th><Th>{_("Resources")}</Th>
-                    <Th>{_("Downtime")}</Th><Th>{_("Eligible")}</Th>
+                    <Th modifier="nowrap">{_("Downtime")}</Th><Th>{_("Eligible")}</Th>
                 </Tr>
             </Thead>
             <Tbody>

@@ -183,7 +183,8 @@ export function VmsPage({ cluster, jobs }: Shown) {
                     <Tr>
                         <Th screenReaderText={_("Details")} />
                         <Th>{_("Name")}</Th><Th>{_("Node")}</Th><Th>{_("State")}</Th><Th>{_("Health")}</Th>
-                        <Th>{_("Failover")}</Th><Th>{_("Storage")}</Th><Th modifier="wrap">{_("Last downtime")}</Th>
+                        <Th width={20}>{_("Failover")}</Th><Th>{_("Storage")}</Th>
+                        <Th modifier="wrap">{_("Last downtime")}</Th>
                         <Th screenReaderText={_("Actions")} />
                     </Tr>
                 </Thead>
