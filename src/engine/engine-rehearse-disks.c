@@ -22,6 +22,7 @@
 #include "guest/disk-host.h"
 #include "guest/disk-stand-in.h"
 #include "storage/reservation.h"
+#include "base/url.h"
 
 /* QEMU's docs/interop/qcow2.txt */
 #define QCOW2_VERSION_BYTE   7
@@ -73,10 +74,10 @@ check_reservation(qm_lun *lun, const qm_url *url, bool allow_unfenced,
                   "something other than quickmig has reserved the LUN");
 }
 
-/* @disk NULL: the vault's LUN. */
 static bool
-check_lun(qm_engine *e, const qm_url *url, const qm_disk *disk, GError **error)
+check_lun(qm_engine *e, const qm_disk *disk, GError **error)
 {
+    const qm_url *url = disk->url;
     int64_t deadline = qm__engine_call(e, e->t.end);
     qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
     qm_disk_note is = {.where = qm__disk_where(url->iqn, url->lun)};
@@ -84,15 +85,14 @@ check_lun(qm_engine *e, const qm_url *url, const qm_disk *disk, GError **error)
     char *secret = NULL;
     bool ok;
 
-    if (url->user != NULL &&
-        !qm__vm_secret(e->vm, url->secret != NULL ? url->secret : url->iqn,
-                       deadline, &secret, error))
+    if (url->user != NULL && !qm__vm_secret(e->vm, qm__url_secret_name(url),
+                                            deadline, &secret, error))
         return false;
     params.chap_secret = secret;
     ok = qm__lun_open(&params, deadline, &lun, error);
     qm__secret_free(secret);
-    if (!ok || disk == NULL)
-        return ok && check_reservation(lun, url, false, deadline, error);
+    if (!ok)
+        return false;
     g_strlcpy(is.target, disk->target, sizeof is.target);
     g_strlcpy(is.serial, qm__lun_info(lun)->serial, sizeof is.serial);
     is.size = qm__lun_info(lun)->size;
@@ -117,13 +117,17 @@ is_write_protected(const char *path)
 static bool
 check_vault(qm_engine *e, GError **error)
 {
-    const char *path = e->params.vault;
+    qm_vault_params params = {.url = e->params.vault,
+                              .chap_secret = e->vault_secret};
+    const char *path = qm__vault_path(e->url);
+    qm_vault_space space;
 
-    if (!g_path_is_absolute(path))
-        return check_lun(e, e->url, NULL, error);
-    return qm__trial_check_creatable(path, error) &&
-           (!is_write_protected(path) ||
-            refuse(error, path, "the device is write-protected"));
+    if (!qm__vault_inspect(&params, qm__engine_call(e, e->t.end), &space,
+                           error) ||
+        (path != NULL && !qm__trial_check_creatable(path, error)))
+        return false;
+    return !(space.read_only || (path != NULL && is_write_protected(path))) ||
+           refuse(error, params.url, "the LUN is write-protected");
 }
 
 bool
@@ -142,7 +146,7 @@ qm__trial_check_storage(qm_trial *t, GError **error)
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = e->dom->disks->pdata[i];
 
-        if (!check_lun(e, disk->url, disk, error)) {
+        if (!check_lun(e, disk, error)) {
             g_prefix_error(error, "disk %s: ", disk->target);
             return false;
         }

@@ -35,6 +35,8 @@
 #include "survey.h"
 #include "guest/vm.h"
 #include "vault/source-note.h"
+#include "base/url.h"
+#include "vault/vault-storage.h"
 
 #define AT_A_TIME 5
 #define NEW_TIME  (15 * QM_S) /* for all that were never read */
@@ -175,7 +177,7 @@ secret_for(const qm_resource *r, char **ret, GError **error)
     return url->user == NULL ||
            (qm__vm_open(r->hypervisor, no_vm, qm__deadline_in(VAULT_CALL), &vm,
                         error) &&
-            qm__vm_secret(vm, url->secret != NULL ? url->secret : url->iqn,
+            qm__vm_secret(vm, qm__url_secret_name(url),
                           qm__deadline_in(VAULT_CALL), ret, error));
 }
 
@@ -356,12 +358,12 @@ add_parameters(const qm_resource *r, GPtrArray *references)
                            r->image_secret, NULL, "image_secret");
     if (!qm_url_parse(r->vault, &url, NULL))
         return;
-    if (url->dir != NULL)
-        qm__references_add(references, QM_REF_PATH, 0, url->dir, NULL, "vault");
+    if (qm__vault_path(url) != NULL)
+        qm__references_add(references, QM_REF_PATH, 0, qm__vault_path(url),
+                           NULL, "vault");
     else if (url->user != NULL)
         qm__references_add(references, QM_REF_SECRET, QM_REF_READABLE,
-                           url->secret != NULL ? url->secret : url->iqn, NULL,
-                           "vault");
+                           qm__url_secret_name(url), NULL, "vault");
 }
 
 static void
@@ -445,8 +447,8 @@ is_away(const qm_resource *r, const GPtrArray *carriers)
 {
     g_autoptr(qm_url) url = NULL;
 
-    return qm_url_parse(r->vault, &url, NULL) && url->dir != NULL &&
-           qm__carrier_missing(carriers, url->dir) != NULL;
+    return qm_url_parse(r->vault, &url, NULL) && qm__vault_path(url) != NULL &&
+           qm__carrier_missing(carriers, qm__vault_path(url)) != NULL;
 }
 
 /* Which copies are to be read anew, oldest first. */

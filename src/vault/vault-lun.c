@@ -460,7 +460,9 @@ lun_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     if (!qm__lun_open(&login, deadline, &lun, error) ||
         !qm__pr_check_usable(lun, deadline, &keys, &held, error))
         return false;
-    *ret = (qm_vault_space){qm__lun_info(lun)->size, true};
+    *ret = (qm_vault_space){.bytes = qm__lun_info(lun)->size,
+                            .dedicated = true,
+                            .read_only = qm__lun_info(lun)->read_only};
     return true;
 }
 

@@ -19,6 +19,7 @@ const char *qm__vault_device(const qm_url *url);
 typedef struct {
     uint64_t bytes; /* UINT64_MAX: unknown */
     bool dedicated; /* @bytes is the vault's size, not shared free space */
+    bool read_only; /* the storage reports write protection */
 } qm_vault_space;
 
 /* Before formatting: is the storage usable, and how large is it?  FOREIGN:
