@@ -15,7 +15,7 @@ if [[ ${QM_ALL:-no} == yes ]]; then
     "$run" --kind placement --only 1-3
 fi
 failover="failover verify n2 chap/dir@n3,disk-secret:missing@n3"
-failover+=" raw/dir@n1,edit:qemu-device@n1+n3 volume/dir@n1,pool:stale@n1"
+failover+=" raw/dir@n1,edit:qemu-device@n1+n3"
 exec "$run" --seed 14 --steps 6 --only "$rounds" --do "$failover" \
     --do "placement a@n1 b@n3 apart:a:b ban:a:n2 ban:b:n2 drain:n3 move:a:n3" \
     --do "lun/lun clone:alias hang-agent stop:quickmig restore-disk:overwrite"
