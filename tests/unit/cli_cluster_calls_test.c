@@ -20,7 +20,9 @@
     "<rsc_location id='cli-prefer-vm2' rsc='vm2' node='n3' score='INFINITY'/>" \
     "<rsc_location id='cli-ban-vm1-on-n1' rsc='vm1' node='n1' "                \
     "score='-INFINITY'/></constraints></configuration></cib>"
-#define BUSY "<transition_graph><synapse/></transition_graph>"
+#define BUSY                                                                   \
+    "<transition_graph><synapse><action_set><rsc_op/></action_set></synapse>"  \
+    "</transition_graph>"
 #define CALM "<transition_graph/>"
 
 int __wrap_poll(struct pollfd *fds, nfds_t n, int ms);
