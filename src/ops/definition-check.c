@@ -17,16 +17,13 @@
 
 /* In the form that a start gives to libvirt. */
 static bool
-ask_libvirt(const qm_op_context *ctx, const char *xml, char **ret_machine,
-            GError **error)
+ask_libvirt(const qm_op_context *ctx, qm_vm *vm, const char *xml,
+            char **ret_machine, GError **error)
 {
-    static const uint8_t no_vm[QM_UUID_LEN];
     int64_t deadline = MAX(qm__op_deadline(ctx), qm__deadline_in(PROBE_TIME));
     g_autofree char *gated = NULL;
-    g_autoptr(qm_vm) vm = NULL;
 
     return qm__domxml_for_gates(xml, &gated, error) &&
-           qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error) &&
            qm__vm_machine_type(vm, gated, deadline, ret_machine, error) &&
            qm__vm_validate(vm, gated, deadline, error);
 }
@@ -53,11 +50,14 @@ bool
 qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
                      GError **error)
 {
+    static const uint8_t no_vm[QM_UUID_LEN];
+    g_autoptr(qm_vm) vm = NULL;
     g_autofree char *machine = NULL;
     g_autoptr(GError) why = NULL;
     char *pinned;
 
-    if (ask_libvirt(ctx, *xml, &machine, &why)) {
+    if (qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, &why) &&
+        ask_libvirt(ctx, vm, *xml, &machine, &why)) {
         pinned = machine != NULL ? qm__machine_type_set(*xml, machine) : NULL;
         if (pinned == NULL)
             return true;
@@ -74,6 +74,8 @@ qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
                              "not answer on this host");
         return true;
     }
+    /* Vaults can be prepared and repaired while libvirt is stopped. */
+    lenient |= vm == NULL && why->code != QM_ERROR_TIMEOUT;
     if (lenient)
         qm__op_warn(ctx, "the domain XML is not validated: %s", reason_of(why));
     else

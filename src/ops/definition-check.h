@@ -10,8 +10,8 @@
 
 /*
  * Has libvirt validate *@xml, and replaces it if its machine type is an alias
- * or missing.  INVALID: libvirt rejects it.  Where libvirt cannot be asked,
- * that is an error only on a cluster node.  @lenient: errors are warnings.
+ * or missing.  INVALID: libvirt rejects it.  If libvirt is not running,
+ * that is only a warning.  @lenient: errors are warnings.
  */
 bool qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
                           GError **error);
