@@ -225,7 +225,7 @@ choose_by_name(const GPtrArray *looks, const char *name, qm_vm_report **ret,
             continue;
         else if (*ret != NULL)
             return qm__refuse(
-                error, "two VMs are named %s: use the resource ID, %s or %s",
+                error, "two VMs are called %s: use the resource ID, %s or %s",
                 name, (*ret)->target->resource, look->target->resource);
         else
             *ret = look;

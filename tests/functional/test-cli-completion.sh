@@ -59,12 +59,13 @@ offers() {
 cd "$work/dir" || exit 1
 offers "quickmig " vault status history start stop shutdown poweroff \
     reboot move jobs cancel drain \
-    undrain balance hosts plan protect unprotect attach detach resize capacity \
+    verify undrain balance hosts plan protect unprotect attach detach resize capacity \
     doctor discover discard send import --help --version
 offers "quickmig sta" status start
 offers "quickmig status --w" --watch
 offers "quickmig reboot w" web
 offers "quickmig undrain n" n1 n2
+offers "quickmig verify web --node " n1 n2
 offers "quickmig balance " # takes nothing
 offers "quickmig balance --d" --dry-run
 offers "quickmig undrain n2 --s" --stay --secret-file
