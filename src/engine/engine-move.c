@@ -349,8 +349,12 @@ move_marked(qm_engine *e, const char *target, GError **error)
     }
     if (e->record.state == QM_STATE_RUNNING)
         qm__disks_unbar(e);
-    if (e->hints == NULL) /* quickmig move waits for the reason */
+    /* quickmig move waits for the reason.  The next image's ID would make the
+     * next migration look as if it had failed already. */
+    if (e->hints == NULL) {
         open_hints(e, &node);
+        qm__hints_job(e->hints)->image_id = 0;
+    }
     qm__hints_phase(e->hints,
                     g_error_matches(why, QM_ERROR, QM_ERROR_CANCELLED)
                         ? QM_PHASE_CANCELLED
