@@ -301,15 +301,40 @@ qm__cluster_set_mode(const char *resource, const char *node, const char *mode,
     return run_tool(argv, "publish the migration mode", deadline, NULL, error);
 }
 
+/* attrd_updater rejects other characters, and Pacemaker 2.1.5 cannot store
+ * them.  No quote or backslash is added, so JSON stays valid.  NULL for NULL.
+ */
+static char *
+ascii_value(const char *value)
+{
+    g_autofree char *valid = NULL;
+    GString *out;
+
+    if (value == NULL)
+        return NULL;
+    valid = g_utf8_make_valid(value, -1);
+    out = g_string_new(NULL);
+    for (const char *p = valid; *p != '\0'; p = g_utf8_next_char(p)) {
+        g_autofree char *one = g_utf8_substring(p, 0, 1);
+        g_autofree char *ascii = g_str_to_ascii(one, "C");
+
+        if (!g_str_is_ascii(one))
+            g_strdelimit(ascii, "\"\\", '\'');
+        g_string_append(out, ascii);
+    }
+    return g_string_free(out, FALSE);
+}
+
 bool
 qm__cluster_tell(const char *name, const char *value, int64_t deadline,
                  GError **error)
 {
+    g_autofree char *ascii = ascii_value(value);
     const char *argv[] = {"attrd_updater",
                           "--name",
                           name,
                           value != NULL ? "--update" : "--delete",
-                          value,
+                          ascii,
                           NULL};
 
     return run_tool(argv, "set a node attribute", deadline, NULL, error);
@@ -416,7 +441,7 @@ qm__cluster_tell_failure(const char *resource, const char *reason,
                          int64_t deadline, GError **error)
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_FAILURE, resource, NULL);
-    g_autofree char *value = g_strdelimit(g_strdup(reason), "\"\n", '\'');
+    g_autofree char *value = g_strdelimit(ascii_value(reason), "\"\n", '\'');
     const char *argv[] = {"attrd_updater", "--private", "--name", name,
                           "--update",      value,       NULL};
 
