@@ -13,6 +13,9 @@
 #include "vm-scratch.h"
 #include "vm-tpm.h"
 
+#define VALIDATE_TRIES    20
+#define VALIDATE_PAUSE_US 50000 /* at most, between two tries */
+
 static virDomainPtr
 find_scratch(virConnectPtr conn, qm_scratch_kind kind)
 {
@@ -106,8 +109,13 @@ rejected(const qm_vm *vm, virConnectPtr conn, GError **error)
 static bool
 run_validate(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = virDomainDefineXML(conn, args->in);
+    g_autoptr(virDomain) domain = NULL;
 
+    /* It fails while another command's domain of this name is being removed. */
+    for (int tries = VALIDATE_TRIES;
+         (domain = virDomainDefineXML(conn, args->in)) == NULL &&
+         virGetLastErrorCode() == VIR_ERR_OPERATION_FAILED && --tries > 0;)
+        g_usleep((gulong) g_random_int_range(1, VALIDATE_PAUSE_US));
     if (domain == NULL)
         return rejected(vm, conn, error);
     (void) qm__vm_forget(conn, domain); /* a concurrent one may be faster */

@@ -31,6 +31,23 @@ definitions_are_validated() {
     is_clean n1 || die "a validation has left something"
 }
 
+# They all use the same scratch domain.
+concurrent_validations() {
+    local i pid pids=()
+    for i in {1..24}; do
+        mkdir "$QM_LAB_DIR/shared/parallel$i"
+        lab vm-xml "parallel$i" --disk-file "$SHARED/parallel$i.img" \
+            >"$QM_LAB_DIR/parallel$i.xml"
+    done
+    for i in {1..24}; do
+        on n1 quickmig vault create "$SHARED/parallel$i" \
+            --xml "$QM_LAB_DIR/parallel$i.xml" >/dev/null &
+        pids+=($!)
+    done
+    for pid in "${pids[@]}"; do wait "$pid" || die "a concurrent command failed"; done
+    is_clean n1 || die "a validation has left something"
+}
+
 hosts_says() { # NODE
     on n1 quickmig hosts vm1 --json |
         jq -r ".hosts[] | select(.node == \"$1\") | \"\(.eligible) \(.reason)\""
@@ -170,6 +187,7 @@ configure "<clone id='node-clone'>$(primitive node Node verify_interval=0 -- -- 
     start=20s stop=20s monitor=20s)</clone>"
 CHAP=vm1:chap-secret-12 vm_create vm1 lun -- --ip 10.77.0.101
 definitions_are_validated
+with_all concurrent_validations
 luks_secret n1
 luks_secret n2
 luks_secret n3 wrong
