@@ -161,13 +161,13 @@ random_constraint() { # ID
 }
 
 # The starts in Pacemaker's history; a migration is none.
-starts() {
+starts() { # NAMES: one letter each
     on n1 cibadmin --query --scope status |
-        sed -n 's/.*operation_key="[abc]_start_0".*transition-key="\([^"]*\)".*/\1/p'
+        sed -n 's/.*operation_key="['"$1"'-]_start_0".*transition-key="\([^"]*\)".*/\1/p'
 }
 
 random_round() { # SEED
-    local before code=0 node spare id started
+    local before code=0 node spare id started vm others=
     RANDOM=$1
     for id in r1 r2; do
         random_constraint $id
@@ -182,7 +182,12 @@ random_round() { # SEED
         cluster_idle
     fi
     before=$(state)
-    started=$(starts)
+    # Pacemaker may finish a drained VM's migration with a start (placement.md).
+    # It keeps its memory, which "undisturbed" checks.
+    for vm in "${VMS[@]}"; do
+        [[ $(vm_node "$vm") == "$node" ]] || others+=$vm
+    done
+    started=$(starts "$others")
     OUT=$(on n1 quickmig drain "$node" --yes --json) || code=$?
     cluster_idle
     say "seed $1: drain $node: $code $(jq -c '[.effects[]?.text]' <<<"$OUT")"
@@ -191,10 +196,10 @@ random_round() { # SEED
             die "no constraint is named: $OUT"
         [[ $(state) == "$before" ]] || die "a refusal has changed something"
     fi
-    [[ -z $(comm -13 <(sort <<<"$started") <(starts | sort)) ]] ||
+    [[ -z $(comm -13 <(sort <<<"$started") <(starts "$others" | sort)) ]] ||
         jq -e 'any(.effects[]; .vm and (.harmful | not) and
             (.action == "move" or .action == "start"))' <<<"$OUT" >/dev/null ||
-        die "a VM was restarted"
+        die "a VM on another node was restarted"
     [[ $(state | grep -c '^n[0-9]$') -ge $(grep -c '^n[0-9]$' <<<"$before") ]] ||
         die "a VM was stopped"
     unconstrain
