@@ -29,6 +29,7 @@
 #define LIMIT_MS       60000 /* for one; then the kernel aborts it, or resets */
 #define SENSE          32    /* bytes */
 #define RESET_RETRY_US 5000  /* at most, while the adapter is busy */
+#define RESET_TRIES    5
 
 #ifndef SG_SCSI_RESET_NO_ESCALATE
 #define SG_SCSI_RESET_NO_ESCALATE 0x100 /* to bus and adapter */
@@ -271,10 +272,12 @@ run_reset(gpointer data)
 {
     reset *r = data;
     int what = SG_SCSI_RESET_DEVICE | SG_SCSI_RESET_NO_ESCALATE;
+    int failures = 0;
 
     while (!g_atomic_int_get(&r->abandoned)) {
         r->code = ioctl(r->fd, SG_SCSI_RESET, &what) < 0 ? errno : 0;
-        if (r->code != EAGAIN)
+        /* iSCSI fails one that begins together with another of its session. */
+        if (r->code != EAGAIN && (r->code != EIO || ++failures == RESET_TRIES))
             break;
         g_usleep((gulong) g_random_int_range(1, RESET_RETRY_US));
     }
