@@ -12,7 +12,9 @@
  */
 #include "config.h"
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
+#include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
 #include "vm-internal.h"
 #include "base/timeouts.h"
@@ -119,6 +121,35 @@ qm__vm_failed(const qm_vm *vm, const char *what, GError **error)
                 e != NULL && e->message != NULL ? e->message
                                                 : "libvirt gave no reason");
     return false;
+}
+
+char *
+qm__vm_monitor(const qm_vm *vm, virDomainPtr domain, const char *command,
+               const char *what, GError **error)
+{
+    unsigned flags =
+        command[0] == '{' ? 0 : VIR_DOMAIN_QEMU_MONITOR_COMMAND_HMP;
+    char *reply = NULL, *copy;
+
+    if (virDomainQemuMonitorCommand(domain, command, &reply, flags) < 0) {
+        (void) qm__vm_failed(vm, what, error); /* always false */
+        return NULL;
+    }
+    copy = g_strdup(reply != NULL ? reply : "");
+    free(reply);
+    return copy;
+}
+
+bool
+qm__vm_run_monitor(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
+                   GError **error)
+{
+    static const char what[] = "querying its QEMU";
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
+
+    if (domain != NULL)
+        args->out = qm__vm_monitor(vm, domain, args->in, what, error);
+    return args->out != NULL;
 }
 
 /* The vm's connection with a reference, NULL when it broke or is not open. */

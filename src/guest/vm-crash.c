@@ -12,7 +12,6 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include <libvirt/libvirt-qemu.h>
 #include "agent-reply.h"
 #include "base/timeouts.h"
 #include "vm-crash.h"
@@ -104,25 +103,21 @@ qm__crash_of_run_state(const char *status)
 
 /* The text of "info @topic"; NULL: this QEMU has none. */
 static char *
-query_vcpu(virDomainPtr domain, unsigned vcpu, const char *topic)
+query_vcpu(qm_vm *vm, virDomainPtr domain, unsigned vcpu, const char *topic)
 {
     g_autofree char *command =
         g_strdup_printf("{\"execute\":\"human-monitor-command\",\"arguments\":"
                         "{\"command-line\":\"info %s\",\"cpu-index\":%u}}",
                         topic, vcpu);
-    char *reply = NULL, *text;
+    g_autofree char *reply = qm__vm_monitor(vm, domain, command, WHAT, NULL);
 
-    if (virDomainQemuMonitorCommand(domain, command, &reply, 0) != 0)
-        return NULL;
-    text = g_strcompress(reply); /* JSON's \n and \t */
-    free(reply);
-    return text;
+    return reply != NULL ? g_strcompress(reply) : NULL; /* JSON's \n and \t */
 }
 
 static bool
-is_dead(virDomainPtr domain, unsigned vcpu)
+is_dead(qm_vm *vm, virDomainPtr domain, unsigned vcpu)
 {
-    g_autofree char *registers = query_vcpu(domain, vcpu, "registers");
+    g_autofree char *registers = query_vcpu(vm, domain, vcpu, "registers");
     g_autofree char *lapic = NULL;
 
     switch (qm__vcpu_state(registers)) {
@@ -131,7 +126,7 @@ is_dead(virDomainPtr domain, unsigned vcpu)
     case QM_VCPU_AT_RESET:
         return vcpu != 0;
     case QM_VCPU_IN_KERNEL:
-        lapic = query_vcpu(domain, vcpu, "lapic");
+        lapic = query_vcpu(vm, domain, vcpu, "lapic");
         return qm__apic_is_off(lapic);
     default:
         return false;
@@ -140,12 +135,12 @@ is_dead(virDomainPtr domain, unsigned vcpu)
 
 /* A live guest costs only the queries for its first vCPU. */
 static bool
-all_vcpus_are_dead(virDomainPtr domain)
+all_vcpus_are_dead(qm_vm *vm, virDomainPtr domain)
 {
     g_autofree virVcpuInfo *vcpus = NULL;
     int count;
 
-    if (!is_dead(domain, 0))
+    if (!is_dead(vm, domain, 0))
         return false;
     count = virDomainGetVcpusFlags(domain, VIR_DOMAIN_AFFECT_LIVE);
     if (count < 1 || count > VCPUS_MAX)
@@ -154,7 +149,7 @@ all_vcpus_are_dead(virDomainPtr domain)
     if (virDomainGetVcpus(domain, vcpus, count, NULL, 0) != count)
         return false;
     for (int i = 0; i < count; i++)
-        if (vcpus[i].number != 0 && !is_dead(domain, vcpus[i].number))
+        if (vcpus[i].number != 0 && !is_dead(vm, domain, vcpus[i].number))
             return false;
     return true;
 }
@@ -188,14 +183,13 @@ query_run_state(qm_vm *vm, virDomainPtr domain, qm_guest_health *ret_crash,
                 GError **error)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    char *reply = NULL;
+    g_autofree char *reply = qm__vm_monitor(
+        vm, domain, "{\"execute\":\"query-status\"}", WHAT, error);
     JsonObject *result;
 
-    if (virDomainQemuMonitorCommand(domain, "{\"execute\":\"query-status\"}",
-                                    &reply, 0) != 0)
-        return qm__vm_failed(vm, WHAT, error);
+    if (reply == NULL)
+        return false;
     result = qm__reply_result(parser, reply);
-    free(reply);
     *ret_crash = qm__crash_of_run_state(
         result != NULL
             ? json_object_get_string_member_with_default(result, "status", "")
@@ -252,7 +246,7 @@ run_sample(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (state != VIR_DOMAIN_RUNNING) {
         if (!query_run_state(vm, domain, &crash, error))
             return false;
-    } else if (all_vcpus_are_dead(domain)) {
+    } else if (all_vcpus_are_dead(vm, domain)) {
         crash = QM_GUEST_HALTED;
         if (!count_io(vm, domain, &io, error))
             return false;

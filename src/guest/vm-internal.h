@@ -78,6 +78,14 @@ bool qm__vm_lookup(qm_vm *vm, virConnectPtr conn, virDomainPtr *ret_domain,
  * it is for, for the message. */
 virDomainPtr
 qm__vm_need(qm_vm *vm, virConnectPtr conn, const char *what, GError **error);
+/* On a worker thread: sends @command to the domain's QEMU, as QMP if it begins
+ * with '{', else as HMP.  Returns the reply, which may be QEMU's error; NULL if
+ * there is none.  Taints the domain as custom-monitor. */
+char *qm__vm_monitor(const qm_vm *vm, virDomainPtr domain, const char *command,
+                     const char *what, GError **error);
+/* A qm__vm_fn for it: the command is @args->in, the reply @args->out. */
+bool qm__vm_run_monitor(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
+                        GError **error);
 /* On a worker thread: its state.  QM_VM_NONE: no domain, and no process of it
  * either; a process alone: MISMATCH. */
 bool qm__vm_look(qm_vm *vm, virConnectPtr conn, qm_vm_state *ret_state,

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
-#include <libvirt/libvirt-qemu.h>
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
 #include "vm-busy.h"
@@ -21,27 +20,10 @@
 #define POLL_LAST  (200 * QM_MS)
 
 static bool
-run_command(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
-{
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, WHAT, error);
-    unsigned flags =
-        args->in[0] == '{' ? 0 : VIR_DOMAIN_QEMU_MONITOR_COMMAND_HMP;
-    char *reply = NULL;
-
-    if (domain == NULL)
-        return false;
-    if (virDomainQemuMonitorCommand(domain, args->in, &reply, flags) < 0)
-        return qm__vm_failed(vm, WHAT, error);
-    args->out = g_strdup(reply);
-    free(reply);
-    return true;
-}
-
-static bool
 command(qm_vm *vm, const char *text, int64_t deadline, char **ret_reply,
         GError **error)
 {
-    static const qm__vm_op op = {WHAT, run_command, true};
+    static const qm__vm_op op = {WHAT, qm__vm_run_monitor, true};
 
     return qm__vm_query(vm, &op, text, deadline, ret_reply, NULL, error);
 }

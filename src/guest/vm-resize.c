@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
-#include <libvirt/libvirt-qemu.h>
 #include "vm-internal.h"
 #include "vm-resize.h"
 
@@ -67,31 +66,21 @@ find_node(const char *reply, const char *socket)
     return NULL;
 }
 
-static bool
-ask(qm_vm *vm, virDomainPtr domain, const char *command, unsigned flags,
-    char **ret_reply, GError **error)
-{
-    char *reply = NULL;
-
-    if (virDomainQemuMonitorCommand(domain, command, &reply, flags) < 0)
-        return qm__vm_failed(vm, "querying its QEMU", error);
-    *ret_reply = g_strdup(reply);
-    free(reply);
-    return true;
-}
-
 /* A read does it: QEMU connects again when it has something to ask for. */
 static bool
 run_touch(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying its QEMU", error);
+    static const char what[] = "querying its QEMU";
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
     g_autofree char *nodes = NULL, *node = NULL, *command = NULL, *said = NULL;
 
-    if (domain == NULL || !ask(vm, domain,
-                               "{\"execute\":\"query-named-block-nodes\","
-                               "\"arguments\":{\"flat\":true}}",
-                               0, &nodes, error))
+    if (domain == NULL)
+        return false;
+    nodes = qm__vm_monitor(vm, domain,
+                           "{\"execute\":\"query-named-block-nodes\","
+                           "\"arguments\":{\"flat\":true}}",
+                           what, error);
+    if (nodes == NULL)
         return false;
     node = find_node(nodes, args->in);
     if (node == NULL) {
@@ -100,8 +89,8 @@ run_touch(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         return false;
     }
     command = g_strdup_printf("qemu-io %s \"read 0 4096\"", node);
-    return ask(vm, domain, command, VIR_DOMAIN_QEMU_MONITOR_COMMAND_HMP, &said,
-               error);
+    said = qm__vm_monitor(vm, domain, command, what, error);
+    return said != NULL;
 }
 
 bool
