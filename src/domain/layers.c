@@ -24,6 +24,7 @@ qm__layer_free(qm_layer *l)
     g_free(l->host);
     g_free(l->port);
     g_free(l->export);
+    g_free(l->element);
     g_free(l);
 }
 
@@ -50,6 +51,7 @@ read_network(xmlNode *node, xmlNode *source, qm_layer *l)
         return;
     }
     l->protocol = qm__walk_get(source, "protocol");
+    l->element = qm__walk_text(node->doc, node);
     l->export = qm__walk_get(source, "name");
     l->port = child_attribute(source, "host", "port");
     l->host = child_attribute(source, "host", "socket");
@@ -89,11 +91,36 @@ read_layer(xmlNode *node)
     return l->name != NULL ? g_steal_pointer(&l) : NULL;
 }
 
+static bool
+is_drive(const xmlNode *disk)
+{
+    return qm__walk_has(disk, "device", "cdrom") ||
+           qm__walk_has(disk, "device", "floppy");
+}
+
+static bool
+is_writable(const xmlNode *disk)
+{
+    return !is_drive(disk) && qm__walk_child(disk, "readonly") == NULL;
+}
+
+/* A start ejects a medium whose file is missing. */
+static bool
+is_needed_read_only(const xmlNode *disk)
+{
+    const xmlNode *source = qm__walk_child(disk, "source");
+
+    return !is_writable(disk) && source != NULL &&
+           !qm__walk_has(source, "startupPolicy", "optional") &&
+           (!is_drive(disk) || qm__walk_has(disk, "type", "network"));
+}
+
 static qm_layer_use
 use_of(const xmlNode *node)
 {
     /* libvirt puts a temporary overlay on a transient disk. */
-    if (!qm__walk_is(node, "disk") || qm__walk_child(node, "transient") != NULL)
+    if (!qm__walk_is(node, "disk") || !is_writable(node) ||
+        qm__walk_child(node, "transient") != NULL)
         return QM_USE_BACKING;
     return qm__walk_child(node, "shareable") != NULL ? QM_USE_SHARED
                                                      : QM_USE_EXCLUSIVE;
@@ -102,10 +129,6 @@ use_of(const xmlNode *node)
 static void
 add_disk(xmlNode *node, const char *target, GPtrArray *layers)
 {
-    if (qm__walk_has(node, "device", "cdrom") ||
-        qm__walk_has(node, "device", "floppy") ||
-        qm__walk_child(node, "readonly") != NULL)
-        return;
     for (unsigned depth = 0; node != NULL;
          depth++, node = qm__walk_child(node, "backingStore")) {
         qm_layer *l = read_layer(node);
@@ -119,8 +142,9 @@ add_disk(xmlNode *node, const char *target, GPtrArray *layers)
     }
 }
 
-bool
-qm__layers_of_domain(const char *xml, GPtrArray *layers, GError **error)
+static bool
+add_disks(const char *xml, bool (*wanted)(const xmlNode *disk),
+          GPtrArray *layers, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *devices;
@@ -132,10 +156,22 @@ qm__layers_of_domain(const char *xml, GPtrArray *layers, GError **error)
          (disk = qm__xml_find(disk, "disk")) != NULL; disk = disk->next) {
         g_autofree char *target = child_attribute(disk, "target", "dev");
 
-        if (target != NULL)
+        if (target != NULL && wanted(disk))
             add_disk(disk, target, layers);
     }
     return true;
+}
+
+bool
+qm__layers_of_domain(const char *xml, GPtrArray *layers, GError **error)
+{
+    return add_disks(xml, is_writable, layers, error);
+}
+
+bool
+qm__layers_read_only(const char *xml, GPtrArray *layers, GError **error)
+{
+    return add_disks(xml, is_needed_read_only, layers, error);
 }
 
 bool
@@ -146,7 +182,8 @@ qm__layers_of_disk(const char *xml, const char *target, GPtrArray *layers,
 
     if (!qm__walk_parse(xml, "a disk's XML", &doc, error))
         return false;
-    add_disk(xmlDocGetRootElement(doc), target, layers);
+    if (is_writable(xmlDocGetRootElement(doc)))
+        add_disk(xmlDocGetRootElement(doc), target, layers);
     return true;
 }
 

@@ -30,6 +30,7 @@ typedef struct {
     qm_url *lun;         /* iSCSI */
     char *protocol;      /* another network disk, with: */
     char *host, *port, *export;
+    char *element; /* its <disk> or <backingStore>, for QEMU to open it */
 } qm_layer;
 
 void qm__layer_free(qm_layer *layer);
@@ -39,6 +40,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_layer, qm__layer_free)
 GPtrArray *qm__layers_new(void);
 /* Appends the layers of a domain XML.  Read-only disks have none.  CORRUPT. */
 bool qm__layers_of_domain(const char *xml, GPtrArray *layers, GError **error);
+/* The same for only its read-only disks and its drives, as QM_USE_BACKING,
+ * without those that a start can do without. */
+bool qm__layers_read_only(const char *xml, GPtrArray *layers, GError **error);
 /* The same for a single <disk> element, attached as @target. */
 bool qm__layers_of_disk(const char *xml, const char *target, GPtrArray *layers,
                         GError **error);

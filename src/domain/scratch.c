@@ -29,8 +29,13 @@ typedef struct {
 const char *
 qm__scratch_name(qm_scratch_kind kind)
 {
-    return kind == QM_SCRATCH_REHEARSAL ? "quickmig-rehearsal"
-                                        : "quickmig-validation";
+    static const char *const names[] = {
+        [QM_SCRATCH_REHEARSAL] = "quickmig-rehearsal",
+        [QM_SCRATCH_VALIDATION] = "quickmig-validation",
+        [QM_SCRATCH_PROBE] = "quickmig-probe",
+    };
+
+    return names[kind];
 }
 
 void

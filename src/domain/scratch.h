@@ -13,6 +13,7 @@
 typedef enum {
     QM_SCRATCH_REHEARSAL,  /* transient and paused */
     QM_SCRATCH_VALIDATION, /* defined for a moment, never started */
+    QM_SCRATCH_PROBE,      /* transient and paused; only network disks */
 } qm_scratch_kind;
 
 /* A host has one domain of each kind at most. */
@@ -75,6 +76,11 @@ xmlNode *qm__scratch_child(xmlNode *parent, const char *name);
 
 /* @xml under the identity for validation, in a form that cannot start. */
 bool qm__scratch_for_validation(const char *xml, char **ret, GError **error);
+
+/* A minimal domain with the QEMU and the security labels of @xml, which opens
+ * the network disks @layers (qm_layer) as raw data, read-only.  CORRUPT. */
+bool qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
+                           GError **error);
 
 /* --- scratch-disks.c; @layer: a <disk> or <backingStore> ------------------ */
 

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "base/runtime.h"
+#include "base/timeouts.h"
 #include "domain/needs.h"
 #include "domain/scratch.h"
 #include "vm-scratch.h"
@@ -43,11 +45,11 @@ run_rehearse(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 }
 
 static void
-kill_rehearsal(void)
+kill_scratch(qm_scratch_kind kind)
 {
     uint8_t uuid[QM_UUID_LEN];
 
-    qm__scratch_uuid(QM_SCRATCH_REHEARSAL, uuid);
+    qm__scratch_uuid(kind, uuid);
     (void) qm__vm_kill(uuid, QM_KILL_LEFTOVER); /* mostly there is none */
 }
 
@@ -58,7 +60,7 @@ qm__vm_rehearse(qm_vm *vm, const char *xml, int64_t deadline, GError **error)
 
     if (qm__vm_call(vm, &op, xml, deadline, NULL, NULL, error))
         return true;
-    kill_rehearsal(); /* libvirt waits for one that hangs */
+    kill_scratch(QM_SCRATCH_REHEARSAL); /* libvirt waits for one that hangs */
     return false;
 }
 
@@ -85,7 +87,48 @@ qm__vm_sweep_scratch(qm_vm *vm, int64_t deadline, GError **error)
                                  false};
     bool ok = qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 
-    kill_rehearsal(); /* libvirt may have lost it */
+    kill_scratch(QM_SCRATCH_REHEARSAL); /* libvirt may have lost it */
+    return ok;
+}
+
+/* --- probes -------------------------------------------------------------- */
+
+static bool
+run_probe(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(virDomain) left = find_scratch(conn, QM_SCRATCH_PROBE);
+
+    if (left != NULL)
+        (void) qm__kill_domain(left,
+                               QM_KILL_LEFTOVER); /* else the next fails */
+    return run_rehearse(vm, conn, args, error);
+}
+
+/* One at a time: each that hangs occupies one of libvirtd's threads.  The
+ * connection is its own, so that one that hangs blocks no other call. */
+bool
+qm__probe_disks(const char *uri, const char *xml, const GPtrArray *layers,
+                int64_t deadline, GError **error)
+{
+    static const qm__vm_op op = {"opening its network disks", run_probe, true};
+    g_autofree char *path = g_build_filename(qm__run_dir(), "probe.lock", NULL);
+    g_autofree char *scratch = NULL;
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    uint8_t uuid[QM_UUID_LEN];
+    bool ok;
+
+    qm__scratch_uuid(QM_SCRATCH_PROBE, uuid);
+    if (!qm__scratch_for_probe(xml, layers, &scratch, error) ||
+        !qm__runtime_prepare(NULL, error) ||
+        !qm__lock_take(path, "the probe of network disks",
+                       qm__deadline_in(qm__remaining(deadline) / 2), &lock,
+                       error))
+        return false;
+    kill_scratch(QM_SCRATCH_PROBE); /* that of a killed process may hang */
+    ok = qm__vm_open(uri, uuid, deadline, &vm, error) &&
+         qm__vm_call(vm, &op, scratch, deadline, NULL, NULL, error);
+    kill_scratch(QM_SCRATCH_PROBE);
     return ok;
 }
 

@@ -118,6 +118,69 @@ other_causes() {
     has_failed_on odd 3 || die "a failure of another cause was cleared"
 }
 
+nbd_start() { # EXPORT
+    on sw qemu-nbd --fork --persistent --shared 8 --format raw \
+        --bind 10.78.0.254 --export-name "$1" "$QM_LAB_DIR/shared/$1.img"
+}
+
+nbd_signal() { # SIGNAL
+    on sw kill "-$1" "$(on sw pgrep -x qemu-nbd)"
+}
+
+nbd_vm() { # VM
+    local source="<source protocol='nbd' name='$1'><host name='10.78.0.254'/></source>"
+    vm_create "$1" file -- "${GUEST[@]}"
+    sed "s|<disk type='file'|<disk type='network'|; s|<source file=[^>]*>|$source|" \
+        "$QM_LAB_DIR/$1.xml" | on n1 quickmig vault edit "$1" --xml -
+}
+
+has_no_probe() { # NODE
+    is_false on "$1" pgrep -f 'guest=[q]uickmig-probe' &&
+        [[ $(on "$1" virsh -q list --all --name) != *quickmig-probe* ]]
+}
+
+# Only QEMU can open it, as with RBD and Gluster.
+network_disk() {
+    local before node
+    say "--- an NBD server is down"
+    nbd_vm net
+    set_role net Started
+    await_failures net 3
+    lab_wait_until 30 has_polled n3 net 1 || die "nobody polls"
+    [[ $(cleanups net) == 0 ]] || die "a cleanup during the outage"
+    nbd_start net
+    starts_by_itself net
+    await_failures net 0
+    say "--- it hangs while the VM is saved"
+    vm_remember net
+    on n1 quickmig stop net
+    shorten_start net
+    before=$(cleanups net)
+    nbd_signal STOP
+    set_role net Started
+    await_failures net 3
+    lab_wait_until 60 has_polled n1 net 1 || die "nobody polls"
+    [[ $(cleanups net) == "$before" ]] || die "a cleanup during the outage"
+    nbd_signal CONT
+    starts_by_itself net
+    vm_same_boot net
+    await_failures net 0
+    on n1 quickmig poweroff net
+    say "--- it answers, and the start fails for another cause"
+    on n1 quickmig vault show net --xml | sed "s|type='raw'|type='qcow2'|" |
+        on n1 quickmig vault edit net --xml -
+    set_role net Started
+    await_failures net 3
+    cluster_idle
+    for node in $NODES; do
+        on "$node" test ! -e /run/quickmig/storage-wait/net.ini ||
+            die "$node takes it for an outage"
+        has_no_probe "$node" || die "a probe is left on $node"
+    done
+    set_role net Stopped
+    nbd_signal KILL
+}
+
 luns() {
     local dc node
     say "--- the target is down for too long, and comes back for one node"
@@ -155,6 +218,7 @@ fi
 disk_file
 with_all saved_directory
 with_all other_causes
+with_all network_disk
 with_all luns
 [[ ! -s $QM_LAB_DIR/fence.log ]] || die "a node was fenced"
 say "ok"

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include <quickmig/names.h>
+#include "domain/layers.h"
 #include "domain/machine-type.h"
 #include "domain/scratch.h"
 #include "unit.h"
@@ -138,6 +139,51 @@ nothing_of_the_vm_remains(void **state)
 }
 
 static void
+a_probe_has_only_network_disks(void **state)
+{
+    static const char xml[] =
+        "<domain type='kvm'><name>OWN</name><os><type arch='s390x' "
+        "machine='OWN'>hvm</type><kernel>/OWN</kernel></os><devices>"
+        "<emulator>/qemu</emulator><disk type='file'><source file='/OWN'/>"
+        "<target dev='vda'/><backingStore type='network'><format type='qcow2'/>"
+        "<source protocol='gluster' name='v/base'><host name='g1'/>"
+        "<host name='g2'/></source></backingStore></disk>"
+        "<disk type='network'><auth username='me'><secret uuid='key'/></auth>"
+        "<source protocol='rbd' name='p/i'><encryption format='OWN'/></source>"
+        "<target dev='sda' bus='sata'/></disk>"
+        "<disk type='network' device='cdrom'><target dev='sdb'/>"
+        "<source protocol='http' name='iso'/></disk>"
+        "<disk type='network'><readonly/><target dev='vdb'/>"
+        "<source protocol='nbd' name='data'/></disk>"
+        "<disk type='file' device='cdrom'><target dev='sdc'/>"
+        "<source file='/ejected'/></disk></devices></domain>";
+    static const char *const kept[] = {"s390x",   "/qemu",   "v/base",
+                                       "\"g2\"",  "\"key\"", "p/i",
+                                       "\"iso\"", "\"data\""};
+    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autofree char *text = NULL;
+    g_auto(GStrv) disks = NULL;
+
+    CHECK_OK(qm__layers_of_domain(xml, layers, &err));
+    CHECK_OK(qm__layers_read_only(xml, layers, &err));
+    assert_int_equal(layers->len, 5);
+    assert_null(((qm_layer *) layers->pdata[0])->element);
+    g_ptr_array_remove_index(layers, 0);
+    CHECK_OK(qm__scratch_for_probe(xml, layers, &text, &err));
+    assert_null(strstr(text, "OWN"));
+    for (size_t i = 0; i < G_N_ELEMENTS(kept); i++)
+        if (strstr(text, kept[i]) == NULL)
+            fail_msg("no %s in %s", kept[i], text);
+    disks = g_strsplit(text, "<disk ", -1);
+    assert_int_equal(g_strv_length(disks), 5);
+    for (char **disk = disks + 1; *disk != NULL; disk++)
+        if (strstr(*disk, "<readonly/>") == NULL ||
+            strstr(*disk, "<driver type=\"raw\"/>") == NULL ||
+            strstr(*disk, "<backingStore/>") == NULL)
+            fail_msg("%s", *disk);
+}
+
+static void
 identities_are_recognized(void **state)
 {
     uint8_t one[QM_UUID_LEN], other[QM_UUID_LEN];
@@ -179,6 +225,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_of_the_vm_remains),
+        cmocka_unit_test(a_probe_has_only_network_disks),
         cmocka_unit_test(identities_are_recognized),
         cmocka_unit_test(pinning_keeps_the_text),
     };
