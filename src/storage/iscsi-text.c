@@ -417,6 +417,7 @@ begin(qm_login_talk *talk, GByteArray *out, uint8_t *ret_flags)
         (void) go_to_terms(talk, out, ret_flags); /* always true */
         return;
     }
+    /* "None" is offered even for mutual CHAP, to get a clear answer. */
     put(out, "AuthMethod", "CHAP,None");
     talk->step = QM_LOGIN_METHOD;
     *ret_flags = FLAGS_STAY(STAGE_SECURITY);
@@ -438,6 +439,11 @@ choose_method(qm_login_talk *talk, const char *text, size_t length,
     if (method != NULL && strcmp(method, "None") != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
                     "the target requires AuthMethod=%.32s", method);
+        return false;
+    }
+    if (qm__login_target_secret(talk->identity) != NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
+                    "mutual CHAP failed: the target skips authentication");
         return false;
     }
     if (transit)

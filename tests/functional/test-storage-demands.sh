@@ -51,4 +51,12 @@ LUN_TOOL_SECRET=$TMPDIR/both transfers "mutual CHAP" builtin
 out=$(LUN_TOOL_SECRET=$TMPDIR/other node 0 login auth) ||
     fail "another target: $out"
 grep -q "mutual CHAP failed" <<<"$out" || fail "$out"
+
+step "a target that skips authentication"
+tgtadm --lld iscsi --op unbind --mode account --tid 1 --user joe
+tgtadm --lld iscsi --op unbind --mode account --tid 1 --user me --outgoing
+out=$(LUN_TOOL_SECRET=$TMPDIR/both node 0 login auth) || fail "accepted: $out"
+grep -q "skips authentication" <<<"$out" || fail "$out"
+echo open-sesame-12 >"$TMPDIR/ours"
+LUN_TOOL_SECRET=$TMPDIR/ours transfers "CHAP is not asked for" libiscsi
 step "ok"
