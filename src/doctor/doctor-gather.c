@@ -18,6 +18,7 @@
 #include "storage/reservation.h"
 #include "base/timeouts.h"
 #include "guest/vm.h"
+#include "vault/vault-address.h"
 
 #define CALL    (10 * QM_S)
 #define AT_ONCE 8 /* LUNs looked at in parallel */
@@ -129,7 +130,8 @@ look_at_lun(const lun_job *job, GError **error)
     params.chap_secret = secret;
     ok = qm__lun_open(&params, deadline, &lun, error);
     qm__secret_free(secret);
-    if (!ok || !qm__pr_read(lun, deadline, &state, error))
+    if (!ok || !qm__lun_find_protection(lun, deadline, error) ||
+        !qm__pr_read(lun, deadline, &state, error))
         return false;
     job->lun->read_only = qm__lun_info(lun)->read_only;
     job->lun->immediate = qm__lun_info(lun)->immediate;
@@ -271,8 +273,8 @@ look_at_paths(cli_patient *p)
     for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
         const qm_vm_report *look = p->looks->pdata[i];
 
-        if (look->error == NULL && look->target->vault[0] == '/' &&
-            !qm__is_device(look->target->vault)) /* udev sees to those */
+        if (look->error == NULL &&
+            qm__vault_in_file_system(look->target->vault))
             look_at_path(p, look->target->vault, &vault_rule);
     }
 }

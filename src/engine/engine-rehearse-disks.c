@@ -51,27 +51,21 @@ refuse(GError **error, const char *name, const char *problem)
 /* --- what a read-only open does not show --------------------------------- */
 
 static bool
-check_reservation(qm_lun *lun, const qm_url *url, bool allow_unfenced,
-                  int64_t deadline, GError **error)
+check_writable(qm_lun *lun, const qm_url *url, bool allow_unfenced,
+               int64_t deadline, GError **error)
 {
     g_autoptr(GError) why = NULL;
-    qm_pr_state state = {0};
-    uint64_t holder;
+    uint32_t keys;
+    bool held;
 
-    if (qm__lun_info(lun)->read_only)
-        return refuse(error, url->text, "the LUN is write-protected");
-    if (!qm__pr_read(lun, deadline, &state, &why)) {
-        if (allow_unfenced &&
-            g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))
-            return true;
+    if (!qm__pr_check_usable(lun, deadline, &keys, &held, &why) &&
+        !(allow_unfenced &&
+          g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))) {
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    holder = state.holder;
-    qm__pr_state_clear(&state);
-    return holder == 0 || qm__key_is_ours(holder) ||
-           refuse(error, url->text,
-                  "something other than quickmig has reserved the LUN");
+    return !qm__lun_info(lun)->read_only ||
+           refuse(error, url->text, "the LUN is write-protected");
 }
 
 static bool
@@ -98,8 +92,8 @@ check_lun(qm_engine *e, const qm_disk *disk, GError **error)
     is.size = qm__lun_info(lun)->size;
     return qm__disk_compare(e, &is, url->text, error) &&
            (disk->read_only ||
-            check_reservation(lun, url, e->params.allow_unfenced, deadline,
-                              error));
+            check_writable(lun, url, e->params.allow_unfenced, deadline,
+                           error));
 }
 
 static bool

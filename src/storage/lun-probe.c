@@ -18,6 +18,7 @@
 
 enum {
     LUN_NOT_SUPPORTED = 0x2500, /* ASC << 8 | ASCQ */
+    WRITE_PROTECTED = 0x2700,
     PAGE_SERIAL = 0x80,
     PAGE_IDENTIFICATION = 0x83,
     PAGE_BLOCK_LIMITS = 0xB0,
@@ -225,6 +226,26 @@ qm__lun_read_mode(qm_lun *lun, int64_t deadline, GError **error)
         caching = find_page(buf, length, MODE_CACHING);
     }
     lun->info.cached = caching == NULL || (caching[2] & CACHING_WCE) != 0;
+    return true;
+}
+
+/* tgt refuses MODE SENSE while another initiator holds the LUN, but it rejects
+ * PRE-FETCH, which only reads, if the LUN is write-protected. */
+bool
+qm__lun_find_protection(qm_lun *lun, int64_t deadline, GError **error)
+{
+    const qm_scsi_request request = {.cdb = {SCSI_OPCODE_PREFETCH10, [8] = 1},
+                                     .cdb_length = 10,
+                                     .direction = SCSI_XFER_NONE};
+    qm_scsi_status status;
+
+    if (lun->mode_known)
+        return true;
+    if (!qm__scsi_execute(lun, "querying", &request, NULL, deadline, &status,
+                          NULL, error))
+        return false;
+    lun->info.read_only =
+        status.result == QM_SCSI_ERROR && status.ascq == WRITE_PROTECTED;
     return true;
 }
 

@@ -131,6 +131,9 @@ void qm__lun_drop(qm_lun *lun);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_lun, qm__lun_close)
 
 const qm_lun_info *qm__lun_info(const qm_lun *lun);
+/* Sets its info's read_only even if another initiator's reservation hid that at
+ * the login. */
+bool qm__lun_find_protection(qm_lun *lun, int64_t deadline, GError **error);
 /* Numeric addresses of the target that were known when it was opened, as
  * ways.h has them; the first is the one that is used. */
 char *const *qm__lun_ways(const qm_lun *lun);

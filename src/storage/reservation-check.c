@@ -13,7 +13,8 @@ qm__pr_check_usable(qm_lun *lun, int64_t deadline, uint32_t *ret_keys,
     qm_pr_state state = {0};
     bool ok;
 
-    if (!qm__pr_read(lun, deadline, &state, error))
+    if (!qm__lun_find_protection(lun, deadline, error) ||
+        !qm__pr_read(lun, deadline, &state, error))
         return false;
     *ret_keys = state.keys != NULL ? state.keys->len : 0;
     *ret_held = qm__key_is_ours(state.holder);

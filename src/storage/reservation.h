@@ -65,7 +65,7 @@ qm__pr_give_up(const qm_lun_params *params, int64_t deadline, GError **error);
 bool qm__pr_join(qm_lun *lun, uint64_t key, int64_t deadline, GError **error);
 
 /* FOREIGN: the LUN's holder is not quickmig.  @ret_keys: its registrations.
- * @ret_held: quickmig has it reserved. */
+ * @ret_held: quickmig has it reserved.  Calls qm__lun_find_protection(). */
 bool qm__pr_check_usable(qm_lun *lun, int64_t deadline, uint32_t *ret_keys,
                          bool *ret_held, GError **error);
 

@@ -101,13 +101,21 @@ storage_faults() {
     mv "$empty/base" "$QM_LAB_DIR/shared/vm1-data-base.qcow2"
 }
 
-# tgt shows that only while nobody has reserved the LUN.
+# While a LUN is reserved, tgt refuses MODE SENSE to the other nodes.
 write_protected() {
     local url
     url=$(lab lun create protected 8M)
     lun_flag protected 1
     lab vm-xml vm2 --disk-url "$url" | store vm2 >/dev/null
     expect n3 "^failed disk vda: .*write-protected" vm2
+    lun_flag protected 0
+    on n1 "$QM_BUILD/tests/functional/lun-tool" "$url" 1 acquire >/dev/null
+    expect n3 "^passed" vm2
+    lun_flag protected 1
+    expect n3 "^failed disk vda: .*write-protected" vm2
+    lun_flag vm1-vault 1
+    expect n3 "^failed vault .*write-protected"
+    lun_flag vm1-vault 0
 }
 
 other_domain() {
