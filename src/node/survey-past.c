@@ -115,6 +115,15 @@ count(survey_past *past, const qm_history *entry)
     }
 }
 
+/* Edits and pauses of a running VM are entries too, but only a boot begins a
+ * new generation. */
+static bool
+is_remark(const qm_history *entry, uint64_t generation_before)
+{
+    return entry->from == QM_STATE_RUNNING && entry->to == QM_STATE_RUNNING &&
+           entry->generation == generation_before;
+}
+
 /* When this host was booted, µs since 1970. */
 static int64_t
 boot_time(void)
@@ -144,7 +153,8 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
 
         if (h->sequence > past.sequence && h->node_id == node_id) {
             note_rate(&past, h);
-            if (h->time_us >= boot)
+            if (h->time_us >= boot &&
+                !is_remark(h, i > 0 ? h[-1].generation : past.generation))
                 count(&past, h);
         }
         newest = MAX(newest, h->sequence);

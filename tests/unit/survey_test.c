@@ -255,8 +255,9 @@ only_this_boot_counts(void **state)
     const int64_t now = g_get_real_time();
     const qm_history entries[] = {
         {.time_us = QM_S, .node_id = 1, .bytes = 100, .duration_us = QM_S},
-        {.time_us = now, .node_id = 1},
-        {.time_us = now, .node_id = 2},
+        {.time_us = now, .node_id = 1, .generation = 1},
+        {.time_us = now, .node_id = 1, .generation = 1}, /* an edit, no boot */
+        {.time_us = now, .node_id = 2, .generation = 2},
     };
     survey_past past;
     qm_record record;
