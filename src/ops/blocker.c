@@ -200,11 +200,3 @@ qm__blocker_of_cluster(xmlNode *cib, xmlNode *monitor)
             g_strdup("stonith_admin --list-installed   # then configure one"));
     return unfenced_node(monitor);
 }
-
-char *
-qm__cluster_obstacle(xmlNode *cib, xmlNode *monitor)
-{
-    g_autoptr(qm_blocker) blocker = qm__blocker_of_cluster(cib, monitor);
-
-    return blocker != NULL ? g_strdup(blocker->text) : NULL;
-}

@@ -52,8 +52,6 @@ bool qm__blocker_is_partition(const qm_blocker *blocker);
 
 /* Why nothing at all is started; NULL: no such reason. */
 qm_blocker *qm__blocker_of_cluster(xmlNode *cib, xmlNode *monitor);
-/* Only its text; the caller frees. */
-char *qm__cluster_obstacle(xmlNode *cib, xmlNode *monitor);
 /* Has the last attempt to fence @node failed? */
 bool qm__cannot_fence(xmlNode *monitor, const char *node);
 /* The command for a node that is lost and not fenced; the caller frees. */
