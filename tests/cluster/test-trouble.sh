@@ -234,7 +234,7 @@ guest_is_resumed_in_save() {
     on n1 kill -CONT "$pid"
     lab limit n1 none storage
     saved_all_the_same vm4
-    grep -q 'the guest runs on.*trying again' "$QM_LAB_DIR/out" ||
+    grep -q 'the guest still runs.*trying again' "$QM_LAB_DIR/out" ||
         die "it is not noticed: $(<"$QM_LAB_DIR/out")"
     start_vm n1 vm4
     vm_same_boot vm4
