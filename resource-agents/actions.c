@@ -16,6 +16,7 @@
 #include "pacemaker/placement.h"
 #include "engine/engine-ownership.h"
 #include "engine/engine-outage.h"
+#include "vault/vault-address.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
@@ -289,7 +290,7 @@ is_pointless_to_wait(const qm_agent *a, const GError *why)
     return g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
            (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) &&
             (a->params.stop_action != QM_STOP_SAVE ||
-             g_path_is_absolute(a->params.vault)));
+             qm__vault_has_path(a->params.vault)));
 }
 
 /* A vault that is away, or a libvirtd that is restarted, may be back within

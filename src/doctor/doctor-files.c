@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "doctor.h"
+#include "vault/vault-address.h"
 
 GPtrArray *
 cli_weak_mounts(const GPtrArray *looks, const char *table)
@@ -17,7 +18,7 @@ cli_weak_mounts(const GPtrArray *looks, const char *table)
 
         if (t->resource == NULL)
             continue;
-        if (t->vault != NULL && t->vault[0] == '/')
+        if (qm__vault_has_path(t->vault))
             qm__weak_add(list, t->resource, t->vault, table);
         for (char **f = look->files; f != NULL && *f != NULL; f++)
             qm__weak_add(list, t->resource, *f, table);

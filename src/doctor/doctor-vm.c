@@ -11,6 +11,7 @@
 #include "doctor.h"
 #include "image/room.h"
 #include "storage/reservation.h"
+#include "vault/vault-address.h"
 
 #define RATING_MAX 100 /* of an earlier quickmigd: at most that much score */
 #define STICKINESS 200
@@ -399,7 +400,7 @@ check_size(cli_examination *x, const qm_vm_report *look)
     g_autofree char *has = qm__bytes(look->info.image_capacity);
     g_autofree char *wants = qm__bytes(needed);
     g_autofree char *live = qm__bytes(qm__room_to_move_live(memory));
-    bool directory = look->target->vault[0] == '/';
+    bool directory = qm__vault_in_file_system(look->target->vault);
 
     if (look->info.image_capacity < needed)
         cli_find(x, CLI_ERROR, look->target->resource,

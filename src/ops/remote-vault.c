@@ -7,6 +7,7 @@
 #include "base/timeouts.h"
 #include "guest/state-file.h"
 #include "resource-wait.h"
+#include "vault/vault-address.h"
 
 #define FRESH (2 * QM_S)
 
@@ -85,7 +86,7 @@ qm__remote_vault_find(const qm_op_context *ctx, const char *resource,
     g_autofree char *monitor = NULL;
     const qm_carrier *missing;
 
-    if (vault == NULL || vault[0] != '/' || qm__state_is_shared(vault))
+    if (!qm__vault_has_path(vault) || qm__state_is_shared(vault))
         return NULL;
     carriers = carriers_now(ctx);
     missing = carriers != NULL ? qm__carrier_missing(carriers, vault) : NULL;

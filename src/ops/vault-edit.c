@@ -18,6 +18,7 @@
 #include "vault-edit.h"
 #include "vault/disk-note.h"
 #include "xml-change.h"
+#include "vault/vault-address.h"
 
 /* The XML must be this VM's, and its memory must fit into the vault. */
 static bool
@@ -37,7 +38,7 @@ check_new_xml(const qm_vault_edit_request *request, qm_vault *vault,
         return false;
     }
     if (!request->no_check && info->image_capacity < needed &&
-        qm_vault_get_url(vault)[0] != '/') {
+        !qm__vault_in_file_system(qm_vault_get_url(vault))) {
         g_autofree char *has = qm__bytes(info->image_capacity);
         g_autofree char *wants = qm__bytes(needed);
 
