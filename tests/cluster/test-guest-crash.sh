@@ -143,6 +143,19 @@ expire_watchdog() { # VM
     on_owner "$1" virsh -q qemu-monitor-command "$1" --hmp 'o /b 0x443 0xf'
 }
 
+crash_is_shown() { # VM
+    local node out
+    node=$(other_node "$1")
+    out=$(on "$node" quickmig status 2>&1) || true
+    say "$out"
+    grep -Eq "^$1 .* crashed" <<<"$out" || die "status lacks the crash"
+    [[ $out == *"panicked or halted"*"quickmig poweroff $1"* ]] ||
+        die "status lacks the cause or the fix"
+    out=$(on "$node" quickmig doctor 2>&1) && die "doctor is clean: $out"
+    say "$out"
+    grep -Eq "^error +guest-health: $1: .*panicked or halted" <<<"$out" || die "doctor lacks the crash"
+}
+
 devices() {
     say "--- a panic device with on_crash=preserve, and a watchdog that pauses"
     create dev "s|</devices>|<panic model='isa'/><watchdog model='ib700' action='pause'/>&|" \
@@ -151,11 +164,12 @@ devices() {
     is_restarted_for dev "the guest kernel panicked\""
     expire_watchdog dev
     is_restarted_for dev "the guest's watchdog expired"
-    is_false history_has dev "somebody paused" || die "taken for a pause"
+    is_false history_has dev "paused outside quickmig" || die "taken for a pause"
     say "on_guest_crash=preserve"
     set_param dev on_guest_crash preserve
     tell_agent dev lab-halt
     await_health dev crashed
+    crash_is_shown dev
     is_refused on n1 quickmig move dev "$(other_node dev)" ||
         die "a halted guest was migrated"
     cluster_idle

@@ -73,6 +73,22 @@ all_affected() {
     [[ $(host web n2 eligible) == true ]] || die "n2 has no uplink to lose"
 }
 
+is_shown() {
+    local out
+    out=$(on n2 quickmig status 2>&1) || true
+    say "$out"
+    grep -Eq '^web .*no carrier' <<<"$out" || die "status lacks the lost uplink"
+    grep -q 'network is down on n1: no carrier on up5' <<<"$out" ||
+        die "status lacks the cause"
+    out=$(on n2 quickmig doctor 2>&1) && die "doctor is clean: $out"
+    say "$out"
+    grep -Eq '^error +uplinks: web: .*down on n1: no carrier on up5' <<<"$out" ||
+        die "doctor lacks the lost uplink"
+    out=$(on n2 quickmig hosts web 2>&1) || true
+    say "$out"
+    grep -Eq '^n3 .*  no carrier on up5' <<<"$out" || die "hosts offers n3"
+}
+
 evacuation() {
     say "--- n3 has carrier again, but a VM that web must avoid"
     on n1 crm configure colocation apart -inf: other web
@@ -125,6 +141,7 @@ for vm in $VMS; do
 done
 surveyed
 all_affected
+is_shown
 evacuation
 failover
 say "ok"
