@@ -138,6 +138,31 @@ step_restore_backup() {
     expect_guest booted "$(vm_node db)"
 }
 
+panic_guest() {
+    local node
+    node=$(vm_node db)
+    LAB_POLL=1 lab_wait_until 60 on "$node" virsh domtime db || die "no guest agent"
+    on "$node" virsh -q qemu-agent-command db --timeout 3 '{"execute":"guest-exec",
+        "arguments":{"path":"sh","arg":["-c",
+        "modprobe pvpanic-mmio; echo c >/proc/sysrq-trigger"]}}' || true
+    LAB_POLL=1 lab_wait_until 90 history_has "$1" || die "the history lacks: $1"
+    cluster_idle
+    expect_guest booted "$(vm_node db)"
+}
+
+history_has() { # TEXT
+    grep -q "$1" <<<"$(on n1 quickmig history --json db)"
+}
+
+# virt-install defines no panic device.  The edit applies from the next boot.
+step_panics() {
+    on n1 quickmig vault show db --xml |
+        sed "s|<on_crash>destroy|<on_crash>preserve|; s|</devices>|<panic model='isa'/>&|" |
+        on n1 quickmig vault edit db --xml -
+    panic_guest 'the guest kernel panicked or halted'
+    panic_guest 'the guest kernel panicked"'
+}
+
 step_node_failure() {
     local failed
     failed=$(vm_node db)
@@ -171,7 +196,7 @@ run_on() ( # STORAGE
     cluster_up 2
     "storage_$1"
     for step in install protect move standby stop_back_up_start restore_backup \
-        node_failure check_database check_file_system; do
+        $(with_all echo panics) node_failure check_database check_file_system; do
         say "--- $1: ${step//_/ }"
         "step_$step"
     done
