@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# What the system needs to know of us: systemd, AppArmor, logrotate; and what a
-# host needs besides files.
+# What the system needs to know of us: systemd, AppArmor, libvirt, logrotate; and
+# what a host needs besides files.
 
 EXTRA_DIST += \
+	contrib/libvirt-hook.in \
 	contrib/quickmig.apparmor.in \
 	contrib/quickmig.logrotate.in \
 	contrib/quickmig.spec \
@@ -15,12 +16,14 @@ EXTRA_DIST += \
 logdir = $(localstatedir)/log/quickmig
 logrotatedir = $(sysconfdir)/logrotate.d
 apparmordir = $(sysconfdir)/apparmor.d/abstractions/libvirt-qemu.d
+libvirthooksdir = $(sysconfdir)/libvirt/hooks/qemu.d
 sysusersdir = $(prefix)/lib/sysusers.d
 tmpfilesdir = $(prefix)/lib/tmpfiles.d
 # [@]: configure would put its own value there, in this file.
 substitute_dirs = \
 	sed 's|@logdir[@]|$(logdir)|g; s|@runstatedir[@]|$(runstatedir)|g; \
-	    s|@sysconfdir[@]|$(sysconfdir)|g; s|@ocfdir[@]|$(ocfdir)|g'
+	    s|@sysconfdir[@]|$(sysconfdir)|g; s|@ocfdir[@]|$(ocfdir)|g; \
+	    s|@localstatedir[@]|$(localstatedir)|g'
 
 if WITH_SYSTEMD
 orderdir = $(systemdsystemunitdir)/resource-agents-deps.target.d
@@ -41,6 +44,10 @@ install-data-hook:
 		> "$(DESTDIR)$(logrotatedir)/quickmig"
 	$(substitute_dirs) $(srcdir)/contrib/quickmig.apparmor.in \
 		> "$(DESTDIR)$(apparmordir)/quickmig"
+	$(MKDIR_P) "$(DESTDIR)$(libvirthooksdir)"
+	$(substitute_dirs) $(srcdir)/contrib/libvirt-hook.in \
+		> "$(DESTDIR)$(libvirthooksdir)/quickmig"
+	chmod 755 "$(DESTDIR)$(libvirthooksdir)/quickmig"
 if WITH_SYSTEMD
 	$(MKDIR_P) "$(DESTDIR)$(tmpfilesdir)"
 	$(substitute_dirs) $(srcdir)/contrib/quickmig.tmpfiles.in \
@@ -56,6 +63,7 @@ endif
 uninstall-hook:
 	rm -f "$(DESTDIR)$(logrotatedir)/quickmig" \
 		"$(DESTDIR)$(apparmordir)/quickmig" \
+		"$(DESTDIR)$(libvirthooksdir)/quickmig" \
 		"$(DESTDIR)$(sysusersdir)/quickmig.conf" \
 		"$(DESTDIR)$(tmpfilesdir)/quickmig.conf"
 	-rmdir "$(DESTDIR)$(logdir)" 2>/dev/null

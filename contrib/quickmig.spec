@@ -149,6 +149,9 @@ fi
 %{_datadir}/bash-completion/completions/quickmig
 %{_mandir}/man*/*
 %config(noreplace) %{_sysconfdir}/logrotate.d/quickmig
+%dir %{_sysconfdir}/libvirt/hooks
+%dir %{_sysconfdir}/libvirt/hooks/qemu.d
+%config %{_sysconfdir}/libvirt/hooks/qemu.d/quickmig
 %if 0%{?suse_version}
 %dir %{_sysconfdir}/apparmor.d
 %dir %{_sysconfdir}/apparmor.d/abstractions

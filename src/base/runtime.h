@@ -15,6 +15,10 @@
  *   vm/UUID/reset      when the guest last rebooted inside its QEMU
  *   vm/UUID/reserved   disks of the host that are reserved; see reserved.h
  *   vm/UUID/firmware   UEFI variables and TPM, as the vault has them
+ *   vm/UUID/permit     libvirt's hook admits the VM; see engine/permit.h
+ *   vm/UUID/summary    the domain at the last look; see engine-sources.h
+ *   vm/UUID/images     the generation in which its images were checked
+ *   hook               libvirt has run the hook
  *   gate/UUID-vda.sock      NBD, owned by QEMU's user, 0600
  *   gate/UUID-vda.vhost.sock  the same for vhost-user
  *   gate/UUID-vda.control   control socket, root, 0600

@@ -148,6 +148,7 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
                                  ? look->info.name
                                  : or_dash(look->target->resource),
                              look->record.state, out);
+        cli_pending_print(look, out);
     }
 }
 
@@ -335,6 +336,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
         cli_json_number(b, "ungated_disks", look->ungated_disks);
         cli_json_number(b, "reserved_disks", look->reserved->len);
         cli_disks_now_json(b, look->sources);
+        cli_pending_json(b, look);
         if (!steady)
             print_age(b, look);
     }
@@ -445,8 +447,8 @@ warn_of_devices(const qm_vm_report *look)
                  look->info.name, *disk);
     for (char **line = note->devices; *line != NULL; line++)
         cli_warn("%s: %s since it was started, and its next boot is as before. "
-                 "To keep that, on %s: quickmig vault edit %s --from-running",
-                 look->info.name, *line, note->node,
+                 "To keep that: quickmig vault edit %s --from-running",
+                 look->info.name, *line,
                  look->target->resource != NULL ? look->target->resource
                                                 : look->target->vault);
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "base/plain.h"
+#include "ops/disk-overrides.h"
 #include "print.h"
 
 static void
@@ -74,6 +75,42 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
                    "  its memory is kept; to boot it without: quickmig discard "
                    "%s, then the same",
                    down->resource != NULL ? down->resource : vm);
+    g_string_append_c(out, '\n');
+    cli_table_print(t, out);
+}
+
+/* Never NULL. */
+static char *const *
+pending_of(const qm_vm_report *look)
+{
+    static char *const none[] = {NULL};
+
+    return qm__devices_are_current(look->sources, &look->record)
+               ? look->sources->pending
+               : none;
+}
+
+void
+cli_pending_json(JsonBuilder *b, const qm_vm_report *look)
+{
+    json_builder_set_member_name(b, "pending");
+    json_builder_begin_array(b);
+    for (char *const *line = pending_of(look); *line != NULL; line++)
+        json_builder_add_string_value(b, *line);
+    json_builder_end_array(b);
+}
+
+void
+cli_pending_print(const qm_vm_report *look, GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new(NULL);
+
+    if (pending_of(look)[0] == NULL)
+        return;
+    print_line(
+        t, "%s has changes that wait for quickmig reboot:", look->info.name);
+    for (char *const *line = pending_of(look); *line != NULL; line++)
+        print_line(t, "  %s", *line);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
 }

@@ -9,6 +9,7 @@
 #include "ops/outage.h"
 #include "terminal/terminal.h"
 #include "vault/source-note.h"
+#include "ops/vm-report.h"
 
 /* Adds "disks_now" and its siblings to the object that is open. */
 void cli_disks_now_json(JsonBuilder *b, const qm_source_note *note);
@@ -17,5 +18,8 @@ void cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
                       GString *out);
 /* For --watch: prints and flushes.  On a terminal, text replaces the screen. */
 void cli_watch_show(const char *text, bool json);
+/* The edits that wait for a reboot: the member "pending", or lines of text. */
+void cli_pending_json(JsonBuilder *b, const qm_vm_report *look);
+void cli_pending_print(const qm_vm_report *look, GString *out);
 
 #endif

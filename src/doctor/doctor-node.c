@@ -9,7 +9,11 @@
 #include "ops/resource-defaults.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
+#include "domain/marks.h"
 #include "domain/tpm.h"
+#include "engine/permit.h"
+#include "engine/working-copy.h"
+#include "ops/vm-problems.h"
 
 #define ATTRIBUTE      "quickmig-initiator" /* set by quickmigd */
 #define KNOWS_KEEP_TPM 8009000 /* virsh, as libvirt counts versions */
@@ -259,6 +263,58 @@ check_copy(cli_examination *x, const qm_vm_report *look,
                                  look->target->resource));
 }
 
+static void
+check_definition(cli_examination *x, const qm_vm_report *look,
+                 const qm_inventory_domain *d)
+{
+    const char *self = cli_self_name(x->patient), *id = look->target->resource;
+
+    if (!d->persistent) {
+        if (d->active && !qm__hook_is_active())
+            cli_find(x, CLI_INFO, id,
+                     g_strdup_printf("libvirt's tools cannot edit it: libvirt "
+                                     "on %s has not run quickmig's hook",
+                                     self),
+                     g_strdup("systemctl restart libvirtd   # or virtqemud"));
+    } else if (!qm__mark_is_set(d->xml, QM_MARK_COPY)) {
+        cli_find(x, CLI_ERROR, id,
+                 g_strdup_printf("it is also defined in libvirt on %s%s: virsh "
+                                 "start would run it a second time",
+                                 self, d->autostart ? ", with autostart" : ""),
+                 undefine_command(x->patient, d));
+    } else if (!d->active) {
+        cli_find(
+            x, CLI_INFO, id,
+            g_strdup_printf("libvirt on %s still has its working copy, "
+                            "which cannot be started",
+                            self),
+            g_strdup_printf("crm_resource --refresh --resource %s --node %s",
+                            id, self));
+    }
+}
+
+static void
+check_edits(cli_examination *x, const qm_vm_report *look)
+{
+    g_autoptr(GArray) problems = qm__definition_problems(look);
+    g_autofree char *kept = qm__rejected_path(look->info.uuid);
+
+    for (guint i = 0; i < problems->len; i++) {
+        const qm_vm_problem *one = &g_array_index(problems, qm_vm_problem, i);
+
+        cli_find(x, one->error ? CLI_ERROR : CLI_WARNING,
+                 look->target->resource, g_strdup(one->text),
+                 g_strdup(one->fix));
+    }
+    if (problems->len == 0 && look->error == NULL &&
+        g_file_test(kept, G_FILE_TEST_EXISTS))
+        cli_find(x, CLI_INFO, look->target->resource,
+                 g_strdup_printf("an edit through libvirt did not reach its "
+                                 "vault, and is kept on %s in %s",
+                                 cli_self_name(x->patient), kept),
+                 g_strdup_printf("rm %s   # if you do not need it", kept));
+}
+
 void
 cli_check_definitions(cli_examination *x)
 {
@@ -272,12 +328,8 @@ cli_check_definitions(cli_examination *x)
             continue;
         if (d->active)
             check_copy(x, look, d);
-        if (d->persistent)
-            cli_find(x, CLI_ERROR, look->target->resource,
-                     g_strdup_printf("it is also defined in libvirt on %s%s: "
-                                     "virsh start would run it a second time",
-                                     cli_self_name(p),
-                                     d->autostart ? ", with autostart" : ""),
-                     undefine_command(p, d));
+        check_definition(x, look, d);
     }
+    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++)
+        check_edits(x, p->looks->pdata[i]);
 }

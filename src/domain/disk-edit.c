@@ -23,17 +23,17 @@ next_disk(xmlNodePtr n)
 }
 
 static xmlNodePtr
-first_disk(xmlDocPtr doc)
+first_disk(const xmlNode *domain)
 {
-    xmlNodePtr devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
+    xmlNodePtr devices = qm__walk_child(domain, "devices");
 
     return devices != NULL ? next_disk(devices->children) : NULL;
 }
 
 static xmlNodePtr
-find_disk(xmlDocPtr doc, const char *target)
+disk_of(const xmlNode *domain, const char *target)
 {
-    xmlNodePtr n = first_disk(doc);
+    xmlNodePtr n = first_disk(domain);
 
     for (; n != NULL; n = next_disk(n->next)) {
         xmlNodePtr element = qm__walk_child(n, "target");
@@ -42,6 +42,12 @@ find_disk(xmlDocPtr doc, const char *target)
             break;
     }
     return n;
+}
+
+static xmlNodePtr
+find_disk(xmlDocPtr doc, const char *target)
+{
+    return disk_of(xmlDocGetRootElement(doc), target);
 }
 
 /* --- making one ---------------------------------------------------------- */
@@ -122,7 +128,7 @@ add_target(xmlNodePtr disk, const char *bus, const char *target)
 static xmlNodePtr
 first_hard_disk(xmlDocPtr doc)
 {
-    xmlNodePtr n = first_disk(doc);
+    xmlNodePtr n = first_disk(xmlDocGetRootElement(doc));
 
     while (n != NULL && (qm__walk_has(n, "device", "cdrom") ||
                          qm__walk_has(n, "device", "floppy")))
@@ -258,4 +264,49 @@ qm__disk_text(const char *xml, const char *target)
         return NULL;
     disk = find_disk(doc, target);
     return disk != NULL ? qm__walk_text(doc, disk) : NULL;
+}
+
+/* --- its storage --------------------------------------------------------- */
+
+static void
+take_type(xmlNodePtr to, const xmlNode *from, const char *otherwise)
+{
+    g_autofree char *type = from != NULL ? qm__walk_get(from, "type") : NULL;
+
+    if (to != NULL)
+        set(to, "type", type != NULL ? type : otherwise);
+}
+
+void
+qm__disk_take_storage(xmlNode *domain, const char *from, const char *target)
+{
+    static const char *const parts[] = {"auth", "source", "backingStore"};
+    xmlNodePtr disk = disk_of(domain, target), model;
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (disk == NULL || !qm__walk_parse(from, "the domain's XML", &doc, NULL) ||
+        (model = find_disk(doc, target)) == NULL)
+        return;
+    take_type(disk, model, "file");
+    take_type(qm__walk_child(disk, "driver"), qm__walk_child(model, "driver"),
+              "raw");
+    for (size_t i = 0; i < G_N_ELEMENTS(parts); i++) {
+        xmlNodePtr part = qm__walk_child(model, parts[i]);
+
+        qm__walk_drop(qm__walk_child(disk, parts[i]));
+        if (part != NULL &&
+            xmlAddChild(disk, xmlDocCopyNode(part, disk->doc, 1)) == NULL)
+            g_error("out of memory");
+    }
+}
+
+char *
+qm__disk_with_storage(const char *xml, const char *from, const char *target)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
+        return g_strdup(xml);
+    qm__disk_take_storage(xmlDocGetRootElement(doc), from, target);
+    return qm__domxml_text(doc);
 }

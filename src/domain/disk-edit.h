@@ -6,6 +6,7 @@
 /*
  * Adding a disk to a domain's XML, and taking one away.  Pure.
  */
+#include "base/xml-walk.h"
 #include "domxml.h"
 
 /* @xml with another disk, on the LUN @url.  @ret_target: the name it got. */
@@ -19,5 +20,12 @@ bool qm__disk_remove(const char *xml, const char *target, char **ret_xml,
                      GError **error);
 /* The element <disk>, as text; NULL: none.  The caller frees. */
 char *qm__disk_text(const char *xml, const char *target);
+/* Gives disk @target of the element @domain the storage and format that it has
+ * in the domain XML @from.  Does nothing if either lacks the disk. */
+void
+qm__disk_take_storage(xmlNode *domain, const char *from, const char *target);
+/* The same for a domain XML.  The caller frees. */
+char *
+qm__disk_with_storage(const char *xml, const char *from, const char *target);
 
 #endif

@@ -11,6 +11,7 @@
 #include <string.h>
 #include "domxml-internal.h"
 #include "domxml-leave.h"
+#include "marks.h"
 
 /* How a disk is reached, and by whom errors are dealt with. */
 static const char *const parts[] = {"driver", "auth", "source"};
@@ -81,6 +82,7 @@ qm__domxml_leave(const char *saved, const char *own, char **ret_xml,
         }
         replace_parts(doc, here, disk);
     }
+    (void) qm__marks_drop(xmlDocGetRootElement(doc));
     *ret_xml = qm__domxml_text(doc);
     return true;
 }

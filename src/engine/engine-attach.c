@@ -167,6 +167,7 @@ qm__engine_attach(qm_engine *e, const qm_url *url, char **ret_target,
             take_back(e, old, target);
         return false;
     }
+    qm__sources_watch(e);
     *ret_target = g_steal_pointer(&target);
     return true;
 }
@@ -405,5 +406,6 @@ qm__engine_detach(qm_engine *e, const char *target, GError **error)
     disk = qm__gated_disk(was, target);
     if (disk != NULL)
         qm__disk_retire(e, disk);
+    qm__sources_watch(e);
     return true;
 }

@@ -49,8 +49,8 @@ commit(qm_engine *e, const char *xml, const char *target, const char *what,
     return true;
 }
 
-static bool
-check_owner(qm_engine *e, const char *xml, GError **error)
+bool
+qm__engine_check_owner(qm_engine *e, const char *xml, GError **error)
 {
     const qm_claim claim = {.uuid = qm__engine_uuid(e),
                             .xml = xml,
@@ -77,7 +77,7 @@ may_reserve(qm_engine *e, const char *xml, const char *target, GError **error)
     if (disk != NULL && !qm__engine_holder(e, disk, &holder, error))
         return false;
     if (disk != NULL && holder == 0)
-        return check_owner(e, xml, error);
+        return qm__engine_check_owner(e, xml, error);
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "its LUN cannot be reserved");
     return false;

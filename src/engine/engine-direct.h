@@ -24,6 +24,8 @@ bool qm__direct_find(qm_engine *e, const char *live, qm_source_note *note,
                      char **ret_xml, GError **error);
 /* Before a cold boot: moves the LUNs of @note into the vault's XML. */
 bool qm__direct_before_boot(qm_engine *e, qm_source_note *note, GError **error);
+/* REFUSED: a disk of @xml belongs to another VM. */
+bool qm__engine_check_owner(qm_engine *e, const char *xml, GError **error);
 
 /* fencing-gate.c: starts their standby gates.  A failure is only logged. */
 void qm__disks_standby_direct(qm_engine *e);

@@ -8,6 +8,7 @@
 #include <string.h>
 #include "base/crash.h"
 #include "domain/netmap.h"
+#include "engine-copy.h"
 #include "engine-sources.h"
 #include "engine-private.h"
 
@@ -87,9 +88,9 @@ destroy_killed(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
 /* libvirt waits 10 s for a QEMU that does not end by itself (it hangs, or its
  * disks do), and a call that hangs blocks its connection: so not for longer
  * than PATIENCE, then the process is killed and libvirt asked anew. */
-bool
-qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
-                   int64_t deadline, GError **error)
+static bool
+destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+        int64_t deadline, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
@@ -110,14 +111,24 @@ qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
 }
 
 bool
+qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+                   int64_t deadline, GError **error)
+{
+    if (!destroy(e, uuid, reason, deadline, error))
+        return false;
+    qm__copy_remove(e, uuid, deadline);
+    return true;
+}
+
+bool
 qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
 {
     GArray *files = qm__files_hold(e);
     bool elsewhere = e->record.state == QM_STATE_RUNNING &&
                      !qm__right_own(&e->record, e, NULL);
-    bool ok = qm__engine_destroy(
-        e, qm__engine_uuid(e), elsewhere ? QM_KILL_NOT_OWNER : QM_KILL_LEFTOVER,
-        deadline, error);
+    bool ok = destroy(e, qm__engine_uuid(e),
+                      elsewhere ? QM_KILL_NOT_OWNER : QM_KILL_LEFTOVER,
+                      deadline, error);
 
     qm__files_let_go(e, files);
     if (!ok)
@@ -126,5 +137,6 @@ qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
     qm__engine_pause_ended(e);
     qm__disks_stop(e, qm__engine_call(e, deadline));
     QM_CRASH_POINT("gates-ended");
+    qm__copy_remove(e, qm__engine_uuid(e), deadline);
     return true;
 }

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "engine-copy.h"
 #include "engine-health.h"
 #include "engine-sources.h"
 #include "engine-turn.h"
@@ -110,6 +111,7 @@ settle(qm_engine *e, GError **error)
 {
     qm_decision d;
 
+    qm__copy_commit_last(e);
     return qm__engine_acquire(e, qm__right_own, e->t.work, error) &&
            qm__engine_transition(e, QM_EVENT_PROBE, NULL, e->t.end, &d,
                                  error) &&
@@ -210,6 +212,8 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
         if (look(e, probe, ret_running, &why)) {
             if (*ret_running && !probe)
                 qm__sources_watch(e);
+            else if (!*ret_running && e->lock != NULL)
+                qm__copy_remove(e, qm__engine_uuid(e), e->t.end);
             return true;
         }
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||

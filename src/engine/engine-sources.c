@@ -19,11 +19,12 @@
 #include "definition-sync.h"
 #include "domain/devices.h"
 #include "engine-busy.h"
+#include "engine-copy.h"
 #include "engine-direct.h"
 #include "engine-sources.h"
 #include "guest/vm-busy.h"
+#include "guest/vm-copy.h"
 #include "place.h"
-#include "definition-sync.h"
 #include "engine-private.h"
 #include "firmware.h"
 #include "vault/vault-storage.h"
@@ -62,6 +63,7 @@ qm__sources_need(qm_engine *e, GError **error)
         e->sources = qm__source_note_new();
     }
     count_ungated(e);
+    e->dom->memory = MAX(e->dom->memory, e->sources->memory);
     return true;
 }
 
@@ -121,9 +123,40 @@ find_changed(qm_engine *e, const char *live, qm_source_note *now,
     g_strfreev(now->devices);
     now->devices = qm__devices_changed(e->xml, live);
     now->looked = e->record.generation;
-    if (strstr(live, "qcow2") != NULL)
-        qm__checkpoints_look(e, now);
     return true;
+}
+
+/* A difference that an edit explains is no hot-plug. */
+static void
+drop_pending_devices(qm_source_note *now)
+{
+    g_autoptr(GStrvBuilder) rest = g_strv_builder_new();
+
+    for (char **line = now->devices; *line != NULL; line++) {
+        const char *element = strstr(*line, "vCPUs") != NULL ? "vcpu" : *line;
+        size_t length = strcspn(element, " ");
+        bool pending = false;
+
+        for (char **edit = now->pending; *edit != NULL; edit++)
+            pending |= strncmp(*edit, element, length) == 0 &&
+                       strcspn(*edit, " :") == length;
+        if (!pending)
+            g_strv_builder_add(rest, *line);
+    }
+    g_strfreev(now->devices);
+    now->devices = g_strv_builder_end(rest);
+}
+
+/* False: some of it has to be tried again. */
+static bool
+follow_libvirt(qm_engine *e, const char *live, qm_source_note *now)
+{
+    bool done = qm__copy_refresh(e, live, now);
+
+    drop_pending_devices(now);
+    qm__size_look(e, live, now);
+    return (strstr(live, "qcow2") == NULL || qm__checkpoints_look(e, now)) &&
+           done;
 }
 
 static void
@@ -191,13 +224,19 @@ compare(qm_engine *e, bool plugged, GError **error)
 {
     g_autoptr(qm_source_note) now = qm__source_note_new();
     uint64_t sequence = e->record.sequence;
-    g_autofree char *live = NULL;
+    g_autofree char *live = NULL, *summary = NULL;
+    bool done;
 
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__vm_summary(e->vm, qm__engine_call(e, e->t.end), &summary, error))
+        return false;
+    done = qm__copy_commit(e, true, now);
     if (!qm__engine_need_xml(e, error) ||
         !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
         !qm__direct_follow(e, live, plugged, error) ||
         !find_changed(e, live, now, error))
         return false;
+    done &= follow_libvirt(e, live, now);
     sign(e, now);
     if (e->record.sequence != sequence ||
         !qm__source_note_same(now, e->sources) ||
@@ -212,6 +251,9 @@ compare(qm_engine *e, bool plugged, GError **error)
         qm__disks_standby_direct(e);
     }
     touch(qm__engine_uuid(e));
+    if (done) /* without it, quickmigd runs another monitor */
+        (void) qm__note_write(qm__engine_uuid(e), QM_NOTE_SUMMARY, summary,
+                              NULL);
     return true;
 }
 
@@ -341,6 +383,8 @@ forget(qm_engine *e, GError **error)
     g_autoptr(qm_source_note) none = qm__source_note_new();
 
     none->generation = e->record.generation;
+    none->snapshots = g_strdup(e->sources->snapshots);
+    none->sized = e->sources->sized;
     return write_note(e, none, error) && qm__sources_reload(e, error);
 }
 

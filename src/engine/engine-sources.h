@@ -25,6 +25,9 @@ bool qm__sources_look(qm_engine *e, GError **error);
 void qm__sources_watch(qm_engine *e);
 /* As qm__sources_look(), and hot-plugged LUNs go into the vault's XML. */
 bool qm__sources_adopt(qm_engine *e, GError **error);
+/* The note (base/runtime.h) with the domain's summary (guest/vm-copy.h) at the
+ * last look that left nothing to do. */
+#define QM_NOTE_SUMMARY "summary"
 /* Since the last look at a VM that runs on this node, µs; -1: not known. */
 int64_t qm__sources_age(const uint8_t *uuid);
 
@@ -50,9 +53,12 @@ bool qm__sources_taken(qm_engine *e, GError **error);
 
 /* --- engine-checkpoints.c ------------------------------------------------- */
 
-/* @now gets the checkpoints of a domain with disks that can have some.  Those
- * that were lost in a start come back first. */
-void qm__checkpoints_look(qm_engine *e, qm_source_note *now);
+/* @now gets the checkpoints and snapshots of a domain with disks that can have
+ * some.  Those that were lost in a start come back first.  False: libvirt has
+ * not answered, and @now has the vault's. */
+bool qm__checkpoints_look(qm_engine *e, qm_source_note *now);
+/* Which list is too long for a vault: "snapshots", "checkpoints" or NULL. */
+const char *qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots);
 
 /* --- engine-files.c ------------------------------------------------------- */
 

@@ -367,6 +367,7 @@ end(qm_engine *e)
     qm__watermark_raise(e);
     qm__engine_done(e);
     qm__engine_end_turn(e);
+    qm__sources_watch(e);
     g_clear_pointer(&e->lock, qm__lock_release);
     qm__engine_set_clock(e);
 }

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/crash.h"
+#include "engine-copy.h"
 #include "engine-shutdown.h"
 #include "engine-sources.h"
 #include "engine-turn.h"
@@ -35,11 +36,13 @@ power_off(qm_engine *e, const char *cause, GError **error)
     if (qm__engine_need_xml(e, &why) &&
         !qm__disks_drain(e, qm__engine_call(e, e->t.end), &why))
         qm__engine_report(e, "stop", "disks not flushed: %s", why->message);
+    qm__copy_commit_last(e);
     qm__sources_ended(e);
     if (!qm__engine_transition(e, QM_EVENT_POWERED_OFF, &figures,
                                qm__engine_storage(e), &d, error))
         return false;
     qm__disks_stop(e, qm__engine_call(e, e->t.end));
+    qm__copy_remove(e, qm__engine_uuid(e), e->t.end);
     return true;
 }
 
@@ -283,6 +286,7 @@ settle(qm_engine *e, GError **error)
     qm_facts facts;
     qm_decision d;
 
+    qm__copy_commit_last(e);
     if (!qm__engine_facts(e, &e->record, QM_EVENT_STOP, &facts, error))
         return false;
     qm_lifecycle_decide(&e->record, QM_EVENT_STOP, &facts, &d);

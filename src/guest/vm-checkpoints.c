@@ -68,7 +68,9 @@ run_know(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     checkpoint = virDomainCheckpointCreateXML(
         domain, args->in,
         VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE |
-            VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE);
+            (virDomainIsActive(domain) != 0
+                 ? VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE
+                 : 0));
     if (checkpoint == NULL)
         return qm__vm_failed(vm, "defining a checkpoint again", error);
     (void) virDomainCheckpointFree(checkpoint);
@@ -81,5 +83,34 @@ qm__vm_know_checkpoint(qm_vm *vm, const char *checkpoint, int64_t deadline,
 {
     static const qm__vm_op op = {"defining a checkpoint again", run_know, true};
 
-    return qm__vm_call(vm, &op, checkpoint, deadline, NULL, NULL, error);
+    return qm__vm_query(vm, &op, checkpoint, deadline, NULL, NULL, error);
+}
+
+static bool
+run_forget(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    static const char what[] = "deleting a checkpoint";
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
+    virDomainCheckpointPtr checkpoint;
+    bool ok;
+
+    if (domain == NULL)
+        return false;
+    checkpoint = virDomainCheckpointLookupByName(domain, args->in, 0);
+    if (checkpoint == NULL)
+        return true;
+    ok = virDomainCheckpointDelete(
+             checkpoint, VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY) == 0 ||
+         qm__vm_failed(vm, what, error);
+    (void) virDomainCheckpointFree(checkpoint);
+    return ok;
+}
+
+bool
+qm__vm_forget_checkpoint(qm_vm *vm, const char *name, int64_t deadline,
+                         GError **error)
+{
+    static const qm__vm_op op = {"deleting a checkpoint", run_forget, false};
+
+    return qm__vm_query(vm, &op, name, deadline, NULL, NULL, error);
 }

@@ -17,5 +17,8 @@ qm__vm_checkpoints(qm_vm *vm, int64_t deadline, GStrv *ret, GError **error);
  * was not written to the end. */
 bool qm__vm_know_checkpoint(qm_vm *vm, const char *checkpoint, int64_t deadline,
                             GError **error);
+/* Takes the one called @name from the list, and leaves the disks alone. */
+bool qm__vm_forget_checkpoint(qm_vm *vm, const char *name, int64_t deadline,
+                              GError **error);
 
 #endif

@@ -2,14 +2,14 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Domains that libvirt itself looks after.  Undefining never takes away what
- * belongs to the guest (UEFI variables, a TPM's state), and never a saved
- * state or snapshots: with those libvirt refuses, and so does the caller
- * before it comes to that.
+ * belongs to the guest (UEFI variables, a TPM's state, snapshots in images).
+ * The caller has put libvirt's metadata of snapshots into the vault.
  */
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "domain/marks.h"
 #include "domain/scratch.h"
 #include "domain/tpm.h"
 #include "vm-define.h"
@@ -28,13 +28,23 @@ is_active(const qm_vm *vm, virDomainPtr domain)
                                   !qm__vm_process(uuid, &pid, NULL) || pid > 0);
 }
 
+static bool
+is_working_copy(virDomainPtr domain)
+{
+    g_autofree char *xml = virDomainGetXMLDesc(domain, VIR_DOMAIN_XML_INACTIVE);
+
+    return xml != NULL && qm__mark_is_set(xml, QM_MARK_COPY);
+}
+
 static unsigned
 look(const qm_vm *vm, virDomainPtr domain)
 {
     int autostart = 0;
 
     return (is_active(vm, domain) ? QM_DEFINED_ACTIVE : 0u) |
-           (virDomainIsPersistent(domain) > 0 ? QM_DEFINED_PERSISTENT : 0u) |
+           (virDomainIsPersistent(domain) > 0 && !is_working_copy(domain)
+                ? QM_DEFINED_PERSISTENT
+                : 0u) |
            (virDomainGetAutostart(domain, &autostart) == 0 && autostart
                 ? QM_DEFINED_AUTOSTART
                 : 0u) |
@@ -117,12 +127,15 @@ qm__vm_defined(qm_vm *vm, int64_t deadline, unsigned *ret_defined,
 static bool
 run_undefine(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
+    unsigned flags = VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |
+                     VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA |
+                     (args->in != NULL ? VIR_DOMAIN_UNDEFINE_MANAGED_SAVE : 0);
     g_autoptr(virDomain) domain = NULL;
 
     if (!qm__vm_lookup(vm, conn, &domain, error))
         return false;
     return domain == NULL || virDomainIsPersistent(domain) == 0 ||
-           qm__vm_forget(conn, domain) == 0 ||
+           qm__vm_forget_with(conn, domain, flags) == 0 ||
            qm__vm_failed(vm, "undefining it", error);
 }
 
@@ -132,6 +145,15 @@ qm__vm_undefine(qm_vm *vm, int64_t deadline, GError **error)
     static const qm__vm_op op = {"undefining it", run_undefine, false};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
+}
+
+bool
+qm__vm_undefine_copy(qm_vm *vm, int64_t deadline, GError **error)
+{
+    static const qm__vm_op op = {"undefining it", run_undefine, false};
+
+    return qm__vm_query(vm, &op, "with its managed save", deadline, NULL, NULL,
+                        error);
 }
 
 static bool

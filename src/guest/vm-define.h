@@ -5,14 +5,14 @@
 
 /*
  * Definitions that libvirt keeps on a host: a VM on its way into the cluster,
- * or out of it.  Within the cluster no host has one.
+ * or out of it.  Within the cluster its node has a working copy (vm-copy.h).
  */
 #include "vm.h"
 
 /* What is to be known of a domain. */
 typedef enum {
     QM_DEFINED_ACTIVE = 1 << 0,
-    QM_DEFINED_PERSISTENT = 1 << 1,
+    QM_DEFINED_PERSISTENT = 1 << 1, /* not by a working copy */
     QM_DEFINED_AUTOSTART = 1 << 2,
     QM_DEFINED_MANAGED_SAVE = 1 << 3,
     QM_DEFINED_SNAPSHOTS = 1 << 4, /* or checkpoints */
@@ -28,6 +28,8 @@ bool qm__vm_defined(qm_vm *vm, int64_t deadline, unsigned *ret_defined,
 /* Takes the definition away; UEFI variables and the TPM's state stay.  None:
  * success. */
 bool qm__vm_undefine(qm_vm *vm, int64_t deadline, GError **error);
+/* The same; also discards what virsh managedsave has written. */
+bool qm__vm_undefine_copy(qm_vm *vm, int64_t deadline, GError **error);
 /* A TPM's state will outlive this definition, too. */
 bool
 qm__vm_define(qm_vm *vm, const char *xml, int64_t deadline, GError **error);

@@ -72,11 +72,17 @@ qm__vm_tpm_release(virConnectPtr conn, virDomainPtr domain)
     free(mark);
 }
 
-/* An older libvirt goes by the definition alone. */
 int
 qm__vm_forget(virConnectPtr conn, virDomainPtr domain)
 {
-    unsigned flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM;
+    return qm__vm_forget_with(conn, domain, 0);
+}
+
+/* An older libvirt goes by the definition alone. */
+int
+qm__vm_forget_with(virConnectPtr conn, virDomainPtr domain, unsigned more)
+{
+    unsigned flags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | more;
     unsigned long version = 0;
     virDomainPtr kept = NULL;
     char *xml;

@@ -17,5 +17,7 @@ bool qm__vm_tpm_hold(virConnectPtr conn, virDomainPtr domain);
 void qm__vm_tpm_release(virConnectPtr conn, virDomainPtr domain);
 /* Takes a definition away, and nothing that belongs to the guest. */
 int qm__vm_forget(virConnectPtr conn, virDomainPtr domain);
+/* The same, with more flags of virDomainUndefineFlags(). */
+int qm__vm_forget_with(virConnectPtr conn, virDomainPtr domain, unsigned more);
 
 #endif

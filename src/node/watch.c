@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A process that looks at the disks of the VMs that run here, every other
- * second: a snapshot sends no event, and until it is noted in the vault a
- * node's death costs what was written to it.  Where something has changed, the
- * agent's monitor is run ahead of its time; it notes it.  A merge or a copy
+ * A process that looks at the VMs that run here, every other second: snapshots
+ * and edits send no event, and until they are in the vault a node's death loses
+ * them.  Where something has changed, the agent's monitor is run ahead of its
+ * time; it notes it.  A merge or a copy
  * that ends does send an event: then the daemon wakes this process at once.
  * Now and then it looks at the disks' gates, too (storage.c), publishes the
  * guests' health, and retries starts that failed for their storage.
@@ -21,9 +21,10 @@
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib.h"
-#include "domain/sources.h"
+#include "engine/engine-sources.h"
 #include "engine/local.h"
 #include "engine/reserved.h"
+#include "guest/vm-copy.h"
 #include "node.h"
 #include "publish-health.h"
 #include "resource-agents/agent.h"
@@ -32,32 +33,16 @@
 #define URI      "qemu:///system"
 #define EVERY_MS 2000
 #define CALL     (10 * QM_S)
-#define LOOK     QM_S /* at reservations of one VM */
-#define TAKEN    "taken\n"
+#define LOOK     QM_S        /* at reservations of one VM */
+#define RETRY    (10 * QM_S) /* a monitor that has not recorded a change */
+
+/* The last change of a VM that this process has seen. */
+typedef struct {
+    char summary[65];
+    int64_t retry; /* when its monitor may be run again */
+} sighting;
 
 /* --- one VM -------------------------------------------------------------- */
-
-/* What is compared: a line for each disk.  One that another node has taken
- * makes this guest a stale one. */
-static char *
-summarize(virDomainPtr domain, const uint8_t *uuid)
-{
-    g_autoptr(GString) text = g_string_new(NULL);
-    g_autoptr(GPtrArray) sources = NULL;
-    char *xml = virDomainGetXMLDesc(domain, 0);
-    bool ok = xml != NULL && qm__sources_read(xml, &sources, NULL);
-
-    free(xml);
-    for (guint i = 0; ok && i < sources->len; i++) {
-        const qm_source *s = sources->pdata[i];
-
-        g_string_append_printf(text, "%s %s %d\n", s->target, s->source,
-                               s->merging);
-    }
-    if (!qm__reserved_hold(uuid, qm__deadline_in(LOOK), NULL))
-        g_string_append(text, TAKEN);
-    return ok ? g_string_free(g_steal_pointer(&text), FALSE) : NULL;
-}
 
 /* As Pacemaker would; what it finds, Pacemaker's own monitor finds again. */
 static void
@@ -70,7 +55,7 @@ run_monitor(const char *resource)
     if (qm__cluster_given(NULL, qm__deadline_in(CALL), NULL, &given, &why))
         environment = qm__given_environment(given, resource);
     if (environment == NULL) {
-        qm__warning("%s: its disks have changed, and that waits for its next "
+        qm__warning("%s: it has changed, and that waits for its next "
                     "monitor%s%s",
                     resource, why != NULL ? ": " : "",
                     why != NULL ? why->message : "");
@@ -115,6 +100,29 @@ look_closely(const char *resource, const uint8_t *uuid, bool taken)
     _exit(EXIT_SUCCESS);
 }
 
+/* Does the domain differ from what its last monitor has recorded?  Before the
+ * first one, and with an older agent: from what was seen here last. */
+static bool
+is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
+{
+    g_autofree char *now = qm__domain_summary(domain);
+    g_autofree char *recorded = qm__note_read(uuid, QM_NOTE_SUMMARY);
+    g_autofree char *lock = qm__vm_path(uuid, "lock");
+    bool first = last->summary[0] == '\0', changed;
+    pid_t holder = 0;
+
+    if (now == NULL || (qm__lock_holder(lock, &holder, NULL) && holder != 0))
+        return false;
+    changed = strcmp(last->summary, now) != 0;
+    g_strlcpy(last->summary, now, sizeof last->summary);
+    if (recorded != NULL ? strcmp(recorded, now) == 0 ||
+                               (!changed && !qm__passed(last->retry))
+                         : first || !changed)
+        return false;
+    last->retry = qm__deadline_in(RETRY);
+    return true;
+}
+
 /* @gates: look at them, too, and add its health to @health. */
 static void
 look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
@@ -122,26 +130,23 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
     uint8_t uuid[QM_UUID_LEN];
     char id[VIR_UUID_STRING_BUFLEN];
     qm_local note = {0};
-    g_autofree char *now = NULL;
-    const char *before;
 
     if (virDomainGetUUID(domain, uuid) != 0 ||
         virDomainGetUUIDString(domain, id) != 0 ||
         !qm__local_find_vm(uuid, &note))
         return; /* not ours */
-    if (note.resource != NULL && note.generation != 0)
-        now = summarize(domain, uuid);
-    if (gates && note.resource != NULL && note.generation != 0) {
-        qm__storage_look(&note);
-        qm__health_collect(health, &note);
-    }
-    before = g_hash_table_lookup(known, id);
-    if (now != NULL && g_str_has_suffix(now, TAKEN))
-        look_closely(note.resource, uuid, true); /* until it is gone */
-    else if (now != NULL && g_strcmp0(before, now) != 0) {
-        if (before != NULL) /* else it has just been started */
+    if (note.resource != NULL && note.generation != 0) {
+        if (gates) {
+            qm__storage_look(&note);
+            qm__health_collect(health, &note);
+        }
+        if (!g_hash_table_contains(known, id))
+            g_hash_table_insert(known, g_strdup(id), g_new0(sighting, 1));
+        /* A disk that another node has taken makes this guest a stale one. */
+        if (!qm__reserved_hold(uuid, qm__deadline_in(LOOK), NULL))
+            look_closely(note.resource, uuid, true);
+        else if (is_due(domain, uuid, g_hash_table_lookup(known, id)))
             look_closely(note.resource, uuid, false);
-        g_hash_table_insert(known, g_strdup(id), g_steal_pointer(&now));
     }
     qm__local_clear(&note);
 }

@@ -10,6 +10,7 @@
 #include "definition-check.h"
 #include "domain/domxml.h"
 #include "domain/machine-type.h"
+#include "domain/marks.h"
 #include "guest/vm-scratch.h"
 #include "vault-access.h"
 
@@ -54,8 +55,10 @@ qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
     g_autoptr(qm_vm) vm = NULL;
     g_autofree char *machine = NULL;
     g_autoptr(GError) why = NULL;
-    char *pinned;
+    char *pinned, *unmarked = qm__marks_strip(*xml);
 
+    qm__secret_free(*xml);
+    *xml = unmarked;
     if (qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, &why) &&
         ask_libvirt(ctx, vm, *xml, &machine, &why)) {
         pinned = machine != NULL ? qm__machine_type_set(*xml, machine) : NULL;

@@ -18,6 +18,7 @@
 #include "preflight.h"
 #include "resource-wait.h"
 #include "takeover.h"
+#include "snapshot-transfer.h"
 
 static int64_t
 deadline_of(const qm_hand_back *l)
@@ -54,6 +55,7 @@ define(const qm_hand_back *l, bool boot, GError **error)
         !qm__vm_define(vm, l->xml, qm__op_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("defined");
+    qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
     return !boot || qm__vm_start_defined(vm, deadline_of(l), error);
 }
 
@@ -202,6 +204,8 @@ qm__hand_back(const qm_hand_back *l,
     if (!step(l, lost ? "release" : "let-go", &guest, error))
         return false;
     QM_CRASH_POINT("guest-returned");
+    if (l->before != NULL && !lost)
+        qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
     if (l->before != NULL)
         return return_resource(l, lost ? NULL : l->node, error) ||
                tell(l, guest, error);

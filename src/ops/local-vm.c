@@ -6,6 +6,7 @@
 #include "pacemaker/cib.h"
 #include "local-vm.h"
 #include "xml-change.h"
+#include "engine/engine-sources.h"
 
 #define ACTION_MS 60000
 
@@ -72,4 +73,42 @@ qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error)
                                                   .report = on_report,
                                                   .report_opaque = j});
     return qm__engine_open(j->engine, error);
+}
+
+static bool
+sync_running(qm_local_vm *j, GError **error)
+{
+    qm_engine *e;
+
+    if (!qm__local_vm_engine(j, "edit", error))
+        return false;
+    e = j->engine;
+    if (!qm__engine_lock(e, QM_WORKER_WAIT, qm__op_deadline(j->ctx), error) ||
+        !qm__engine_read_record(e, error))
+        return false;
+    return qm__engine_record(e)->state != QM_STATE_RUNNING ||
+           qm_lifecycle_owner(qm__engine_record(e), &j->self, false) !=
+               QM_OWNER_SELF ||
+           qm__sources_look(e, error);
+}
+
+void
+qm__local_vm_sync(const qm_op_context *ctx, const qm_vm_ref *target)
+{
+    qm_op_context quiet = *ctx;
+    qm_local_vm j = {.ctx = &quiet, .target = qm__vm_ref_copy(target)};
+    g_autoptr(GError) why = NULL;
+    qm_local note = {0};
+
+    quiet.callbacks = NULL;
+    if (qm__local_read(target->vault, &note, NULL) && note.generation != 0 &&
+        note.resource != NULL) {
+        g_free(j.target->resource);
+        j.target->resource = g_strdup(note.resource);
+        if (!qm__this_node(&j.self, &why) || !sync_running(&j, &why))
+            qm__op_warn(ctx, "cannot compare %s with libvirt's definition: %s",
+                        note.name, why->message);
+    }
+    qm__local_clear(&note);
+    qm__local_vm_clear(&j);
 }

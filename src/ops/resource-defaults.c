@@ -11,40 +11,7 @@
 
 #define MIB UINT64_C(1048576)
 
-#define SLOW_STORAGE 100000000 /* bytes a second, lower bound assumed */
-#define BASE_TIMEOUT 60        /* seconds: login, takeover, shutdown */
-
-/* As in the agent's meta-data: crmsh warns below them. */
-#define START_TIMEOUT 180 /* seconds; migrate_from too */
-#define STOP_TIMEOUT  300 /* seconds; migrate_to too */
-
 #define MOVE_TIME 600 /* seconds, for a command that waits */
-#define MAX_TIME  86400
-
-unsigned
-qm__transfer_timeout(uint64_t memory, unsigned advised)
-{
-    return qm__transfer_timeout_at(memory, advised, 0);
-}
-
-uint64_t
-qm__rate_of_storage(uint64_t measured)
-{
-    return measured >= SLOW_STORAGE / 4 ? measured : 0;
-}
-
-unsigned
-qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate)
-{
-    /* Half of it: moves may share the storage.  The agent keeps a fifth of an
-     * action's time for its fallback. */
-    uint64_t known = qm__rate_of_storage(rate);
-    uint64_t counted = known > 0 ? known / 2 : SLOW_STORAGE;
-    uint64_t seconds = BASE_TIMEOUT + memory / (counted / 5 * 4) + 1;
-
-    seconds = (seconds + 9) / 10 * 10;
-    return (unsigned) CLAMP(seconds, advised, MAX_TIME);
-}
 
 int
 qm__move_time(int asked, uint64_t memory, uint64_t rate)
@@ -52,7 +19,7 @@ qm__move_time(int asked, uint64_t memory, uint64_t rate)
     /* A live migration copies memory more than once. */
     unsigned seconds = 2 * qm__transfer_timeout_at(memory, 0, rate);
 
-    return asked > 0 ? asked : (int) CLAMP(seconds, MOVE_TIME, MAX_TIME);
+    return asked > 0 ? asked : (int) CLAMP(seconds, MOVE_TIME, QM_TIMEOUT_MAX);
 }
 
 /* The usual transliteration; GLib would just drop the dots. */
@@ -112,8 +79,8 @@ config_of(const qm_new_resource *r)
         .id = (char *) r->id,
         .vault = (char *) r->vault,
         .hypervisor = (char *) r->hypervisor,
-        .start = qm__transfer_timeout(r->memory, START_TIMEOUT),
-        .stop = qm__transfer_timeout(r->memory, STOP_TIMEOUT),
+        .start = qm__transfer_timeout(r->memory, QM_START_TIMEOUT),
+        .stop = qm__transfer_timeout(r->memory, QM_STOP_TIMEOUT),
         .bound = r->bound,
         .unfenced = r->unfenced,
         .reserve = r->reserve,

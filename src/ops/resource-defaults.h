@@ -10,18 +10,7 @@
 #include <stdint.h>
 #include <glib.h>
 #include "pacemaker/vm-config.h"
-
-/* Timeout for an action that moves the VM's memory, seconds; @advised: what
- * the agent's meta-data advises for a VM that is small. */
-unsigned qm__transfer_timeout(uint64_t memory, unsigned advised);
-
-/* The measured rate in bytes a second; 0 (unknown) if it is so low that it
- * reflects an almost empty guest rather than the storage. */
-uint64_t qm__rate_of_storage(uint64_t measured);
-
-/* The same at a rate (bytes a second) that was measured; 0: not known. */
-unsigned
-qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate);
+#include "pacemaker/vm-size.h"
 
 /* Seconds to wait for a save or migration.  @asked: the user's value; below 0:
  * none. */

@@ -21,10 +21,6 @@
 
 #define GIVEN_AT_MOST (20 * QM_S)
 
-/* Advised by the agent's meta-data, seconds. */
-#define START_TIMEOUT 180
-#define STOP_TIMEOUT  300
-
 void
 qm__vm_config_free(qm_vm_config *p)
 {
@@ -213,8 +209,8 @@ find_allowed(xmlNode *cib, qm_vm_config *p, GError **error)
 void
 qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate)
 {
-    p->start = qm__transfer_timeout_at(p->memory, START_TIMEOUT, rate);
-    p->stop = qm__transfer_timeout_at(p->memory, STOP_TIMEOUT, rate);
+    p->start = qm__transfer_timeout_at(p->memory, QM_START_TIMEOUT, rate);
+    p->stop = qm__transfer_timeout_at(p->memory, QM_STOP_TIMEOUT, rate);
 }
 
 /* A node with the early 0.1.0, whose agent rejects unknown parameters: that

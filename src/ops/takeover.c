@@ -18,6 +18,7 @@
 #include "handover.h"
 #include "resource-wait.h"
 #include "takeover.h"
+#include "snapshot-transfer.h"
 
 static int64_t
 deadline_of(const qm_op_context *ctx)
@@ -123,6 +124,8 @@ define_again(const qm_takeover *t)
                     "cannot define it in libvirt again (%s): its XML is in the "
                     "vault, quickmig vault show %s --xml",
                     why->message, t->plan->vault);
+    if (t->defined & QM_DEFINED_SNAPSHOTS)
+        qm__snapshots_export(t->ctx, t->plan->vault, NULL);
 }
 
 /* --- the guest ----------------------------------------------------------- */

@@ -19,6 +19,7 @@
 #include "vault/disk-note.h"
 #include "xml-change.h"
 #include "vault/vault-address.h"
+#include "local-vm.h"
 
 /* The XML must be this VM's, and its memory must fit into the vault. */
 static bool
@@ -147,8 +148,11 @@ qm__op_vault_edit(const qm_op_context *ctx,
         return qm__edit_from_running(ctx, request->vm, &ret->info,
                                      &ret->changed, error);
     if (!qm__vm_ref_find(ctx, request->vm, &target, error) ||
-        !qm__this_node(&self, error) ||
-        !qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error))
+        !qm__this_node(&self, error))
+        return false;
+    if (request->action == QM_EDIT_XML)
+        qm__local_vm_sync(ctx, target);
+    if (!qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error))
         return false;
     *ret = (qm_vault_edit_result){.info = *qm_vault_get_info(vault)};
     switch (request->action) {
@@ -163,6 +167,12 @@ qm__op_vault_edit(const qm_op_context *ctx,
         ret->changed = true;
         return qm__firmware_reset(ctx, vault, error);
     default:
-        return replace_xml(ctx, request, vault, &self, ret, error);
+        break;
     }
+    if (!replace_xml(ctx, request, vault, &self, ret, error))
+        return false;
+    g_clear_pointer(&vault, qm_vault_close);
+    if (ret->changed)
+        qm__local_vm_sync(ctx, target);
+    return true;
 }

@@ -2,6 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "base/timeouts.h"
+#include "base/units.h"
+#include "image/room.h"
 #include "vm-problems.h"
 
 /* Rehearsals are repeated daily, and within minutes of a change. */
@@ -10,7 +12,8 @@
 const char *
 qm__problem_topic_name(qm_problem_topic topic)
 {
-    static const char *const names[] = {"health", "network", "failover"};
+    static const char *const names[] = {"health", "network", "failover",
+                                        "definition"};
 
     return names[topic];
 }
@@ -85,6 +88,49 @@ add_failover(GArray *problems, const qm_vm_report *vm,
             g_strdup(f->fix));
 }
 
+/* doctor has another check for the memory of the definition. */
+static void
+add_memory(GArray *problems, const qm_vm_report *vm)
+{
+    uint64_t memory = vm->sources->memory;
+    g_autofree char *has = qm__bytes(vm->info.image_capacity);
+    g_autofree char *needs = qm__bytes(qm__room_to_save(memory));
+
+    if (memory > 0 && vm->record.state == QM_STATE_RUNNING &&
+        vm->info.image_capacity < qm__room_to_save(memory))
+        add(problems, QM_PROBLEM_DEFINITION, true,
+            g_strdup_printf("it cannot be saved or migrated: its vault has "
+                            "space for %s, and its present memory needs %s",
+                            has, needs),
+            g_strdup("enlarge the vault, or unplug the memory"));
+}
+
+static void
+add_definition(GArray *problems, const qm_vm_report *vm)
+{
+    const qm_source_note *note = vm->sources;
+
+    if (vm->error != NULL || note == NULL)
+        return;
+    add_memory(problems, vm);
+    if (note->rejected != NULL && vm->record.state == QM_STATE_RUNNING)
+        add(problems, QM_PROBLEM_DEFINITION, false, g_strdup(note->rejected),
+            g_strdup(
+                "repeat the edit without that change, or delete the file"));
+    if (note->unsized != NULL)
+        add(problems, QM_PROBLEM_DEFINITION, false,
+            g_strdup_printf("its utilization does not follow its new size, "
+                            "because %s",
+                            note->unsized),
+            g_strdup("free some capacity; see quickmig capacity"));
+    if (note->unstored != NULL)
+        add(problems, QM_PROBLEM_DEFINITION, false,
+            g_strdup_printf("it has more %s than its vault can list: libvirt "
+                            "forgets the newest at its next move",
+                            note->unstored),
+            g_strdup_printf("delete old %s", note->unstored));
+}
+
 GArray *
 qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
 {
@@ -102,5 +148,16 @@ qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
     /* While it is migrating, Pacemaker lists either node. */
     if (f != NULL && !f->general && status->doing == NULL)
         add_failover(problems, vm, f, now);
+    add_definition(problems, vm);
+    return problems;
+}
+
+GArray *
+qm__definition_problems(const qm_vm_report *vm)
+{
+    GArray *problems = g_array_new(FALSE, FALSE, sizeof(qm_vm_problem));
+
+    g_array_set_clear_func(problems, clear_problem);
+    add_definition(problems, vm);
     return problems;
 }

@@ -4,8 +4,8 @@
 #define QM_OPS_VM_PROBLEMS_H
 
 /*
- * What is wrong with a running VM's health, network and failover, in the words
- * that status, doctor and the Cockpit page share.  Pure.
+ * What is wrong with a running VM's health, network, failover and definition,
+ * in the words that status, doctor and the Cockpit page share.  Pure.
  */
 #include "cluster-status.h"
 
@@ -13,6 +13,7 @@ typedef enum {
     QM_PROBLEM_HEALTH,
     QM_PROBLEM_NETWORK,
     QM_PROBLEM_FAILOVER,
+    QM_PROBLEM_DEFINITION,
 } qm_problem_topic;
 
 typedef struct {
@@ -21,11 +22,13 @@ typedef struct {
     char *text, *fix;
 } qm_vm_problem;
 
-/* "health", "network" or "failover" */
+/* "health", "network", "failover" or "definition" */
 const char *qm__problem_topic_name(qm_problem_topic topic);
 /* GArray of qm_vm_problem.  Without what prevents the failover of all VMs.
  * @now: µs since 1970. */
 GArray *qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status,
                         int64_t now);
+/* Only those of the topic "definition". */
+GArray *qm__definition_problems(const qm_vm_report *vm);
 
 #endif

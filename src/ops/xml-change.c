@@ -14,6 +14,8 @@
 #include "vault/vault-backend.h"
 #include "vault/vault-name.h"
 #include "xml-change.h"
+#include "engine/engine-copy.h"
+#include "engine/engine-sources.h"
 
 bool
 qm__xml_may_change(const qm_record *record, void *opaque, GError **error)
@@ -120,6 +122,26 @@ check_name(const qm_record *record, const char *was, const char *will,
     return false;
 }
 
+/* After a failure, the VM's first monitor tries again. */
+static void
+follow_size(const qm_op_context *ctx, qm_vault *vault, const char *xml)
+{
+    g_autoptr(GPtrArray) all = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__vm_refs_all(ctx, &all, NULL))
+        return;
+    for (guint i = 0; why == NULL && i < all->len; i++) {
+        const qm_vm_ref *t = all->pdata[i];
+
+        if (g_strcmp0(t->vault, qm_vault_get_url(vault)) == 0 &&
+            !qm__size_follow_stopped(vault, t->resource, xml,
+                                     qm__op_deadline(ctx), &why))
+            qm__op_warn(ctx, "the utilization of %s is not updated yet: %s",
+                        t->resource, why->message);
+    }
+}
+
 bool
 qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                const char *old, const char *new, GError **error)
@@ -150,11 +172,17 @@ qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
         !qm__domxml_parse(xml, &dom, error) ||
         !check_name(&record, qm_vault_get_info(vault)->name, dom->name,
                     error) ||
+        !qm__size_remember(vault, now, xml, error) ||
         !qm__vault_rename(vault, dom->name, error) ||
         !qm__vault_change_xml(vault, &self, &record, xml, "domain XML changed",
                               error))
         return false;
-    if (self.id != QM_ADMIN_NODE_ID)
-        qm__definition_publish(vault, NULL);
+    if (self.id == QM_ADMIN_NODE_ID)
+        return true;
+    qm__definition_publish(vault, NULL);
+    if (record.state == QM_STATE_RUNNING) /* for quickmigd, if we die now */
+        (void) qm__note_write(dom->uuid, QM_NOTE_SUMMARY, "edited", NULL);
+    else
+        follow_size(ctx, vault, xml);
     return true;
 }

@@ -224,6 +224,12 @@ qm__simulation_set_meta(qm_simulation *s, const char *resource,
         qm__edit_meta(primitive, name, value);
 }
 
+xmlNode *
+qm__simulation_edit(qm_simulation *s)
+{
+    return s->cib;
+}
+
 void
 qm__simulation_standby(qm_simulation *s, const char *node, bool on)
 {

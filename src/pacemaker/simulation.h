@@ -33,6 +33,8 @@ void qm__simulation_score(qm_simulation *s, const char *resource,
 /* Overrides a meta attribute of a primitive. */
 void qm__simulation_set_meta(qm_simulation *s, const char *resource,
                              const char *name, const char *value);
+/* Its CIB, for any other change of the configuration. */
+xmlNode *qm__simulation_edit(qm_simulation *s);
 void qm__simulation_standby(qm_simulation *s, const char *node, bool on);
 /* The node fails, and fencing succeeds.  @quorum: the others keep it. */
 void qm__simulation_fail(qm_simulation *s, const char *node, bool quorum);

@@ -24,6 +24,7 @@ qm__source_note_new(void)
     note->devices = g_new0(char *, 1);
     note->direct = g_new0(char *, 1);
     note->checkpoints = g_new0(char *, 1);
+    note->pending = g_new0(char *, 1);
     return note;
 }
 
@@ -37,6 +38,12 @@ qm__source_note_free(qm_source_note *note)
     g_strfreev(note->devices);
     g_strfreev(note->direct);
     g_strfreev(note->checkpoints);
+    g_strfreev(note->pending);
+    g_free(note->snapshots);
+    g_free(note->rejected);
+    g_free(note->rejected_of);
+    g_free(note->unstored);
+    g_free(note->unsized);
     g_free(note);
 }
 
@@ -82,6 +89,20 @@ lines_in(GKeyFile *file, const char *key, GStrv *lines)
     *lines = found;
 }
 
+static void
+text_out(GKeyFile *file, const char *key, const char *text)
+{
+    if (text != NULL)
+        g_key_file_set_string(file, HEAD, key, text);
+}
+
+static void
+number_out(GKeyFile *file, const char *key, uint64_t number)
+{
+    if (number != 0)
+        g_key_file_set_uint64(file, HEAD, key, number);
+}
+
 char *
 qm__source_note_out(const qm_source_note *note)
 {
@@ -96,6 +117,16 @@ qm__source_note_out(const qm_source_note *note)
     lines_out(file, "devices", note->devices);
     lines_out(file, "direct", note->direct);
     lines_out(file, "checkpoints", note->checkpoints);
+    lines_out(file, "pending", note->pending);
+    text_out(file, "snapshots", note->snapshots);
+    text_out(file, "rejected", note->rejected);
+    text_out(file, "rejected_of", note->rejected_of);
+    text_out(file, "unstored", note->unstored);
+    text_out(file, "unsized", note->unsized);
+    number_out(file, "restored", note->restored);
+    number_out(file, "memory", note->memory);
+    number_out(file, "sized_memory", note->sized.memory);
+    number_out(file, "sized_vcpus", note->sized.vcpus);
     disks_out(file, DISK, note->disks);
     disks_out(file, ADDED, note->added);
     return g_key_file_to_data(file, NULL, NULL);
@@ -149,6 +180,18 @@ head_in(GKeyFile *file, qm_source_note *note, GError **error)
     lines_in(file, "devices", &note->devices);
     lines_in(file, "direct", &note->direct);
     lines_in(file, "checkpoints", &note->checkpoints);
+    lines_in(file, "pending", &note->pending);
+    note->snapshots = g_key_file_get_string(file, HEAD, "snapshots", NULL);
+    note->rejected = g_key_file_get_string(file, HEAD, "rejected", NULL);
+    note->rejected_of = g_key_file_get_string(file, HEAD, "rejected_of", NULL);
+    note->unstored = g_key_file_get_string(file, HEAD, "unstored", NULL);
+    note->unsized = g_key_file_get_string(file, HEAD, "unsized", NULL);
+    note->restored = g_key_file_get_uint64(file, HEAD, "restored", NULL);
+    note->memory = g_key_file_get_uint64(file, HEAD, "memory", NULL);
+    note->sized.memory =
+        g_key_file_get_uint64(file, HEAD, "sized_memory", NULL);
+    note->sized.vcpus =
+        (unsigned) g_key_file_get_uint64(file, HEAD, "sized_vcpus", NULL);
     return true;
 }
 
@@ -205,13 +248,33 @@ same_lines(GStrv a, GStrv b)
     return g_strv_equal((const char *const *) a, (const char *const *) b);
 }
 
+static bool
+same_edits(const qm_source_note *a, const qm_source_note *b)
+{
+    return same_lines(a->pending, b->pending) &&
+           g_strcmp0(a->rejected, b->rejected) == 0 &&
+           g_strcmp0(a->unsized, b->unsized) == 0 && a->memory == b->memory &&
+           a->sized.memory == b->sized.memory &&
+           a->sized.vcpus == b->sized.vcpus;
+}
+
+static bool
+same_snapshots(const qm_source_note *a, const qm_source_note *b)
+{
+    return g_strcmp0(a->snapshots, b->snapshots) == 0 &&
+           g_strcmp0(a->unstored, b->unstored) == 0 &&
+           ((a->checkpoints[0] == NULL && a->snapshots == NULL) ||
+            a->restored == b->restored);
+}
+
 bool
 qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
 {
     return same_disks(a->disks, b->disks) && same_disks(a->added, b->added) &&
            same_lines(a->devices, b->devices) &&
            same_lines(a->direct, b->direct) &&
-           same_lines(a->checkpoints, b->checkpoints) &&
+           same_lines(a->checkpoints, b->checkpoints) && same_edits(a, b) &&
+           same_snapshots(a, b) &&
            ((a->checkpoints[0] == NULL && a->direct[0] == NULL) ||
             a->looked == b->looked) &&
            (a->disks->len == 0 ||
@@ -223,7 +286,10 @@ qm__source_note_empty(const qm_source_note *note)
 {
     return note->disks->len == 0 && note->added->len == 0 &&
            note->devices[0] == NULL && note->direct[0] == NULL &&
-           note->checkpoints[0] == NULL;
+           note->checkpoints[0] == NULL && note->snapshots == NULL &&
+           note->pending[0] == NULL && note->rejected == NULL &&
+           note->unstored == NULL && note->unsized == NULL &&
+           note->memory == 0 && note->sized.memory == 0;
 }
 
 const qm_source *

@@ -8,11 +8,17 @@
  * external snapshot or the like: without it a start would use data that are
  * older than what the guest wrote last.  And what people have plugged into the
  * running guest, so that they are told before its next boot lacks it; and the
- * checkpoints of its disks, which libvirt forgets.  Nearly always there is
- * nothing to note.
+ * checkpoints and snapshots of its disks, which libvirt forgets.  Nearly always
+ * there is nothing to note.
  */
 #include "domain/sources.h"
 #include "vault-backend.h"
+
+/* Of a VM; all zero: not set. */
+typedef struct {
+    uint64_t memory; /* bytes */
+    unsigned vcpus;
+} qm_vm_size;
 
 typedef struct {
     GPtrArray *disks;  /* qm_source; empty: all are as the XML says */
@@ -22,7 +28,17 @@ typedef struct {
     GStrv direct;      /* the XML's iSCSI disks that have no gate in generation
                           @looked (engine-direct.h); never NULL */
     GStrv checkpoints; /* XML of each, parents first; never NULL */
-    uint64_t looked;   /* generation of the record at the last look */
+    char *snapshots;   /* see guest/vm-snapshots.h; NULL: none */
+    uint64_t restored; /* generation in which libvirt was given both lists */
+    GStrv pending;     /* edits that wait for a reboot; never NULL */
+    char *rejected;    /* why the last edit was not stored; NULL: it was */
+    char *rejected_of; /* checksum of the XML that it was to replace */
+    char *unstored;    /* what this note has no space for; NULL: nothing */
+    uint64_t memory;   /* of the running guest if the XML has less; else 0 */
+    qm_vm_size sized; /* that its resource is configured for, if that is not the
+                         XML's */
+    char *unsized;    /* why that cannot follow; NULL: nothing prevents it */
+    uint64_t looked;  /* generation of the record at the last look */
     char node[QM_NAME_MAX]; /* which saw it */
     uint32_t node_id;
     int64_t time_us;     /* when it was seen first, µs since 1970 */

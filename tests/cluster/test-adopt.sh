@@ -72,14 +72,18 @@ libvirt_of() { # NODE
     echo "qemu+unix:///system?socket=/proc/$init/root/run/libvirt/libvirt-sock"
 }
 
+virsh_migrate() { # FROM TO
+    virsh -q -c "$(libvirt_of "$1")" migrate db --live --unsafe \
+        "$(libvirt_of "$2")" "tcp://10.77.0.${2#n}"
+}
+
 # Only a VM without gates gets there.  A restart on its old node would be a second
 # copy wherever QEMU's image locks do not reach, as on RBD.
 migrate_by_hand() { # GENERATION
     local from history to=n1
     from=$(vm_node db)
     [[ $from != n1 ]] || to=n2
-    virsh -q -c "$(libvirt_of "$from")" migrate db --live --unsafe \
-        "$(libvirt_of "$to")" "tcp://10.77.0.${to#n}"
+    virsh_migrate "$from" "$to"
     vm_wait_node db "$to"
     history=$(on n1 quickmig history db)
     [[ $(vm_record db generation) == "$1" &&
@@ -88,16 +92,35 @@ migrate_by_hand() { # GENERATION
     HERE=$to
 }
 
+hook_refuses() {
+    local from to=n1 out
+    from=$(vm_node db)
+    [[ $from != n1 ]] || to=n2
+    ! out=$(virsh_migrate "$from" "$to" 2>&1) || die "virsh has migrated it"
+    [[ $out == *'use quickmig move'* ]] || die "virsh migrate: $out"
+}
+
+# As on nodes of an earlier release.
+hooks() { # MODE
+    local node
+    for node in $NODES; do
+        on "$node" chmod "$1" /etc/libvirt/hooks/qemu.d/quickmig
+    done
+}
+
 migrated_by_hand() {
-    say "--- migrated with virsh, running and paused"
+    say "--- migrated with virsh: refused, and without the hook adopted"
     node_daemons_up
     vm_create db file -- --live-safe
     vm_start db
     vm_remember db
+    hook_refuses
+    hooks 644
     migrate_by_hand 2
     on "$HERE" virsh -q suspend db
     migrate_by_hand 3
     on "$HERE" virsh -q resume db
+    hooks 755
     vm_same_boot db
 }
 

@@ -73,7 +73,7 @@ plant() {
         '<op id="vm1-stop-0" timeout="5s"/>'
     on n1 crm_standby -N n3 -v on
     on n1 chmod 666 $NAME_FILE
-    on "$here" virsh -q define "$QM_LAB_DIR/vm1.xml" >/dev/null
+    on "$here" virsh -q define "$QM_LAB_DIR/vm2.xml" >/dev/null
     on n1 crm_resource -r vm1 --utilization -p memory -v 160
     for n in $NODES; do
         on n1 crm_attribute --node "$n" --utilization --name memory --update 100
@@ -108,7 +108,7 @@ all_are_found() {
     found allow-migrate vm1 error
     found timeouts vm1 warning
     found nodes n3 warning
-    found definitions vm1 error
+    found definitions vm2 error
     found capacity "$here" warning
     found reservations vm2 error
     found vault-size vm2 error
@@ -126,7 +126,7 @@ mend_all() {
         # shellcheck disable=SC2086 # two words
         mend "$here" $check
     done
-    mend "$here" definitions vm1
+    mend "$here" definitions vm2
     mend n1 permissions $NAME_FILE
     on n3 tee $NAME_FILE <"$QM_LAB_DIR/n3.name" >/dev/null
     for n in $NODES; do

@@ -68,10 +68,11 @@ say "--- a merge into the backing file, and a copy"
 on n1 virsh -q blockcommit web vdb --active --wait --pivot
 cp -p "$DIR/web.img" "$DIR/copy.img"
 on n1 virsh -q blockcopy web vda "$MOUNT/copy.img" --reuse-external --format raw \
-    --wait --pivot
+    --transient-job --wait --pivot
 
 say "--- on a local file system, libvirt creates the copy"
 vm_create plain file
 vm_start plain
-on "$(vm_node plain)" virsh -q blockcopy plain vda "$SHARED/new.img" --wait --pivot
+on "$(vm_node plain)" virsh -q blockcopy plain vda "$SHARED/new.img" \
+    --transient-job --wait --pivot
 say ok

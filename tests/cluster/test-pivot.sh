@@ -36,7 +36,7 @@ pivot() { # NEW-LUN
     lab lun create "$DISK" 64M
     describe_lun "$DISK"
     on_owner virsh -q blockcopy web vda --xml "$QM_LAB_DIR/lun.xml" \
-        --reuse-external --wait --pivot
+        --reuse-external --transient-job --wait --pivot
     guest_wait_ticks web 5 60
     vm_remember web
 }

@@ -101,6 +101,9 @@ belongs_to() { # libvirt|quickmig|heartbeat
     local resource defined live
     resource=$(resource_xml)
     defined=$(on n1 virsh -q list --all --persistent --name)
+    [[ $1 != quickmig ||
+        $(on n1 virsh dumpxml --inactive web) != *urn:quickmig:working-copy* ]] ||
+        defined=
     wait_for_cluster 60 dc_idle || die "the cluster does not become idle"
     live=$(on n1 virsh dumpxml web) || die "web is not on n1"
     if [[ $1 == libvirt ]]; then
@@ -224,7 +227,10 @@ boots_it_on_a_reserved_disk() {
     need quickmig
     on n1 virsh -q define "$CONFIG"
     killed quickmig resource-held node unprotect
+    is_refused on n1 virsh -q start --paused web || die "the hook lets it start"
+    on n1 chmod 644 /etc/libvirt/hooks/qemu.d/quickmig
     on n1 virsh -q start --paused web
+    on n1 chmod 755 /etc/libvirt/hooks/qemu.d/quickmig
     succeeds unprotect
     on n1 virsh -q resume web
     ends_well libvirt other

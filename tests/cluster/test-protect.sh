@@ -161,9 +161,9 @@ protect_it() {
     ends n1 0 quickmig protect vm1 --vault "$VAULT"
     says "vm1 is protected; it runs on n1"
     vm_same_boot vm1
-    OUT=$(on n1 virsh -q list --name --all --persistent) || die "virsh"
-    ! grep -qx vm1 <<<"$OUT" ||
-        die "libvirt of n1 still has a definition"
+    OUT=$(on n1 virsh dumpxml --inactive vm1) || die "virsh"
+    [[ $OUT == *urn:quickmig:working-copy* ]] ||
+        die "libvirt of n1 still has its own definition"
     ! free vm1-disk || die "the disk is not reserved"
     cluster_idle
     say "protected in the same boot"

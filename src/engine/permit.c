@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <unistd.h>
+#include "base/runtime.h"
+#include "permit.h"
+
+#define PERMIT "permit"
+
+bool
+qm__permit_grant(const uint8_t *uuid, GError **error)
+{
+    g_autofree char *pid = g_strdup_printf("%d\n", (int) getpid());
+
+    return qm__note_write(uuid, PERMIT, pid, error);
+}
+
+void
+qm__permit_revoke(const uint8_t *uuid)
+{
+    g_autofree char *path = qm__vm_path(uuid, PERMIT);
+
+    (void) unlink(path); /* else it ends with this process */
+}
+
+bool
+qm__hook_is_active(void)
+{
+    g_autofree char *path = g_build_filename(qm__run_dir(), "hook", NULL);
+    g_autofree char *hook = NULL;
+
+    return g_file_get_contents(path, &hook, NULL, NULL) &&
+           access(g_strchomp(hook), X_OK) == 0;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A snapshot's XML holds the domain's twice, so the list is compressed: then
+ * each further snapshot takes a few hundred bytes of the vault.
+ */
+#include "config.h"
+#include <stdlib.h>
+#include <string.h>
+#include <gio/gio.h>
+#include <json-glib/json-glib.h>
+#include "base/xml-walk.h"
+#include "vm-internal.h"
+#include "vm-snapshots.h"
+
+#define BETWEEN      "\x1e"             /* in no XML */
+#define CURRENT      "<!-- current -->" /* after the current snapshot's XML */
+#define UNPACKED_MAX (64 * 1024 * 1024)
+
+/* --- packing ------------------------------------------------------------- */
+
+/* NULL: @data is damaged. */
+static GString *
+convert(GConverter *converter, const char *data, gsize length)
+{
+    g_autoptr(GString) out = g_string_new(NULL);
+    GConverterResult result;
+
+    do {
+        char buf[16384];
+        gsize read, written;
+
+        result = g_converter_convert(converter, data, length, buf, sizeof buf,
+                                     G_CONVERTER_INPUT_AT_END, &read, &written,
+                                     NULL);
+        if (result == G_CONVERTER_ERROR || out->len > UNPACKED_MAX)
+            return NULL;
+        g_string_append_len(out, buf, (gssize) written);
+        data += read;
+        length -= read;
+    } while (result != G_CONVERTER_FINISHED);
+    return g_steal_pointer(&out);
+}
+
+static char *
+pack(const GString *text)
+{
+    g_autoptr(GZlibCompressor) zlib =
+        g_zlib_compressor_new(G_ZLIB_COMPRESSOR_FORMAT_ZLIB, -1);
+    g_autoptr(GString) data = convert(G_CONVERTER(zlib), text->str, text->len);
+
+    if (data == NULL)
+        g_error("out of memory");
+    return g_base64_encode((const guchar *) data->str, data->len);
+}
+
+GStrv
+qm__snapshots_unpack(const char *packed)
+{
+    g_autoptr(GZlibDecompressor) zlib = NULL;
+    g_autoptr(GString) text = NULL;
+    g_autofree guchar *data = NULL;
+    gsize length;
+
+    if (packed == NULL)
+        return g_new0(char *, 1);
+    zlib = g_zlib_decompressor_new(G_ZLIB_COMPRESSOR_FORMAT_ZLIB);
+    data = g_base64_decode(packed, &length);
+    text = convert(G_CONVERTER(zlib), (const char *) data, length);
+    return g_strsplit(text != NULL ? text->str : "", BETWEEN, 0);
+}
+
+/* --- libvirt's list ------------------------------------------------------ */
+
+static bool
+run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(virDomain) domain =
+        qm__vm_need(vm, conn, "listing snapshots", error);
+    g_autofree virDomainSnapshotPtr *list = NULL;
+    g_autoptr(GString) text = g_string_new(NULL);
+    bool ok = true;
+    int n;
+
+    if (domain == NULL)
+        return false;
+    n = virDomainListAllSnapshots(domain, &list,
+                                  VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
+    if (n < 0)
+        return qm__vm_failed(vm, "listing snapshots", error);
+    for (int i = 0; i < n; i++) {
+        g_autofree char *xml = virDomainSnapshotGetXMLDesc(
+            list[i], VIR_DOMAIN_SNAPSHOT_XML_SECURE);
+
+        if (xml != NULL)
+            g_string_append_printf(
+                text, "%s%s%s", text->len > 0 ? BETWEEN : "", xml,
+                virDomainSnapshotIsCurrent(list[i], 0) == 1 ? CURRENT : "");
+        else if (ok)
+            ok = qm__vm_failed(vm, "listing snapshots", error);
+        (void) virDomainSnapshotFree(list[i]);
+    }
+    if (ok && n > 0)
+        args->out = pack(text);
+    return ok;
+}
+
+bool
+qm__vm_snapshots(qm_vm *vm, int64_t deadline, char **ret_packed, GError **error)
+{
+    static const qm__vm_op op = {"listing snapshots", run_list, false};
+
+    return qm__vm_query(vm, &op, NULL, deadline, ret_packed, NULL, error);
+}
+
+static bool
+run_know(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    static const char what[] = "defining a snapshot again";
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
+    virDomainSnapshotPtr snapshot = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *name = NULL;
+
+    if (domain == NULL || !qm__walk_parse(args->in, "a snapshot", &doc, error))
+        return false;
+    name = qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
+    if (name != NULL)
+        snapshot = virDomainSnapshotLookupByName(domain, name, 0);
+    if (snapshot == NULL)
+        snapshot = virDomainSnapshotCreateXML(
+            domain, args->in,
+            VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE |
+                (strstr(args->in, CURRENT) != NULL
+                     ? VIR_DOMAIN_SNAPSHOT_CREATE_CURRENT
+                     : 0));
+    if (snapshot == NULL)
+        return qm__vm_failed(vm, what, error);
+    (void) virDomainSnapshotFree(snapshot);
+    return true;
+}
+
+bool
+qm__vm_know_snapshot(qm_vm *vm, const char *snapshot, int64_t deadline,
+                     GError **error)
+{
+    static const qm__vm_op op = {"defining a snapshot again", run_know, false};
+
+    return qm__vm_query(vm, &op, snapshot, deadline, NULL, NULL, error);
+}
+
+/* --- QEMU's images ------------------------------------------------------- */
+
+/* NULL: @node is no object, or lacks it. */
+static JsonNode *
+member(JsonNode *node, const char *name)
+{
+    return node != NULL && JSON_NODE_HOLDS_OBJECT(node)
+               ? json_object_get_member(json_node_get_object(node), name)
+               : NULL;
+}
+
+static char *
+text_member(JsonNode *node, const char *name)
+{
+    JsonNode *value = member(node, name);
+
+    return value != NULL && json_node_get_value_type(value) == G_TYPE_STRING
+               ? json_node_dup_string(value)
+               : g_strdup("");
+}
+
+/* NULL: beyond its end, or @node is no array. */
+static JsonNode *
+element(JsonNode *node, guint i)
+{
+    return node != NULL && JSON_NODE_HOLDS_ARRAY(node) &&
+                   i < json_array_get_length(json_node_get_array(node))
+               ? json_array_get_element(json_node_get_array(node), i)
+               : NULL;
+}
+
+/* @ret: the whole reply, which has a member "return". */
+static bool
+ask_qemu(qm_vm *vm, const char *command, int64_t deadline, JsonNode **ret,
+         GError **error)
+{
+    static const qm__vm_op op = {"querying its images", qm__vm_run_monitor,
+                                 true};
+    g_autoptr(JsonNode) root = NULL;
+    g_autofree char *reply = NULL, *why = NULL;
+
+    if (!qm__vm_query(vm, &op, command, deadline, &reply, NULL, error))
+        return false;
+    root = json_from_string(reply, NULL);
+    if (member(root, "return") != NULL) {
+        *ret = g_steal_pointer(&root);
+        return true;
+    }
+    why = text_member(member(root, "error"), "desc");
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "QEMU reports an error: %s", why);
+    return false;
+}
+
+static void
+free_bitmap(gpointer data)
+{
+    qm_bitmap *bitmap = data;
+
+    g_free(bitmap->node);
+    g_free(bitmap->name);
+    g_free(bitmap);
+}
+
+static void
+read_node(JsonNode *node, qm_images *images)
+{
+    JsonNode *snapshots = member(member(node, "image"), "snapshots"), *one;
+    JsonNode *bitmaps = member(node, "dirty-bitmaps");
+
+    for (guint i = 0; (one = element(snapshots, i)) != NULL; i++)
+        g_ptr_array_add(images->snapshots, text_member(one, "name"));
+    for (guint i = 0; (one = element(bitmaps, i)) != NULL; i++) {
+        JsonNode *flag = member(one, "inconsistent");
+        qm_bitmap *bitmap;
+
+        if (flag == NULL || !JSON_NODE_HOLDS_VALUE(flag) ||
+            !json_node_get_boolean(flag)) {
+            g_ptr_array_add(images->bitmaps, text_member(one, "name"));
+            continue;
+        }
+        bitmap = g_new0(qm_bitmap, 1);
+        bitmap->node = text_member(node, "node-name");
+        bitmap->name = text_member(one, "name");
+        g_ptr_array_add(images->broken, bitmap);
+    }
+}
+
+bool
+qm__vm_images(qm_vm *vm, int64_t deadline, qm_images *ret, GError **error)
+{
+    g_autoptr(JsonNode) reply = NULL;
+    JsonNode *node;
+
+    if (!ask_qemu(vm,
+                  "{\"execute\":\"query-named-block-nodes\","
+                  "\"arguments\":{\"flat\":true}}",
+                  deadline, &reply, error))
+        return false;
+    ret->snapshots = g_ptr_array_new_with_free_func(g_free);
+    ret->bitmaps = g_ptr_array_new_with_free_func(g_free);
+    ret->broken = g_ptr_array_new_with_free_func(free_bitmap);
+    for (guint i = 0; (node = element(member(reply, "return"), i)) != NULL; i++)
+        read_node(node, ret);
+    return true;
+}
+
+void
+qm__images_clear(qm_images *images)
+{
+    g_clear_pointer(&images->snapshots, g_ptr_array_unref);
+    g_clear_pointer(&images->bitmaps, g_ptr_array_unref);
+    g_clear_pointer(&images->broken, g_ptr_array_unref);
+}
+
+bool
+qm__vm_remove_bitmap(qm_vm *vm, const qm_bitmap *bitmap, int64_t deadline,
+                     GError **error)
+{
+    g_autoptr(JsonNode) root = json_node_new(JSON_NODE_OBJECT);
+    g_autoptr(JsonNode) reply = NULL;
+    JsonObject *command = json_object_new(), *arguments = json_object_new();
+    g_autofree char *text = NULL;
+
+    json_object_set_string_member(arguments, "node", bitmap->node);
+    json_object_set_string_member(arguments, "name", bitmap->name);
+    json_object_set_string_member(command, "execute",
+                                  "block-dirty-bitmap-remove");
+    json_object_set_object_member(command, "arguments", arguments);
+    json_node_take_object(root, command);
+    text = json_to_string(root, FALSE);
+    return ask_qemu(vm, text, deadline, &reply, error);
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "change.h"
+#include "cib-read.h"
+#include "cib.h"
+#include "placement-edit.h"
+#include "simulation.h"
+#include "vm-size.h"
+
+#define MIB          UINT64_C(1048576)
+#define SLOW_STORAGE 100000000 /* bytes a second, lower bound assumed */
+#define BASE_TIMEOUT 60        /* seconds: login, takeover, shutdown */
+
+unsigned
+qm__transfer_timeout(uint64_t memory, unsigned advised)
+{
+    return qm__transfer_timeout_at(memory, advised, 0);
+}
+
+uint64_t
+qm__rate_of_storage(uint64_t measured)
+{
+    return measured >= SLOW_STORAGE / 4 ? measured : 0;
+}
+
+unsigned
+qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate)
+{
+    /* Half of it: moves may share the storage.  The agent keeps a fifth of an
+     * action's time for its fallback. */
+    uint64_t known = qm__rate_of_storage(rate);
+    uint64_t counted = known > 0 ? known / 2 : SLOW_STORAGE;
+    uint64_t seconds = BASE_TIMEOUT + memory / (counted / 5 * 4) + 1;
+
+    seconds = (seconds + 9) / 10 * 10;
+    return (unsigned) CLAMP(seconds, advised, QM_TIMEOUT_MAX);
+}
+
+static bool
+edit_utilization(const xmlNode *primitive, const char *name, uint64_t from,
+                 uint64_t to)
+{
+    xmlNode *pair = qm__edit_child(qm__walk_child(primitive, "utilization"),
+                                   "nvpair", "name", name);
+    g_autofree char *old = g_strdup_printf("%" G_GUINT64_FORMAT, from);
+    g_autofree char *new = g_strdup_printf("%" G_GUINT64_FORMAT, to);
+
+    if (from == to || pair == NULL || !qm__walk_has(pair, "value", old))
+        return false;
+    qm__edit_set(pair, "value", new, NULL);
+    return true;
+}
+
+static bool
+edit_timeout(const xmlNode *primitive, const char *name, unsigned advised,
+             qm_vm_size from, qm_vm_size to)
+{
+    xmlNode *op = qm__edit_child(qm__walk_child(primitive, "operations"), "op",
+                                 "name", name);
+    unsigned old = qm__transfer_timeout(from.memory, advised);
+    unsigned new = qm__transfer_timeout(to.memory, advised);
+    g_autofree char *now = op != NULL ? qm__walk_get(op, "timeout") : NULL;
+    g_autofree char *text = g_strdup_printf("%us", new);
+
+    if (old == new || now == NULL || qm__cib_time(now) != (int64_t) old * 1000)
+        return false;
+    qm__edit_set(op, "timeout", text, NULL);
+    return true;
+}
+
+bool
+qm__size_edit(xmlNode *cib, const char *resource, qm_vm_size from,
+              qm_vm_size to)
+{
+    const xmlNode *p = qm__walk_find(cib, "primitive", resource);
+    bool changed = false;
+
+    if (p == NULL)
+        return false;
+    changed |= edit_utilization(p, "cpu", from.vcpus, to.vcpus);
+    changed |= edit_utilization(p, "memory", (from.memory + MIB - 1) / MIB,
+                                (to.memory + MIB - 1) / MIB);
+    changed |= edit_timeout(p, "start", QM_START_TIMEOUT, from, to);
+    changed |= edit_timeout(p, "migrate_from", QM_START_TIMEOUT, from, to);
+    changed |= edit_timeout(p, "stop", QM_STOP_TIMEOUT, from, to);
+    changed |= edit_timeout(p, "migrate_to", QM_STOP_TIMEOUT, from, to);
+    return changed;
+}
+
+/* With a placement strategy, a node over its capacity loses resources. */
+static bool
+check_effects(const char *cib, const char *resource, qm_vm_size from,
+              qm_vm_size to, GError **error)
+{
+    g_autoptr(qm_simulation) s = NULL;
+    const GPtrArray *effects;
+
+    if (!qm__simulation_new(cib, &s, error))
+        return false;
+    (void) qm__size_edit(qm__simulation_edit(s), resource, from, to);
+    if (!qm__simulation_run(s, error))
+        return false;
+    effects = qm__simulation_effects(s);
+    for (guint i = 0; i < effects->len; i++) {
+        const qm_effect *e = effects->pdata[i];
+        g_autofree char *text = NULL;
+
+        if (e->kind != QM_EFFECT_STOP && e->kind != QM_EFFECT_RESTART &&
+            e->kind != QM_EFFECT_MOVE)
+            continue;
+        text = qm__effect_text(e);
+        g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED, text);
+        return false;
+    }
+    return true;
+}
+
+bool
+qm__size_follow(const char *resource, qm_vm_size from, qm_vm_size to,
+                int64_t deadline, GError **error)
+{
+    g_autofree char *before = NULL, *after = NULL, *strategy = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    if (!qm__cib_load(deadline, &doc, &cib, error))
+        return false;
+    before = qm__walk_text(doc, cib);
+    if (!qm__size_edit(cib, resource, from, to))
+        return true;
+    after = qm__walk_text(doc, cib);
+    strategy = qm__cib_property(cib, "placement-strategy");
+    return (strategy == NULL || strcmp(strategy, "default") == 0 ||
+            check_effects(before, resource, from, to, error)) &&
+           qm__cib_patch(before, after, error);
+}

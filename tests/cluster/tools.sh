@@ -1,0 +1,90 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+#
+# For tests of libvirt's tools on protected VMs, sourced after lib.sh.
+#
+#   qcow2_define NODE NAME [vm-xml OPTION...]   a libvirt VM on a shared qcow2 file
+#   protect NODE NAME                           with a directory vault
+#   at NAME COMMAND...                          on the VM's node
+#   other_node NAME                             one that does not run it
+#   eventually WHAT COMMAND...                  waits for it, or fails the test
+#   prints PATTERN COMMAND...                   its output, with errors, matches
+#   refuses CODE PATTERN COMMAND...             exits so, and prints that
+#   stored NAME PATTERN                         the vault's XML matches
+#   move_away NAME / fail_over NAME             set LEFT to its former node
+
+qcow2_define() {
+    local node=$1 name=$2
+    shift 2
+    chmod 777 "$QM_LAB_DIR/shared"
+    qemu-img create -q -f qcow2 "$QM_LAB_DIR/shared/$name.qcow2" 64M
+    lab vm-xml "$name" --disk-file "$SHARED/$name.qcow2" "$@" |
+        sed "s/type='raw' cache/type='qcow2' cache/" >"$QM_LAB_DIR/$name.xml"
+    on "$node" virsh -q define "$QM_LAB_DIR/$name.xml"
+}
+
+# The lab's shared directory looks like local storage.
+protect() {
+    on "$1" mkdir "$SHARED/$2-vault"
+    on "$1" quickmig protect "$2" --vault "$SHARED/$2-vault" --force
+    cluster_idle
+}
+
+at() {
+    on "$(vm_node "$1")" "${@:2}"
+}
+
+other_node() {
+    local node here
+    here=$(vm_node "$1")
+    for node in $NODES; do
+        if [[ $node != "$here" ]] && on "$node" true 2>/dev/null; then
+            echo "$node"
+            return
+        fi
+    done
+    die "no other node is up"
+}
+
+eventually() {
+    LAB_POLL=0.5 lab_wait_until 30 "${@:2}" || die "$1"
+}
+
+prints() {
+    local out
+    out=$("${@:2}" 2>&1) || true
+    grep -Eq -- "$1" <<<"$out"
+}
+
+refuses() {
+    local out code=0
+    out=$("${@:3}" 2>&1) || code=$?
+    if [[ $code != "$1" ]] || ! grep -Eq -- "$2" <<<"$out"; then
+        die "${*:3}: exit code $code: $out"
+    fi
+}
+
+stored() {
+    prints "$2" on "$(any_node)" quickmig vault show "$1" --xml
+}
+
+move_away() {
+    local to
+    LEFT=$(vm_node "$1") to=$(other_node "$1")
+    on "$to" quickmig move "$1" "$to" --yes
+    vm_wait_node "$1" "$to"
+}
+
+_runs_elsewhere() { # NAME
+    local node
+    node=$(vm_node "$1")
+    [[ -n $node && $node != "$LEFT" ]]
+}
+
+fail_over() {
+    LEFT=$(vm_node "$1")
+    lab kill "$LEFT"
+    wait_for_cluster 90 _runs_elsewhere "$1" || die "$1 has not failed over"
+    cluster_idle
+}
