@@ -25,12 +25,13 @@ static const char *const phase_names[] = {
 };
 
 static const char *const kind_names[] = {
-    [QM_MESSAGE_OFFER] = "offer",     [QM_MESSAGE_PROGRESS] = "progress",
-    [QM_MESSAGE_CANCEL] = "cancel",   [QM_MESSAGE_QUERY] = "query",
-    [QM_MESSAGE_PRECOPY] = "precopy", [QM_MESSAGE_ASK_TIME] = "ask-time",
-    [QM_MESSAGE_TIME] = "time",       [QM_MESSAGE_CHANGED] = "changed",
-    [QM_MESSAGE_EXAMINE] = "examine", [QM_MESSAGE_EXAMINES] = "examines",
-    [QM_MESSAGE_VERIFY] = "verify",   [QM_MESSAGE_VERIFIES] = "verifies",
+    [QM_MESSAGE_REQUEST] = "request",   [QM_MESSAGE_OFFER] = "offer",
+    [QM_MESSAGE_PROGRESS] = "progress", [QM_MESSAGE_CANCEL] = "cancel",
+    [QM_MESSAGE_QUERY] = "query",       [QM_MESSAGE_PRECOPY] = "precopy",
+    [QM_MESSAGE_ASK_TIME] = "ask-time", [QM_MESSAGE_TIME] = "time",
+    [QM_MESSAGE_CHANGED] = "changed",   [QM_MESSAGE_EXAMINE] = "examine",
+    [QM_MESSAGE_EXAMINES] = "examines", [QM_MESSAGE_VERIFY] = "verify",
+    [QM_MESSAGE_VERIFIES] = "verifies",
 };
 
 static const char *const side_names[] = {

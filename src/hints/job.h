@@ -100,6 +100,8 @@ typedef enum {
     QM_MESSAGE_QUERY,    /* anybody: tell me your jobs */
     QM_MESSAGE_PRECOPY,  /* quickmig move: job.uuid, target, resource; offer:
                             the source's daemon begins a live copy */
+    QM_MESSAGE_REQUEST,  /* anybody: job.target is to open channel job.image_id;
+                            see channel.h */
     QM_MESSAGE_ASK_TIME, /* anybody: what time is it?  time.question */
     QM_MESSAGE_TIME,     /* quickmigd: time */
     QM_MESSAGE_EXAMINE,  /* anybody: look at your node; time.question */
