@@ -33,7 +33,13 @@
 #define LEARN   (2 * QM_S)    /* from a target, of its portals … */
 #define ANEW    (3600 * QM_S) /* … after so long again */
 
-typedef enum { ASK_RIGHT, ASK_PORTALS, ASK_PEER, ASK_REMOVE } subject;
+typedef enum {
+    ASK_RIGHT,
+    ASK_QUORUM,
+    ASK_PORTALS,
+    ASK_PEER,
+    ASK_REMOVE
+} subject;
 
 typedef struct {
     uint64_t id;
@@ -94,6 +100,8 @@ find_answer(const gate_settings *s, const question *q, answer *a,
     case ASK_RIGHT:
         return right_check(s, q->generation, q->need_quorum, q->deadline,
                            error);
+    case ASK_QUORUM:
+        return right_check_quorum(q->deadline, error);
     case ASK_PEER:
         return admit_is_guest(ADMIT_LIBVIRT_DIR, s->vm_name, s->vm_uuid, q->pid,
                               error);
@@ -321,6 +329,15 @@ keeper_right(keeper *k, uint64_t generation, bool need_quorum, int64_t deadline,
                   .generation = generation,
                   .deadline = deadline,
                   .need_quorum = need_quorum};
+
+    return ask(&k->slow, &q, qm__deadline_in(qm__remaining(deadline) + MARGIN),
+               error);
+}
+
+bool
+keeper_quorum(keeper *k, int64_t deadline, GError **error)
+{
+    question q = {.subject = ASK_QUORUM, .deadline = deadline};
 
     return ask(&k->slow, &q, qm__deadline_in(qm__remaining(deadline) + MARGIN),
                error);

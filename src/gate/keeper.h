@@ -25,6 +25,8 @@ bool keeper_lives(const keeper *k);
 /* right_check().  From the session's thread only. */
 bool keeper_right(keeper *k, uint64_t generation, bool need_quorum,
                   int64_t deadline, GError **error);
+/* right_check_quorum().  From the session's thread only. */
+bool keeper_quorum(keeper *k, int64_t deadline, GError **error);
 /* qm__portals() of the disk's target, which only root may read; NULL: it does
  * not say.  @learn: asks the target first.  From the session's thread only. */
 char **keeper_portals(keeper *k, bool learn, int64_t deadline);

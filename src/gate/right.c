@@ -74,13 +74,13 @@ read_record(const gate_settings *s, int64_t deadline, qm_record *ret_record,
 }
 
 /* A node that lost its quorum may learn of its loss any moment: it waits. */
-static bool
-check_quorum(int64_t deadline, GError **error)
+bool
+right_check_quorum(int64_t deadline, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
     bool quorate;
 
-    if (!qm__cluster_open(deadline, &cluster, error) ||
+    if (!qm__cluster_open(within(deadline), &cluster, error) ||
         !qm__cluster_quorate(cluster, &quorate, error))
         return false;
     if (!quorate)
@@ -97,7 +97,7 @@ right_check(const gate_settings *settings, uint64_t generation,
     uint8_t boot[QM_UUID_LEN];
     qm_record record;
 
-    return (!need_quorum || check_quorum(within(deadline), error)) &&
+    return (!need_quorum || right_check_quorum(deadline, error)) &&
            qm__boot_identity(boot, error) &&
            read_record(settings, deadline, &record, error) &&
            right_in_record(&record, settings->node_id, boot, generation, error);

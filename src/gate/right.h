@@ -14,6 +14,8 @@
  */
 bool right_in_record(const qm_record *record, uint16_t node_id,
                      const uint8_t *boot, uint64_t generation, GError **error);
+/* BUSY while this node is not quorate. */
+bool right_check_quorum(int64_t deadline, GError **error);
 /* Reads the record.  @need_quorum: BUSY while this node is not quorate. */
 bool right_check(const gate_settings *settings, uint64_t generation,
                  bool need_quorum, int64_t deadline, GError **error);

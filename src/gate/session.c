@@ -8,7 +8,7 @@
  * The invariant: whoever is preempted here was observed before the vault's
  * record was read.  A record that changes hands later has a new owner who
  * preempts us in turn; so the right is always asked inside qm__pr_acquire(),
- * never before.
+ * never only before.
  */
 #include "config.h"
 #include <errno.h>
@@ -138,6 +138,11 @@ attempt(session_job *job, GError **error)
         return false;
     if (!o->acquire)
         return true;
+    /* A node without quorum would register at the new owner's LUN again and
+     * again, and the attempt that its limit cuts short could not unregister. */
+    if (o->need_quorum && job->settings->check_quorum &&
+        !keeper_quorum(job->keeper, o->deadline, error))
+        return false;
     return qm__pr_acquire(o->lun, job->settings->node_id, have_right, job,
                           o->deadline, &job->result.key, &why) ||
            acquire_unfenced(job, why, error);
