@@ -158,7 +158,7 @@ history_has() { # TEXT
 step_panics() {
     on n1 quickmig vault show db --xml |
         sed "s|<on_crash>destroy|<on_crash>preserve|; s|</devices>|<panic model='isa'/>&|" |
-        on n1 quickmig vault edit db --xml -
+        on "$(vm_node db)" quickmig vault edit db --xml -
     panic_guest 'the guest kernel panicked or halted'
     panic_guest 'the guest kernel panicked"'
 }
