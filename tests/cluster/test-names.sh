@@ -141,10 +141,12 @@ as_saved() {
 }
 
 # Its vault is made all the same.
-told_at_once() { # ELEMENT WHAT-IS-IN-IT
+told_at_once() { # ELEMENT WHAT-IS-IN-IT [OPTION]
     on n1 mkdir -p "$SHARED/bound"
-    sed "s,</$1>,${2//$'\n'/ }&," "$QM_LAB_DIR/box.xml" >"$QM_LAB_DIR/bound.xml"
-    ends 0 quickmig vault create "$SHARED/bound" --force \
+    sed "s,</$1>,${2//$'\n'/ }&,
+        s,<os>,<memoryBacking><access mode='shared'/></memoryBacking>&," \
+        "$QM_LAB_DIR/box.xml" >"$QM_LAB_DIR/bound.xml"
+    ends 0 quickmig vault create "$SHARED/bound" --force "${@:3}" \
         --xml "$QM_LAB_DIR/bound.xml"
     says 'PROTECTED BY RESTARTS ONLY'
     says 'stop_action=shutdown'
@@ -165,7 +167,7 @@ cannot_be_saved() {
         path='/run/disk'/><target dev='vdb' bus='virtio'/></disk>"
     told_at_once domain "<launchSecurity type='sev'><cbitpos>47</cbitpos>
         <reducedPhysBits>1</reducedPhysBits><policy>3</policy>
-        </launchSecurity>"
+        </launchSecurity>" --no-check # libvirt rejects it without an AMD CPU
     sed -i "s,</devices>,$shared&," "$QM_LAB_DIR/box.xml"
     ends 0 virsh -q define "$QM_LAB_DIR/box.xml"
     ends 0 virsh -q start box
