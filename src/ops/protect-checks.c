@@ -178,13 +178,6 @@ check_libvirt(const protection *p, GError **error)
             "libvirt has a saved state of %s: start it and shut it "
             "down first, or: virsh managedsave-remove %s",
             name, quoted);
-    if (p->defined & QM_DEFINED_SNAPSHOTS)
-        return qm__refuse(
-            error,
-            "libvirt has snapshots or checkpoints of %s, which "
-            "would be lost: delete them first (virsh snapshot-list "
-            "%s)",
-            name, quoted);
     if (!(p->defined & QM_DEFINED_ACTIVE) || p->request->restart ||
         p->dom->bound == NULL)
         return true;

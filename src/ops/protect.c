@@ -20,6 +20,7 @@
 #include "takeover.h"
 #include "vault/vault-name.h"
 #include "hints/hints.h"
+#include "snapshot-transfer.h"
 
 typedef qm_protect_result protection;
 
@@ -123,7 +124,9 @@ make_vault(const protection *p, GError **error)
         return true; /* it is up to date */
     return (p->formatted ? update_vault(p, node_id, error)
                          : format_vault(p, node_id, error)) &&
-           check_written(p, error);
+           check_written(p, error) &&
+           (p->defined == 0 ||
+            qm__snapshots_import(p->ctx, p->vm, p->url->text, error));
 }
 
 static bool
@@ -163,6 +166,8 @@ define_again(const protection *p)
             "%s could not be returned to libvirt (%s): its XML is in the "
             "vault, quickmig vault show %s --xml",
             p->dom->name, why->message, p->url->text);
+    else if (p->defined & QM_DEFINED_SNAPSHOTS)
+        qm__snapshots_export(p->ctx, p->url->text, NULL);
 }
 
 /* Pacemaker may manage it only after its probes found it on no node.  Otherwise

@@ -24,6 +24,8 @@
 #include "unprotect.h"
 #include "vm-report.h"
 #include "vault/vault-storage.h"
+#include "local-vm.h"
+#include "snapshot-transfer.h"
 
 typedef qm_unprotect_result removal;
 
@@ -214,6 +216,8 @@ inspect(removal *r, GError **error)
     if (!qm__cluster_open(qm__op_deadline(r->ctx), &cluster, error))
         return false;
     r->self = *qm__cluster_self(cluster);
+    if (!r->request->dry_run)
+        qm__local_vm_sync(r->ctx, r->target);
     if (!read_vault(r, error) || !check_cluster(r, error) ||
         !check_record(r, error) || !check_placement(r, error) ||
         !qm__firmware_key(r->ctx, r->target, r->xml, &r->key, error))
@@ -397,6 +401,7 @@ define_in_libvirt(removal *r, GError **error)
                        r->info.name, r->target->vault);
         return false;
     }
+    qm__snapshots_export(r->ctx, r->target->vault, r->target->hypervisor);
     if (!r->running || r->request->stopped)
         return true;
     if (!qm__vm_start_defined(vm, deadline, error)) {
