@@ -39,17 +39,22 @@ src_libqmvault_la_SOURCES += \
 	src/domain/layers.h \
 	src/domain/machine-type.c \
 	src/domain/machine-type.h \
+	src/domain/marks.c \
+	src/domain/marks.h \
 	src/domain/needs-copy.c \
 	src/domain/needs-copy.h \
 	src/domain/needs.c \
 	src/domain/needs.h \
 	src/domain/netmap.c \
 	src/domain/netmap.h \
+	src/domain/pending.c \
+	src/domain/pending.h \
 	src/domain/pins.c \
 	src/domain/pins.h \
 	src/domain/references.c \
 	src/domain/references.h \
 	src/domain/scratch-disks.c \
+	src/domain/scratch-probe.c \
 	src/domain/scratch.c \
 	src/domain/scratch.h \
 	src/domain/sources.c \

@@ -62,6 +62,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/tool.c \
 	src/pacemaker/vm-config.c \
 	src/pacemaker/vm-config.h \
+	src/pacemaker/vm-size.c \
+	src/pacemaker/vm-size.h \
 	$(NULL)
 
 # Makes the calls of Pacemaker's libraries, and links nothing else.
