@@ -17,6 +17,7 @@ static const struct {
     [QM_CAUSE_RESTORE_FAILED] = {"restore on ", false},
     [QM_CAUSE_BOOT_FAILED] = {"boot on ", false},
     [QM_CAUSE_OWNER_ALIVE] = {"may still run it", true},
+    [QM_CAUSE_MIGRATED] = {"direct migration: ", false},
 };
 
 const char *
@@ -41,4 +42,16 @@ qm__cause_of_exit(const char *reason)
         if (causes[i].exit_reason && strstr(reason, causes[i].text) != NULL)
             return (qm_cause) i;
     return QM_CAUSE_OTHER;
+}
+
+unsigned
+qm__cause_throttle(const char *text)
+{
+    const char *found = strstr(text, QM_CAUSE_THROTTLED);
+    guint64 percent =
+        found != NULL
+            ? g_ascii_strtoull(found + strlen(QM_CAUSE_THROTTLED), NULL, 10)
+            : 0;
+
+    return percent < 100 ? (unsigned) percent : 0;
 }

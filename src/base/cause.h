@@ -16,12 +16,18 @@ typedef enum {
     QM_CAUSE_RESTORE_FAILED, /* a start could not restore the memory */
     QM_CAUSE_BOOT_FAILED,    /* a start could not boot the guest */
     QM_CAUSE_OWNER_ALIVE,    /* a start was refused: a member owns the VM */
+    QM_CAUSE_MIGRATED,       /* a direct migration's commit or takeover */
 } qm_cause;
+
+/* In the cause of a commit, before the percentage. */
+#define QM_CAUSE_THROTTLED "; guest throttled by "
 
 /* The words by which @cause is recognized; not for QM_CAUSE_OTHER. */
 const char *qm__cause_text(qm_cause cause);
 /* The cause in a record or history entry. */
 qm_cause qm__cause_of_record(const char *text);
+/* The throttle that it names, in percent; 0: none. */
+unsigned qm__cause_throttle(const char *text);
 /* The cause in the exit reason of a Pacemaker action. */
 qm_cause qm__cause_of_exit(const char *reason);
 

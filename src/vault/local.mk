@@ -17,6 +17,10 @@ src_libqmvault_la_SOURCES += \
 	src/vault/source-note.c \
 	src/vault/source-note.h \
 	src/vault/store.h \
+	src/vault/switchover.c \
+	src/vault/switchover.h \
+	src/vault/vault-address.c \
+	src/vault/vault-address.h \
 	src/vault/vault-backend.h \
 	src/vault/vault-create.c \
 	src/vault/vault-dir.c \

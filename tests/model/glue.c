@@ -14,6 +14,7 @@
 #include <quickmig/lifecycle.h>
 #include "engine/firmware-choose.h"
 #include "send/who-runs.h"
+#include "vault/switchover.h"
 #include "glue.h"
 
 #define OWNERS   5
@@ -132,6 +133,19 @@ model_send(int state, int event, int here, int there, int wrote)
         (send_seen) (1 << there), wrote ? SEND_WRITTEN : SEND_UNWRITTEN);
 
     return (int) row->action + 8 * (int) row->to;
+}
+
+int
+model_switchover(int state, int owner, int target, int self, int role,
+                 int guest)
+{
+    const qm_record record = {.state = (qm_state) state,
+                              .owner.id = (uint32_t) owner,
+                              .target.id = (uint32_t) target};
+    const qm_node node = {.id = (uint32_t) self};
+
+    return (int) qm__switchover_next(&record, &node, (qm_switchover_role) role,
+                                     (qm_switchover_guest) guest);
 }
 
 int

@@ -32,6 +32,10 @@ int model_firmware(int file, int copy, int copy_gen, int outdated, int rec_gen,
  * Numbers of the bits; @wrote: 0 or 1. */
 int model_send(int state, int event, int here, int there, int wrote);
 
+/* qm__switchover_next() of src/vault/switchover.c.  Nodes by their IDs. */
+int model_switchover(int state, int owner, int target, int self, int role,
+                     int guest);
+
 /* A number from the environment; @otherwise where it is not set. */
 int model_option(const char *name, int otherwise);
 

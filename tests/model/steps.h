@@ -74,4 +74,13 @@
 #define DEFINE_FIRST  113
 #define FREE_IN_USE   114
 
+/* Direct migration: direct.pml. */
+#define ARRIVES_PAUSED 120
+#define SOURCE_GONE    121
+#define STILL_LINKED   122
+#define SURE_NOTE      123
+#define RECOVER        124
+#define AWAIT_JOB      125
+#define AWAIT_SOURCE   126
+
 #endif
