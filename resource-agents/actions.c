@@ -251,6 +251,8 @@ ask_for_mode(qm_agent *a)
         qm__engine_set_mode(a->engine, QM_MODE_QUICK);
     else if (g_strcmp0(mode, "live") == 0)
         qm__engine_set_mode(a->engine, QM_MODE_LIVE);
+    else if (g_strcmp0(mode, "direct") == 0)
+        qm__engine_set_mode(a->engine, QM_MODE_DIRECT);
     else if (g_strcmp0(mode, "auto") == 0)
         qm__engine_set_mode(a->engine, QM_MODE_AUTO);
 }

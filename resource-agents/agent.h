@@ -34,6 +34,9 @@ typedef struct {
     bool required, unique, reloadable;
     const char *shortdesc, *longdesc;
     bool (*check)(const char *value, GError **error); /* NULL: by type */
+    /* Where the value goes: to the field at @offset, or else to @set. */
+    enum { QM_FIELD_OTHER, QM_FIELD_TEXT, QM_FIELD_NUMBER, QM_FIELD_FLAG } kind;
+    size_t offset;
     void (*set)(qm_params *p, const char *value);
 } qm_parameter;
 

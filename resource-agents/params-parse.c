@@ -113,6 +113,28 @@ has_default(const qm_parameter *p)
     return !p->required && p->default_value != NULL;
 }
 
+/* @value has been checked. */
+static void
+store(const qm_parameter *p, const char *value, qm_params *params)
+{
+    switch (p->kind) {
+    case QM_FIELD_OTHER:
+        p->set(params, value);
+        break;
+    case QM_FIELD_TEXT:
+        G_STRUCT_MEMBER(const char *, params, p->offset) = value;
+        break;
+    case QM_FIELD_NUMBER:
+        G_STRUCT_MEMBER(unsigned, params, p->offset) =
+            (unsigned) g_ascii_strtoull(value, NULL, 10);
+        break;
+    case QM_FIELD_FLAG:
+        G_STRUCT_MEMBER(bool, params, p->offset) =
+            strcmp(value, strchr(p->choices, ' ') + 1) == 0;
+        break;
+    }
+}
+
 bool
 qm__parameters_read(char *const *environment, bool forgiving,
                     qm_params *ret_params, GError **error)
@@ -138,7 +160,7 @@ qm__parameters_read(char *const *environment, bool forgiving,
         }
         if (!(forgiving && is_optional(p)) && !check_value(p, value, error))
             return false;
-        p->set(&result, value);
+        store(p, value, &result);
     }
     if (!qm_url_parse(result.vault, &url, error))
         return false;

@@ -4,28 +4,20 @@
  * The resource's parameters, as one table.
  */
 #include "config.h"
-#include <stdlib.h>
+#include <stddef.h>
 #include <string.h>
 #include "agent.h"
 #include "domain/netmap.h"
+#include "guest/virt-remote.h"
 
-static unsigned
-to_number(const char *value)
-{
-    return (unsigned) strtoul(value, NULL, 10); /* checked before */
-}
-
-static void
-set_vault(qm_params *p, const char *value)
-{
-    p->vault = value;
-}
-
-static void
-set_hypervisor(qm_params *p, const char *value)
-{
-    p->hypervisor = value;
-}
+/* The field that takes the value as it is.  A flag is set by the second choice.
+ */
+#define FIELD(member, type, as)                                                \
+    .kind = as, .offset = _Generic(((qm_params *) NULL)->member, type          \
+                                   : offsetof(qm_params, member))
+#define TEXT(member)   FIELD(member, const char *, QM_FIELD_TEXT)
+#define NUMBER(member) FIELD(member, unsigned, QM_FIELD_NUMBER)
+#define FLAG(member)   FIELD(member, bool, QM_FIELD_FLAG)
 
 static void
 set_stop_action(qm_params *p, const char *value)
@@ -43,53 +35,11 @@ set_on_restore_failure(qm_params *p, const char *value)
 }
 
 static void
-set_restore_attempts(qm_params *p, const char *value)
-{
-    p->restore_attempts = to_number(value);
-}
-
-static void
-set_shutdown_timeout(qm_params *p, const char *value)
-{
-    p->shutdown_timeout_s = to_number(value);
-}
-
-static void
 set_compress(qm_params *p, const char *value)
 {
     p->compress = strcmp(value, "lz4") == 0    ? QM_CODEC_LZ4
                   : strcmp(value, "none") == 0 ? QM_CODEC_NONE
                                                : QM_CODEC_AUTO;
-}
-
-static void
-set_threads(qm_params *p, const char *value)
-{
-    p->threads = to_number(value);
-}
-
-static void
-set_reconnect_limit(qm_params *p, const char *value)
-{
-    p->reconnect_limit_s = to_number(value);
-}
-
-static void
-set_allow_unfenced(qm_params *p, const char *value)
-{
-    p->allow_unfenced = strcmp(value, "true") == 0;
-}
-
-static void
-set_disk_protocol(qm_params *p, const char *value)
-{
-    p->guest_queues = strcmp(value, "vhost-user") == 0;
-}
-
-static void
-set_reserve_disks(qm_params *p, const char *value)
-{
-    p->reserve_disks = strcmp(value, "true") == 0;
 }
 
 static void
@@ -108,33 +58,10 @@ set_on_guest_shutdown(qm_params *p, const char *value)
 static void
 set_mode(qm_params *p, const char *value)
 {
-    p->mode = strcmp(value, "quick") == 0  ? QM_MODE_QUICK
-              : strcmp(value, "live") == 0 ? QM_MODE_LIVE
-                                           : QM_MODE_AUTO;
-}
-
-static void
-set_downtime_limit(qm_params *p, const char *value)
-{
-    p->downtime_limit_ms = to_number(value);
-}
-
-static void
-set_image_secret(qm_params *p, const char *value)
-{
-    p->image_secret = value;
-}
-
-static void
-set_network_map(qm_params *p, const char *value)
-{
-    p->network_map = value;
-}
-
-static void
-set_protect_networks(qm_params *p, const char *value)
-{
-    p->protect_networks = strcmp(value, "true") == 0;
+    p->mode = strcmp(value, "quick") == 0    ? QM_MODE_QUICK
+              : strcmp(value, "live") == 0   ? QM_MODE_LIVE
+              : strcmp(value, "direct") == 0 ? QM_MODE_DIRECT
+                                             : QM_MODE_AUTO;
 }
 
 static void
@@ -151,30 +78,6 @@ set_health_check(qm_params *p, const char *value)
     p->health_check = strcmp(value, "report") == 0    ? QM_CHECK_REPORT
                       : strcmp(value, "restart") == 0 ? QM_CHECK_RESTART
                                                       : QM_CHECK_OFF;
-}
-
-static void
-set_health_misses(qm_params *p, const char *value)
-{
-    p->health_misses = to_number(value);
-}
-
-static void
-set_health_timeout(qm_params *p, const char *value)
-{
-    p->health_timeout_s = to_number(value);
-}
-
-static void
-set_health_grace(qm_params *p, const char *value)
-{
-    p->health_grace_s = to_number(value);
-}
-
-static void
-set_health_command(qm_params *p, const char *value)
-{
-    p->health_command = value;
 }
 
 static bool
@@ -199,13 +102,13 @@ static const qm_parameter parameters[] = {
          "shared file system. The CHAP password is the libvirt secret whose "
          "UUID or usage is NAME, by default the iscsi secret whose usage is "
          "the iSCSI target's IQN.",
-     .set = set_vault},
+     TEXT(vault)},
     {.name = "hypervisor",
      .type = "string",
      .default_value = "qemu:///system",
      .shortdesc = "libvirt connection URI",
      .longdesc = "The libvirt connection URI of the hypervisor on each node.",
-     .set = set_hypervisor},
+     TEXT(hypervisor)},
     {.name = "stop_action",
      .type = "select",
      .default_value = "save",
@@ -242,7 +145,7 @@ static const qm_parameter parameters[] = {
      .longdesc =
          "How many times QEMU may fail to load the saved state, counted "
          "across all nodes, before on_restore_failure applies.",
-     .set = set_restore_attempts},
+     NUMBER(restore_attempts)},
     {.name = "on_lost_snapshot",
      .type = "select",
      .default_value = "block",
@@ -301,11 +204,11 @@ static const qm_parameter parameters[] = {
          "minutes. A save that is much slower than expected is aborted early "
          "enough to leave this much time for a shutdown, up to half of the "
          "stop timeout.",
-     .set = set_shutdown_timeout},
+     NUMBER(shutdown_timeout_s)},
     {.name = "mode",
      .type = "select",
      .default_value = "auto",
-     .choices = "auto quick live",
+     .choices = "auto quick live direct",
      .reloadable = true,
      .shortdesc = "migration mode",
      .longdesc =
@@ -315,7 +218,10 @@ static const qm_parameter parameters[] = {
          "while the guest runs, and the guest is then paused while all "
          "changed pages are copied. This takes a bounded time and transfers "
          "at most twice the memory size, but the downtime can be longer. "
-         "auto: live if QEMU can do it safely and the vault is large enough "
+         "direct: live migration from QEMU to QEMU (see migration_uri); fail "
+         "if that is not possible. "
+         "auto: direct if migration_uri is set and works; otherwise live if "
+         "QEMU can do it safely and the vault is large enough "
          "(see quickmig-vault(5)), otherwise quick. If live migration is not "
          "possible, quick mode is used and the reason is logged.",
      .set = set_mode},
@@ -326,13 +232,82 @@ static const qm_parameter parameters[] = {
      .max = 60000,
      .reloadable = true,
      .shortdesc = "maximum live migration downtime in milliseconds",
+     .longdesc = "The maximum downtime of a live migration, in milliseconds. A "
+                 "migration starts with a goal of 20 ms. If the guest dirties "
+                 "memory as fast as it can be copied, the guest is throttled "
+                 "and the goal is raised up to this limit. If the migration "
+                 "still does not converge, on_downtime_exceeded applies.",
+     NUMBER(downtime_limit_ms)},
+    {.name = "max_throttle",
+     .type = "integer",
+     .default_value = "99",
+     .min = 0,
+     .max = 99,
+     .reloadable = true,
+     .shortdesc = "maximum CPU throttling in percent",
+     .longdesc = "If a live migration does not converge, the guest's vCPUs "
+                 "lose up to this percentage of their time until it ends. The "
+                 "throttle is computed from the dirty rate and the bandwidth. "
+                 "With 0, the guest is never throttled.",
+     NUMBER(max_throttle)},
+    {.name = "on_downtime_exceeded",
+     .type = "select",
+     .default_value = "pause",
+     .choices = "pause cancel",
+     .reloadable = true,
+     .shortdesc = "what to do if downtime_limit cannot be met",
      .longdesc =
-         "The maximum downtime of a live migration, in milliseconds. A "
-         "migration starts with a goal of 20 ms, and raises it up to this "
-         "limit if the guest dirties memory as fast as it can be copied. If "
-         "the migration still does not converge, the guest is paused for the "
-         "rest of the copy, which exceeds the limit.",
-     .set = set_downtime_limit},
+         "pause: pause the guest for the rest of the copy. cancel: cancel the "
+         "migration, and keep the guest running on its node. This does not "
+         "apply to mode=quick or to a stop. If Pacemaker insists on the move, "
+         "as it does for a node in standby, it then stops and starts the VM.",
+     FLAG(keep_downtime_limit)},
+    {.name = "migration_uri",
+     .type = "string",
+     .reloadable = true,
+     .check = qm__migration_uri_check,
+     .shortdesc = "libvirt URI of the other nodes, for direct migration",
+     .longdesc =
+         "Enables direct migration, which sends the memory from QEMU to QEMU "
+         "instead of through the vault. The value is the libvirt URI by which "
+         "root reaches another node, with %n for that node's name: "
+         "qemu+ssh://%n/system or qemu+tls://%n/system. The memory itself goes "
+         "to a TCP port from 49152 to 49215, unencrypted unless migration_tls "
+         "or image_secret is set. If the destination fails in the moment of "
+         "the switchover, the VM is cold-booted.",
+     TEXT(migration_uri)},
+    {.name = "migration_address",
+     .type = "string",
+     .reloadable = true,
+     .check = qm__migration_address_check,
+     .shortdesc = "host name of the other nodes on the migration network",
+     .longdesc = "The host name to which a direct migration sends the memory, "
+                 "with %n for the destination node's name, for example "
+                 "%n-migration. By default libvirt uses migration_host in the "
+                 "destination's qemu.conf, or else its host name.",
+     TEXT(migration_address)},
+    {.name = "migration_tls",
+     .type = "select",
+     .default_value = "false",
+     .choices = "false true",
+     .reloadable = true,
+     .shortdesc = "encrypt direct migrations",
+     .longdesc =
+         "true: QEMU encrypts the memory with TLS during a direct migration, "
+         "using the certificates that qemu.conf names (by default in "
+         "/etc/pki/qemu). A VM with image_secret is always encrypted.",
+     FLAG(migration_tls)},
+    {.name = "migration_channels",
+     .type = "integer",
+     .default_value = "0",
+     .min = 0,
+     .max = 64,
+     .reloadable = true,
+     .shortdesc = "parallel connections of a direct migration",
+     .longdesc = "The number of connections over which a direct migration "
+                 "sends the memory. With 0, quickmig uses one for every four "
+                 "CPUs of the node, from 2 to 8.",
+     NUMBER(migration_channels)},
     {.name = "compress",
      .type = "select",
      .default_value = "auto",
@@ -355,7 +330,7 @@ static const qm_parameter parameters[] = {
          "The number of threads that copy, compress and encrypt the saved "
          "state. With 0, quickmig uses one per spare CPU, up to 7, or a "
          "single thread on nodes with fewer than four CPUs.",
-     .set = set_threads},
+     NUMBER(threads)},
     {.name = "image_secret",
      .type = "uuid",
      .reloadable = true,
@@ -369,7 +344,7 @@ static const qm_parameter parameters[] = {
          "down, and an existing saved state is kept. Change this parameter "
          "only while the VM is running; it applies from the next save. Disks "
          "and the domain XML are not encrypted.",
-     .set = set_image_secret},
+     TEXT(image_secret)},
     {.name = "network_map",
      .type = "string",
      .reloadable = true,
@@ -380,7 +355,7 @@ static const qm_parameter parameters[] = {
          "whose name differs between nodes. On NODE, interfaces on the "
          "libvirt network, bridge or host interface NETWORK use NAME instead. "
          "Takes effect at the next start or migration.",
-     .set = set_network_map},
+     TEXT(network_map)},
     {.name = "protect_networks",
      .type = "select",
      .default_value = "false",
@@ -392,7 +367,7 @@ static const qm_parameter parameters[] = {
          "the VM's node, the VM migrates to a node on which all its networks "
          "are connected. It stays if there is no such node. This requires "
          "quickmigd. \"quickmig protect\" sets it to true.",
-     .set = set_protect_networks},
+     FLAG(protect_networks)},
     {.name = "reconnect_limit",
      .type = "integer",
      .default_value = "120",
@@ -405,7 +380,7 @@ static const qm_parameter parameters[] = {
          "errors. After this many seconds the guest is powered off, so that "
          "it can be recovered on another node. Takes effect at the next start "
          "or migration.",
-     .set = set_reconnect_limit},
+     NUMBER(reconnect_limit_s)},
     {.name = "allow_unfenced",
      .type = "select",
      .default_value = "false",
@@ -420,7 +395,7 @@ static const qm_parameter parameters[] = {
          "warn about this. Disks that support reservations are still "
          "reserved. A vault on a LUN always needs reservations. Takes effect "
          "at the next start or migration.",
-     .set = set_allow_unfenced},
+     FLAG(allow_unfenced)},
     {.name = "disk_protocol",
      .type = "select",
      .default_value = "nbd",
@@ -438,7 +413,7 @@ static const qm_parameter parameters[] = {
          "of the disk, storage errors reach the guest instead of pausing it "
          "(if the storage is full, its I/O waits), and \"quickmig unprotect\" "
          "has to reboot the VM. Takes effect at the next cold boot.",
-     .set = set_disk_protocol},
+     FLAG(guest_queues)},
     {.name = "reserve_disks",
      .type = "select",
      .default_value = "false",
@@ -453,7 +428,7 @@ static const qm_parameter parameters[] = {
          "volumes, LUNs without persistent reservations) rely on node fencing "
          "alone. All nodes must run a quickmig version that supports this "
          "parameter. Takes effect at the next start or migration.",
-     .set = set_reserve_disks},
+     FLAG(reserve_disks)},
     {.name = "health_check",
      .type = "select",
      .default_value = "off",
@@ -483,7 +458,7 @@ static const qm_parameter parameters[] = {
          "(see health_check), it is shut down or powered off, not saved, and "
          "booted again. A successful check, a start or a migration resets the "
          "count.",
-     .set = set_health_misses},
+     NUMBER(health_misses)},
     {.name = "health_timeout",
      .type = "integer",
      .default_value = "5",
@@ -495,7 +470,7 @@ static const qm_parameter parameters[] = {
          "How many seconds the guest has to pass a health check, including "
          "health_command. The monitor operation's timeout must be at least 10 "
          "seconds longer.",
-     .set = set_health_timeout},
+     NUMBER(health_timeout_s)},
     {.name = "health_grace",
      .type = "integer",
      .default_value = "300",
@@ -509,7 +484,7 @@ static const qm_parameter parameters[] = {
          "many seconds have passed since the first check after a start or "
          "migration. With health_check=restart, a guest that has stopped its "
          "agent, as it does to reboot, also gets this much time.",
-     .set = set_health_grace},
+     NUMBER(health_grace_s)},
     {.name = "health_command",
      .type = "string",
      .reloadable = true,
@@ -520,7 +495,7 @@ static const qm_parameter parameters[] = {
          "the guest agent, which must allow guest-exec, and succeeds if it "
          "exits with status 0 within health_timeout. A program that takes "
          "longer is not killed, so it should limit its own run time.",
-     .set = set_health_command},
+     TEXT(health_command)},
 };
 
 const qm_parameter *

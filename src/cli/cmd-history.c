@@ -6,6 +6,8 @@
 #include "config.h"
 #include "cli.h"
 #include "ops/history.h"
+#include "base/cause.h"
+#include "vault/switchover.h"
 
 typedef struct {
     const qm_vm_history *of;
@@ -95,6 +97,8 @@ print_json_entry(JsonBuilder *b, const qm_history_item *item)
     cli_json_number(b, "duration_us", h->duration_us);
     cli_json_number(b, "pause_us", h->pause_us);
     cli_json_string(b, "cause", item->cause);
+    cli_json_number(b, "throttle", qm__cause_throttle(item->cause));
+    cli_json_bool(b, "direct", qm__switchover_is_entry(h));
     cli_json_bool(b, "failed", item->failed);
     json_builder_end_object(b);
 }

@@ -75,12 +75,15 @@ print_row(cli_table *t, const qm_migration *m)
         job->phase == QM_PHASE_COPY && job->expected_pause_ms > 0
             ? g_strdup_printf("%u ms", job->expected_pause_ms)
             : g_strdup("-");
+    g_autofree char *throttle = job->throttle > 0
+                                    ? g_strdup_printf("%u %%", job->throttle)
+                                    : g_strdup("-");
     g_autofree char *elapsed =
         qm__duration((uint64_t) job->elapsed_ms * (uint64_t) QM_MS);
 
     cli_table_row(t, job->name, job->source_name, job->target_name,
-                  job->live ? "live" : "quick", qm__phase_name(job->phase), bar,
-                  bytes, total, rate, dirty, pause, elapsed, NULL);
+                  cli_move_mode(job), qm__phase_name(job->phase), bar, bytes,
+                  total, rate, dirty, pause, elapsed, throttle, NULL);
 }
 
 static void
@@ -88,7 +91,7 @@ print_table(const qm_jobs *jobs, GString *out)
 {
     g_autoptr(cli_table) t =
         cli_table_new("VM|FROM|TO|MODE|PHASE|PROGRESS|>DONE|>OF|>SPEED|"
-                      ">WRITTEN|>PAUSE|>SINCE");
+                      ">WRITTEN|>PAUSE|>SINCE|>THROTTLE");
 
     for (guint i = 0; i < jobs->migrations->len; i++)
         print_row(t, &g_array_index(jobs->migrations, qm_migration, i));

@@ -42,6 +42,10 @@ mode_text(const qm_move_plan *p)
         return "saved, then moved with its storage, then restored";
     if (p->forecast.quick)
         return "quick: the resource says so";
+    if (g_strcmp0(p->survey.mode, "direct") == 0)
+        return "direct: the resource says so";
+    if (p->survey.direct)
+        return "direct, or else through the vault";
     if (g_strcmp0(p->survey.mode, "live") == 0)
         return "live: the resource says so; quick where QEMU cannot";
     return "auto: live where QEMU can, else quick";
@@ -142,12 +146,31 @@ print_pause(const qm_move_plan *p, GString *out)
     g_string_append_printf(
         out,
         "  pause:    %s (%s)\n"
-        "  storage:  through %s; its disks are handed over at the end\n",
+        "  storage:  %s %s; its disks are handed over at the end\n",
         pause,
-        p->survey.pause_us == 0 ? "a guess: it was never moved"
-        : f->quick              ? "its last move's, at this rate"
-                                : "as in its last move",
-        p->survey.target->vault);
+        f->diverges
+            ? "the copy would not converge: on_downtime_exceeded applies"
+        : f->throttle > 0         ? "with the guest throttled"
+        : p->survey.pause_us == 0 ? "a guess: it was never moved"
+        : f->quick                ? "its last move's, at this rate"
+                                  : "as in its last move",
+        p->survey.direct ? "ownership by" : "through", p->survey.target->vault);
+}
+
+static void
+print_load(const qm_move_plan *p, GString *out)
+{
+    g_autofree char *rate = qm__speed(p->survey.load.dirty_rate, QM_S);
+
+    if (!p->survey.load.known)
+        return;
+    g_string_append_printf(out, "  guest:    dirties %s",
+                           p->survey.load.dirty_rate > 0 ? rate
+                                                         : "hardly any memory");
+    if (p->forecast.throttle > 0)
+        g_string_append_printf(out, "; it would be throttled by %u %%",
+                               p->forecast.throttle);
+    g_string_append_c(out, '\n');
 }
 
 static void
@@ -171,6 +194,7 @@ print_text(const qm_move_plan *p, GString *out)
                            "  mode:     %s\n"
                            "  copy:     %s in %s, at %s (%s)\n",
                            mode_text(p), bytes, took, rate, origin(f));
+    print_load(p, out);
     print_pause(p, out);
     print_rehearsal(p, out);
     print_others(p, out);
@@ -232,6 +256,14 @@ print_json(const qm_move_plan *p, GString *out)
     cli_json_bool(b, "measured", p->forecast.from != QM_FROM_NOTHING);
     cli_json_number(b, "expected_us", p->forecast.took_us);
     cli_json_number(b, "expected_pause_us", p->forecast.pause_us);
+    cli_json_string(b, "transport", p->survey.direct ? "direct" : "vault");
+    json_builder_set_member_name(b, "dirty_rate");
+    if (p->survey.load.known)
+        json_builder_add_int_value(b, (gint64) p->survey.load.dirty_rate);
+    else
+        json_builder_add_null_value(b);
+    cli_json_number(b, "expected_throttle", p->forecast.throttle);
+    cli_json_bool(b, "converges", !p->forecast.diverges);
     print_parts(b, p);
     cli_json_string(b, "vault", p->survey.target->vault);
     json_builder_set_member_name(b, "others");

@@ -35,23 +35,32 @@ cli_move_bar(const qm_migration *m)
     return g_strdup_printf("[%s] %3u %%", bar, percent(m));
 }
 
+const char *
+cli_move_mode(const qm_job *job)
+{
+    return job->direct ? "direct" : job->live ? "live" : "quick";
+}
+
 char *
 cli_move_line(const qm_migration *m)
 {
     const qm_job *job = qm__migration_lead(m);
-    g_autofree char *bytes = qm__bytes(job->bytes);
+    g_autofree char *bytes =
+        qm__bytes(job->direct ? m->source.bytes : job->bytes);
     g_autofree char *speed = qm__speed(job->rate, QM_S);
     GString *line = g_string_new(NULL);
 
     g_string_append_printf(line, "%s %s -> %s %s, %s: %s", job->name,
                            job->source_name, job->target_name,
-                           job->live ? "live" : "quick",
-                           qm__phase_name(job->phase), bytes);
+                           cli_move_mode(job), qm__phase_name(job->phase),
+                           bytes);
     if (job->phase == QM_PHASE_COPY && job->rate > 0)
         g_string_append_printf(line, ", %s", speed);
     if (job->phase == QM_PHASE_COPY && job->dirty_rate > 0)
         g_string_append_printf(line, ", guest writes %.0f MB/s",
                                (double) job->dirty_rate / 1e6);
+    if (job->phase == QM_PHASE_COPY && job->throttle > 0)
+        g_string_append_printf(line, ", throttled by %u %%", job->throttle);
     if (job->phase == QM_PHASE_DONE && job->pause_ms > 0)
         g_string_append_printf(line, ", paused for %u ms", job->pause_ms);
     if (job->text[0] != '\0')
@@ -69,6 +78,7 @@ side_json(JsonBuilder *b, const char *key, const qm_job *job)
     cli_json_number(b, "total", job->total);
     cli_json_number(b, "rate", job->rate);
     cli_json_number(b, "dirty_rate", job->dirty_rate);
+    cli_json_number(b, "throttle", job->throttle);
     cli_json_number(b, "expected_pause_ms", job->expected_pause_ms);
     cli_json_number(b, "pause_ms", job->pause_ms);
     cli_json_number(b, "elapsed_ms", job->elapsed_ms);
@@ -88,6 +98,7 @@ cli_move_json(JsonBuilder *b, const qm_migration *m)
     cli_json_string(b, "from", job->source_name);
     cli_json_string(b, "to", job->target_name);
     cli_json_string(b, "mode", job->live ? "live" : "quick");
+    cli_json_string(b, "transport", job->direct ? "direct" : "vault");
     cli_json_string(b, "phase", qm__phase_name(job->phase));
     cli_json_number(b, "percent", percent(m));
     cli_json_number(b, "image_id", job->image_id);

@@ -12,6 +12,8 @@
 
 /* "[#####.....] 45 %", without a terminal's codes. */
 char *cli_move_bar(const qm_migration *m);
+/* "quick", "live" or "direct". */
+const char *cli_move_mode(const qm_job *job);
 /* Its progress in one line. */
 char *cli_move_line(const qm_migration *m);
 void cli_move_json(JsonBuilder *b, const qm_migration *m);

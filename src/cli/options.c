@@ -159,8 +159,9 @@ check_values(const cli_command *command, const cli_options *options,
                      command->name, MAX_TIMEOUT);
     if (options->mode != NULL && strcmp(options->mode, "quick") != 0 &&
         strcmp(options->mode, "live") != 0 &&
+        strcmp(options->mode, "direct") != 0 &&
         strcmp(options->mode, "auto") != 0)
-        return usage(error, "%s: --mode takes quick, live or auto",
+        return usage(error, "%s: --mode takes quick, live, direct or auto",
                      command->name);
     if (options->limit < 0)
         return usage(error, "%s: --limit takes a number from 0", command->name);

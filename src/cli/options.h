@@ -50,7 +50,7 @@ typedef struct {
                "time limit (default: by memory size, at least 600)")
 #define CLI_OPT_MODE                                                           \
     CLI_TEXT("mode", mode, "MODE",                                             \
-             "migration mode for this time: quick, live or auto")
+             "migration mode for this time: quick, live, direct or auto")
 #define CLI_OPT_WATCH                                                          \
     CLI_OPTION("watch", 'w', NONE, watch, NULL,                                \
                "keep updating the output until interrupted")

@@ -298,6 +298,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
         ask_fencing(p);
         look_at_vaults(ctx, p);
         cli_patient_secrets(ctx, p);
+        cli_patient_direct(ctx, p);
     }
     if (p->looks != NULL) {
         read_statuses(ctx, p);
@@ -334,6 +335,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_error(&p->simulation_error);
     g_clear_pointer(&p->statuses, g_array_unref);
     g_clear_pointer(&p->attached, g_ptr_array_unref);
+    g_clear_pointer(&p->direct, g_ptr_array_unref);
     g_clear_pointer(&p->secrets, g_ptr_array_unref);
     qm__inventory_free(p->host);
     g_clear_error(&p->host_error);

@@ -402,6 +402,8 @@ check_size(cli_examination *x, const qm_vm_report *look)
     g_autofree char *live = qm__bytes(qm__room_to_move_live(memory));
     bool directory = qm__vault_in_file_system(look->target->vault);
 
+    if (look->target->no_image)
+        return;
     if (look->info.image_capacity < needed)
         cli_find(x, CLI_ERROR, look->target->resource,
                  g_strdup_printf(

@@ -96,6 +96,12 @@ typedef struct {
     GPtrArray *disks; /* cli_sbd_disk; NULL: not looked at */
 } cli_sbd;
 
+/* Why a VM cannot migrate directly from this node. */
+typedef struct {
+    char *resource, *text, *fix;
+    bool final; /* it cannot use the vault instead */
+} cli_direct_problem;
+
 /* All that was seen.  What could not be asked is NULL, with an error. */
 typedef struct {
     xmlDoc *cib_doc, *monitor_doc;
@@ -113,6 +119,7 @@ typedef struct {
     GPtrArray *attached;      /* cli_attached_lun; NULL: not looked for */
     bool takes_keys;          /* multipathd; not asked where no LUN needs it */
     GPtrArray *secrets;       /* cli_image_secret; NULL: not looked for */
+    GPtrArray *direct;        /* cli_direct_problem; NULL: not tested */
     qm_inventory *host;       /* NULL: @host_error */
     GError *host_error;
     char *initiator; /* NULL: @initiator_error */
@@ -130,6 +137,8 @@ typedef struct {
 void cli_patient_gather(const qm_op_context *ctx, cli_patient *p);
 /* doctor-secret.c: part of it */
 void cli_patient_secrets(const qm_op_context *ctx, cli_patient *p);
+/* doctor-direct.c: likewise */
+void cli_patient_direct(const qm_op_context *ctx, cli_patient *p);
 /* doctor-readiness.c: likewise; corrects @statuses */
 void cli_patient_simulate(const qm_op_context *ctx, cli_patient *p);
 /* doctor-attached.c: likewise */
@@ -275,6 +284,7 @@ void cli_check_file_locks(cli_examination *x);
 
 /* doctor-secret.c */
 void cli_check_image_secret(cli_examination *x);
+void cli_check_direct(cli_examination *x);
 
 /* doctor-host.c */
 void cli_check_daemons(cli_examination *x);

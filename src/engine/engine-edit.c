@@ -20,6 +20,7 @@
 #include "image/room.h"
 #include "place.h"
 #include "vault/vault-storage.h"
+#include "transport.h"
 
 static bool refuse(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
@@ -98,7 +99,8 @@ check_room(const qm_engine *e, const qm_domxml *dom, GError **error)
     g_autofree char *has = qm__bytes(capacity);
     g_autofree char *needs = qm__bytes(qm__room_to_save(dom->memory));
 
-    return dom->memory <= e->dom->memory || qm__vault_path(e->url) != NULL ||
+    return !qm__transport_needs_image(e) || dom->memory <= e->dom->memory ||
+           qm__vault_path(e->url) != NULL ||
            capacity >= qm__room_to_save(dom->memory) ||
            refuse(error,
                   "the vault has space for %s of saved state, and this memory "

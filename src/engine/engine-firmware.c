@@ -425,7 +425,7 @@ qm__firmware_watch(qm_engine *e)
 {
     g_autoptr(GError) why = NULL;
 
-    if (e->record.state == QM_STATE_RUNNING && !store(e, RUNS, &why) &&
-        !g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
+    if ((e->record.state == QM_STATE_RUNNING || e->link != NULL) &&
+        !store(e, RUNS, &why) && !g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
         tell(e, why);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * migrate_to: save the VM here for another node.  It may be run twice, after
- * its own commit, or after having been killed at any line.  The target's
- * quickmigd, where there is one, is told, so that it can follow the image
- * while it is written.
+ * migrate_to: hand the VM to another node, by one of the transports.  It may be
+ * run twice, after its own commit, or after having been killed at any line. The
+ * target's quickmigd, where there is one, is told, so that it can follow the
+ * image while it is written.
  */
 #include "config.h"
 #include <poll.h>
@@ -12,15 +12,17 @@
 #include "base/crash.h"
 #include "engine-sources.h"
 #include "engine-turn.h"
-#include "image/room.h"
 #include "worker.h"
 #include "engine-fingerprint.h"
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
 #include "engine-private.h"
 #include "engine-health.h"
+#include "transport.h"
+#include "vault/switchover.h"
 
 #define READY_AT_MOST  (3 * QM_S)  /* for the target to log in to the storage */
+#define READY_DIRECT   (20 * QM_S) /* the same; there is no way without it */
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
 #define DAEMON_EVERY   (50 * QM_MS)
 
@@ -36,8 +38,9 @@ is_done(qm_engine *e, bool *ret_done, GError **error)
         !qm__engine_facts(e, &e->record, QM_EVENT_MOVE, &facts, error))
         return false;
     qm_lifecycle_decide(&e->record, QM_EVENT_MOVE, &facts, &d);
-    *ret_done = d.row->action == QM_ACTION_DESTROY;
-    if (d.row->action != QM_ACTION_REFUSE)
+    *ret_done = d.row->action == QM_ACTION_DESTROY ||
+                qm__switchover_is_committed(&e->record);
+    if (*ret_done || d.row->action != QM_ACTION_REFUSE)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s is %s: %s",
                 qm_vault_get_info(e->vault)->name,
@@ -65,7 +68,6 @@ may_migrate(qm_engine *e, GError **error)
 static bool
 preflight(qm_engine *e, const qm_node *target, GError **error)
 {
-    const qm_vault_info *info = qm_vault_get_info(e->vault);
     bool member;
 
     if (!qm__cluster_remember(e->cluster, error) ||
@@ -85,80 +87,44 @@ preflight(qm_engine *e, const qm_node *target, GError **error)
                     "target %s is not a member of the cluster", target->name);
         return false;
     }
-    if (info->image_capacity < e->dom->memory) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_NO_SPACE,
-            "make the vault larger: it has space for %" G_GUINT64_FORMAT
-            " MiB, the VM's memory needs %" G_GUINT64_FORMAT " MiB (%s)",
-            info->image_capacity >> 20, qm__room_to_save(e->dom->memory) >> 20,
-            qm_vault_get_url(e->vault));
-        return false;
-    }
     return may_migrate(e, error) &&
            qm__disks_check(e, e->record.generation,
                            qm__engine_call(e, e->t.end), error) &&
            qm__disks_respond(e, error) && qm__sources_may_move(e, error);
 }
 
-/* --- quick or live ------------------------------------------------------- */
+/* --- the transport ------------------------------------------------------- */
 
-/* Can the guest run while its memory is copied, without any of it getting
- * lost?  @ret_why: why not; NULL: it can. */
 static bool
-may_run(qm_engine *e, char **ret_why, GError **error)
+use_transport(qm_engine *e, const qm_transport *transport,
+              const qm_node *target, GError **error)
 {
-    qm_vm_state state;
-
-    *ret_why = NULL;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
-        return false;
-    if (state != QM_VM_RUNNING) {
-        *ret_why = g_strdup("the guest is paused");
-        return true;
-    }
-    return qm__vm_check_live(e->vm, g_strcmp0(e->dom->type, "kvm") != 0,
-                             qm__engine_call(e, e->t.end), ret_why, error);
+    g_clear_pointer(&e->link, qm__link_free);
+    e->transport = transport;
+    return transport->choose(e, target, error);
 }
 
-/* A live save sends pages again that the guest has written meanwhile. */
+/* After a direct migration has failed with the guest still here.  Returns false
+ * if that is final; @why then tells more. */
 static bool
-has_room(const qm_engine *e, char **ret_why)
+fall_back(qm_engine *e, const qm_node *target, GError **why)
 {
-    uint64_t have = qm_vault_get_info(e->vault)->image_capacity;
-    uint64_t need = qm__room_to_move_live(e->dom->memory);
+    g_autoptr(GError) also = NULL;
 
-    if (have >= need)
+    g_prefix_error(why, "direct migration to %s: ", target->name);
+    if (e->params.mode == QM_MODE_DIRECT ||
+        e->record.state != QM_STATE_RUNNING ||
+        g_error_matches(*why, QM_ERROR, QM_ERROR_CANCELLED))
+        return false;
+    e->params.migration_uri = NULL;
+    qm__engine_report(e, "mode", "%s; using the vault instead",
+                      (*why)->message);
+    if (use_transport(e, &qm__transport_vault, target, &also))
         return true;
-    *ret_why =
-        g_strdup_printf("the vault has space for %" G_GUINT64_FORMAT
-                        " MiB, a live save needs %" G_GUINT64_FORMAT " MiB",
-                        have >> 20, need >> 20);
+    g_prefix_error(&also, "%s; ", (*why)->message);
+    g_error_free(*why);
+    *why = g_steal_pointer(&also);
     return false;
-}
-
-static bool
-choose_mode(qm_engine *e, GError **error)
-{
-    g_autofree char *why = NULL;
-
-    e->copy = QM_COPY_PAUSED;
-    if (!may_run(e, &why, error))
-        return false;
-    if (why == NULL) {
-        e->copy = QM_COPY_ONCE;
-        if (e->params.mode == QM_MODE_QUICK)
-            why = g_strdup("mode=quick");
-        else if (has_room(e, &why))
-            e->copy = QM_COPY_LIVE;
-    }
-    if (e->precopy && e->copy != QM_COPY_LIVE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s", why);
-        return false;
-    }
-    qm__engine_report(e, "mode", "%s%s%s",
-                      e->copy == QM_COPY_LIVE ? "live" : "quick",
-                      why != NULL ? ": " : "", why != NULL ? why : "");
-    return true;
 }
 
 /* --- the target ---------------------------------------------------------- */
@@ -172,6 +138,7 @@ open_hints(qm_engine *e, const qm_node *target)
         .source = self->id,
         .target = target->id,
         .live = e->copy == QM_COPY_LIVE,
+        .direct = e->transport != NULL && e->transport->direct,
         .phase = QM_PHASE_PREPARE,
         .total = e->dom != NULL ? e->dom->memory : 0,
         .image_id = e->record.image_id + 1, /* SAVING raises it */
@@ -191,7 +158,9 @@ open_hints(qm_engine *e, const qm_node *target)
 static bool
 await_target(qm_engine *e, const qm_node *node, GError **error)
 {
-    int64_t until = qm__deadline_in(READY_AT_MOST), age;
+    int64_t until = qm__deadline_in(e->transport->direct ? READY_DIRECT
+                                                         : READY_AT_MOST),
+            age;
     const qm_job *target;
 
     while (!qm__passed(until)) {
@@ -272,6 +241,43 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
     return await_target(e, target, error);
 }
 
+/* An older release does not know the offer's flag, and waits for an image. */
+static bool
+target_accepts(qm_engine *e, GError **error)
+{
+    int64_t age;
+    const qm_job *target = qm__hints_other(e->hints, &age);
+
+    if (target != NULL && target->direct && target->phase == QM_PHASE_READY)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s",
+                target == NULL ? "its quickmigd does not answer"
+                : qm__job_steps_aside(target)
+                    ? target->text
+                    : "its quickmig is too old for that");
+    return false;
+}
+
+/* The offer stands if the vault is used after all. */
+static bool
+agree(qm_engine *e, const qm_node *target, GError **error)
+{
+    qm_job *job = qm__hints_job(e->hints);
+    GError *why = NULL;
+
+    if (!e->transport->direct || target_accepts(e, &why))
+        return true;
+    if (!fall_back(e, target, &why)) {
+        e->transport = NULL; /* there is nothing left to try */
+        g_propagate_error(error, why);
+        return false;
+    }
+    g_error_free(why);
+    job->direct = false;
+    job->live = e->copy == QM_COPY_LIVE;
+    return true;
+}
+
 /* --- the move ------------------------------------------------------------ */
 
 static bool
@@ -280,12 +286,16 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
     bool queues;
 
     if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, true, error) ||
-        !choose_mode(e, error))
+        (e->transport == NULL &&
+         !use_transport(e,
+                        qm__transport_wants_direct(e) ? &qm__transport_direct
+                                                      : &qm__transport_vault,
+                        target, error)))
         return false;
     open_hints(e, target);
     queues = qm__engine_has_queues(e);
     if ((queues && !qm__engine_target_knows(e, target, error)) ||
-        !invite_target(e, target, error) ||
+        !invite_target(e, target, error) || !agree(e, target, error) ||
         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error))
         return false;
     /* The target may be lost after the commit, and any other node be asked. */
@@ -301,11 +311,26 @@ static bool
 was_too_much(qm_engine *e, const GError *why)
 {
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE) ||
-        e->copy != QM_COPY_LIVE || e->record.state != QM_STATE_RUNNING)
+        e->copy != QM_COPY_LIVE || e->record.state != QM_STATE_RUNNING ||
+        e->params.keep_downtime_limit)
         return false;
     qm__engine_report(e, "mode", "%s: quick instead", why->message);
     e->params.mode = QM_MODE_QUICK;
     return true;
+}
+
+/* May there be another try after @why? */
+static bool
+try_again(qm_engine *e, const qm_node *target, GError **why)
+{
+    unsigned tries = G_MAXUINT; /* libvirt's refusal is the move's end */
+
+    if (e->transport != NULL && e->transport->direct && !qm__is_lost(*why))
+        return fall_back(e, target, why);
+    e->transport = NULL;
+    return !e->precopy &&
+           (was_too_much(e, *why) ||
+            qm__engine_save_again(e, *why, e->t.storage, &tries));
 }
 
 /* Each try is a move of its own to the target: another image. */
@@ -313,12 +338,9 @@ static bool
 save_for(qm_engine *e, const qm_node *target, GError **error)
 {
     GError *why = NULL;
-    unsigned tries = G_MAXUINT; /* libvirt's refusal is the move's end */
 
     while (!try_save(e, target, &why)) {
-        if (e->precopy ||
-            (!was_too_much(e, why) &&
-             !qm__engine_save_again(e, why, e->t.storage, &tries))) {
+        if (!try_again(e, target, &why)) {
             g_propagate_error(error, why);
             return false;
         }

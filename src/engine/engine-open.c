@@ -13,6 +13,7 @@
 #include "engine-sources.h"
 #include "engine-private.h"
 #include "base/url.h"
+#include "transport.h"
 
 #define MOUNT_AT_MOST (10 * QM_S) /* it is being mounted at this moment */
 
@@ -280,6 +281,7 @@ void
 qm__engine_close(qm_engine *e)
 {
     g_clear_pointer(&e->live, qm__live_free);
+    g_clear_pointer(&e->link, qm__link_free);
     g_clear_pointer(&e->hints, qm__hints_free);
     g_clear_pointer(&e->turn, qm__turn_end);
     g_clear_pointer(&e->lock, qm__lock_release);

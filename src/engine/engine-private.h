@@ -30,6 +30,8 @@ typedef enum {
 } qm_copy;
 
 typedef struct qm_early qm_early;
+typedef struct qm_transport qm_transport;
+typedef struct qm_link qm_link;
 
 struct qm_engine {
     qm_params params;
@@ -75,7 +77,9 @@ struct qm_engine {
     bool late;            /* its turn would have come too late */
     char *firmware_doubt; /* for the history of a boot; see firmware.h */
     qm_copy copy;
-    bool restored;  /* the guest goes on from a saved state */
+    const qm_transport *transport; /* of a migration; NULL: the vault */
+    qm_link *link;                 /* of a direct migration; NULL: none */
+    bool restored;                 /* the guest goes on from a saved state */
     bool found;     /* a start had nothing to do: it ran here already */
     bool ran_on;    /* somebody resumed it before its save was committed */
     bool precopy;   /* a move that waits for migrate_to before its end */
@@ -140,6 +144,8 @@ typedef struct {
     uint64_t image_id;     /* LOADED, RESTORE_FAILED: of what was loaded here */
     bool suspended;        /* MOVE: somebody had paused the guest */
     bool uncounted;        /* RESTORE_FAILED: it says nothing of the image */
+    bool
+        direct; /* switchover.h decides, for image_id, without asking libvirt */
 } qm_figures;
 
 /* Decides on the record as known, and writes what comes next.  Needs the
@@ -356,6 +362,8 @@ bool qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
 /* The vault is acquired: takes the disks, waits for QEMU, resumes. */
 bool qm__engine_take_over(qm_engine *e, qm_load *load, GError **error);
 void qm__engine_load_clear(qm_load *load);
+/* When the source paused the guest whose commit is @committed, wall clock. */
+int64_t qm__engine_paused_since(qm_engine *e, const qm_record *committed);
 /* Writes this node's note; see local.h. */
 bool qm__engine_note(qm_engine *e, uint64_t generation, GError **error);
 /* From RUNNING (or a cut-off save) to SAVED; on failure the guest runs on, and
@@ -366,11 +374,18 @@ bool qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
  * @until.  @tries: of before, 0 at first. */
 bool qm__engine_save_again(qm_engine *e, const GError *why, int64_t until,
                            unsigned *tries);
+/* The vault's qm_transport.transfer. */
+bool qm__engine_save_image(qm_engine *e, const qm_node *target,
+                           int64_t deadline, GError **error);
 /* Part of it, record SAVING: the guest's state into the vault, all of it but
  * the commit.  Afterwards the guest is paused, or @error tells why it is not
  * saved, and it runs as before. */
 bool qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
                        uint64_t *ret_length, GError **error);
+/* @xml of the running domain, with gates for the LUNs that it uses directly.
+ * The qm_engine is @engine. */
+bool qm__engine_add_gates(void *engine, const char *xml, char **ret_xml,
+                          GError **error);
 /* So that the guest runs on while its memory is copied, where QEMU can do that
  * and the vault has room for it. */
 void qm__engine_choose_copy(qm_engine *e);

@@ -21,6 +21,7 @@
 #include "hints/pace.h"
 #include "worker.h"
 #include "engine-private.h"
+#include "transport.h"
 
 #define LOCK_AT_MOST   (5 * QM_S)
 #define LOOK_EVERY     (100 * QM_MS) /* at the record, while following */
@@ -195,23 +196,18 @@ may_begin(receiver *r, GError **error)
 }
 
 static bool
-can_read(const receiver *r, GError **error)
+can_read(qm_engine *e, const qm_message *offer, GError **error)
 {
-    qm_engine *e = r->e;
-
     return qm__engine_need_xml(e, error) && qm__engine_need_key(e, error) &&
-           qm__engine_check_mark(e, r->offer->job.source_name,
-                                 r->offer->offer.key_mark, error);
+           qm__engine_check_mark(e, offer->job.source_name,
+                                 offer->offer.key_mark, error);
 }
 
-/* Everything that can be done before the first byte comes. */
-static bool
-prepare(receiver *r, GError **error)
+bool
+qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
 {
-    qm_engine *e = r->e;
-
     qm__room_keep(qm__engine_uuid(e));
-    if (!can_read(r, error) || !qm__engine_note(e, 0, error) ||
+    if (!can_read(e, offer, error) || !qm__engine_note(e, 0, error) ||
         !qm__firmware_fetch(e, false, error) ||
         !qm__disks_need_notes(e, error) ||
         !qm__disks_standby(e, qm__engine_storage(e), error) ||
@@ -226,13 +222,13 @@ prepare(receiver *r, GError **error)
 /* The record says SAVED as soon as its first copy does. The entry in the
  * history is what the source writes last: who takes the vault before cuts it
  * off. One that died in between is not waited for. */
-static void
-let_source_finish(const receiver *r)
+void
+qm__receive_let_source_finish(qm_engine *e)
 {
     int64_t until = qm__deadline_in(FINISH_AT_MOST);
     qm_history entry;
 
-    while (!qm__vault_history_at(r->e->vault, r->e->record.sequence, &entry) &&
+    while (!qm__vault_history_at(e->vault, e->record.sequence, &entry) &&
            !qm__passed(until))
         g_usleep(COMMIT_EVERY);
 }
@@ -251,7 +247,7 @@ follow(receiver *r, qm_load *load, GError **error)
     QM_CRASH_POINT("followed");
     if (!await_record(r, QM_STATE_SAVED, COMMIT_EVERY, COMMIT_AT_MOST, error))
         return false;
-    let_source_finish(r);
+    qm__receive_let_source_finish(r->e);
     return true;
 }
 
@@ -270,11 +266,9 @@ clear_later(qm_engine *e)
     return true;
 }
 
-/* Nothing was taken over: it only goes.  false: something is left. */
-static bool
-drop(receiver *r, const GError *cause)
+bool
+qm__receive_drop(qm_engine *e, const GError *cause)
 {
-    qm_engine *e = r->e;
     g_autoptr(GError) why = NULL;
 
     qm__worker_alive(qm__engine_uuid(e)); /* and busy no more */
@@ -300,7 +294,7 @@ acquire(receiver *r, GError **error)
     qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (qm__engine_acquire(e, right_to_receive, e->t.work, error))
         return true;
-    if (drop(r, *error))
+    if (qm__receive_drop(e, *error))
         qm__engine_done(e);
     return false;
 }
@@ -333,9 +327,9 @@ receive_image(receiver *r, qm_load *load, GError **error)
     qm_engine *e = r->e;
 
     /* From the mark on a stop or start has to find out how far it came. */
-    if (!prepare(r, error) || !follow(r, load, error) ||
+    if (!qm__receive_prepare(e, r->offer, error) || !follow(r, load, error) ||
         !qm__engine_mark(e, error)) {
-        drop(r, *error);
+        qm__receive_drop(e, *error);
         return false;
     }
     if (!acquire(r, error))
@@ -343,35 +337,52 @@ receive_image(receiver *r, qm_load *load, GError **error)
     qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
     if (!qm__sources_keep(e, error) || !qm__engine_take_over(e, load, error))
         return false;
-    unbar(e);
-    qm__engine_done(e);
     (void) qm__engine_note(e, e->record.generation, NULL);
     return true;
 }
 
-static bool
-receive_locked(receiver *r, GError **error)
+static receiver
+receiver_of(qm_engine *e, const qm_message *offer)
 {
-    qm_load load = {0};
-    bool ok;
+    return (receiver){.e = e,
+                      .image_id = offer->job.image_id,
+                      .source = offer->job.source,
+                      .offer = offer};
+}
 
-    if (!may_begin(r, error))
-        return false;
-    ok = receive_image(r, &load, error);
+bool
+qm__receive_image(qm_engine *e, const qm_message *offer, GError **error)
+{
+    receiver r = receiver_of(e, offer);
+    qm_load load = {0};
+    bool ok = receive_image(&r, &load, error);
+
     qm__urgent_end();
     qm__engine_load_clear(&load);
     return ok;
+}
+
+static bool
+receive_locked(qm_engine *e, const qm_message *offer, GError **error)
+{
+    const qm_transport *transport =
+        offer->job.direct ? &qm__transport_direct : &qm__transport_vault;
+    receiver r = receiver_of(e, offer);
+
+    if (!may_begin(&r, error) || !transport->receive(e, offer, error))
+        return false;
+    unbar(e);
+    qm__engine_done(e);
+    return true;
 }
 
 /* Where nodes share the TPM's directory, the source's guest has to be gone
  * first.  That is no failure, which would end the move: migrate_from restores
  * the VM. */
 static bool
-steps_aside(const receiver *r)
+steps_aside(qm_engine *e, const qm_message *offer)
 {
-    qm_engine *e = r->e;
-
-    if (!qm__firmware_is_taken(e) || !can_read(r, NULL))
+    if (!qm__firmware_is_taken(e) || !can_read(e, offer, NULL))
         return false;
     qm__hints_phase(e->hints, QM_PHASE_PREPARE,
                     "its TPM is in use until the source node has stopped it");
@@ -384,19 +395,15 @@ steps_aside(const receiver *r)
 bool
 qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error)
 {
-    receiver r = {.e = e,
-                  .image_id = offer->job.image_id,
-                  .source = offer->job.source,
-                  .offer = offer};
     g_autoptr(GError) why = NULL;
 
     open_hints(e, offer);
-    if (steps_aside(&r))
+    if (steps_aside(e, offer))
         return true;
     if (qm__engine_lock(e, QM_WORKER_WAIT,
                         MIN(e->t.work, qm__deadline_in(LOCK_AT_MOST)), &why) &&
         qm__worker_register(qm__engine_uuid(e), NULL, NULL, &why) &&
-        receive_locked(&r, &why)) {
+        receive_locked(e, offer, &why)) {
         qm__worker_unregister(qm__engine_uuid(e));
         qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
         g_clear_pointer(&e->lock, qm__lock_release);

@@ -27,6 +27,7 @@
 #include "guest/vm-states.h"
 #include "storage/reservation.h"
 #include "engine-private.h"
+#include "engine-switchover.h"
 
 static qm_owner
 owner_of(const qm_engine *e)
@@ -275,8 +276,8 @@ is_foreign(const qm_engine *e, const qm_state_row *row, bool noted)
     return !noted || e->record.state == QM_STATE_OFF;
 }
 
-bool
-qm__engine_reclaim(qm_engine *e, bool monitor, GError **error)
+static bool
+reclaim(qm_engine *e, bool monitor, GError **error)
 {
     qm_local note = {0};
     bool noted = qm__local_read(qm_vault_get_url(e->vault), &note, NULL);
@@ -308,4 +309,11 @@ qm__engine_reclaim(qm_engine *e, bool monitor, GError **error)
                 "not managed",
                 qm_vault_get_info(e->vault)->name);
     return false;
+}
+
+bool
+qm__engine_reclaim(qm_engine *e, bool monitor, GError **error)
+{
+    return qm__switchover_recover(e, !monitor, error) &&
+           reclaim(e, monitor, error);
 }

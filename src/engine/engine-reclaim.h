@@ -9,7 +9,8 @@
 #include "engine-private.h"
 
 /* With the VM's lock, after e->record was read: if that guest is the only
- * copy, the record becomes RUNNING on this node.  The guest is not touched.
+ * copy, the record becomes RUNNING on this node.  The guest is not touched,
+ * unless an interrupted direct migration has left it paused.
  * @monitor: REFUSED instead, while its resource is not managed. */
 bool qm__engine_reclaim(qm_engine *e, bool monitor, GError **error);
 

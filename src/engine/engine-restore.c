@@ -21,6 +21,7 @@
 #include "image/stream.h"
 #include "engine-fingerprint.h"
 #include "engine-private.h"
+#include "vault/switchover.h"
 
 #define DOMAIN_AGAIN_MS 5
 
@@ -281,8 +282,8 @@ await_domain(qm_engine *e, qm_load *load, GError **error)
 static bool
 is_commit(const qm_history *h)
 {
-    return h->to == QM_STATE_SAVED && h->from == QM_STATE_SAVING &&
-           h->time_us <= g_get_real_time();
+    return (h->to == QM_STATE_SAVED || qm__switchover_is_entry(h)) &&
+           h->from == QM_STATE_SAVING && h->time_us <= g_get_real_time();
 }
 
 /* From the commit's history entry (which may have been cut off, and an older
@@ -362,6 +363,14 @@ paused_about(qm_engine *e, int64_t committed)
            (source != NULL ? (int64_t) source->pause_ms * QM_MS : 0);
 }
 
+int64_t
+qm__engine_paused_since(qm_engine *e, const qm_record *committed)
+{
+    int64_t since = paused_since(e, committed);
+
+    return since != 0 ? since : paused_about(e, committed->time_us);
+}
+
 /* The record says that it is being restored here before QEMU has taken the
  * last bytes: vault and disks are taken meanwhile.  Nothing is written to a
  * disk, so that the image still counts when the load fails. */
@@ -383,9 +392,7 @@ qm__engine_take_over(qm_engine *e, qm_load *load, GError **error)
     qm__engine_report(e, "takeover", "vault and disks in %" PRIi64 " ms",
                       (qm__now() - taking) / QM_MS);
     qm__firmware_renew(e);
-    since = paused_since(e, &saved);
-    if (since == 0)
-        since = paused_about(e, saved.time_us);
+    since = qm__engine_paused_since(e, &saved);
     if (!await_loaded(e, load, error))
         return false;
     figures.cause = cause;

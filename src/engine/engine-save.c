@@ -13,6 +13,8 @@
 #include "base/urgent.h"
 #include "engine-private.h"
 #include "guest/vm-states.h"
+#include "engine-switchover.h"
+#include "transport.h"
 
 #define TARGET_FIRST QM_S /* how long a target that is taking over has */
 #define AGAIN_AFTER  (500 * QM_MS) /* a save that failed */
@@ -68,8 +70,12 @@ roll_back(qm_engine *e, const char *why, bool *ret_committed, GError **error)
     *ret_committed = false;
     /* It must not suspend a guest that goes on. */
     g_clear_pointer(&e->live, qm__live_free);
-    if (!reconnect(e, error))
+    if (!reconnect(e, error) || !qm__switchover_recover(e, true, error))
         return false;
+    if (qm__switchover_is_committed(&e->record)) {
+        *ret_committed = true;
+        return true;
+    }
     settled = qm__engine_transition(e, QM_EVENT_ROLLBACK, &figures,
                                     qm__engine_storage(e), &d, error);
     QM_CRASH_POINT("rolled-back");
@@ -138,7 +144,9 @@ save_failed(qm_engine *e, const qm_node *target, const qm_record *begun,
 static bool
 commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
 {
-    qm_figures figures = {.bytes = length,
+    g_autofree char *cause = qm__transport_cause(e, "state saved");
+    qm_figures figures = {.cause = cause,
+                          .bytes = length,
                           .duration_us = qm__now() - began,
                           .pause_us = qm__now() - e->paused_at};
     qm_decision d;
@@ -196,6 +204,7 @@ leave(qm_engine *e)
     if (e->hints != NULL)
         qm__hints_tell(e->hints);
     g_clear_pointer(&e->live, qm__live_free);
+    g_clear_pointer(&e->link, qm__link_free);
     if (!qm__engine_clear(e, e->t.end, &why))
         qm__engine_report(e, "save", "cleanup failed: %s", why->message);
 }
@@ -220,16 +229,30 @@ wake(qm_engine *e, bool again, GError **error)
             qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error));
 }
 
-/* From the entry to SAVING up to the commit.  What had to be waited for before
- * says nothing about how long the next save will take.  @error: not NULL. */
+/* What had to be waited for before says nothing about how long the next save
+ * will take. */
+bool
+qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
+                      GError **error)
+{
+    uint64_t length;
+    int64_t began;
+
+    if (e->copy == QM_COPY_PAUSED && !qm__engine_suspend(e, error))
+        return false;
+    began = qm__now();
+    return qm__engine_stream(e, target, deadline, &length, error) &&
+           commit(e, length, began, error);
+}
+
+/* From the entry to SAVING up to the commit.  @error: not NULL. */
 static bool
-save_image(qm_engine *e, const qm_node *target, int64_t deadline,
-           GError **error)
+transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 {
     bool paused = e->copy == QM_COPY_PAUSED;
     bool again = qm__engine_pause_begins(e);
-    uint64_t length;
-    int64_t began;
+    const qm_transport *t =
+        e->transport != NULL ? e->transport : &qm__transport_vault;
     bool ok;
 
     e->paused_at = 0; /* of a save that failed */
@@ -237,11 +260,7 @@ save_image(qm_engine *e, const qm_node *target, int64_t deadline,
     if (e->hints != NULL)
         qm__hints_phase(e->hints, paused ? QM_PHASE_PAUSED : QM_PHASE_COPY,
                         NULL);
-    if (!wake(e, again, error) || (paused && !qm__engine_suspend(e, error)))
-        return false;
-    began = qm__now();
-    ok = qm__engine_stream(e, target, deadline, &length, error) &&
-         commit(e, length, began, error);
+    ok = wake(e, again, error) && t->transfer(e, target, deadline, error);
     qm__urgent_end();
     return ok;
 }
@@ -262,7 +281,7 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
     /* An earlier run, cut off, may have got as far as the commit: then its
      * image must not be touched. */
     if (d.row->action == QM_ACTION_SAVE &&
-        !save_image(e, target, deadline, &why) &&
+        !transfer(e, target, deadline, &why) &&
         !save_failed(e, target, &d.next, why, error))
         return false;
     /* The guest stays paused until the destination has the vault. */

@@ -24,6 +24,7 @@
 #include "engine-sources.h"
 #include "guest/vm-busy.h"
 #include "guest/vm-copy.h"
+#include "guest/vm-snapshots.h"
 #include "place.h"
 #include "engine-private.h"
 #include "firmware.h"
@@ -306,6 +307,16 @@ qm__sources_may_move(qm_engine *e, GError **error)
     return qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
            may_leave(e, e->sources->disks, qm__source_remedy, error) &&
            may_leave(e, e->sources->added, qm__source_added_remedy, error);
+}
+
+bool
+qm__sources_shelve_snapshots(qm_engine *e, GError **error)
+{
+    if (e->sources->snapshots == NULL || e->sources->unstored != NULL)
+        return true;
+    e->sources->restored = 0;
+    return write_note(e, e->sources, error) &&
+           qm__vm_forget_snapshots(e->vm, qm__engine_call(e, e->t.end), error);
 }
 
 void

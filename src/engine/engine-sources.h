@@ -34,6 +34,9 @@ int64_t qm__sources_age(const uint8_t *uuid);
 /* A planned move: REFUSED, before anything is touched, where the newest data
  * would stay behind, or where somebody is at work on the disks. */
 bool qm__sources_may_move(qm_engine *e, GError **error);
+/* libvirt migrates no domain that has snapshots.  Removes their metadata, which
+ * the next look at the VM restores from the vault, on whichever node. */
+bool qm__sources_shelve_snapshots(qm_engine *e, GError **error);
 /* A stop: ends backups and merges, which would not survive it, so that libvirt
  * can save the guest; and looks once more. */
 void qm__sources_settle(qm_engine *e);

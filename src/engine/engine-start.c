@@ -15,6 +15,7 @@
 #include "engine-watermark.h"
 #include "engine-reclaim.h"
 #include "engine-private.h"
+#include "engine-switchover.h"
 
 #define MAX_ROUNDS 8
 
@@ -389,7 +390,8 @@ qm__engine_migrate_from(qm_engine *e, GError **error)
 
     if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error) ||
         !qm__engine_mark(e, error) ||
-        !qm_vault_read_record(e->vault, &e->record, error))
+        !qm_vault_read_record(e->vault, &e->record, error) ||
+        !qm__switchover_recover(e, true, error))
         return false;
     owner = qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false);
     if (e->record.state != QM_STATE_SAVED && owner != QM_OWNER_SELF) {

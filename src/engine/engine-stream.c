@@ -21,6 +21,7 @@
 #include "image/image-crew.h"
 #include "image/stream-head.h"
 #include "image/stream.h"
+#include "transport.h"
 
 #define LOOK_AROUND (200 * QM_MS) /* how often membership is looked at */
 /* What a paused guest may need of the vault: its memory, with headers, */
@@ -39,9 +40,6 @@
 #define END_AT_MOST  (15 * QM_S)
 #define PAUSE_KNOWN  (20 * QM_MS) /* libvirt need not ask QEMU for it */
 #define FAR_FROM_END (4 * QM_NEAR_END)
-/* Time for copying, in quarters; then it is suspended. */
-#define LIVE_SHARE 3
-#define ONCE_SHARE 2 /* all of it may have to be copied again */
 
 typedef struct {
     qm_engine *e;
@@ -68,34 +66,26 @@ look_at_cluster(watch *w, GError **error)
     return qm__cluster_still_whole(w->e->cluster, error);
 }
 
-static void
-look_at_live(watch *w, qm_job *job)
+static bool
+look_at_live(watch *w, qm_job *job, GError **error)
 {
     uint64_t capacity = qm_vault_get_info(w->e->vault)->image_capacity;
     uint64_t written = qm__image_written(w->w);
     qm_live_view view;
 
     qm__live_set_room(w->e->live, capacity > written ? capacity - written : 0);
-    qm__live_look(w->e->live, &view);
-    if (view.changes != w->changes)
-        qm__engine_report(w->e, "live", "%s", view.text);
-    w->changes = view.changes;
+    if (!qm__transport_look(w->e, &w->changes, &view, error))
+        return false;
     /* QEMU suspends a guest only while its stream goes on. */
     if (w->e->copy == QM_COPY_ONCE && view.progress.iteration > 1)
         w->suspending = true;
-    if (view.suspended_at != 0 && w->e->paused_at == 0) {
-        w->e->paused_at = view.suspended_at;
-        if (job != NULL)
-            job->phase = QM_PHASE_PAUSED;
-    }
     if (job == NULL)
-        return;
+        return true;
     qm__pace_look(&w->pace, view.progress.remaining, written, view.looked_at);
     w->slow = view.slow;
-    job->dirty_rate = view.progress.dirty_rate;
-    job->expected_pause_ms = view.expected_pause_ms;
     if (view.progress.active)
         job->total = written + view.progress.remaining;
+    return true;
 }
 
 /* What lies in pipes and helpers when QEMU pauses the guest, or has not been
@@ -126,7 +116,7 @@ follower(const watch *w)
     int64_t age = 0;
     const qm_job *target = qm__hints_other(w->e->hints, &age);
     bool there =
-        target != NULL && age <= FOLLOWER_OLD &&
+        target != NULL && !target->direct && age <= FOLLOWER_OLD &&
         (target->phase == QM_PHASE_READY || target->phase == QM_PHASE_COPY);
 
     return there ? target : NULL;
@@ -185,8 +175,8 @@ keep_going(void *opaque, GError **error)
             "the memory is copied, but Pacemaker has not asked for the move");
         return false;
     }
-    if (w->e->live != NULL)
-        look_at_live(w, job);
+    if (w->e->live != NULL && !look_at_live(w, job, error))
+        return false;
     if (h != NULL) {
         job->bytes = qm__image_landed(w->w);
         job->rate =
@@ -275,36 +265,9 @@ bound(void *opaque, bool *ret_storage)
 
 /* --- streaming ----------------------------------------------------------- */
 
-/* QEMU ends the copy by itself as soon as what is left fits into the allowed
- * pause; its default is longer than anybody wants to begin with. */
-static bool
-begin_short(qm_engine *e, int64_t deadline, GError **error)
-{
-    unsigned ms = CLAMP(e->params.downtime_limit_ms, 1, QM_CONVERGE_FIRST_MS);
-
-    if (e->precopy) /* not before it was asked for */
-        ms = 1;
-    return qm__vm_set_downtime(e->vm, ms, qm__engine_call(e, deadline), error);
-}
-
-static bool
-start_live(qm_engine *e, int64_t deadline, GError **error)
-{
-    int64_t time = qm__remaining(deadline);
-    bool once = e->copy == QM_COPY_ONCE;
-    qm_converge_limits limits = {
-        .downtime_limit_ms = e->params.downtime_limit_ms,
-        .until = deadline - time + time / 4 * (once ? ONCE_SHARE : LIVE_SHARE),
-        .once = once,
-    };
-
-    return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
-                          e->precopy, qm__engine_call(e, deadline), &e->live,
-                          error);
-}
-
-static bool
-add_gates(void *engine, const char *xml, char **ret_xml, GError **error)
+bool
+qm__engine_add_gates(void *engine, const char *xml, char **ret_xml,
+                     GError **error)
 {
     const qm_engine *e = engine;
 
@@ -323,8 +286,8 @@ take_head(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, int64_t deadline,
     if (!qm__fifo_take(fifo, qm__vm_job_fd(job), deadline, header, error))
         return false;
     if (e->adopted || e->sources->direct[0] != NULL)
-        return qm__head_edit(qm__fifo_fd(fifo), header, add_gates, e, deadline,
-                             ret, error);
+        return qm__head_edit(qm__fifo_fd(fifo), header, qm__engine_add_gates, e,
+                             deadline, ret, error);
     *ret = g_byte_array_append(g_byte_array_new(), header, sizeof header);
     return true;
 }
@@ -340,7 +303,7 @@ stream_out(qm_fifo *fifo, qm_vm_job *job, watch *w, int64_t deadline,
      * half a minute: so not before the header has come. */
     return take_head(w->e, fifo, job, deadline, &head, error) &&
            (w->e->copy == QM_COPY_PAUSED ||
-            start_live(w->e, deadline, error)) &&
+            qm__transport_steer(w->e, deadline, error)) &&
            qm__image_write_from(w->w, qm__fifo_fd(fifo), head->data, head->len,
                                 deadline, keep_going, w, error);
 }
@@ -474,7 +437,7 @@ qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
     qm__vault_set_deadline(e->vault, deadline);
     if (!qm__vault_image(e->vault, e->record.image_id, true, &store, error) ||
         !qm__fifo_new(dir, QM_FIFO_SAVE, &fifo, error) ||
-        (runs && !begin_short(e, deadline, error)) ||
+        (runs && !qm__transport_limit_pause(e, deadline, error)) ||
         !qm__vm_save_begin(e->vm, qm__fifo_path(fifo), runs, &job, error))
         return false;
     QM_CRASH_POINT("save-begun");

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "guest/health.h"
 #include "image/room.h"
-#include "engine-private.h"
+#include "transport.h"
 
 /* The longest of save and restore, at the rate measured last. */
 static void
@@ -35,7 +35,7 @@ qm__engine_validate(qm_engine *e, int64_t timeout_ms, GError **error)
 
     if (!qm__engine_need_xml(e, error))
         return false;
-    if (info->image_capacity < e->dom->memory) {
+    if (info->image_capacity < e->dom->memory && qm__transport_needs_image(e)) {
         g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
                     "make the vault larger: it has space for %" PRIu64
                     " MiB, the VM's memory needs %" PRIu64 " MiB (%s)",

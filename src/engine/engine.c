@@ -14,6 +14,7 @@
 #include "image/stream.h"
 #include "worker.h"
 #include "vault/long-cause.h"
+#include "vault/switchover.h"
 
 #define MAX_TRIES      8 /* of one transition whose outcome was unknown */
 #define LOCK_LOOK      (100 * QM_MS) /* how often its holder is looked at */
@@ -260,16 +261,22 @@ see_policy(const qm_engine *e, const qm_record *record)
                                                            : QM_RESTORE_BLOCK;
 }
 
+static qm_facts
+own_facts(const qm_engine *e)
+{
+    return (qm_facts){.self = *qm__cluster_self(e->cluster),
+                      .image = QM_IMAGE_INCOMPLETE,
+                      .now_us = g_get_real_time(),
+                      .fenced_us = e->fenced_us};
+}
+
 bool
 qm__engine_facts(qm_engine *e, const qm_record *record, qm_event event,
                  qm_facts *facts, GError **error)
 {
-    qm_facts f = {.self = *qm__cluster_self(e->cluster),
-                  .restore = see_policy(e, record),
-                  .image = QM_IMAGE_INCOMPLETE,
-                  .now_us = g_get_real_time(),
-                  .fenced_us = e->fenced_us};
+    qm_facts f = own_facts(e);
 
+    f.restore = see_policy(e, record);
     if (!see_owner(e, record, &f.owner, error) ||
         !see_domain(e, event, &f.domain, error))
         return false;
@@ -334,7 +341,8 @@ write_next(qm_engine *e, const qm_transition *row, qm_record *next,
               sizeof entry.node);
     g_strlcpy(entry.cause, next->cause, sizeof entry.cause);
     /* The record counts; a history with a gap is no reason to fail. */
-    (void) qm__vault_append_long(e->vault, &entry, figures->cause, &ignored);
+    (void) qm__vault_append_long(
+        e->vault, &entry, figures->direct ? NULL : figures->cause, &ignored);
     QM_CRASH_POINT_OF("history", qm_state_name(next->state));
     return true;
 }
@@ -351,7 +359,8 @@ add_figures(qm_engine *e, qm_event event, const qm_figures *figures,
     facts->suspended = figures->suspended;
     if (event == QM_EVENT_COMMIT)
         facts->image_length = figures->bytes;
-    if (event == QM_EVENT_LOADED || event == QM_EVENT_RESTORE_FAILED)
+    if (event == QM_EVENT_LOADED || event == QM_EVENT_RESTORE_FAILED ||
+        figures->direct)
         facts->image = figures->image_id == e->record.image_id
                            ? QM_IMAGE_COMPLETE
                            : QM_IMAGE_INCOMPLETE;
@@ -362,12 +371,14 @@ static bool
 try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
                qm_decision *d, GError **error)
 {
-    qm_facts facts;
+    qm_facts facts = own_facts(e);
 
-    if (!qm__engine_facts(e, &e->record, event, &facts, error))
+    if (!figures->direct &&
+        !qm__engine_facts(e, &e->record, event, &facts, error))
         return false;
     add_figures(e, event, figures, &facts);
-    qm_lifecycle_decide(&e->record, event, &facts, d);
+    (figures->direct ? qm__switchover_decide
+                     : qm_lifecycle_decide)(&e->record, event, &facts, d);
     if (figures->uncounted)
         d->next.failed_restores = e->record.failed_restores;
     if (d->row->action == QM_ACTION_REFUSE) {
@@ -380,7 +391,7 @@ try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
     }
     if (!d->write)
         return true;
-    if (d->next.state == QM_STATE_OFF)
+    if (d->next.state == QM_STATE_OFF && !figures->direct)
         qm__firmware_ended(e);
     if (!write_next(e, d->row, &d->next, figures, error))
         return false;

@@ -96,6 +96,8 @@ bool qm__engine_precopy(qm_engine *e, const char *target, GError **error);
 /* The target's side of a move, ahead of migrate_from: follows the image while
  * it is written, and takes over when it is committed. */
 bool qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error);
+/* Was it quickmig that migrated this node's run of @generation directly? */
+bool qm__switchover_is_ours(const uint8_t *uuid, uint64_t generation);
 bool qm__engine_stop(qm_engine *e, GError **error);
 /* For a stop whose engine could not be opened, because the vault is away: was
  * the VM started here in this boot at all? */

@@ -17,6 +17,7 @@
 #include "fencing.h"
 #include "reserved.h"
 #include "storage/attached.h"
+#include "vault/switchover.h"
 
 static bool
 about(const char *target, GError **error)
@@ -293,8 +294,10 @@ attached_release(qm_engine *e, int64_t deadline)
 {
     const uint8_t *uuid = qm__engine_uuid(e);
     g_autoptr(GPtrArray) all = qm__reserved_read(uuid), none = NULL;
+    bool off = e->record.state == QM_STATE_OFF &&
+               !qm__switchover_is_committed(&e->record);
 
-    for (guint i = 0; i < all->len && e->record.state == QM_STATE_OFF; i++) {
+    for (guint i = 0; i < all->len && off; i++) {
         const qm_reserved *r = all->pdata[i];
         g_autoptr(qm_attached) a = NULL;
         g_autoptr(GError) why = NULL;

@@ -13,11 +13,14 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-busy.c \
 	src/engine/engine-busy.h \
 	src/engine/engine-checkpoints.c \
+	src/engine/engine-copy.c \
+	src/engine/engine-copy.h \
 	src/engine/engine-direct.c \
 	src/engine/engine-direct.h \
 	src/engine/engine-disks.c \
 	src/engine/engine-domain.c \
 	src/engine/engine-early.c \
+	src/engine/engine-edit.c \
 	src/engine/engine-files.c \
 	src/engine/engine-fingerprint.c \
 	src/engine/engine-fingerprint.h \
@@ -54,11 +57,14 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-settle.c \
 	src/engine/engine-shutdown.c \
 	src/engine/engine-shutdown.h \
+	src/engine/engine-size.c \
 	src/engine/engine-sources.c \
 	src/engine/engine-sources.h \
 	src/engine/engine-start.c \
 	src/engine/engine-stop.c \
 	src/engine/engine-stream.c \
+	src/engine/engine-switchover.c \
+	src/engine/engine-switchover.h \
 	src/engine/engine-trial.h \
 	src/engine/engine-turn.c \
 	src/engine/engine-turn.h \
@@ -84,6 +90,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/ownership.c \
 	src/engine/ownership.h \
 	src/engine/params.h \
+	src/engine/permit.c \
+	src/engine/permit.h \
 	src/engine/place.c \
 	src/engine/place.h \
 	src/engine/reserved.c \
@@ -92,10 +100,17 @@ src_libqmcore_la_SOURCES += \
 	src/engine/stop-request.h \
 	src/engine/storage-wait.c \
 	src/engine/storage-wait.h \
+	src/engine/transport-direct-in.c \
+	src/engine/transport-direct.c \
+	src/engine/transport-vault.c \
+	src/engine/transport.c \
+	src/engine/transport.h \
 	src/engine/turn.c \
 	src/engine/turn.h \
 	src/engine/vm-layers.c \
 	src/engine/vm-layers.h \
 	src/engine/worker.c \
 	src/engine/worker.h \
+	src/engine/working-copy.c \
+	src/engine/working-copy.h \
 	$(NULL)

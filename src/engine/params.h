@@ -11,7 +11,12 @@
 
 typedef enum { QM_STOP_SAVE, QM_STOP_SHUTDOWN, QM_STOP_POWEROFF } qm_stop;
 typedef enum { QM_FAILURE_BOOT, QM_FAILURE_BLOCK } qm_failure;
-typedef enum { QM_MODE_AUTO, QM_MODE_QUICK, QM_MODE_LIVE } qm_mode;
+typedef enum {
+    QM_MODE_AUTO,
+    QM_MODE_QUICK,
+    QM_MODE_LIVE,
+    QM_MODE_DIRECT
+} qm_mode;
 typedef enum {
     QM_ON_CRASH_RESTART,
     QM_ON_CRASH_PRESERVE,
@@ -36,8 +41,14 @@ typedef struct {
     bool reserve_disks;  /* those that the host has attached, too */
     qm_mode mode;
     unsigned downtime_limit_ms;
-    const char *image_secret; /* UUID of a libvirt secret; NULL: none */
-    const char *network_map;  /* see netmap.h; NULL: none */
+    unsigned max_throttle;         /* percent; 0: never */
+    bool keep_downtime_limit;      /* on_downtime_exceeded=cancel */
+    const char *migration_uri;     /* NULL: no direct migration */
+    const char *migration_address; /* NULL: libvirt chooses */
+    bool migration_tls;
+    unsigned migration_channels; /* 0: by the number of CPUs */
+    const char *image_secret;    /* UUID of a libvirt secret; NULL: none */
+    const char *network_map;     /* see netmap.h; NULL: none */
     bool protect_networks;
     qm_on_crash on_guest_crash;
     qm_check_mode health_check;

@@ -4,12 +4,15 @@
 #include <glib.h>
 #include "converge.h"
 #include "base/timeouts.h"
+#include "throttle-plan.h"
+#include "throttle.h"
 
 #define ENOUGH      10 /* a pass helps when it leaves a tenth less */
 #define VAIN_MAX    3  /* passes at the limit that do not help */
 #define OVERHEAD    64 /* one part: headers of pages and chunks */
 #define SURGE       2  /* a guest may write so many times as much as before */
 #define ROOM_MARGIN (UINT64_C(16) << 20) /* bytes: devices, padding */
+#define WINDOW      (500 * QM_MS) /* over which the bandwidth is measured */
 /* Of what goes out in a second: */
 #define SLOW_LEFT   5  /* with one part of it left the copy slows down */
 #define SLOW_SPEED  4  /* to one part of it, */
@@ -25,7 +28,9 @@ static uint64_t
 may_be_left(const qm_converge *c, const qm_converge_sample *s)
 {
     double seconds = (double) (s->now - c->pass_began + QM_S) / (double) QM_S;
-    double written = SURGE * seconds * (double) s->dirty_rate;
+    double written =
+        SURGE * seconds *
+        (double) (c->share != 0 ? MIN(s->dirty_rate, c->goal) : s->dirty_rate);
 
     if (s->dirty_rate == 0 || written >= (double) s->total) /* not known */
         return s->total;
@@ -81,22 +86,138 @@ glide(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
     return QM_CONVERGE_ALLOW;
 }
 
+/* --- throttling ---------------------------------------------------------- */
+
+/* Empty memory goes out at a fraction of the bandwidth, and so does a copy that
+ * is held or slowed down.  So the best window of the first pass counts. */
+void
+qm__converge_measure(qm_converge *c, const qm_converge_sample *s)
+{
+    int64_t time = s->now - c->window_began;
+    uint64_t rate;
+
+    if (c->window_began != 0 && time < WINDOW)
+        return;
+    if (c->window_began != 0 && s->sent > c->window_sent && c->speed == 0) {
+        rate = (uint64_t) ((double) (s->sent - c->window_sent) * QM_S /
+                           (double) time);
+        c->bandwidth = s->iteration <= 1 || c->bandwidth == 0
+                           ? MAX(c->bandwidth, rate)
+                           : (3 * c->bandwidth + rate) / 4;
+    }
+    c->window_began = s->now;
+    c->window_sent = s->sent;
+}
+
+static bool
+can_throttle(const qm_converge *c)
+{
+    return c->limits.max_throttle > 0 && !c->limits.once &&
+           (c->share == 0 ||
+            qm__throttle_percent(c->share) < c->limits.max_throttle);
+}
+
+static qm_throttle_load
+load_of(const qm_converge *c, const qm_converge_sample *s)
+{
+    uint64_t bandwidth = c->bandwidth != 0 ? c->bandwidth : s->rate;
+    double time = (double) MAX(c->limits.until - s->now, 0) / QM_S;
+
+    return (qm_throttle_load){
+        .bandwidth = bandwidth,
+        .remaining = s->remaining,
+        .budget = (uint64_t) MIN((double) MIN(s->room, INT64_MAX / 2),
+                                 time * (double) bandwidth)};
+}
+
+static qm_converge_verdict
+throttle(qm_converge *c, const qm_converge_sample *s, uint64_t dirty_rate,
+         uint64_t goal)
+{
+    unsigned allowed = c->share != 0 ? c->share : QM_SHARE_ALL;
+
+    c->share =
+        qm__throttle_share(s->usage != 0 ? MIN(s->usage, allowed) : allowed,
+                           dirty_rate, goal, c->limits.max_throttle);
+    c->goal = goal;
+    return QM_CONVERGE_THROTTLE;
+}
+
+qm_converge_verdict
+qm__converge_sampled(qm_converge *c, const qm_converge_sample *s,
+                     uint64_t dirty_rate, unsigned seconds,
+                     const char **ret_why)
+{
+    qm_throttle_load load = load_of(c, s);
+    uint64_t goal;
+
+    load.dirty_rate = dirty_rate;
+    goal = qm__throttle_first_goal(&load, s->total, s->elapsed, seconds);
+    if (goal == 0 || !can_throttle(c))
+        return QM_CONVERGE_WAIT;
+    *ret_why = "the next pass would need too much space or time";
+    return throttle(c, s, dirty_rate, goal);
+}
+
+/* The handover adds to QEMU's pause, so that gets only half of the limit as
+ * long as the guest can be throttled instead. */
+static unsigned
+longest_pause(const qm_converge *c)
+{
+    unsigned limit = c->limits.downtime_limit_ms;
+
+    return can_throttle(c) ? limit / 2 : limit;
+}
+
+/* @sent: in the last pass.  A page that is rewritten in one pass counts once
+ * there, so the sample of one second may be closer to the truth. */
+static bool
+throttle_pass(qm_converge *c, const qm_converge_sample *s, uint64_t sent)
+{
+    qm_throttle_load load = load_of(c, s);
+    uint64_t goal;
+
+    if (!can_throttle(c) || sent == 0 ||
+        (c->downtime_ms < longest_pause(c) &&
+         qm__transfer_time(s->remaining, load.bandwidth) <=
+             longest_pause(c) * QM_MS))
+        return false;
+    load.dirty_rate = (uint64_t) ((double) load.bandwidth *
+                                  (double) s->remaining / (double) sent);
+    goal = qm__throttle_goal(&load);
+    if (goal == 0)
+        return false;
+    (void) throttle(
+        c, s, MAX(load.dirty_rate, c->share == 0 ? s->sampled_rate : 0), goal);
+    return true;
+}
+
+/* --- passes -------------------------------------------------------------- */
+
 /* A new pass begins: did the last one help? */
 static qm_converge_verdict
 judge_pass(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
 {
     bool first = c->iteration <= 1;
     bool helped = s->remaining < c->remaining - c->remaining / ENOUGH;
+    /* Several passes may have begun since the last look. */
+    uint64_t begun = s->sent - MIN(s->sent, c->sent);
+    uint64_t sent = begun / MAX(s->iteration - MAX(c->iteration, 1), 1);
 
     c->iteration = s->iteration;
     c->remaining = s->remaining;
+    c->sent = s->iteration > 1 ? s->sent : 0;
+    if (s->iteration > 1 && throttle_pass(c, s, sent)) {
+        *ret_why = "it dirties memory faster than that can be copied";
+        return QM_CONVERGE_THROTTLE;
+    }
     if (first || helped)
         return QM_CONVERGE_WAIT;
-    if (c->downtime_ms < c->limits.downtime_limit_ms)
-        return allow(c, MIN(2 * c->downtime_ms, c->limits.downtime_limit_ms),
+    if (c->downtime_ms < longest_pause(c))
+        return allow(c, MIN(2 * c->downtime_ms, longest_pause(c)),
                      "the guest writes as fast as its memory is copied",
                      ret_why);
-    if (++c->in_vain < VAIN_MAX)
+    if (can_throttle(c) || ++c->in_vain < VAIN_MAX)
         return QM_CONVERGE_WAIT;
     *ret_why = "it does not converge within downtime_limit";
     return QM_CONVERGE_SUSPEND;

@@ -4,16 +4,29 @@
 #include <inttypes.h>
 #include "live.h"
 #include "base/timeouts.h"
+#include "throttle-plan.h"
+#include "vm-load.h"
 
-#define LOOK_EVERY (25 * QM_MS)
-#define CALL_LIMIT (2 * QM_S)
-#define SLOW_LOOK  (100 * QM_MS) /* when QEMU is about to pause the guest */
+#define LOOK_EVERY   (25 * QM_MS)
+#define CALL_LIMIT   (2 * QM_S)
+#define SLOW_LOOK    (100 * QM_MS) /* when QEMU is about to pause the guest */
+#define SAMPLE_AFTER (500 * QM_MS) /* a shorter first pass needs no sample */
+#define SAMPLE_GROWS 4
+
+/* QEMU's samples of the dirty rate, during the first pass. */
+typedef struct {
+    unsigned seconds; /* of the current one; 0: none yet */
+    int64_t due;      /* INT64_MAX: no more */
+    uint64_t first;   /* the result of the first one, bytes/s */
+} sampling;
 
 struct qm_live {
     qm_vm *vm;
     GThread *thread;
-    qm_converge converge; /* the thread's */
-    GMutex mutex;         /* for what follows */
+    qm_converge converge;  /* the thread's */
+    sampling sampling;     /* the same */
+    GMutex mutex;          /* for what follows */
+    qm_throttle *throttle; /* NULL: not needed yet.  The thread sets it */
     GCond changed;
     bool end;
     bool held;     /* it only looks */
@@ -69,6 +82,99 @@ hurry(qm_live *live, const char *why)
     g_mutex_unlock(&live->mutex);
 }
 
+/* --- throttling ---------------------------------------------------------- */
+
+static void
+cannot_throttle(qm_live *live, const GError *why)
+{
+    live->converge.limits.max_throttle = 0;
+    live->converge.share = 0;
+    tell(live, "cannot throttle the guest", why->message);
+}
+
+/* From now on the vCPUs' usage is measured. */
+static bool
+need_throttle(qm_live *live)
+{
+    g_autoptr(GError) why = NULL;
+    qm_throttle *t;
+
+    if (live->throttle != NULL || live->converge.limits.max_throttle == 0)
+        return live->throttle != NULL;
+    if (!qm__vm_throttle(live->vm, qm__deadline_in(CALL_LIMIT), &t, &why)) {
+        cannot_throttle(live, why);
+        return false;
+    }
+    g_mutex_lock(&live->mutex);
+    live->throttle = t;
+    if (live->end)
+        qm__throttle_lift(t);
+    g_mutex_unlock(&live->mutex);
+    return true;
+}
+
+static void
+throttle(qm_live *live, const char *why)
+{
+    unsigned share = live->converge.share;
+    unsigned percent = qm__throttle_percent(share);
+    g_autofree char *what =
+        g_strdup_printf("the guest is throttled by %u %%", percent);
+    g_autoptr(GError) error = NULL;
+
+    if (!need_throttle(live))
+        return;
+    if (!qm__throttle_set(live->throttle, share, &error)) {
+        cannot_throttle(live, error);
+        return;
+    }
+    tell(live, what, why);
+    g_mutex_lock(&live->mutex);
+    live->view.throttle = percent;
+    g_mutex_unlock(&live->mutex);
+}
+
+static unsigned
+usage(qm_live *live)
+{
+    return live->throttle != NULL ? qm__throttle_usage(live->throttle) : 0;
+}
+
+/* QEMU counts dirty pages only at the end of a pass.  Longer and longer samples
+ * show before that whether the working set keeps growing. */
+static void
+sample(qm_live *live, qm_converge_sample *s)
+{
+    sampling *p = &live->sampling;
+    int64_t deadline = qm__deadline_in(CALL_LIMIT);
+    g_autoptr(GError) error = NULL;
+    const char *why;
+    uint64_t rate;
+
+    if (s->iteration > 1 || s->elapsed < SAMPLE_AFTER || s->now < p->due ||
+        live->converge.limits.once || !need_throttle(live))
+        return;
+    if (p->seconds > 0) {
+        if (!qm__vm_sample_result(live->vm, deadline, &rate, &error)) {
+            if (!g_error_matches(error, QM_ERROR, QM_ERROR_BUSY))
+                p->due = INT64_MAX;
+            return;
+        }
+        p->first = p->seconds == 1 ? rate : p->first;
+        s->usage = usage(live);
+        if (qm__converge_sampled(&live->converge, s, rate, p->seconds, &why) ==
+            QM_CONVERGE_THROTTLE)
+            throttle(live, why);
+    }
+    p->seconds = CLAMP(SAMPLE_GROWS * p->seconds, 1, QM_SAMPLE_MAX);
+    p->due = live->converge.share == 0 &&
+                     qm__vm_sample_begin(live->vm, p->seconds, deadline, NULL)
+                 ? qm__deadline_in(p->seconds * QM_S)
+                 : INT64_MAX;
+}
+
+/* --- steering ------------------------------------------------------------ */
+
 /* The copy goes on, and ends, since nothing is written any more. */
 static void
 suspend(qm_live *live, const char *why)
@@ -80,6 +186,8 @@ suspend(qm_live *live, const char *why)
         live->converge.speed = 0;
         limit_speed(live, why);
     }
+    if (live->throttle != NULL)
+        qm__throttle_lift(live->throttle);
     before = qm__now(); /* the call may return much later than it acts */
     if (!qm__vm_suspend(live->vm, qm__deadline_in(CALL_LIMIT), &error)) {
         tell(live, "cannot suspend the guest", error->message);
@@ -92,13 +200,45 @@ suspend(qm_live *live, const char *why)
 }
 
 static void
+give_up(qm_live *live, const char *why)
+{
+    g_mutex_lock(&live->mutex);
+    live->view.given_up = why;
+    g_mutex_unlock(&live->mutex);
+}
+
+static void
+steer(qm_live *live, qm_converge_sample *s)
+{
+    const char *why;
+
+    if (s->iteration > 1 && s->iteration != live->converge.pass)
+        s->usage = usage(live);
+    switch (qm__converge(&live->converge, s, &why)) {
+    case QM_CONVERGE_ALLOW:
+        allow(live, why);
+        break;
+    case QM_CONVERGE_HURRY:
+        hurry(live, why);
+        break;
+    case QM_CONVERGE_THROTTLE:
+        throttle(live, why);
+        break;
+    case QM_CONVERGE_SUSPEND:
+        (live->converge.limits.never_suspend ? give_up : suspend)(live, why);
+        break;
+    case QM_CONVERGE_WAIT:
+        break;
+    }
+}
+
+static void
 look(qm_live *live)
 {
     g_autoptr(GError) ignored = NULL; /* the stream tells what is wrong */
     qm_vm_progress p;
     qm_converge_sample s = {0};
-    const char *why;
-    bool only_look;
+    bool over, held;
 
     if (!qm__vm_progress(live->vm, qm__deadline_in(CALL_LIMIT), &p, &ignored) ||
         !p.active)
@@ -110,6 +250,10 @@ look(qm_live *live)
     s.dirty_rate = p.dirty_rate;
     s.iteration = p.iteration;
     s.elapsed = p.elapsed;
+    s.sent = p.processed;
+    s.sampled_rate = live->sampling.first;
+    if (p.dirty_rate == 0)
+        p.dirty_rate = s.sampled_rate;
     g_mutex_lock(&live->mutex);
     live->view.progress = p;
     live->view.looked_at = s.now;
@@ -118,24 +262,17 @@ look(qm_live *live)
         live->view.began = s.now - p.elapsed;
     live->view.expected_pause_ms = qm__converge_pause(&s);
     s.room = live->room;
-    only_look = live->view.suspended_at != 0 || live->held || live->end;
+    over = live->view.suspended_at != 0 || live->view.given_up != NULL ||
+           live->end;
+    held = live->held;
     g_mutex_unlock(&live->mutex);
     /* Before the first pages are out nothing can be said. */
-    if (only_look || p.total == 0)
+    if (over || p.total == 0)
         return;
-    switch (qm__converge(&live->converge, &s, &why)) {
-    case QM_CONVERGE_ALLOW:
-        allow(live, why);
-        break;
-    case QM_CONVERGE_HURRY:
-        hurry(live, why);
-        break;
-    case QM_CONVERGE_SUSPEND:
-        suspend(live, why);
-        break;
-    case QM_CONVERGE_WAIT:
-        break;
-    }
+    qm__converge_measure(&live->converge, &s);
+    sample(live, &s);
+    if (!held)
+        steer(live, &s);
 }
 
 /* Waits until @until, the end, or until something is asked for.  Under the
@@ -231,12 +368,10 @@ qm__live_free(qm_live *live)
     if (live == NULL)
         return;
     if (live->thread != NULL) {
-        g_mutex_lock(&live->mutex);
-        live->end = true;
-        g_cond_signal(&live->changed);
-        g_mutex_unlock(&live->mutex);
+        qm__live_ended(live);
         (void) g_thread_join(live->thread);
     }
+    qm__throttle_free(live->throttle);
     qm__vm_close(live->vm);
     g_mutex_clear(&live->mutex);
     g_cond_clear(&live->changed);
@@ -283,6 +418,8 @@ qm__live_ended(qm_live *live)
 {
     g_mutex_lock(&live->mutex);
     live->end = true;
+    if (live->throttle != NULL)
+        qm__throttle_lift(live->throttle);
     g_cond_signal(&live->changed);
     g_mutex_unlock(&live->mutex);
 }

@@ -4,10 +4,10 @@
 #define QM_LIVE_H
 
 /*
- * Steers a live save while it streams: asks libvirt how far it is, allows
- * longer pauses, at last suspends the guest (converge.h decides).  On a thread
- * and a libvirt connection of its own, so that a slow answer never holds up
- * the stream.
+ * Steers a live save or migration: asks libvirt how far it is, throttles the
+ * guest, allows longer pauses, at last suspends it (converge.h decides).  On a
+ * thread and a libvirt connection of its own, so that a slow answer never holds
+ * up the stream.
  */
 #include "converge.h"
 #include "vm.h"
@@ -21,12 +21,14 @@ typedef struct {
     int64_t suspended_at; /* monotonic µs, by us; 0: not */
     int64_t began;        /* when libvirt's job did; 0: not known yet */
     bool slow;            /* it was slowed down, and need not be now */
+    unsigned throttle;    /* percent of its CPU time that the guest loses */
+    const char *given_up; /* with never_suspend: why it has to be; else NULL */
     char text[160];       /* what was done last, and why; empty: nothing */
     unsigned changes;     /* raised with every new text */
 } qm_live_view;
 
-/* @held: it shall not end yet: until qm__live_release() nothing is allowed, and
- * nobody suspended but by qm__live_suspend(). */
+/* @held: it shall not end yet: until qm__live_release() no pause is allowed,
+ * and nobody suspended but by qm__live_suspend(). */
 bool qm__live_start(const char *uri, const uint8_t *uuid,
                     const qm_converge_limits *limits, bool held,
                     int64_t deadline, qm_live **ret, GError **error);
@@ -43,7 +45,8 @@ void qm__live_suspend(qm_live *live);
 /* Copies at @speed, bytes/s, until much is left again: what is in pipes and
  * helpers when QEMU pauses the guest prolongs the pause. */
 void qm__live_slow_down(qm_live *live, uint64_t speed);
-/* The stream has ended: nothing is asked, and nobody suspended, any more. */
+/* The copy is over: lifts the throttle; nothing is asked, and nobody suspended,
+ * any more. */
 void qm__live_ended(qm_live *live);
 void qm__live_look(qm_live *live, qm_live_view *ret_view);
 

@@ -24,14 +24,24 @@ src_libqmcore_la_SOURCES += \
 	src/guest/pools.h \
 	src/guest/state-file.c \
 	src/guest/state-file.h \
+	src/guest/throttle-plan.c \
+	src/guest/throttle-plan.h \
+	src/guest/throttle.c \
+	src/guest/throttle.h \
+	src/guest/virt-migrate.c \
+	src/guest/virt-migrate.h \
 	src/guest/virt-open.c \
 	src/guest/virt-open.h \
+	src/guest/virt-remote.c \
+	src/guest/virt-remote.h \
 	src/guest/vm-agent.c \
 	src/guest/vm-busy.c \
 	src/guest/vm-busy.h \
 	src/guest/vm-call.c \
 	src/guest/vm-checkpoints.c \
 	src/guest/vm-checkpoints.h \
+	src/guest/vm-copy.c \
+	src/guest/vm-copy.h \
 	src/guest/vm-crash.c \
 	src/guest/vm-crash.h \
 	src/guest/vm-define.c \
@@ -42,6 +52,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-internal.h \
 	src/guest/vm-job.c \
 	src/guest/vm-live.c \
+	src/guest/vm-load.c \
+	src/guest/vm-load.h \
 	src/guest/vm-orphan.c \
 	src/guest/vm-ping.c \
 	src/guest/vm-ping.h \
@@ -51,6 +63,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-room.h \
 	src/guest/vm-scratch.c \
 	src/guest/vm-scratch.h \
+	src/guest/vm-snapshots.c \
+	src/guest/vm-snapshots.h \
 	src/guest/vm-states.c \
 	src/guest/vm-states.h \
 	src/guest/vm-tpm.c \

@@ -60,6 +60,40 @@ find_job(virDomainPtr domain)
                                                             : NULL;
 }
 
+static bool
+run_migrating(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    g_autoptr(virDomain) domain = NULL;
+    virTypedParameterPtr params = NULL;
+    int type = VIR_DOMAIN_JOB_NONE, n = 0, operation = 0;
+
+    if (!qm__vm_lookup(vm, conn, &domain, error))
+        return false;
+    if (domain != NULL &&
+        virDomainGetJobStats(domain, &type, &params, &n, 0) < 0)
+        type = VIR_DOMAIN_JOB_UNBOUNDED; /* the domain may just be ending */
+    (void) virTypedParamsGetInt(params, n, VIR_DOMAIN_JOB_OPERATION,
+                                &operation);
+    args->number =
+        type != VIR_DOMAIN_JOB_NONE &&
+        (n == 0 || operation == VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT);
+    virTypedParamsFree(params, n);
+    return true;
+}
+
+bool
+qm__vm_migrating(qm_vm *vm, int64_t deadline, bool *ret_migrating,
+                 GError **error)
+{
+    static const qm__vm_op op = {"querying its job", run_migrating, false};
+    uint64_t migrating;
+
+    if (!qm__vm_call(vm, &op, NULL, deadline, NULL, &migrating, error))
+        return false;
+    *ret_migrating = migrating != 0;
+    return true;
+}
+
 static const char *
 block_job_name(int type)
 {

@@ -9,6 +9,10 @@
  */
 #include "vm.h"
 
+/* Is libvirt migrating it to another host?  No domain: no. */
+bool qm__vm_migrating(qm_vm *vm, int64_t deadline, bool *ret_migrating,
+                      GError **error);
+
 /* The domain's XML as it runs, without secrets.  NOT_FOUND. */
 bool
 qm__vm_live_xml(qm_vm *vm, int64_t deadline, char **ret_xml, GError **error);

@@ -215,25 +215,6 @@ qm__vm_started(const uint8_t *uuid)
     return g_get_real_time() - (qm__boottime() - started(number));
 }
 
-int
-qm__vm_watch_process(const uint8_t *uuid)
-{
-    char text[UUID_STR_LEN], number[16];
-    pid_t pid;
-    int fd;
-
-    uuid_unparse_lower(uuid, text);
-    if (!qm__vm_process(text, &pid, NULL) || pid == 0)
-        return -1;
-    fd = (int) syscall(SYS_pidfd_open, pid, 0);
-    g_snprintf(number, sizeof number, "%d", (int) pid);
-    if (fd >= 0 && !is_qemu(number, text, false)) {
-        (void) close(fd); /* the number has gone to another process */
-        return -1;
-    }
-    return fd;
-}
-
 /* @since: 0: whenever it was started, and whatever it does. */
 static bool
 kill_if(const char *pid, const char *uuid_text, int64_t since,

@@ -149,6 +149,41 @@ qm__vm_know_snapshot(qm_vm *vm, const char *snapshot, int64_t deadline,
     return qm__vm_query(vm, &op, snapshot, deadline, NULL, NULL, error);
 }
 
+static bool
+run_forget(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    static const char what[] = "removing its snapshots' metadata";
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
+    virDomainSnapshotPtr *roots = NULL;
+    bool ok;
+    int n;
+
+    if (domain == NULL)
+        return false;
+    n = virDomainListAllSnapshots(domain, &roots,
+                                  VIR_DOMAIN_SNAPSHOT_LIST_ROOTS);
+    ok = n >= 0 || qm__vm_failed(vm, what, error);
+    for (int i = 0; i < n; i++) {
+        ok = ok && (virDomainSnapshotDelete(
+                        roots[i],
+                        VIR_DOMAIN_SNAPSHOT_DELETE_CHILDREN |
+                            VIR_DOMAIN_SNAPSHOT_DELETE_METADATA_ONLY) == 0 ||
+                    qm__vm_failed(vm, what, error));
+        (void) virDomainSnapshotFree(roots[i]);
+    }
+    free(roots);
+    return ok;
+}
+
+bool
+qm__vm_forget_snapshots(qm_vm *vm, int64_t deadline, GError **error)
+{
+    static const qm__vm_op op = {"removing its snapshots' metadata", run_forget,
+                                 false};
+
+    return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
+}
+
 /* --- QEMU's images ------------------------------------------------------- */
 
 /* NULL: @node is no object, or lacks it. */

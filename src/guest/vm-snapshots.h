@@ -17,6 +17,8 @@ GStrv qm__snapshots_unpack(const char *packed);
 /* Defines one of those again, unless libvirt has one of that name. */
 bool qm__vm_know_snapshot(qm_vm *vm, const char *snapshot, int64_t deadline,
                           GError **error);
+/* Removes the metadata of all of them, and nothing from the disks. */
+bool qm__vm_forget_snapshots(qm_vm *vm, int64_t deadline, GError **error);
 
 typedef struct {
     char *node, *name; /* QEMU's block node, and the bitmap */

@@ -31,7 +31,8 @@ static const char *const kind_names[] = {
     [QM_MESSAGE_ASK_TIME] = "ask-time", [QM_MESSAGE_TIME] = "time",
     [QM_MESSAGE_CHANGED] = "changed",   [QM_MESSAGE_EXAMINE] = "examine",
     [QM_MESSAGE_EXAMINES] = "examines", [QM_MESSAGE_VERIFY] = "verify",
-    [QM_MESSAGE_VERIFIES] = "verifies",
+    [QM_MESSAGE_VERIFIES] = "verifies", [QM_MESSAGE_MEASURE] = "measure",
+    [QM_MESSAGE_MEASURED] = "measured",
 };
 
 static const char *const side_names[] = {
@@ -99,6 +100,9 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, expected_pause_ms),
     OF(qm_job, FIELD_U32, pause_ms),
     OF(qm_job, FIELD_U32, elapsed_ms),
+    OF(qm_job, FIELD_U32, direct),
+    OF(qm_job, FIELD_U32, throttle),
+    OF(qm_job, FIELD_U32, usage),
 };
 
 static const field offer_fields[] = {

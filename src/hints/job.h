@@ -49,7 +49,10 @@ typedef struct {
     qm_side side;
     uint32_t source, target; /* node ids */
     char source_name[QM_NAME_MAX], target_name[QM_NAME_MAX];
-    bool live; /* the guest runs while its memory is streamed */
+    bool live;         /* the guest runs while its memory is streamed */
+    uint32_t direct;   /* 1: from QEMU to QEMU; a target says so if it agrees */
+    uint32_t throttle; /* percent of its CPU time that the guest loses */
+    uint32_t usage;    /* of its busiest vCPU, in thousandths of a CPU */
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */
@@ -111,6 +114,10 @@ typedef enum {
     QM_MESSAGE_VERIFY,   /* anybody: job.target is to rehearse job.resource;
                             time.question */
     QM_MESSAGE_VERIFIES, /* quickmigd: it will, after time.now_us */
+    QM_MESSAGE_MEASURE,  /* anybody: job.source is to measure the load of
+                            job.resource */
+    QM_MESSAGE_MEASURED, /* its worker: job.dirty_rate and job.usage, or
+                            job.text */
     QM_MESSAGE_COUNT
 } qm_message_kind;
 

@@ -39,6 +39,7 @@
 #include "pacemaker/placement.h"
 #include "guest/health.h"
 #include "guest/vm-room.h"
+#include "engine/engine.h"
 
 #define URI         "qemu:///system"
 #define AGAIN_S     2
@@ -195,10 +196,10 @@ look(gpointer data, gpointer user)
     if (!qm__local_find_vm(r->uuid, &note))
         return; /* not ours, or stopped */
     if (note.resource != NULL && note.generation != 0) {
-        if (r->how == END_MIGRATED)
-            follow_migration(&note);
-        else
+        if (r->how != END_MIGRATED)
             report_if_lost(user, r, &note);
+        else if (!qm__switchover_is_ours(r->uuid, note.generation))
+            follow_migration(&note);
     }
     qm__local_clear(&note);
 }

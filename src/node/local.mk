@@ -11,6 +11,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/events.h \
 	src/node/examine.c \
 	src/node/main.c \
+	src/node/measure.c \
 	src/node/metrics-failover.c \
 	src/node/metrics.c \
 	src/node/firmware.c \

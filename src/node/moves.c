@@ -17,7 +17,8 @@
 #include "engine/local.h"
 #include "node.h"
 
-#define WORKERS_MAX 16
+#define WORKERS_MAX   16
+#define MEASURE_EVERY (100 * QM_MS) /* at most */
 
 typedef struct {
     qm_moves *moves; /* NULL: the daemon has let go of it */
@@ -28,7 +29,8 @@ typedef struct {
 
 struct qm_moves {
     uint32_t self;
-    GPtrArray *children; /* child * */
+    GPtrArray *children;      /* child * */
+    int64_t next_measurement; /* not before */
 };
 
 qm_moves *
@@ -150,6 +152,29 @@ start(qm_moves *moves, const qm_message *m, bool send)
              m->job.image_id);
 }
 
+static void
+measurement_ended(GPid pid, gint status, gpointer data)
+{
+    g_spawn_close_pid(pid);
+}
+
+/* It takes no lock, so a migration of the VM may begin meanwhile. */
+static void
+measure(qm_moves *moves, const qm_message *m)
+{
+    g_autoptr(GError) error = NULL;
+    GPid pid;
+
+    if (!qm__passed(moves->next_measurement))
+        return;
+    moves->next_measurement = qm__deadline_in(MEASURE_EVERY);
+    if (spawn("--send", m, &pid, &error))
+        (void) g_child_watch_add(pid, measurement_ended, NULL);
+    else
+        qm__warning("%s: cannot measure its load: %s", m->job.name,
+                    error->message);
+}
+
 void
 qm__moves_handle(qm_moves *moves, const qm_message *m)
 {
@@ -158,6 +183,8 @@ qm__moves_handle(qm_moves *moves, const qm_message *m)
         m->kind == QM_MESSAGE_PRECOPY && m->job.source == moves->self;
     child *old;
 
+    if (m->kind == QM_MESSAGE_MEASURE && m->job.source == moves->self)
+        measure(moves, m);
     if (!offer && !precopy)
         return;
     old = find(moves, m->job.uuid);

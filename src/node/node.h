@@ -35,6 +35,8 @@ void qm__node_kill(GPid pid);
 /* What `quickmigd --receive` and `quickmigd --send` do: one message on
  * standard input, exit code 0: the move came to its end. */
 int qm__worker_main(bool send);
+/* measure.c: answers a MEASURE. */
+bool qm__node_measure(const qm_message *request, GError **error);
 
 /* A resource's parameters, as the agent would get them.  @ret_environment holds
  * what they point to. */

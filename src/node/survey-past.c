@@ -12,6 +12,7 @@
 #include <string.h>
 #include <time.h>
 #include "survey.h"
+#include "vault/switchover.h"
 
 #define GROUP "past"
 
@@ -115,6 +116,23 @@ count(survey_past *past, const qm_history *entry)
     }
 }
 
+/* A direct migration is neither a loss nor a boot.  It counts as the steps of
+ * one through the vault, without an image. */
+static qm_history
+as_counted(const qm_history *entry)
+{
+    qm_history counted = *entry;
+
+    if (!qm__switchover_is_entry(entry))
+        return counted;
+    counted.bytes = 0;
+    if (entry->to == QM_STATE_OFF)
+        counted.to = QM_STATE_SAVED;
+    else
+        counted.from = QM_STATE_RESTORING;
+    return counted;
+}
+
 /* Edits and pauses of a running VM are entries too, but only a boot begins a
  * new generation. */
 static bool
@@ -152,10 +170,12 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
         const qm_history *h = &g_array_index(entries, qm_history, i);
 
         if (h->sequence > past.sequence && h->node_id == node_id) {
-            note_rate(&past, h);
+            const qm_history counted = as_counted(h);
+
+            note_rate(&past, &counted);
             if (h->time_us >= boot &&
                 !is_remark(h, i > 0 ? h[-1].generation : past.generation))
-                count(&past, h);
+                count(&past, &counted);
         }
         newest = MAX(newest, h->sequence);
     }

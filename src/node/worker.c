@@ -112,6 +112,8 @@ run(worker *w, bool send, const qm_message *m, GError **error)
     g_autoptr(qm_engine) e = NULL;
     qm_params params;
 
+    if (m->kind == QM_MESSAGE_MEASURE)
+        return qm__node_measure(m, error);
     if (!qm__node_params(m->job.resource, w->began + timeout * QM_MS,
                          &environment, &params, error))
         return false;

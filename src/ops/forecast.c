@@ -6,17 +6,43 @@
 #include "domain/fit.h"
 #include "forecast.h"
 #include "base/timeouts.h"
+#include "guest/throttle-plan.h"
+#include "guest/throttle.h"
+#include "vault/switchover.h"
 
 #define USUAL_RATE                                                             \
-    (UINT64_C(100) * 1000 * 1000) /* bytes/s: 1 Gbit/s, nearly                 \
-                                   */
-#define LIVE_PAUSE (100 * QM_MS)  /* as a guess, where none was measured */
+    (UINT64_C(100) * 1000 * 1000)  /* bytes/s: 1 Gbit/s, nearly                \
+                                    */
+#define LIVE_PAUSE   (100 * QM_MS) /* as a guess, where none was measured */
+#define DOWNTIME_MS  300           /* the agent's defaults */
+#define MAX_THROTTLE 99
+
+static unsigned
+number(const qm_given *given, const char *id, const char *name,
+       unsigned otherwise)
+{
+    const char *text = qm__given_get(given, id, name);
+    guint64 value;
+
+    return text != NULL && g_ascii_string_to_unsigned(text, 10, 0, G_MAXINT,
+                                                      &value, NULL)
+               ? (unsigned) value
+               : otherwise;
+}
 
 static void
 take_mode(qm_move_survey *l, const qm_given *given)
 {
-    if (l->target->resource != NULL)
-        l->mode = g_strdup(qm__given_get(given, l->target->resource, "mode"));
+    const char *id = l->target->resource;
+
+    if (id == NULL)
+        return;
+    l->mode = g_strdup(qm__given_get(given, id, "mode"));
+    l->direct =
+        qm__mode_is_direct(l->mode, qm__given_get(given, id, "migration_uri"));
+    l->downtime_limit_ms = number(given, id, "downtime_limit", DOWNTIME_MS);
+    l->max_throttle =
+        MIN(number(given, id, "max_throttle", MAX_THROTTLE), MAX_THROTTLE);
 }
 
 /* The last image, and the last pause: not necessarily of the same move. */
@@ -32,8 +58,12 @@ take_history(qm_move_survey *l, const GArray *entries)
             l->rate = h->bytes * QM_S / h->duration_us;
             l->save_pause_us = (uint64_t) h->pause_us;
         }
-        if (h->from == QM_STATE_RESTORING && h->to == QM_STATE_RUNNING &&
-            h->pause_us > 0) {
+        if (qm__switchover_is_entry(h) && h->duration_us > 0 && h->bytes > 0) {
+            l->bytes = h->bytes;
+            l->direct_rate = h->bytes * QM_S / h->duration_us;
+        }
+        if ((h->from == QM_STATE_RESTORING || qm__switchover_is_entry(h)) &&
+            h->to == QM_STATE_RUNNING && h->pause_us > 0) {
             l->pause_us = h->pause_us;
             l->restore_us = (uint64_t) h->duration_us;
         }
@@ -200,6 +230,11 @@ find_rate(const qm_move_survey *l, const char *node, qm_forecast *ret)
 {
     uint64_t here = rate_of(l, l->where), there = rate_of(l, node);
 
+    if (l->direct) {
+        ret->from = l->direct_rate > 0 ? QM_FROM_LAST : QM_FROM_NOTHING;
+        ret->rate = l->direct_rate > 0 ? l->direct_rate : USUAL_RATE;
+        return;
+    }
     ret->from = here > 0 || there > 0 ? QM_FROM_NODES
                 : l->rate > 0         ? QM_FROM_LAST
                                       : QM_FROM_NOTHING;
@@ -222,6 +257,31 @@ forecast_along(const qm_move_survey *l, qm_forecast *f)
     f->pause_us = f->save_us + f->storage_us + f->restore_us;
 }
 
+/* As converge.c would decide after the first pass. */
+static void
+forecast_live(const qm_move_survey *l, qm_forecast *f)
+{
+    uint64_t limit = l->downtime_limit_ms * (uint64_t) QM_MS, goal;
+    unsigned usage = l->load.usage > 0 ? l->load.usage : QM_SHARE_ALL, share;
+    qm_throttle_load load = {
+        .bandwidth = f->rate,
+        .dirty_rate = l->load.dirty_rate,
+        .remaining = MIN(MIN(f->bytes, l->needs->memory),
+                         l->load.dirty_rate * (f->took_us / QM_MS) / 1000),
+        .budget = UINT64_MAX};
+
+    f->pause_us = l->pause_us > 0 ? l->pause_us : LIVE_PAUSE;
+    goal = l->load.known ? qm__throttle_goal(&load) : 0;
+    if (goal == 0)
+        return;
+    share = qm__throttle_share(usage, load.dirty_rate, goal, l->max_throttle);
+    f->throttle = qm__throttle_percent(share);
+    f->diverges = load.dirty_rate * MIN(share, usage) / usage >= f->rate;
+    f->pause_us = f->diverges
+                      ? (uint64_t) qm__transfer_time(load.remaining, f->rate)
+                      : MIN(f->pause_us, limit);
+}
+
 void
 qm__forecast_move(const qm_move_survey *l, const char *node, qm_forecast *ret)
 {
@@ -234,7 +294,7 @@ qm__forecast_move(const qm_move_survey *l, const char *node, qm_forecast *ret)
     if (l->steps != NULL)
         forecast_along(l, ret);
     else if (!ret->quick)
-        ret->pause_us = l->pause_us > 0 ? l->pause_us : LIVE_PAUSE;
+        forecast_live(l, ret);
     else if (l->pause_us > 0 && l->rate > 0)
         ret->pause_us = (uint64_t) ((double) l->pause_us * (double) l->rate /
                                     (double) ret->rate);

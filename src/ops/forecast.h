@@ -10,6 +10,7 @@
 #include "op.h"
 #include "pacemaker/carrier.h"
 #include "domain/needs.h"
+#include "guest-load.h"
 #include "planning.h"
 #include "vm-report.h"
 #include "hints/told.h"
@@ -25,7 +26,11 @@ typedef struct {
     GStrv displays; /* addresses of one host that they listen on */
     char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
     char *bound_to;
-    char *mode;              /* the resource's; NULL: not set */
+    char *mode;  /* the resource's; NULL: not set */
+    bool direct; /* it is configured for direct migration */
+    unsigned downtime_limit_ms, max_throttle;
+    qm_guest_load load;      /* only if the caller measures it */
+    uint64_t direct_rate;    /* of its last direct migration; 0: none yet */
     const char *where;       /* node that it runs on; NULL: none */
     qm_planner *planner;     /* NULL: the VM is no cluster resource */
     char *next;              /* see qm__move_survey_choose(); NULL: none */
@@ -67,6 +72,8 @@ typedef struct {
     uint64_t rate;  /* bytes/s */
     enum { QM_FROM_NOTHING, QM_FROM_LAST, QM_FROM_NODES } from; /* the rate */
     uint64_t took_us, pause_us;
+    unsigned throttle; /* percent of its CPU time that the guest would lose */
+    bool diverges;     /* even so the copy would not end without a long pause */
     /* Parts of the pause, when it moves with its storage; else 0. */
     uint64_t save_us, storage_us, restore_us;
 } qm_forecast;

@@ -43,6 +43,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/firmware-transfer.h \
 	src/ops/forecast.c \
 	src/ops/forecast.h \
+	src/ops/guest-load.c \
+	src/ops/guest-load.h \
 	src/ops/hand-back.c \
 	src/ops/hand-back.h \
 	src/ops/handover.c \
@@ -98,6 +100,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource-plan.h \
 	src/ops/resource-wait.c \
 	src/ops/resource-wait.h \
+	src/ops/snapshot-transfer.c \
+	src/ops/snapshot-transfer.h \
 	src/ops/snapshot.c \
 	src/ops/snapshot.h \
 	src/ops/status-watch.c \

@@ -93,8 +93,11 @@ check_all(qm_move_plan *p)
               : g_strcmp0(p->target, l->where) == 0 ? "it runs there already"
               : told                                ? "it may run there"
                      : "nothing is known of it: is quickmigd running there?");
-    add_check(p, "vault", room >= wanted, "%s for the saved state%s", has,
-              room >= wanted ? "" : ": too little for its memory");
+    add_check(p, "vault", room >= wanted || l->direct,
+              "%s for the saved state%s", has,
+              room >= wanted ? ""
+              : l->direct    ? ": not needed for direct migration"
+                             : ": too little for its memory");
     for (char **address = l->displays; *address != NULL; address++) {
         g_autofree char *text = qm__display_text(*address);
 
@@ -118,19 +121,35 @@ choose(qm_move_plan *p, const char *node, GError **error)
     return false;
 }
 
+/* NULL: its load is not measured. */
+static qm_peer *
+ask_for_load(const qm_move_survey *l)
+{
+    if (l->record.state != QM_STATE_RUNNING || l->target->resource == NULL ||
+        !qm__facts_have(qm__told_get(l->told, l->where, QM_TOLD_FACTS, NULL),
+                        QM_FEATURE_DIRECT))
+        return NULL;
+    return qm__guest_load_ask(l->record.owner.id, l->info.uuid,
+                              l->target->resource);
+}
+
 bool
 qm__op_plan(const qm_op_context *ctx, const char *vm, const char *node,
             qm_move_plan *ret, GError **error)
 {
+    g_autoptr(qm_peer) asked = NULL;
+
     ret->checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
     g_array_set_clear_func(ret->checks, free_check);
     if (!qm__move_survey_read(ctx, vm, &ret->survey, error) ||
         !choose(ret, node, error))
         return false;
+    asked = ask_for_load(&ret->survey);
     check_all(ret);
     if (ret->survey.record.state == QM_STATE_RUNNING &&
         ret->survey.planner != NULL && !check_pacemaker(ret, error))
         return false;
+    ret->survey.load = qm__guest_load_receive(asked, ret->survey.info.uuid);
     qm__forecast_move(&ret->survey, ret->target, &ret->forecast);
     ret->possible = failures(ret) == 0;
     return true;

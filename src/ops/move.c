@@ -131,12 +131,15 @@ number(const char *text, uint32_t otherwise)
     return (uint32_t) value;
 }
 
-/* By the request's mode, else the resource's. */
+/* By the request's mode, else the resource's.  libvirt cannot hold a direct
+ * migration back until Pacemaker asks for it. */
 static bool
-may_be_live(const mover *v, const qm_resource *r)
+may_precopy(const mover *v, const qm_resource *r)
 {
-    return g_strcmp0(v->request->mode != NULL ? v->request->mode : r->mode,
-                     "quick") != 0;
+    const char *mode = v->request->mode != NULL ? v->request->mode : r->mode;
+
+    return g_strcmp0(mode, "quick") != 0 &&
+           !qm__mode_is_direct(mode, r->migration_uri);
 }
 
 /* A source of the first release writes unencrypted unless it is sent the
@@ -151,7 +154,7 @@ set_offer_params(const qm_resource *r, qm_offer_params *to)
     to->allow_unfenced = g_strcmp0(r->allow_unfenced, "true") == 0;
 }
 
-/* @ret_wanted: false: it is not to be moved live. */
+/* @ret_wanted: false: it is not pre-copied. */
 static bool
 make_offer(const mover *v, qm_offer *offer, bool *ret_wanted, GError **error)
 {
@@ -166,7 +169,7 @@ make_offer(const mover *v, qm_offer *offer, bool *ret_wanted, GError **error)
 
         if (strcmp(r->id, v->target->resource) != 0)
             continue;
-        *ret_wanted = may_be_live(v, r);
+        *ret_wanted = may_precopy(v, r);
         set_offer_params(r, &offer->params);
     }
     offer->timeout_ms = (uint32_t) (qm__remaining(v->deadline) / QM_MS);

@@ -12,7 +12,7 @@
 typedef struct {
     const char *vm;    /* resource id or VM name */
     const char *node;  /* NULL: the one with most free capacity */
-    const char *mode;  /* quick, live or auto; NULL: the resource's */
+    const char *mode;  /* quick, live, direct or auto; NULL: the resource's */
     bool no_precopy;   /* do not copy memory before calling Pacemaker */
     bool force;        /* accept harmful effects */
     bool only_migrate; /* a stop and start of the VM itself is harmful */

@@ -39,6 +39,7 @@ qm__vm_ref_copy(const qm_vm_ref *t)
     qm_vm_ref *copy = qm__vm_ref_new(t->resource, t->vault, t->hypervisor);
 
     copy->unfenced = t->unfenced;
+    copy->no_image = t->no_image;
     return copy;
 }
 
@@ -101,6 +102,8 @@ qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
                         qm__vm_ref_new(r->id, r->vault, r->hypervisor));
         ((qm_vm_ref *) targets->pdata[i])->unfenced =
             g_strcmp0(r->allow_unfenced, "true") == 0;
+        ((qm_vm_ref *) targets->pdata[i])->no_image =
+            !qm__resource_needs_image(r);
     }
     *ret = g_steal_pointer(&targets);
     return true;

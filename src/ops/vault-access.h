@@ -23,6 +23,7 @@ typedef struct {
     char *vault;      /* address; NULL: the resource names none */
     char *hypervisor; /* libvirt URI; NULL: default */
     bool unfenced;    /* its allow_unfenced is true */
+    bool no_image;    /* its vault needs no space for its memory */
 } qm_vm_ref;
 
 qm_vm_ref *

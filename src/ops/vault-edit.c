@@ -24,7 +24,7 @@
 /* The XML must be this VM's, and its memory must fit into the vault. */
 static bool
 check_new_xml(const qm_vault_edit_request *request, qm_vault *vault,
-              const qm_domxml *dom, GError **error)
+              const qm_domxml *dom, bool needs_image, GError **error)
 {
     const qm_vault_info *info = qm_vault_get_info(vault);
     uint64_t needed = qm__room_to_save(dom->memory);
@@ -38,7 +38,7 @@ check_new_xml(const qm_vault_edit_request *request, qm_vault *vault,
                     info->name, uuid);
         return false;
     }
-    if (!request->no_check && info->image_capacity < needed &&
+    if (!request->no_check && info->image_capacity < needed && needs_image &&
         !qm__vault_in_file_system(qm_vault_get_url(vault))) {
         g_autofree char *has = qm__bytes(info->image_capacity);
         g_autofree char *wants = qm__bytes(needed);
@@ -82,13 +82,14 @@ forget_disks(const qm_op_context *ctx, qm_vault *vault, GError **error)
 /* @ret is set on failure, too. */
 static bool
 get_new_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
-            qm_vault *vault, const char *old, char **ret, GError **error)
+            qm_vault *vault, bool needs_image, const char *old, char **ret,
+            GError **error)
 {
     g_autoptr(qm_domxml) dom = NULL;
 
     if (request->xml != NULL)
         return qm__op_load_xml(ctx, request->xml, ret, &dom, error) &&
-               check_new_xml(request, vault, dom, error) &&
+               check_new_xml(request, vault, dom, needs_image, error) &&
                qm__definition_check(ctx, request->no_check, ret, error);
     for (;;) {
         g_autoptr(GError) e = NULL;
@@ -96,7 +97,7 @@ get_new_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
         if (!request->edit(request->opaque, old, ret, error))
             return false;
         if (qm__domxml_parse(*ret, &dom, &e) &&
-            check_new_xml(request, vault, dom, &e) &&
+            check_new_xml(request, vault, dom, needs_image, &e) &&
             (strcmp(*ret, old) == 0 ||
              qm__definition_check(ctx, request->no_check, ret, &e)))
             return true;
@@ -111,8 +112,8 @@ get_new_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
 
 static bool
 replace_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
-            qm_vault *vault, qm_node *self, qm_vault_edit_result *ret,
-            GError **error)
+            qm_vault *vault, bool needs_image, qm_node *self,
+            qm_vault_edit_result *ret, GError **error)
 {
     unsigned flags =
         QM_XML_CHECKED | (request->xml != NULL ? QM_XML_REPAIR : 0);
@@ -124,7 +125,7 @@ replace_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
         /* Checked again later, but better not after an hour of editing. */
         !qm__xml_may_change(&record, self, error) ||
         !qm__xml_read(ctx, flags, vault, &old, error) ||
-        !get_new_xml(ctx, request, vault, old, &new, error) ||
+        !get_new_xml(ctx, request, vault, needs_image, old, &new, error) ||
         !qm__domxml_parse(new, &dom, error))
         return false;
     ret->changed = g_strcmp0(old, new) != 0;
@@ -169,7 +170,7 @@ qm__op_vault_edit(const qm_op_context *ctx,
     default:
         break;
     }
-    if (!replace_xml(ctx, request, vault, &self, ret, error))
+    if (!replace_xml(ctx, request, vault, !target->no_image, &self, ret, error))
         return false;
     g_clear_pointer(&vault, qm_vault_close);
     if (ret->changed)

@@ -26,6 +26,10 @@ resource_free(void *data)
     g_free(r->reconnect_limit);
     g_free(r->network_map);
     g_free(r->allow_unfenced);
+    g_free(r->stop_action);
+    g_free(r->migration_uri);
+    g_free(r->migration_address);
+    g_free(r->migration_tls);
     g_free(r);
 }
 
@@ -45,6 +49,10 @@ resource_new(const char *id, const qm_given *given)
         {"allow_unfenced", &r->allow_unfenced},
         {"reconnect_limit", &r->reconnect_limit},
         {"network_map", &r->network_map},
+        {"stop_action", &r->stop_action},
+        {"migration_uri", &r->migration_uri},
+        {"migration_address", &r->migration_address},
+        {"migration_tls", &r->migration_tls},
     };
 
     r->id = g_strdup(id);
@@ -114,4 +122,19 @@ qm__cluster_resources(const char *node, int64_t deadline, GPtrArray **ret,
 
     return qm__cluster_given(node, deadline, &xml, &given, error) &&
            qm__cib_parse(xml, given, ret, error);
+}
+
+bool
+qm__mode_is_direct(const char *mode, const char *migration_uri)
+{
+    return mode == NULL || strcmp(mode, "auto") == 0
+               ? migration_uri != NULL
+               : strcmp(mode, "direct") == 0;
+}
+
+bool
+qm__resource_needs_image(const qm_resource *r)
+{
+    return r->stop_action == NULL || strcmp(r->stop_action, "save") == 0 ||
+           !qm__mode_is_direct(r->mode, r->migration_uri);
 }

@@ -139,8 +139,14 @@ typedef struct {
     char *hypervisor;
     char *mode, *downtime_limit, *reconnect_limit, *image_secret;
     char *network_map;
-    char *allow_unfenced;
+    char *allow_unfenced, *stop_action;
+    char *migration_uri, *migration_address, *migration_tls;
 } qm_resource;
+
+/* Is a migration with these parameters (NULL: not set) tried directly? */
+bool qm__mode_is_direct(const char *mode, const char *migration_uri);
+/* Do its stops or migrations write its memory to the vault? */
+bool qm__resource_needs_image(const qm_resource *r);
 
 /* Every ocf:quickmig:VirtualMachine in the CIB, as GPtrArray of qm_resource
  * with a free function set.  @node: where its parameters count; NULL: here. */

@@ -49,6 +49,7 @@ static const struct {
     {"yields", QM_FEATURE_YIELDS},
     {"vhost", QM_FEATURE_VHOST},
     {"reserves", QM_FEATURE_RESERVES},
+    {"direct", QM_FEATURE_DIRECT},
 };
 
 static uint64_t

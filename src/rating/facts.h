@@ -16,8 +16,12 @@ typedef enum {
     QM_FEATURE_YIELDS = 1 << 0,   /* lifts its ban if no other node is left */
     QM_FEATURE_VHOST = 1 << 1,    /* resumes guests with vhost-user disks */
     QM_FEATURE_RESERVES = 1 << 2, /* supports reserve_disks */
+    QM_FEATURE_DIRECT =
+        1 << 3, /* migrates directly, and measures dirty rates */
 } qm_feature;
-#define QM_FEATURES (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES)
+#define QM_FEATURES                                                            \
+    (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
+     QM_FEATURE_DIRECT)
 
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */

@@ -135,7 +135,7 @@ qm__op_cancel_send(const qm_op_context *ctx,
         return true;
     ret->vm = g_strdup(note->name);
     ret->from = g_strdup(note->from);
-    if (!send_events_begin(error) || !stop_sender(note, error) ||
+    if (!stop_sender(note, error) ||
         !clear(ctx, request, note->name, note->uuid, &there, &here, error) ||
         (!here && !is_here(ctx, note, &here, error)))
         return false;

@@ -14,15 +14,11 @@
  */
 #include "config.h"
 #include <fcntl.h>
-#include <poll.h>
-#include <string.h>
 #include <unistd.h>
-#include <json-glib/json-glib.h>
-#include <libvirt/libvirt-qemu.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "guest/live.h"
-#include "guest/vm.h"
+#include "guest/virt-migrate.h"
 #include "send.h"
 #include "ssh.h"
 #include "volume.h"
@@ -33,211 +29,25 @@
 #define PASSES    3   /* over the disks, until their copy counts as endless */
 #define FIRST_MS  50  /* pause that a migration may end with, */
 #define PAUSE_MS  300 /* and at last */
+#define THROTTLE  99  /* percent */
 #define SLOWEST                                                                \
     (10 * 1024 * 1024) /* bytes/s; a guest that writes faster than             \
                          its memory goes out is paused at last */
-
-/* What libvirt tells, on threads of its own. */
-typedef struct {
-    GMutex mutex;
-    GCond changed;
-    uint8_t uuid[QM_UUID_LEN];
-    int64_t paused_at; /* here; 0: not */
-    bool there;        /* complete, and paused there */
-    bool done;         /* libvirt's call has returned; */
-    GError *why;       /* NULL: it went well */
-} news;
 
 typedef struct {
     send_job *job;
     virDomainPtr domain;  /* here */
     char *live, *defined; /* its XML there */
     send_tunnel *tunnel;  /* NULL: it goes to a port there */
-    news *news;
-    int qemu; /* its process here, as pidfd; -1: not known */
-    int events_here, events_there;
-    bool memory;      /* it is on its way */
-    qm_live *steer;   /* NULL: not needed yet */
-    uint64_t shown;   /* bytes of this phase */
-    GError *given_up; /* why it was told to end; NULL: it was not */
+    qm_virt_migration *call;
+    qm_migrate_state state; /* of the call, as seen last */
+    bool memory;            /* it is on its way */
+    qm_live *steer;         /* NULL: not needed yet */
+    uint64_t shown;         /* bytes of this phase */
+    GError *given_up;       /* why it was told to end; NULL: it was not */
 } migration;
 
-/* --- events -------------------------------------------------------------- */
-
-static void
-clear_news(void *data)
-{
-    news *n = data;
-
-    g_clear_error(&n->why);
-    g_mutex_clear(&n->mutex);
-    g_cond_clear(&n->changed);
-}
-
-static void
-release_news(void *data)
-{
-    g_atomic_rc_box_release_full(data, clear_news);
-}
-
-static int
-on_here(virConnectPtr conn, virDomainPtr domain, int event, int detail,
-        void *opaque)
-{
-    news *n = opaque;
-
-    if (event != VIR_DOMAIN_EVENT_SUSPENDED)
-        return 0;
-    g_mutex_lock(&n->mutex);
-    n->paused_at = qm__now();
-    g_mutex_unlock(&n->mutex);
-    return 0;
-}
-
-static int
-on_there(virConnectPtr conn, virDomainPtr domain, int event, int detail,
-         void *opaque)
-{
-    uint8_t uuid[QM_UUID_LEN];
-    news *n = opaque;
-
-    if (event != VIR_DOMAIN_EVENT_SUSPENDED ||
-        detail != VIR_DOMAIN_EVENT_SUSPENDED_PAUSED ||
-        virDomainGetUUID(domain, uuid) < 0 ||
-        memcmp(uuid, n->uuid, sizeof uuid) != 0)
-        return 0;
-    g_mutex_lock(&n->mutex);
-    n->there = true;
-    g_cond_signal(&n->changed);
-    g_mutex_unlock(&n->mutex);
-    return 0;
-}
-
-/* -1: without; then it is seen a little later. */
-static int
-listen_to(const send_host *host, virDomainPtr domain, news *n,
-          virConnectDomainEventCallback call)
-{
-    int id = virConnectDomainEventRegisterAny(
-        host->conn, domain, VIR_DOMAIN_EVENT_ID_LIFECYCLE,
-        VIR_DOMAIN_EVENT_CALLBACK(call), g_atomic_rc_box_acquire(n),
-        release_news);
-
-    if (id < 0)
-        release_news(n);
-    return id;
-}
-
-static void
-stop_listening(const send_host *host, int id)
-{
-    if (id >= 0)
-        (void) virConnectDomainEventDeregisterAny(host->conn, id);
-}
-
-/* --- libvirt's call ------------------------------------------------------ */
-
-/* Never VIR_MIGRATE_NON_SHARED_SYNCHRONOUS_WRITES.  If such a mirror is
- * cancelled or fails during a write of the guest, QEMU (7.2, and unchanged in
- * 10) uses freed memory and crashes, here at the source. */
-static virDomainPtr
-migrate(const migration *m)
-{
-    const send_job *job = m->job;
-    const char *address =
-        m->tunnel != NULL ? send_tunnel_memory(m->tunnel) : job->address;
-    const unsigned flags = VIR_MIGRATE_LIVE | VIR_MIGRATE_PERSIST_DEST |
-                           VIR_MIGRATE_PAUSED | VIR_MIGRATE_NON_SHARED_DISK |
-                           VIR_MIGRATE_ABORT_ON_ERROR |
-                           (job->tls ? VIR_MIGRATE_TLS : 0);
-    virTypedParameterPtr params = NULL;
-    virDomainPtr made = NULL;
-    int n = 0, max = 0;
-
-    if (virTypedParamsAddString(&params, &n, &max, VIR_MIGRATE_PARAM_DEST_XML,
-                                m->live) == 0 &&
-        virTypedParamsAddString(&params, &n, &max,
-                                VIR_MIGRATE_PARAM_PERSIST_XML,
-                                m->defined) == 0 &&
-        (address == NULL ||
-         virTypedParamsAddString(&params, &n, &max, VIR_MIGRATE_PARAM_URI,
-                                 address) == 0) &&
-        (m->tunnel == NULL ||
-         virTypedParamsAddString(&params, &n, &max, VIR_MIGRATE_PARAM_DISKS_URI,
-                                 send_tunnel_disks(m->tunnel)) == 0))
-        made = virDomainMigrate3(m->domain, job->there->conn, params,
-                                 (unsigned) n, flags);
-    virTypedParamsFree(params, n);
-    return made;
-}
-
-static void *
-run_migration(void *data)
-{
-    migration *m = data;
-    virDomainPtr made = migrate(m);
-    GError *why = NULL;
-
-    if (made == NULL)
-        (void) send_failed(m->job->here, "migrating the VM", &why);
-    else
-        (void) virDomainFree(made);
-    g_mutex_lock(&m->news->mutex);
-    m->news->why = why;
-    m->news->done = true;
-    g_cond_signal(&m->news->changed);
-    g_mutex_unlock(&m->news->mutex);
-    return NULL;
-}
-
 /* --- while it goes on ---------------------------------------------------- */
-
-/* A connection to a host that is gone lasts for a quarter of an hour, and QEMU
- * does not end a copy before it has got its answer: these are closed. */
-static void
-cut(const migration *m)
-{
-    g_autoptr(JsonParser) parser = json_parser_new();
-    g_autoptr(GString) command = g_string_new(NULL);
-    g_autofree char *reply = NULL;
-    JsonArray *all;
-    char *text = NULL;
-
-    if (virDomainQemuMonitorCommand(m->domain, "{\"execute\":\"query-yank\"}",
-                                    &text, 0) < 0)
-        return;
-    reply = g_strdup(text);
-    free(text);
-    if (!json_parser_load_from_data(parser, reply, -1, NULL) ||
-        !JSON_NODE_HOLDS_OBJECT(json_parser_get_root(parser)))
-        return;
-    all = json_object_get_array_member(
-        json_node_get_object(json_parser_get_root(parser)), "return");
-    for (guint i = 0; all != NULL && i < json_array_get_length(all); i++) {
-        JsonObject *one = json_array_get_object_element(all, i);
-        const char *type =
-            json_object_get_string_member_with_default(one, "type", "");
-        const char *node =
-            json_object_get_string_member_with_default(one, "node-name", "");
-
-        if (strcmp(type, "migration") == 0)
-            g_string_append(command, ",{\"type\":\"migration\"}");
-        else if (strcmp(type, "block-node") == 0 &&
-                 g_str_has_prefix(node, "migration-"))
-            g_string_append_printf(
-                command, ",{\"type\":\"block-node\",\"node-name\":\"%s\"}",
-                node);
-    }
-    if (command->len == 0)
-        return;
-    command->str[0] = '[';
-    g_string_prepend(command,
-                     "{\"execute\":\"yank\",\"arguments\":{\"instances\":");
-    g_string_append(command, "]}}");
-    text = NULL;
-    (void) virDomainQemuMonitorCommand(m->domain, command->str, &text, 0);
-    free(text);
-}
 
 /* It says so once, and asks libvirt as often as it needs. */
 static void
@@ -247,18 +57,17 @@ give_up(migration *m, GError *why, bool lost)
         m->given_up = why;
     else
         g_clear_error(&why);
-    if (lost)
-        cut(m);
-    (void) virDomainAbortJob(m->domain); /* too late, or it ends at once */
+    qm__virt_migration_abort(m->call, lost);
 }
 
-/* A guest that has been sent once over, and goes on, writes much: longer pauses
- * are allowed to it, and at last it is paused. */
+/* A guest that has been sent once over, and goes on, writes much: it is
+ * throttled, longer pauses are allowed to it, and at last it is paused. */
 static void
 steer(migration *m)
 {
     const qm_converge_limits limits = {
         .downtime_limit_ms = PAUSE_MS,
+        .max_throttle = THROTTLE,
         .until = qm__deadline_in(60 * QM_S +
                                  qm__transfer_time(m->job->memory, SLOWEST))};
 
@@ -331,21 +140,15 @@ look(migration *m)
 static bool
 follow(migration *m)
 {
-    news *n = m->news;
-    bool there;
+    for (;;) {
+        int64_t until = qm__deadline_in(LOOK);
 
-    g_mutex_lock(&n->mutex);
-    while (!n->done && !n->there) {
-        if (g_cond_wait_until(&n->changed, &n->mutex,
-                              g_get_monotonic_time() + LOOK))
-            continue;
-        g_mutex_unlock(&n->mutex);
-        look(m);
-        g_mutex_lock(&n->mutex);
+        qm__virt_migration_wait(m->call, until, &m->state);
+        if (m->state.arrived || m->state.done)
+            return m->state.arrived;
+        if (qm__passed(until))
+            look(m);
     }
-    there = n->there || n->why == NULL;
-    g_mutex_unlock(&n->mutex);
-    return there;
 }
 
 /* --- its end ------------------------------------------------------------- */
@@ -369,27 +172,12 @@ forbid_autostart(const send_job *job)
     (void) close(dir);
 }
 
-/* libvirt looks five times a second whether QEMU has ended; its process tells
- * at once. */
 static bool
-has_left(const migration *m)
+has_left(migration *m)
 {
-    news *n = m->news;
-    struct pollfd p = {.fd = m->qemu, .events = POLLIN};
-    bool done = false, ok = false;
-
-    while (!done) {
-        if (m->qemu >= 0 && poll(&p, 1, (int) (LOOK / QM_MS)) > 0)
-            return true;
-        g_mutex_lock(&n->mutex);
-        if (m->qemu < 0 && !n->done)
-            (void) g_cond_wait_until(&n->changed, &n->mutex,
-                                     g_get_monotonic_time() + LOOK);
-        done = n->done;
-        ok = n->why == NULL;
-        g_mutex_unlock(&n->mutex);
-    }
-    return ok;
+    while (!m->state.left && !m->state.done)
+        qm__virt_migration_wait(m->call, qm__deadline_in(LOOK), &m->state);
+    return m->state.left;
 }
 
 /* It is complete there, and ends here.  false: it goes on here, or it has to be
@@ -420,10 +208,8 @@ hand_over(migration *m, GError **error)
     QM_CRASH_POINT("send-left");
     if (virDomainResume(there) < 0) /* it is looked at again */
         return true;
-    g_mutex_lock(&m->news->mutex);
-    if (m->news->paused_at != 0)
-        job->pause = qm__now() - m->news->paused_at;
-    g_mutex_unlock(&m->news->mutex);
+    if (m->state.paused_at != 0)
+        job->pause = qm__now() - m->state.paused_at;
     QM_CRASH_POINT("send-resumed");
     return true;
 }
@@ -448,29 +234,47 @@ prepare(send_job *job, GError **error)
 }
 
 static bool
+begin(migration *m, GError **error)
+{
+    const send_job *job = m->job;
+    const qm_migrate_options options = {
+        .xml = m->live,
+        .persistent_xml = m->defined,
+        .uri = m->tunnel != NULL ? send_tunnel_memory(m->tunnel) : job->address,
+        .disks_uri = m->tunnel != NULL ? send_tunnel_disks(m->tunnel) : NULL,
+        .copy_disks = true,
+        .live = true,
+        .tls = job->tls,
+        .source_here = job->note->from == NULL,
+    };
+
+    return qm__virt_migrate(m->domain, job->there->conn, &options, &m->call,
+                            error);
+}
+
+static bool
 run(migration *m, GError **error)
 {
     const uint64_t uploaded = m->job->tell.sent;
-    GThread *thread;
     bool ok;
 
     QM_CRASH_POINT("send-migrating");
     send_tell_phase(&m->job->tell, SEND_PHASE_DISKS, 0);
-    thread = g_thread_try_new("migrate", run_migration, m, error);
-    if (thread == NULL)
+    if (!begin(m, error))
         return false;
     ok = follow(m) && hand_over(m, error);
-    (void) g_thread_join(thread);
-    if (!ok && m->news->why != NULL) {
-        GError **why = m->given_up != NULL ? &m->given_up : &m->news->why;
-
+    while (!m->state.done)
+        qm__virt_migration_wait(m->call, qm__deadline_in(LOOK), &m->state);
+    if (!ok && m->state.error != NULL) {
         m->job->no_way =
-            !m->news->there &&
+            !m->state.arrived &&
             (m->given_up != NULL
                  ? g_error_matches(m->given_up, QM_ERROR, QM_ERROR_BUSY)
                  : m->job->tell.sent == uploaded);
         g_clear_error(error);
-        g_propagate_error(error, g_steal_pointer(why));
+        g_propagate_error(
+            error,
+            g_error_copy(m->given_up != NULL ? m->given_up : m->state.error));
     }
     return ok;
 }
@@ -478,11 +282,9 @@ run(migration *m, GError **error)
 static void
 clear(migration *m)
 {
-    if (m->qemu >= 0)
-        (void) close(m->qemu);
     qm__live_free(m->steer);
     g_clear_error(&m->given_up);
-    g_clear_pointer(&m->news, release_news);
+    qm__virt_migration_free(m->call);
     g_clear_pointer(&m->tunnel, send_tunnel_close);
     g_free(m->live);
     g_free(m->defined);
@@ -505,7 +307,7 @@ open_way(migration *m, GError **error)
 bool
 send_carry_direct(send_job *job, virDomainPtr domain, GError **error)
 {
-    migration m = {.job = job, .domain = domain, .qemu = -1};
+    migration m = {.job = job, .domain = domain};
     bool ok;
 
     if (!send_claim(job, error) || !open_way(&m, error)) {
@@ -521,17 +323,7 @@ send_carry_direct(send_job *job, virDomainPtr domain, GError **error)
         clear(&m);
         return false;
     }
-    m.news = g_atomic_rc_box_new0(news);
-    g_mutex_init(&m.news->mutex);
-    g_cond_init(&m.news->changed);
-    memcpy(m.news->uuid, job->note->uuid, sizeof m.news->uuid);
-    if (job->note->from == NULL)
-        m.qemu = qm__vm_watch_process(job->note->uuid);
-    m.events_here = listen_to(job->here, domain, m.news, on_here);
-    m.events_there = listen_to(job->there, NULL, m.news, on_there);
     ok = run(&m, error);
-    stop_listening(job->here, m.events_here);
-    stop_listening(job->there, m.events_there);
     clear(&m);
     return ok;
 }

@@ -513,8 +513,7 @@ qm__op_import(const qm_op_context *ctx, const qm_import_request *request,
     m.name = name_of(request);
     if (!request->dry_run)
         entry = qm__op_register("import", m.name);
-    ok = send_events_begin(error) &&
-         send_host_open(SEND_HERE, qm__op_deadline(ctx), &m.here, error) &&
+    ok = send_host_open(SEND_HERE, qm__op_deadline(ctx), &m.here, error) &&
          import(&m, ret, error);
     drop_work(&m);
     clear(&m);

@@ -248,8 +248,7 @@ qm__op_send(const qm_op_context *ctx, const qm_send_request *request,
     g_autoptr(virDomain) domain = NULL;
     g_autoptr(qm_lock) lock = NULL;
     uint8_t uuid[QM_UUID_LEN];
-    bool ok = send_events_begin(error) &&
-              send_host_open(request->from != NULL ? request->from : SEND_HERE,
+    bool ok = send_host_open(request->from != NULL ? request->from : SEND_HERE,
                              qm__op_deadline(ctx), &job.here, error) &&
               identify(&job, &domain, uuid, error) &&
               qm__lock_vm(ctx, uuid, &lock, error) &&

@@ -1,70 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-/*
- * libvirt's keepalive needs somebody who looks after its timers while others
- * wait in their calls: a thread of its own, as long as the process lives.
- */
 #include "config.h"
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
-#include "base/bounded.h"
 #include "operations.h"
 #include "virt-host.h"
 
-#define ALIVE_EVERY 3 /* seconds */
-#define ALIVE_LOST  4 /* so many without an answer: the host is gone */
-
 #define LUKS_ATTEMPTS 30
-
-typedef struct {
-    char *uri;
-    virConnectPtr conn;
-} box;
-
-static void
-silent(void *opaque, virErrorPtr error)
-{
-}
-
-static void *
-run_events(void *data)
-{
-    while (virEventRunDefaultImpl() == 0)
-        ;
-    return NULL;
-}
-
-/* Else the loop has nothing to wait for, and spins. */
-static void
-nothing(int timer, void *opaque)
-{
-}
-
-bool
-send_events_begin(GError **error)
-{
-    static bool begun;
-    GThread *thread;
-
-    if (begun)
-        return true;
-    virSetErrorFunc(NULL, silent);
-    if (virEventRegisterDefaultImpl() < 0 ||
-        virEventAddTimeout(ALIVE_EVERY * 1000, nothing, NULL, NULL) < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot run libvirt's event loop");
-        return false;
-    }
-    thread = g_thread_try_new("events", run_events, NULL, error);
-    if (thread == NULL)
-        return false;
-    g_thread_unref(thread); /* until the process ends */
-    begun = true;
-    return true;
-}
 
 static bool
 is_child(const char *pid)
@@ -100,54 +45,24 @@ last_words(void)
     return e != NULL && e->message != NULL ? e->message : "no reason given";
 }
 
-static bool
-open_connection(void *data, GError **error)
-{
-    box *b = data;
-
-    b->conn = virConnectOpenAuth(b->uri, virConnectAuthPtrDefault, 0);
-    if (b->conn != NULL) {
-        /* Hypervisors without a daemon need none. */
-        (void) virConnectSetKeepAlive(b->conn, ALIVE_EVERY, ALIVE_LOST);
-        return true;
-    }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot connect to %s: %s",
-                b->uri, last_words());
-    return false;
-}
-
-static void
-clear_box(void *data)
-{
-    box *b = data;
-
-    g_free(b->uri);
-    if (b->conn != NULL)
-        (void) virConnectClose(b->conn);
-}
-
 bool
 send_host_open(const char *uri, int64_t deadline, send_host **ret,
                GError **error)
 {
-    g_autofree char *what = g_strdup_printf("connecting to %s", uri);
-    box *b = g_atomic_rc_box_new0(box);
-    bool ok;
+    virConnectPtr conn;
+    send_host *host;
+    char *name;
 
-    b->uri = g_strdup(uri);
-    ok = qm__bounded(what, open_connection, b, clear_box, deadline, error);
-    if (ok) {
-        send_host *host = g_new0(send_host, 1);
-        char *name = virConnectGetHostname(b->conn);
-
-        host->uri = g_strdup(uri);
-        host->name = g_strdup(name != NULL ? name : uri);
-        host->conn = g_steal_pointer(&b->conn);
-        free(name);
-        *ret = host;
-    }
-    g_atomic_rc_box_release_full(b, clear_box);
-    return ok;
+    if (!qm__virt_connect(uri, true, deadline, &conn, error))
+        return false;
+    name = virConnectGetHostname(conn);
+    host = g_new0(send_host, 1);
+    host->uri = g_strdup(uri);
+    host->name = g_strdup(name != NULL ? name : uri);
+    host->conn = conn;
+    free(name);
+    *ret = host;
+    return true;
 }
 
 void

@@ -12,6 +12,7 @@
 #include <stdint.h>
 #include <libvirt/libvirt.h>
 #include <quickmig/error.h>
+#include "guest/virt-remote.h"
 
 typedef struct {
     char *uri;
@@ -25,8 +26,6 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStoragePool, virStoragePoolFree)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStorageVol, virStorageVolFree)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStream, virStreamFree)
 
-/* Before this process opens its first connection.  IO. */
-bool send_events_begin(GError **error);
 /* IO, TIMEOUT. */
 bool send_host_open(const char *uri, int64_t deadline, send_host **ret,
                     GError **error);

@@ -203,7 +203,7 @@ pass_each_other() {
 
 # A guest that writes a lot, and one with a small vault.
 other_vms() {
-    VAULT_SIZE=2G vm_create vm2 lun mode=live downtime_limit=30 -- \
+    VAULT_SIZE=2G vm_create vm2 lun mode=live downtime_limit=30 max_throttle=0 -- \
         --ip 10.77.0.102 --live-safe --memory 256 --fill 160 --dirty 400
     vm_start vm2
     [[ $(vm_node vm2) != n3 ]] || vm_move vm2 n1

@@ -717,3 +717,11 @@ tests_unit_send_header_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/cause_test
 TESTS += tests/unit/cause_test
 tests_unit_cause_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/switchover_test
+TESTS += tests/unit/switchover_test
+tests_unit_switchover_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/throttle_plan_test
+TESTS += tests/unit/throttle_plan_test
+tests_unit_throttle_plan_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

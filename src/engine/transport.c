@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * What the transports share on the source: whether the guest may run during the
+ * copy, and how that copy is steered to its end.
+ */
+#include "config.h"
+#include "base/cause.h"
+#include "transport.h"
+
+/* Time for copying, in quarters; then the guest is suspended. */
+#define LIVE_SHARE 3
+#define ONCE_SHARE 2 /* all of it may have to be copied again */
+
+bool
+qm__transport_wants_direct(const qm_engine *e)
+{
+    return e->params.mode == QM_MODE_DIRECT ||
+           (e->params.mode == QM_MODE_AUTO && e->params.migration_uri != NULL);
+}
+
+bool
+qm__transport_needs_image(const qm_engine *e)
+{
+    return e->params.stop_action == QM_STOP_SAVE ||
+           !qm__transport_wants_direct(e);
+}
+
+bool
+qm__transport_may_run(qm_engine *e, char **ret_why, GError **error)
+{
+    qm_vm_state state;
+
+    *ret_why = NULL;
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+        return false;
+    if (state != QM_VM_RUNNING) {
+        *ret_why = g_strdup("the guest is paused");
+        return true;
+    }
+    return qm__vm_check_live(e->vm, g_strcmp0(e->dom->type, "kvm") != 0,
+                             qm__engine_call(e, e->t.end), ret_why, error);
+}
+
+/* A stop has no choice, and mode=quick has made it. */
+static bool
+must_keep_limit(const qm_engine *e)
+{
+    return e->params.keep_downtime_limit && e->transport != NULL &&
+           e->params.mode != QM_MODE_QUICK;
+}
+
+static bool
+exceeds_limit(const qm_engine *e, const char *why, GError **error)
+{
+    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
+                "the downtime would exceed %u ms (%s), and "
+                "on_downtime_exceeded=cancel",
+                e->params.downtime_limit_ms, why);
+    return false;
+}
+
+bool
+qm__transport_may_pause(qm_engine *e, const char *why, GError **error)
+{
+    bool suspended;
+
+    return !must_keep_limit(e) || (qm__engine_see_pause(e, &suspended, error) &&
+                                   (suspended || exceeds_limit(e, why, error)));
+}
+
+/* QEMU ends the copy by itself as soon as what is left fits into the allowed
+ * pause; its default is longer than anybody wants to begin with. */
+bool
+qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error)
+{
+    unsigned ms = CLAMP(e->params.downtime_limit_ms, 1, QM_CONVERGE_FIRST_MS);
+
+    if (e->precopy) /* not before it was asked for */
+        ms = 1;
+    return qm__vm_set_downtime(e->vm, ms, qm__engine_call(e, deadline), error);
+}
+
+bool
+qm__transport_steer(qm_engine *e, int64_t deadline, GError **error)
+{
+    int64_t time = qm__remaining(deadline);
+    bool once = e->copy == QM_COPY_ONCE;
+    qm_converge_limits limits = {
+        .downtime_limit_ms = e->params.downtime_limit_ms,
+        .until = deadline - time + time / 4 * (once ? ONCE_SHARE : LIVE_SHARE),
+        .once = once,
+        .max_throttle = e->params.max_throttle,
+        .never_suspend = must_keep_limit(e),
+    };
+
+    return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
+                          e->precopy, qm__engine_call(e, deadline), &e->live,
+                          error);
+}
+
+bool
+qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
+                   GError **error)
+{
+    qm_job *job = e->hints != NULL ? qm__hints_job(e->hints) : NULL;
+    qm_live_view view;
+
+    qm__live_look(e->live, &view);
+    if (view.changes != *changes)
+        qm__engine_report(e, "live", "%s", view.text);
+    *changes = view.changes;
+    if (view.given_up != NULL)
+        return exceeds_limit(e, view.given_up, error);
+    if (view.suspended_at != 0 && e->paused_at == 0) {
+        e->paused_at = view.suspended_at;
+        if (job != NULL)
+            job->phase = QM_PHASE_PAUSED;
+    }
+    if (job != NULL) {
+        job->dirty_rate = view.progress.dirty_rate;
+        job->expected_pause_ms = view.expected_pause_ms;
+        job->throttle = view.throttle;
+    }
+    *ret_view = view;
+    return true;
+}
+
+char *
+qm__transport_cause(const qm_engine *e, const char *text)
+{
+    qm_live_view view = {0};
+
+    if (e->live != NULL)
+        qm__live_look(e->live, &view);
+    return view.throttle > 0
+               ? g_strdup_printf("%s%s%u %%", text, QM_CAUSE_THROTTLED,
+                                 view.throttle)
+               : g_strdup(text);
+}

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "agent-reply.h"
+#include "base/timeouts.h"
+#include "vm-internal.h"
+#include "vm-load.h"
+
+#define POLL_EVERY (50 * QM_MS)
+#define VCPUS_MAX  4096
+#define RATE_MAX   (INT64_C(1) << 30) /* MiB/s */
+
+static bool
+ask(qm_vm *vm, const char *command, int64_t deadline, char **ret_reply,
+    GError **error)
+{
+    static const qm__vm_op op = {"measuring its load", qm__vm_run_monitor,
+                                 false};
+
+    return qm__vm_query(vm, &op, command, deadline, ret_reply, NULL, error);
+}
+
+static bool
+unexpected(const qm_vm *vm, const char *reply, GError **error)
+{
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                "domain %s: measuring its load: QEMU answers %.200s",
+                vm->uuid_text, reply);
+    return false;
+}
+
+/* --- dirty rate ---------------------------------------------------------- */
+
+bool
+qm__vm_sample_begin(qm_vm *vm, unsigned seconds, int64_t deadline,
+                    GError **error)
+{
+    g_autofree char *command = g_strdup_printf(
+        "{\"execute\":\"calc-dirty-rate\",\"arguments\":{\"calc-time\":%u}}",
+        seconds);
+    g_autoptr(JsonParser) parser = json_parser_new();
+    g_autofree char *reply = NULL;
+
+    return ask(vm, command, deadline, &reply, error) &&
+           (qm__reply_result(parser, reply) != NULL ||
+            unexpected(vm, reply, error));
+}
+
+bool
+qm__vm_sample_result(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
+                     GError **error)
+{
+    g_autoptr(JsonParser) parser = json_parser_new();
+    g_autofree char *reply = NULL;
+    JsonObject *result;
+    gint64 rate;
+
+    if (!ask(vm, "{\"execute\":\"query-dirty-rate\"}", deadline, &reply, error))
+        return false;
+    result = qm__reply_result(parser, reply);
+    if (result == NULL)
+        return unexpected(vm, reply, error);
+    if (g_strcmp0(
+            json_object_get_string_member_with_default(result, "status", NULL),
+            "measured") != 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
+                    "domain %s: its dirty rate is still being measured",
+                    vm->uuid_text);
+        return false;
+    }
+    /* -1 for a guest with less than 128 MiB. */
+    rate = json_object_get_int_member_with_default(result, "dirty-rate", -1);
+    if (rate < 0 || rate > RATE_MAX)
+        return unexpected(vm, reply, error);
+    *ret_rate = (uint64_t) rate << 20;
+    return true;
+}
+
+bool
+qm__vm_dirty_rate(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
+                  GError **error)
+{
+    GError *why = NULL;
+
+    if (!qm__vm_sample_begin(vm, 1, deadline, error))
+        return false;
+    g_usleep(QM_S);
+    while (!qm__vm_sample_result(vm, deadline, ret_rate, &why)) {
+        if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
+            qm__passed(deadline)) {
+            g_propagate_error(error, why);
+            return false;
+        }
+        g_clear_error(&why);
+        g_usleep(POLL_EVERY);
+    }
+    return true;
+}
+
+/* --- vCPUs --------------------------------------------------------------- */
+
+/* An emulator may run all vCPUs on one thread. */
+static void
+read_threads(const char *reply, GArray *threads)
+{
+    g_autoptr(JsonNode) root = json_from_string(reply, NULL);
+    JsonNode *list =
+        root != NULL && JSON_NODE_HOLDS_OBJECT(root)
+            ? json_object_get_member(json_node_get_object(root), "return")
+            : NULL;
+    JsonArray *cpus;
+    pid_t last = 0;
+
+    if (list == NULL || !JSON_NODE_HOLDS_ARRAY(list))
+        return;
+    cpus = json_node_get_array(list);
+    for (guint i = 0; i < MIN(json_array_get_length(cpus), VCPUS_MAX); i++) {
+        JsonNode *cpu = json_array_get_element(cpus, i);
+        pid_t id = JSON_NODE_HOLDS_OBJECT(cpu)
+                       ? (pid_t) json_object_get_int_member_with_default(
+                             json_node_get_object(cpu), "thread-id", 0)
+                       : 0;
+
+        if (id != last)
+            g_array_append_val(threads, id);
+        last = id;
+    }
+}
+
+bool
+qm__vm_throttle(qm_vm *vm, int64_t deadline, qm_throttle **ret, GError **error)
+{
+    g_autoptr(GArray) threads = g_array_new(FALSE, FALSE, sizeof(pid_t));
+    g_autofree char *reply = NULL;
+    pid_t pid = 0;
+
+    if (qm__vm_is_near(vm) && !qm__vm_process(vm->uuid_text, &pid, error))
+        return false;
+    if (pid == 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                    "domain %s: its QEMU does not run on this host",
+                    vm->uuid_text);
+        return false;
+    }
+    if (!ask(vm, "{\"execute\":\"query-cpus-fast\"}", deadline, &reply, error))
+        return false;
+    read_threads(reply, threads);
+    return (threads->len > 0 || unexpected(vm, reply, error)) &&
+           qm__throttle_new(pid, &g_array_index(threads, pid_t, 0),
+                            threads->len, ret, error);
+}
