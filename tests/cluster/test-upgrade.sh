@@ -10,6 +10,8 @@
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/cluster/direct.sh
+. "$(dirname "$0")/direct.sh"
 unset QM_DISK_PROTOCOL # which eb2596c does not know: vhost-old has it
 RELEASES=(eb2596c efcbd89)
 SECRET=5ca1ab1e-0000-4000-8000-00000000beef
@@ -165,6 +167,19 @@ start_all_on_n1() {
     done
 }
 
+# An old destination takes the offer of a direct migration for one through the vault.
+falls_back() {
+    direct_up
+    on n2 crm_resource -r vm1 -p migration_uri -v "$MIGRATION_URI"
+    cluster_idle
+    vm_remember vm1
+    travels vm1 n2 n1
+    grep 'too old for that; using the vault' "$QM_LAB_DIR/nodes/n2/log/quickmig/quickmig.log" ||
+        die "n2 has not tried a direct migration"
+    on n2 crm_resource -r vm1 -d migration_uri
+    cluster_idle
+}
+
 # n2 is new, while n1 goes through the releases.  What the new version stored with
 # one saved state must not make it reject the next, saved by an old version.
 mixed_pair() (
@@ -183,6 +198,7 @@ mixed_pair() (
         vaults_open
         restored_on vm2 n1
     done
+    with_all falls_back
     dies n1 "$NEW" vm1 vm2
 )
 

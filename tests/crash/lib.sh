@@ -22,6 +22,8 @@ LEFT_LIMIT=$(patient 40)
 
 # shellcheck source=tests/crash/firmware.sh
 . "$CRASH_SRC/firmware.sh"
+# shellcheck source=tests/cluster/direct.sh
+. "$QM_SRC/tests/cluster/direct.sh"
 
 # --- the lab
 
@@ -77,6 +79,11 @@ all_have_told() {
 scenario_set() { # SCENARIO
     local daemons=no mode=quick
     [[ $1 != live && $1 != ahead ]] || daemons=yes mode=live
+    if [[ $1 == direct ]]; then
+        daemons=yes mode=direct
+        direct_up # again: a node may have been rebooted
+        ask_cluster crm_resource -r "$VM" -p migration_uri -v "$MIGRATION_URI"
+    fi
     all_have_told || {
         set_daemons yes
         lab_wait_until 60 all_have_told || die "quickmigd tells nothing"
@@ -284,7 +291,7 @@ provoke() { # SCENARIO SIDE POINT PROGRAM HOW
     [[ $1 == cancel ]] ||
         aim "$([[ $2 == source ]] && echo "$SOURCE" || echo "$TARGET")" "${@:3}"
     case $1 in
-    quick | live) ask_move ;;
+    quick | live | direct) ask_move ;;
     ahead) on "$SOURCE" quickmig move "$VM" "$TARGET" \
         >"$QM_LAB_DIR/move.out" 2>&1 & ;;
     stopstart) prefer "$TARGET"
@@ -338,7 +345,7 @@ _hit() {
 # What the point's scenario has left in the configuration.
 withdraw() { # SCENARIO
     case $1 in
-    quick | live | ahead | cancel) ask_cluster crm_resource --clear -r "$VM" ;;
+    quick | live | direct | ahead | cancel) ask_cluster crm_resource --clear -r "$VM" ;;
     stopstart) ask_cluster crm_resource -r "$VM" --meta -p target-role \
         -v Started ;;
     esac

@@ -148,8 +148,17 @@ sleep_a_second(void)
 {
     uint32_t end = ticks + HZ;
 
-    while ((int32_t) (end - ticks) > 0)
+    while ((int32_t) (end - ticks) > 0) {
+#ifdef BUSY /* dirties 4 MiB as fast as it can */
+        static volatile uint32_t pages[1024][BLOCK / 4];
+
+        for (size_t i = 0; i < 1024; i++)
+            pages[i][0]++;
+        __asm__ volatile("sti; nop; cli" : : : "memory");
+#else
         __asm__ volatile("sti; hlt; cli" : : : "memory");
+#endif
+    }
 }
 
 /* --- the disk ------------------------------------------------------------ */

@@ -4,6 +4,7 @@
 #
 # For tests of a VM, $VM, on a cluster of two hosts: with this come functions.sh, host.sh,
 # vm.sh and pair.sh, and host and guest are made.  "isolate" comes next.
+# PAIR_VM_TYPE and PAIR_VM_GUEST choose another VM_TYPE and VM_GUEST.
 #
 #   pair_ready                both hosts run, with quickmig and the guest's files
 #   works NODE COMMAND...     it succeeds there; OUT is what it said
@@ -28,7 +29,7 @@ requires mmdebstrap dpkg-buildpackage qemu-system-x86_64 qemu-img ssh scp jq
 . "$QM_SRC/tests/host/pair.sh"
 
 # shellcheck disable=SC2034 # for vm.sh
-VM_TYPE=qemu VM_GUEST=small
+VM_TYPE=${PAIR_VM_TYPE:-qemu} VM_GUEST=${PAIR_VM_GUEST:-small}
 host_build
 vm_build
 declare -A BOOT=()

@@ -20,7 +20,7 @@ IQN=iqn.2026-11.org.example
 VAULT=iscsi://10.0.2.2/$IQN:web-vault/1
 VM=web
 VM_TYPE=kvm    # emulated, it often makes a Linux hang; or qemu
-VM_GUEST=linux # or small: guest.c, which starts at once
+VM_GUEST=linux # or small: guest.c, which starts at once; or busy: the same, dirtying memory
 VM_DISK=network
 VM_CACHE=${HOST_CACHE%/*}/guest
 
@@ -38,7 +38,7 @@ vm_build_small() {
         -fno-pie -fno-stack-protector -fno-asynchronous-unwind-tables \
         -mgeneral-regs-only -nostdlib -static -no-pie \
         -Wl,--build-id=none,-Ttext-segment=0x100000,-z,noexecstack \
-        -o "$VM_CACHE/small" "$QM_SRC/tests/host/guest.c"
+        "-D${VM_GUEST^^}" -o "$VM_CACHE/$VM_GUEST" "$QM_SRC/tests/host/guest.c"
 }
 
 vm_storage() {
@@ -69,7 +69,7 @@ XML
 vm_os() {
     [[ $VM_GUEST == linux ]] || {
         echo "<os><type arch='x86_64' machine='pc'>hvm</type>" \
-            "<kernel>/var/lib/libvirt/images/small</kernel></os>"
+            "<kernel>/var/lib/libvirt/images/$VM_GUEST</kernel></os>"
         return
     }
     cat <<XML
@@ -93,7 +93,7 @@ XML
 
 vm_files() {
     local files=("$VM_CACHE"/{initrd,vmlinux})
-    [[ $VM_GUEST == linux ]] || files=("$VM_CACHE/small")
+    [[ $VM_GUEST == linux ]] || files=("$VM_CACHE/$VM_GUEST")
     on_host test -e "/var/lib/libvirt/images/${files[0]##*/}" ||
         host_put "${files[@]}" /var/lib/libvirt/images/
 }

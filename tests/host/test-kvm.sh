@@ -1,0 +1,52 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 2400
+# all: it boots two emulated hosts
+#
+# A busy KVM guest, confined by AppArmor, is throttled and migrates with its memory:
+# through the vault, and directly.
+
+PAIR_VM_TYPE=kvm PAIR_VM_GUEST=busy
+# shellcheck source=tests/host/pair-vm.sh
+. "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
+isolate "$@"
+
+# As doc/guides/migration.md says.
+allow_ssh() {
+    local node
+    ssh-keygen -q -t ed25519 -N '' -f "$TMPDIR/id_ed25519"
+    on_both host_put "$TMPDIR"/id_ed25519{,.pub} /root/.ssh/
+    for node in n1 n2; do
+        works $node sh -c 'cat /root/.ssh/id_ed25519.pub >>/root/.ssh/authorized_keys &&
+            ssh-keyscan -T 60 -t ed25519 n1 n2 >>/root/.ssh/known_hosts'
+    done
+}
+
+migrates() { # FROM TO MODE
+    works "$1" quickmig move web "$2" --mode "$3"
+    echo "$OUT"
+    same_boot "$2"
+    works "$2" quickmig history web --json
+    answers "[.entries[] | select(.from == \"SAVING\")][-1] |
+        .throttle > 0 and .direct == (\"$3\" == \"direct\")"
+}
+
+vm_storage
+pair_ready
+allow_ssh
+step "protect a KVM guest"
+at n1 vm_define
+works n1 virsh start web
+works n1 virsh qemu-monitor-command web '{"execute":"query-kvm"}'
+answers .return.enabled
+works n1 sh -c 'virsh dominfo web | grep "^Security label:.*enforcing"'
+remember n1
+works n1 quickmig protect web --vault "$VAULT" --migration-uri 'qemu+ssh://%n/system'
+works n1 crm_resource -r web -p downtime_limit -v 30
+settled
+step "through the vault"
+migrates n1 n2 live
+step "directly"
+migrates n2 n1 direct
+echo "shown: KVM: a busy guest is throttled, and migrates by both transports"
