@@ -7,7 +7,8 @@ import json
 import time
 
 from benchlab import BenchError, PingWatch, say, wait_until
-from peers import IP, Quickmig, VirtualDomainLive
+from guests import IP, LabGuest
+from peers import Quickmig, VirtualDomainLive
 
 # As VirtualDomain is set up for a VM that moves live; no matter here.
 PEERS = {"virtualdomain": VirtualDomainLive, "quickmig": Quickmig}
@@ -55,7 +56,7 @@ def one_loss(peer, ping):
 def measure(lab, rounds):
     samples = {}
     for key, kind in PEERS.items():
-        peer = kind(lab, name=f"loss-{key}", memory=256)
+        peer = kind(lab, LabGuest(memory=256), f"loss-{key}")
         peer.define()
         # The death of the coordinator costs an election more: not with one
         # peer, and not with the other.

@@ -8,15 +8,22 @@ import time
 import gluster
 from benchlab import (BROKEN, BenchError, PingWatch, TickWatch, say,
                       wait_until)
-from peers import ALL, IP, VirtualDomainSnapshot
+from guests import IP, LabGuest, Postgres
+from peers import ALL, Quickmig, VirtualDomainSnapshot
 
-# name: (MiB touched, MiB/s rewritten, rate of every link)
+LIVE = ("virtualdomain_live", "virtualdomain_parallel", "live", "direct")
+# name: (guest, rate of every link, peers)
 CASES = {
-    "m300_d0": (300, 0, None),
-    "m300_d50": (300, 50, None),
-    "m700_d0": (700, 0, None),
-    "m700_d50": (700, 50, None),
-    "m700_d0_1gbit": (700, 0, "1gbit"),
+    "m300_d0": (LabGuest(fill=300), None, LIVE),
+    "m300_d50": (LabGuest(fill=300, dirty=50), None, LIVE),
+    "m700_d0": (LabGuest(fill=700), None,
+                (*LIVE, "directory", "quick", "virtualdomain_snapshot")),
+    "m700_d50": (LabGuest(fill=700, dirty=50), None, LIVE),
+    "m700_d0_1gbit": (LabGuest(fill=700), "1gbit", LIVE),
+    "busy": (LabGuest(fill=500, dirty=120), "500mbit",
+             ("virtualdomain_converge", "virtualdomain_tuned", "live",
+              "direct")),
+    "pgbench": (Postgres(), None, LIVE),
 }
 QUICK_CASES = ["m300_d50", "m700_d0", "m700_d0_1gbit"]
 OTHER = {"n1": "n2", "n2": "n1", "n3": "n1"}
@@ -50,19 +57,11 @@ def pause_of(events, source, target):
 
 
 def wait_moved(lab, name, target, began):
-    wait_until(180, f"{name} on {target}",
+    wait_until(300, f"{name} on {target}",
                lambda: lab.locate(name) == [target], pause=0.5)
     wait_until(60, "the cluster at rest", lambda: lab.idle_times(began))
     lab.settle()
     return lab.idle_times(began)[-1]
-
-
-def guest_intact(lab, name, boot):
-    tick = lab.last_tick(name)
-    if tick["boot"] != boot:
-        raise BenchError(f"{name} was booted anew")
-    if tick["bad"] != "0":
-        raise BenchError(f"memory of {name} is damaged: {tick}")
 
 
 def one_move(peer, ping, options):
@@ -71,14 +70,14 @@ def one_move(peer, ping, options):
     target = OTHER[source]
     if not options.with_stall:
         lab.clean_pages(source, name)
-    lab.wait_ticks(name, 50)
-    boot = lab.last_tick(name)["boot"]
+    peer.guest.wait_running(lab, name)
+    boot = peer.boot()
     ticks, traffic = TickWatch(lab.console(name)), Traffic(peer)
     try:
         began = time.time()
         lab.crm("resource", "move", name, target, "force")
         ended = wait_moved(lab, name, target, began)
-        lab.wait_ticks(name, 20)
+        peer.check_intact(boot)
         until = time.time()
     finally:
         count = traffic.end()
@@ -90,18 +89,18 @@ def one_move(peer, ping, options):
     silence = ping.report(began, until)
     lab.crm("resource", "clear", name)
     lab.settle()
-    guest_intact(lab, name, boot)
     figures = {
         "pause_ms": (resumed - stopped) * 1000,
         "ping_gap_ms": silence["longest_silence_ms"],
         # Where it began, after the guest's pause: negative: before.
         "ping_gap_at_ms": silence["since_ms"] - stopped * 1000,
-        "tick_gap_ms": ticks.longest(began, until) * 1000,
+        "tick_gap_ms": (ticks.longest(began, until) * 1000
+                        if peer.guest.ticks else None),
         "total_ms": (ended - began) * 1000,
         "bytes": count,
         "ping_stall_ms": silence["own_stall_ms"],
     }
-    if peer.key in ("quick", "live"):
+    if isinstance(peer, Quickmig):
         figures["image_bytes"] = image_bytes(lab, name)
     return {key: round(value, 1) for key, value in figures.items()
             if value is not None}
@@ -121,7 +120,7 @@ def limit(lab, rate):
 
 
 def rounds_of(peer, case, rounds, options, samples):
-    rate = CASES[case][2]
+    rate = CASES[case][1]
     ping = PingWatch(peer.lab, IP)
     if rate:
         limit(peer.lab, rate)
@@ -139,10 +138,10 @@ def rounds_of(peer, case, rounds, options, samples):
 
 def measure_case(lab, case, peers, rounds, options, samples, broken):
     """One that breaks takes nothing with it but the rest of its rounds."""
-    fill, dirty, _ = CASES[case]
-    for kind in peers:
+    guest, _, keys = CASES[case]
+    for kind in (ALL[key] for key in keys if key in peers):
         name = f"{kind.key}-{case}".replace("_", "-")
-        peer = kind(lab, name=name, fill=fill, dirty=dirty)
+        peer = kind(lab, guest, name)
         try:
             peer.define()
             peer.start()
@@ -155,10 +154,10 @@ def measure_case(lab, case, peers, rounds, options, samples, broken):
 
 def measure(lab, cases, rounds, options, broken):
     samples = {}
-    peers = [p for p in ALL
-             if options.peers is None or p.key in options.peers]
+    peers = {key for case in cases for key in CASES[case][2]
+             if options.peers is None or key in options.peers}
     try:
-        if VirtualDomainSnapshot in peers:
+        if VirtualDomainSnapshot.key in peers:
             gluster.start(lab)
         if not options.with_stall:
             lab.open_sink()

@@ -4,15 +4,12 @@
 same guest as a resource, and says where its bytes go.
 """
 import os
+import shutil
 import subprocess
 
 import gluster
-from benchlab import SHARED, BenchError, wait_until
+from benchlab import SHARED, BenchError
 
-IP = "10.77.0.101"
-MAC = "52:54:00:be:00:01"
-TICK_MS = 20
-MEMORY = 1024  # MiB
 OPERATIONS = ["op", "start", "timeout=180s", "interval=0",
               "op", "stop", "timeout=300s", "interval=0",
               "op", "monitor", "timeout=60s", "interval=10s",
@@ -20,23 +17,36 @@ OPERATIONS = ["op", "start", "timeout=180s", "interval=0",
               "op", "migrate_from", "timeout=180s", "interval=0"]
 
 
+def remove(lab, peers):
+    """Off, at once, and forgotten."""
+    lab.crm("configure", "property", "maintenance-mode=true")
+    for peer in peers:
+        node = peer.node()
+        lab.on(node, "virsh", "-q", "destroy", peer.name)
+        # crmsh 5 would ask systemd whether Pacemaker runs.
+        for xpath in (f"//constraints/*[@rsc='{peer.name}']",
+                      f"//primitive[@id='{peer.name}']"):
+            lab.on(node, "cibadmin", "--delete-all", "--force",
+                   "--xpath", xpath, check="primitive" in xpath)
+        peer.clean(node)
+    for node in lab.nodes:
+        lab.on(node, "crm_resource", "--refresh", check=False)
+    lab.crm("configure", "property", "maintenance-mode=false")
+    lab.settle()
+
+
 class Peer:
-    """One VM, called like its peer. ip=None: no network interface."""
+    """One VM, called like its peer."""
     key = label = ""
     net = "storage"  # the network that its bytes go through
 
-    def __init__(self, lab, name=None, ip=IP, mac=MAC, memory=MEMORY, fill=16,
-                 dirty=0, verify=30):
-        self.lab, self.name = lab, name or self.key.replace("_", "-")
-        self.ip, self.memory, self.fill = ip, memory, fill
-        self.guest = ["--memory", str(memory), "--fill", str(fill),
-                      "--dirty", str(dirty), "--verify", str(verify),
-                      "--tick", str(TICK_MS), "--other", "10", "--live-safe",
-                      *(["--ip", ip, "--mac", mac] if ip else [])]
+    def __init__(self, lab, guest, name=None):
+        self.lab, self.guest = lab, guest
+        self.name = name or self.key.replace("_", "-")
 
     def xml(self, *disk):
         path = self.lab.dir / f"shared/{self.name}.xml"
-        path.write_text(self.lab.lab("vm-xml", self.name, *disk, *self.guest))
+        path.write_text(self.guest.xml(self.lab, self.name, *disk))
         return f"{SHARED}/{self.name}.xml"
 
     def primitive(self, agent, params, meta):
@@ -53,16 +63,16 @@ class Peer:
         self.wait_ready()
 
     def wait_ready(self):
-        wait_until(120, f"{self.name} to be ready", lambda: self.console_has(
-            b"READY boot="))
-        self.lab.wait_ticks(self.name, 20)
+        self.guest.wait_ready(self.lab, self.name)
         self.lab.settle()
 
-    def console_has(self, text):
-        try:
-            return text in self.lab.console(self.name).read_bytes()
-        except OSError:
-            return False
+    def boot(self):
+        return self.guest.boot(self.lab, self.name)
+
+    def check_intact(self, boot):
+        self.guest.wait_running(self.lab, self.name)
+        if self.boot() != boot:
+            raise BenchError(f"{self.name} was rebooted")
 
     def node(self):
         where = self.lab.locate(self.name)
@@ -71,22 +81,7 @@ class Peer:
         return where[0]
 
     def remove(self):
-        """Off, at once, and forgotten."""
-        node = self.node()
-        self.lab.crm("configure", "property", "maintenance-mode=true")
-        self.lab.on(node, "virsh", "-q", "destroy", self.name)
-        # crmsh 5 would ask systemd whether Pacemaker runs.
-        for xpath in (f"//constraints/*[@rsc='{self.name}']",
-                      f"//constraints/*[@first='{self.name}']",
-                      f"//constraints/*[@then='{self.name}']",
-                      f"//primitive[@id='{self.name}']"):
-            self.lab.on(node, "cibadmin", "--delete-all", "--force",
-                        "--xpath", xpath, check="primitive" in xpath)
-        self.clean(node)
-        for n in self.lab.nodes:
-            self.lab.on(n, "crm_resource", "--refresh", check=False)
-        self.lab.crm("configure", "property", "maintenance-mode=false")
-        self.lab.settle()
+        remove(self.lab, [self])
 
     def clean(self, node):
         pass
@@ -99,7 +94,9 @@ class VirtualDomain(Peer):
 
     def define(self):
         self.disk = self.lab.dir / f"shared/{self.name}.img"
-        subprocess.run(["truncate", "-s", "64M", self.disk], check=True)
+        subprocess.run(["truncate", "-s", self.guest.disk_size, self.disk],
+                       check=True)
+        self.guest.fill_disk(self.disk)
         os.chmod(self.disk, 0o666)
         os.chmod(self.disk.parent, 0o777)
         config = self.xml("--disk-file", f"{SHARED}/{self.name}.img")
@@ -126,14 +123,45 @@ class VirtualDomainLive(VirtualDomain):
     params = ["migration_transport=tcp", "migrate_options=--unsafe"]
 
 
+class VirtualDomainParallel(VirtualDomainLive):
+    key = "virtualdomain_parallel"
+    label = "VirtualDomain parallel"
+    params = ["migration_transport=tcp",
+              "migrate_options=--unsafe --parallel"]
+
+
+class VirtualDomainConverge(VirtualDomainLive):
+    key = "virtualdomain_converge"
+    label = "VirtualDomain auto-converge"
+    params = ["migration_transport=tcp",
+              "migrate_options=--unsafe --auto-converge"]
+
+
+class VirtualDomainTuned(VirtualDomainLive):
+    """For an administrator who knows beforehand that the guest is busy."""
+    key = "virtualdomain_tuned"
+    label = "VirtualDomain auto-converge, tuned"
+    params = ["migration_transport=tcp",
+              "migrate_options=--unsafe --auto-converge "
+              "--auto-converge-initial 95"]
+
+
 class Quickmig(Peer):
     agent = "ocf:quickmig:VirtualMachine"
     params = []
 
+    def make_vault(self):
+        return self.lab.lab("lun", "create", f"{self.name}-vault",
+                            f"{3 * self.guest.memory + 256}M")
+
+    def remove_vault(self):
+        self.lab.lab("lun", "delete", f"{self.name}-vault")
+
     def define(self):
-        disk = self.lab.lab("lun", "create", f"{self.name}-disk", "64M")
-        self.vault = self.lab.lab("lun", "create", f"{self.name}-vault",
-                                  f"{3 * self.memory + 256}M")
+        disk = self.lab.lab("lun", "create", f"{self.name}-disk",
+                            self.guest.disk_size)
+        self.guest.fill_disk(self.lab.lab("lun", "path", f"{self.name}-disk"))
+        self.vault = self.make_vault()
         config = self.xml("--disk-url", disk)
         self.lab.on("n1", "quickmig", "vault", "create", self.vault,
                     "--xml", config)
@@ -142,8 +170,8 @@ class Quickmig(Peer):
 
     def clean(self, node):
         # Its gates end with their QEMU; the LUNs must not be in use.
-        for disk in ("disk", "vault"):
-            self.lab.lab("lun", "delete", f"{self.name}-{disk}")
+        self.lab.lab("lun", "delete", f"{self.name}-disk")
+        self.remove_vault()
 
 
 class QuickmigQuick(Quickmig):
@@ -158,4 +186,27 @@ class QuickmigLive(Quickmig):
     params = ["mode=live"]
 
 
-ALL = [VirtualDomainSnapshot, VirtualDomainLive, QuickmigQuick, QuickmigLive]
+class QuickmigDirectory(QuickmigLive):
+    """The lab's shared directory is in memory, and no network leads to it."""
+    key = "directory"
+    label = "quickmig live, directory vault"
+
+    def make_vault(self):
+        (self.lab.dir / f"shared/{self.name}").mkdir()
+        return f"{SHARED}/{self.name}"
+
+    def remove_vault(self):
+        shutil.rmtree(self.lab.dir / f"shared/{self.name}")
+
+
+class QuickmigDirect(Quickmig):
+    key = "direct"
+    label = "quickmig direct"
+    net = "cluster"
+    params = ["mode=direct", "migration_uri=qemu+tcp://%n/system"]
+
+
+ALL = {peer.key: peer for peer in (
+    VirtualDomainSnapshot, VirtualDomainLive, VirtualDomainParallel,
+    VirtualDomainConverge, VirtualDomainTuned, QuickmigQuick, QuickmigLive,
+    QuickmigDirectory, QuickmigDirect)}

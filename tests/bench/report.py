@@ -8,7 +8,8 @@ import statistics
 
 MOVE_KEYS = ("pause_ms", "ping_gap_ms", "tick_gap_ms", "total_ms", "bytes",
              "image_bytes")
-PEERS = ("virtualdomain_snapshot", "virtualdomain_live", "quick", "live")
+# What quickmig is compared with, by the best of these peers in each figure.
+COMPARED = ("ping_gap_ms", "total_ms", "bytes")
 
 
 def median_of(samples, key):
@@ -21,10 +22,22 @@ def medians(samples, keys):
     return {key: value for key, value in found.items() if value is not None}
 
 
+def with_worst(rounds, keys):
+    found = medians(rounds, keys)
+    return {**found, "worst": {key: max(r[key] for r in rounds if key in r)
+                               for key in found}}
+
+
 def summarize_moves(samples):
-    return {case: {peer: medians(rounds, MOVE_KEYS)
+    return {case: {peer: with_worst(rounds, MOVE_KEYS)
                    for peer, rounds in peers.items()}
             for case, peers in samples.items()}
+
+
+def summarize_drains(samples):
+    return {peer: with_worst([{**r, "pause_ms": max(r["pause_ms"])}
+                              for r in rounds], ("total_ms", "pause_ms"))
+            for peer, rounds in samples.items()}
 
 
 def summarize_failover(samples):
@@ -72,22 +85,36 @@ def table(rows):
         for row in rows)
 
 
+def both(figures, key):
+    return f"{figures[key]:.0f} ({figures['worst'][key]:.0f})"
+
+
+def to_best(peers, peer, key):
+    """quickmig's median, divided by VirtualDomain's best."""
+    others = [figures[key] for name, figures in peers.items()
+              if name.startswith("virtualdomain")]
+    if peer.startswith("virtualdomain") or not others:
+        return "-"
+    return ratio(peers[peer][key], min(others))
+
+
 def move_table(moves):
-    rows = [("case, peer", "pause ms", "ping gap", "tick gap", "total ms",
-             "MB", "pause ratio")]
+    rows = [("median (worst)", "downtime ms", "silence ms", "total ms", "MB",
+             "silence ÷ peer", "total ÷ peer", "bytes ÷ peer")]
     for case, peers in moves.items():
-        base = get(peers, "virtualdomain_snapshot", "pause_ms")
-        for peer in PEERS:
-            if peer not in peers:
-                continue
-            m = peers[peer]
-            share = ratio(m.get("pause_ms"), base)
-            rows.append((f"{case} {peer}", m.get("pause_ms", "-"),
-                         m.get("ping_gap_ms", "-"), m.get("tick_gap_ms", "-"),
-                         m.get("total_ms", "-"),
-                         round(m["bytes"] / 1e6) if m.get("bytes") else "-",
-                         share if share is not None else "-"))
+        rows += [(f"{case} {peer}", both(m, "pause_ms"),
+                  both(m, "ping_gap_ms"), both(m, "total_ms"),
+                  round(m["bytes"] / 1e6),
+                  *(to_best(peers, peer, key) for key in COMPARED))
+                 for peer, m in peers.items()]
     return table(rows)
+
+
+def drain_table(peers):
+    return table([("standby, median (worst)", "longest downtime ms",
+                   "total ms", "total ÷ peer")] + [
+        (peer, both(m, "pause_ms"), both(m, "total_ms"),
+         to_best(peers, peer, "total_ms")) for peer, m in peers.items()])
 
 
 def failover_table(failover):
@@ -104,11 +131,7 @@ def text(result):
     if result.get("failover"):
         parts.append(failover_table(result["failover"]))
     if result.get("drain"):
-        pauses = result["drain"]["pause_ms"]
-        parts.append(f"drain of {len(pauses)} VMs: "
-                     f"{result['drain']['total_ms']} ms in all, pauses "
-                     f"{pauses[0]} to {pauses[-1]} ms, median "
-                     f"{statistics.median(pauses)}")
+        parts.append(drain_table(result["drain"]))
     found = ratios(result)
     if found:
         parts.append(table([("", "ratio"), *found]))
