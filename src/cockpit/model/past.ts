@@ -57,6 +57,8 @@ function kindOf(entry: HistoryEntry, before: HistoryEntry | undefined, runsOn: s
         return null;
     if (runs(entry.from) && runs(entry.to) && sameRun)
         return "changed";
+    if (entry.direct)
+        return runs(entry.to) ? "moved" : null;
     if (entry.from === "RESTORING" && runs(entry.to))
         return saving !== null && saving.node !== entry.node ? "moved" : "restored";
     if (entry.from === "SAVING" && runs(entry.to) && entry.node === runsOn)
@@ -94,7 +96,7 @@ function eventsOf(history: VmHistory): PastEvent[] {
         const kind = kindOf(entry, history.entries[i - 1], runsOn, saving);
         if (entry.to === "SAVING")
             saving = { beganUs: entry.time_us, node: entry.node, bytes: 0 };
-        else if (entry.to === "SAVED" && saving !== null)
+        else if ((entry.to === "SAVED" || (entry.direct && entry.to === "OFF")) && saving !== null)
             saving.bytes = entry.bytes;
         if (kind !== null)
             add(kind, entry);

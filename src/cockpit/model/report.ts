@@ -251,6 +251,8 @@ export interface HistoryEntry {
     generation?: number;
     /** it belongs to a start that failed */
     failed?: boolean;
+    /** it is the commit or the takeover of a direct migration */
+    direct?: boolean;
     node: string | null;
     from: VmState;
     to: VmState;

@@ -39,6 +39,16 @@ test("a move is one event", () => {
     assert.equal(filterPast(past, { vm: "db", node: "" }).length, 0);
 });
 
+test("a direct migration is a move, and no stop and boot", () => {
+    const entries = [
+        entry("n1", "RUNNING", "SAVING"),
+        entry("n1", "SAVING", "OFF", { direct: true, bytes: 97 }),
+        entry("n2", "OFF", "RUNNING", { direct: true, pause_us: 49_000 }),
+    ];
+    const past = pastOf([{ vm: "web", vault: "v", error: null, entries }]);
+    assert.deepEqual(past.map(e => [e.kind, e.from, e.to, e.bytes, e.pauseUs]), [["moved", "n1", "n2", 97, 49_000]]);
+});
+
 test("a stop that saves, and a start on the same node, are no move", () => {
     const saved = [entry("n1", "RUNNING", "SAVING"), entry("n1", "SAVING", "SAVED")];
     const kinds = (entries: typeof saved) =>
