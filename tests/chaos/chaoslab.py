@@ -47,7 +47,8 @@ class Machine:
 
 
 class ChaosLab(benchlab.Lab):
-    def __init__(self, vms, keep, parent=None):
+    def __init__(self, vms, keep, parent=None, direct=False):
+        self.direct = direct
         self.nodes = ["n1", "n2", "n3"]
         self.keep = keep or bool(os.environ.get("QM_LAB_KEEP"))
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="quickmig-lab.",
@@ -83,6 +84,7 @@ class ChaosLab(benchlab.Lab):
 
     def set_up(self):
         self.bring_up()
+        self.start_ssh()
         self.configure("rsc_defaults resource-stickiness=100\n"
                        "primitive node ocf:quickmig:Node" +
                        operation("start", 20) + operation("stop", 20) +
@@ -93,6 +95,28 @@ class ChaosLab(benchlab.Lab):
             self.set_role(vm, True)
         for vm in self.machines:
             self.wait_ticks(vm.name, 5)
+
+    def start_ssh(self):
+        """For direct migration. A node that reboots has no sshd until the
+        next call, so migrations to it use the vault."""
+        for node in self.nodes:
+            if self.direct and not self.processes(node, rb"^sshd: /usr"):
+                subprocess.run(
+                    ["bash", "-ec", 'on() { "$0" exec "$@"; }; . "$1"; '
+                     'ssh_up "$2"', benchlab.LAB,
+                     benchlab.SRC / "tests/lab/ssh.sh", node],
+                    env=self.env, check=True)
+
+    def transport(self, vm):
+        """The parameters that choose it."""
+        if not self.direct:
+            return f"mode={vm.mode}"
+        return f'migration_uri="qemu+ssh://%n/system?command={self.dir}/ssh"'
+
+    def direct_migrations(self):
+        return sum(
+            path.read_text(errors="replace").count(": sent: ")
+            for path in self.dir.glob("nodes/*/log/quickmig/quickmig.log"))
 
     def configure(self, text):
         path = self.dir / "configure"
@@ -113,7 +137,7 @@ class ChaosLab(benchlab.Lab):
             vault = self.lab("lun", "create", f"{vm.name}-vault", "384M")
         self.on("n1", "quickmig", "vault", "create", vault, "--xml", str(xml))
         return (f"primitive {vm.name} ocf:quickmig:VirtualMachine"
-                f" params vault={vault} mode={vm.mode}" +
+                f" params vault={vault} {self.transport(vm)}" +
                 operation("start", 180) + operation("stop", 300) +
                 operation("monitor", 30, 5) + operation("migrate_to", 300) +
                 operation("migrate_from", 180) +

@@ -8,12 +8,13 @@
 # move at once.
 #
 # With --all, also two rounds in which a stop has to wait for its storage (the
-# iSCSI target restarts while two nodes are off; a gate dies twice), and two
-# minutes of another seed.
+# iSCSI target restarts while two nodes are off; a gate dies twice), the first
+# rounds with direct migration, and two minutes of another seed.
 set -euo pipefail
 chaos=$(dirname "$0")/../chaos/run
 "$chaos" --seed 5 --only 3,5,6 --minutes 60
 [[ ${QM_ALL:-no} == yes ]] || exit 0
 "$chaos" --seed 20261218 --vms 4 --only 6
 "$chaos" --seed 90210 --vms 4 --only 12
+"$chaos" --seed 5 --only 3,5,6 --minutes 60 --direct
 exec "$chaos" --minutes 2 --seed "${1:-3}"
