@@ -77,6 +77,9 @@ print_change(const qm_protect_result *p, GString *out)
         "What only the old one knows is kept in the template before-%s;\n"
         "quickmig unprotect %s makes it that again.\n",
         id, p->before->config, p->plan->vault, id, id);
+    for (char **pair = p->plan->chosen; pair != NULL && *pair != NULL;
+         pair += 2)
+        g_string_append_printf(out, "It gets %s=%s\n", pair[0], pair[1]);
 }
 
 static void
@@ -186,6 +189,8 @@ cli_protect(const cli_options *o, GString *out, GError **error)
                                         .xml = o->xml,
                                         .preflight = cli_preflight_flags(o),
                                         .health_check = o->health_check,
+                                        .migration_uri = o->migration_uri,
+                                        .stop_action = o->stop_action,
                                         .force = o->force,
                                         .restart = o->restart,
                                         .stopped = o->stopped,

@@ -29,6 +29,8 @@ cli_options_free(cli_options *options)
     g_free(options->op.secret_file);
     g_free(options->mode);
     g_free(options->health_check);
+    g_free(options->migration_uri);
+    g_free(options->stop_action);
     g_free(options->node);
     g_free(options->pool);
     g_free(options->from);
@@ -157,6 +159,13 @@ check_values(const cli_command *command, const cli_options *options,
         options->op.move_timeout > MAX_TIMEOUT)
         return usage(error, "%s: --timeout takes 1 to %d seconds",
                      command->name, MAX_TIMEOUT);
+    if (options->stop_action != NULL &&
+        strcmp(options->stop_action, "save") != 0 &&
+        strcmp(options->stop_action, "shutdown") != 0 &&
+        strcmp(options->stop_action, "poweroff") != 0)
+        return usage(error,
+                     "%s: --stop-action takes save, shutdown or poweroff",
+                     command->name);
     if (options->mode != NULL && strcmp(options->mode, "quick") != 0 &&
         strcmp(options->mode, "live") != 0 &&
         strcmp(options->mode, "direct") != 0 &&

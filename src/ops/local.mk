@@ -59,6 +59,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/jobs.h \
 	src/ops/local-vm.c \
 	src/ops/local-vm.h \
+	src/ops/migration-params.c \
+	src/ops/migration-params.h \
 	src/ops/migrations.c \
 	src/ops/migrations.h \
 	src/ops/move-batch.c \
@@ -84,6 +86,7 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/previous-params.c \
 	src/ops/previous-params.h \
 	src/ops/protect-checks.c \
+	src/ops/protect-migration.c \
 	src/ops/protect.c \
 	src/ops/protect.h \
 	src/ops/rebalance.c \

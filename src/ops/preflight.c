@@ -270,7 +270,7 @@ qm__preflight_size(const qm_op_context *ctx, unsigned flags,
     bool ok;
 
     *ret_warning = NULL;
-    if (flags & QM_PREFLIGHT_SKIP)
+    if (flags & (QM_PREFLIGHT_SKIP | QM_PREFLIGHT_NO_IMAGE))
         return true;
     ok = qm__chap_secret(ctx, vault, NULL, true, &secret, error);
     params.chap_secret = secret;
@@ -280,6 +280,9 @@ qm__preflight_size(const qm_op_context *ctx, unsigned flags,
         g_prefix_error(error, "vault %s: ", vault->text);
         return false;
     }
+    if ((flags & QM_PREFLIGHT_DIRECT) &&
+        space.bytes >= qm__room_to_save(dom->memory) + QM_ROOM_BEFORE)
+        return true;
     if (space.dedicated)
         return check_size(dom, vault, space.bytes, ret_warning, error);
     *ret_warning = free_space_warning(dom, vault, space.bytes);

@@ -42,6 +42,8 @@ bool qm__domain_xml_decode(const char *file, const char *data, gsize length,
 typedef enum {
     QM_PREFLIGHT_SKIP = 1 << 0,     /* do not access the storage */
     QM_PREFLIGHT_UNFENCED = 1 << 1, /* accept disks without reservations */
+    QM_PREFLIGHT_DIRECT = 1 << 2,   /* migrations need no room in the vault */
+    QM_PREFLIGHT_NO_IMAGE = 1 << 3, /* nothing does */
 } qm_preflight_flag;
 
 /*

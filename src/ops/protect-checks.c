@@ -242,8 +242,8 @@ check_storage(protection *p, GError **error)
 
     if (!check_vault(p, error) ||
         !qm__check_owner(p->ctx, p->xml, p->url->text, false, error) ||
-        !qm__preflight_size(p->ctx, p->request->preflight, p->dom, p->url,
-                            &warning, error))
+        !qm__preflight_size(p->ctx, p->request->preflight | p->size_flags,
+                            p->dom, p->url, &warning, error))
         return false;
     if (warning != NULL)
         qm__op_warn(p->ctx, "%s", warning);
@@ -282,7 +282,8 @@ make_plan(protection *p, GError **error)
 
     return qm__vm_checks_plan(p->ctx, root, p->dom->has_agent,
                               p->request->health_check, &p->plan->checks,
-                              error);
+                              error) &&
+           qm__protect_plan_migration(p, root, error);
 }
 
 bool

@@ -16,7 +16,8 @@ typedef struct {
     const char *vault; /* address */
     const char *xml;   /* file with its domain XML; NULL: libvirt has it */
     const char *health_check; /* that parameter; NULL: by the VM's XML */
-    unsigned preflight;       /* qm_preflight_flag */
+    const char *migration_uri, *stop_action; /* the same; NULL: not given */
+    unsigned preflight;                      /* qm_preflight_flag */
     bool force;   /* ignore warnings, and overwrite data in the vault */
     bool restart; /* shut a running guest down instead of saving it */
     bool stopped; /* do not start it */
@@ -51,6 +52,7 @@ typedef struct {
     qm_node self;
     uint64_t rate; /* of its last save, bytes a second; 0: unknown */
     qm_vm_config *plan;
+    unsigned size_flags; /* qm_preflight_flag, for the size of the vault */
 } qm_protect_result;
 
 /* Zero @ret before the call, and clear it even on failure. */
@@ -58,6 +60,10 @@ bool qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
                     qm_protect_result *ret, GError **error);
 void qm__protect_result_clear(qm_protect_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protect_result, qm__protect_result_clear)
+
+/* protect-migration.c: adds to @p->plan. */
+bool
+qm__protect_plan_migration(qm_protect_result *p, xmlNode *cib, GError **error);
 
 /* Its first part, in protect-checks.c. */
 bool qm__protect_check(qm_protect_result *p, GError **error);

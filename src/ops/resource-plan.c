@@ -32,6 +32,7 @@ qm__vm_config_free(qm_vm_config *p)
     g_free(p->clone);
     g_free(p->properties);
     g_strfreev(p->allowed);
+    g_strfreev(p->chosen);
     g_strfreev(p->more);
     g_clear_pointer(&p->ties, g_ptr_array_unref);
     g_free(p);
@@ -213,10 +214,8 @@ qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate)
     p->stop = qm__transfer_timeout_at(p->memory, QM_STOP_TIMEOUT, rate);
 }
 
-/* A node with the early 0.1.0, whose agent rejects unknown parameters: that
- * would stop the VM on all nodes.  NULL: none is known. */
-static char *
-find_strict_node(xmlNode *cib)
+char *
+qm__strict_node(xmlNode *cib)
 {
     xmlNode *n = NULL;
 
@@ -235,7 +234,7 @@ bool
 qm__vm_checks_plan(const qm_op_context *ctx, xmlNode *cib, bool has_agent,
                    const char *health, qm_vm_checks *ret, GError **error)
 {
-    g_autofree char *strict = find_strict_node(cib);
+    g_autofree char *strict = qm__strict_node(cib);
     bool wanted = health != NULL && strcmp(health, "off") != 0;
 
     if (wanted && !has_agent)

@@ -60,4 +60,8 @@ int qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault);
 void qm__resource_constraints(xmlNode *cib, const char *id, GStrv *ret_own,
                               GStrv *ret_foreign);
 
+/* A node with the early 0.1.0, whose agent rejects unknown parameters: that
+ * would stop the VM on all nodes.  NULL: none is known.  The caller frees. */
+char *qm__strict_node(xmlNode *cib);
+
 #endif

@@ -66,6 +66,13 @@ add_parameter(GPtrArray *pairs, const char *name, const char *value)
     g_ptr_array_add(pairs, g_strdup(value));
 }
 
+static void
+add_parameters(GPtrArray *pairs, GStrv more)
+{
+    for (; more != NULL && *more != NULL; more += 2)
+        add_parameter(pairs, more[0], more[1]);
+}
+
 /* The resource's parameters: name, value, … */
 static GStrv
 parameters(const qm_vm_config *p)
@@ -77,8 +84,8 @@ parameters(const qm_vm_config *p)
     add_parameter(pairs, "allow_unfenced", p->unfenced ? "true" : NULL);
     add_parameter(pairs, "reserve_disks", p->reserve ? "true" : NULL);
     add_parameter(pairs, "stop_action", p->bound ? "shutdown" : NULL);
-    for (char **more = p->more; more != NULL && *more != NULL; more += 2)
-        add_parameter(pairs, more[0], more[1]);
+    add_parameters(pairs, p->chosen);
+    add_parameters(pairs, p->more);
     add_parameter(pairs, "protect_networks",
                   p->checks.networks ? "true" : NULL);
     add_parameter(pairs, "health_check", p->checks.health);

@@ -57,6 +57,7 @@ typedef struct {
     GStrv allowed;    /* opt-in cluster: nodes to allow it on; else NULL */
     GPtrArray *ties;  /* qm_storage_dep; may be NULL */
     qm_vm_checks checks; /* unless @more sets them */
+    GStrv chosen;        /* like @more, which these override */
     GStrv more;          /* further parameters: name, value, …; may be NULL */
 } qm_vm_config;
 

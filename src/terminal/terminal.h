@@ -38,7 +38,8 @@ typedef struct {
     gboolean until_done; /* … until no move is left */
     char *node;          /* only this one; NULL: all */
     char *mode;          /* of a move; NULL: as configured */
-    char *health_check;  /* of protect; NULL: by the VM's XML */
+    char *migration_uri, *stop_action; /* of protect */
+    char *health_check;                /* of protect; NULL: by the VM's XML */
     gboolean no_precopy;
     gint parallel;   /* moves at a time; 0: default */
     gboolean stay;   /* do not bring back what a drain took away */

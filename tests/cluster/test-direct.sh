@@ -258,7 +258,26 @@ step_small_vault() {
     move vm2 direct
     is_false grep 'vault has space' <(on n1 quickmig doctor)
     on n1 quickmig plan vm2 "$FROM" | grep 'mode: *direct'
+    is_refused on "$TO" quickmig unprotect vm2 || die "its memory fits nowhere"
+    vm_same_boot vm2
     retire vm2
+}
+
+step_virtualdomain() {
+    say "protect takes the transport over from VirtualDomain"
+    truncate -s 64M "$QM_LAB_DIR/shared/old.img"
+    lab vm-xml old --disk-file "$SHARED/old.img" --live-safe >"$QM_LAB_DIR/shared/old.xml"
+    on n1 crm configure primitive old ocf:heartbeat:VirtualDomain params \
+        "config=$SHARED/old.xml" hypervisor=qemu:///system "remoteuri=$MIGRATION_URI" \
+        meta allow-migrate=true
+    guest_wait_ticks old 5 90 || die "old does not tick"
+    cluster_idle
+    on "$(vm_node old)" quickmig protect old --force --vault "$(vm_lun old-vault 256M)"
+    choose_nodes old
+    on n3 quickmig move old "$TO"
+    [[ $(last_commit old) == direct* ]] || die "it was moved through the vault"
+    [[ $(guest_boot_id old) == "${VM_BOOT[old]}" ]] || die "it was rebooted"
+    retire old
 }
 
 step_files() {
@@ -332,8 +351,8 @@ step_doctor() {
 STEPS=("$@")
 [[ $# -gt 0 ]] || STEPS=(move fallback)
 [[ $# -gt 0 || ${QM_ALL:-no} == no ]] || STEPS+=(no_network cancel paused doctor
-    small_vault files qcow2 firmware vhost libvirt_fails destination_fails source_fails
-    encrypted)
+    small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
+    source_fails encrypted)
 
 cluster_up 3
 direct_up

@@ -725,3 +725,7 @@ tests_unit_switchover_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/throttle_plan_test
 TESTS += tests/unit/throttle_plan_test
 tests_unit_throttle_plan_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/migration_params_test
+TESTS += tests/unit/migration_params_test
+tests_unit_migration_params_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
