@@ -24,6 +24,7 @@ dist_guides_DATA = \
 	doc/guides/console.md \
 	doc/guides/failover-readiness.md \
 	doc/guides/from-virtualdomain.md \
+	doc/guides/migration.md \
 	doc/guides/operations.md \
 	doc/guides/other-tools.md \
 	doc/guides/packages.md \
@@ -84,6 +85,8 @@ dist_decisions_DATA = \
 	doc/internals/decisions/0015-attached-luns.md \
 	doc/internals/decisions/0016-libiscsi.md \
 	doc/internals/decisions/0017-pacemaker-libraries.md \
+	doc/internals/decisions/0018-throttle.md \
+	doc/internals/decisions/0019-direct-migration.md \
 	$(NULL)
 
 EXTRA_DIST += doc/ocf_quickmig_VirtualMachine.xsl
