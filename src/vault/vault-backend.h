@@ -28,9 +28,22 @@ typedef enum {
 
 typedef struct qm_backend qm_backend;
 
+/* Storage that holds many vaults; see vault-pool.h. */
+typedef bool qm_pool_step(const qm_url *url, const qm_vault_params *params,
+                          int64_t deadline, GError **error);
+typedef struct {
+    /* At a pool's address; init may be NULL. */
+    qm_pool_step *init;
+    bool (*list)(const qm_url *url, const qm_vault_params *params,
+                 int64_t deadline, GStrvBuilder *names, GError **error);
+    /* At a vault's address; make may be NULL. */
+    qm_pool_step *make, *remove;
+} qm_pool_ops;
+
 typedef struct {
     bool (*match)(const qm_url *url);
-    bool in_file_system; /* its address is a directory */
+    const qm_pool_ops *pool; /* NULL: the storage holds one vault */
+    bool in_file_system;     /* its address is a directory */
     /* See vault-storage.h; release may be NULL. */
     bool (*inspect)(const qm_url *url, const qm_vault_params *params,
                     int64_t deadline, qm_vault_space *ret, GError **error);
@@ -62,6 +75,9 @@ typedef struct {
      * never written, or does not exist yet, reads as zeros. */
     bool (*image)(qm_backend *b, uint64_t image_id, bool for_writing,
                   qm_store **ret, GError **error);
+    /* Frees the images up to this ID.  Needs no acquire, and ignores errors.
+     * NULL where images have space of their own. */
+    void (*trim)(qm_backend *b, uint64_t image_id);
     /* Room for the image in bytes, and the whole size. */
     bool (*room)(qm_backend *b, uint64_t *ret_size, uint64_t *ret_image,
                  GError **error);
@@ -76,6 +92,13 @@ struct qm_backend {
 extern const qm_backend_ops qm__vault_lun_ops; /* vault-lun.c */
 extern const qm_backend_ops qm__vault_dir_ops; /* vault-dir.c */
 const qm_backend_ops *qm__vault_backend(const qm_url *url);
+
+/* Shared by vault-dir.c and vault-dir-pool.c. */
+extern const qm_pool_ops qm__pool_dir_ops;
+#define QM_DIR_IMAGE "image." /* followed by its ID */
+const char *qm__dir_area_name(qm_area area);
+/* False, with an error for errno. */
+bool qm__dir_failed(const char *what, const char *name, GError **error);
 
 #define QM_HISTORY_SLOTS 1024         /* entries kept */
 #define QM_HISTORY_SIZE  512          /* bytes, one encoded entry */

@@ -12,6 +12,7 @@
 #include "part.h"
 #include "vault-format.h"
 #include "vault-internal.h"
+#include "vault-relocate.h"
 
 #define HISTORY_LENGTH (QM_HISTORY_SLOTS * QM_HISTORY_SIZE)
 
@@ -42,12 +43,15 @@ is_unused(qm_vault *v, const uint8_t *superblock, bool *ret_unused,
 
 /* What is there already, and may it go?  @ret_old: the record of an older
  * vault, whose counters have to go on. */
-static bool
-check_replaceable(qm_vault *v, bool force, qm_record *ret_old, GError **error)
+bool
+qm__vault_check_replaceable(qm_vault *v, bool force, qm_record *ret_old,
+                            GError **error)
 {
     uint8_t buf[QM_SUPERBLOCK_SIZE];
     g_autoptr(GError) why = NULL;
+    g_autofree char *moved_to = NULL;
     char uuid[UUID_STR_LEN];
+    qm_vault_info former;
     bool unused;
 
     memset(ret_old, 0, sizeof *ret_old);
@@ -55,7 +59,8 @@ check_replaceable(qm_vault *v, bool force, qm_record *ret_old, GError **error)
                       error) ||
         !is_unused(v, buf, &unused, error))
         return false;
-    if (unused)
+    moved_to = qm__forward_in(buf, &former);
+    if (unused || moved_to != NULL)
         return true;
     if (!qm__superblock_in(buf, &v->info, &why)) {
         /* Of a newer vault it cannot be told whether its VM runs. */
@@ -105,7 +110,7 @@ may_format(void *opaque, GError **error)
 {
     format_query *q = opaque;
 
-    return check_replaceable(q->vault, q->force, &q->old, error);
+    return qm__vault_check_replaceable(q->vault, q->force, &q->old, error);
 }
 
 /* Nothing of another VM stays; most vaults have none to clear. */
@@ -129,16 +134,16 @@ clear_parts(qm_vault *v, GError **error)
     return true;
 }
 
-static bool
-erase(qm_vault *v, qm_area area, size_t length, GError **error)
+bool
+qm__vault_erase(qm_vault *v, qm_area area, size_t length, GError **error)
 {
     g_autofree uint8_t *zeros = g_malloc0(length);
 
     return v->ops->write(v->backend, area, 0, zeros, length, error);
 }
 
-static bool
-write_superblock(qm_vault *v, GError **error)
+bool
+qm__vault_write_superblock(qm_vault *v, GError **error)
 {
     uint8_t buf[QM_SUPERBLOCK_SIZE] = {0};
 
@@ -166,14 +171,14 @@ write_all(qm_vault *v, const qm_record *old, const char *xml, GError **error)
     /* Ids of images never come back, not even on a vault made anew: what is
      * left of older images must never pass for one of a later save. */
     record.image_id = MAX(old->image_id + 1, (uint64_t) record.time_us);
-    return erase(v, QM_AREA_SUPERBLOCK, QM_SUPERBLOCK_SIZE, error) &&
+    return qm__vault_erase(v, QM_AREA_SUPERBLOCK, QM_SUPERBLOCK_SIZE, error) &&
            qm_vault_write_xml(v, xml, error) &&
            qm__vault_write_copies(v, &record, error) &&
-           erase(v, QM_AREA_DISKS, QM_DISKS_SIZE, error) &&
+           qm__vault_erase(v, QM_AREA_DISKS, QM_DISKS_SIZE, error) &&
            clear_parts(v, error) &&
-           erase(v, QM_AREA_HISTORY, HISTORY_LENGTH, error) &&
+           qm__vault_erase(v, QM_AREA_HISTORY, HISTORY_LENGTH, error) &&
            qm_vault_append_history(v, &entry, error) &&
-           write_superblock(v, error);
+           qm__vault_write_superblock(v, error);
 }
 
 bool
@@ -274,14 +279,14 @@ write_rebuilt(qm_vault *v, const qm_rebuild *how, const qm_record *old,
         MAX(MAX(old->image_id, how->definition->record.image_id) + 1,
             (uint64_t) record.time_us);
     v->sequence = MAX(v->sequence, how->definition->record.sequence);
-    return erase(v, QM_AREA_SUPERBLOCK, QM_SUPERBLOCK_SIZE, error) &&
+    return qm__vault_erase(v, QM_AREA_SUPERBLOCK, QM_SUPERBLOCK_SIZE, error) &&
            (old->sequence > 0 ||
-            erase(v, QM_AREA_HISTORY, HISTORY_LENGTH, error)) &&
+            qm__vault_erase(v, QM_AREA_HISTORY, HISTORY_LENGTH, error)) &&
            qm__definition_write_notes(how->definition, v, record.generation,
                                       error) &&
            qm__vault_change_xml(v, how->self, &record, how->definition->xml,
                                 record.cause, error) &&
-           write_superblock(v, error);
+           qm__vault_write_superblock(v, error);
 }
 
 bool

@@ -24,7 +24,6 @@
 
 #define LOCK_POLL_US (10 * 1000)
 #define MAX_TRANSFER (1024 * 1024)
-#define IMAGE_PREFIX "image."
 
 typedef struct {
     qm_backend base;
@@ -49,8 +48,14 @@ static const char *const area_names[] = {
     [QM_AREA_FINGERPRINT] = "fingerprint",
 };
 
-static bool
-fail_errno(const char *what, const char *name, GError **error)
+const char *
+qm__dir_area_name(qm_area area)
+{
+    return area_names[area];
+}
+
+bool
+qm__dir_failed(const char *what, const char *name, GError **error)
 {
     int code;
 
@@ -114,7 +119,7 @@ dir_open(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     b->deadline = deadline;
     b->dir = open(url->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (b->dir < 0) {
-        (void) fail_errno("opening directory", url->dir, error);
+        (void) qm__dir_failed("opening directory", url->dir, error);
         dir_close(&b->base);
         return false;
     }
@@ -136,7 +141,7 @@ read_at(int fd, const char *name, off_t offset, void *buf, size_t length,
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return fail_errno("reading", name, error);
+            return qm__dir_failed("reading", name, error);
         if (n == 0)
             break;
         have += (size_t) n;
@@ -155,7 +160,7 @@ write_at(int fd, const char *name, off_t offset, const void *buf, size_t length,
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return fail_errno("writing", name, error);
+            return qm__dir_failed("writing", name, error);
         buf = (const char *) buf + n;
         offset += n;
         length -= (size_t) n;
@@ -180,7 +185,7 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
         return true;
     }
     if (fd < 0)
-        return fail_errno("opening", name, error);
+        return qm__dir_failed("opening", name, error);
     ok = read_at(fd, name, offset, buf, length, error);
     (void) close(fd); /* only read */
     return ok;
@@ -198,18 +203,18 @@ replace_file(dir_backend *b, const char *name, const void *buf, size_t length,
     bool ok;
 
     if (fd < 0)
-        return fail_errno("creating", temp, error);
+        return qm__dir_failed("creating", temp, error);
     ok = write_at(fd, temp, 0, buf, length, error);
     if (ok && fsync(fd) < 0)
-        ok = fail_errno("flushing", temp, error);
+        ok = qm__dir_failed("flushing", temp, error);
     if (close(fd) < 0 && ok)
-        ok = fail_errno("closing", temp, error);
+        ok = qm__dir_failed("closing", temp, error);
     if (ok && renameat(b->dir, temp, b->dir, name) < 0)
-        ok = fail_errno("renaming", temp, error);
+        ok = qm__dir_failed("renaming", temp, error);
     if (!ok)
         (void) unlinkat(b->dir, temp, 0); /* best effort: frees the space */
     if (ok && fsync(b->dir) < 0)
-        ok = fail_errno("flushing directory", b->path, error);
+        ok = qm__dir_failed("flushing directory", b->path, error);
     return ok;
 }
 
@@ -222,10 +227,10 @@ overwrite_file(dir_backend *b, const char *name, const void *buf, size_t length,
     bool ok;
 
     if (fd < 0)
-        return fail_errno("opening", name, error);
+        return qm__dir_failed("opening", name, error);
     ok = write_at(fd, name, 0, buf, length, error);
     if (ok && fsync(fd) < 0)
-        ok = fail_errno("flushing", name, error);
+        ok = qm__dir_failed("flushing", name, error);
     (void) close(fd); /* flushed */
     return ok;
 }
@@ -240,10 +245,10 @@ write_history(dir_backend *b, unsigned slot, const void *buf, size_t length,
     bool ok;
 
     if (fd < 0)
-        return fail_errno("opening", name, error);
+        return qm__dir_failed("opening", name, error);
     ok = write_at(fd, name, (off_t) slot * QM_HISTORY_SIZE, buf, length, error);
     if (ok && fdatasync(fd) < 0)
-        ok = fail_errno("flushing", name, error);
+        ok = qm__dir_failed("flushing", name, error);
     (void) close(fd); /* flushed */
     return ok;
 }
@@ -288,7 +293,7 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
 
     while (fcntl(fd, F_OFD_SETLK, &whole) < 0) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
-            return fail_errno("locking", "lock", error);
+            return qm__dir_failed("locking", "lock", error);
         if (qm__passed(deadline)) {
             g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
                         "another process holds %s/lock", b->path);
@@ -312,7 +317,7 @@ dir_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
     fd =
         openat(b->dir, "lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return fail_errno("opening", "lock", error);
+        return qm__dir_failed("opening", "lock", error);
     if (!take_lock(b, fd, deadline, error) || !check(opaque, error)) {
         (void) close(fd); /* gives the lock back */
         return false;
@@ -362,7 +367,7 @@ dir_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
     struct statvfs fs;
 
     if (fstatvfs(b->dir, &fs) < 0)
-        return fail_errno("querying the file system of", b->path, error);
+        return qm__dir_failed("querying the file system of", b->path, error);
     *ret_size = (uint64_t) fs.f_blocks * fs.f_frsize;
     *ret_image = (uint64_t) fs.f_bavail * fs.f_frsize;
     return true;
@@ -409,7 +414,7 @@ find_image(dir_backend *b, GError **error)
         return true;
     b->image = openat(b->dir, b->image_name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (b->image < 0 && errno != ENOENT)
-        (void) fail_errno("opening", b->image_name, error);
+        (void) qm__dir_failed("opening", b->image_name, error);
     return b->image >= 0;
 }
 
@@ -434,7 +439,8 @@ store_flush(qm_store *s, int64_t deadline, GError **error)
 {
     dir_backend *b = from_store(s);
 
-    return fsync(b->image) == 0 || fail_errno("flushing", b->image_name, error);
+    return fsync(b->image) == 0 ||
+           qm__dir_failed("flushing", b->image_name, error);
 }
 
 static int
@@ -464,9 +470,8 @@ static const qm_store_ops store_ops = {
     .service = store_service,
 };
 
-/* Older images are stale as soon as a new one is begun. */
 static void
-remove_other_images(dir_backend *b, const char *keep)
+remove_images(dir_backend *b, uint64_t image_id, const char *keep)
 {
     int fd = openat(b->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *d = fd < 0 ? NULL : fdopendir(fd);
@@ -478,23 +483,32 @@ remove_other_images(dir_backend *b, const char *keep)
         return; /* costs space, nothing else */
     }
     while ((e = readdir(d)) != NULL)
-        if (g_str_has_prefix(e->d_name, IMAGE_PREFIX) &&
-            strcmp(e->d_name, keep) != 0)
+        if (g_str_has_prefix(e->d_name, QM_DIR_IMAGE) &&
+            strcmp(e->d_name, keep) != 0 &&
+            g_ascii_strtoull(e->d_name + strlen(QM_DIR_IMAGE), NULL, 10) <=
+                image_id)
             (void) unlinkat(b->dir, e->d_name, 0); /* likewise */
     (void) closedir(d);
 }
 
+static void
+dir_trim(qm_backend *base, uint64_t image_id)
+{
+    remove_images((dir_backend *) base, image_id, "");
+}
+
+/* Older images are stale as soon as a new one is begun. */
 static bool
 create_image(dir_backend *b, GError **error)
 {
-    remove_other_images(b, b->image_name);
+    remove_images(b, UINT64_MAX, b->image_name);
     b->image =
         openat(b->dir, b->image_name,
                O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (b->image < 0)
-        return fail_errno("creating", b->image_name, error);
+        return qm__dir_failed("creating", b->image_name, error);
     return fsync(b->dir) == 0 ||
-           fail_errno("flushing directory", b->path, error);
+           qm__dir_failed("flushing directory", b->path, error);
 }
 
 static bool
@@ -508,7 +522,7 @@ dir_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
     if (b->image >= 0)
         (void) close(b->image); /* flushed where it mattered */
     b->image = -1;
-    g_snprintf(b->image_name, sizeof b->image_name, IMAGE_PREFIX "%" PRIu64,
+    g_snprintf(b->image_name, sizeof b->image_name, QM_DIR_IMAGE "%" PRIu64,
                image_id);
     if (for_writing && !create_image(b, error))
         return false;
@@ -541,6 +555,7 @@ dir_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
 
 const qm_backend_ops qm__vault_dir_ops = {
     .match = dir_match,
+    .pool = &qm__pool_dir_ops,
     .in_file_system = true,
     .inspect = dir_inspect,
     .open = dir_open,
@@ -553,6 +568,7 @@ const qm_backend_ops qm__vault_dir_ops = {
     .holder = dir_holder,
     .key = dir_key,
     .image = dir_image,
+    .trim = dir_trim,
     .room = dir_room,
     .set_deadline = dir_set_deadline,
 };

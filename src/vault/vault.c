@@ -19,6 +19,7 @@
 #include "base/plain.h"
 #include "vault-format.h"
 #include "vault-internal.h"
+#include "vault-relocate.h"
 
 #define RETRY_MIN_US (5 * 1000)
 #define RETRY_MAX_US (60 * 1000)
@@ -33,11 +34,26 @@ qm__vault_open_backend(const qm_vault_params *params, int64_t deadline,
         return false;
     v->ops = qm__vault_backend(v->url);
     v->deadline = deadline;
+    v->writer = params->node_id != 0;
     if (!v->ops->open(v->url, params, deadline, &v->backend, error))
         return prefix(v, error);
     v->ops->set_deadline(v->backend, deadline);
     *ret_vault = g_steal_pointer(&v);
     return true;
+}
+
+static bool
+check_not_moved(const uint8_t *superblock, GError **error)
+{
+    qm_vault_info info;
+    g_autofree char *address = qm__forward_in(superblock, &info);
+
+    if (address != NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_UNFORMATTED,
+                    "it was moved to %s; if that was interrupted, repeat "
+                    "quickmig vault move",
+                    address);
+    return address == NULL;
 }
 
 static bool
@@ -48,7 +64,7 @@ read_superblock(qm_vault *v, GError **error)
 
     if (!v->ops->read(v->backend, QM_AREA_SUPERBLOCK, 0, buf, sizeof buf,
                       error) ||
-        !qm__superblock_in(buf, &info, error) ||
+        !check_not_moved(buf, error) || !qm__superblock_in(buf, &info, error) ||
         !v->ops->room(v->backend, &info.size, &info.image_capacity, error))
         return prefix(v, error);
     (void) qm__one_line(info.name);
@@ -69,11 +85,17 @@ qm_vault_open(const qm_vault_params *params, int64_t deadline,
     return true;
 }
 
+/* Freeing an image takes time, so it waits until here: the guest runs by now.
+ * Whoever closes the vault next makes up for a process that was killed. */
 void
 qm_vault_close(qm_vault *v)
 {
     if (v == NULL)
         return;
+    if (v->writer && v->spent != 0 && v->ops->trim != NULL) {
+        qm__vault_yield(v);
+        v->ops->trim(v->backend, v->spent);
+    }
     if (v->backend != NULL)
         v->ops->close(v->backend);
     qm_url_free(v->url);
@@ -144,6 +166,14 @@ qm_vault_read_holder(qm_vault *v, uint64_t *ret_key, GError **error)
 
 /* --- record -------------------------------------------------------------- */
 
+/* From RUNNING or OFF, only a save with a higher ID leads to a valid image. */
+static void
+note_spent(qm_vault *v, const qm_record *record)
+{
+    if (record->state == QM_STATE_RUNNING || record->state == QM_STATE_OFF)
+        v->spent = record->image_id;
+}
+
 bool
 qm__vault_read_copies(qm_vault *v, qm_record *ret_record, GError **error)
 {
@@ -157,6 +187,7 @@ qm__vault_read_copies(qm_vault *v, qm_record *ret_record, GError **error)
                         &v->record_copy, error))
         return false;
     v->sequence = MAX(v->sequence, ret_record->sequence);
+    note_spent(v, ret_record);
     return true;
 }
 
@@ -203,6 +234,7 @@ qm_vault_write_record(qm_vault *v, qm_record *record, GError **error)
     if (!qm__vault_write_copies(v, &next, error))
         return prefix(v, error);
     *record = next;
+    note_spent(v, record);
     return true;
 }
 
