@@ -18,6 +18,7 @@ static const struct {
     [QM_CAUSE_BOOT_FAILED] = {"boot on ", false},
     [QM_CAUSE_OWNER_ALIVE] = {"may still run it", true},
     [QM_CAUSE_MIGRATED] = {"direct migration: ", false},
+    [QM_CAUSE_UNPROTECTED] = {"unprotected", false},
 };
 
 const char *

@@ -17,6 +17,7 @@ typedef enum {
     QM_CAUSE_BOOT_FAILED,    /* a start could not boot the guest */
     QM_CAUSE_OWNER_ALIVE,    /* a start was refused: a member owns the VM */
     QM_CAUSE_MIGRATED,       /* a direct migration's commit or takeover */
+    QM_CAUSE_UNPROTECTED,    /* the VM was returned to libvirt */
 } qm_cause;
 
 /* In the cause of a commit, before the percentage. */

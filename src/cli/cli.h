@@ -41,6 +41,17 @@ bool cli_vault_rebuild(const cli_options *o, GString *out, GError **error);
 bool cli_vault_show(const cli_options *o, GString *out, GError **error);
 bool cli_vault_edit(const cli_options *o, GString *out, GError **error);
 bool cli_vault_set_cpu(const cli_options *o, GString *out, GError **error);
+bool cli_vault_move(const cli_options *o, GString *out, GError **error);
+bool cli_pool_add(const cli_options *o, GString *out, GError **error);
+bool cli_pool_list(const cli_options *o, GString *out, GError **error);
+bool cli_pool_remove(const cli_options *o, GString *out, GError **error);
+bool cli_pool_recover(const cli_options *o, GString *out, GError **error);
+/* A table, or the member "pools", of qm_pool_report. */
+void cli_pools_text(const GPtrArray *pools, GString *out);
+void cli_pools_json(JsonBuilder *b, const GPtrArray *pools);
+/* Prints qm_protect_item.  An error: one of them has failed. */
+bool cli_protected_print(const cli_options *o, const GPtrArray *items,
+                         GString *out, GError **error);
 bool cli_status(const cli_options *o, GString *out, GError **error);
 bool cli_history(const cli_options *o, GString *out, GError **error);
 bool cli_start(const cli_options *o, GString *out, GError **error);

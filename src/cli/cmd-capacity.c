@@ -8,6 +8,7 @@
 #include "cli.h"
 #include "effects.h"
 #include "ops/hosts.h"
+#include "ops/pool.h"
 
 #define MIB UINT64_C(1048576)
 
@@ -106,7 +107,7 @@ print_node(const qm_node_failure_plan *f, JsonBuilder *b)
 }
 
 static void
-print_json(const qm_capacity_result *r, GString *out)
+print_json(const qm_capacity_result *r, const GPtrArray *pools, GString *out)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
 
@@ -117,6 +118,7 @@ print_json(const qm_capacity_result *r, GString *out)
     for (guint i = 0; i < r->nodes->len; i++)
         print_node(node_at(r, i), b);
     json_builder_end_array(b);
+    cli_pools_json(b, pools);
     json_builder_end_object(b);
     cli_json_print(b, out);
 }
@@ -141,19 +143,38 @@ check_node(const qm_node_failure_plan *f, GError **error)
     return vm == NULL;
 }
 
+static bool
+check_pool(const qm_pool_report *pool, GError **error)
+{
+    g_autofree char *shortage = qm__pool_shortage(pool);
+
+    if (shortage != NULL)
+        g_set_error_literal(error, CLI_FINDINGS, CLI_EXIT_WARNINGS, shortage);
+    return shortage == NULL;
+}
+
 bool
 cli_capacity(const cli_options *o, GString *out, GError **error)
 {
     g_auto(qm_capacity_result) r = {0};
+    g_autoptr(GPtrArray) pools = NULL;
 
-    if (!qm__op_capacity(&o->op, &r, error))
+    if (!qm__op_capacity(&o->op, &r, error) ||
+        !qm__op_pool_list(&o->op, &pools, error))
         return false;
     if (o->json)
-        print_json(&r, out);
+        print_json(&r, pools, out);
     else
         print_text(&r, out);
+    if (!o->json && pools->len > 0) {
+        g_string_append_c(out, '\n');
+        cli_pools_text(pools, out);
+    }
     for (guint i = 0; i < r.nodes->len; i++)
         if (!check_node(node_at(&r, i), error))
+            return false;
+    for (guint i = 0; i < pools->len; i++)
+        if (!check_pool(pools->pdata[i], error))
             return false;
     return true;
 }

@@ -8,7 +8,7 @@
 #include "cli.h"
 #include "guest/vm-define.h"
 #include "ops/firmware-transfer.h"
-#include "ops/protect.h"
+#include "ops/protect-many.h"
 
 static void
 print_ties(const qm_protect_result *p, GString *out)
@@ -180,12 +180,33 @@ print(const cli_options *o, const qm_protect_result *p, GString *out)
         print_text(p, crm, pcs, out);
 }
 
+static bool
+check_usage(const cli_options *o, GError **error)
+{
+    static const char *const modes[] = {"report", "restart", "off", NULL};
+    const char *wrong = NULL;
+
+    if (!o->all && o->args[0] == NULL)
+        wrong = "VM is missing; see quickmig protect --help";
+    else if (o->all &&
+             (o->args[0] != NULL || o->vault != NULL || o->xml != NULL))
+        wrong = "--all takes no VM, --vault or --xml";
+    else if (o->vault != NULL && o->pool != NULL)
+        wrong = "give --vault or --pool, not both";
+    else if (o->health_check != NULL &&
+             !g_strv_contains(modes, o->health_check))
+        wrong = "--health-check takes report, restart or off";
+    if (wrong != NULL)
+        g_set_error(error, QM_USAGE_ERROR, 0, "protect: %s", wrong);
+    return wrong == NULL;
+}
+
 bool
 cli_protect(const cli_options *o, GString *out, GError **error)
 {
-    static const char *const modes[] = {"report", "restart", "off", NULL};
     const qm_protect_request request = {.vm = o->args[0],
                                         .vault = o->vault,
+                                        .pool = o->pool,
                                         .xml = o->xml,
                                         .preflight = cli_preflight_flags(o),
                                         .health_check = o->health_check,
@@ -196,18 +217,13 @@ cli_protect(const cli_options *o, GString *out, GError **error)
                                         .stopped = o->stopped,
                                         .dry_run = o->dry_run};
     g_auto(qm_protect_result) result = {0};
+    g_autoptr(GPtrArray) items = NULL;
 
-    if (o->vault == NULL) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "protect: --vault VAULT is missing: the LUN or directory "
-                    "for the VM's record and saved memory");
+    if (!check_usage(o, error))
         return false;
-    }
-    if (o->health_check != NULL && !g_strv_contains(modes, o->health_check)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "protect: --health-check takes report, restart or off");
-        return false;
-    }
+    if (o->all)
+        return qm__op_protect_all(&o->op, &request, &items, error) &&
+               cli_protected_print(o, items, out, error);
     if (!qm__op_protect(&o->op, &request, &result, error))
         return false;
     if (result.completed != NULL)

@@ -68,6 +68,8 @@ const cli_check cli_checks[] = {
     {"vaults", "every vault can be read", CLI_NEEDS_CLUSTER, cli_check_vaults},
     {"vault-size", "every vault has space for its VM's memory", CLI_NEEDS_VMS,
      cli_check_vault_size},
+    {"vault-pools", "each vault pool has space for a drain and a shutdown",
+     CLI_NEEDS_VMS, cli_check_pools},
     {"reservations", "each LUN supports reservations, and has no foreign one",
      CLI_NEEDS_VMS, cli_check_reservations},
     {"unfenced-disks", "no disk is used that cannot be reserved", CLI_NEEDS_VMS,

@@ -12,6 +12,7 @@
 #include "domain/domxml.h"
 #include "guest/inventory.h"
 #include "ops/cluster-status.h"
+#include "ops/pool.h"
 #include "ops/weak-locks.h"
 #include "base/xml-walk.h"
 #include "storage/attached.h"
@@ -126,6 +127,7 @@ typedef struct {
     GError *initiator_error;
     GPtrArray *paths;       /* cli_path_state */
     GPtrArray *weak_mounts; /* qm_weak_mount; NULL: not looked for */
+    GPtrArray *pools;       /* qm_pool_report; NULL: not looked for */
     bool clock_known, clock_synchronized;
     GArray *clocks; /* qm_clock: the other nodes', and this one's; NULL */
     cli_setup setup;
@@ -281,6 +283,9 @@ void cli_check_versions(cli_examination *x);
 
 /* doctor-files.c */
 void cli_check_file_locks(cli_examination *x);
+
+/* doctor-pools.c */
+void cli_check_pools(cli_examination *x);
 
 /* doctor-secret.c */
 void cli_check_image_secret(cli_examination *x);

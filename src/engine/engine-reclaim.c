@@ -89,7 +89,8 @@ register_guest(qm_engine *e, GError **error)
 
 /* --- a new node name or ID ----------------------------------------------- */
 
-/* A gate reserves its disk again only if the record has the gate's node ID. */
+/* A gate reserves its disk again only if the vault at its address has a record
+ * with its node ID. */
 static bool
 replace_gates(qm_engine *e, GError **error)
 {
@@ -158,6 +159,27 @@ follow_rename(qm_engine *e)
         qm__engine_report(e, "record",
                           "cannot update the owner's node name and ID: %s",
                           why->message);
+}
+
+/* --- a new vault address -------------------------------------------------- */
+
+/* The old note goes last: while it is there, gates may have the old address. */
+bool
+qm__engine_follow_vault(qm_engine *e, const char *former, GError **error)
+{
+    qm_local note = {0};
+    bool noted = qm__local_read(former, &note, NULL);
+    uint64_t generation = note.generation;
+
+    qm__local_clear(&note);
+    if (!qm__engine_read_record(e, error) || !qm__engine_need_xml(e, error))
+        return false;
+    if (noted && owner_of(e) == QM_OWNER_SELF &&
+        (!qm__engine_note(e, generation, error) || !replace_gates(e, error)))
+        return false;
+    qm__local_remove(former);
+    qm__definition_publish(e->vault, e->resource);
+    return true;
 }
 
 /* --- this node's own guest ----------------------------------------------- */

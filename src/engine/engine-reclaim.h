@@ -14,4 +14,8 @@
  * @monitor: REFUSED instead, while its resource is not managed. */
 bool qm__engine_reclaim(qm_engine *e, bool monitor, GError **error);
 
+/* With the VM's lock, after its vault has moved from the address @former to
+ * @e's: this node's note and gates get the new one.  May be repeated. */
+bool qm__engine_follow_vault(qm_engine *e, const char *former, GError **error);
+
 #endif

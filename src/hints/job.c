@@ -32,7 +32,7 @@ static const char *const kind_names[] = {
     [QM_MESSAGE_CHANGED] = "changed",   [QM_MESSAGE_EXAMINE] = "examine",
     [QM_MESSAGE_EXAMINES] = "examines", [QM_MESSAGE_VERIFY] = "verify",
     [QM_MESSAGE_VERIFIES] = "verifies", [QM_MESSAGE_MEASURE] = "measure",
-    [QM_MESSAGE_MEASURED] = "measured",
+    [QM_MESSAGE_MEASURED] = "measured", [QM_MESSAGE_TRY_POOL] = "try-pool",
 };
 
 static const char *const side_names[] = {
@@ -210,7 +210,8 @@ has_time(qm_message_kind kind)
 {
     return kind == QM_MESSAGE_ASK_TIME || kind == QM_MESSAGE_TIME ||
            kind == QM_MESSAGE_EXAMINE || kind == QM_MESSAGE_EXAMINES ||
-           kind == QM_MESSAGE_VERIFY || kind == QM_MESSAGE_VERIFIES;
+           kind == QM_MESSAGE_VERIFY || kind == QM_MESSAGE_VERIFIES ||
+           kind == QM_MESSAGE_TRY_POOL;
 }
 
 char *

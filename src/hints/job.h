@@ -118,6 +118,8 @@ typedef enum {
                             job.resource */
     QM_MESSAGE_MEASURED, /* its worker: job.dirty_rate and job.usage, or
                             job.text */
+    QM_MESSAGE_TRY_POOL, /* anybody: job.target is to try the vault pool
+                            job.resource; time.question */
     QM_MESSAGE_COUNT
 } qm_message_kind;
 
@@ -132,7 +134,7 @@ typedef struct {
     uint32_t from; /* node id, as corosync says; set on receipt */
     qm_job job;
     qm_offer offer; /* OFFER, PRECOPY */
-    qm_time time;   /* ASK_TIME, TIME, EXAMINE(S), VERIFY, VERIFIES */
+    qm_time time;   /* ASK_TIME, TIME, EXAMINE(S), VERIFY, VERIFIES, TRY_POOL */
 } qm_message;
 
 #define QM_MESSAGE_MAX 8192 /* bytes, encoded */

@@ -68,6 +68,7 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__clocks_answer(n->peer, &m);
         qm__examine_handle(n->peer, n->self, &m);
         qm__rehearsals_handle(n->peer, n->self, &m);
+        qm__pool_trial_handle(n->self, &m);
         qm__moves_handle(n->moves, &m);
         if (m.kind == QM_MESSAGE_CHANGED) {
             (void) qm__definitions_expire(m.job.uuid); /* a new VM is due */
@@ -249,6 +250,7 @@ static const struct {
     {"--send", send_main},
     {"--spread", qm__spread_main},
     {"--survey", qm__survey_main},
+    {"--try-pool", qm__pool_trial_main},
     {"--watch", qm__watch_main},
 };
 

@@ -87,6 +87,13 @@ int qm__examine_main(void);
 void
 qm__examine_handle(qm_peer *peer, uint32_t self, const qm_message *message);
 
+/* --- pool-trial.c: for quickmig pool add --- */
+
+/* What `quickmigd --try-pool` does. */
+int qm__pool_trial_main(void);
+/* In the daemon: a message has come. */
+void qm__pool_trial_handle(uint32_t self, const qm_message *message);
+
 /* --- firmware.c: UEFI variables and TPMs that guests have changed --- */
 
 /* What `quickmigd --firmware` does: stores those that are due. */

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "discover.h"
+#include "pool.h"
 #include "storage-deps.h"
 
 #define LOCAL_URI "qemu:///system"
@@ -29,6 +30,7 @@ qm__discovery_clear(qm_discovery *d)
     if (d->reports != NULL)
         g_ptr_array_unref(d->reports);
     g_clear_pointer(&d->carriers, g_ptr_array_unref);
+    g_clear_pointer(&d->pools, g_ptr_array_unref);
     g_clear_error(&d->cluster);
 }
 
@@ -50,6 +52,7 @@ read_cluster(const qm_op_context *ctx, qm_discovery *d)
     if (!qm__vm_reports_all(ctx, &d->reports, &d->cluster))
         return;
     d->carriers = qm__storage_resources(ctx);
+    (void) qm__pools_load(ctx, &d->pools, NULL); /* then files are in doubt */
     qm__vm_reports_read(ctx, d->reports);
 }
 
@@ -67,6 +70,8 @@ qm__discovery_vm(const qm_discovery *d, const qm_hypervisor *h,
     *ret = (qm_discovered_vm){.domain = domain};
     if (qm__hardware_read(domain->xml, place_for(h->uri), &ret->hardware, NULL))
         qm__storage_deps_accept(ret->hardware, d->carriers);
+    if (ret->hardware != NULL && place_for(h->uri) != NULL)
+        qm__pools_accept(ret->hardware, d->pools);
     for (guint i = 0; d->reports != NULL && i < d->reports->len; i++) {
         const qm_vm_report *report = d->reports->pdata[i];
 

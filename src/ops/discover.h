@@ -22,6 +22,7 @@ typedef struct {
     GPtrArray *reports;     /* qm_vm_report; NULL: see @cluster */
     GError *cluster;        /* why the cluster cannot be read */
     GPtrArray *carriers;    /* its storage resources; or NULL */
+    GPtrArray *pools;       /* its vault pools; or NULL */
 } qm_discovery;
 
 typedef struct {

@@ -96,9 +96,14 @@ find_xml(protection *p, const char *name, GError **error)
         return false;
     }
     if (p->before != NULL)
-        p->xml = qm__takeover_xml(p->ctx, p->before, p->url->text, name);
+        p->xml = qm__takeover_xml(p->ctx, p->before,
+                                  p->url != NULL ? p->url->text : "", name);
     if (p->xml != NULL)
         return true;
+    if (p->url == NULL) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
     p->reprotect =
         qm__reprotect_read_xml(p->ctx, p->url, name, why, &p->xml, error);
     return p->reprotect;
@@ -116,6 +121,8 @@ read_cluster(protection *p, const char *name, GError **error)
     if (qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, NULL)) {
         p->before = qm__vd_find(root, name, qm__vd_name_of);
         p->carriers = qm__carriers(root);
+        if (p->pools == NULL)
+            p->pools = qm__pools_of(root);
     }
     return p->before == NULL ||
            qm__takeover_check(p->ctx, p->before, p->self.name, error);
@@ -148,8 +155,10 @@ inspect(protection *p, const char *name, GError **error)
     if (p->before != NULL)
         name = p->before->vm;
     if (!find_xml(p, name, error) ||
-        !qm__local_hardware(p->xml, p->carriers, &p->hardware, error) ||
-        !check_obstacles(p, error) || !keep_tpm(p, error) ||
+        !qm__local_hardware(p->xml, p->carriers, &p->hardware, error))
+        return false;
+    qm__pools_accept(p->hardware, p->pools);
+    if (!check_obstacles(p, error) || !keep_tpm(p, error) ||
         (p->dom == NULL && !qm__domxml_parse(p->xml, &p->dom, error)))
         return false;
     if (strcmp(p->dom->name, name) != 0)
@@ -204,13 +213,15 @@ check_vault(protection *p, GError **error)
     uint64_t own_rate;
 
     if (!qm__vm_ref_open(p->ctx, target, 0, &vault, &why)) {
-        if (why->domain == QM_ERROR && why->code == QM_ERROR_UNFORMATTED)
+        if (g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+            (p->pool != NULL &&
+             g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)))
             return true;
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
     if (memcmp(qm_vault_get_info(vault)->uuid, p->dom->uuid, QM_UUID_LEN) != 0)
-        return p->request->force ||
+        return (p->request->force && p->pool == NULL) ||
                qm__refuse(error,
                           "%s is the vault of VM \"%s\"; --force replaces it",
                           p->url->text, qm_vault_get_info(vault)->name);
@@ -238,12 +249,15 @@ check_vault(protection *p, GError **error)
 static bool
 check_storage(protection *p, GError **error)
 {
+    g_autoptr(qm_url) pool = NULL;
     char *warning = NULL;
 
     if (!check_vault(p, error) ||
+        (p->pool != NULL && !qm_url_parse(p->pool->address, &pool, error)) ||
         !qm__check_owner(p->ctx, p->xml, p->url->text, false, error) ||
         !qm__preflight_size(p->ctx, p->request->preflight | p->size_flags,
-                            p->dom, p->url, &warning, error))
+                            p->dom, pool != NULL ? pool : p->url, &warning,
+                            error))
         return false;
     if (warning != NULL)
         qm__op_warn(p->ctx, "%s", warning);
@@ -286,9 +300,35 @@ make_plan(protection *p, GError **error)
            qm__protect_plan_migration(p, root, error);
 }
 
+/* The VM passed the other checks when it was protected.  Its agent sorts out
+ * the record's state, and checks the disks before it restores saved memory. */
+static bool
+check_recovery(protection *p, GError **error)
+{
+    g_autoptr(qm_vm_ref) ref =
+        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (!qm__vm_ref_open(p->ctx, ref, 0, &vault, error) ||
+        !qm_vault_read_record(vault, &p->record, error) ||
+        !qm_vault_read_xml(vault, &p->xml, error) ||
+        !qm__domxml_parse(p->xml, &p->dom, error) ||
+        !qm__hardware_read(p->xml, NULL, &p->hardware, error) ||
+        !make_plan(p, error))
+        return false;
+    p->reprotect = p->formatted = true;
+    p->rate = MAX(p->rate, qm__vault_rate(vault));
+    return qm__check_owner(p->ctx, p->xml, p->url->text, false, error) &&
+           qm__preflight_disks(p->ctx, QM_PREFLIGHT_UNFENCED, p->dom, p->url,
+                               &p->checks, error);
+}
+
 bool
 qm__protect_check(protection *p, GError **error)
 {
-    return inspect(p, p->request->vm, error) && make_plan(p, error) &&
+    if (p->request->recover)
+        return check_recovery(p, error);
+    return inspect(p, p->request->vm, error) &&
+           qm__protect_choose_vault(p, error) && make_plan(p, error) &&
            check_libvirt(p, error) && check_storage(p, error);
 }

@@ -11,6 +11,7 @@
 #include "arrival.h"
 #include "attached-disks.h"
 #include "firmware-transfer.h"
+#include "handover.h"
 #include "preflight.h"
 #include "previous-params.h"
 #include "protect.h"
@@ -18,7 +19,9 @@
 #include "resource-defaults.h"
 #include "resource-wait.h"
 #include "takeover.h"
+#include "vault/vault-backend.h"
 #include "vault/vault-name.h"
+#include "vault/vault-pool.h"
 #include "hints/hints.h"
 #include "snapshot-transfer.h"
 
@@ -30,6 +33,7 @@ qm__protect_result_clear(protection *p)
     if (p->checks != NULL)
         g_ptr_array_unref(p->checks);
     g_clear_pointer(&p->carriers, g_ptr_array_unref);
+    g_clear_pointer(&p->pools, g_ptr_array_unref);
     qm_url_free(p->url);
     qm__secret_free(p->xml);
     qm__domxml_free(p->dom);
@@ -59,6 +63,16 @@ is_off(const qm_record *record, void *opaque, GError **error)
                       qm_state_name(record->state));
 }
 
+static bool
+mark_protected(const protection *p, qm_vault *vault, qm_record *record,
+               GError **error)
+{
+    if (!qm__is_unprotected(record))
+        return true;
+    g_strlcpy(record->cause, "protected again", sizeof record->cause);
+    return qm__vault_amend(vault, &p->self, record, record->cause, error);
+}
+
 /* An existing vault keeps its generation: what nodes published about an older
  * one must not match a newer one. */
 static bool
@@ -75,7 +89,8 @@ update_vault(const protection *p, uint16_t node_id, GError **error)
            qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(p->ctx),
                             &record, error) &&
            qm_vault_write_xml(vault, p->xml, error) &&
-           qm__vault_rename(vault, p->dom->name, error);
+           qm__vault_rename(vault, p->dom->name, error) &&
+           mark_protected(p, vault, &record, error);
 }
 
 static bool
@@ -88,7 +103,9 @@ format_vault(const protection *p, uint16_t node_id, GError **error)
     if (!qm__chap_secret(p->ctx, p->url, p->ctx->connect, true, &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm_vault_format(&params, p->dom->uuid, p->dom->name, p->xml,
+    ok = (p->pool == NULL ||
+          qm__vault_make(&params, qm__op_deadline(p->ctx), error)) &&
+         qm_vault_format(&params, p->dom->uuid, p->dom->name, p->xml,
                          p->request->force, qm__op_deadline(p->ctx), error);
     qm__secret_free(secret);
     return ok;
@@ -226,11 +243,36 @@ import_firmware(const protection *p, GError **error)
            qm__firmware_import(p->ctx, p->url->text, p->dom, p->xml, error);
 }
 
+/* Its guest may have outlived the resource, on the node that the record names.
+ * So may Pacemaker's history of it, which would take the place of a probe. */
+static bool
+recreate_resource(const protection *p, const char *xml, GError **error)
+{
+    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+    const char *id = p->plan->id;
+
+    if (!qm__cib_apply(xml, error))
+        return false;
+    if (((qm__has_owner(&p->record) &&
+          qm__reprobe(p->ctx, id, "quickmig", p->record.owner.name, deadline,
+                      NULL)) ||
+         qm__reprobe(p->ctx, id, "quickmig", NULL, deadline, error)) &&
+        qm__resource_unset(id, "is-managed", error))
+        return true;
+    g_prefix_error(error,
+                   "resource %s exists, but Pacemaker does not manage it; fix "
+                   "this, then run quickmig protect %s: ",
+                   id, p->dom->name);
+    return false;
+}
+
 static bool
 hand_over(const protection *p, GError **error)
 {
     g_autofree char *xml = qm__vm_config_xml(p->plan, true);
 
+    if (p->request->recover)
+        return recreate_resource(p, xml, error);
     if (is_live(p) || p->before != NULL)
         return take_over(p, error);
     if (!shut_down(p, error) || !import_firmware(p, error) ||
@@ -300,14 +342,15 @@ run(protection *p, qm_op_context *timed, GError **error)
     int asked = timed->move_timeout;
 
     timed->move_timeout = qm__move_time(asked, 0, 0);
-    if (!qm__parse_address(request->vault, &p->url, error) ||
-        (!request->dry_run &&
+    if (!qm__protect_find_vault(p, error) ||
+        (!request->dry_run && p->url != NULL &&
          !qm__takeover_finish(timed, p->url->text, &p->completed, error)))
         return false;
     if (p->completed != NULL)
         return finish(p, error);
     if (!qm__protect_check(p, error))
         return false;
+    p->checked = true;
     qm__vm_config_set_rate(p->plan, p->rate);
     timed->move_timeout = qm__move_time(asked, p->dom->memory, p->rate);
     for (guint i = 0; i < p->checks->len; i++)

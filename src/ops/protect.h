@@ -8,12 +8,13 @@
  */
 #include "domain/domxml.h"
 #include "guest/vm.h"
-#include "hardware.h"
+#include "pool.h"
 #include "virtual-domain.h"
 
 typedef struct {
     const char *vm;    /* its name in libvirt */
-    const char *vault; /* address */
+    const char *vault; /* address; NULL: in a pool */
+    const char *pool;  /* its name; NULL: the only one that suits */
     const char *xml;   /* file with its domain XML; NULL: libvirt has it */
     const char *health_check; /* that parameter; NULL: by the VM's XML */
     const char *migration_uri, *stop_action; /* the same; NULL: not given */
@@ -21,6 +22,7 @@ typedef struct {
     bool force;   /* ignore warnings, and overwrite data in the vault */
     bool restart; /* shut a running guest down instead of saving it */
     bool stopped; /* do not start it */
+    bool recover; /* only recreate the resource of @vault, in whatever state */
     bool dry_run;
 } qm_protect_request;
 
@@ -28,8 +30,11 @@ typedef struct {
 typedef struct {
     const qm_op_context *ctx; /* NULL afterwards */
     const qm_protect_request *request;
-    qm_url *url;
-    char *node; /* where it was started */
+    qm_url *url;         /* of the vault; NULL until one is chosen */
+    GPtrArray *pools;    /* qm_pool, of the cluster; NULL: unknown */
+    const qm_pool *pool; /* in which the vault has to be created; or NULL */
+    bool checked;        /* all checks have passed */
+    char *node;          /* where it was started */
     /* The resource of an interrupted run that was only completed; or NULL.  If
      * set,
      * @info is the only other result. */
@@ -67,5 +72,10 @@ qm__protect_plan_migration(qm_protect_result *p, xmlNode *cib, GError **error);
 
 /* Its first part, in protect-checks.c. */
 bool qm__protect_check(qm_protect_result *p, GError **error);
+
+/* protect-pool.c.  Sets @p->url if the VM has a vault in a pool already. */
+bool qm__protect_find_vault(qm_protect_result *p, GError **error);
+/* Once its XML is known: sets it in any case. */
+bool qm__protect_choose_vault(qm_protect_result *p, GError **error);
 
 #endif

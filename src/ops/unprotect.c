@@ -9,6 +9,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/cause.h"
 #include "base/url.h"
 #include "disk-overrides.h"
 #include "domain/domxml-text.h"
@@ -23,6 +24,7 @@
 #include "storage/attached.h"
 #include "unprotect.h"
 #include "vm-report.h"
+#include "vault/vault-backend.h"
 #include "vault/vault-storage.h"
 #include "local-vm.h"
 #include "snapshot-transfer.h"
@@ -333,16 +335,37 @@ release_devices(const removal *r, GError **error)
     return true;
 }
 
+/* So that quickmig pool recover leaves the VM to libvirt. */
+static bool
+mark_unprotected(const removal *r, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
+                         error) ||
+        !qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(r->ctx), &record,
+                          error))
+        return false;
+    g_strlcpy(record.cause, qm__cause_text(QM_CAUSE_UNPROTECTED),
+              sizeof record.cause);
+    return qm__vault_amend(vault, &r->self, &record, record.cause, error);
+}
+
 /* Call this after the disks are released. */
 static bool
 release_vault(const removal *r, GError **error)
 {
+    g_autoptr(GError) why = NULL;
     qm_vault_params params = {.url = r->target->vault,
                               .node_id = (uint16_t) r->self.id};
     g_autoptr(qm_url) url = NULL;
     char *secret = NULL;
     bool ok;
 
+    if (!mark_unprotected(r, &why))
+        qm__op_warn(r->ctx, "its vault does not record the unprotect: %s",
+                    why->message);
     if (!qm_url_parse(params.url, &url, error) ||
         !qm__chap_secret(r->ctx, url, r->target->hypervisor, true, &secret,
                          error))

@@ -201,6 +201,29 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
     return true;
 }
 
+bool
+qm__vault_login(const qm_op_context *ctx, const char *address,
+                const char *hypervisor, uint16_t node_id, qm_vault_login *ret,
+                GError **error)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    if (!qm_url_parse(address, &url, error) ||
+        (qm__vault_path(url) != NULL &&
+         !qm__require_local_vault(ctx, qm__vault_path(url), error)) ||
+        !qm__chap_secret(ctx, url, hypervisor, true, &ret->secret, error))
+        return false;
+    ret->params = (qm_vault_params){
+        .url = address, .node_id = node_id, .chap_secret = ret->secret};
+    return true;
+}
+
+void
+qm__vault_login_clear(qm_vault_login *login)
+{
+    g_clear_pointer(&login->secret, qm__secret_free);
+}
+
 static void
 advise_rebuild(const qm_vm_ref *t, GError *error)
 {
@@ -221,9 +244,7 @@ bool
 qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
                 qm_vault **ret, GError **error)
 {
-    g_autoptr(qm_url) url = NULL;
-    qm_vault_params params = {.url = t->vault, .node_id = node_id};
-    char *secret = NULL;
+    g_auto(qm_vault_login) login = {0};
     bool ok;
 
     if (t->vault == NULL) {
@@ -232,14 +253,9 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
                     t->resource);
         return false;
     }
-    if (!qm_url_parse(t->vault, &url, error) ||
-        (qm__vault_path(url) != NULL &&
-         !qm__require_local_vault(ctx, qm__vault_path(url), error)) ||
-        !qm__chap_secret(ctx, url, t->hypervisor, true, &secret, error))
+    if (!qm__vault_login(ctx, t->vault, t->hypervisor, node_id, &login, error))
         return false;
-    params.chap_secret = secret;
-    ok = qm_vault_open(&params, qm__op_deadline(ctx), ret, error);
-    qm__secret_free(secret);
+    ok = qm_vault_open(&login.params, qm__op_deadline(ctx), ret, error);
     if (!ok && error != NULL)
         advise_rebuild(t, *error);
     return ok;

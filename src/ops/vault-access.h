@@ -47,6 +47,19 @@ bool
 qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
                 const char *hypervisor, bool own, char **ret, GError **error);
 
+/* What calls of the vault library need for an address, with its secret. */
+typedef struct {
+    qm_vault_params params;
+    char *secret;
+} qm_vault_login;
+
+/* @address must outlive @ret.  @hypervisor may be NULL. */
+bool qm__vault_login(const qm_op_context *ctx, const char *address,
+                     const char *hypervisor, uint16_t node_id,
+                     qm_vault_login *ret, GError **error);
+void qm__vault_login_clear(qm_vault_login *login);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_login, qm__vault_login_clear)
+
 /* Opens; @node_id 0: for reading. */
 bool qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t,
                      uint16_t node_id, qm_vault **ret, GError **error);

@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig pool, and quickmig vault move.
+ */
+#include "config.h"
+#include <string.h>
+#include "cli.h"
+#include "ops/pool-add.h"
+#include "ops/protect-many.h"
+#include "ops/vault-move.h"
+
+static void
+add_names(JsonBuilder *b, const char *key, const GPtrArray *names)
+{
+    json_builder_set_member_name(b, key);
+    json_builder_begin_array(b);
+    for (guint i = 0; i < names->len; i++)
+        json_builder_add_string_value(b, names->pdata[i]);
+    json_builder_end_array(b);
+}
+
+bool
+cli_pool_add(const cli_options *o, GString *out, GError **error)
+{
+    const qm_pool_add_request request = {
+        .name = o->args[0], .address = o->args[1], .force = o->force};
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_auto(qm_pool_add_result) r = {0};
+
+    if (!qm__op_pool_add(&o->op, &request, &r, error))
+        return false;
+    if (!o->json) {
+        g_string_append_printf(out, "pool %s %s; it works on", request.name,
+                               r.added ? "is added" : "exists");
+        for (guint i = 0; i < r.checked->len; i++)
+            g_string_append_printf(out, "%s %s", i > 0 ? "," : "",
+                                   (const char *) r.checked->pdata[i]);
+        g_string_append_c(out, '\n');
+        return true;
+    }
+    json_builder_begin_object(b);
+    cli_json_string(b, "name", request.name);
+    cli_json_string(b, "address", r.address);
+    cli_json_bool(b, "added", r.added);
+    add_names(b, "checked", r.checked);
+    add_names(b, "skipped", r.skipped);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+    return true;
+}
+
+bool
+cli_pool_remove(const cli_options *o, GString *out, GError **error)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    if (!qm__op_pool_remove(&o->op, o->args[0], error))
+        return false;
+    if (!o->json) {
+        g_string_append_printf(
+            out, "pool %s is removed; its storage is unchanged\n", o->args[0]);
+        return true;
+    }
+    json_builder_begin_object(b);
+    cli_json_string(b, "name", o->args[0]);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+    return true;
+}
+
+/* --- list ---------------------------------------------------------------- */
+
+static char *
+describe_demand(const qm_pool_report *p, uint64_t bytes)
+{
+    g_autofree char *size = qm__bytes(bytes);
+
+    if (p->error != NULL || bytes == 0)
+        return g_strdup("-");
+    if (p->free == UINT64_MAX)
+        return g_steal_pointer(&size);
+    return g_strdup_printf("%s (%s)",
+                           bytes <= p->free ? "fits" : "DOES NOT FIT", size);
+}
+
+void
+cli_pools_text(const GPtrArray *pools, GString *out)
+{
+    g_autoptr(cli_table) t =
+        cli_table_new("POOL|>VMS|>FREE|DRAIN|CLUSTER SHUTDOWN|ADDRESS");
+
+    for (guint i = 0; i < pools->len; i++) {
+        const qm_pool_report *p = pools->pdata[i];
+        g_autofree char *used = g_strdup_printf("%u", p->used);
+        g_autofree char *space = qm__bytes(p->free);
+        g_autofree char *drain = describe_demand(p, p->drain);
+        g_autofree char *shutdown = describe_demand(p, p->shutdown);
+
+        cli_table_row(t, p->name, p->error != NULL ? "?" : used,
+                      p->error != NULL || p->free == UINT64_MAX ? "?" : space,
+                      drain, shutdown, p->address, NULL);
+    }
+    cli_table_print(t, out);
+}
+
+static void
+print_orphans(const GPtrArray *pools, GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new("VM|STATE|VAULT");
+    bool any = false, lost = false;
+
+    for (guint i = 0; i < pools->len; i++) {
+        const GPtrArray *orphans =
+            ((const qm_pool_report *) pools->pdata[i])->orphans;
+
+        for (guint k = 0; k < orphans->len; k++) {
+            const qm_vm_report *v = orphans->pdata[k];
+            bool returned = v->error == NULL && qm__is_unprotected(&v->record);
+
+            cli_table_row(t, v->error != NULL ? "?" : v->info.name,
+                          v->error != NULL ? cli_error_code(v->error)
+                          : returned       ? "unprotected"
+                                           : qm_state_name(v->record.state),
+                          v->target->vault, NULL);
+            any = true;
+            lost |= v->error == NULL && !returned;
+        }
+    }
+    if (!any)
+        return;
+    g_string_append(out, "\nVaults without a resource:\n");
+    cli_table_print(t, out);
+    if (lost)
+        g_string_append(out,
+                        "To protect their VMs again: quickmig pool recover\n");
+}
+
+static void
+add_orphan(JsonBuilder *b, const qm_vm_report *v)
+{
+    json_builder_begin_object(b);
+    cli_json_string(b, "vault", v->target->vault);
+    cli_json_error(b, "error", v->error);
+    if (v->error == NULL) {
+        cli_json_string(b, "vm", v->info.name);
+        cli_json_uuid(b, "uuid", v->info.uuid);
+        cli_json_string(b, "state", qm_state_name(v->record.state));
+        cli_json_bool(b, "unprotected", qm__is_unprotected(&v->record));
+    }
+    json_builder_end_object(b);
+}
+
+static void
+add_pool(JsonBuilder *b, const qm_pool_report *p)
+{
+    json_builder_begin_object(b);
+    cli_json_string(b, "name", p->name);
+    cli_json_string(b, "address", p->address);
+    cli_json_error(b, "error", p->error);
+    if (p->error == NULL && p->free != UINT64_MAX) {
+        cli_json_number(b, "free", p->free);
+        cli_json_bool(b, "drain_fits", p->drain <= p->free);
+        cli_json_bool(b, "shutdown_fits", p->shutdown <= p->free);
+    }
+    cli_json_number(b, "vms", p->used);
+    cli_json_number(b, "drain_needs", p->drain);
+    cli_json_number(b, "shutdown_needs", p->shutdown);
+    json_builder_set_member_name(b, "orphans");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < p->orphans->len; i++)
+        add_orphan(b, p->orphans->pdata[i]);
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+}
+
+void
+cli_pools_json(JsonBuilder *b, const GPtrArray *pools)
+{
+    json_builder_set_member_name(b, "pools");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < pools->len; i++)
+        add_pool(b, pools->pdata[i]);
+    json_builder_end_array(b);
+}
+
+bool
+cli_pool_list(const cli_options *o, GString *out, GError **error)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(GPtrArray) pools = NULL;
+
+    if (!qm__op_pool_list(&o->op, &pools, error))
+        return false;
+    if (o->json) {
+        json_builder_begin_object(b);
+        cli_pools_json(b, pools);
+        json_builder_end_object(b);
+        cli_json_print(b, out);
+    } else if (pools->len == 0) {
+        g_string_append(out, "There is no vault pool; see quickmig pool add "
+                             "--help.\n");
+    } else {
+        cli_pools_text(pools, out);
+        print_orphans(pools, out);
+    }
+    for (guint i = 0; i < pools->len; i++) {
+        const GError *why = ((const qm_pool_report *) pools->pdata[i])->error;
+
+        if (why != NULL) {
+            g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* --- several VMs at once ------------------------------------------------- */
+
+static const char *const outcomes[] = {
+    [QM_OUTCOME_PROTECTED] = "protected",
+    [QM_OUTCOME_SKIPPED] = "skipped",
+    [QM_OUTCOME_FAILED] = "failed",
+};
+
+static void
+print_item(const cli_options *o, const qm_protect_item *item, GString *out)
+{
+    if (item->reason != NULL)
+        g_string_append_printf(out, "%s %s: %s\n", item->vm,
+                               outcomes[item->outcome], item->reason);
+    else if (o->dry_run)
+        g_string_append_printf(out,
+                               "%s would be protected, with the vault %s\n",
+                               item->vm, item->vault);
+    else if (item->node != NULL)
+        g_string_append_printf(out, "%s is protected; it runs on %s\n",
+                               item->vm, item->node);
+    else
+        g_string_append_printf(out, "%s is protected; it is off\n", item->vm);
+}
+
+bool
+cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
+                    GError **error)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    unsigned failed = 0;
+
+    json_builder_begin_object(b);
+    cli_json_bool(b, "dry_run", o->dry_run);
+    json_builder_set_member_name(b, "vms");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < items->len; i++) {
+        const qm_protect_item *item = items->pdata[i];
+
+        failed += item->outcome == QM_OUTCOME_FAILED;
+        if (!o->json)
+            print_item(o, item, out);
+        json_builder_begin_object(b);
+        cli_json_string(b, "vm", item->vm);
+        cli_json_string(b, "result", outcomes[item->outcome]);
+        cli_json_string(b, "vault", item->vault);
+        cli_json_string(b, "node", item->node);
+        cli_json_string(b, "reason", item->reason);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    if (o->json)
+        cli_json_print(b, out);
+    else if (items->len == 0)
+        g_string_append(out, "There is no VM to protect.\n");
+    if (failed > 0)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%u of %u failed", failed,
+                    items->len);
+    return failed == 0;
+}
+
+bool
+cli_pool_recover(const cli_options *o, GString *out, GError **error)
+{
+    g_autoptr(GPtrArray) items = NULL;
+
+    return qm__op_pool_recover(&o->op, o->args[0], o->dry_run, &items, error) &&
+           cli_protected_print(o, items, out, error);
+}
+
+/* --- vault move ---------------------------------------------------------- */
+
+bool
+cli_vault_move(const cli_options *o, GString *out, GError **error)
+{
+    const qm_vault_move_request request = {.vm = o->args[0],
+                                           .vault = o->vault,
+                                           .pool = o->pool,
+                                           .force = o->force};
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_auto(qm_vault_move_result) r = {0};
+
+    if (o->vault != NULL && o->pool != NULL) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "vault move: give --vault or --pool, not both");
+        return false;
+    }
+    if (!qm__op_vault_move(&o->op, &request, &r, error))
+        return false;
+    if (!o->json) {
+        g_string_append_printf(out, "the vault of %s is %s %s\n", r.resource,
+                               strcmp(r.from, r.to) != 0 ? "now" : "already",
+                               r.to);
+        return true;
+    }
+    json_builder_begin_object(b);
+    cli_json_string(b, "resource", r.resource);
+    cli_json_string(b, "from", r.from);
+    cli_json_string(b, "vault", r.to);
+    cli_json_bool(b, "changed", strcmp(r.from, r.to) != 0);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+    return true;
+}

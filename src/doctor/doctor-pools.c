@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Vault pools are thin, so each vault alone may fit while all together do not.
+ */
+#include "config.h"
+#include "doctor.h"
+
+static void
+find_orphans(cli_examination *x, const qm_pool_report *pool)
+{
+    for (guint i = 0; i < pool->orphans->len; i++) {
+        const qm_vm_report *vault = pool->orphans->pdata[i];
+
+        if (vault->error == NULL && !qm__is_unprotected(&vault->record))
+            cli_find(
+                x, vault->record.state == QM_STATE_OFF ? CLI_INFO : CLI_WARNING,
+                vault->info.name,
+                g_strdup_printf("its vault %s says %s, but it has no resource",
+                                vault->target->vault,
+                                qm_state_name(vault->record.state)),
+                g_strdup_printf("quickmig pool recover %s", pool->name));
+    }
+}
+
+void
+cli_check_pools(cli_examination *x)
+{
+    const GPtrArray *pools = x->patient->pools;
+
+    for (guint i = 0; pools != NULL && i < pools->len; i++) {
+        const qm_pool_report *pool = pools->pdata[i];
+        g_autofree char *need = qm__bytes(MAX(pool->drain, pool->shutdown));
+        char *shortage = qm__pool_shortage(pool);
+
+        if (pool->error != NULL)
+            cli_find(x, CLI_ERROR, pool->name, g_strdup(pool->error->message),
+                     g_strdup_printf("make %s available on this node",
+                                     pool->address));
+        if (shortage != NULL)
+            cli_find(
+                x, CLI_WARNING, pool->name, shortage,
+                g_strdup_printf("keep %s free in %s", need, pool->address));
+        find_orphans(x, pool);
+    }
+}
