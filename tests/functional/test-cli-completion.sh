@@ -59,7 +59,7 @@ offers() {
 cd "$work/dir" || exit 1
 offers "quickmig " vault status history start stop shutdown poweroff \
     reboot move jobs cancel drain \
-    verify undrain balance hosts plan protect unprotect attach detach resize capacity \
+    verify undrain balance hosts plan pool protect unprotect attach detach resize capacity \
     doctor discover discard send import --help --version
 offers "quickmig sta" status start
 offers "quickmig status --w" --watch
@@ -69,7 +69,8 @@ offers "quickmig verify web --node " n1 n2
 offers "quickmig balance " # takes nothing
 offers "quickmig balance --d" --dry-run
 offers "quickmig undrain n2 --s" --stay --secret-file
-offers "quickmig vault " create rebuild show edit set-cpu
+offers "quickmig vault " create rebuild show edit set-cpu move
+offers "quickmig pool " add list recover remove
 offers "quickmig vault s" set-cpu show
 offers "quickmig vault nope " # nothing: it is no command
 offers "quickmig status " db rsc-web web
