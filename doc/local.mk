@@ -33,6 +33,9 @@ dist_guides_DATA = \
 	doc/guides/protected-networks.md \
 	doc/guides/recovery.md \
 	doc/guides/sbd.md \
+	doc/guides/iscsi.md \
+	doc/guides/nfs.md \
+	doc/guides/pools.md \
 	doc/guides/storage.md \
 	doc/guides/troubleshooting.md \
 	doc/guides/tutorial.md \

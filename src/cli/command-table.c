@@ -92,6 +92,36 @@ const cli_command cli_commands[] = {
                  CLI_FLAG("force", force, "ignore nodes whose CPU is unknown"),
                  CLI_OPT_JSON),
      cli_vault_set_cpu},
+    {"vault move", "VM", "Move a VM's vault to other storage",
+     "The VM must run on this node, or be off; the guest keeps running.\n"
+     "Pacemaker does not manage it meanwhile. Repeat the command after an\n"
+     "interruption.",
+     1, 1,
+     CLI_OPTIONS(CLI_TEXT("pool", pool, "POOL", "the vault pool to move it to"),
+                 CLI_TEXT("vault", vault, "VAULT", "the new address instead"),
+                 CLI_FLAG("force", force, "overwrite other data there"),
+                 CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_vault_move},
+    {"pool add", "NAME ADDRESS", "Add a place for the vaults of all VMs",
+     "ADDRESS is a directory that all nodes share. Every node tests that it\n"
+     "can write there, and that locking works. Repeat the command to test\n"
+     "a pool again, for example after adding a node.",
+     2, 2,
+     CLI_OPTIONS(CLI_FLAG("force", force, "skip nodes that cannot be asked"),
+                 CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_pool_add},
+    {"pool list", "", "Show the vault pools",
+     "Shows their free space, whether a drain and a cluster shutdown would\n"
+     "fit, and the vaults that have no resource.",
+     0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_pool_list},
+    {"pool remove", "NAME", "Remove an unused vault pool",
+     "Its storage is not changed.", 1, 1,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_pool_remove},
+    {"pool recover", "[NAME]", "Recreate lost resources from a pool's vaults",
+     "For use after the loss of the CIB. VMs that were running or saved are\n"
+     "started; a guest that is still running is not disturbed.",
+     0, 1, CLI_OPTIONS(DRY_RUN, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_pool_recover},
     {"status", "[VM]...", "Show every VM, its state and its owner",
      "Reads the vaults of all cluster resources, or of the named VMs. Exit\n"
      "code 1: a vault could not be read; its line shows the error.",
@@ -228,20 +258,25 @@ const cli_command cli_commands[] = {
                           "the destination of a send is permanently lost"),
                  CLI_OPT_JSON),
      cli_cancel},
-    {"protect", "VM", "Make a libvirt VM highly available",
+    {"protect", "[VM]", "Make a libvirt VM highly available",
      "Creates its vault, moves its definition there from libvirt, and\n"
      "creates the cluster resource with its constraints and the node daemon.\n"
+     "The vault goes into a vault pool, unless --vault gives its address.\n"
      "--dry-run prints the commands for crm and pcs.",
-     1, 1,
-     CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_MOVE_TIMEOUT,
-                 VAULT, FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED,
-                 CLI_TEXT("health-check", health_check, "MODE",
-                          "if the guest hangs: report (default), restart, off"),
-                 CLI_TEXT("migration-uri", migration_uri, "URI",
-                          "migrate directly, for example qemu+ssh://%n/system"),
-                 CLI_TEXT("stop-action", stop_action, "ACTION",
-                          "at a stop: save (default), shutdown, poweroff"),
-                 CLI_OPT_JSON),
+     0, 1,
+     CLI_OPTIONS(
+         CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_MOVE_TIMEOUT, VAULT,
+         FORCE, RESTART, STOPPED, DRY_RUN, UNFENCED,
+         CLI_TEXT("pool", pool, "POOL", "the vault pool, if there are several"),
+         CLI_OPTION("all", 'a', NONE, all, NULL,
+                    "protect every suitable VM of this host"),
+         CLI_TEXT("health-check", health_check, "MODE",
+                  "if the guest hangs: report (default), restart, off"),
+         CLI_TEXT("migration-uri", migration_uri, "URI",
+                  "migrate directly, for example qemu+ssh://%n/system"),
+         CLI_TEXT("stop-action", stop_action, "ACTION",
+                  "at a stop: save (default), shutdown, poweroff"),
+         CLI_OPT_JSON),
      cli_protect},
     {"unprotect", "VM", "Return a VM to libvirt on this node",
      "Removes its resource and constraints, releases its LUNs, and defines\n"
@@ -254,7 +289,7 @@ const cli_command cli_commands[] = {
     {"capacity", "", "Show the nodes' free capacity",
      "Shows each node's capacity, how much of it is allocated, and which VMs\n"
      "would be down or would not fit elsewhere if the node failed. Exit code\n"
-     "5: there are such VMs.",
+     "5: there are such VMs, or a vault pool has too little free space.",
      0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_capacity},
     {"doctor", "", "Check the whole installation",
      "Checks the cluster, this node, and every VM's resource, vault and\n"
