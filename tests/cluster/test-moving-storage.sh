@@ -217,6 +217,7 @@ both_off_running() {
     vm_remember vm1
     power_cut
     vm_other_boot vm1
+    HERE=$(vm_node vm1)
     say "both without power while it ran: booted"
 }
 
