@@ -360,6 +360,15 @@ outage_of(qm_simulation *s, const char *resource, const char *failed,
     return e;
 }
 
+/* The connection to a guest node has that node's name, and is down whenever its
+ * VM is. */
+static bool
+is_service(const qm_simulation *s, const qm_primitive *r)
+{
+    return r->nodes->len > 0 && !r->clone && !r->fence &&
+           g_strcmp0(qm__simulation_host(s, r->id), r->id) == 0;
+}
+
 bool
 qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
                  GError **error)
@@ -374,9 +383,8 @@ qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
     down = qm__effects_new();
     for (guint i = 0; i < all->len; i++) {
         const qm_primitive *r = all->pdata[i];
-        qm_effect *e = r->nodes->len > 0 && !r->clone && !r->fence
-                           ? outage_of(s, r->id, node, NULL)
-                           : NULL;
+        qm_effect *e =
+            is_service(p->base, r) ? outage_of(s, r->id, node, NULL) : NULL;
 
         if (e != NULL)
             g_ptr_array_add(down, g_atomic_rc_box_acquire(e));
