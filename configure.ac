@@ -64,6 +64,10 @@ CPPFLAGS="$CPPFLAGS $LIBISCSI_CFLAGS"
 AC_CHECK_DECLS([iscsi_force_reconnect, iscsi_set_auth, iscsi_set_data_digest],
   [], [], [[#include <iscsi/iscsi.h>]])
 CPPFLAGS=$save_CPPFLAGS
+# Ceph's libraries are loaded at run time, so only their headers are needed.
+AC_CHECK_HEADERS([rados/librados.h rbd/librbd.h], [],
+  [AC_MSG_ERROR([the headers of librados and librbd are missing])])
+AC_SEARCH_LIBS([dlopen], [dl])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1])
 
 # Autoconf 2.69 has no --runstatedir: pass runstatedir=DIR instead.

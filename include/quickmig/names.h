@@ -29,8 +29,9 @@ typedef struct {
 } qm_url;
 
 /**
- * Parses `iscsi://[user@]portal[:port][,portal…]/iqn/lun[?secret=NAME]` or an
- * absolute directory.  A password in the URL is refused.
+ * Parses `iscsi://[user@]portal[:port][,portal…]/iqn/lun[?secret=NAME]`,
+ * `ceph://[user@][monitor,…]/pool/vault[?secret=NAME]` (neither dir nor iqn is
+ * set) or an absolute directory.  A password in the URL is refused.
  * Errors: QM_ERROR_INVALID.
  */
 bool qm_url_parse(const char *text, qm_url **ret_url, GError **error);

@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Vault addresses:
- * iscsi://[user@]portal[:port][,portal…]/iqn/lun[?secret=NAME], or an absolute
+ * iscsi://[user@]portal[:port][,portal…]/iqn/lun[?secret=NAME],
+ * ceph://[user@][monitor[:port],…]/pool/vault[?secret=NAME], or an absolute
  * directory.  A password has no place in an address: addresses show in process
  * lists, logs and the CIB.
  */
@@ -13,6 +14,7 @@
 #include "url.h"
 
 #define SCHEME     "iscsi://"
+#define CEPH       "ceph://"
 #define ISCSI_PORT 3260
 #define MAX_LENGTH 1024
 #define IQN_MAX    223 /* RFC 3720, 3.2.6.1 */
@@ -42,7 +44,8 @@ bad(const char *text, const char *why, GError **error)
 
     g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
                 "vault address \"%s\": %s; expected "
-                "iscsi://[user@]host[:port]/iqn/lun or an absolute directory",
+                "iscsi://[user@]host[:port]/iqn/lun, "
+                "ceph://[user@]monitor/pool[/vault] or an absolute directory",
                 shown != NULL ? shown : text, why);
     return false;
 }
@@ -84,12 +87,12 @@ is_v6(const char *text, size_t length)
     return strchr(address, ':') != NULL && g_hostname_is_ip_address(address);
 }
 
-/* "host", "host:port", "[v6]", "[v6]:port" → with the port. */
+/* "host", "host:port", "[v6]", "[v6]:port" → with the port, if it has one or
+ * @number is not 0. */
 static char *
-parse_portal(const char *text)
+parse_portal(const char *text, guint64 number)
 {
     const char *end, *port = NULL;
-    guint64 number = ISCSI_PORT;
     g_autofree char *host = NULL;
 
     if (text[0] == '[') {
@@ -112,7 +115,8 @@ parse_portal(const char *text)
     }
     if (port != NULL && !is_number(port, 1, 65535, &number))
         return NULL;
-    return g_strdup_printf("%s:%u", host, (unsigned) number);
+    return number != 0 ? g_strdup_printf("%s:%u", host, (unsigned) number)
+                       : g_steal_pointer(&host);
 }
 
 static bool
@@ -133,7 +137,7 @@ is_user(const char *text)
 
 /* The first one, and the others behind it. */
 static bool
-parse_portals(const char *text, qm_url *url)
+parse_portals(const char *text, guint64 port, qm_url *url)
 {
     g_auto(GStrv) part = g_strsplit(text, ",", PORTALS + 1);
     guint n = g_strv_length(part);
@@ -141,7 +145,7 @@ parse_portals(const char *text, qm_url *url)
     if (n == 0 || n > PORTALS)
         return false;
     for (guint i = 0; i < n; i++) {
-        char *portal = parse_portal(part[i]);
+        char *portal = parse_portal(part[i], port);
 
         if (portal == NULL)
             return false;
@@ -177,6 +181,19 @@ drop_slashes(char *path)
         path[--length] = '\0';
 }
 
+/* @query may be NULL. */
+static bool
+parse_option(const char *text, const char *query, qm_url *url, GError **error)
+{
+    if (query == NULL)
+        return true;
+    if (!g_str_has_prefix(query, "?secret=") || query[8] == '\0' ||
+        strpbrk(query + 1, "?&#") != NULL)
+        return bad(text, "the only option is ?secret=NAME", error);
+    url->secret = g_strdup(query + 8);
+    return true;
+}
+
 static bool
 parse_iscsi(const char *text, qm_url *url, GError **error)
 {
@@ -202,7 +219,7 @@ parse_iscsi(const char *text, qm_url *url, GError **error)
                        error);
         url->user = g_strdup(part[0]);
     }
-    if (!parse_portals(at != NULL ? at + 1 : part[0], url))
+    if (!parse_portals(at != NULL ? at + 1 : part[0], ISCSI_PORT, url))
         return bad(text, "the portal is not host[:port]", error);
     url->iqn = parse_iqn(part[1]);
     if (url->iqn == NULL)
@@ -211,12 +228,56 @@ parse_iscsi(const char *text, qm_url *url, GError **error)
     if (!is_number(part[2], 0, QM_LUN_MAX, &lun))
         return bad(text, "the LUN is not a number from 0 to 16383", error);
     url->lun = (int) lun;
-    if (query != NULL) {
-        if (!g_str_has_prefix(query, "?secret=") || query[8] == '\0' ||
-            strpbrk(query + 1, "?&#") != NULL)
-            return bad(text, "the only option is ?secret=NAME", error);
-        url->secret = g_strdup(query + 8);
+    return parse_option(text, query, url, error);
+}
+
+/* What follows the scheme, without options and final slashes. */
+static GStrv
+split_ceph(const char *text)
+{
+    const char *rest = text + strlen(CEPH);
+    g_autofree char *path = g_strndup(rest, strcspn(rest, "?"));
+
+    drop_slashes(path);
+    return g_strsplit(path, "/", -1);
+}
+
+static bool
+parse_ceph(const char *text, qm_url *url, GError **error)
+{
+    g_auto(GStrv) part = split_ceph(text);
+    guint n = g_strv_length(part);
+    char *at = n > 0 ? strchr(part[0], '@') : NULL;
+    const char *monitors = at != NULL ? at + 1 : part[0];
+    g_autofree char *secret = NULL;
+
+    if (n < 2 || n > 3)
+        return bad(text, "monitors and a pool are needed", error);
+    for (guint i = 1; i < n; i++)
+        if (part[i][0] == '\0' || !is_name(part[i]))
+            return bad(
+                text,
+                "a name has other characters than letters, digits and -.:_",
+                error);
+    if (at != NULL) {
+        url->user = g_strndup(part[0], at - part[0]);
+        if (!is_user(url->user) || !is_name(url->user))
+            return bad(
+                text,
+                "give the Ceph user alone; the key belongs in a libvirt secret",
+                error);
     }
+    if (monitors[0] != '\0' && !parse_portals(monitors, 0, url))
+        return bad(text, "a monitor is not host[:port]", error);
+    if (!parse_option(text, strchr(text, '?'), url, error))
+        return false;
+    if (url->user == NULL)
+        return url->secret == NULL || bad(text, "a secret needs a user", error);
+    /* The default is the usage in Ceph's own documentation. */
+    secret = url->secret != NULL
+                 ? url->secret
+                 : g_strdup_printf("client.%s secret", url->user);
+    url->secret = g_strconcat(QM_CEPH_SECRET, secret, NULL);
     return true;
 }
 
@@ -247,10 +308,16 @@ qm_url_parse(const char *text, qm_url **ret_url, GError **error)
             return bad(text, "spaces or control characters in it", error);
         if (!parse_iscsi(inner, url, error))
             return false;
+    } else if (g_str_has_prefix(inner, CEPH)) {
+        if (!is_clean(inner))
+            return bad(text, "spaces or control characters in it", error);
+        if (!parse_ceph(inner, url, error))
+            return false;
     } else if (g_path_is_absolute(inner)) {
         url->dir = g_canonicalize_filename(inner, "/");
     } else {
-        return bad(text, "neither iscsi:// nor an absolute path", error);
+        return bad(text, "neither iscsi:// nor an absolute path, nor ceph://",
+                   error);
     }
     *ret_url = g_steal_pointer(&url);
     return true;
@@ -264,6 +331,30 @@ qm__url_is_device(const qm_url *url)
            !g_str_has_prefix(url->dir, "/dev/shm/");
 }
 
+bool
+qm__url_is_ceph(const qm_url *url)
+{
+    return url->dir == NULL && url->iqn == NULL;
+}
+
+GStrv
+qm__url_ceph_path(const qm_url *url)
+{
+    g_autofree char *inner = trim(url->text);
+    g_auto(GStrv) part = split_ceph(inner);
+
+    return g_strdupv(part + 1);
+}
+
+static char *
+plain_ceph(const char *text)
+{
+    g_auto(GStrv) part = split_ceph(text);
+    g_autofree char *path = g_strjoinv("/", part);
+
+    return g_strconcat(CEPH, path, strchr(text, '?'), NULL);
+}
+
 char *
 qm__url_plain(const qm_url *url)
 {
@@ -271,6 +362,8 @@ qm__url_plain(const qm_url *url)
 
     if (url->dir != NULL)
         return g_steal_pointer(&inner);
+    if (qm__url_is_ceph(url))
+        return plain_ceph(inner);
     host =
         g_strndup(inner + strlen(SCHEME), strcspn(inner + strlen(SCHEME), "/"));
     return g_strdup_printf(SCHEME "%s/%s/%d%s%s", host, url->iqn, url->lun,

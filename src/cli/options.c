@@ -270,8 +270,9 @@ cli_help(const cli_command *commands, size_t n_commands, GString *out)
     cli_table_print(t, out);
     g_string_append(
         out, "\nVM is a resource, a VM's name or a vault's address:\n"
-             "  iscsi://[user@]host[:port]/iqn/lun[?secret=NAME], or an "
-             "absolute directory.\n"
+             "  iscsi://[user@]host[:port]/iqn/lun[?secret=NAME],\n"
+             "  ceph://[user@]monitor/pool/vault[?secret=NAME], or an absolute "
+             "directory.\n"
              "\nOptions:\n"
              "  -h, --help     print this help; quickmig COMMAND --help for a "
              "command's\n"

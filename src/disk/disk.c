@@ -11,6 +11,7 @@
 static const qm_disk_ops *const types[] = {
     &qm__disk_path_ops,
     &qm__disk_iscsi_ops,
+    &qm__disk_rbd_ops,
     &qm__disk_network_ops,
 };
 

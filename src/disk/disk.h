@@ -24,6 +24,7 @@ struct qm_disk_host {
 };
 
 typedef struct qm_disk_ops qm_disk_ops;
+struct qm_recent_writes;
 
 /* An open layer. */
 typedef struct {
@@ -32,7 +33,7 @@ typedef struct {
     int64_t deadline;
     bool readable;    /* false: only the metadata below is available */
     uint64_t size;    /* bytes */
-    int64_t mtime_us; /* files only; else 0 */
+    int64_t mtime_us; /* files and RBD images only; else 0 */
     uint64_t inode;   /* files on a local file system only; else 0 */
     uint64_t holder;  /* LUNs: quickmig's reservation key; 0: none */
 } qm_open_disk;
@@ -56,10 +57,14 @@ struct qm_disk_ops {
     bool (*read)(qm_open_disk *disk, uint64_t offset, void *buf, size_t length,
                  GError **error);
     void (*close)(qm_open_disk *disk);
+    /* Adds the places that a rollback would change, if the storage knows them.
+     * May be NULL. */
+    void (*recent)(qm_open_disk *disk, struct qm_recent_writes *writes);
 };
 
 extern const qm_disk_ops qm__disk_path_ops;    /* path.c */
 extern const qm_disk_ops qm__disk_iscsi_ops;   /* iscsi.c */
+extern const qm_disk_ops qm__disk_rbd_ops;     /* rbd.c */
 extern const qm_disk_ops qm__disk_network_ops; /* network.c */
 
 /* See qm_disk_ops.identity.  The caller frees. */

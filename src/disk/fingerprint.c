@@ -109,6 +109,8 @@ qm__fingerprint_take(const qm_layer *layer, const qm_disk_host *host,
 
     if (!qm__disk_open(layer, host, true, &disk, error))
         return false;
+    if (disk->ops->recent != NULL)
+        disk->ops->recent(disk, &print->recent);
     print->size = disk->size;
     print->mtime_us = disk->mtime_us;
     print->inode = disk->inode;

@@ -14,7 +14,7 @@
 #define QM_RECENT_SLOTS  64
 #define QM_RECENT_BLOCKS 16 /* kept of one write, at most */
 
-typedef struct {
+typedef struct qm_recent_writes {
     /* Byte offset of the first block plus the number of blocks; 0: empty. */
     uint64_t slots[QM_RECENT_SLOTS];
 } qm_recent_writes;

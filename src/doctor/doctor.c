@@ -80,6 +80,8 @@ const cli_check cli_checks[] = {
      cli_check_one_lun_one_vm},
     {"ungated-disks", "each disk is behind a gate, or reserved", CLI_NEEDS_VMS,
      cli_check_ungated},
+    {"rbd-disks", "a takeover can blocklist each RBD disk's client",
+     CLI_NEEDS_VMS, cli_check_rbd},
     {"attached-disks", "this node sees the LUNs that VMs need attached",
      CLI_NEEDS_VMS, cli_check_attached},
     {"snapshots", "every node can reach every VM's newest data", CLI_NEEDS_VMS,

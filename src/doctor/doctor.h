@@ -284,6 +284,9 @@ void cli_check_versions(cli_examination *x);
 /* doctor-files.c */
 void cli_check_file_locks(cli_examination *x);
 
+/* doctor-ceph.c */
+void cli_check_rbd(cli_examination *x);
+
 /* doctor-pools.c */
 void cli_check_pools(cli_examination *x);
 

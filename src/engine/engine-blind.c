@@ -197,9 +197,8 @@ qm__engine_seen(qm_engine *e)
     (void) qm__note_write(qm__engine_uuid(e), SEEN, text, NULL);
 }
 
-/* When the vault was read last, µs ago. */
-static int64_t
-seen_ago(const uint8_t *uuid)
+int64_t
+qm__seen_ago(const uint8_t *uuid)
 {
     g_autofree char *text = qm__note_read(uuid, SEEN);
     int64_t then = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
@@ -216,7 +215,7 @@ qm__engine_seen_lately(qm_engine *e)
     if (!qm__local_read(e->params.vault, &note, NULL))
         return false;
     ok = note.disks != NULL && note.disks[0] != NULL &&
-         seen_ago(note.uuid) < SEEN_FOR && vouch(e, &note, false, NULL);
+         qm__seen_ago(note.uuid) < SEEN_FOR && vouch(e, &note, false, NULL);
     qm__local_clear(&note);
     return ok;
 }

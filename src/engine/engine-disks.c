@@ -13,9 +13,29 @@
 static const qm_fencing_ops *const methods[] = {
     &qm__fencing_gate,
     &qm__fencing_attached,
+    &qm__fencing_rbd,
 };
 
 #define STEP(name) offsetof(qm_fencing_ops, name)
+
+bool
+qm__fencing_right(void *engine, GError **error)
+{
+    qm_engine *e = engine;
+    const qm_node *self = qm__cluster_self(e->cluster);
+    qm_record now;
+
+    if (!qm_vault_read_record(e->vault, &now, error))
+        return false;
+    if (now.generation == e->record.generation &&
+        qm_lifecycle_owner(&now, self, false) == QM_OWNER_SELF)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "cannot reserve the disk: VM %s is %s%s%s",
+                qm_vault_get_info(e->vault)->name, qm_state_name(now.state),
+                now.owner.name[0] != '\0' ? " on " : "", now.owner.name);
+    return false;
+}
 
 static bool
 run_step(qm_engine *e, size_t offset, int64_t deadline, GError **error)
@@ -56,6 +76,21 @@ qm__disks_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
             return false;
     QM_CRASH_POINT("disks-acquired");
     return true;
+}
+
+bool
+qm__disks_need_pause(qm_engine *e)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
+        if (methods[i]->needs_pause != NULL && methods[i]->needs_pause(e))
+            return true;
+    return false;
+}
+
+bool
+qm__disks_started(qm_engine *e, int64_t deadline, GError **error)
+{
+    return run_step(e, STEP(started), deadline, error);
 }
 
 bool

@@ -55,6 +55,7 @@ struct qm_engine {
     qm_image_key *image_key; /* NULL: not yet, or none */
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
+    GHashTable *rbd_images;  /* fencing-rbd.c; NULL: none is open */
     bool disks_new;          /* they say what the vault does not yet */
     qm_domxml *dom;          /* parsed from the vault's XML; NULL: not yet */
     char *xml;               /* the vault's XML */
@@ -218,6 +219,8 @@ bool qm__engine_moves_along(qm_engine *e);
 bool qm__disks_standby(qm_engine *e, int64_t deadline, GError **error);
 bool
 qm__disks_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error);
+bool qm__disks_need_pause(qm_engine *e);
+bool qm__disks_started(qm_engine *e, int64_t deadline, GError **error);
 bool qm__disks_open(qm_engine *e, int64_t deadline, GError **error);
 bool qm__disks_drain(qm_engine *e, int64_t deadline, GError **error);
 /* Opens all gates.  Starts those that died, and waits until QEMU is back at
@@ -260,6 +263,8 @@ bool qm__early_drop(qm_engine *e, GError **error);
 
 /* A monitor has read the vault, and all was as it should be. */
 void qm__engine_seen(qm_engine *e);
+/* How long ago that was, µs; INT64_MAX: never. */
+int64_t qm__seen_ago(const uint8_t *uuid);
 /* For a probe that has found a domain which this node does not own, and has
  * the VM's lock: ends it where another node surely runs the VM.  BUSY: not
  * surely; nothing was touched. */

@@ -25,6 +25,21 @@
 
 #define DOMAIN_AGAIN_MS 5
 
+/* A fencing method has to know QEMU before the guest's first write. */
+static bool
+create_paused(qm_engine *e, const char *xml, GError **error)
+{
+    qm__engine_pause_ours(e);
+    if (!qm__engine_create(e, xml, true, error))
+        return false;
+    QM_CRASH_POINT("created-paused");
+    if (!qm__disks_started(e, qm__engine_storage(e), error) ||
+        !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__engine_pause_ended(e);
+    return true;
+}
+
 /* Its CPUs run, in a domain that has been waiting for that, or in a new one.
  * QEMU may have hundreds of GiB of huge pages to clear before: that takes as
  * long as it does. */
@@ -42,7 +57,8 @@ start_cpus(qm_engine *e, GError **error)
     }
     return qm__engine_boot_xml(e, &xml, error) &&
            qm__engine_await_locks(e, xml, error) &&
-           qm__engine_create(e, xml, false, error);
+           (qm__disks_need_pause(e) ? create_paused(e, xml, error)
+                                    : qm__engine_create(e, xml, false, error));
 }
 
 bool
@@ -393,7 +409,8 @@ qm__engine_take_over(qm_engine *e, qm_load *load, GError **error)
                       (qm__now() - taking) / QM_MS);
     qm__firmware_renew(e);
     since = qm__engine_paused_since(e, &saved);
-    if (!await_loaded(e, load, error))
+    if (!await_loaded(e, load, error) ||
+        !qm__disks_started(e, qm__engine_storage(e), error))
         return false;
     figures.cause = cause;
     figures.bytes = d.next.image_length;

@@ -40,26 +40,6 @@ is_left_to_fencing(const GError *why)
            g_error_matches(why, QM_ERROR, QM_ERROR_FOREIGN);
 }
 
-/* As a gate asks: the vault tells, at this moment. */
-static bool
-right_to_disk(void *engine, GError **error)
-{
-    qm_engine *e = engine;
-    const qm_node *self = qm__cluster_self(e->cluster);
-    qm_record now;
-
-    if (!qm_vault_read_record(e->vault, &now, error))
-        return false;
-    if (now.generation == e->record.generation &&
-        qm_lifecycle_owner(&now, self, false) == QM_OWNER_SELF)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "cannot reserve the disk: VM %s is %s%s%s",
-                qm_vault_get_info(e->vault)->name, qm_state_name(now.state),
-                now.owner.name[0] != '\0' ? " on " : "", now.owner.name);
-    return false;
-}
-
 /* --- multipathd ---------------------------------------------------------- */
 
 /* It registers paths that come back, before they are used, if it knows the key.
@@ -104,8 +84,8 @@ take(qm_engine *e, const char *target, const char *path, int64_t deadline,
         uint64_t key;
 
         if (qm__attached_find(path, &a, &why) &&
-            qm__attached_take(a, node_id(e), right_to_disk, e, deadline, &key,
-                              &why)) {
+            qm__attached_take(a, node_id(e), qm__fencing_right, e, deadline,
+                              &key, &why)) {
             qm__reserved_add(taken, key, target, path);
             tell_multipathd(e, a, key);
             return true;

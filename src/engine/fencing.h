@@ -21,6 +21,10 @@ typedef struct {
     /* Afterwards no write of a former owner can arrive.  The guest is paused.
      * @hold: its writes wait for allow_writes, if the method can delay them. */
     bool (*acquire)(qm_engine *e, bool hold, int64_t deadline, GError **error);
+    /* Must a cold boot create QEMU paused, for started? */
+    bool (*needs_pause)(qm_engine *e);
+    /* QEMU has opened the disks, and the guest has not run on this node yet. */
+    qm_fencing_step *started;
     qm_fencing_step *allow_writes;
     /* Before a save is committed: completes and flushes the guest's writes. */
     qm_fencing_step *drain;
@@ -41,5 +45,10 @@ typedef struct {
 
 extern const qm_fencing_ops qm__fencing_gate;     /* fencing-gate.c */
 extern const qm_fencing_ops qm__fencing_attached; /* fencing-attached.c */
+extern const qm_fencing_ops qm__fencing_rbd;      /* fencing-rbd.c */
+
+/* As a gate asks: does the vault say, at this moment, that this node owns the
+ * VM in e->record's generation?  REFUSED. */
+bool qm__fencing_right(void *engine, GError **error);
 
 #endif

@@ -14,6 +14,7 @@
 #include <uuid/uuid.h>
 #include "vm-internal.h"
 #include "base/timeouts.h"
+#include "base/url.h"
 
 #define SECRET_MAX 4096 /* bytes; CHAP takes far less */
 
@@ -120,11 +121,15 @@ qm__vm_qemu_user(qm_vm *vm, int64_t deadline, uid_t *ret_uid, gid_t *ret_gid,
 static virSecretPtr
 find_secret(virConnectPtr conn, const char *name)
 {
+    bool ceph = g_str_has_prefix(name, QM_CEPH_SECRET);
     uuid_t uuid;
 
+    name += ceph ? strlen(QM_CEPH_SECRET) : 0;
     if (uuid_parse(name, uuid) == 0)
         return virSecretLookupByUUID(conn, uuid);
-    return virSecretLookupByUsage(conn, VIR_SECRET_USAGE_TYPE_ISCSI, name);
+    return virSecretLookupByUsage(
+        conn, ceph ? VIR_SECRET_USAGE_TYPE_CEPH : VIR_SECRET_USAGE_TYPE_ISCSI,
+        name);
 }
 
 static bool
@@ -142,6 +147,7 @@ static bool
 run_secret(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     virSecretPtr secret = find_secret(conn, args->in);
+    bool ceph = g_str_has_prefix(args->in, QM_CEPH_SECRET);
     unsigned char *value;
     size_t length = 0;
     bool ok = false;
@@ -150,7 +156,14 @@ run_secret(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         return secret_failed(vm, args->in, error);
     value = virSecretGetValue(secret, &length, 0);
     if (value == NULL) {
+        bool hidden = virGetLastErrorCode() == VIR_ERR_INVALID_SECRET;
+
         secret_failed(vm, args->in, error);
+        if (ceph && hidden) /* QEMU can use it, but quickmig never will */
+            (*error)->code = QM_ERROR_UNSUPPORTED;
+    } else if (ceph && length <= SECRET_MAX) {
+        args->out = g_base64_encode(value, length);
+        ok = true;
     } else if (length == 0 || length > SECRET_MAX ||
                memchr(value, '\0', length) != NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,

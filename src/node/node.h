@@ -112,6 +112,11 @@ int qm__monitors_main(void);
  * at once. */
 int qm__watch_main(void);
 
+/* --- stale-guests.c: in that process --- */
+
+/* For each VM that runs here, at every look. */
+void qm__stale_guest_check(const qm_local *vm);
+
 /* --- storage.c: in that process --- */
 
 /* Is it time to look at gates?  Then each VM that runs here, and tell. */

@@ -201,7 +201,10 @@ check_disk(qm_hardware *h, const qm_hw_disk *d, const char *type,
                "with type='network' goes through a gate",
                what, type[0] == 'b' ? "block device" : "volume", d->source);
         about(h, d->source);
-    } else
+    } else if (strcmp(d->kind, "rbd") == 0)
+        object(h, QM_OBSTACLE_NOTE,
+               "%s is reached over rbd: every node needs its secret", what);
+    else
         object(h, QM_OBSTACLE_NOTE,
                "%s is reached over %s: without a gate, protected by fencing "
                "only",

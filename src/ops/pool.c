@@ -10,6 +10,7 @@
 #include "base/cause.h"
 #include "base/file-system.h"
 #include "base/units.h"
+#include "domain/rbd-source.h"
 #include "image/room.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
@@ -99,7 +100,13 @@ static bool
 holds_disk(const qm_pool *pool, const char *xml)
 {
     g_auto(GStrv) files = qm__list_disk_files(xml);
+    g_autoptr(GPtrArray) layers = qm__layers_new();
 
+    if (!g_path_is_absolute(pool->address) &&
+        qm__layers_of_domain(xml, layers, NULL))
+        for (guint i = 0; i < layers->len; i++)
+            if (qm__layer_is_rbd(layers->pdata[i]))
+                return true;
     for (char **file = files; file != NULL && *file != NULL; file++)
         if (shares_mount(pool, *file))
             return true;

@@ -194,8 +194,11 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
         return secret_from_file(ctx, ctx->secret_file, ret, error);
     if (!qm__vm_open(uri, no_vm, deadline, &vm, error) ||
         !qm__vm_secret(vm, name, deadline, ret, error)) {
-        g_prefix_error(error, "CHAP secret of user %s for %s: ", url->user,
-                       url->iqn);
+        if (qm__url_is_ceph(url))
+            g_prefix_error(error, "key of Ceph user %s: ", url->user);
+        else
+            g_prefix_error(error, "CHAP secret of user %s for %s: ", url->user,
+                           url->iqn);
         return false;
     }
     return true;

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "attached-disks.h"
+#include "base/url.h"
 #include "cluster-retry.h"
 #include "definition-check.h"
 #include "guest/vm.h"
@@ -96,8 +97,7 @@ is_same_storage(const qm_url *a, const qm_url *b)
     struct stat x, y;
 
     if (a->dir == NULL || b->dir == NULL)
-        return a->dir == b->dir && a->lun == b->lun &&
-               g_ascii_strcasecmp(a->iqn, b->iqn) == 0;
+        return qm__url_same_lun(a, b) || strcmp(a->text, b->text) == 0;
     return strcmp(a->text, b->text) == 0 ||
            (stat(a->dir, &x) == 0 && stat(b->dir, &y) == 0 &&
             x.st_dev == y.st_dev && x.st_ino == y.st_ino);

@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/crash.h"
+#include "base/url.h"
 #include "engine/engine-reclaim.h"
 #include "handover.h"
 #include "local-vm.h"
@@ -190,7 +191,10 @@ choose_address(relocation *r, const char *xml, qm_url **ret_space,
         if (!qm__parse_address(r->request->vault, ret_space, error))
             return false;
         r->to = g_strdup((*ret_space)->text);
-        return true;
+        /* A node that cannot parse the address would stop the VM everywhere. */
+        return !qm__url_is_ceph(*ret_space) ||
+               qm__refuse(error, "add the Ceph pool with quickmig pool add, "
+                                 "which tests every node, and use --pool");
     }
     if (!qm__pools_load(r->ctx, &pools, error))
         return false;

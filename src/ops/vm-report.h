@@ -11,6 +11,7 @@
 #include "engine/gate-client.h"
 #include "op.h"
 #include "outage.h"
+#include "rbd-report.h"
 #include "vault-access.h"
 #include "vault/source-note.h"
 
@@ -29,6 +30,7 @@ typedef struct {
     unsigned ungated_disks; /* protected by fencing only */
     GPtrArray *reserved;    /* char *: disks that the host has attached, and its
                                owner has reserved, as far as is seen here */
+    GPtrArray *rbd;         /* qm_rbd_report; NULL: not read */
     qm_domxml *dom;         /* the vault's domain XML */
     GStrv files;            /* disks that are files or devices; NULL */
     GPtrArray *failures;    /* qm_node_failure, from its history; NULL: none */

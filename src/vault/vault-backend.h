@@ -89,8 +89,9 @@ struct qm_backend {
     const qm_backend_ops *ops;
 };
 
-extern const qm_backend_ops qm__vault_lun_ops; /* vault-lun.c */
-extern const qm_backend_ops qm__vault_dir_ops; /* vault-dir.c */
+extern const qm_backend_ops qm__vault_lun_ops;  /* vault-lun.c */
+extern const qm_backend_ops qm__vault_ceph_ops; /* vault-ceph.c */
+extern const qm_backend_ops qm__vault_dir_ops;  /* vault-dir.c */
 const qm_backend_ops *qm__vault_backend(const qm_url *url);
 
 /* Shared by vault-dir.c and vault-dir-pool.c. */

@@ -9,6 +9,7 @@
 /* The first that matches; the last one takes all other addresses. */
 static const qm_backend_ops *const backends[] = {
     &qm__vault_dir_ops,
+    &qm__vault_ceph_ops,
     &qm__vault_lun_ops,
 };
 

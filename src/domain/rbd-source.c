@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "base/url.h"
+#include "base/xml-walk.h"
+#include "rbd-source.h"
+
+bool
+qm__layer_is_rbd(const qm_layer *layer)
+{
+    return g_strcmp0(layer->protocol, "rbd") == 0;
+}
+
+void
+qm__rbd_source_clear(qm_rbd_source *s)
+{
+    g_free(s->monitors);
+    g_free(s->user);
+    g_free(s->secret);
+    g_free(s->config);
+    g_free(s->pool);
+    g_free(s->space);
+    g_free(s->image);
+}
+
+static char *
+read_monitors(const xmlNode *source)
+{
+    GString *list = g_string_new(NULL);
+
+    for (const xmlNode *n = source->children; n != NULL; n = n->next) {
+        g_autofree char *name =
+            qm__walk_is(n, "host") ? qm__walk_get(n, "name") : NULL;
+        g_autofree char *port = name != NULL ? qm__walk_get(n, "port") : NULL;
+
+        if (name == NULL)
+            continue;
+        g_string_append_printf(
+            list, strchr(name, ':') != NULL && *name != '[' ? "%s[%s]" : "%s%s",
+            list->len > 0 ? "," : "", name);
+        if (port != NULL && strcmp(port, "0") != 0)
+            g_string_append_printf(list, ":%s", port);
+    }
+    return g_string_free(list, list->len == 0);
+}
+
+static void
+read_auth(const xmlNode *auth, qm_rbd_source *s)
+{
+    const xmlNode *secret = qm__walk_child(auth, "secret");
+    g_autofree char *name =
+        secret != NULL ? qm__walk_get(secret, "uuid") : NULL;
+
+    if (secret != NULL && name == NULL)
+        name = qm__walk_get(secret, "usage");
+    s->user = qm__walk_get(auth, "username");
+    if (name != NULL)
+        s->secret = g_strconcat(QM_CEPH_SECRET, name, NULL);
+}
+
+bool
+qm__rbd_source_read(const qm_layer *layer, qm_rbd_source *ret, GError **error)
+{
+    g_auto(GStrv) path =
+        g_strsplit(layer->export != NULL ? layer->export : "", "/", 3);
+    guint n = g_strv_length(path);
+    g_autoptr(xmlDoc) doc = NULL;
+    const xmlNode *disk, *source, *auth, *config;
+
+    if (!qm__walk_parse(layer->element, "a disk's XML", &doc, error))
+        return false;
+    disk = xmlDocGetRootElement(doc);
+    source = qm__walk_child(disk, "source");
+    if (n < 2 || qm__walk_child(source, "snapshot") != NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                    "%s is a snapshot, or not POOL/IMAGE", layer->name);
+        return false;
+    }
+    config = qm__walk_child(source, "config");
+    *ret = (qm_rbd_source){
+        .monitors = read_monitors(source),
+        .config = config != NULL ? qm__walk_get(config, "file") : NULL,
+        .pool = g_strdup(path[0]),
+        .space = n == 3 ? g_strdup(path[1]) : NULL,
+        .image = g_strdup(path[n - 1])};
+    auth = qm__walk_child(source, "auth");
+    if (auth == NULL)
+        auth = qm__walk_child(disk, "auth");
+    if (auth != NULL)
+        read_auth(auth, ret);
+    return true;
+}
