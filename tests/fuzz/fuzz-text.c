@@ -17,6 +17,8 @@
 #include "hints/job.h"
 #include "hints/told.h"
 #include "rating/uplinks.h"
+#include "base/url.h"
+#include "disk/rbd.h"
 
 void
 fuzz_url(const uint8_t *data, size_t size)
@@ -28,11 +30,29 @@ fuzz_url(const uint8_t *data, size_t size)
     FUZZ_TRY(ok, qm_url_parse(text, &url, &err));
     if (!ok)
         return;
-    FUZZ_CHECK((url->dir != NULL) != (url->portal != NULL));
+    FUZZ_CHECK(qm__url_is_ceph(url) ||
+               (url->dir != NULL) != (url->portal != NULL));
     FUZZ_CHECK(url->dir == NULL || url->dir[0] == '/');
     FUZZ_CHECK(url->portal == NULL || url->lun <= QM_LUN_MAX);
     FUZZ_CHECK(qm_url_parse(url->text, &again, NULL));
     FUZZ_CHECK(g_strcmp0(url->iqn, again->iqn) == 0);
+}
+
+void
+fuzz_clients(const uint8_t *data, size_t size)
+{
+    g_autofree char *text = fuzz_text(data, size);
+    g_autoptr(GArray) clients = qm__rbd_clients_in(text);
+    g_autofree char *out = qm__rbd_clients_out(clients);
+    g_autoptr(GArray) again = qm__rbd_clients_in(out);
+
+    FUZZ_CHECK(again->len == clients->len);
+    for (guint i = 0; i < clients->len; i++) {
+        const char *address = g_array_index(clients, qm_rbd_client, i).address;
+
+        FUZZ_CHECK(strpbrk(address, "\"\\ ") == NULL &&
+                   !g_str_has_suffix(address, "/0"));
+    }
 }
 
 void
