@@ -39,6 +39,8 @@ BuildRequires:  pkgconfig(libcpg)
 BuildRequires:  pkgconfig(libcrypto)
 %if %{without bundled_libiscsi}
 BuildRequires:  pkgconfig(libiscsi)
+BuildRequires:  librados-devel
+BuildRequires:  librbd-devel
 %endif
 BuildRequires:  pkgconfig(liblz4)
 BuildRequires:  pkgconfig(libquorum)

@@ -98,8 +98,10 @@ static const qm_parameter parameters[] = {
          "The VM's vault, created by \"quickmig protect\" or \"quickmig vault "
          "create\". It is an iSCSI LUN "
          "(iscsi://[user@]portal[:port]/iqn/lun[?secret=NAME]), a LUN that is "
-         "attached to every node (/dev/disk/by-id/NAME), or a directory on a "
-         "shared file system. The CHAP password is the libvirt secret whose "
+         "attached to every node (/dev/disk/by-id/NAME), a directory on a "
+         "shared file system, or objects in a Ceph pool "
+         "(ceph://user@monitor/pool/vault[?secret=NAME]). The CHAP password is "
+         "the libvirt secret whose "
          "UUID or usage is NAME, by default the iscsi secret whose usage is "
          "the iSCSI target's IQN.",
      TEXT(vault)},

@@ -32,6 +32,7 @@ static char *
 describe_gates(const qm_vm_report *look)
 {
     g_autoptr(GString) text = g_string_new(NULL);
+    unsigned others = look->ungated_disks;
     bool any = false;
 
     for (guint i = 0; i < look->gates->len; i++) {
@@ -53,9 +54,16 @@ describe_gates(const qm_vm_report *look)
     for (guint i = 0; i < look->reserved->len; i++)
         g_string_append_printf(text, "%s%s reserved", text->len > 0 ? ", " : "",
                                (const char *) look->reserved->pdata[i]);
-    if (look->ungated_disks > 0)
+    for (guint i = 0; look->rbd != NULL && i < look->rbd->len; i++) {
+        const qm_rbd_report *r = look->rbd->pdata[i];
+
+        g_string_append_printf(text, "%s%s rbd%s", text->len > 0 ? ", " : "",
+                               r->disk, r->unfenced != NULL ? " UNFENCED" : "");
+        others -= r->unfenced != NULL && others > 0;
+    }
+    if (others > 0)
         g_string_append_printf(text, "%s%u without", text->len > 0 ? ", " : "",
-                               look->ungated_disks);
+                               others);
     return g_string_free(g_steal_pointer(&text), FALSE);
 }
 
@@ -335,6 +343,8 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
         print_gates(b, look, steady);
         cli_json_number(b, "ungated_disks", look->ungated_disks);
         cli_json_number(b, "reserved_disks", look->reserved->len);
+        cli_json_number(b, "fenced_rbd_disks",
+                        qm__rbd_reports_fenced(look->rbd));
         cli_disks_now_json(b, look->sources);
         cli_pending_json(b, look);
         if (!steady)

@@ -103,9 +103,9 @@ const cli_command cli_commands[] = {
                  CLI_OPT_TIMEOUT, CLI_OPT_JSON),
      cli_vault_move},
     {"pool add", "NAME ADDRESS", "Add a place for the vaults of all VMs",
-     "ADDRESS is a directory that all nodes share. Every node tests that it\n"
-     "can write there, and that locking works. Repeat the command to test\n"
-     "a pool again, for example after adding a node.",
+     "ADDRESS is a directory that all nodes share, or a Ceph pool:\n"
+     "ceph://USER@MONITOR,.../POOL. Every node tests that it can write there,\n"
+     "and that locking works. Repeat the command to test a pool again.",
      2, 2,
      CLI_OPTIONS(CLI_FLAG("force", force, "skip nodes that cannot be asked"),
                  CLI_OPT_TIMEOUT, CLI_OPT_JSON),

@@ -135,6 +135,7 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
         virDomainGetUUIDString(domain, id) != 0 ||
         !qm__local_find_vm(uuid, &note))
         return; /* not ours */
+    qm__stale_guest_check(&note);
     if (note.resource != NULL && note.generation != 0) {
         if (gates) {
             qm__storage_look(&note);
