@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 240
+# timeout: 600
 # all: functional/attached has who may write, unit/cli_doctor_attached what is judged
 #
 # What people ask of quickmig where the VM's disk and vault are LUNs that its hosts have
@@ -78,6 +78,7 @@ cluster() { # FACTS of n2; RESOURCES
 
 quick() { # ARGUMENT...
     inside "export CIB_file=/run/cib.xml CIB_shadow_dir=/run QM_RUN_DIR=/run/node1 QM_LOG_FILE=/run/log;
+        export QM_PCMK_PROGRAM=$QM_PCMK_PROGRAM;
         $QM_BUILD/src/cli/quickmig $* --timeout 200 ${QUIET:+2>/dev/null}" >out
 }
 
@@ -98,6 +99,11 @@ cluster '{"v":1}'
 quick vault create $VAULT_ID --xml /run/web.xml --force || fail "$(<out)"
 says "set reserve_disks=true on the resource when all do"
 is_false grep -q "vault=$VAULT_ID reserve_disks=true" out || fail "$(<out)"
+
+step "more memory than the vault's LUN can take"
+inside "sed 's/>64</>4096</' /run/web.xml >/run/large.xml"
+! quick vault edit $VAULT_ID --xml /run/large.xml || fail "accepted: $(<out)"
+says "space"
 
 step "a look at it"
 quick status --vault $VAULT_ID --json || fail "$(<out)"
