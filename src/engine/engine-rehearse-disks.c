@@ -124,6 +124,16 @@ check_vault(qm_engine *e, GError **error)
            refuse(error, params.url, "the LUN is write-protected");
 }
 
+/* access() also accepts a directory or a device with an execute bit. */
+static bool
+check_program(const char *path, GError **error)
+{
+    if (access(path, X_OK) != 0)
+        return refuse(error, path, g_strerror(errno));
+    return g_file_test(path, G_FILE_TEST_IS_REGULAR) ||
+           refuse(error, path, "it is not a regular file");
+}
+
 bool
 qm__trial_check_storage(qm_trial *t, GError **error)
 {
@@ -135,8 +145,8 @@ qm__trial_check_storage(qm_trial *t, GError **error)
     }
     if (!qm__disks_need_notes(e, error))
         return false;
-    if (e->dom->disks->len > 0 && access(QM_GATE_PROGRAM, X_OK) != 0)
-        return refuse(error, QM_GATE_PROGRAM, g_strerror(errno));
+    if (e->dom->disks->len > 0 && !check_program(QM_GATE_PROGRAM, error))
+        return false;
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = e->dom->disks->pdata[i];
 

@@ -96,6 +96,9 @@ storage_faults() {
     mounted "$empty" "$SHARED" rw "^failed disk sdb: .*No such file"
     mkdir -m 700 "$empty/closed"
     mounted "$empty/closed" "$SHARED" rw "^failed disk sdb: .*may not enter"
+    mknod -m 755 "$empty/device" c 1 3
+    mounted "$empty/device" /usr/libexec/quickmig/quickmig-gate rw \
+        "^failed .*quickmig-gate: it is not a regular file"
     mv "$QM_LAB_DIR/shared/vm1-data-base.qcow2" "$empty/base"
     expect n3 "^failed disk sdb: .*vm1-data-base.qcow2: No such file"
     mv "$empty/base" "$QM_LAB_DIR/shared/vm1-data-base.qcow2"
