@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig attach, detach and resize.
+ * quickmig attach, detach, resize, move-disk and release.
  */
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "ops/disks.h"
+#include "cmd-vm.h"
+#include "ops/move-disk.h"
+#include "ops/release.h"
 
 static void
 report(const cli_options *o, const qm_disk_change *r, const char *disk,
@@ -23,45 +25,10 @@ report(const cli_options *o, const qm_disk_change *r, const char *disk,
     cli_json_string(b, "vm", r->info.name);
     cli_json_uuid(b, "uuid", r->info.uuid);
     cli_json_string(b, "disk", disk);
+    if (r->from != NULL)
+        cli_json_string(b, "old", r->from);
     json_builder_end_object(b);
     cli_json_print(b, out);
-}
-
-bool
-cli_attach(const cli_options *o, GString *out, GError **error)
-{
-    const qm_disk_request request = {.vm = o->args[0],
-                                     .disk = o->disk,
-                                     .preflight = cli_preflight_flags(o),
-                                     .force = o->force};
-    qm_disk_change r = {0};
-    g_autofree char *text = NULL;
-
-    if (o->disk == NULL) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "attach: --disk is missing; see quickmig attach --help");
-        return false;
-    }
-    if (!qm__op_attach(&o->op, &request, &r, error))
-        return false;
-    text = g_strdup_printf(
-        r.off ? "its next start has disk %s" : "disk %s attached", r.attached);
-    report(o, &r, r.attached, text, out);
-    g_free(r.attached);
-    return true;
-}
-
-bool
-cli_detach(const cli_options *o, GString *out, GError **error)
-{
-    const qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
-    g_autofree char *text = g_strdup_printf("disk %s detached", request.disk);
-    qm_disk_change r = {0};
-
-    if (!qm__op_detach(&o->op, &request, &r, error))
-        return false;
-    report(o, &r, request.disk, text, out);
-    return true;
 }
 
 /* "20G", "20GiB", "20480M", bytes without a unit. */
@@ -84,8 +51,77 @@ parse_size(const char *text, uint64_t *ret, GError **error)
         return true;
     }
     g_set_error(error, QM_USAGE_ERROR, 0,
-                "resize: \"%s\" is no size: 20G, 20480M or bytes", text);
+                "\"%s\" is no size: 20G, 20480M or bytes", text);
     return false;
+}
+
+/* New storage is an address, or a <disk> in a file.  @ret_element: the latter.
+ */
+static bool
+name_storage(const cli_options *o, const char *address,
+             qm_disk_request *request, char **ret_element, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    gsize length;
+
+    if ((address == NULL) == (o->xml == NULL)) {
+        g_set_error(
+            error, QM_USAGE_ERROR, 0,
+            "name the new storage by its address or with --xml; see --help");
+        return false;
+    }
+    if (o->xml != NULL && strcmp(o->xml, "-") == 0) {
+        if (!o->op.callbacks->read_input(o->op.opaque, QM_XML_MAX, ret_element,
+                                         &length, error))
+            return false;
+    } else if (o->xml != NULL &&
+               !g_file_get_contents(o->xml, ret_element, NULL, &why)) {
+        g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
+        return false;
+    }
+    request->address = address;
+    request->element = *ret_element;
+    request->format = o->format;
+    request->preflight = cli_preflight_flags(o);
+    request->force = o->force;
+    return true;
+}
+
+static bool
+run(const cli_options *o, const qm_remote_op *op,
+    const qm_disk_request *request, qm_disk_change *ret, GError **error)
+{
+    return qm__remote_run(&o->op, op, request->vm, request, ret, error);
+}
+
+bool
+cli_attach(const cli_options *o, GString *out, GError **error)
+{
+    qm_disk_request request = {.vm = o->args[0]};
+    g_autofree char *text = NULL, *element = NULL;
+    g_auto(qm_disk_change) r = {0};
+
+    if (!name_storage(o, o->disk, &request, &element, error) ||
+        (o->size != NULL && !parse_size(o->size, &request.size, error)) ||
+        !run(o, &qm__remote_attach, &request, &r, error))
+        return false;
+    text = g_strdup_printf(
+        r.off ? "its next start has disk %s" : "disk %s attached", r.attached);
+    report(o, &r, r.attached, text, out);
+    return true;
+}
+
+bool
+cli_detach(const cli_options *o, GString *out, GError **error)
+{
+    const qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
+    g_autofree char *text = g_strdup_printf("disk %s detached", request.disk);
+    g_auto(qm_disk_change) r = {0};
+
+    if (!run(o, &qm__remote_detach, &request, &r, error))
+        return false;
+    report(o, &r, request.disk, text, out);
+    return true;
 }
 
 bool
@@ -93,15 +129,61 @@ cli_resize(const cli_options *o, GString *out, GError **error)
 {
     qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
     g_autofree char *text = NULL;
-    qm_disk_change r = {0};
+    g_auto(qm_disk_change) r = {0};
 
-    if ((o->args[2] != NULL &&
-         !parse_size(o->args[2], &request.least, error)) ||
-        !qm__op_resize(&o->op, &request, &r, error))
+    if ((o->args[2] != NULL && !parse_size(o->args[2], &request.size, error)) ||
+        !run(o, &qm__remote_resize, &request, &r, error))
         return false;
     text =
         g_strdup_printf("the guest sees %" G_GUINT64_FORMAT " bytes of disk %s",
                         r.size, request.disk);
     report(o, &r, request.disk, text, out);
+    return true;
+}
+
+bool
+cli_move_disk(const cli_options *o, GString *out, GError **error)
+{
+    qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
+    g_autofree char *text = NULL, *element = NULL;
+    g_auto(qm_disk_change) r = {0};
+
+    if (!name_storage(o, o->args[2], &request, &element, error) ||
+        !run(o, &qm__remote_move_disk, &request, &r, error))
+        return false;
+    text = g_strdup_printf(
+        "disk %s moved; the old one is kept, and no longer used: %s",
+        request.disk, r.from);
+    report(o, &r, request.disk, text, out);
+    return true;
+}
+
+bool
+cli_cancel_disk_move(const cli_options *o, GString *out, GError **error)
+{
+    const qm_disk_request request = {.vm = o->args[0]};
+    g_auto(qm_disk_change) r = {0};
+    g_autoptr(GError) why = NULL;
+
+    if (run(o, &qm__remote_cancel_disk_move, &request, &r, &why)) {
+        report(o, &r, NULL, "the move of its disk is cancelled", out);
+        return true;
+    }
+    if (r.moving)
+        g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}
+
+bool
+cli_release(const cli_options *o, GString *out, GError **error)
+{
+    const qm_release_request request = {.vm = o->args[0]};
+    qm_release_result r;
+
+    if (!qm__remote_run(&o->op, &qm__remote_release, request.vm, &request, &r,
+                        error))
+        return false;
+    report(o, &(qm_disk_change){.info = r.info}, NULL,
+           "its LUNs are not reserved until its next start", out);
     return true;
 }

@@ -11,6 +11,7 @@
 #include "ops/cancel.h"
 #include "ops/jobs.h"
 #include "print.h"
+#include "cmd-vm.h"
 
 static void
 operations_json(JsonBuilder *b, const GArray *ops)
@@ -172,6 +173,7 @@ say_cancelled(const cli_options *o, const qm_job *job, GString *out)
 bool
 cli_cancel(const cli_options *o, GString *out, GError **error)
 {
+    g_autoptr(GError) why = NULL, disk = NULL;
     qm_job job;
     bool found;
 
@@ -179,8 +181,13 @@ cli_cancel(const cli_options *o, GString *out, GError **error)
         return false;
     if (found)
         return true;
-    if (!qm__op_cancel(&o->op, o->args[0], &job, error))
-        return false;
-    say_cancelled(o, &job, out);
-    return true;
+    if (qm__op_cancel(&o->op, o->args[0], &job, &why)) {
+        say_cancelled(o, &job, out);
+        return true;
+    }
+    if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) && geteuid() == 0 &&
+        cli_cancel_disk_move(o, out, &disk))
+        return true;
+    g_propagate_error(error, g_error_copy(disk != NULL ? disk : why));
+    return false;
 }

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
+#include "cmd-vm.h"
 
 #define SECRETS                                                                \
     CLI_OPTION("connect", 'c', STRING, op.connect, "URI",                      \
@@ -31,6 +32,13 @@
 #define PARALLEL                                                               \
     CLI_OPTION("parallel", 0, INT, parallel, "N",                              \
                "maximum concurrent migrations (default 4)")
+#define NEW_STORAGE                                                            \
+    CLI_OPTION("xml", 0, FILENAME, xml, "FILE",                                \
+               "a <disk> element instead of ADDRESS"),                         \
+        CLI_TEXT("format", format, "FORMAT",                                   \
+                 "image format (default: qcow2 for *.qcow2, or raw)"),         \
+        CLI_FLAG("force", force,                                               \
+                 "accept storage that seems to be in use or local")
 #define OVERRIDE                                                               \
     CLI_FLAG("force", force, "proceed even if resources would stop or restart")
 
@@ -49,9 +57,8 @@ const cli_command cli_commands[] = {
          NO_CHECK, SECRETS, CLI_OPT_TIMEOUT, UNFENCED, CLI_OPT_JSON),
      cli_vault_create},
     {"vault rebuild", "VM", "Recreate a lost or rolled-back vault",
-     "Uses this node's copy of the VM's definition, or --xml. Run it on the\n"
-     "node that runs the VM: the guest is not touched. A stopped VM can be\n"
-     "recovered on any node; its saved memory is lost.",
+     "Uses a node's copy of the VM's definition, or --xml. A running guest is\n"
+     "not touched. A stopped VM's saved memory is lost.",
      1, 1,
      CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT, FORCE,
                  CLI_OPT_JSON),
@@ -60,12 +67,10 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(CLI_FLAG("xml", show_xml, "print only the domain XML"),
                  SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
      cli_vault_show},
-    {"vault edit", "VM", "Change a VM's domain XML",
-     "Opens $VISUAL or $EDITOR, or reads the XML from --xml. The VM must be\n"
-     "off, or run on this node. A change takes effect at the VM's next cold\n"
-     "boot. Use --old-disks if a snapshot with newer data is lost, and\n"
-     "--noted-disks if quickmig cannot determine whether a snapshot was\n"
-     "merged, and it was not.",
+    {"vault edit", "VM", "Change what a vault records about its VM",
+     "Without options, the same as quickmig edit. Use --old-disks if a\n"
+     "snapshot with newer data is lost, and --noted-disks if quickmig cannot\n"
+     "determine whether a snapshot was merged, and it was not.",
      1, 1,
      CLI_OPTIONS(
          CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT,
@@ -195,26 +200,72 @@ const cli_command cli_commands[] = {
      "Exit code 4: the VM cannot migrate there now.",
      1, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, SCRIPT, CLI_OPT_JSON),
      cli_plan},
-    {"attach", "VM --disk URL", "Add a disk to a VM, also while it runs",
-     "Starts a gate for the LUN, adds it to the VM's domain XML, and\n"
-     "hot-plugs it. The VM must run on this node, or be off.",
+    {"show", "VM", "Show a VM's hardware, usage and placement policy", NULL, 1,
+     1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_show},
+    {"set", "VM", "Set a VM's priority, home node or VMs to keep apart from",
+     "Pacemaker migrates VMs as needed. An empty value removes a setting.\n"
+     "Exit code 4: refused, because a resource would stop or restart.",
      1, 1,
      CLI_OPTIONS(
-         SECRETS, CLI_OPT_TIMEOUT, UNFENCED,
-         CLI_TEXT("disk", disk, "URL", "the disk's LUN, iscsi://host/iqn/lun"),
-         CLI_FLAG("force", force,
-                  "attach it even if hosts are registered at the LUN"),
-         CLI_OPT_JSON),
+         CLI_TEXT("priority", priority, "N",
+                  "higher ones run first if capacity is short"),
+         CLI_TEXT("home", home, "NODE", "the node to run on and return to"),
+         CLI_TEXT("apart", apart, "VMS", "VMs to avoid, separated by commas"),
+         SECRETS, CLI_OPT_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
+     cli_set},
+    {"edit", "VM", "Change a VM's domain XML",
+     "Opens $VISUAL or $EDITOR, or reads the XML from --xml. A change takes\n"
+     "effect at the VM's next cold boot.",
+     1, 1,
+     CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT,
+                 CLI_OPT_JSON),
+     cli_vault_edit},
+    {"uri", "VM", "Print the libvirt URI of the node that runs a VM",
+     "For virsh, virt-viewer and backup programs. Exit code 4: the VM does\n"
+     "not run.",
+     1, 1,
+     CLI_OPTIONS(CLI_TEXT("transport", transport, "NAME",
+                          "libvirt transport, such as tls (default: ssh)"),
+                 SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_uri},
+    {"console", "VM", "Open a VM's serial console",
+     "Reconnects after a migration, reboot or failover. Ctrl-] ends it.", 1, 1,
+     CLI_OPTIONS(
+         CLI_FLAG("force", force, "take the console from another client"),
+         SECRETS, CLI_OPT_TIMEOUT),
+     cli_console},
+    {"attach", "VM --disk ADDRESS", "Add a disk to a VM, also while it runs",
+     "Adds it to the VM's domain XML, and hot-plugs it. A LUN gets a gate.\n"
+     "Describe other storage, such as Ceph RBD, with --xml.",
+     1, 1,
+     CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, UNFENCED, NEW_STORAGE,
+                 CLI_TEXT("disk", disk, "ADDRESS",
+                          "iscsi://host/iqn/lun, a file or a device"),
+                 CLI_TEXT("size", size, "SIZE",
+                          "create the file with this size, such as 20G"),
+                 CLI_OPT_JSON),
      cli_attach},
     {"detach", "VM DISK", "Remove a disk from a VM, also while it runs",
      "DISK is its name in the domain XML, such as vdb. Unmount it in the\n"
-     "guest first. The LUN's reservation is released.",
+     "guest first. Its data is kept, and a LUN's reservation is released.",
      2, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_detach},
-    {"resize", "VM DISK [SIZE]", "Notify a running VM that a disk has grown",
-     "Enlarge the LUN on the storage first. DISK is its name in the domain\n"
-     "XML, such as vdb. Refuses if the LUN is smaller than SIZE (20G). With\n"
-     "libvirt older than 9.1 the guest is paused briefly.",
+    {"resize", "VM DISK [SIZE]", "Grow a disk, also while the VM runs",
+     "An image grows to SIZE (20G). Enlarge a LUN or device on the storage\n"
+     "first; SIZE then only checks that. With libvirt older than 9.1, the\n"
+     "guest is paused briefly for a LUN.",
      2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_resize},
+    {"move-disk", "VM DISK [ADDRESS]",
+     "Move a running VM's disk to other storage",
+     "ADDRESS is a new file or iscsi://host/iqn/lun. Describe other storage,\n"
+     "such as Ceph RBD, with --xml. The guest is paused briefly at the end,\n"
+     "and the old disk is kept. Ctrl-C or quickmig cancel cancels the copy.",
+     2, 3,
+     CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, UNFENCED, NEW_STORAGE, CLI_OPT_JSON),
+     cli_move_disk},
+    {"release", "VM", "Release the LUNs of a VM that is off",
+     "Afterwards another program can write to them, to restore a backup. The\n"
+     "VM's next start reserves them again.",
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_release},
     {"drain", "NODE", "Evacuate a node for maintenance",
      "Migrates its VMs to the other nodes, puts it into standby, and reports\n"
      "when it is safe to switch it off. Exit code 4: refused, for example\n"
@@ -248,7 +299,7 @@ const cli_command cli_commands[] = {
                           "keep updating until all migrations have finished"),
                  CLI_OPT_JSON),
      cli_jobs},
-    {"cancel", "VM", "Cancel a migration",
+    {"cancel", "VM", "Cancel a migration, or the move of a disk",
      "The guest keeps running on the source, without a restart. Exit code 4:\n"
      "too late, its state is already saved, and the migration completes.\n"
      "Also cancels or cleans up a quickmig send on this host.",
@@ -278,10 +329,10 @@ const cli_command cli_commands[] = {
                   "at a stop: save (default), shutdown, poweroff"),
          CLI_OPT_JSON),
      cli_protect},
-    {"unprotect", "VM", "Return a VM to libvirt on this node",
+    {"unprotect", "VM", "Return a VM to libvirt",
      "Removes its resource and constraints, releases its LUNs, and defines\n"
      "it in libvirt. A running guest keeps its memory, unless --restart is\n"
-     "given. The VM must be off, or run on this node.",
+     "given. It stays on its node; a VM that is off is defined on this one.",
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, RESTART, STOPPED, DRY_RUN,
                  CLI_OPT_JSON),

@@ -166,37 +166,60 @@ choose_target(xmlDocPtr doc, const char *prefix)
 
 /* --- both ---------------------------------------------------------------- */
 
-bool
-qm__disk_add(const char *xml, const qm_url *url, char **ret_xml,
-             char **ret_target, GError **error)
+char *
+qm__disk_at(const qm_url *lun, const char *path, const char *format)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *target = NULL;
-    xmlNodePtr devices, disk, driver;
-    size_t bus;
+    bool device = lun == NULL && g_str_has_prefix(path, "/dev/");
+    xmlNodePtr disk, driver;
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
-        return false;
-    devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
-    bus = choose_bus(doc);
-    target = choose_target(doc, buses[bus].prefix);
-    if (devices == NULL || target == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "no name is left for another disk on bus %s",
-                    buses[bus].bus);
-        return false;
-    }
-    disk = add(devices, "disk");
-    set(disk, "type", "network");
+    if (!qm__walk_parse("<disk/>", "a disk", &doc, NULL))
+        g_error("out of memory");
+    disk = xmlDocGetRootElement(doc);
+    set(disk, "type", lun != NULL ? "network" : device ? "block" : "file");
     set(disk, "device", "disk");
     driver = add(disk, "driver");
     set(driver, "name", "qemu");
-    set(driver, "type", "raw");
+    set(driver, "type", format);
     set(driver, "cache", "none");
     set(driver, "discard", "unmap");
-    add_login(disk, url);
-    add_source(disk, url);
-    add_target(disk, buses[bus].bus, target);
+    if (lun != NULL) {
+        add_login(disk, lun);
+        add_source(disk, lun);
+    } else {
+        set(add(disk, "source"), device ? "dev" : "file", path);
+    }
+    return qm__walk_text(doc, disk);
+}
+
+bool
+qm__disk_add(const char *xml, const char *element, char **ret_xml,
+             char **ret_target, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL, from = NULL;
+    g_autofree char *target = NULL;
+    xmlNodePtr devices, disk, given;
+    size_t bus;
+
+    if (!qm__walk_parse(xml, "the domain's XML", &doc, error) ||
+        !qm__walk_parse(element, "a disk", &from, error))
+        return false;
+    devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
+    given = qm__walk_child(xmlDocGetRootElement(from), "target");
+    bus = choose_bus(doc);
+    target = given != NULL ? qm__walk_get(given, "dev")
+                           : choose_target(doc, buses[bus].prefix);
+    if (devices == NULL || target == NULL || find_disk(doc, target) != NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    given != NULL ? "the disk's <target> names no free device"
+                                  : "no name is left for another disk");
+        return false;
+    }
+    disk = xmlDocCopyNode(xmlDocGetRootElement(from), doc, 1);
+    if (disk == NULL || xmlAddChild(devices, disk) == NULL)
+        g_error("out of memory");
+    if (given == NULL)
+        add_target(disk, buses[bus].bus, target);
     *ret_xml = qm__domxml_text(doc);
     *ret_target = g_steal_pointer(&target);
     return true;

@@ -9,8 +9,12 @@
 #include "base/xml-walk.h"
 #include "domxml.h"
 
-/* @xml with another disk, on the LUN @url.  @ret_target: the name it got. */
-bool qm__disk_add(const char *xml, const qm_url *url, char **ret_xml,
+/* A <disk> without a target, on @lun, or else on the file or device @path.  The
+ * caller frees. */
+char *qm__disk_at(const qm_url *lun, const char *path, const char *format);
+/* @xml with another disk.  @ret_target: its name, which is chosen if @element
+ * has no target. */
+bool qm__disk_add(const char *xml, const char *element, char **ret_xml,
                   char **ret_target, GError **error);
 /* @xml with @disk, an element of a running domain. */
 bool qm__disk_copy(const char *xml, const char *disk, char **ret_xml,

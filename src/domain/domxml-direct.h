@@ -8,9 +8,15 @@
  */
 #include "domxml.h"
 
+/* After quickmig move-disk, QEMU reaches the gate of disk @target through a
+ * link with the socket name of one of these disks.  The caller frees. */
+#define QM_GATE_ALIASES 2
+char *qm__gate_alias(const char *target, unsigned n);
+
 /* @live, with a gate wherever a disk or its backing chain uses the LUN that
- * @definition names for that disk.  Other LUNs stay as they are.
- * @targets (may be NULL) gets the names of the disks that were changed. */
+ * @definition names for that disk.  Other LUNs stay as they are, and
+ * links are replaced by their gates.
+ * @targets (may be NULL) gets the names of the disks that had no gate. */
 bool qm__domxml_gate_direct(const char *live, const qm_domxml *definition,
                             char **ret_xml, GPtrArray *targets, GError **error);
 /* The iSCSI disk of this name; NULL: none. */

@@ -183,21 +183,47 @@ is_on_lun(xmlNodePtr layer, const qm_url *lun)
             (lun->lun == 0 && g_ascii_strcasecmp(is, lun->iqn) == 0));
 }
 
+char *
+qm__gate_alias(const char *target, unsigned n)
+{
+    return g_strdup_printf("%s.%u", target, n);
+}
+
+static bool
+is_on_alias(xmlNodePtr layer, const uint8_t *uuid, const char *target)
+{
+    xmlNodePtr source = qm__walk_child(layer, "source");
+    xmlNodePtr host = source != NULL ? qm__walk_child(source, "host") : NULL;
+
+    for (unsigned n = 0; host != NULL && n < QM_GATE_ALIASES; n++) {
+        g_autofree char *alias = qm__gate_alias(target, n);
+        g_autofree char *socket = qm__gate_socket(uuid, alias);
+
+        if (qm__walk_has(host, "socket", socket))
+            return true;
+    }
+    return false;
+}
+
 /* false: @element is another disk, or does not use the LUN directly. */
 static bool
 gate_direct(xmlNodePtr element, const qm_disk *disk, const uint8_t *uuid)
 {
     xmlNodePtr target =
         qm__walk_is(element, "disk") ? qm__walk_child(element, "target") : NULL;
-    xmlNodePtr layer = element;
 
     if (target == NULL || !qm__walk_has(target, "dev", disk->target))
         return false;
-    while (layer != NULL && !is_on_lun(layer, disk->url))
-        layer = qm__walk_child(layer, "backingStore");
-    if (layer != NULL)
-        rewrite_disk(element, layer, uuid);
-    return layer != NULL;
+    for (xmlNodePtr layer = element; layer != NULL;
+         layer = qm__walk_child(layer, "backingStore")) {
+        bool direct = is_on_lun(layer, disk->url);
+
+        if (direct || is_on_alias(layer, uuid, disk->target)) {
+            rewrite_disk(element, layer, uuid);
+            return direct;
+        }
+    }
+    return false;
 }
 
 bool

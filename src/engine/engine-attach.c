@@ -21,28 +21,30 @@
 #include "storage/reservation.h"
 #include "engine-private.h"
 #include "base/url.h"
+#include "guest/vm-block.h"
+#include "disk-move.h"
 
 #define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
 #define ASK_AGAIN  (5 * QM_MS)   /* whether QEMU has connected */
 
 /* From here on the VM is this node's, and nobody else works on it. */
-static bool
-begin(qm_engine *e, GError **error)
+bool
+qm__disk_change_begin(qm_engine *e, GError **error)
 {
     if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error) ||
         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error) ||
         !qm__engine_need_xml(e, error))
         return false;
     if (e->record.state == QM_STATE_RUNNING)
-        return qm__sources_look(e, error);
+        return qm__sources_look(e, error) && qm__disk_move_none(e, error);
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s is %s now",
                 qm_vault_get_info(e->vault)->name,
                 qm_state_name(e->record.state));
     return false;
 }
 
-static bool
-use_xml(qm_engine *e, const char *xml, GError **error)
+bool
+qm__disk_change_use(qm_engine *e, const char *xml, GError **error)
 {
     qm_domxml *dom;
 
@@ -55,8 +57,9 @@ use_xml(qm_engine *e, const char *xml, GError **error)
     return true;
 }
 
-static bool
-write_xml(qm_engine *e, const char *what, const char *target, GError **error)
+bool
+qm__disk_change_store(qm_engine *e, const char *what, const char *target,
+                      GError **error)
 {
     g_autofree char *cause = g_strdup_printf("disk %s %s", target, what);
 
@@ -83,8 +86,8 @@ is_plugged(qm_engine *e, const char *target, bool *ret_plugged, GError **error)
 
 /* --- attach -------------------------------------------------------------- */
 
-static bool
-open_gate(qm_engine *e, GError **error)
+bool
+qm__disk_change_open(qm_engine *e, GError **error)
 {
     if (!qm__engine_note(e, e->record.generation, error) ||
         !qm__disks_standby(e, qm__engine_storage(e), error) ||
@@ -122,51 +125,42 @@ take_back(qm_engine *e, const char *old, const char *target)
     g_autofree char *now = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!qm_vault_read_xml(e->vault, &now, &why) || !use_xml(e, old, &why) ||
+    if (!qm_vault_read_xml(e->vault, &now, &why) ||
+        !qm__disk_change_use(e, old, &why) ||
         (strcmp(now, old) != 0 &&
-         !write_xml(e, "not attached", target, &why)) ||
+         !qm__disk_change_store(e, "not attached", target, &why)) ||
         !qm__gate_stop(qm__engine_uuid(e), target, qm__engine_call(e, e->t.end),
                        &why) ||
         !qm__engine_note(e, e->record.generation, &why))
         qm__engine_report(e, "attach", "cleanup failed: %s", why->message);
 }
 
-/* The one on this LUN; NULL: none. */
-static const qm_disk *
-find_lun(const qm_engine *e, const qm_url *url)
-{
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
-
-        if (qm__url_same_lun(disk->url, url))
-            return disk;
-    }
-    return NULL;
-}
-
 bool
-qm__engine_attach(qm_engine *e, const qm_url *url, char **ret_target,
+qm__engine_attach(qm_engine *e, const qm_storage *storage, char **ret_target,
                   GError **error)
 {
     g_autofree char *old = NULL, *xml = NULL, *target = NULL;
-    const qm_disk *known;
+    bool known;
 
-    if (!begin(e, error))
+    if (!qm__disk_change_begin(e, error))
         return false;
     old = g_strdup(e->xml);
-    known = find_lun(e, url);
-    if (known != NULL)
-        target = g_strdup(known->target);
-    else if (!qm__disk_add(old, url, &xml, &target, error) ||
-             !use_xml(e, xml, error))
+    target = qm__storage_user(storage, old);
+    known = target != NULL;
+    if (!known && (!qm__disk_add(old, storage->element, &xml, &target, error) ||
+                   !qm__disk_change_use(e, xml, error)))
         return false;
-    if (!open_gate(e, error) ||
-        (known == NULL && !write_xml(e, "attached", target, error)) ||
+    if ((storage->lun != NULL && !qm__disk_change_open(e, error)) ||
+        (!known && !qm__disk_change_store(e, "attached", target, error)) ||
         !plug(e, target, error)) {
-        if (known == NULL)
+        if (!known)
             take_back(e, old, target);
         return false;
     }
+    if (e->params.reserve_disks && storage->source->local && !storage->file)
+        qm__engine_report(
+            e, "attach",
+            "disk %s is reserved from the VM's next move or start on", target);
     qm__sources_watch(e);
     *ret_target = g_steal_pointer(&target);
     return true;
@@ -188,12 +182,30 @@ keeps_requests(qm_engine *e, const char *target, bool *ret, GError **error)
     return true;
 }
 
+/* The gate's socket as QEMU knows it; see qm__gate_alias(). */
+static char *
+socket_of(qm_engine *e, const char *target, int64_t deadline)
+{
+    g_autofree char *live = NULL;
+
+    (void) qm__vm_live_xml(e->vm, deadline, &live,
+                           NULL); /* renew() reports it */
+    for (unsigned n = 0; live != NULL && n < QM_GATE_ALIASES; n++) {
+        g_autofree char *alias = qm__gate_alias(target, n);
+        g_autofree char *link = qm__gate_socket(qm__engine_uuid(e), alias);
+
+        if (strstr(live, link) != NULL)
+            return g_steal_pointer(&link);
+    }
+    return qm__gate_socket(qm__engine_uuid(e), target);
+}
+
 /* QEMU learns a size when it connects, and connects when it has to read. */
 static bool
 renew(qm_engine *e, const char *target, uint64_t size, int64_t deadline,
       GError **error)
 {
-    g_autofree char *socket = qm__gate_socket(qm__engine_uuid(e), target);
+    g_autofree char *socket = socket_of(e, target, deadline);
     uint64_t is;
 
     if (!qm__gate_resize(qm__engine_uuid(e), target, true, deadline, &is,
@@ -279,33 +291,78 @@ check_size(const char *target, uint64_t size, uint64_t least, GError **error)
     return false;
 }
 
-static const qm_disk *
-need_lun(const qm_engine *e, const char *target, GError **error)
+/* QEMU grows an image itself, but only follows a device. */
+static bool
+resize_ungated(qm_engine *e, const char *element, const char *target,
+               uint64_t size, uint64_t *ret_size, GError **error)
 {
-    const qm_disk *disk = qm__gated_disk(e->dom, target);
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autoptr(qm_storage) storage = NULL;
+    uint64_t now, device;
 
-    if (qm__disk_is_direct(e, target)) {
+    if (!qm__storage_parse(element, &storage, error) ||
+        !qm__vm_disk_size(e->vm, target, deadline, &now, &device, error))
+        return false;
+    if (storage->source->local && !storage->file &&
+        strcmp(storage->format, "raw") == 0) {
+        if (!check_size(target, device, size, error))
+            return false;
+        size = device;
+    }
+    if (size < now) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "disk %s has %" G_GUINT64_FORMAT
+                    " bytes: give a larger SIZE",
+                    target, now);
+        return false;
+    }
+    return qm__vm_resize_disk(e->vm, target, size, e->t.work, error) &&
+           qm__vm_disk_size(e->vm, target, qm__engine_call(e, e->t.end),
+                            ret_size, NULL, error);
+}
+
+/* @ret_element: the disk in the running domain. */
+static bool
+may_resize(qm_engine *e, const char *target, char **ret_element, GError **error)
+{
+    g_autofree char *live = NULL;
+
+    if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error))
+        return false;
+    *ret_element = qm__disk_text(live, target);
+    if (*ret_element == NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
+                    target);
+    else if (qm__disk_is_direct(e, target))
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "disk %s bypasses its gate: use virsh blockresize, or move "
                     "the VM first",
                     target);
-        return NULL;
-    }
-    if (disk == NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "it has no disk %s on an iSCSI LUN", target);
-    return disk;
+    else if (strstr(*ret_element, "<slice ") != NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "disk %s uses only a part of its storage; after quickmig "
+                    "move-disk, quickmig reboot gives it the rest",
+                    target);
+    else
+        return true;
+    return false;
 }
 
 bool
 qm__engine_resize(qm_engine *e, const char *target, uint64_t least,
                   uint64_t *ret_size, GError **error)
 {
+    g_autofree char *element = NULL;
     const qm_disk *disk;
     uint64_t size;
 
-    if (!begin(e, error) || (disk = need_lun(e, target, error)) == NULL ||
-        !qm__gate_resize(qm__engine_uuid(e), target, false,
+    if (!qm__disk_change_begin(e, error) ||
+        !may_resize(e, target, &element, error))
+        return false;
+    disk = qm__gated_disk(e->dom, target);
+    if (disk == NULL)
+        return resize_ungated(e, element, target, least, ret_size, error);
+    if (!qm__gate_resize(qm__engine_uuid(e), target, false,
                          qm__engine_call(e, e->t.end), &size, error) ||
         !check_size(target, size, least, error) ||
         !tell_guest(e, target, size, error) || !qm__disks_need_notes(e, error))
@@ -342,8 +399,8 @@ unplug(qm_engine *e, const char *target, GError **error)
 }
 
 /* Whoever uses the LUN next need not know of this VM. */
-static bool
-free_lun(qm_engine *e, const qm_disk *disk, GError **error)
+bool
+qm__disk_release(qm_engine *e, const qm_disk *disk, GError **error)
 {
     uint16_t node_id = (uint16_t) qm__cluster_self(e->cluster)->id;
     int64_t deadline = qm__engine_call(e, e->t.end);
@@ -370,7 +427,7 @@ qm__disk_retire(qm_engine *e, const qm_disk *disk)
     if (!qm__gate_stop(qm__engine_uuid(e), disk->target,
                        qm__engine_call(e, e->t.end), &why) ||
         !qm__engine_note(e, e->record.generation, &why) ||
-        (!disk->read_only && !free_lun(e, disk, &why)))
+        (!disk->read_only && !qm__disk_release(e, disk, &why)))
         qm__engine_report(e, "detach", "disk %s: its LUN is still reserved: %s",
                           disk->target, why->message);
 }
@@ -397,11 +454,12 @@ qm__engine_detach(qm_engine *e, const char *target, GError **error)
     const qm_disk *disk;
 
     /* What is left has to be a domain that can be saved: with a disk. */
-    if (!begin(e, error) || !may_go(e, target, error) ||
+    if (!qm__disk_change_begin(e, error) || !may_go(e, target, error) ||
         !qm__disk_remove(e->xml, target, &xml, error) ||
         !qm__domxml_parse(xml, &will, error) ||
         !qm__domxml_parse(e->xml, &was, error) || !unplug(e, target, error) ||
-        !use_xml(e, xml, error) || !write_xml(e, "detached", target, error))
+        !qm__disk_change_use(e, xml, error) ||
+        !qm__disk_change_store(e, "detached", target, error))
         return false;
     disk = qm__gated_disk(was, target);
     if (disk != NULL)

@@ -29,6 +29,9 @@ bool qm__engine_check_owner(qm_engine *e, const char *xml, GError **error);
 
 /* fencing-gate.c: starts their standby gates.  A failure is only logged. */
 void qm__disks_standby_direct(qm_engine *e);
+/* The same for a LUN that is not yet one of the VM's disks. */
+bool
+qm__disk_start_spare_gate(qm_engine *e, const qm_disk *disk, GError **error);
 /* engine-attach.c: ends the gate of a disk that the VM no longer uses, and
  * releases its LUN.  A failure is only logged. */
 void qm__disk_retire(qm_engine *e, const qm_disk *disk);

@@ -17,6 +17,7 @@
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
 #include "engine-private.h"
+#include "disk-move.h"
 
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
@@ -141,6 +142,7 @@ static bool
 look(qm_engine *e, bool probe, bool *ret_running, GError **error)
 {
     bool locked = qm__engine_try_lock(e);
+    g_autoptr(GError) why = NULL;
     const qm_state_row *row;
     qm_facts facts;
     qm_decision d;
@@ -159,6 +161,8 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
         *ret_running = true;
         return true;
     }
+    if (locked && !qm__disk_move_recover(e, &why))
+        qm__engine_report(e, "move-disk", "%s", why->message);
     if ((locked && !qm__engine_reclaim(e, true, error)) ||
         !qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error) ||
         !qm__engine_facts(e, &e->record, QM_EVENT_PROBE, &facts, error))

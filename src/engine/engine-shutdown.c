@@ -12,6 +12,7 @@
 #include "pacemaker/failover.h"
 #include "stop-request.h"
 #include "engine-private.h"
+#include "disk-move.h"
 
 #define HUNG_TIME  (60 * QM_S) /* for a guest that does not answer any more */
 #define AGENT_TIME QM_S
@@ -97,6 +98,8 @@ qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
     int64_t limit =
         time > 0 ? MIN(e->t.fallback, qm__deadline_in(time)) : e->t.fallback;
 
+    if (!qm__disk_move_may_resume(uuid, error))
+        return false;
     ask_agent_once(&w, limit);
     while (!qm__vm_shutdown_while(e->vm, limit, keep_waiting, &w, &why)) {
         if (why->code == QM_ERROR_REFUSED || why->code == QM_ERROR_CANCELLED ||

@@ -29,6 +29,7 @@
 #include "engine-private.h"
 #include "firmware.h"
 #include "vault/vault-storage.h"
+#include "disk-move.h"
 
 /* --- the note ------------------------------------------------------------ */
 
@@ -228,7 +229,7 @@ compare(qm_engine *e, bool plugged, GError **error)
     g_autofree char *live = NULL, *summary = NULL;
     bool done;
 
-    if (!qm__engine_need_xml(e, error) ||
+    if (!qm__disk_move_recover(e, error) || !qm__engine_need_xml(e, error) ||
         !qm__vm_summary(e->vm, qm__engine_call(e, e->t.end), &summary, error))
         return false;
     done = qm__copy_commit(e, true, now);

@@ -16,6 +16,7 @@
 #include "engine-reclaim.h"
 #include "engine-private.h"
 #include "engine-switchover.h"
+#include "disk-move.h"
 
 #define MAX_ROUNDS 8
 
@@ -70,7 +71,8 @@ is_running_here(qm_engine *e, bool *ret_running, GError **error)
         qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) !=
             QM_OWNER_SELF)
         return true;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__disk_move_recover(e, error) ||
+        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
         return false;
     if (state == QM_VM_PAUSED && e->record.suspended)
         qm__engine_report(e, "start",

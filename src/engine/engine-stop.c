@@ -23,6 +23,7 @@
 #include "stop-request.h"
 #include "engine-private.h"
 #include "engine-health.h"
+#include "disk-move.h"
 
 /* Off, disks flushed, and written so. */
 static bool
@@ -262,7 +263,8 @@ power_down(qm_engine *e, GError **error)
     bool requested = qm__stop_request_apply(e);
 
     qm__sources_settle(e);
-    if (e->params.stop_action == QM_STOP_POWEROFF || has_crashed(e))
+    if (e->params.stop_action == QM_STOP_POWEROFF || has_crashed(e) ||
+        !qm__disk_move_may_resume(qm__engine_uuid(e), NULL))
         return force_off(e, QM_KILL_FAILED, error);
     if (!is_sound(e))
         return shut_down(e, QM_KILL_FAILED, error);

@@ -22,6 +22,7 @@
 #include "image/stream-head.h"
 #include "image/stream.h"
 #include "transport.h"
+#include "disk-move.h"
 
 #define LOOK_AROUND (200 * QM_MS) /* how often membership is looked at */
 /* What a paused guest may need of the vault: its memory, with headers, */
@@ -285,7 +286,8 @@ take_head(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, int64_t deadline,
 
     if (!qm__fifo_take(fifo, qm__vm_job_fd(job), deadline, header, error))
         return false;
-    if (e->adopted || e->sources->direct[0] != NULL)
+    if (e->adopted || e->sources->direct[0] != NULL ||
+        qm__disk_move_has_links(e))
         return qm__head_edit(qm__fifo_fd(fifo), header, qm__engine_add_gates, e,
                              deadline, ret, error);
     *ret = g_byte_array_append(g_byte_array_new(), header, sizeof header);

@@ -12,9 +12,11 @@
 #include "engine-direct.h"
 #include "fencing.h"
 #include "base/url.h"
+#include "disk-move.h"
 
-#define REVIVE_PAUSE (100 * QM_MS)
-#define SILENT       (5 * QM_S) /* this gate hangs; less in a short action */
+#define REVIVE_PAUSE  (100 * QM_MS)
+#define SPARE_LIMIT_S 86400
+#define SILENT        (5 * QM_S) /* this gate hangs; less in a short action */
 
 static const qm_disk *
 disk_at(const qm_engine *e, guint i)
@@ -100,6 +102,24 @@ start_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
         why = NULL;
     }
     return true;
+}
+
+/* A gate that gives up its LUN kills its QEMU, which a mere copy is not worth.
+ */
+bool
+qm__disk_start_spare_gate(qm_engine *e, const qm_disk *disk, GError **error)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    unsigned limit = e->params.reconnect_limit_s;
+    uid_t uid;
+    gid_t gid;
+    bool ok;
+
+    e->params.reconnect_limit_s = SPARE_LIMIT_S;
+    ok = qm__vm_qemu_user(e->vm, deadline, &uid, &gid, error) &&
+         try_gate(e, disk, uid, gid, deadline, error);
+    e->params.reconnect_limit_s = limit;
+    return ok;
 }
 
 /* In place of one that died. */
@@ -392,6 +412,7 @@ gates_release(qm_engine *e, int64_t deadline)
         for (guint i = 0; i < e->dom->disks->len; i++)
             stop_gate(e, disk_at(e, i)->target, deadline);
     g_clear_error(&ignored);
+    qm__disk_move_forget(e);
     /* The XML may have been edited since, or be out of reach. */
     if (!qm__local_read(e->params.vault, &note, &ignored))
         return;

@@ -21,6 +21,7 @@
 #include "firmware.h"
 #include "guest/virt-migrate.h"
 #include "transport.h"
+#include "disk-move.h"
 
 #define CONNECT_AT_MOST (10 * QM_S)
 #define LOOK_EVERY      (50 * QM_MS)
@@ -156,7 +157,7 @@ adapt_xml(qm_engine *e, const qm_node *target, GError **error)
         !qm__tpm_keep_text(*xml, &next, error))
         return false;
     replace(xml, &next);
-    if (e->sources->direct[0] != NULL &&
+    if ((e->sources->direct[0] != NULL || qm__disk_move_has_links(e)) &&
         !qm__engine_add_gates(e, *xml, &next, error))
         return false;
     replace(xml, &next);

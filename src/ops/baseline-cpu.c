@@ -114,7 +114,7 @@ set_cpu(const qm_op_context *ctx, bool force, const qm_vm_ref *target,
     if (!qm__this_node(&self, error) ||
         !qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error) ||
         !qm_vault_read_record(vault, &record, error) ||
-        !qm__xml_may_change(&record, &self, error) ||
+        !qm__xml_may_edit(&record, &self, error) ||
         !qm_vault_read_xml(vault, &old, error) ||
         !qm__domxml_parse(old, &b->dom, error) ||
         !read_nodes(ctx, force, told, b, error) ||
@@ -134,10 +134,11 @@ set_cpu(const qm_op_context *ctx, bool force, const qm_vm_ref *target,
     return true;
 }
 
-bool
-qm__op_set_cpu(const qm_op_context *ctx, const qm_set_cpu_request *request,
-               qm_set_cpu_result *ret, GError **error)
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
+    const qm_set_cpu_request *request = in;
+    qm_set_cpu_result *ret = out;
     g_autoptr(qm_op_entry) entry =
         qm__op_register("vault set-cpu", request->vm);
     g_autoptr(qm_vm_ref) target = NULL;
@@ -153,6 +154,27 @@ qm__op_set_cpu(const qm_op_context *ctx, const qm_set_cpu_request *request,
 
     clear(&b);
     return ok;
+}
+
+const qm_remote_op qm__remote_set_cpu = {
+    .name = "vault set-cpu",
+    .run = run_here,
+    .request = QM_FIELDS(QM_FIELD(TEXT, qm_set_cpu_request, vm),
+                         QM_FIELD(PLAIN, qm_set_cpu_request, force)),
+    .result = QM_FIELDS(QM_FIELDS_INFO(qm_set_cpu_result),
+                        QM_FIELD(TEXT, qm_set_cpu_result, cpu_xml),
+                        QM_FIELD(LIST, qm_set_cpu_result, nodes),
+                        QM_FIELD(PLAIN, qm_set_cpu_result, changed)),
+    .request_size = sizeof(qm_set_cpu_request),
+    .result_size = sizeof(qm_set_cpu_result),
+};
+
+bool
+qm__op_set_cpu(const qm_op_context *ctx, const qm_set_cpu_request *request,
+               qm_set_cpu_result *ret, GError **error)
+{
+    return qm__remote_run(ctx, &qm__remote_set_cpu, request->vm, request, ret,
+                          error);
 }
 
 void

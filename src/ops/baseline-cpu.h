@@ -7,7 +7,7 @@
  * Gives a VM a CPU model with which it can migrate to every node.
  */
 #include <quickmig/vault.h>
-#include "op.h"
+#include "remote.h"
 
 typedef struct {
     const char *vm;
@@ -26,5 +26,7 @@ bool qm__op_set_cpu(const qm_op_context *ctx, const qm_set_cpu_request *request,
                     qm_set_cpu_result *ret, GError **error);
 void qm__set_cpu_result_clear(qm_set_cpu_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_set_cpu_result, qm__set_cpu_result_clear)
+
+extern const qm_remote_op qm__remote_set_cpu;
 
 #endif

@@ -9,6 +9,7 @@
 #include "pacemaker/cib-read.h"
 #include "resource-plan.h"
 #include "storage-deps.h"
+#include "policy.h"
 
 #define UPGRADED "pcmk__3_10_upgrade-"
 
@@ -63,6 +64,8 @@ is_own(const char *constraint, const char *id)
            strcmp(constraint, prefer) == 0 ||
            g_str_has_prefix(constraint, allowed) ||
            g_str_has_prefix(constraint, ban) ||
+           g_str_has_prefix(constraint, QM_HOME_PREFIX) ||
+           g_str_has_prefix(constraint, QM_APART_PREFIX) ||
            qm__is_storage_dep(constraint, id);
 }
 

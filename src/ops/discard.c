@@ -125,10 +125,11 @@ unbar(qm_vault *vault)
         (void) qm__disk_notes_write(vault, notes, NULL); /* a start does it */
 }
 
-bool
-qm__op_discard(const qm_op_context *ctx, const qm_discard_request *request,
-               qm_discard_result *ret, GError **error)
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
+    const qm_discard_request *request = in;
+    qm_discard_result *ret = out;
     g_autoptr(qm_op_entry) entry = qm__op_register("discard", request->vm);
     attempt r = {
         .facts = {.domain = QM_DOMAIN_NONE,
@@ -156,4 +157,26 @@ qm__op_discard(const qm_op_context *ctx, const qm_discard_request *request,
     qm__hints_changed(r.info->uuid, r.info->name, target->resource);
     *ret = (qm_discard_result){.info = *r.info, .dropped = dropped};
     return true;
+}
+
+const qm_remote_op qm__remote_discard = {
+    .name = "discard",
+    .run = run_here,
+    .request = QM_FIELDS(QM_FIELD(TEXT, qm_discard_request, vm),
+                         QM_FIELD(PLAIN, qm_discard_request, confirmed)),
+    .result =
+        QM_FIELDS(QM_FIELDS_INFO(qm_discard_result),
+                  QM_FIELD(PLAIN, qm_discard_result, dropped.image_id),
+                  QM_FIELD(PLAIN, qm_discard_result, dropped.image_length)),
+    .request_size = sizeof(qm_discard_request),
+    .result_size = sizeof(qm_discard_result),
+    .flags = QM_REMOTE_FOR_VAULT,
+};
+
+bool
+qm__op_discard(const qm_op_context *ctx, const qm_discard_request *request,
+               qm_discard_result *ret, GError **error)
+{
+    return qm__remote_run(ctx, &qm__remote_discard, request->vm, request, ret,
+                          error);
 }

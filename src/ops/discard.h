@@ -7,7 +7,7 @@
  * Discards a stopped VM's saved memory.
  */
 #include <quickmig/vault.h>
-#include "op.h"
+#include "remote.h"
 
 typedef struct {
     const char *vm; /* resource id, VM name or vault address */
@@ -21,5 +21,7 @@ typedef struct {
 
 bool qm__op_discard(const qm_op_context *ctx, const qm_discard_request *request,
                     qm_discard_result *ret, GError **error);
+
+extern const qm_remote_op qm__remote_discard;
 
 #endif

@@ -48,6 +48,11 @@ typedef struct {
      * @max bytes. */
     bool (*read_input)(void *opaque, size_t max, char **ret, gsize *ret_length,
                        GError **error);
+    /* A guest's console.  Returns what was typed within @timeout_ms. */
+    size_t (*read_console)(void *opaque, char *data, size_t size,
+                           int timeout_ms);
+    /* May be called from any thread. */
+    void (*write_console)(void *opaque, const char *data, size_t length);
 } qm_op_callbacks;
 
 /* The caller owns all members.  Pointers may be NULL. */

@@ -21,10 +21,26 @@
 #include "vault/vault-address.h"
 #include "local-vm.h"
 
+/* The editor runs on the caller's node, between two of these. */
+typedef struct {
+    const char *vm;
+    qm_edit_action action;
+    bool no_check;
+    const char *old;  /* what was edited; NULL: replace whatever is there */
+    const char *text; /* the new XML; NULL: only read it */
+} step;
+
+typedef struct {
+    qm_vault_info info;
+    bool changed;
+    char *xml;     /* that was read */
+    bool rejected; /* the failure is the new XML's fault */
+} outcome;
+
 /* The XML must be this VM's, and its memory must fit into the vault. */
 static bool
-check_new_xml(const qm_vault_edit_request *request, qm_vault *vault,
-              const qm_domxml *dom, bool needs_image, GError **error)
+check_new_xml(const step *request, qm_vault *vault, const qm_domxml *dom,
+              bool needs_image, GError **error)
 {
     const qm_vault_info *info = qm_vault_get_info(vault);
     uint64_t needed = qm__room_to_save(dom->memory);
@@ -79,54 +95,31 @@ forget_disks(const qm_op_context *ctx, qm_vault *vault, GError **error)
            qm__disk_notes_write(vault, none, error);
 }
 
-/* @ret is set on failure, too. */
 static bool
-get_new_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
-            qm_vault *vault, bool needs_image, const char *old, char **ret,
-            GError **error)
+replace_xml(const qm_op_context *ctx, const step *request, qm_vault *vault,
+            bool needs_image, qm_node *self, outcome *ret, GError **error)
 {
+    bool repair = request->text != NULL && request->old == NULL;
+    unsigned flags = QM_XML_CHECKED | (repair ? QM_XML_REPAIR : 0);
+    g_autofree char *stored = NULL, *new = g_strdup(request->text);
     g_autoptr(qm_domxml) dom = NULL;
-
-    if (request->xml != NULL)
-        return qm__op_load_xml(ctx, request->xml, ret, &dom, error) &&
-               check_new_xml(request, vault, dom, needs_image, error) &&
-               qm__definition_check(ctx, request->no_check, ret, error);
-    for (;;) {
-        g_autoptr(GError) e = NULL;
-
-        if (!request->edit(request->opaque, old, ret, error))
-            return false;
-        if (qm__domxml_parse(*ret, &dom, &e) &&
-            check_new_xml(request, vault, dom, needs_image, &e) &&
-            (strcmp(*ret, old) == 0 ||
-             qm__definition_check(ctx, request->no_check, ret, &e)))
-            return true;
-        if (!request->edit_again(request->opaque, e)) {
-            g_propagate_error(error, g_steal_pointer(&e));
-            return false;
-        }
-        g_clear_pointer(&dom, qm__domxml_free);
-        g_clear_pointer(ret, g_free);
-    }
-}
-
-static bool
-replace_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
-            qm_vault *vault, bool needs_image, qm_node *self,
-            qm_vault_edit_result *ret, GError **error)
-{
-    unsigned flags =
-        QM_XML_CHECKED | (request->xml != NULL ? QM_XML_REPAIR : 0);
-    g_autoptr(qm_domxml) dom = NULL;
-    g_autofree char *old = NULL, *new = NULL;
+    const char *old;
     qm_record record;
 
     if (!qm_vault_read_record(vault, &record, error) ||
         /* Checked again later, but better not after an hour of editing. */
-        !qm__xml_may_change(&record, self, error) ||
-        !qm__xml_read(ctx, flags, vault, &old, error) ||
-        !get_new_xml(ctx, request, vault, needs_image, old, &new, error) ||
-        !qm__domxml_parse(new, &dom, error))
+        !qm__xml_may_edit(&record, self, error) ||
+        !qm__xml_read(ctx, flags, vault, &stored, error))
+        return false;
+    if (new == NULL) {
+        ret->xml = g_steal_pointer(&stored);
+        return true;
+    }
+    old = repair ? stored : request->old;
+    ret->rejected = !qm__domxml_parse(new, &dom, error) ||
+                    !check_new_xml(request, vault, dom, needs_image, error) ||
+                    !qm__definition_check(ctx, request->no_check, &new, error);
+    if (ret->rejected)
         return false;
     ret->changed = g_strcmp0(old, new) != 0;
     g_strlcpy(ret->info.name, dom->name, sizeof ret->info.name);
@@ -135,12 +128,11 @@ replace_xml(const qm_op_context *ctx, const qm_vault_edit_request *request,
             qm__xml_change(ctx, flags, vault, old, new, error));
 }
 
-bool
-qm__op_vault_edit(const qm_op_context *ctx,
-                  const qm_vault_edit_request *request,
-                  qm_vault_edit_result *ret, GError **error)
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
-    g_autoptr(qm_op_entry) entry = qm__op_register("vault edit", request->vm);
+    const step *request = in;
+    outcome *ret = out;
     g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_vault) vault = NULL;
     qm_node self;
@@ -155,7 +147,7 @@ qm__op_vault_edit(const qm_op_context *ctx,
         qm__local_vm_sync(ctx, target);
     if (!qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error))
         return false;
-    *ret = (qm_vault_edit_result){.info = *qm_vault_get_info(vault)};
+    ret->info = *qm_vault_get_info(vault);
     switch (request->action) {
     case QM_EDIT_OLD_DISKS:
     case QM_EDIT_NOTED_DISKS:
@@ -176,4 +168,69 @@ qm__op_vault_edit(const qm_op_context *ctx,
     if (ret->changed)
         qm__local_vm_sync(ctx, target);
     return true;
+}
+
+const qm_remote_op qm__remote_edit = {
+    .name = "edit",
+    .run = run_here,
+    .request =
+        QM_FIELDS(QM_FIELD(TEXT, step, vm), QM_FIELD(PLAIN, step, action),
+                  QM_FIELD(PLAIN, step, no_check), QM_FIELD(TEXT, step, old),
+                  QM_FIELD(TEXT, step, text)),
+    .result = QM_FIELDS(
+        QM_FIELDS_INFO(outcome), QM_FIELD(PLAIN, outcome, changed),
+        QM_FIELD(TEXT, outcome, xml), QM_FIELD(PLAIN, outcome, rejected)),
+    .request_size = sizeof(step),
+    .result_size = sizeof(outcome),
+};
+
+static bool
+run_editor(const qm_op_context *ctx, const qm_vault_edit_request *request,
+           step s, outcome *ret, GError **error)
+{
+    g_autofree char *old = g_steal_pointer(&ret->xml);
+
+    for (;;) {
+        g_autofree char *text = NULL;
+        g_autoptr(GError) why = NULL;
+
+        if (!request->edit(request->opaque, old, &text, error))
+            return false;
+        s.old = old;
+        s.text = text;
+        if (strcmp(old, text) == 0 ||
+            qm__remote_run(ctx, &qm__remote_edit, s.vm, &s, ret, &why))
+            return true;
+        if (!ret->rejected || !request->edit_again(request->opaque, why)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+    }
+}
+
+bool
+qm__op_vault_edit(const qm_op_context *ctx,
+                  const qm_vault_edit_request *request,
+                  qm_vault_edit_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry = qm__op_register("vault edit", request->vm);
+    step s = {.vm = request->vm,
+              .action = request->action,
+              .no_check = request->no_check};
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autofree char *text = NULL;
+    outcome o = {0};
+    bool ok;
+
+    if (request->xml != NULL &&
+        !qm__op_load_xml(ctx, request->xml, &text, &dom, error))
+        return false;
+    s.text = text;
+    /* The recorded disks may change while the VM runs anywhere. */
+    ok = (s.action == QM_EDIT_NEW_DISKS
+              ? qm__remote_run_on(ctx, &qm__remote_edit, NULL, &s, &o, error)
+              : qm__remote_run(ctx, &qm__remote_edit, s.vm, &s, &o, error)) &&
+         (o.xml == NULL || run_editor(ctx, request, s, &o, error));
+    *ret = (qm_vault_edit_result){.info = o.info, .changed = o.changed};
+    return ok;
 }

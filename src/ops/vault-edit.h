@@ -7,7 +7,7 @@
  * Changes what a VM's next start uses.
  */
 #include <quickmig/vault.h>
-#include "op.h"
+#include "remote.h"
 
 typedef enum {
     QM_EDIT_XML,
@@ -37,5 +37,7 @@ typedef struct {
 bool qm__op_vault_edit(const qm_op_context *ctx,
                        const qm_vault_edit_request *request,
                        qm_vault_edit_result *ret, GError **error);
+
+extern const qm_remote_op qm__remote_edit;
 
 #endif

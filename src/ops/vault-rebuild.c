@@ -36,6 +36,7 @@ typedef struct {
     qm_local local; /* zero: the VM was not started here */
     qm_lock *lock;
     qm_record record; /* the new one */
+    char *newer_on;
 } rebuild;
 
 static void
@@ -47,6 +48,7 @@ clear(rebuild *r)
     qm__domxml_free(r->dom);
     qm__definition_free(r->copy);
     qm_url_free(r->url);
+    g_free(r->newer_on);
     qm__vm_ref_free(r->target);
 }
 
@@ -113,8 +115,6 @@ read_intact(const rebuild *r)
 static bool
 use_copy(rebuild *r, GError **error)
 {
-    g_autofree char *node = NULL;
-
     if (r->copy == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "this node has no copy of the definition of %s: try "
@@ -123,23 +123,23 @@ use_copy(rebuild *r, GError **error)
         return false;
     }
     if (!r->request->force &&
-        !qm__definition_newer_on(r->copy, qm__op_deadline(r->ctx), &node,
+        !qm__definition_newer_on(r->copy, qm__op_deadline(r->ctx), &r->newer_on,
                                  error))
         return false;
-    if (node != NULL)
+    if (r->newer_on != NULL)
         return qm__refuse(error,
-                          "%s has a newer definition of %s: run the command "
-                          "there, or accept this node's with --force",
-                          node, r->copy->name);
+                          "%s has a newer definition of %s: give it with --xml "
+                          "FILE, or accept this node's with --force",
+                          r->newer_on, r->copy->name);
     return qm__domxml_parse(r->copy->xml, &r->dom, error);
 }
 
 static bool
 use_file(rebuild *r, GError **error)
 {
-    g_autofree char *xml = NULL;
+    g_autofree char *xml = g_strdup(r->request->text);
 
-    if (!qm__op_load_xml(r->ctx, r->request->xml, &xml, &r->dom, error))
+    if (!qm__domxml_parse(xml, &r->dom, error))
         return false;
     if (strstr(xml, qm__run_dir()) != NULL)
         return qm__refuse(error,
@@ -191,10 +191,8 @@ check_cluster(const rebuild *r, bool *ret_managed, GError **error)
         return false;
     for (char **node = at.nodes; ok && node != NULL && *node != NULL; node++)
         if (strcmp(*node, self) != 0)
-            ok = qm__refuse(
-                error,
-                "%s is active on %s: run quickmig vault rebuild %s there", id,
-                *node, id);
+            ok = qm__refuse(error, "%s is active on %s now: repeat the command",
+                            id, *node);
     *ret_managed = at.managed;
     qm__placement_clear_look(&at);
     return ok;
@@ -456,18 +454,68 @@ run(rebuild *r, qm_vault_rebuild_result *ret, GError **error)
     return true;
 }
 
-bool
-qm__op_vault_rebuild(const qm_op_context *ctx,
-                     const qm_vault_rebuild_request *request,
-                     qm_vault_rebuild_result *ret, GError **error)
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
+    const qm_vault_rebuild_request *request = in;
+    qm_vault_rebuild_result *ret = out;
     g_autoptr(qm_op_entry) entry =
         qm__op_register("vault rebuild", request->vm);
     rebuild r = {.ctx = ctx, .request = request};
     bool ok = begin(&r, error) && run(&r, ret, error);
 
+    if (r.local.generation == 0) /* else only this node can rebuild it */
+        ret->newer_on = g_strdup(r.newer_on);
     clear(&r);
     return ok;
+}
+
+const qm_remote_op qm__remote_rebuild = {
+    .name = "vault rebuild",
+    .run = run_here,
+    .request = QM_FIELDS(QM_FIELD(TEXT, qm_vault_rebuild_request, vm),
+                         QM_FIELD(TEXT, qm_vault_rebuild_request, xml),
+                         QM_FIELD(TEXT, qm_vault_rebuild_request, text),
+                         QM_FIELD(PLAIN, qm_vault_rebuild_request, force),
+                         QM_FIELD(PLAIN, qm_vault_rebuild_request, no_check)),
+    .result =
+        QM_FIELDS(QM_FIELD(TEXT, qm_vault_rebuild_result, vm),
+                  QM_FIELD(TEXT, qm_vault_rebuild_result, resource),
+                  QM_FIELD(TEXT, qm_vault_rebuild_result, vault),
+                  QM_FIELD(PLAIN, qm_vault_rebuild_result, uuid),
+                  QM_FIELD(PLAIN, qm_vault_rebuild_result, record.state),
+                  QM_FIELD(PLAIN, qm_vault_rebuild_result, record.generation),
+                  QM_FIELD(CHARS, qm_vault_rebuild_result, record.owner.name),
+                  QM_FIELD(PLAIN, qm_vault_rebuild_result, changed),
+                  QM_FIELD(PLAIN, qm_vault_rebuild_result, checked_s),
+                  QM_FIELD(TEXT, qm_vault_rebuild_result, newer_on)),
+    .request_size = sizeof(qm_vault_rebuild_request),
+    .result_size = sizeof(qm_vault_rebuild_result),
+};
+
+bool
+qm__op_vault_rebuild(const qm_op_context *ctx,
+                     const qm_vault_rebuild_request *request,
+                     qm_vault_rebuild_result *ret, GError **error)
+{
+    qm_vault_rebuild_request loaded = *request;
+    g_autofree char *text = NULL, *node = NULL;
+    g_autoptr(qm_domxml) dom = NULL;
+
+    if (request->xml != NULL &&
+        !qm__op_load_xml(ctx, request->xml, &text, &dom, error))
+        return false;
+    loaded.text = text;
+    if (qm__remote_run(ctx, &qm__remote_rebuild, request->vm, &loaded, ret,
+                       error))
+        return true;
+    node = g_steal_pointer(&ret->newer_on);
+    if (node == NULL)
+        return false;
+    g_clear_error(error);
+    qm__op_progress(ctx, "Using the newer copy of the definition on %s", node);
+    return qm__remote_run_on(ctx, &qm__remote_rebuild, node, &loaded, ret,
+                             error);
 }
 
 void
@@ -476,4 +524,5 @@ qm__vault_rebuild_result_clear(qm_vault_rebuild_result *result)
     g_free(result->vm);
     g_free(result->resource);
     g_free(result->vault);
+    g_free(result->newer_on);
 }

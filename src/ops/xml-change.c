@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A change of the XML in a vault.  Invariant: it is made only while nobody
- * else can be using the vault: the VM is off, or runs on this node and its
+ * else can be using the vault: the VM is stopped, or runs on this node and its
  * agent is kept out by the VM's lock.
  */
 #include "config.h"
@@ -28,18 +28,27 @@ qm__xml_may_change(const qm_record *record, void *opaque, GError **error)
         return true;
     if (record->state == QM_STATE_RUNNING)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the VM runs on %s: edit it there, or stop it first",
+                    "the VM runs on %s now: repeat the command on a node of "
+                    "its cluster",
                     record->owner.name);
     else if (record->state == QM_STATE_SAVED)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the VM is SAVED, and its saved state fits only the XML it "
-                    "was started with: start it first, or discard the saved "
+                    "the VM is SAVED, and its memory fits only the disks it "
+                    "had: start it first, or discard the saved "
                     "state with quickmig discard");
     else
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "the VM is %s on %s: wait until that has ended",
                     qm_state_name(record->state), record->owner.name);
     return false;
+}
+
+/* A restore uses the XML in the saved state, and the vault's only for gates. */
+bool
+qm__xml_may_edit(const qm_record *record, void *self, GError **error)
+{
+    return record->state == QM_STATE_SAVED ||
+           qm__xml_may_change(record, self, error);
 }
 
 bool
@@ -60,27 +69,28 @@ qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
 }
 
 static bool
-same_disk(const qm_disk *a, const qm_disk *b)
+same_disk(const qm_disk *a, const qm_disk *b, bool any_portal)
 {
     return strcmp(a->target, b->target) == 0 &&
-           strcmp(a->url->portal, b->url->portal) == 0 &&
+           (any_portal || strcmp(a->url->portal, b->url->portal) == 0) &&
            strcmp(a->url->iqn, b->url->iqn) == 0 &&
            a->url->lun == b->url->lun && a->read_only == b->read_only;
 }
 
 static bool
-same_disks(const qm_domxml *a, const qm_domxml *b)
+same_disks(const qm_domxml *a, const qm_domxml *b, bool any_portal)
 {
     bool same = a->disks->len == b->disks->len && a->n_disks == b->n_disks;
 
     for (guint i = 0; same && i < a->disks->len; i++)
         same = same_disk(g_ptr_array_index(a->disks, i),
-                         g_ptr_array_index(b->disks, i));
+                         g_ptr_array_index(b->disks, i), any_portal);
     return same;
 }
 
 /* The gates of a running VM are found by the XML, and its saved state would
- * be continued on the disks that the XML names then. */
+ * be continued on the disks that the XML names then.  Without gates, a LUN may
+ * get another portal: the next start checks its serial number. */
 static bool
 check_disks(const qm_record *record, const char *old, const char *xml,
             GError **error)
@@ -90,21 +100,26 @@ check_disks(const qm_record *record, const char *old, const char *xml,
     g_autoptr(GPtrArray) before = NULL;
     g_autoptr(GPtrArray) after = NULL;
     g_autoptr(GPtrArray) changed = NULL;
+    g_autofree char *old_gates = NULL, *gates = NULL;
+    bool saved = record->state == QM_STATE_SAVED;
 
-    if (record->state != QM_STATE_RUNNING || old == NULL)
+    if (record->state == QM_STATE_OFF || old == NULL)
         return true;
     if (!qm__domxml_parse(old, &was, error) ||
         !qm__domxml_parse(xml, &will, error) ||
-        !qm__sources_read(old, &before, error) ||
-        !qm__sources_read(xml, &after, error))
+        !qm__domxml_for_gates(old, &old_gates, error) ||
+        !qm__domxml_for_gates(xml, &gates, error) ||
+        !qm__sources_read(old_gates, &before, error) ||
+        !qm__sources_read(gates, &after, error))
         return false;
     changed = qm__sources_changed(before, after);
-    if (same_disks(was, will) && changed->len == 0)
+    if (same_disks(was, will, saved) && changed->len == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the VM runs: its disks cannot be changed before it is shut "
+                "the VM %s: its disks cannot be changed before it is shut "
                 "down (quickmig shutdown); "
-                "quickmig attach and detach add and remove them");
+                "quickmig attach, detach and move-disk work while it runs",
+                saved ? "is SAVED" : "runs");
     return false;
 }
 
@@ -113,7 +128,7 @@ static bool
 check_name(const qm_record *record, const char *was, const char *will,
            GError **error)
 {
-    if (record->state != QM_STATE_RUNNING || strcmp(was, will) == 0)
+    if (record->state == QM_STATE_OFF || strcmp(was, will) == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "the VM runs as %s: it cannot be called %s before it is shut "
@@ -157,8 +172,10 @@ qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
          !qm__definition_check(ctx, false, &xml, error)) ||
         !qm__this_node(&self, error) ||
         !qm__lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) ||
-        !qm_vault_acquire(vault, qm__xml_may_change, &self,
-                          qm__op_deadline(ctx), &record, error) ||
+        !qm_vault_acquire(vault,
+                          flags & QM_XML_FROM_RUNNING ? qm__xml_may_change
+                                                      : qm__xml_may_edit,
+                          &self, qm__op_deadline(ctx), &record, error) ||
         !qm__xml_read(ctx, flags, vault, &now, error))
         return false;
     if (g_strcmp0(now, old) != 0) {
@@ -182,7 +199,7 @@ qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
     qm__definition_publish(vault, NULL);
     if (record.state == QM_STATE_RUNNING) /* for quickmigd, if we die now */
         (void) qm__note_write(dom->uuid, QM_NOTE_SUMMARY, "edited", NULL);
-    else
+    else if (record.state == QM_STATE_OFF)
         follow_size(ctx, vault, xml);
     return true;
 }

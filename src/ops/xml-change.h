@@ -17,6 +17,8 @@ typedef enum {
 
 /* A qm_right_fn; @self: qm_node.  REFUSED: the VM is in use elsewhere. */
 bool qm__xml_may_change(const qm_record *record, void *self, GError **error);
+/* The same, but the VM may be SAVED. */
+bool qm__xml_may_edit(const qm_record *record, void *self, GError **error);
 /* @ret NULL without an error: both copies are damaged, and --xml puts one
  * back. */
 bool qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,

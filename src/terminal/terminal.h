@@ -29,7 +29,10 @@ typedef struct {
     gboolean old_disks;      /* without what was written to a snapshot */
     gboolean noted_disks;    /* with it, whatever was merged since */
     gboolean from_running;   /* as the VM runs now */
-    char *disk;              /* address of a LUN to attach */
+    char *disk;              /* address of a disk to attach */
+    char *format, *size;     /* of a new disk */
+    char *priority, *home, *apart; /* of set */
+    char *transport;               /* of a libvirt URI */
     gboolean new_firmware; /* the vault's UEFI variables and TPM are dropped */
     char *xml;             /* file with a domain XML */
     char *vault;         /* vault address instead of the cluster's resources */

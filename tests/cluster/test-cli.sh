@@ -78,10 +78,10 @@ edits() {
     here=$(on n1 quickmig status --json vm1 | jq -r '.vms[0].owner')
     there=$(other_node "$here")
     vm_remember vm1
-    say "edit: refused on $there, taken on $here"
+    say "edit: refused on $there without quickmigd, taken on $here"
     describe "$there" there
     ends "$there" 4 quickmig vault edit vm1 --xml $WORK/vm1.xml |
-        grep -q "runs on $here" || die "edit on $there"
+        grep -q "has to run on $here.*quickmigd does not run" || die "edit on $there"
     describe "$here" here
     ends "$here" 0 quickmig vault edit vm1 --xml $WORK/vm1.xml >/dev/null
     ends "$there" 0 quickmig vault show vm1 --xml | grep '<title>here' >/dev/null ||
@@ -95,7 +95,8 @@ edits() {
     say "the next cold boot takes it, a restore does not"
     on n1 crm resource stop rsc-of-vm1
     cluster_idle
-    ends n1 4 quickmig vault edit vm1 --xml $WORK/vm1.xml |
+    on n1 tee $WORK/disks.xml >/dev/null < <(on "$here" cat $WORK/disks.xml)
+    ends n1 4 quickmig vault edit vm1 --xml $WORK/disks.xml |
         grep -q "is SAVED" || die "edit of a saved VM"
     on n1 crm resource start rsc-of-vm1
     cluster_idle

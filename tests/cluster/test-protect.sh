@@ -234,8 +234,8 @@ has_room() {
 unprotect_refusals() {
     local here=$1 other=n1
     [[ $here != n1 ]] || other=n2
-    ends "$other" 4 quickmig unprotect vm1 --restart
-    says "run quickmig unprotect there"
+    ends "$other" 0 quickmig unprotect vm1 --dry-run
+    says "defined in libvirt on $here"
     ends "$here" 0 quickmig unprotect vm1 --restart --dry-run
     says "would be shut down"
     ends "$here" 0 quickmig unprotect vm1 --dry-run

@@ -84,12 +84,14 @@ disks_come_and_go(void **state)
     g_autoptr(qm_url) url = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     g_autofree char *xml = NULL, *target = NULL, *text = NULL, *less = NULL;
+    g_autofree char *element = NULL;
     char *none = NULL;
     const qm_disk *disk;
 
     CHECK_OK(qm_url_parse("iscsi://me@[fd00::1]/iqn.2026-01.org.example:x/3",
                           &url, &err));
-    CHECK_OK(qm__disk_add(vault, url, &xml, &target, &err));
+    element = qm__disk_at(url, NULL, "raw");
+    CHECK_OK(qm__disk_add(vault, element, &xml, &target, &err));
     assert_string_equal(target, "vdb");
     CHECK_OK(qm__domxml_parse(xml, &dom, &err));
     assert_int_equal(dom->disks->len, 1);
@@ -117,9 +119,11 @@ the_rest_stays_as_it_was_written(void **state)
     static const char same[] = "<domain><devices/></domain>";
     g_autoptr(qm_url) url = NULL;
     g_autofree char *more = NULL, *target = NULL, *less = NULL, *kept = NULL;
+    g_autofree char *element = NULL;
 
     CHECK_OK(qm_url_parse("iscsi://a/iqn.2026-01.org.example:x/3", &url, &err));
-    CHECK_OK(qm__disk_add(xml, url, &more, &target, &err));
+    element = qm__disk_at(url, NULL, "raw");
+    CHECK_OK(qm__disk_add(xml, element, &more, &target, &err));
     assert_string_equal(target, "vdb"); /* not where the CDs are */
     CHECK_OK(qm__disk_remove(more, target, &less, &err));
     assert_string_equal(g_strchomp(less), xml);

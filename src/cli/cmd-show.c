@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig show and set.
+ */
+#include "config.h"
+#include "cmd-vm.h"
+#include "ops/hardware.h"
+#include "ops/policy.h"
+#include "ops/vm-details.h"
+
+void
+cli_json_list(JsonBuilder *b, const char *key, GStrv list)
+{
+    json_builder_set_member_name(b, key);
+    json_builder_begin_array(b);
+    for (; list != NULL && *list != NULL; list++)
+        json_builder_add_string_value(b, *list);
+    json_builder_end_array(b);
+}
+
+static void add_row(cli_table *t, const char *name, const char *format, ...)
+    G_GNUC_PRINTF(3, 4);
+
+static void
+add_row(cli_table *t, const char *name, const char *format, ...)
+{
+    g_autofree char *text = NULL;
+    va_list ap;
+
+    va_start(ap, format);
+    text = g_strdup_vprintf(format, ap);
+    va_end(ap);
+    cli_table_row(t, name, text, NULL);
+}
+
+static void
+add_list(cli_table *t, const char *name, GStrv list)
+{
+    g_autofree char *text =
+        list != NULL && *list != NULL ? g_strjoinv(", ", list) : NULL;
+
+    cli_table_row(t, name, text != NULL ? text : "-", NULL);
+}
+
+static void
+policy_text(const qm_policy *p, cli_table *t)
+{
+    add_row(t, "Priority", "%d", p->priority);
+    cli_table_row(t, "Home node", p->home != NULL ? p->home : "-", NULL);
+    add_list(t, "Apart from", p->apart);
+}
+
+static void
+policy_json(const qm_policy *p, JsonBuilder *b)
+{
+    json_builder_set_member_name(b, "priority");
+    json_builder_add_int_value(b, p->priority);
+    cli_json_string(b, "home", p->home);
+    cli_json_list(b, "apart", p->apart);
+}
+
+static uint64_t
+size_of(const qm_details *d, guint disk)
+{
+    return disk < QM_DETAILS_DISKS ? d->sizes[disk] : 0;
+}
+
+static void
+details_text(const qm_details *d, const qm_hardware *h, cli_table *t)
+{
+    const qm_usage *u = &d->usage;
+    g_autofree char *memory = qm__bytes(u->vcpus > 0 ? u->memory : h->memory);
+    g_autofree char *used = qm__bytes(u->memory_used);
+
+    cli_table_row(t, "VM", d->info.name, NULL);
+    cli_table_row(t, "Node", d->node != NULL ? d->node : "-", NULL);
+    if (u->vcpus > 0) {
+        add_row(t, "CPUs", "%u, %u %% in use", u->vcpus, u->cpu_percent);
+        add_row(t, "Memory", "%s, %s in use", memory, used);
+    } else {
+        add_row(t, "CPUs", "%u", h->vcpus);
+        cli_table_row(t, "Memory", memory, NULL);
+    }
+    for (guint i = 0; i < h->disks->len; i++) {
+        const qm_hw_disk *disk = h->disks->pdata[i];
+        g_autofree char *name = g_strconcat("Disk ", disk->target, NULL);
+        g_autofree char *size =
+            size_of(d, i) > 0 ? qm__bytes(size_of(d, i)) : NULL;
+
+        add_row(t, name, "%s%s%s %s", size != NULL ? size : "",
+                size != NULL ? ", " : "", disk->kind,
+                disk->source != NULL ? disk->source : "(empty)");
+    }
+    add_list(t, "Addresses", u->addresses);
+}
+
+static void
+details_json(const qm_details *d, const qm_hardware *h, JsonBuilder *b)
+{
+    cli_json_string(b, "vm", d->info.name);
+    cli_json_uuid(b, "uuid", d->info.uuid);
+    cli_json_string(b, "resource", d->resource);
+    cli_json_string(b, "node", d->node);
+    cli_json_number(b, "vcpus", d->usage.vcpus > 0 ? d->usage.vcpus : h->vcpus);
+    cli_json_number(b, "memory",
+                    d->usage.vcpus > 0 ? d->usage.memory : h->memory);
+    if (d->usage.vcpus > 0) {
+        cli_json_number(b, "cpu_percent", d->usage.cpu_percent);
+        cli_json_number(b, "memory_used", d->usage.memory_used);
+    }
+    json_builder_set_member_name(b, "disks");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < h->disks->len; i++) {
+        const qm_hw_disk *disk = h->disks->pdata[i];
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "disk", disk->target);
+        cli_json_string(b, "kind", disk->kind);
+        cli_json_string(b, "source", disk->source);
+        cli_json_bool(b, "drive", disk->drive);
+        cli_json_number(b, "size", size_of(d, i));
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    cli_json_list(b, "addresses", d->usage.addresses);
+}
+
+/* @d and @h may be NULL. */
+static void
+print(const cli_options *o, const qm_details *d, const qm_hardware *h,
+      const qm_policy *policy, GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    if (o->json) {
+        json_builder_begin_object(b);
+        if (d != NULL)
+            details_json(d, h, b);
+        policy_json(policy, b);
+        json_builder_end_object(b);
+        cli_json_print(b, out);
+        return;
+    }
+    if (d != NULL)
+        details_text(d, h, t);
+    policy_text(policy, t);
+    cli_table_print(t, out);
+}
+
+bool
+cli_show(const cli_options *o, GString *out, GError **error)
+{
+    const qm_details_request request = {.vm = o->args[0]};
+    g_autoptr(qm_hardware) hardware = NULL;
+    g_auto(qm_details) details = {0};
+    g_auto(qm_policy) policy = {0};
+
+    if (!qm__remote_run(&o->op, &qm__remote_details, request.vm, &request,
+                        &details, error) ||
+        !qm__hardware_read(details.xml, NULL, &hardware, error) ||
+        (details.resource != NULL &&
+         !qm__policy_read(&o->op, details.resource, &policy, error)))
+        return false;
+    print(o, &details, hardware, &policy, out);
+    return true;
+}
+
+bool
+cli_set(const cli_options *o, GString *out, GError **error)
+{
+    const qm_policy_request request = {.vm = o->args[0],
+                                       .priority = o->priority,
+                                       .home = o->home,
+                                       .apart = o->apart,
+                                       .force = o->force};
+    g_auto(qm_policy) policy = {0};
+
+    if (o->priority == NULL && o->home == NULL && o->apart == NULL) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "set: give --priority, --home or --apart");
+        return false;
+    }
+    if (!qm__op_set_policy(&o->op, &request, &policy, error))
+        return false;
+    print(o, NULL, NULL, &policy, out);
+    return true;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CLI_CMD_VM_H
+#define QM_CLI_CMD_VM_H
+
+/*
+ * Commands for the daily work with one VM.
+ */
+#include "options.h"
+
+bool cli_console(const cli_options *o, GString *out, GError **error);
+bool cli_move_disk(const cli_options *o, GString *out, GError **error);
+bool cli_release(const cli_options *o, GString *out, GError **error);
+bool cli_set(const cli_options *o, GString *out, GError **error);
+bool cli_show(const cli_options *o, GString *out, GError **error);
+bool cli_uri(const cli_options *o, GString *out, GError **error);
+/* False without an error: no disk of that VM is being moved. */
+bool cli_cancel_disk_move(const cli_options *o, GString *out, GError **error);
+
+/* An array of strings; @list may be NULL. */
+void cli_json_list(JsonBuilder *b, const char *key, GStrv list);
+
+#endif

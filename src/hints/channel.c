@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <unistd.h>
+#include <corosync/cpg.h>
+#include "base/runtime.h"
+#include "base/timeouts.h"
+#include "channel.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/cib.h"
+#include "peer.h"
+#include "seal.h"
+
+#define RETRY_MS    20 /* under flow control, and while a key is published */
+#define SEND_WITHIN (60 * QM_S)
+
+struct qm_channel {
+    GMutex mutex;
+    cpg_handle_t handle;
+    bool initialized;
+    int fd;
+    qm_seal *seal;
+    uint32_t node, pid; /* the other side; pid 0: its hello has not come */
+    qm_hello hello;
+    GQueue in; /* GBytes, sealed */
+    bool lost;
+};
+
+/* --- corosync ------------------------------------------------------------ */
+
+static qm_channel *
+channel_of(cpg_handle_t handle)
+{
+    void *context = NULL;
+
+    return cpg_context_get(handle, &context) == CS_OK ? context : NULL;
+}
+
+static void
+on_message(cpg_handle_t handle, const struct cpg_name *group, uint32_t node,
+           uint32_t pid, void *data, size_t length)
+{
+    qm_channel *c = channel_of(handle);
+
+    if (c == NULL || node != c->node)
+        return;
+    if (c->pid == 0 && length == sizeof c->hello) {
+        memcpy(&c->hello, data, length);
+        c->pid = pid;
+    } else if (pid == c->pid) {
+        g_queue_push_tail(&c->in, g_bytes_new(data, length));
+    }
+}
+
+static void
+on_membership(cpg_handle_t handle, const struct cpg_name *group,
+              const struct cpg_address *members, size_t n_members,
+              const struct cpg_address *left, size_t n_left,
+              const struct cpg_address *joined, size_t n_joined)
+{
+    qm_channel *c = channel_of(handle);
+
+    for (size_t i = 0; c != NULL && i < n_left; i++)
+        c->lost |= left[i].nodeid == c->node && left[i].pid == c->pid;
+}
+
+static bool
+again(cs_error_t rc, int64_t deadline)
+{
+    if (rc != CS_ERR_TRY_AGAIN || qm__passed(deadline))
+        return false;
+    (void) poll(NULL, 0, RETRY_MS);
+    return true;
+}
+
+static bool
+join(qm_channel *c, uint64_t id, int64_t deadline, GError **error)
+{
+    cpg_callbacks_t callbacks = {on_message, on_membership};
+    struct cpg_name name = {0};
+    cs_error_t rc;
+
+    name.length = (uint32_t) g_snprintf(name.value, sizeof name.value,
+                                        "quickmig-%" PRIx64, id);
+    while (again(rc = cpg_initialize(&c->handle, &callbacks), deadline))
+        ;
+    c->initialized = rc == CS_OK;
+    if (rc == CS_OK && (rc = cpg_context_set(c->handle, c)) == CS_OK &&
+        (rc = cpg_fd_get(c->handle, &c->fd)) == CS_OK)
+        while (again(rc = cpg_join(c->handle, &name), deadline))
+            ;
+    if (rc != CS_OK)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "cannot join a process group of corosync: %s",
+                    cs_strerror(rc));
+    return rc == CS_OK;
+}
+
+static void
+dispatch(qm_channel *c)
+{
+    c->lost |= cpg_dispatch(c->handle, CS_DISPATCH_ALL) != CS_OK;
+}
+
+/* Our own messages come back, and must not pile up in corosync. */
+static void
+send_bytes(qm_channel *c, const void *data, size_t length)
+{
+    struct iovec iov = {(void *) (uintptr_t) data, length};
+    int64_t deadline = qm__deadline_in(SEND_WITHIN);
+    cs_error_t rc;
+
+    do {
+        dispatch(c);
+        rc = cpg_mcast_joined(c->handle, CPG_TYPE_AGREED, &iov, 1);
+    } while (again(rc, deadline));
+    c->lost |= rc != CS_OK;
+}
+
+static void
+await_input(const qm_channel *c, int timeout_ms)
+{
+    struct pollfd p = {.fd = c->fd, .events = POLLIN};
+
+    (void) poll(&p, 1, timeout_ms);
+}
+
+/* --- keys ---------------------------------------------------------------- */
+
+static bool
+is_published(uint32_t node, const qm_hello *hello, int64_t deadline,
+             char **ret_text)
+{
+    g_autofree char *id = g_strdup_printf("%" PRIu32, node);
+    g_autofree char *text = g_base64_encode(hello->key, sizeof hello->key);
+    g_autofree char *name = NULL, *value = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib, *state;
+
+    if (qm__cib_load(deadline, &doc, &cib, NULL) &&
+        (state = qm__walk_find(cib, "node_state", id)) != NULL &&
+        (name = qm__walk_get(state, "uname")) != NULL)
+        value = qm__cib_transient(cib, name, QM_SEAL_ATTRIBUTE);
+    if (ret_text != NULL)
+        *ret_text = g_strdup(text);
+    return g_strcmp0(value, text) == 0;
+}
+
+/* Once in a boot, and only if the node takes part in a request. */
+static bool
+publish_key(qm_channel *c, int64_t deadline, GError **error)
+{
+    g_autofree char *text = NULL;
+    unsigned self = 0;
+
+    (void) cpg_local_get(c->handle, &self); /* else it is published again */
+    return is_published(self, qm__seal_hello(c->seal), deadline, &text) ||
+           qm__cluster_tell(QM_SEAL_ATTRIBUTE, text, deadline, error);
+}
+
+static bool
+await_hello(qm_channel *c, int64_t deadline, GError **error)
+{
+    for (dispatch(c); c->pid == 0; dispatch(c)) {
+        if (c->lost || qm__passed(deadline)) {
+            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                        "it does not answer; it may have an older quickmig");
+            return false;
+        }
+        await_input(c, qm__remaining_ms(deadline));
+    }
+    return true;
+}
+
+static bool
+check_key(qm_channel *c, int64_t deadline, GError **error)
+{
+    while (!is_published(c->node, &c->hello, deadline, NULL))
+        if (!again(CS_ERR_TRY_AGAIN, deadline)) {
+            g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
+                        "its key is not the node attribute %s in the CIB",
+                        QM_SEAL_ATTRIBUTE);
+            return false;
+        }
+    return qm__seal_meet(c->seal, &c->hello, error);
+}
+
+/* --- opening ------------------------------------------------------------- */
+
+static qm_channel *
+open_channel(uint64_t id, uint32_t node, bool caller, int64_t deadline,
+             GError **error)
+{
+    g_autofree char *key = g_build_filename(qm__run_dir(), "request.key", NULL);
+    g_autoptr(qm_channel) c = g_new0(qm_channel, 1);
+
+    g_mutex_init(&c->mutex);
+    c->node = node;
+    if (!qm__runtime_prepare(NULL, error) ||
+        !qm__seal_new(key, caller, &c->seal, error) ||
+        !join(c, id, deadline, error) || !publish_key(c, deadline, error))
+        return NULL;
+    return g_steal_pointer(&c);
+}
+
+bool
+qm__channel_call(uint32_t node, int64_t deadline, qm_channel **ret,
+                 GError **error)
+{
+    qm_message m = {.kind = QM_MESSAGE_REQUEST, .job.target = node};
+    g_autoptr(qm_channel) c = NULL;
+    g_autoptr(qm_peer) peer = NULL;
+
+    m.job.image_id = (uint64_t) g_random_int() << 16 ^ (uint64_t) getpid();
+    if (!qm__peer_open(false, deadline, &peer, error))
+        return false;
+    if (!qm__peer_has_daemon(peer, node)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "quickmigd does not run on it");
+        return false;
+    }
+    c = open_channel(m.job.image_id, node, true, deadline, error);
+    if (c == NULL)
+        return false;
+    qm__peer_send(peer, &m);
+    if (!await_hello(c, deadline, error))
+        return false;
+    send_bytes(c, qm__seal_hello(c->seal), sizeof(qm_hello));
+    if (!check_key(c, deadline, error))
+        return false;
+    *ret = g_steal_pointer(&c);
+    return true;
+}
+
+bool
+qm__channel_accept(uint64_t id, uint32_t node, int64_t deadline,
+                   qm_channel **ret, GError **error)
+{
+    g_autoptr(qm_channel) c = open_channel(id, node, false, deadline, error);
+
+    if (c == NULL)
+        return false;
+    send_bytes(c, qm__seal_hello(c->seal), sizeof(qm_hello));
+    if (!await_hello(c, deadline, error) || !check_key(c, deadline, error))
+        return false;
+    *ret = g_steal_pointer(&c);
+    return true;
+}
+
+void
+qm__channel_close(qm_channel *c)
+{
+    if (c == NULL)
+        return;
+    if (c->initialized)
+        (void) cpg_finalize(c->handle);
+    g_queue_clear_full(&c->in, (GDestroyNotify) g_bytes_unref);
+    qm__seal_free(c->seal);
+    g_mutex_clear(&c->mutex);
+    g_free(c);
+}
+
+/* --- messages ------------------------------------------------------------ */
+
+void
+qm__channel_send(qm_channel *c, GVariant *message)
+{
+    g_autoptr(GVariant) box =
+        g_variant_ref_sink(g_variant_new_variant(message));
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&c->mutex);
+    g_autoptr(GBytes) sealed = qm__seal_wrap(c->seal, g_variant_get_data(box),
+                                             g_variant_get_size(box));
+
+    if (!c->lost)
+        send_bytes(c, g_bytes_get_data(sealed, NULL), g_bytes_get_size(sealed));
+}
+
+static GVariant *
+take_message(qm_channel *c)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&c->mutex);
+    g_autoptr(GBytes) sealed = NULL, plain = NULL;
+    g_autoptr(GVariant) box = NULL;
+
+    dispatch(c);
+    sealed = g_queue_pop_head(&c->in);
+    if (sealed == NULL)
+        return NULL;
+    plain = qm__seal_unwrap(c->seal, g_bytes_get_data(sealed, NULL),
+                            g_bytes_get_size(sealed));
+    if (plain == NULL) {
+        c->lost = true;
+        return NULL;
+    }
+    box = g_variant_ref_sink(
+        g_variant_new_from_bytes(G_VARIANT_TYPE_VARIANT, plain, FALSE));
+    return g_variant_get_variant(box);
+}
+
+GVariant *
+qm__channel_receive(qm_channel *c, int timeout_ms)
+{
+    GVariant *message = take_message(c);
+
+    if (message != NULL || timeout_ms == 0 || qm__channel_lost(c))
+        return message;
+    await_input(c, timeout_ms);
+    return take_message(c);
+}
+
+bool
+qm__channel_lost(qm_channel *c)
+{
+    g_autoptr(GMutexLocker) locker = g_mutex_locker_new(&c->mutex);
+
+    return c->lost && g_queue_is_empty(&c->in);
+}

@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * X25519, SHA-256 and AES-256-GCM.  Both nonces go into the session's key, so a
+ * recorded session cannot be replayed.  A message's nonce is its direction and
+ * its number.
+ */
+#include "config.h"
+#include <string.h>
+#include <unistd.h>
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+#include "base/codec.h"
+#include "seal.h"
+
+#define KEY_LEN 32
+#define TAG_LEN 16
+
+struct qm_seal {
+    bool caller;
+    EVP_PKEY *own;
+    qm_hello hello;
+    uint8_t key[KEY_LEN];
+    uint64_t sent, received;
+};
+
+static bool
+failed(const char *what, GError **error)
+{
+    g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                "cannot %s the key for requests between nodes", what);
+    return false;
+}
+
+/* Of several processes, the first link() wins. */
+static void
+create_key(const char *path)
+{
+    g_autofree char *draft = g_strdup_printf("%s.%d", path, (int) getpid());
+    uint8_t secret[KEY_LEN];
+
+    if (RAND_priv_bytes(secret, sizeof secret) == 1 &&
+        g_file_set_contents_full(draft, (char *) secret, sizeof secret,
+                                 G_FILE_SET_CONTENTS_NONE, 0600, NULL))
+        (void) !link(draft, path);
+    (void) unlink(draft);
+    explicit_bzero(secret, sizeof secret);
+}
+
+bool
+qm__seal_new(const char *path, bool caller, qm_seal **ret, GError **error)
+{
+    g_autoptr(qm_seal) s = g_new0(qm_seal, 1);
+    g_autofree char *secret = NULL;
+    size_t length;
+
+    if (access(path, F_OK) != 0)
+        create_key(path);
+    if (!g_file_get_contents(path, &secret, &length, NULL))
+        return failed("read", error);
+    s->caller = caller;
+    s->own = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL,
+                                          (uint8_t *) secret, length);
+    explicit_bzero(secret, length);
+    length = sizeof s->hello.key;
+    if (s->own == NULL ||
+        EVP_PKEY_get_raw_public_key(s->own, s->hello.key, &length) != 1 ||
+        RAND_bytes(s->hello.nonce, sizeof s->hello.nonce) != 1)
+        return failed("use", error);
+    *ret = g_steal_pointer(&s);
+    return true;
+}
+
+void
+qm__seal_free(qm_seal *s)
+{
+    if (s == NULL)
+        return;
+    EVP_PKEY_free(s->own);
+    explicit_bzero(s->key, sizeof s->key);
+    g_free(s);
+}
+
+const qm_hello *
+qm__seal_hello(const qm_seal *s)
+{
+    return &s->hello;
+}
+
+bool
+qm__seal_meet(qm_seal *s, const qm_hello *other, GError **error)
+{
+    EVP_PKEY *peer = EVP_PKEY_new_raw_public_key(EVP_PKEY_X25519, NULL,
+                                                 other->key, sizeof other->key);
+    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_new(s->own, NULL);
+    struct {
+        uint8_t shared[KEY_LEN];
+        qm_hello caller, callee;
+    } input = {.caller = s->caller ? s->hello : *other,
+               .callee = s->caller ? *other : s->hello};
+    size_t length = sizeof input.shared;
+    bool ok =
+        peer != NULL && ctx != NULL && EVP_PKEY_derive_init(ctx) == 1 &&
+        EVP_PKEY_derive_set_peer(ctx, peer) == 1 &&
+        EVP_PKEY_derive(ctx, input.shared, &length) == 1 &&
+        EVP_Digest(&input, sizeof input, s->key, NULL, EVP_sha256(), NULL) == 1;
+
+    explicit_bzero(&input, sizeof input);
+    EVP_PKEY_CTX_free(ctx);
+    EVP_PKEY_free(peer);
+    return ok || failed("derive", error);
+}
+
+static bool
+run_cipher(const qm_seal *s, bool wrap, const uint8_t *in, size_t length,
+           uint8_t *out, uint8_t *tag)
+{
+    EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
+    uint8_t nonce[12] = {wrap == s->caller};
+    int n;
+    bool ok;
+
+    qm__put64(nonce + 4, wrap ? s->sent : s->received);
+    ok = ctx != NULL && length <= G_MAXINT &&
+         EVP_CipherInit_ex(ctx, EVP_aes_256_gcm(), NULL, s->key, nonce, wrap) ==
+             1 &&
+         EVP_CipherUpdate(ctx, out, &n, in, (int) length) == 1 &&
+         (wrap ||
+          EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_SET_TAG, TAG_LEN, tag) == 1) &&
+         EVP_CipherFinal_ex(ctx, out + n, &n) == 1 &&
+         (!wrap ||
+          EVP_CIPHER_CTX_ctrl(ctx, EVP_CTRL_GCM_GET_TAG, TAG_LEN, tag) == 1);
+    EVP_CIPHER_CTX_free(ctx);
+    return ok;
+}
+
+GBytes *
+qm__seal_wrap(qm_seal *s, const void *data, size_t length)
+{
+    uint8_t *out = g_malloc(TAG_LEN + length);
+
+    if (!run_cipher(s, true, data, length, out + TAG_LEN, out))
+        g_error("out of memory");
+    s->sent++;
+    return g_bytes_new_take(out, TAG_LEN + length);
+}
+
+GBytes *
+qm__seal_unwrap(qm_seal *s, const void *data, size_t length)
+{
+    g_autofree uint8_t *out = g_malloc(length);
+    uint8_t tag[TAG_LEN];
+
+    if (length <= TAG_LEN)
+        return NULL;
+    memcpy(tag, data, TAG_LEN);
+    if (!run_cipher(s, false, (const uint8_t *) data + TAG_LEN,
+                    length - TAG_LEN, out, tag))
+        return NULL;
+    s->received++;
+    return g_bytes_new_take(g_steal_pointer(&out), length - TAG_LEN);
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The message that announces a request is only a hint, which anybody may send.
+ * It costs a process that ends unless the caller proves to be root on a node.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "base/log.h"
+#include "node.h"
+#include "ops/baseline-cpu.h"
+#include "ops/console.h"
+#include "ops/discard.h"
+#include "ops/disks.h"
+#include "ops/move-disk.h"
+#include "ops/release.h"
+#include "ops/unprotect-anywhere.h"
+#include "ops/vault-edit.h"
+#include "ops/vault-rebuild.h"
+#include "ops/vm-details.h"
+#include "requests.h"
+
+#define CHANNEL       "QM_CHANNEL" /* its ID and the caller's node */
+#define ACCEPT_WITHIN (30 * QM_S)
+#define PROCESSES_MAX 128
+
+static const qm_remote_op *const operations[] = {
+    &qm__remote_attach,    &qm__remote_cancel_disk_move,
+    &qm__remote_console,   &qm__remote_detach,
+    &qm__remote_details,   &qm__remote_discard,
+    &qm__remote_edit,      &qm__remote_move_disk,
+    &qm__remote_rebuild,   &qm__remote_release,
+    &qm__remote_resize,    &qm__remote_set_cpu,
+    &qm__remote_unprotect, NULL,
+};
+
+static unsigned processes;
+
+int
+qm__request_main(void)
+{
+    const char *text = getenv(CHANNEL);
+    g_autoptr(qm_channel) channel = NULL;
+    g_autoptr(GError) why = NULL;
+    uint64_t id;
+    uint32_t node;
+
+    if (text == NULL || sscanf(text, "%" SCNu64 " %" SCNu32, &id, &node) != 2)
+        return EXIT_FAILURE;
+    if (!qm__channel_accept(id, node, qm__deadline_in(ACCEPT_WITHIN), &channel,
+                            &why)) {
+        qm__warning("request from node %" PRIu32 ": %s", node, why->message);
+        return EXIT_FAILURE;
+    }
+    qm__remote_serve(channel, operations);
+    return EXIT_SUCCESS;
+}
+
+static void
+on_end(GPid pid, gint status, gpointer data)
+{
+    g_spawn_close_pid(pid);
+    processes--;
+}
+
+void
+qm__requests_handle(uint32_t self, const qm_message *m)
+{
+    g_autofree char *text = NULL;
+    g_auto(GStrv) environment = NULL;
+    g_autoptr(GError) why = NULL;
+    GPid pid;
+
+    if (m->kind != QM_MESSAGE_REQUEST || m->job.target != self ||
+        m->from == self || processes == PROCESSES_MAX)
+        return;
+    text = g_strdup_printf("%" PRIu64 " %" PRIu32, m->job.image_id, m->from);
+    environment = g_environ_setenv(g_get_environ(), CHANNEL, text, TRUE);
+    if (!qm__node_spawn("--request", environment, -1, &pid, &why)) {
+        qm__warning("cannot serve a request: %s", why->message);
+        return;
+    }
+    processes++;
+    (void) g_child_watch_add(pid, on_end, NULL);
+}
