@@ -210,7 +210,8 @@ const cli_command cli_commands[] = {
          CLI_TEXT("priority", priority, "N",
                   "higher ones run first if capacity is short"),
          CLI_TEXT("home", home, "NODE", "the node to run on and return to"),
-         CLI_TEXT("apart", apart, "VMS", "VMs to avoid, separated by commas"),
+         CLI_TEXT("apart", apart, "VMS",
+                  "the VMs to avoid, separated by commas"),
          SECRETS, CLI_OPT_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      cli_set},
     {"edit", "VM", "Change a VM's domain XML",
@@ -337,6 +338,14 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, RESTART, STOPPED, DRY_RUN,
                  CLI_OPT_JSON),
      cli_unprotect},
+    {"remove", "VM", "Delete a VM's resource, constraints and vault",
+     "Shuts the guest down first. Lists the disks, which it leaves. On a\n"
+     "terminal it asks first; a script needs --yes.",
+     1, 1,
+     CLI_OPTIONS(CLI_OPT_YES, SECRETS, CLI_OPT_MOVE_TIMEOUT,
+                 CLI_FLAG("force", force, "power the guest off at once"),
+                 CLI_OPT_JSON),
+     cli_remove},
     {"capacity", "", "Show the nodes' free capacity",
      "Shows each node's capacity, how much of it is allocated, and which VMs\n"
      "would be down or would not fit elsewhere if the node failed. Exit code\n"

@@ -16,6 +16,7 @@
 #include "ops/disks.h"
 #include "ops/move-disk.h"
 #include "ops/release.h"
+#include "ops/remove.h"
 #include "ops/unprotect-anywhere.h"
 #include "ops/vault-edit.h"
 #include "ops/vault-rebuild.h"
@@ -27,13 +28,11 @@
 #define PROCESSES_MAX 128
 
 static const qm_remote_op *const operations[] = {
-    &qm__remote_attach,    &qm__remote_cancel_disk_move,
-    &qm__remote_console,   &qm__remote_detach,
-    &qm__remote_details,   &qm__remote_discard,
-    &qm__remote_edit,      &qm__remote_move_disk,
-    &qm__remote_rebuild,   &qm__remote_release,
-    &qm__remote_resize,    &qm__remote_set_cpu,
-    &qm__remote_unprotect, NULL,
+    &qm__remote_attach,  &qm__remote_cancel_disk_move, &qm__remote_console,
+    &qm__remote_detach,  &qm__remote_details,          &qm__remote_discard,
+    &qm__remote_edit,    &qm__remote_move_disk,        &qm__remote_rebuild,
+    &qm__remote_release, &qm__remote_remove,           &qm__remote_resize,
+    &qm__remote_set_cpu, &qm__remote_unprotect,        NULL,
 };
 
 static unsigned processes;

@@ -105,6 +105,17 @@ unprotect() {
     is_false prints 'quickmig-apart' on n1 cibadmin -Q || die "a constraint is left"
 }
 
+remove() {
+    say "--- remove"
+    refuses 4 'confirm it' on n1 quickmig remove db
+    prints "$SHARED/db.qcow2" on "$(other_node db)" quickmig remove db --yes ||
+        die "its disk is not listed"
+    is_false prints '"db"' on n1 cibadmin --query --scope configuration || die "db is left"
+    [[ ! -e $QM_LAB_DIR/shared/db-vault && -e $QM_LAB_DIR/shared/db.qcow2 ]] ||
+        die "its vault is left, or its disk is gone"
+    vm_is_gone db || die "db still runs"
+}
+
 cluster_up 3
 qcow2_define n1 web --live-safe --memory 96
 sed -i -e "s|<serial type='file'><source path=\('[^']*'\)|<serial type='pty'><log file=\1|" \
@@ -121,4 +132,5 @@ console
 policy
 saved
 unprotect
+remove
 say "ok"

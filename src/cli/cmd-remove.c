@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig remove.
+ */
+#include "config.h"
+#include "cmd-vm.h"
+#include "ops/remove.h"
+
+bool
+cli_remove(const cli_options *o, GString *out, GError **error)
+{
+    const qm_remove_request request = {.vm = o->args[0], .force = o->force};
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_auto(qm_remove_result) r = {0};
+
+    if (!qm__remote_run(&o->op, &qm__remote_remove, request.vm, &request, &r,
+                        error))
+        return false;
+    if (o->json) {
+        json_builder_begin_object(b);
+        cli_json_string(b, "vm", r.info.name);
+        cli_json_uuid(b, "uuid", r.info.uuid);
+        cli_json_string(b, "vault", r.vault);
+        cli_json_list(b, "disks", r.disks);
+        json_builder_end_object(b);
+        cli_json_print(b, out);
+        return true;
+    }
+    g_string_append_printf(
+        out, "%s is removed. These are left, and no longer used:\n",
+        r.info.name);
+    for (char **disk = r.disks; *disk != NULL; disk++)
+        g_string_append_printf(out, "  %s\n", *disk);
+    if (r.vault_is_lun)
+        g_string_append_printf(out, "  %s (the LUN of its vault)\n", r.vault);
+    return true;
+}
