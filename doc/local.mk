@@ -25,6 +25,7 @@ dist_guides_DATA = \
 	doc/guides/failover-readiness.md \
 	doc/guides/from-virtualdomain.md \
 	doc/guides/migration.md \
+	doc/guides/how-to.md \
 	doc/guides/operations.md \
 	doc/guides/other-tools.md \
 	doc/guides/packages.md \

@@ -26,6 +26,12 @@ cli_options_free(cli_options *options)
     g_free(options->op.connect);
     g_free(options->vault);
     g_free(options->disk);
+    g_free(options->format);
+    g_free(options->size);
+    g_free(options->priority);
+    g_free(options->home);
+    g_free(options->apart);
+    g_free(options->transport);
     g_free(options->op.secret_file);
     g_free(options->mode);
     g_free(options->health_check);

@@ -20,6 +20,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "base/harden.h"
+#include "requests.h"
 
 #define EXIT_BAD_USE 2
 /* One that was killed may have left it to a child that it had just forked. */
@@ -70,6 +71,7 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__rehearsals_handle(n->peer, n->self, &m);
         qm__pool_trial_handle(n->self, &m);
         qm__moves_handle(n->moves, &m);
+        qm__requests_handle(n->self, &m);
         if (m.kind == QM_MESSAGE_CHANGED) {
             (void) qm__definitions_expire(m.job.uuid); /* a new VM is due */
             n->survey_due = true;
@@ -239,19 +241,13 @@ static const struct {
     const char *option;
     int (*run)(void);
 } roles[] = {
-    {"--balance", qm__balance_main},
-    {"--evacuate", qm__evacuate_main},
-    {"--examine", qm__examine_main},
-    {"--firmware", qm__firmware_main},
-    {"--monitors", qm__monitors_main},
-    {"--receive", receive_main},
-    {"--rehearsals", qm__rehearsals_main},
-    {"--rehearse", qm__rehearse_main},
-    {"--send", send_main},
-    {"--spread", qm__spread_main},
-    {"--survey", qm__survey_main},
-    {"--try-pool", qm__pool_trial_main},
-    {"--watch", qm__watch_main},
+    {"--balance", qm__balance_main},       {"--evacuate", qm__evacuate_main},
+    {"--examine", qm__examine_main},       {"--firmware", qm__firmware_main},
+    {"--monitors", qm__monitors_main},     {"--receive", receive_main},
+    {"--rehearsals", qm__rehearsals_main}, {"--rehearse", qm__rehearse_main},
+    {"--request", qm__request_main},       {"--send", send_main},
+    {"--spread", qm__spread_main},         {"--survey", qm__survey_main},
+    {"--try-pool", qm__pool_trial_main},   {"--watch", qm__watch_main},
 };
 
 static const struct option options[] = {

@@ -21,7 +21,7 @@
 #include "resource-defaults.h"
 #include "resource-wait.h"
 #include "storage-deps.h"
-#include "storage/attached.h"
+#include "release.h"
 #include "unprotect.h"
 #include "vm-report.h"
 #include "vault/vault-backend.h"
@@ -102,9 +102,7 @@ check_record(const removal *r, GError **error)
         return true;
     case QM_STATE_RUNNING:
         if (r->record.owner.id != r->self.id)
-            return qm__refuse(error,
-                              "%s runs on %s: run quickmig unprotect there, or "
-                              "move it here first",
+            return qm__refuse(error, "%s runs on %s now: repeat the command",
                               name, r->record.owner.name);
         return r->request->restart || r->dom->bound == NULL ||
                qm__refuse(error,
@@ -302,39 +300,6 @@ is_off(const qm_record *record, void *opaque, GError **error)
                       qm_state_name(record->state), record->owner.name);
 }
 
-static bool
-release_lun(const removal *r, const qm_url *url, GError **error)
-{
-    qm_lun_params params = {
-        .url = url, .nexus = QM_NEXUS_WRITER, .node_id = (uint16_t) r->self.id};
-    char *secret = NULL;
-    bool ok;
-
-    if (!qm__chap_secret(r->ctx, url, r->target->hypervisor, false, &secret,
-                         error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__pr_give_up(&params, qm__op_deadline(r->ctx), error);
-    qm__secret_free(secret);
-    return ok;
-}
-
-/* The LUNs that the host has attached. */
-static bool
-release_devices(const removal *r, GError **error)
-{
-    for (guint i = 0; i < r->dom->devices->len; i++) {
-        const qm_device *d = r->dom->devices->pdata[i];
-
-        if (!qm__attached_free_path(d->path, (uint16_t) r->self.id,
-                                    qm__op_deadline(r->ctx), error)) {
-            g_prefix_error(error, "disk %s: ", d->target);
-            return false;
-        }
-    }
-    return true;
-}
-
 /* So that quickmig pool recover leaves the VM to libvirt. */
 static bool
 mark_unprotected(const removal *r, GError **error)
@@ -392,17 +357,8 @@ release_storage(const removal *r, GError **error)
         !qm__firmware_export(r->ctx, vault, &record, &r->self, r->xml, r->key,
                              error))
         return false;
-    for (guint i = 0; i < r->dom->disks->len; i++) {
-        const qm_disk *disk = r->dom->disks->pdata[i];
-
-        if (disk->read_only)
-            continue;
-        if (!release_lun(r, disk->url, error)) {
-            g_prefix_error(error, "disk %s: ", disk->target);
-            return false;
-        }
-    }
-    if (!release_devices(r, error))
+    if (!qm__release_disks(r->ctx, r->target, r->dom, (uint16_t) r->self.id,
+                           error))
         return false;
     g_clear_pointer(&vault, qm_vault_close);
     return release_vault(r, error);

@@ -60,6 +60,7 @@ cd "$work/dir" || exit 1
 offers "quickmig " vault status history start stop shutdown poweroff \
     reboot move jobs cancel drain \
     verify undrain balance hosts plan pool protect unprotect attach detach resize capacity \
+    console edit move-disk release remove set show uri \
     doctor discover discard send import --help --version
 offers "quickmig sta" status start
 offers "quickmig status --w" --watch
