@@ -30,6 +30,12 @@ sees() { # NODE PATTERN
     tries "$1" look && grep -q "$2" out
 }
 
+# A takeover leaves out a path that is down at that moment.
+takes_by() { # NODE PATHS
+    tries "$1" take || fail "$(<out)"
+    sees "$1" "holder=$1 joined=$2 "
+}
+
 is_busy() {
     inside "test -e /run/busy"
 }
@@ -43,7 +49,7 @@ for old in 1 2; do
     paths=$(wc -w <<<"${PATHS[$old]}")
     step "the target restarts under node $old, which has $paths path(s)"
     wait_until 60 sees $old "paths=$paths broken=0" || fail "$(<out)"
-    attached $old take >out || fail "$(<out)"
+    wait_until 60 takes_by $old "$paths" || fail "$(<out)"
     attached $old log /run/busy >log &
     writer=$!
     wait_until 30 is_busy || fail "it does not write: $(<log)"
