@@ -32,6 +32,7 @@ interface Cockpit {
     }): CockpitProcess;
     gettext(text: string): string;
     ngettext(one: string, many: string, n: number): string;
+    jump(path: string, host?: string): void;
     location: CockpitLocation;
     language?: string;
     hidden: boolean;

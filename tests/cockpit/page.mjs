@@ -41,6 +41,15 @@ async function picture(page, name, height = 600) {
     await page.screenshot({ path: path.join(PAGE_PICTURES, `console-${name}.png`) });
 }
 
+const outcome = page => page.locator(".pf-v6-c-alert-group li").first();
+
+/** Opens the dialog of an entry in the VM's menu. */
+async function act(page, vm, entry) {
+    await button(row(page, vm), `More for ${vm}`).click();
+    await page.getByRole("menuitem", { name: entry }).click();
+    return page.getByRole("dialog");
+}
+
 /** The wizard, up to its first step. */
 async function choose(page, vm) {
     await button(row(page, vm), `Move ${vm}`).click();
@@ -109,12 +118,49 @@ const steps = {
 
     /** Start, Stop or Reboot. */
     async power(page, vm, what) {
-        await button(row(page, vm), `More for ${vm}`).click();
+        await button(await act(page, vm, what), what).click();
+        say(await outcome(page).innerText());
+    },
+
+    async details(page, vm) {
+        await button(row(page, vm), `${vm} Details`).click();
+        await row(page, vm).getByText(/MiB: \d+ % in use/).waitFor();
+        await button(row(page, vm), /^Console, hardware and snapshots on n/).waitFor();
+        await check(page, "details");
+        say(await row(page, vm).innerText());
+    },
+
+    async place(page, vm, home, other) {
+        const dialog = await act(page, vm, "Placement");
+        await dialog.getByLabel("Priority").fill("5");
+        await dialog.getByLabel("Home node").selectOption(home);
+        await dialog.getByLabel(other, { exact: true }).check();
+        await check(page, "placement");
+        await button(dialog, "Apply").click();
+        say(await outcome(page).innerText());
+    },
+
+    /** To a LUN that holds data, which is refused at first. */
+    async moveDisk(page, vm, lun) {
+        const dialog = await act(page, vm, "Move a disk");
+        await dialog.getByLabel("New file").fill(lun);
+        await button(dialog, "Move").click();
+        const refusal = await outcome(page).innerText({ timeout: LONG });
+        await button(outcome(page), "Continue anyway").click();
+        await outcome(page).getByText("is moved").waitFor({ timeout: LONG });
+        say(refusal);
+    },
+
+    /** Sorts by name, descending, and acts on all VMs. */
+    async all(page, what) {
+        await button(page, "Name").click();
+        say((await page.locator(".qm-name").allInnerTexts()).join());
+        await page.getByLabel("Select all").check();
+        await button(page, /selected$/).click();
         await page.getByRole("menuitem", { name: what }).click();
         await button(page.getByRole("dialog"), what).click();
-        const message = page.locator(".pf-v6-c-alert-group li");
-        await message.first().waitFor();
-        say(await message.first().innerText());
+        await page.locator(".pf-v6-c-alert-group li").nth(1).waitFor({ timeout: LONG });
+        say(await page.locator(".pf-v6-c-alert-group").innerText());
     },
 
     /** @moved: one whose pause is there, too. */

@@ -82,3 +82,18 @@ export class Lines {
         return lines.filter(line => line.trim() !== "");
     }
 }
+
+/** A message without its advice on command-line options, which the page has buttons for. */
+export function withoutOptions(message: string): string {
+    const option = message.search(/(^| )--[a-z]/);
+    if (option < 0)
+        return message;
+    const before = message.slice(0, option + 1);
+    const sentence = Math.max(before.lastIndexOf(". "), before.lastIndexOf("; "));
+    const end = sentence >= 0 ? sentence : before.lastIndexOf(": ");
+    return end > 0 ? before.slice(0, end) : message;
+}
+
+export function mayForce(error: CommandError): boolean {
+    return error.canForce || error.message.includes("--force");
+}

@@ -68,7 +68,7 @@ export interface Failover {
 }
 
 export interface VmProblem {
-    topic: "health" | "network" | "failover";
+    topic: "health" | "network" | "failover" | "definition";
     severity: "warning" | "error";
     text: string;
     fix: string | null;
@@ -108,6 +108,8 @@ export interface Vm {
     allow_unfenced?: boolean;
     disks_now?: DiskNow[];
     devices_changed?: string[];
+    /** edits that wait for a reboot */
+    pending?: string[];
     /** false: somebody has stopped it */
     wanted?: boolean | null;
     /** what Pacemaker does with it now */
@@ -342,4 +344,22 @@ export interface MoveResult {
     moved: boolean;
     pause_ms: number;
     total_ms: number;
+}
+
+export interface Policy {
+    priority: number;
+    home: string | null;
+    /** resources */
+    apart: string[];
+}
+
+/** Of "quickmig show".  The usage is there only while it runs. */
+export interface VmDetails extends Policy {
+    node: string | null;
+    vcpus: number;
+    memory: number;
+    cpu_percent?: number;
+    memory_used?: number;
+    disks: { disk: string; kind: string; source: string | null; drive: boolean; size: number }[];
+    addresses: string[];
 }

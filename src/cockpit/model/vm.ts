@@ -128,6 +128,8 @@ export function problemsOf(vm: Vm, nodes: ClusterNode[]): Problem[] {
     for (const change of vm.devices_changed ?? [])
         found.push({ level: "info", text: fill(_("$0 since it was started; the next boot reverts this."), change),
             fix: `quickmig vault edit ${commandName(vm)} --from-running` });
+    for (const change of vm.pending ?? [])
+        found.push({ level: "info", text: fill(_("Waits for a reboot: $0"), change) });
     return found.sort((a, b) => RANK.indexOf(b.level) - RANK.indexOf(a.level));
 }
 
@@ -142,7 +144,7 @@ export function healthOf(vm: Vm, nodes: ClusterNode[]): Judgement | null {
     const problems = problemsOf(vm, nodes).filter(p => p.topic !== "failover" && p.level !== "info");
     const level = worst(problems.map(p => p.level));
     const only = problems.length === 1 ? problems[0]?.topic : undefined;
-    if (only !== undefined)
+    if (only !== undefined && only !== "definition")
         return { level, text: only === "network" ? _("No carrier") : UNHEALTHY[vm.health ?? ""]?.() ?? _("Unknown") };
     if (problems.length > 0)
         return { level, text: count("$0 problem", "$0 problems", problems.filter(p => p.level === level).length) };

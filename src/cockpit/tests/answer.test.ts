@@ -2,7 +2,7 @@
 // Copyright (C) 2026 the quickmig authors
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { CommandError, Lines, readAnswer } from "../model/answer.ts";
+import { CommandError, Lines, readAnswer, withoutOptions } from "../model/answer.ts";
 
 function codeOf(read: () => unknown): string {
     try {
@@ -39,4 +39,11 @@ test("lines come whole, however the text arrives", () => {
     assert.deepEqual(lines.take('{"a"'), []);
     assert.deepEqual(lines.take(': 1}\n\n{"b": 2}\n{"c"'), ['{"a": 1}', '{"b": 2}']);
     assert.deepEqual(lines.take(": 3}\n"), ['{"c": 3}']);
+});
+
+test("messages lose their command-line options", () => {
+    assert.equal(withoutOptions("this LUN is in use: 2 hosts. If it is free: --force"), "this LUN is in use: 2 hosts");
+    assert.equal(withoutOptions("the new LUN holds data; --force overwrites it"), "the new LUN holds data");
+    assert.equal(withoutOptions("it has to be restarted: --restart does that"), "it has to be restarted");
+    assert.equal(withoutOptions("a--b is off"), "a--b is off");
 });

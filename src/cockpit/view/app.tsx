@@ -8,6 +8,7 @@ import {
     Alert, AlertActionCloseButton, AlertGroup, Button, Nav, NavItem, NavList, Page, PageSection,
 } from "../patternfly.ts";
 import { useCluster, useJobs } from "../feed.ts";
+import { mayForce } from "../model/answer.ts";
 import type { Cluster } from "../model/cluster.ts";
 import type { Job } from "../model/report.ts";
 import { _ } from "../model/text.ts";
@@ -48,7 +49,7 @@ function Outcomes() {
                         actionClose={<AlertActionCloseButton onClose={() => { dismiss(task.id); }} />}
                         {...task.state === "done" && { timeout: 10_000, onTimeout: () => { dismiss(task.id); } }}>
                     {task.error && <Reason error={task.error} />}
-                    {task.error?.canForce && <Button variant="danger" size="sm" onClick={task.force}>
+                    {task.error && mayForce(task.error) && task.force && <Button variant="danger" size="sm" onClick={task.force}>
                         {_("Continue anyway")}
                     </Button>}
                 </Alert>)}

@@ -42,7 +42,7 @@ function Parts({ parts }: { parts: Record<Part, number> }) {
     return (
         <div className="qm-parts">
             {(Object.keys(PARTS) as Part[]).map(part =>
-                <Meter key={part} label={PARTS[part]()} value={parts[part]} text={PARTS[part]()} />)}
+                <Meter key={part} label={PARTS[part]()} used={100 - parts[part]} />)}
         </div>
     );
 }

@@ -26,8 +26,8 @@ function Memory({ view }: { view: NodeView }) {
     const all = view.host?.memory_mib ?? 0;
     const free = view.host?.memory_free_mib ?? 0;
 
-    return all === 0 ? "–" : <Meter used label={_("Memory in use")} value={100 - free / all * 100}
-        text={fill(_("$0 free"), bytes(free * MIB))} />;
+    return all === 0 ? "–" : <Meter label={_("Memory")} used={100 - free / all * 100}
+        note={fill(_("$0 free"), bytes(free * MIB))} />;
 }
 
 function back(node: string): void {
@@ -67,7 +67,7 @@ function Row({ view, tasks, ask }: { view: NodeView; tasks: Task[]; ask: () => v
                 </Td>
                 <Td dataLabel={_("VMs")}>{view.vms.length}</Td>
                 <Td dataLabel={_("Load")}>
-                    {load === undefined ? "–" : <Meter used label={_("Load")} value={load} text={`${String(load)} %`} />}
+                    {load === undefined ? "–" : <Meter label={_("CPU")} used={load} />}
                 </Td>
                 <Td dataLabel={_("Memory")}><Memory view={view} /></Td>
                 <Td dataLabel={_("If it fails")}>{failure !== null ? <Status judged={failure} /> : "–"}</Td>

@@ -9,6 +9,7 @@ import {
     Alert, Button, ClipboardCopy, EmptyState, EmptyStateActions, EmptyStateBody, EmptyStateFooter, Label, List,
     ListItem, Progress, Spinner,
 } from "../patternfly.ts";
+import { withoutOptions } from "../model/answer.ts";
 import type { CommandError } from "../model/answer.ts";
 import { canCancel, phaseName, progressText } from "../model/job.ts";
 import type { Effect, Job } from "../model/report.ts";
@@ -38,7 +39,9 @@ export function Effects({ effects }: { effects: Effect[] }) {
 
 /** The effects stand in for the message, which repeats them and names command line options. */
 export function Reason({ error }: { error: CommandError }) {
-    return error.canForce && error.effects.length > 0 ? <Effects effects={error.effects} /> : error.message;
+    return error.canForce && error.effects.length > 0
+        ? <Effects effects={error.effects} />
+        : withoutOptions(error.message);
 }
 
 export function Loading() {
@@ -102,20 +105,15 @@ export function JobProgress({ job }: { job: Job }) {
     );
 }
 
-interface MeterProps {
-    label: string;
-    value: number;
-    text: string;
-    /** it shows what is in use, not what is left: the less, the better */
-    used?: boolean;
-}
+/** Every bar shows how much is in use. */
+export function Meter({ label, used, note }: { label: string; used: number; note?: string }) {
+    const percent = Math.round(Math.min(100, Math.max(0, used)));
+    const text = fill(_("$0: $1 % in use"), label, percent);
 
-export function Meter({ label, value, text, used = false }: MeterProps) {
     return (
         <span className="qm-meter">
-            <meter min={0} max={100} value={Math.min(100, Math.max(0, value))} aria-label={label}
-                {...used ? { low: 80, high: 95, optimum: 0 } : { low: 5, high: 20, optimum: 100 }} />
-            {" "}<span>{text}</span>
+            <meter min={0} max={100} low={80} high={95} optimum={0} value={percent} aria-label={label} />
+            {" "}<span>{note === undefined ? text : `${text} (${note})`}</span>
         </span>
     );
 }

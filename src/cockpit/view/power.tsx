@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 // Copyright (C) 2026 the quickmig authors
 /*
- * Start, stop, reboot: asked once more, then done in the background.
+ * Start, stop, remove and the like, for one VM or several: asked once more, then done in the background.
  */
-import { Button, Modal, ModalBody, ModalFooter, ModalHeader } from "../patternfly.ts";
+import { useState } from "react";
+import { Button, Checkbox, Modal, ModalBody, ModalFooter, ModalHeader } from "../patternfly.ts";
 import { commandName, nameOf } from "../model/cluster.ts";
 import type { StartResult, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import { begin } from "../tasks.ts";
 
-export type Power = "start" | "stop" | "reboot";
+export type Power = "start" | "stop" | "reboot" | "shutdown" | "poweroff" | "unprotect" | "remove";
 
 interface Words {
     title: string;
@@ -37,28 +38,63 @@ function wordsOf(power: Power, name: string): Words {
             button: _("Reboot"),
             text: _("The guest is shut down and booted again on the same node."),
         };
+    case "shutdown":
+        return {
+            title: fill(_("Shut down $0?"), name),
+            button: _("Shut down"),
+            text: _("The guest is asked to shut down, and stays off until it is started again."),
+        };
+    case "poweroff":
+        return {
+            title: fill(_("Power off $0?"), name),
+            button: _("Power off"),
+            text: _("Like pulling the plug: the guest loses what it has not written to its disks."),
+        };
+    case "unprotect":
+        return {
+            title: fill(_("Unprotect $0?"), name),
+            button: _("Unprotect"),
+            text: _("It becomes an ordinary libvirt VM on its node, and no longer fails over."),
+        };
+    case "remove":
+        return {
+            title: fill(_("Remove $0?"), name),
+            button: _("Remove"),
+            text: _("The guest is shut down. Its definition and saved memory are deleted; its disks stay."),
+        };
     }
 }
 
-function resultOf(name: string, result: StartResult): string {
+function resultOf(power: Power, name: string, result: StartResult & { disks?: string[] }): string {
+    if (power === "remove")
+        return fill(_("$0 is removed. Its disks stay: $1"), name, (result.disks ?? []).join(", "));
+    if (power === "unprotect")
+        return fill(_("$0 is a libvirt VM on $1"), name, result.node ?? "");
     if (result.node !== null)
         return fill(_("$0 runs on $1"), name, result.node);
     return result.state === "SAVED" ? fill(_("$0 is saved"), name) : fill(_("$0 is off"), name);
 }
 
-export function PowerDialog({ vm, power, close }: { vm: Vm; power: Power; close: () => void }) {
-    const name = nameOf(vm);
-    const words = wordsOf(power, name);
+export function PowerDialog({ vms, power, close }: { vms: Vm[]; power: Power; close: () => void }) {
+    const [restart, setRestart] = useState(false);
+    const words = wordsOf(power, vms.map(nameOf).join(", "));
+    const options = power === "remove" ? ["--yes"] : restart ? ["--restart"] : [];
     const confirm = () => {
-        begin<StartResult>(`power ${commandName(vm)}`, `${words.button}: ${name}`,
-            [power, "--", commandName(vm)], result => resultOf(name, result));
+        for (const vm of vms)
+            begin<StartResult>(`power ${commandName(vm)}`, `${words.button}: ${nameOf(vm)}`,
+                [power, ...options, "--", commandName(vm)], result => resultOf(power, nameOf(vm), result));
         close();
     };
 
     return (
         <Modal isOpen variant="small" onClose={close} aria-labelledby="power-title" aria-describedby="power-text">
             <ModalHeader title={words.title} labelId="power-title" />
-            <ModalBody id="power-text">{words.text}</ModalBody>
+            <ModalBody id="power-text" className="qm-content">
+                <p>{words.text}</p>
+                {power === "unprotect" && <Checkbox id="power-restart" isChecked={restart}
+                    label={_("Restart the guest instead of keeping its memory")}
+                    onChange={(_event, value) => { setRestart(value); }} />}
+            </ModalBody>
             <ModalFooter>
                 <Button variant={power === "start" ? "primary" : "danger"} onClick={confirm}>{words.button}</Button>
                 <Button variant="link" onClick={close}>{_("Cancel")}</Button>

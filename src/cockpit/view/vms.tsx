@@ -4,64 +4,38 @@
  * The VMs of the cluster, one row each, with what may be done with them.
  */
 import { useState } from "react";
-import type { ReactNode, Ref } from "react";
+import type { Ref } from "react";
 import {
-    ActionsColumn, Button, DescriptionList, DescriptionListDescription, DescriptionListGroup,
-    DescriptionListTerm, EllipsisVIcon, EmptyState, EmptyStateBody, ExpandableRowContent, List, ListItem, MenuToggle,
+    ActionsColumn, Button, EllipsisVIcon, EmptyState, EmptyStateBody, MenuToggle,
     SearchInput, Table, Tbody, Td, Th, Thead, Toolbar, ToolbarContent, ToolbarItem, Tr,
 } from "../patternfly.ts";
 import type { IAction } from "../patternfly.ts";
 import { useAnswer, useNow } from "../answers.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { keyOf, nameOf } from "../model/cluster.ts";
-import { ago, duration, moment } from "../model/format.ts";
+import { ago, duration } from "../model/format.ts";
 import { jobOf } from "../model/job.ts";
 import { lastPauses, pastOf } from "../model/past.ts";
 import type { HistoryReport, Job, Vm } from "../model/report.ts";
-import { abilitiesOf, healthOf, nodeOf, problemsOf, stateOf, storageOf } from "../model/vm.ts";
+import { abilitiesOf, healthOf, nodeOf, stateOf, storageOf } from "../model/vm.ts";
+import type { Abilities } from "../model/vm.ts";
 import { _, count, fill } from "../model/text.ts";
 import { open } from "../place.ts";
-import { Command, JobProgress, Status } from "./parts.tsx";
-import { FailoverCell, FailoverNodes } from "./failover.tsx";
+import { JobProgress, Status } from "./parts.tsx";
+import { FailoverCell } from "./failover.tsx";
 import { MoveDialog } from "./move.tsx";
 import { PowerDialog } from "./power.tsx";
 import type { Power } from "./power.tsx";
 import { ProtectDialog } from "./protect.tsx";
+import { Details } from "./vm-details.tsx";
+import { SettingsDialog } from "./vm-settings.tsx";
 
-type Dialog = { kind: "move"; vm: Vm } | { kind: "power"; vm: Vm; power: Power } | { kind: "protect" } | null;
+type Dialog = { kind: "move" | "placement" | "disk"; vm: Vm } | { kind: "power"; vms: Vm[]; power: Power } |
+    { kind: "protect" } | null;
 
 interface Shown {
     cluster: Cluster;
     jobs: Job[];
-}
-
-function Details({ vm, cluster }: { vm: Vm; cluster: Cluster }) {
-    const problems = problemsOf(vm, cluster.nodes);
-    const facts: [string, ReactNode][] = [
-        [_("Failover"), vm.failover && <FailoverNodes failover={vm.failover} />],
-        [_("Resource"), vm.resource],
-        [_("Vault"), vm.vault],
-        [_("Last change"), vm.since_us ? `${moment(vm.since_us)}: ${vm.cause ?? ""}` : null],
-        [_("Disks on this node"), (vm.gates ?? []).filter(g => g.state !== null)
-            .map(g => `${g.disk} ${g.state ?? ""}`).join(", ")],
-    ];
-
-    return (
-        <ExpandableRowContent>
-            {problems.length > 0 && <List isPlain className="qm-problems">
-                {problems.map(p => <ListItem key={p.text}>
-                    <Status judged={p} />{p.fix !== undefined && <Command>{p.fix}</Command>}
-                </ListItem>)}
-            </List>}
-            <DescriptionList isCompact isHorizontal>
-                {facts.filter(([, fact]) => fact).map(([term, fact]) =>
-                    <DescriptionListGroup key={term}>
-                        <DescriptionListTerm>{term}</DescriptionListTerm>
-                        <DescriptionListDescription>{fact}</DescriptionListDescription>
-                    </DescriptionListGroup>)}
-            </DescriptionList>
-        </ExpandableRowContent>
-    );
 }
 
 interface RowProps extends Shown {
@@ -69,19 +43,40 @@ interface RowProps extends Shown {
     index: number;
     now: number;
     pause: number | undefined;
+    selected: boolean;
+    select: (on: boolean) => void;
     show: (dialog: Dialog) => void;
 }
 
-function actionsOf({ vm, cluster, jobs, show }: RowProps): IAction[] {
-    const can = abilitiesOf(vm, cluster.nodes, jobOf(jobs, vm));
-    const power = (title: string, what: Power, able: boolean): IAction =>
-        ({ title, isDisabled: !able, onClick: () => { show({ kind: "power", vm, power: what }); } });
+/** What can be done to all of these VMs. */
+function powersOf(vms: Vm[], { cluster, jobs }: Shown, show: (dialog: Dialog) => void): IAction[] {
+    const power = (title: string, what: Power, able: (can: Abilities, vm: Vm) => boolean): IAction => ({
+        title,
+        isDisabled: !vms.every(vm => able(abilitiesOf(vm, cluster.nodes, jobOf(jobs, vm)), vm)),
+        onClick: () => { show({ kind: "power", vms, power: what }); },
+    });
 
     return [
-        power(_("Start"), "start", can.start),
-        power(_("Stop"), "stop", can.stop),
-        power(_("Reboot"), "reboot", can.stop && vm.state === "RUNNING"),
+        power(_("Start"), "start", can => can.start),
+        power(_("Save and stop"), "stop", can => can.stop),
+        power(_("Shut down"), "shutdown", (can, vm) => can.stop || vm.state === "SAVED"),
+        power(_("Power off"), "poweroff", (can, vm) => can.stop || vm.state === "SAVED"),
+        power(_("Reboot"), "reboot", (can, vm) => can.stop && vm.state === "RUNNING"),
         { isSeparator: true },
+        power(_("Unprotect"), "unprotect", can => can.start || can.stop),
+        power(_("Remove"), "remove", can => can.start || can.stop),
+    ];
+}
+
+function actionsOf(props: RowProps): IAction[] {
+    const { vm, cluster, jobs, show } = props;
+
+    return [
+        ...powersOf([vm], props, show),
+        { isSeparator: true },
+        { title: _("Placement"), isDisabled: vm.resource === null, onClick: () => { show({ kind: "placement", vm }); } },
+        { title: _("Move a disk"), isDisabled: !abilitiesOf(vm, cluster.nodes, jobOf(jobs, vm)).move,
+            onClick: () => { show({ kind: "disk", vm }); } },
         { title: _("History"), onClick: () => { open(["jobs"], { vm: nameOf(vm) }); } },
     ];
 }
@@ -101,6 +96,10 @@ function Row(props: RowProps) {
                 <Td expand={{
                     rowIndex: index, isExpanded, expandId: "vm", onToggle: toggle,
                 }} />
+                <Td>
+                    <input type="checkbox" aria-label={fill(_("Select $0"), name)} checked={props.selected}
+                        onChange={event => { props.select(event.target.checked); }} />
+                </Td>
                 <Td dataLabel={_("Name")} modifier="breakWord">
                     {/* The toggle before it is called by this id. */}
                     <strong className="qm-name" id={`simple-node${String(index)}`}>{name}</strong>
@@ -128,9 +127,9 @@ function Row(props: RowProps) {
                             aria-label={fill(_("More for $0"), name)} />} />
                 </div></Td>
             </Tr>
-            {job !== undefined && <Tr><Td colSpan={9}><JobProgress job={job} /></Td></Tr>}
+            {job !== undefined && <Tr><Td colSpan={10}><JobProgress job={job} /></Td></Tr>}
             <Tr isExpanded={isExpanded}>
-                <Td colSpan={9}>{isExpanded && <Details vm={vm} cluster={cluster} />}</Td>
+                <Td colSpan={10}>{isExpanded && <Details vm={vm} cluster={cluster} />}</Td>
             </Tr>
         </Tbody>
     );
@@ -151,6 +150,11 @@ function turnOf(jobs: Job[]): string {
     return jobs.filter(job => job.phase === "done").map(job => `${job.uuid}${String(job.image_id)}`).join();
 }
 
+/** What the sortable columns compare, by their index. */
+function sortText(column: number, vm: Vm, { nodes }: Cluster): string {
+    return [nameOf(vm), nodeOf(vm), stateOf(vm, nodes).text, healthOf(vm, nodes)?.text][column] ?? "";
+}
+
 export function VmsPage({ cluster, jobs }: Shown) {
     const [search, setSearch] = useState("");
     const [dialog, show] = useState<Dialog>(null);
@@ -158,7 +162,13 @@ export function VmsPage({ cluster, jobs }: Shown) {
     const history = useAnswer<HistoryReport>(["history", "--limit", "50"], turnOf(jobs));
     const pauses = lastPauses(pastOf(history.value?.vms ?? []));
     const wanted = search.trim().toLowerCase();
-    const vms = cluster.vms.filter(vm => nameOf(vm).toLowerCase().includes(wanted));
+    const [sortBy, setSortBy] = useState<{ index: number; direction: "asc" | "desc" }>({ index: 0, direction: "asc" });
+    const [keys, setKeys] = useState<string[]>([]);
+    const vms = cluster.vms.filter(vm => nameOf(vm).toLowerCase().includes(wanted)).toSorted((a, b) =>
+        sortText(sortBy.index, a, cluster)
+            .localeCompare(sortText(sortBy.index, b, cluster), undefined, { numeric: true }) *
+        (sortBy.direction === "asc" ? 1 : -1));
+    const selected = vms.filter(vm => keys.includes(keyOf(vm)));
     const close = () => { show(null); };
 
     return (
@@ -170,6 +180,13 @@ export function VmsPage({ cluster, jobs }: Shown) {
                                 onChange={(_event, text) => { setSearch(text); }} onClear={() => { setSearch(""); }} />
                     </ToolbarItem>
                     <ToolbarItem alignSelf="center">{count("$0 VM", "$0 VMs", vms.length)}</ToolbarItem>
+                    {selected.length > 0 && <ToolbarItem>
+                        <ActionsColumn items={powersOf(selected, { cluster, jobs }, show)} actionsToggle={toggle =>
+                            <MenuToggle ref={toggle.toggleRef as Ref<HTMLButtonElement>} isExpanded={toggle.isOpen}
+                                    onClick={toggle.onToggle}>
+                                {fill(_("$0 selected"), selected.length)}
+                            </MenuToggle>} />
+                    </ToolbarItem>}
                     <ToolbarItem align={{ default: "alignEnd" }}>
                         <Button variant="primary" onClick={() => { show({ kind: "protect" }); }}>
                             {_("Protect a VM")}
@@ -182,17 +199,28 @@ export function VmsPage({ cluster, jobs }: Shown) {
                 <Thead>
                     <Tr>
                         <Th screenReaderText={_("Details")} />
-                        <Th>{_("Name")}</Th><Th>{_("Node")}</Th><Th>{_("State")}</Th><Th>{_("Health")}</Th>
+                        <Th aria-label={_("Selection")}>
+                            <input type="checkbox" aria-label={_("Select all")} checked={selected.length === vms.length}
+                                onChange={event => { setKeys(event.target.checked ? vms.map(keyOf) : []); }} />
+                        </Th>
+                        {[_("Name"), _("Node"), _("State"), _("Health")].map((title, columnIndex) =>
+                            <Th key={title} sort={{
+                                sortBy, columnIndex,
+                                onSort: (_event, index, direction) => { setSortBy({ index, direction }); },
+                            }}>{title}</Th>)}
                         <Th width={20}>{_("Failover")}</Th><Th>{_("Storage")}</Th>
                         <Th modifier="wrap">{_("Last downtime")}</Th>
                         <Th screenReaderText={_("Actions")} />
                     </Tr>
                 </Thead>
                 {vms.map((vm, index) => <Row key={keyOf(vm)} vm={vm} index={index} cluster={cluster} jobs={jobs}
-                    now={now} pause={pauses.get(nameOf(vm))} show={show} />)}
+                    now={now} pause={pauses.get(nameOf(vm))} show={show} selected={keys.includes(keyOf(vm))}
+                    select={on => { setKeys(on ? [...keys, keyOf(vm)] : keys.filter(key => key !== keyOf(vm))); }} />)}
             </Table>}
             {dialog?.kind === "move" && <MoveDialog vm={dialog.vm} jobs={jobs} close={close} />}
-            {dialog?.kind === "power" && <PowerDialog vm={dialog.vm} power={dialog.power} close={close} />}
+            {dialog?.kind === "power" && <PowerDialog vms={dialog.vms} power={dialog.power} close={close} />}
+            {(dialog?.kind === "placement" || dialog?.kind === "disk") &&
+                <SettingsDialog kind={dialog.kind} vm={dialog.vm} cluster={cluster} close={close} />}
             {dialog?.kind === "protect" && <ProtectDialog close={close} />}
         </>
     );
