@@ -16,7 +16,6 @@ import adminlab
 import benchlab
 from adminlab import run
 from oracle import OBSTACLES, read_disk_log
-from sequence import DISKS
 from watch import Violation
 
 BLOCK = 4096  # of the guest's disk log
@@ -349,11 +348,18 @@ def blockcopy(s, kind):
     if not s.virsh("blockcopy", "vda", "--xml", s.lab.write("disk", element),
                    "--reuse-external", "--transient-job", "--pivot"):
         return False
-    s.vm.layers = [copy]
-    s.vm.tags.difference_update(*DISKS.values())
-    s.vm.tags.add(kind)
+    s.vm_is_on(copy, kind)
     s.let_monitor_run()
     edit(s, "from-running")
+    return True
+
+
+def move_disk(s, kind):
+    copy = s.vm.volume(f"moved{s.step}", kind)
+    if not s.quickmig_elsewhere("move-disk", "vda", copy.address, "--force",
+                                "--format", copy.format):
+        return False
+    s.vm_is_on(copy, kind)
     return True
 
 
@@ -379,13 +385,29 @@ def edit(s, how):
     return s.quickmig("vault edit", "--xml", s.lab.write("edited.xml", text))
 
 
+def edit_with_libvirt(s):
+    return s.virsh("desc", "--config", f"edited in step {s.step}")
+
+
+def show(s, command):
+    return s.quickmig_elsewhere(command)
+
+
+def set_priority(s):
+    return s.quickmig("set", "--priority", str(s.step))
+
+
+def release(s):
+    return s.quickmig("release")
+
+
 def attach(s):
-    return s.quickmig("attach", "--disk",
-                      s.vm.volume(f"data{s.step}", "lun").address)
+    return s.quickmig_elsewhere("attach", "--disk",
+                                s.vm.volume(f"data{s.step}", "lun").address)
 
 
 def detach(s):
-    return s.quickmig("detach", "vdb")
+    return s.quickmig_elsewhere("detach", "vdb")
 
 
 def steal(s, how):

@@ -83,6 +83,12 @@ ACTIONS = {
     "backup-job": Action(2, "running", "+busy"),
     # Definitions
     "edit": Action(3, "!plain", "", "title from-running truncated"),
+    "edit-with-libvirt": Action(3, "running !plain !no-vault"),
+    "show": Action(2, "!plain?", "", "show uri"),
+    "set-priority": Action(2, "!plain?"),
+    "release": Action(2, "!up? !plain"),
+    "move-disk": Action(5, "running? !snapshot? !plain !io-error !no-vault",
+                        "", "lun raw qcow2"),
     "attach": Action(2, "!plain !attached", "+attached"),
     "detach": Action(4, "!plain attached", "-attached"),
     "steal": Action(3, "!plain", "", "attach-disk attach-vault edit vault"),

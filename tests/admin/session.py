@@ -7,6 +7,7 @@ import time
 
 import adminlab
 import benchlab
+from sequence import DISKS
 from watch import Violation, say
 
 # With one of these tags a stop cannot save the guest.
@@ -52,6 +53,15 @@ class Session:
 
     def quickmig(self, command, *args):
         return self.run("quickmig", *command.split(), self.name, *args)
+
+    def quickmig_elsewhere(self, command, *args):
+        return self.run("quickmig", command, self.name, *args,
+                        node=self.other_node())
+
+    def vm_is_on(self, volume, kind):
+        self.vm.layers = [volume]
+        self.vm.tags.difference_update(*DISKS.values())
+        self.vm.tags.add(kind)
 
     def virsh(self, command, *args):
         return self.run("virsh", "-q", command, self.name, *args)
