@@ -98,7 +98,7 @@ const cli_command cli_commands[] = {
                  CLI_OPT_JSON),
      cli_vault_set_cpu},
     {"vault move", "VM", "Move a VM's vault to other storage",
-     "The VM must run on this node, or be off; the guest keeps running.\n"
+     "The VM must run or be off; the guest keeps running.\n"
      "Pacemaker does not manage it meanwhile. Repeat the command after an\n"
      "interruption.",
      1, 1,

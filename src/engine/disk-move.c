@@ -139,9 +139,12 @@ adopt_copy(qm_engine *e, const qm_disk_journal *j, GError **error)
         return false;
     if (j->alias != NULL)
         return swap_gates(e, j, error) && await_qemu(e, j, error);
-    return qm__engine_note(e, e->record.generation, error) &&
-           qm__gate_stop(qm__engine_uuid(e), j->target,
-                         qm__engine_call(e, e->t.end), error);
+    if (!qm__engine_note(e, e->record.generation, error) ||
+        !qm__gate_stop(qm__engine_uuid(e), j->target,
+                       qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__disk_change_fence(e);
+    return true;
 }
 
 /* --- either -------------------------------------------------------------- */

@@ -23,6 +23,7 @@
 #include "base/url.h"
 #include "guest/vm-block.h"
 #include "disk-move.h"
+#include "fencing.h"
 
 #define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
 #define ASK_AGAIN  (5 * QM_MS)   /* whether QEMU has connected */
@@ -98,6 +99,13 @@ qm__disk_change_open(qm_engine *e, GError **error)
     return true;
 }
 
+void
+qm__disk_change_fence(qm_engine *e)
+{
+    (void) qm__fencing_rbd.check(e, e->record.generation,
+                                 qm__engine_call(e, e->t.end), NULL);
+}
+
 static bool
 plug(qm_engine *e, const char *target, GError **error)
 {
@@ -157,6 +165,7 @@ qm__engine_attach(qm_engine *e, const qm_storage *storage, char **ret_target,
             take_back(e, old, target);
         return false;
     }
+    qm__disk_change_fence(e);
     if (e->params.reserve_disks && storage->source->local && !storage->file)
         qm__engine_report(
             e, "attach",

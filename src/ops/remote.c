@@ -122,6 +122,21 @@ await_result(const qm_op_context *ctx, const qm_remote_op *op,
     return NULL;
 }
 
+/* The node may be dead, and recovery must not depend on it.  Every operation
+ * refuses by itself what only the VM's node may do. */
+static bool
+run_instead(const qm_op_context *ctx, const qm_remote_op *op,
+            const qm_node *node, const GError *why, const void *request,
+            void *ret, GError **error)
+{
+    if (op->run(ctx, request, ret, error))
+        return true;
+    g_prefix_error(error,
+                   "cannot pass %s to %s (%s), and on this node: ", op->name,
+                   node->name, why->message);
+    return false;
+}
+
 static bool
 call(const qm_op_context *ctx, const qm_remote_op *op, const qm_node *node,
      const void *request, void *ret, GError **error)
@@ -130,12 +145,10 @@ call(const qm_op_context *ctx, const qm_remote_op *op, const qm_node *node,
         MAX(qm__op_deadline(ctx), qm__deadline_in(CONNECT_WITHIN));
     g_autoptr(qm_channel) channel = NULL;
     g_autoptr(GVariant) done = NULL;
+    g_autoptr(GError) why = NULL;
 
-    if (!qm__channel_call(node->id, deadline, &channel, error)) {
-        g_prefix_error(error, "%s has to run on %s, and was not sent to it: ",
-                       op->name, node->name);
-        return false;
-    }
+    if (!qm__channel_call(node->id, deadline, &channel, &why))
+        return run_instead(ctx, op, node, why, request, ret, error);
     qm__remote_send(channel, "run",
                     g_variant_new("(s@a{sv}@a{sv})", op->name,
                                   qm__fields_pack(qm__context_fields, ctx),
@@ -217,7 +230,6 @@ find_node(const qm_op_context *ctx, const qm_remote_op *op, const char *vm)
 {
     g_autoptr(qm_remote_vault) away = NULL;
     g_autoptr(qm_vm_ref) ref = NULL;
-    char *node;
 
     if (!qm__vm_ref_find(ctx, vm, &ref, NULL) || ref->vault == NULL)
         return NULL;
@@ -226,8 +238,8 @@ find_node(const qm_op_context *ctx, const qm_remote_op *op, const char *vm)
         return g_strdup(away->node);
     if ((op->flags & QM_REMOTE_FOR_VAULT) || runs_here(ref))
         return NULL;
-    node = qm__active_node(ctx, ref->resource);
-    return node != NULL ? node : recorded_owner(ctx, ref);
+    return ref->resource != NULL ? qm__active_node(ctx, ref->resource)
+                                 : recorded_owner(ctx, ref);
 }
 
 bool

@@ -27,10 +27,10 @@ qm__xml_may_change(const qm_record *record, void *opaque, GError **error)
          qm_lifecycle_owner(record, self, false) == QM_OWNER_SELF))
         return true;
     if (record->state == QM_STATE_RUNNING)
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the VM runs on %s now: repeat the command on a node of "
-                    "its cluster",
-                    record->owner.name);
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_REFUSED,
+            "the VM runs on %s, and can be changed only through that node",
+            record->owner.name);
     else if (record->state == QM_STATE_SAVED)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "the VM is SAVED, and its memory fits only the disks it "

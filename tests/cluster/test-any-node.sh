@@ -28,18 +28,20 @@ edits() {
         EDITOR="sed -i 's,<uuid>........,<uuid>00000000,'" quickmig edit web
     [[ $(elsewhere quickmig uri web) == "qemu+ssh://$(vm_node web)/system" &&
         $(at web quickmig uri web) == qemu:///system ]] || die "wrong URI"
+    on n1 mkdir "$SHARED/other-vault"
+    elsewhere quickmig vault move web --vault "$SHARED/other-vault"
+    [[ $(vm_record web vault) == "$SHARED/other-vault" ]] || die "the vault has not moved"
     prints 'is intact' elsewhere quickmig vault rebuild web || die "no rebuild"
 }
 
 disks() {
     say "--- attach, resize and detach"
     elsewhere quickmig attach web --disk "$SHARED/more.qcow2" --size 8M
-    refuses 4 'File exists' elsewhere quickmig attach web --disk "$SHARED/web-vault" --size 8M
+    refuses 4 'File exists' elsewhere quickmig attach web --disk "$SHARED/other-vault" --size 8M
     elsewhere quickmig resize web vdb 24M
     refuses 4 'larger SIZE' elsewhere quickmig resize web vdb 16M
     elsewhere quickmig attach web --disk "$(lab lun create web-lun 16M)"
     shows '[.disks[].size] == [67108864, 25165824, 16777216] and .memory_used > 0'
-    elsewhere quickmig detach web vdc
 }
 
 console_shows() { # PATTERN
@@ -88,12 +90,14 @@ policy() {
 saved() {
     say "--- a saved VM can be edited, but keeps its disks"
     on n1 quickmig stop web
-    on n1 env EDITOR="sed -i s,far,saved," quickmig edit web
+    on n1 env EDITOR="sed -i s,10.78.0.254,10.77.0.253," quickmig edit web # another portal
     refuses 4 'is SAVED' on n1 env EDITOR="sed -i s,more.qcow2,other.qcow2," quickmig edit web
     refuses 4 'is SAVED' on n1 quickmig release web
     on n1 quickmig start web
     guest_wait_ticks web 3 60 || die "web does not tick"
     [[ $(guest_boot_id web) == "$BOOT" ]] || die "web was rebooted"
+    at web quickmig status web --json | jq -e '.vms[0].gates[0].path == "10.77.0.253:3260"'
+    elsewhere quickmig detach web vdc
 }
 
 unprotect() {
@@ -118,9 +122,9 @@ remove() {
 
 cluster_up 3
 qcow2_define n1 web --live-safe --memory 96
+ports=$(printf "<controller type='pci' index='%d' model='pcie-root-port'/>" {1..8})
 sed -i -e "s|<serial type='file'><source path=\('[^']*'\)|<serial type='pty'><log file=\1|" \
-    -e "s|</devices>|$(printf "<controller type='pci' index='%d' model='pcie-root-port'/>" {1..8})&|" \
-    "$QM_LAB_DIR/web.xml"
+    -e "s|</devices>|$ports&|" "$QM_LAB_DIR/web.xml"
 on n1 virsh -q define "$QM_LAB_DIR/web.xml"
 on n1 virsh -q start web
 protect n1 web

@@ -81,7 +81,7 @@ edits() {
     say "edit: refused on $there without quickmigd, taken on $here"
     describe "$there" there
     ends "$there" 4 quickmig vault edit vm1 --xml $WORK/vm1.xml |
-        grep -q "has to run on $here.*quickmigd does not run" || die "edit on $there"
+        grep -q "quickmigd does not run.*runs on $here" || die "edit on $there"
     describe "$here" here
     ends "$here" 0 quickmig vault edit vm1 --xml $WORK/vm1.xml >/dev/null
     ends "$there" 0 quickmig vault show vm1 --xml | grep '<title>here' >/dev/null ||

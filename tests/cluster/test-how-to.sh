@@ -83,8 +83,8 @@ scheduled_backup() {
     say "--- examples/backup-vm, on every node"
     for round in full inc; do
         for node in $NODES; do
-            on "$node" "$QM_SRC/examples/backup-vm" db "$SHARED/scheduled" 2>>"$QM_LAB_DIR/backup.log" ||
-                die "backup-vm: $(tail "$QM_LAB_DIR/backup.log")"
+            on "$node" "$QM_SRC/examples/backup-vm" db "$SHARED/scheduled" \
+                2>>"$QM_LAB_DIR/backup.log" || die "backup-vm: $(tail "$QM_LAB_DIR/backup.log")"
         done
         [[ $(find "$QM_LAB_DIR/shared/scheduled" -name "vda.$round*data" | wc -l) == 1 ]] ||
             die "not exactly one $round backup"

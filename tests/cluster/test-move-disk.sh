@@ -11,6 +11,8 @@ set -euo pipefail
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/cluster/tools.sh
 . "$(dirname "$0")/tools.sh"
+# shellcheck source=tests/cluster/direct.sh
+. "$(dirname "$0")/direct.sh"
 
 _synced_after() { # NUMBER
     [[ $(guest_synced web) -gt $1 ]]
@@ -111,6 +113,8 @@ crashes() {
     signal_mover_after_pivot KILL fourth
     eventually "the move is not settled" _settled
     is_on_lun fourth
+    on n1 quickmig move web "$(other_node web)" --mode direct --yes
+    is_on_lun fourth
     vm_same_boot web
     say "--- the node dies after the switch"
     signal_mover_after_pivot STOP fifth
@@ -154,7 +158,8 @@ backup_and_restore() { # LUN
 
 cluster_up 3
 node_daemons_up
-vm_create web lun -- --live-safe --memory 96
+direct_up
+vm_create web lun "migration_uri=$MIGRATION_URI" -- --live-safe --memory 96
 vm_start web
 vm_remember web
 SIZE=$(stat -c %s "$(lab lun path web-disk)")
