@@ -153,8 +153,8 @@ may_move(const qm_record *record, void *opaque, GError **error)
         return true;
     if (record->state == QM_STATE_RUNNING)
         return record->owner.id == r->self.id ||
-               qm__refuse(error, "%s runs on %s: run quickmig vault move there",
-                          id, record->owner.name);
+               qm__refuse(error, "%s runs on %s now: repeat the command", id,
+                          record->owner.name);
     return qm__refuse(error,
                       record->state == QM_STATE_SAVED
                           ? "%s is %s: start it first, or discard its memory"
@@ -463,15 +463,37 @@ move_once(const qm_op_context *ctx, const qm_vault_move_request *request,
     return ok;
 }
 
-bool
-qm__op_vault_move(const qm_op_context *ctx,
-                  const qm_vault_move_request *request,
-                  qm_vault_move_result *ret, GError **error)
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *ret, GError **error)
 {
+    const qm_vault_move_request *request = in;
     g_autoptr(qm_op_entry) entry = qm__op_register("vault move", request->vm);
     bool resumed;
 
     return move_once(ctx, request, ret, &resumed, error) &&
            (!resumed || (request->vault == NULL && request->pool == NULL) ||
             move_once(ctx, request, ret, &resumed, error));
+}
+
+const qm_remote_op qm__remote_vault_move = {
+    .name = "vault move",
+    .run = run_here,
+    .request = QM_FIELDS(QM_FIELD(TEXT, qm_vault_move_request, vm),
+                         QM_FIELD(TEXT, qm_vault_move_request, vault),
+                         QM_FIELD(TEXT, qm_vault_move_request, pool),
+                         QM_FIELD(PLAIN, qm_vault_move_request, force)),
+    .result = QM_FIELDS(QM_FIELD(TEXT, qm_vault_move_result, resource),
+                        QM_FIELD(TEXT, qm_vault_move_result, from),
+                        QM_FIELD(TEXT, qm_vault_move_result, to)),
+    .request_size = sizeof(qm_vault_move_request),
+    .result_size = sizeof(qm_vault_move_result),
+};
+
+bool
+qm__op_vault_move(const qm_op_context *ctx,
+                  const qm_vault_move_request *request,
+                  qm_vault_move_result *ret, GError **error)
+{
+    return qm__remote_run(ctx, &qm__remote_vault_move, request->vm, request,
+                          ret, error);
 }

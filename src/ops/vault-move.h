@@ -4,9 +4,9 @@
 #define QM_OPS_VAULT_MOVE_H
 
 /*
- * Moves the vault of a VM that runs on this node, or is off.
+ * Moves the vault of a VM that runs or is off.
  */
-#include "op.h"
+#include "remote.h"
 
 typedef struct {
     const char *vm;
@@ -27,5 +27,7 @@ bool qm__op_vault_move(const qm_op_context *ctx,
 void qm__vault_move_result_clear(qm_vault_move_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_move_result,
                                  qm__vault_move_result_clear)
+
+extern const qm_remote_op qm__remote_vault_move;
 
 #endif

@@ -99,8 +99,6 @@ full_pool() {
     here=$(vm_node web)
     vm_remember web
     ends n1 0 quickmig pool add small "$SMALL"
-    ends "$(other_node web)" 4 quickmig vault move web --pool small
-    says "run quickmig vault move there"
     ends "$here" 0 quickmig vault move web --pool small
     [[ $(vault_of web) == "$SMALL"/web-* ]] || die "vault: $(vault_of web)"
     is_false compgen -G "$QM_LAB_DIR/shared/vaults/web-*" || die "old vault left"
