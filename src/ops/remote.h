@@ -14,7 +14,7 @@
  *                  done (a{sv} b i ay)
  */
 #include "fields.h"
-#include "hints/channel.h"
+#include "channel.h"
 #include "op.h"
 
 typedef enum {

@@ -11,8 +11,8 @@
 #include "channel.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
-#include "peer.h"
-#include "seal.h"
+#include "hints/peer.h"
+#include "hints/seal.h"
 
 #define RETRY_MS    20 /* under flow control, and while a key is published */
 #define SEND_WITHIN (60 * QM_S)

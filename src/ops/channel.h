@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_HINTS_CHANNEL_H
-#define QM_HINTS_CHANNEL_H
+#ifndef QM_OPS_CHANNEL_H
+#define QM_OPS_CHANNEL_H
 
 /*
  * A reliable, private connection between two processes on different nodes: a
- * corosync process group of their own, with sealed messages (seal.h).  Unlike a
- * hint, what arrives here comes from root on the other node.
+ * corosync process group of their own, with sealed messages (hints/seal.h).
+ * Unlike a hint, what arrives here comes from root on the other node.
  */
 #include <stdbool.h>
 #include <stdint.h>
