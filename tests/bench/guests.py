@@ -76,12 +76,14 @@ class Postgres(LabGuest):
         return ElementTree.tostring(root, encoding="unicode")
 
     def sql(self, lab, query):
-        return lab.on("sw", "timeout", str(patient(30)), "psql", "-XqAt", "-d",
-                      DATABASE, "-c", query, check=False)
+        """A login may time out while the guest boots, or is very busy."""
+        return wait_until(180, "PostgreSQL", lambda: lab.on(
+            "sw", "timeout", str(patient(30)), "psql", "-XqAt", "-d", DATABASE,
+            "-c", query, check=False), 1)
 
     def wait_ready(self, lab, name):
         pgbench = max(glob.glob("/usr/lib/postgresql/*/bin/pgbench"))
-        wait_until(180, "PostgreSQL", lambda: self.sql(lab, "SELECT 1"), 1)
+        self.sql(lab, "SELECT 1")
         lab.on("sw", pgbench, "--initialize", "--quiet", DATABASE)
         lab.spawn("sw", lab.dir / "pgbench.log", pgbench, "--no-vacuum",
                   "--client=4", "--time=3600", DATABASE)
