@@ -25,6 +25,7 @@
 #define SURE "switchover-sure"
 
 #define WAIT_AT_MOST (60 * QM_S)
+#define ASK_EVERY    (2 * QM_S)
 #define POLL_EVERY   (50 * QM_MS)
 
 /* --- notes --------------------------------------------------------------- */
@@ -240,11 +241,23 @@ source_is_member(qm_engine *e)
            member;
 }
 
+/* Pacemaker may run the source's next action only after this one. */
+static void
+ask_source(qm_engine *e, int64_t *next)
+{
+    if (e->record.state != QM_STATE_SAVING || !qm__passed(*next))
+        return;
+    *next = qm__deadline_in(ASK_EVERY);
+    qm__hints_ask_to_finish(e->record.owner.id, qm__engine_uuid(e),
+                            qm_vault_get_info(e->vault)->name, e->resource);
+}
+
 bool
 qm__switchover_recover(qm_engine *e, bool wait, GError **error)
 {
     const note n = read_note(qm__engine_uuid(e));
     int64_t until = MIN(qm__deadline_in(WAIT_AT_MOST), qm__engine_half(e));
+    int64_t next_request = 0;
     qm_switchover_step step;
 
     if (n.role == QM_ROLE_NONE)
@@ -262,6 +275,8 @@ qm__switchover_recover(qm_engine *e, bool wait, GError **error)
         }
         if (!wait || qm__passed(until) || !source_is_member(e))
             return true;
+        if (n.role == QM_ROLE_DESTINATION)
+            ask_source(e, &next_request);
         g_usleep(POLL_EVERY);
         if (!qm_vault_read_record(e->vault, &e->record, error))
             return false;

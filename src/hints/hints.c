@@ -186,16 +186,30 @@ qm__hints_check(qm_hints *h, GError **error)
     return true;
 }
 
+static void
+announce(qm_message *m, const uint8_t *uuid, const char *name,
+         const char *resource)
+{
+    g_autoptr(qm_peer) peer = NULL;
+
+    memcpy(m->job.uuid, uuid, QM_UUID_LEN);
+    g_strlcpy(m->job.name, name, sizeof m->job.name);
+    g_strlcpy(m->job.resource, resource != NULL ? resource : "",
+              sizeof m->job.resource);
+    if (qm__peer_open(false, qm__deadline_in(OPEN_AT_MOST), &peer, NULL))
+        qm__peer_send(peer, m);
+}
+
 void
 qm__hints_changed(const uint8_t *uuid, const char *name, const char *resource)
 {
-    qm_message m = {.kind = QM_MESSAGE_CHANGED};
-    g_autoptr(qm_peer) peer = NULL;
+    announce(&(qm_message){.kind = QM_MESSAGE_CHANGED}, uuid, name, resource);
+}
 
-    memcpy(m.job.uuid, uuid, QM_UUID_LEN);
-    g_strlcpy(m.job.name, name, sizeof m.job.name);
-    g_strlcpy(m.job.resource, resource != NULL ? resource : "",
-              sizeof m.job.resource);
-    if (qm__peer_open(false, qm__deadline_in(OPEN_AT_MOST), &peer, NULL))
-        qm__peer_send(peer, &m);
+void
+qm__hints_ask_to_finish(uint32_t source, const uint8_t *uuid, const char *name,
+                        const char *resource)
+{
+    announce(&(qm_message){.kind = QM_MESSAGE_FINISH, .job.source = source},
+             uuid, name, resource);
 }

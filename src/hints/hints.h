@@ -48,5 +48,8 @@ const qm_job *qm__hints_other(const qm_hints *h, int64_t *ret_age);
  * was changed, and not by an action of Pacemaker's.  Nobody depends on it. */
 void
 qm__hints_changed(const uint8_t *uuid, const char *name, const char *resource);
+/* For quickmigd on node @source: see qm__engine_finish_switchover(). */
+void qm__hints_ask_to_finish(uint32_t source, const uint8_t *uuid,
+                             const char *name, const char *resource);
 
 #endif

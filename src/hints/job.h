@@ -118,6 +118,8 @@ typedef enum {
                             job.resource */
     QM_MESSAGE_MEASURED, /* its worker: job.dirty_rate and job.usage, or
                             job.text */
+    QM_MESSAGE_FINISH,   /* destination: job.source is to commit or roll back an
+                            interrupted direct migration of job.resource */
     QM_MESSAGE_TRY_POOL, /* anybody: job.target is to try the vault pool
                             job.resource; time.question */
     QM_MESSAGE_COUNT

@@ -17,8 +17,8 @@
 #include "engine/local.h"
 #include "node.h"
 
-#define WORKERS_MAX   16
-#define MEASURE_EVERY (100 * QM_MS) /* at most */
+#define WORKERS_MAX  16
+#define ERRAND_EVERY (100 * QM_MS) /* at most */
 
 typedef struct {
     qm_moves *moves; /* NULL: the daemon has let go of it */
@@ -29,8 +29,8 @@ typedef struct {
 
 struct qm_moves {
     uint32_t self;
-    GPtrArray *children;      /* child * */
-    int64_t next_measurement; /* not before */
+    GPtrArray *children; /* child * */
+    int64_t next_errand; /* not before */
 };
 
 qm_moves *
@@ -153,25 +153,25 @@ start(qm_moves *moves, const qm_message *m, bool send)
 }
 
 static void
-measurement_ended(GPid pid, gint status, gpointer data)
+errand_ended(GPid pid, gint status, gpointer data)
 {
     g_spawn_close_pid(pid);
 }
 
-/* It takes no lock, so a migration of the VM may begin meanwhile. */
+/* A short job on the source, which is no migration of its own. */
 static void
-measure(qm_moves *moves, const qm_message *m)
+run_errand(qm_moves *moves, const qm_message *m)
 {
     g_autoptr(GError) error = NULL;
     GPid pid;
 
-    if (!qm__passed(moves->next_measurement))
+    if (!qm__passed(moves->next_errand))
         return;
-    moves->next_measurement = qm__deadline_in(MEASURE_EVERY);
+    moves->next_errand = qm__deadline_in(ERRAND_EVERY);
     if (spawn("--send", m, &pid, &error))
-        (void) g_child_watch_add(pid, measurement_ended, NULL);
+        (void) g_child_watch_add(pid, errand_ended, NULL);
     else
-        qm__warning("%s: cannot measure its load: %s", m->job.name,
+        qm__warning("%s: cannot start a worker: %s", m->job.name,
                     error->message);
 }
 
@@ -183,8 +183,9 @@ qm__moves_handle(qm_moves *moves, const qm_message *m)
         m->kind == QM_MESSAGE_PRECOPY && m->job.source == moves->self;
     child *old;
 
-    if (m->kind == QM_MESSAGE_MEASURE && m->job.source == moves->self)
-        measure(moves, m);
+    if ((m->kind == QM_MESSAGE_MEASURE || m->kind == QM_MESSAGE_FINISH) &&
+        m->job.source == moves->self)
+        run_errand(moves, m);
     if (!offer && !precopy)
         return;
     old = find(moves, m->job.uuid);

@@ -133,6 +133,8 @@ run(worker *w, bool send, const qm_message *m, GError **error)
                     m->job.resource);
         return false;
     }
+    if (m->kind == QM_MESSAGE_FINISH)
+        return qm__engine_finish_switchover(e, error);
     return send ? copy_ahead(e, m, error) : qm__engine_receive(e, m, error);
 }
 
@@ -142,9 +144,13 @@ qm__worker_main(bool send)
     worker w = {send ? "precopy" : "receive", qm__now()};
     g_autoptr(GError) error = NULL;
     g_autofree qm_message *m = g_new0(qm_message, 1);
+    bool ok;
 
     (void) signal(SIGPIPE, SIG_IGN);
-    if (!read_message(m, &error) || !run(&w, send, m, &error)) {
+    ok = read_message(m, &error);
+    if (m->kind == QM_MESSAGE_MEASURE || m->kind == QM_MESSAGE_FINISH)
+        w.what = m->kind == QM_MESSAGE_FINISH ? "switchover" : "measurement";
+    if (!ok || !run(&w, send, m, &error)) {
         qm__warning("%s of %s: %s", w.what,
                     m->job.name[0] != '\0' ? m->job.name : "a VM",
                     error->message);
