@@ -19,6 +19,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-jobs.c \
 	src/cli/cmd-move.c \
 	src/cli/cmd-plan.c \
+	src/cli/cmd-pool.c \
 	src/cli/cmd-power.c \
 	src/cli/cmd-protect.c \
 	src/cli/cmd-send.c \

@@ -19,6 +19,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/monitors.c \
 	src/node/moves.c \
 	src/node/node.h \
+	src/node/pool-trial.c \
 	src/node/process.c \
 	src/node/publish-health.c \
 	src/node/publish-health.h \

@@ -79,6 +79,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/outage.h \
 	src/ops/planning.c \
 	src/ops/planning.h \
+	src/ops/pool-add.c \
+	src/ops/pool-add.h \
+	src/ops/pool.c \
+	src/ops/pool.h \
 	src/ops/power.c \
 	src/ops/power.h \
 	src/ops/preflight.c \
@@ -86,7 +90,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/previous-params.c \
 	src/ops/previous-params.h \
 	src/ops/protect-checks.c \
+	src/ops/protect-many.c \
+	src/ops/protect-many.h \
 	src/ops/protect-migration.c \
+	src/ops/protect-pool.c \
 	src/ops/protect.c \
 	src/ops/protect.h \
 	src/ops/rebalance.c \
@@ -129,6 +136,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/vault-create.h \
 	src/ops/vault-edit.c \
 	src/ops/vault-edit.h \
+	src/ops/vault-move.c \
+	src/ops/vault-move.h \
 	src/ops/vault-rebuild.c \
 	src/ops/vault-rebuild.h \
 	src/ops/verify.c \

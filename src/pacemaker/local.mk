@@ -44,6 +44,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \
 	src/pacemaker/placement.h \
+	src/pacemaker/pool-config.c \
+	src/pacemaker/pool-config.h \
 	src/pacemaker/quorum.c \
 	src/pacemaker/quorum.h \
 	src/pacemaker/related.c \

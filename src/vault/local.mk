@@ -23,6 +23,7 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-address.h \
 	src/vault/vault-backend.h \
 	src/vault/vault-create.c \
+	src/vault/vault-dir-pool.c \
 	src/vault/vault-dir.c \
 	src/vault/vault-format.c \
 	src/vault/vault-format.h \
@@ -32,6 +33,10 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-lun.c \
 	src/vault/vault-name.c \
 	src/vault/vault-name.h \
+	src/vault/vault-pool.c \
+	src/vault/vault-pool.h \
+	src/vault/vault-relocate.c \
+	src/vault/vault-relocate.h \
 	src/vault/vault-storage.c \
 	src/vault/vault-storage.h \
 	src/vault/vault.c \
