@@ -161,18 +161,13 @@ class Lab:
 
     def idle_times(self, since):
         """When the cluster's coordinator had nothing left to do."""
-        found = []
-        for node in self.nodes:
-            path = self.dir / f"nodes/{node}/log/pacemaker/pacemaker.log"
-            try:
-                with open(path, errors="replace", encoding="utf-8") as log:
-                    for line in log:
-                        match = "-> S_IDLE" in line and IDLE.match(line)
-                        if match:
-                            found.append(pacemaker_time(match[1], since))
-            except OSError:
-                continue
-        return sorted(t for t in found if t >= since)
+        found = subprocess.run(
+            ["grep", "-ahFe", "-> S_IDLE",
+             *self.dir.glob("nodes/*/log/pacemaker/pacemaker.log")],
+            check=False, capture_output=True, text=True).stdout
+        matches = filter(None, map(IDLE.match, found.splitlines()))
+        times = (pacemaker_time(match[1], since) for match in matches)
+        return sorted(t for t in times if t >= since)
 
     def fencing(self, node, event, since):
         """When that was asked of, or done by, the fence device."""
@@ -202,6 +197,16 @@ class Lab:
     def settle(self, seconds=120, node="n3"):
         self.on(node, "crm_resource", "--wait",
                 f"--timeout={patient(seconds)}")
+
+    def await_idle(self, since):
+        """Until a transition has ended after that time, and no other one
+        follows; when that was. crm_resource --wait sleeps for seconds."""
+        def idle():
+            times = self.idle_times(since)
+            return times and time.time() - times[-1] > 0.5 and any(
+                self.on(node, "crmadmin", "-qS", node, check=False) == "S_IDLE"
+                for node in self.nodes) and times[-1]
+        return wait_until(300, "an idle cluster", idle, 0.3)
 
     def crm(self, *args, node="n3"):
         return self.on(node, "crm", *args)

@@ -11,7 +11,7 @@ from peers import ALL, remove
 
 COUNT = 10
 GUEST = LabGuest(memory=96, fill=8, ip=None)
-PEERS = ("virtualdomain_live", "live", "direct")
+PEERS = ("virtualdomain_live", "direct")
 
 
 def count_on(lab, peers, node):

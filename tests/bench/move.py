@@ -11,19 +11,21 @@ from benchlab import (BROKEN, BenchError, PingWatch, TickWatch, say,
 from guests import IP, LabGuest, Postgres
 from peers import ALL, Quickmig, VirtualDomainSnapshot
 
-LIVE = ("virtualdomain_live", "virtualdomain_parallel", "live", "direct")
+LIVE = ("virtualdomain_parallel", "live", "direct")
+# A single connection leaves more CPU time to a guest that works.
+WORKING = ("virtualdomain_live", *LIVE)
 # name: (guest, rate of every link, peers)
 CASES = {
     "m300_d0": (LabGuest(fill=300), None, LIVE),
-    "m300_d50": (LabGuest(fill=300, dirty=50), None, LIVE),
+    "m300_d50": (LabGuest(fill=300, dirty=50), None, WORKING),
     "m700_d0": (LabGuest(fill=700), None,
                 (*LIVE, "directory", "quick", "virtualdomain_snapshot")),
-    "m700_d50": (LabGuest(fill=700, dirty=50), None, LIVE),
+    "m700_d50": (LabGuest(fill=700, dirty=50), None, WORKING),
     "m700_d0_1gbit": (LabGuest(fill=700), "1gbit", LIVE),
     "busy": (LabGuest(fill=500, dirty=120), "500mbit",
              ("virtualdomain_converge", "virtualdomain_tuned", "live",
               "direct")),
-    "pgbench": (Postgres(), None, LIVE),
+    "pgbench": (Postgres(), None, WORKING),
 }
 QUICK_CASES = ["m300_d50", "m700_d0", "m700_d0_1gbit"]
 OTHER = {"n1": "n2", "n2": "n1", "n3": "n1"}
@@ -57,11 +59,11 @@ def pause_of(events, source, target):
 
 
 def wait_moved(lab, name, target, began):
-    wait_until(300, f"{name} on {target}",
-               lambda: lab.locate(name) == [target], pause=0.5)
-    wait_until(60, "the cluster at rest", lambda: lab.idle_times(began))
-    lab.settle()
-    return lab.idle_times(began)[-1]
+    def moved():
+        lab.await_idle(began)
+        return lab.locate(name) == [target]
+    wait_until(300, f"{name} on {target}", moved, pause=0.5)
+    return lab.await_idle(began)
 
 
 def one_move(peer, ping, options):
@@ -87,8 +89,9 @@ def one_move(peer, ping, options):
         raise BenchError(f"no STOP and RESUME of {name}: "
                          f"{lab.events(name, began)}")
     silence = ping.report(began, until)
-    lab.crm("resource", "clear", name)
-    lab.settle()
+    cleared = time.time()
+    lab.on("n3", "crm_resource", "--clear", "-r", name)
+    lab.await_idle(cleared)
     figures = {
         "pause_ms": (resumed - stopped) * 1000,
         "ping_gap_ms": silence["longest_silence_ms"],
