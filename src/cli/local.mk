@@ -8,6 +8,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cli.h \
 	src/cli/cmd-balance.c \
 	src/cli/cmd-capacity.c \
+	src/cli/cmd-console.c \
 	src/cli/cmd-discard.c \
 	src/cli/cmd-discover.c \
 	src/cli/cmd-disk.c \
@@ -22,7 +23,9 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-pool.c \
 	src/cli/cmd-power.c \
 	src/cli/cmd-protect.c \
+	src/cli/cmd-remove.c \
 	src/cli/cmd-send.c \
+	src/cli/cmd-show.c \
 	src/cli/cmd-status.c \
 	src/cli/cmd-unprotect.c \
 	src/cli/cmd-vault-cpu.c \
@@ -30,6 +33,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-vault-rebuild.c \
 	src/cli/cmd-vault.c \
 	src/cli/cmd-verify.c \
+	src/cli/cmd-vm.h \
 	src/cli/command-table.c \
 	src/cli/command.c \
 	src/cli/editor.c \

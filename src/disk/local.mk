@@ -12,5 +12,8 @@ src_libqmcore_la_SOURCES += \
 	src/disk/iscsi.c \
 	src/disk/network.c \
 	src/disk/path.c \
+	src/disk/rbd-clients.c \
+	src/disk/rbd.c \
+	src/disk/rbd.h \
 	src/disk/recent-writes.h \
 	$(NULL)

@@ -15,6 +15,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/devices.h \
 	src/domain/disk-edit.c \
 	src/domain/disk-edit.h \
+	src/domain/disk-storage.c \
+	src/domain/disk-storage.h \
 	src/domain/domxml-bound.c \
 	src/domain/domxml-direct.h \
 	src/domain/domxml-gates.c \
@@ -51,6 +53,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/pending.h \
 	src/domain/pins.c \
 	src/domain/pins.h \
+	src/domain/rbd-source.c \
+	src/domain/rbd-source.h \
 	src/domain/references.c \
 	src/domain/references.h \
 	src/domain/scratch-disks.c \

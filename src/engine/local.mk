@@ -6,6 +6,11 @@ src_libqmcore_la_SOURCES += \
 	src/engine/adopt.h \
 	src/engine/definition-sync.c \
 	src/engine/definition-sync.h \
+	src/engine/disk-journal.c \
+	src/engine/disk-journal.h \
+	src/engine/disk-move-begin.c \
+	src/engine/disk-move.c \
+	src/engine/disk-move.h \
 	src/engine/engine-adopt.c \
 	src/engine/engine-attach.c \
 	src/engine/engine-attach.h \
@@ -75,6 +80,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine.h \
 	src/engine/fencing-attached.c \
 	src/engine/fencing-gate.c \
+	src/engine/fencing-rbd.c \
 	src/engine/fencing.h \
 	src/engine/firmware-choose.c \
 	src/engine/firmware-choose.h \
@@ -94,6 +100,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/permit.h \
 	src/engine/place.c \
 	src/engine/place.h \
+	src/engine/rbd-note.c \
+	src/engine/rbd-note.h \
 	src/engine/reserved.c \
 	src/engine/reserved.h \
 	src/engine/stop-request.c \

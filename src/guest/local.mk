@@ -35,11 +35,15 @@ src_libqmcore_la_SOURCES += \
 	src/guest/virt-remote.c \
 	src/guest/virt-remote.h \
 	src/guest/vm-agent.c \
+	src/guest/vm-block.c \
+	src/guest/vm-block.h \
 	src/guest/vm-busy.c \
 	src/guest/vm-busy.h \
 	src/guest/vm-call.c \
 	src/guest/vm-checkpoints.c \
 	src/guest/vm-checkpoints.h \
+	src/guest/vm-console.c \
+	src/guest/vm-console.h \
 	src/guest/vm-copy.c \
 	src/guest/vm-copy.h \
 	src/guest/vm-crash.c \
@@ -69,6 +73,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-states.h \
 	src/guest/vm-tpm.c \
 	src/guest/vm-tpm.h \
+	src/guest/vm-usage.c \
+	src/guest/vm-usage.h \
 	src/guest/vm.c \
 	src/guest/vm.h \
 	$(NULL)

@@ -13,6 +13,8 @@ src_libqmcore_la_SOURCES += \
 	src/hints/pace.h \
 	src/hints/peer.c \
 	src/hints/peer.h \
+	src/hints/seal.c \
+	src/hints/seal.h \
 	src/hints/storage-word.c \
 	src/hints/storage-word.h \
 	src/hints/told.c \

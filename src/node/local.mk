@@ -28,6 +28,9 @@ src_node_quickmigd_SOURCES = \
 	src/node/rehearsal-run.c \
 	src/node/rehearsals.c \
 	src/node/rehearsals.h \
+	src/node/requests.c \
+	src/node/requests.h \
+	src/node/stale-guests.c \
 	src/node/storage-retry.c \
 	src/node/storage-retry.h \
 	src/node/storage.c \

@@ -15,10 +15,14 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/blocker.h \
 	src/ops/cancel.c \
 	src/ops/cancel.h \
+	src/ops/channel.c \
+	src/ops/channel.h \
 	src/ops/cluster-retry.c \
 	src/ops/cluster-retry.h \
 	src/ops/cluster-status.c \
 	src/ops/cluster-status.h \
+	src/ops/console.c \
+	src/ops/console.h \
 	src/ops/constraints.c \
 	src/ops/dependencies.c \
 	src/ops/dependencies.h \
@@ -39,6 +43,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/explain.h \
 	src/ops/failover-status.c \
 	src/ops/failover-status.h \
+	src/ops/fields.c \
+	src/ops/fields.h \
 	src/ops/firmware-transfer.c \
 	src/ops/firmware-transfer.h \
 	src/ops/forecast.c \
@@ -65,6 +71,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/migrations.h \
 	src/ops/move-batch.c \
 	src/ops/move-batch.h \
+	src/ops/move-disk.c \
+	src/ops/move-disk.h \
 	src/ops/move-guard.c \
 	src/ops/move-guard.h \
 	src/ops/move-plan.c \
@@ -79,6 +87,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/outage.h \
 	src/ops/planning.c \
 	src/ops/planning.h \
+	src/ops/policy.c \
+	src/ops/policy.h \
 	src/ops/pool-add.c \
 	src/ops/pool-add.h \
 	src/ops/pool.c \
@@ -96,12 +106,21 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/protect-pool.c \
 	src/ops/protect.c \
 	src/ops/protect.h \
+	src/ops/rbd-report.c \
+	src/ops/rbd-report.h \
 	src/ops/rebalance.c \
 	src/ops/rebalance.h \
 	src/ops/registry.c \
 	src/ops/registry.h \
+	src/ops/release.c \
+	src/ops/release.h \
+	src/ops/remote-serve.c \
 	src/ops/remote-vault.c \
 	src/ops/remote-vault.h \
+	src/ops/remote.c \
+	src/ops/remote.h \
+	src/ops/remove.c \
+	src/ops/remove.h \
 	src/ops/reprotect.c \
 	src/ops/reprotect.h \
 	src/ops/resource-defaults.c \
@@ -128,6 +147,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/target-role.h \
 	src/ops/transfer-rate.c \
 	src/ops/undrain.c \
+	src/ops/unprotect-anywhere.c \
+	src/ops/unprotect-anywhere.h \
 	src/ops/unprotect.c \
 	src/ops/unprotect.h \
 	src/ops/vault-access.c \
@@ -144,6 +165,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/verify.h \
 	src/ops/virtual-domain.c \
 	src/ops/virtual-domain.h \
+	src/ops/vm-details.c \
+	src/ops/vm-details.h \
 	src/ops/vm-problems.c \
 	src/ops/vm-problems.h \
 	src/ops/vm-report.c \

@@ -9,6 +9,12 @@ src_libqmvault_la_SOURCES += \
 	src/storage/attached.c \
 	src/storage/attached.h \
 	src/storage/barrier.c \
+	src/storage/ceph-internal.h \
+	src/storage/ceph-library.c \
+	src/storage/ceph-library.h \
+	src/storage/ceph-stream.c \
+	src/storage/ceph.c \
+	src/storage/ceph.h \
 	src/storage/iov.c \
 	src/storage/iov.h \
 	src/storage/iscsi-login.c \
@@ -46,6 +52,9 @@ src_libqmvault_la_SOURCES += \
 	src/storage/lun.h \
 	src/storage/portals.c \
 	src/storage/portals.h \
+	src/storage/rbd-blocklist.c \
+	src/storage/rbd-image.c \
+	src/storage/rbd-image.h \
 	src/storage/reservation-check.c \
 	src/storage/reservation.c \
 	src/storage/reservation.h \

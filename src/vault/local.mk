@@ -22,6 +22,9 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-address.c \
 	src/vault/vault-address.h \
 	src/vault/vault-backend.h \
+	src/vault/vault-ceph-image.c \
+	src/vault/vault-ceph-internal.h \
+	src/vault/vault-ceph.c \
 	src/vault/vault-create.c \
 	src/vault/vault-dir-pool.c \
 	src/vault/vault-dir.c \

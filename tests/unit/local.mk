@@ -729,3 +729,11 @@ tests_unit_throttle_plan_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/migration_params_test
 TESTS += tests/unit/migration_params_test
 tests_unit_migration_params_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/pool_test
+TESTS += tests/unit/pool_test
+tests_unit_pool_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/remote_test
+TESTS += tests/unit/remote_test
+tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
