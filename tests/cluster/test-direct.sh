@@ -213,6 +213,7 @@ step_qcow2() {
 
 # As cluster/firmware reads them.
 tpm_seeds() { # NODE
+    # shellcheck disable=SC2016 # for the node's shell
     on "$1" sh -c 'dd bs=1 skip=548 count=64 status=none \
         if="$(echo /var/lib/libvirt/swtpm/*/tpm2/tpm2-00.permall)"' | sha256sum
 }

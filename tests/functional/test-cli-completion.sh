@@ -101,7 +101,7 @@ offers "quickmig vault set-cpu web --b" --baseline
 offers "quickmig move " db rsc-web web
 offers "quickmig move web " n1 n2
 offers "quickmig move --no-precopy web n2 --m" --mode
-offers "quickmig move web n2 --mode " quick live auto
+offers "quickmig move web n2 --mode " quick live direct auto
 offers "quickmig attach w" web
 offers "quickmig attach web --d" --disk
 offers "quickmig detach we" web
