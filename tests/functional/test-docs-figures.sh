@@ -11,12 +11,16 @@ cd "${QM_SRC:?the source directory}"
 # or a sum of columns.  There, an empty first cell repeats the one above it.
 sources() {
     cat <<'TABLE'
-live migration downtime, idle guest;               VirtualDomain; 700 MB | VirtualDomain, live;          downtime
-live migration downtime, idle guest;               quickmig;      700 MB | live;                         downtime
-the same, guest rewrites 50 MB/s;                  VirtualDomain; 700 MB, writing | VirtualDomain, live; downtime
-the same, guest rewrites 50 MB/s;                  quickmig;      700 MB, writing | live;                downtime
-total migration time, idle guest;                  VirtualDomain; 700 MB | VirtualDomain, live;          total
-total migration time, idle guest;                  quickmig;      700 MB | live;                         total
+live migration downtime, idle guest; VirtualDomain; 700 MB | VirtualDomain, parallel; downtime
+live migration downtime, idle guest; quickmig; 700 MB | vault; downtime
+downtime of a direct migration; VirtualDomain; 700 MB | VirtualDomain, parallel; downtime
+downtime of a direct migration; quickmig; 700 MB | direct; downtime
+total migration time, idle guest; VirtualDomain; 700 MB | VirtualDomain, parallel; total
+total migration time, idle guest; quickmig; 700 MB | vault; total
+total time of a direct migration; VirtualDomain; 700 MB | VirtualDomain, parallel; total
+total time of a direct migration; quickmig; 700 MB | direct; total
+total time, guest dirties memory faster than the link; VirtualDomain; busy | VirtualDomain, auto-converge; total
+total time, guest dirties memory faster than the link; quickmig; busy | vault; total
 failover, from fencing to the guest's first reply; VirtualDomain; VirtualDomain; QEMU starts + guest answers
 failover, from fencing to the guest's first reply; quickmig;      quickmig;      QEMU starts + guest answers
 TABLE
