@@ -15,12 +15,15 @@ set -euo pipefail
 . "$(dirname "$0")/direct.sh"
 
 set_parameter() { # VM NAME [VALUE]
+    local generation
+    generation=$(vm_record "$1" generation)
     if [[ $# -gt 2 ]]; then
         ask_cluster crm_resource -r "$1" -p "$2" -v "$3"
     else
         ask_cluster crm_resource -r "$1" -d "$2"
     fi
     cluster_idle
+    [[ $(vm_record "$1" generation) == "$generation" ]] || die "$2 has restarted $1"
 }
 
 choose_nodes() { # VM
@@ -278,6 +281,7 @@ step_virtualdomain() {
     on n3 quickmig move old "$TO"
     [[ $(last_commit old) == direct* ]] || die "it was moved through the vault"
     [[ $(guest_boot_id old) == "${VM_BOOT[old]}" ]] || die "it was rebooted"
+    set_parameter old migration_channels 3
     retire old
 }
 
