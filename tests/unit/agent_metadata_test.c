@@ -178,6 +178,10 @@ example(const char *name)
 {
     if (strcmp(name, "network_map") == 0)
         return "n1:br0=br1";
+    if (strcmp(name, "migration_uri") == 0)
+        return "qemu+ssh://%n/system";
+    if (strcmp(name, "migration_address") == 0)
+        return "%n-migration";
     return strcmp(name, "image_secret") == 0
                ? "5ca1ab1e-0000-4000-8000-00000000beef"
                : "/srv/vaults/vm1";

@@ -222,7 +222,7 @@ refuses_bad_options(void **state)
         {2, "--limit -1", "--limit takes"},
         {3, "vm", "is missing"},
         {3, "vm n2 n3", "one argument too many: n3"},
-        {3, "vm n2 --mode fast", "--mode takes quick, live or auto"},
+        {3, "vm n2 --mode fast", "--mode takes quick, live, direct or auto"},
         {3, "vm n2 --timeout 0", "--timeout takes"},
         {4, "--mode quick", "--mode"},
     };
