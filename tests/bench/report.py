@@ -86,14 +86,16 @@ def table(rows):
 
 
 def both(figures, key):
+    if key not in figures:
+        return "-"
     return f"{figures[key]:.0f} ({figures['worst'][key]:.0f})"
 
 
 def to_best(peers, peer, key):
     """quickmig's median, divided by VirtualDomain's best."""
     others = [figures[key] for name, figures in peers.items()
-              if name.startswith("virtualdomain")]
-    if peer.startswith("virtualdomain") or not others:
+              if name.startswith("virtualdomain") and key in figures]
+    if peer.startswith("virtualdomain") or not (others and key in peers[peer]):
         return "-"
     return ratio(peers[peer][key], min(others))
 
@@ -104,7 +106,7 @@ def move_table(moves):
     for case, peers in moves.items():
         rows += [(f"{case} {peer}", both(m, "pause_ms"),
                   both(m, "ping_gap_ms"), both(m, "total_ms"),
-                  round(m["bytes"] / 1e6),
+                  round(m["bytes"] / 1e6) if "bytes" in m else "-",
                   *(to_best(peers, peer, key) for key in COMPARED))
                  for peer, m in peers.items()]
     return table(rows)
