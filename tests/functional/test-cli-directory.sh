@@ -127,10 +127,16 @@ VISUAL=/run/slow-editor refuse 4 "XML was changed by someone else" "$QUICKMIG" v
 grep -q 640 "$(find "$TMPDIR" -type f)" || fail "the edited text is gone: $ERR"
 VISUAL="sed -i s/256/384/" expect 0 "$QUICKMIG" vault edit $V
 before=$(fingerprint /run/dir)
-record_state 3
-refuse 4 "SAVED" "$QUICKMIG" vault edit $V --xml web.xml
+record_state 2
+refuse 4 "SAVING" "$QUICKMIG" vault edit $V --xml web.xml
 record_state 0
 [[ $(fingerprint /run/dir) == "$before" ]] || fail "something was changed"
+# A saved VM keeps its memory.
+record_state 3
+expect 0 "$QUICKMIG" vault edit $V --xml web.xml
+expect 0 "$QUICKMIG" vault show $V --json
+json '.state == "SAVED" and .memory == 268435456'
+record_state 0
 
 # --- history
 expect 0 "$QUICKMIG" history $V
