@@ -455,14 +455,18 @@ read_links(qm_host_view *view, const GArray *vms)
     view->host.links = g_strv_builder_end(names);
 }
 
-/* libvirt runs them before it starts a domain. */
+/* libvirt runs them before it starts a domain.  quickmig's own hook provides
+ * nothing that a VM needs. */
 static bool
 has_hooks(void)
 {
     g_autoptr(GDir) more = g_dir_open(HOOKS "/qemu.d", 0, NULL);
+    const char *name;
 
-    return g_file_test(HOOKS "/qemu", G_FILE_TEST_IS_EXECUTABLE) ||
-           (more != NULL && g_dir_read_name(more) != NULL);
+    while (more != NULL && (name = g_dir_read_name(more)) != NULL)
+        if (strcmp(name, "quickmig") != 0)
+            return true;
+    return g_file_test(HOOKS "/qemu", G_FILE_TEST_IS_EXECUTABLE);
 }
 
 /* --- all of it ----------------------------------------------------------- */
