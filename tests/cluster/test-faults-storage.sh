@@ -128,7 +128,7 @@ fence_done() {
 
 no_domain() { # NODE VM
     local names
-    names=$(on "$1" virsh -q list --all --name) || return 1 # that says nothing
+    names=$(on "$1" virsh -q list --name) || return 1 # that says nothing
     ! grep -qx "$2" <<<"$names"
 }
 
