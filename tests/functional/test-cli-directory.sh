@@ -15,10 +15,11 @@ domain_xml web "$UUID_A" 256 >web.xml
 domain_xml web "$UUID_A" 512 >web512.xml
 domain_xml db "$UUID_B" 256 >db.xml
 
-record_state() { # STATE
+record_state() { # STATE [OWNER'S NODE ID]
     local copy
     for copy in 0 1; do
         "$POKE" $V/record.$copy 0 64 4 "$1" || fail "poke"
+        "$POKE" $V/record.$copy 0 88 4 "${2:-0}" || fail "poke"
     done
 }
 
@@ -127,7 +128,7 @@ VISUAL=/run/slow-editor refuse 4 "XML was changed by someone else" "$QUICKMIG" v
 grep -q 640 "$(find "$TMPDIR" -type f)" || fail "the edited text is gone: $ERR"
 VISUAL="sed -i s/256/384/" expect 0 "$QUICKMIG" vault edit $V
 before=$(fingerprint /run/dir)
-record_state 2
+record_state 2 1
 refuse 4 "SAVING" "$QUICKMIG" vault edit $V --xml web.xml
 record_state 0
 [[ $(fingerprint /run/dir) == "$before" ]] || fail "something was changed"
