@@ -310,6 +310,13 @@ open_hints(qm_engine *e, const qm_message *offer)
     e->hints = qm__hints_new(&job);
 }
 
+void
+qm__engine_decline(qm_engine *e, const qm_message *offer, const GError *why)
+{
+    open_hints(e, offer);
+    qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
+}
+
 /* The source has barred it since its notes were read here. */
 static void
 unbar(qm_engine *e)

@@ -96,6 +96,9 @@ bool qm__engine_precopy(qm_engine *e, const char *target, GError **error);
 /* The target's side of a move, ahead of migrate_from: follows the image while
  * it is written, and takes over when it is committed. */
 bool qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error);
+/* Instead, if @e could not be opened: tells the source, whose guest runs on. */
+void
+qm__engine_decline(qm_engine *e, const qm_message *offer, const GError *why);
 /* On the source: commits or rolls back a direct migration whose agent was
  * killed.  Does nothing if there is none, or if an action is running. */
 bool qm__engine_finish_switchover(qm_engine *e, GError **error);

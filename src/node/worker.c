@@ -125,8 +125,11 @@ run(worker *w, bool send, const qm_message *m, GError **error)
                                           .report = on_report,
                                           .report_opaque = w,
                                           .names_log = true});
-    if (!qm__engine_open_patiently(e, error))
+    if (!qm__engine_open_patiently(e, error)) {
+        if (!send && m->kind != QM_MESSAGE_FINISH)
+            qm__engine_decline(e, m, *error);
         return false;
+    }
     if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
                     "vault %s of resource %s is of another VM", params.vault,

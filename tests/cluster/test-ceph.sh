@@ -201,17 +201,20 @@ no_monitor() {
 }
 
 wrong_key() {
-    local other
+    local other generation
     other=$(other_node web)
     vm_remember web
     NODES=$other ceph_secret quickmig "$(ceph-authtool --gen-print-key)"
     ends "$(vm_node web)" 4 quickmig pool add vaults "ceph://quickmig@$CEPH_MON/vaults"
     says "$other cannot use .* check the user's key"
-    is_refused on "$(vm_node web)" quickmig move web "$other" || die "it runs there"
+    generation=$(vm_record web generation)
+    ends "$(vm_node web)" 4 quickmig move web "$other"
+    says "check the user's key"
+    [[ $(vm_record web generation) == "$generation" ]] || die "the guest was saved and restored"
     NODES=$other ceph_secret quickmig "$(<"$QM_LAB_DIR/quickmig.key")"
     cluster_idle
     vm_same_boot web
-    say "a wrong key failed the migration, and the guest kept its memory"
+    say "a wrong key refused the migration, and the guest ran on"
 }
 
 rollback() {
