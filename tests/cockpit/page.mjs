@@ -303,6 +303,35 @@ const steps = {
         await row(page, vm).getByText("Running").waitFor();
     },
 
+    /** Into the vault pool. */
+    async oneClick(page, vm) {
+        const offer = button(page, `Protect ${vm}`);
+        await offer.waitFor();
+        await check(page, "offer");
+        await offer.click();
+        say(await outcome(page).innerText({ timeout: LONG }));
+        await row(page, vm).getByText("Running").waitFor();
+        await offer.waitFor({ state: "detached" });
+    },
+
+    /** Follows the link to the real cockpit-machines, and sets the VM's memory there. */
+    async machines(page, vm, mib) {
+        /* The nodes have no KVM. */
+        await page.evaluate(() => localStorage.setItem("virtualization-disabled-ignored", "true"));
+        await page.goto(new URL("/quickmig", PAGE_URL).href);
+        const ours = page.frameLocator("iframe[name$='/quickmig']");
+        const theirs = page.frameLocator("iframe[name$='/machines']");
+        await button(ours.locator(`tbody[data-vm="${vm}"]`), `${vm} Details`).click();
+        await button(ours, /^Console, hardware and snapshots on /).click();
+        await button(theirs.locator(`#vm-${vm}-memory-count`), "edit").click({ timeout: LONG });
+        const dialog = theirs.getByRole("dialog");
+        await dialog.locator(`#vm-${vm}-memory-modal-memory`).fill(mib);
+        await dialog.locator(`#vm-${vm}-memory-modal-memory`).blur();
+        await button(dialog, "Save").click();
+        await dialog.waitFor({ state: "detached" });
+        say(await theirs.locator(`#vm-${vm}-memory-count`).innerText());
+    },
+
     /** To a host outside of the cluster. */
     async send(page, vm, uri) {
         const dialog = await choose(page, vm);
@@ -364,7 +393,7 @@ page.on("pageerror", error => faults.push(String(error)));
 let code = 0;
 try {
     await page.goto(PAGE_URL);
-    await page.locator("tbody[data-vm]").first().waitFor();
+    await button(page, "Protect a VM").waitFor();
     await steps[step](page, ...args);
 } catch (error) {
     process.stderr.write(`${step}: ${error}\nThe page says:\n${await page.locator("body").innerText()}\n`);

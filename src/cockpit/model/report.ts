@@ -101,6 +101,7 @@ export interface Vm {
     cause?: string | null;
     gates?: Gate[];
     ungated_disks?: number;
+    lvm_disks?: number;
     /** attached by the host, and reserved */
     reserved_disks?: number;
     /** by the word of the node that runs it; null: not known */
@@ -326,6 +327,10 @@ export interface FoundVm {
     vcpus?: number;
     protected: boolean | null;
     obstacles: Obstacle[];
+}
+
+export interface PoolsReport {
+    pools: { name: string }[];
 }
 
 export interface DiscoverReport {

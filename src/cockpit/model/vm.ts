@@ -194,6 +194,8 @@ function storageElsewhere(vm: Vm): Judgement | null {
             : { disk: "", state: vm.storage, unfenced: false, reason: null });
     if (!vm.owner || (vm.gates ?? []).length > 0)
         return null;
+    if ((vm.lvm_disks ?? 0) > 0)
+        return { level: "info", text: _("Fenced per host") };
     if ((vm.ungated_disks ?? 0) > 0)
         return { level: "info", text: _("Protected by fencing alone") };
     return (vm.reserved_disks ?? 0) > 0 ? { level: "success", text: _("Reserved") } : null;

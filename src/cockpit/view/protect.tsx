@@ -12,9 +12,9 @@ import { useAnswer } from "../answers.ts";
 import { asError, run } from "../command.ts";
 import type { CommandError } from "../model/answer.ts";
 import { bytes } from "../model/format.ts";
-import type { DiscoverReport, FoundVm, Obstacle } from "../model/report.ts";
+import type { DiscoverReport, FoundVm, Obstacle, PoolsReport } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
-import { begin } from "../tasks.ts";
+import { begin, useTasks } from "../tasks.ts";
 import { Loading, Refusal, Status, Trouble } from "./parts.tsx";
 
 const LEVELS = { blocks: "danger", doubt: "warning", note: "info" } as const;
@@ -46,24 +46,39 @@ function told(result: ProtectResult): string {
         : fill(_("$0 is protected"), result.vm);
 }
 
+function protect(vm: FoundVm, options: string[]): void {
+    begin<ProtectResult>(`protect ${vm.uuid}`, fill(_("Protect $0"), vm.name),
+        ["protect", ...options, "--", vm.name], told);
+}
+
+function useHasPool(): boolean {
+    return (useAnswer<PoolsReport>(["pool", "list"]).value?.pools.length ?? 0) > 0;
+}
+
+function unprotectedIn(found: DiscoverReport | null): FoundVm[] {
+    return (found?.hypervisors[0]?.vms ?? []).filter(vm => vm.protected !== true);
+}
+
 function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
+    const hasPool = useHasPool();
     const [uuid, setUuid] = useState(vms[0]?.uuid ?? "");
     const [vault, setVault] = useState("");
     const [restart, setRestart] = useState(false);
     const [checked, setChecked] = useState<{ busy: boolean; fine: boolean; error: CommandError | null }>(
         { busy: false, fine: false, error: null });
     const vm = vms.find(v => v.uuid === uuid);
-    const blocked = vm === undefined || vault.trim() === "" || vm.obstacles.some(o => o.severity === "blocks");
-    const words = ["--vault", vault.trim(), ...restart ? ["--restart"] : [], "--", vm?.name ?? ""];
+    const address = vault.trim();
+    const blocked = vm === undefined || (address === "" && !hasPool) || vm.obstacles.some(o => o.severity === "blocks");
+    const options = [...address !== "" ? ["--vault", address] : [], ...restart ? ["--restart"] : []];
     const check = () => {
         setChecked({ busy: true, fine: false, error: null });
-        run<ProtectResult>("protect", "--dry-run", ...words).answer.then(
+        run<ProtectResult>("protect", "--dry-run", ...options, "--", vm?.name ?? "").answer.then(
             () => { setChecked({ busy: false, fine: true, error: null }); },
             (error: unknown) => { setChecked({ busy: false, fine: false, error: asError(error) }); });
     };
-    const protect = () => {
-        begin<ProtectResult>(`protect ${uuid}`, fill(_("Protect $0"), vm?.name ?? ""),
-            ["protect", ...words], told);
+    const submit = () => {
+        if (vm !== undefined)
+            protect(vm, options);
         close();
     };
 
@@ -77,8 +92,9 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                         </FormSelect>
                     </FormGroup>
                     {vm !== undefined && vm.obstacles.length > 0 && <Obstacles obstacles={vm.obstacles} />}
-                    <FormGroup label={_("Vault address")} isRequired fieldId="protect-vault">
-                        <TextInput id="protect-vault" isRequired value={vault} aria-describedby="protect-vault-help"
+                    <FormGroup label={_("Vault address")} isRequired={!hasPool} fieldId="protect-vault">
+                        <TextInput id="protect-vault" isRequired={!hasPool} value={vault} aria-describedby="protect-vault-help"
+                            placeholder={hasPool ? _("In the vault pool") : ""}
                             onChange={(_event, value) => { setVault(value); }} />
                         <FormHelperText><HelperText id="protect-vault-help"><HelperTextItem>
                             {_("A small LUN of its own, iscsi://HOST/IQN/LUN, or a directory on shared storage")}
@@ -91,7 +107,7 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                 <Refusal title={_("It cannot be protected")} error={checked.error} />
             </ModalBody>
             <ModalFooter>
-                <Button variant="primary" isDisabled={blocked} onClick={protect}>{_("Protect")}</Button>
+                <Button variant="primary" isDisabled={blocked} onClick={submit}>{_("Protect")}</Button>
                 <Button variant="secondary" isDisabled={blocked || checked.busy} isLoading={checked.busy}
                         onClick={check}>
                     {_("Check only")}
@@ -105,7 +121,7 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
 export function ProtectDialog({ close }: { close: () => void }) {
     const found = useAnswer<DiscoverReport>(["discover"]);
     const here = found.value?.hypervisors[0];
-    const vms = (here?.vms ?? []).filter(vm => vm.protected !== true);
+    const vms = unprotectedIn(found.value);
 
     return (
         <Modal isOpen variant="medium" onClose={close} aria-labelledby="protect-title">
@@ -122,4 +138,31 @@ export function ProtectDialog({ close }: { close: () => void }) {
                 </ModalBody>}
         </Modal>
     );
+}
+
+function Offers({ vms }: { vms: FoundVm[] }) {
+    const running = useTasks().filter(task => task.state === "running").map(task => task.key);
+
+    return useHasPool() && (
+        <Alert isInline component="h2" variant="info" title={_("VMs of this host that are not protected")}>
+            <List isPlain>
+                {vms.map(vm => <ListItem key={vm.uuid}>
+                    {describe(vm)}{" "}
+                    <Button variant="link" isInline aria-label={fill(_("Protect $0"), vm.name)}
+                            isDisabled={running.includes(`protect ${vm.uuid}`)}
+                            onClick={() => { protect(vm, vm.running ? [] : ["--stopped"]); }}>
+                        {_("Protect")}
+                    </Button>
+                </ListItem>)}
+            </List>
+        </Alert>
+    );
+}
+
+/** With a vault pool, one click protects a VM.  @turn: changes when the cluster's VMs do. */
+export function Unprotected({ turn }: { turn: string }) {
+    const vms = unprotectedIn(useAnswer<DiscoverReport>(["discover"], turn).value)
+        .filter(vm => vm.protected === false && !vm.obstacles.some(o => o.severity === "blocks"));
+
+    return vms.length > 0 && <Offers vms={vms} />;
 }

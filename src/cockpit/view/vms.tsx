@@ -26,7 +26,7 @@ import { FailoverCell } from "./failover.tsx";
 import { MoveDialog } from "./move.tsx";
 import { PowerDialog } from "./power.tsx";
 import type { Power } from "./power.tsx";
-import { ProtectDialog } from "./protect.tsx";
+import { ProtectDialog, Unprotected } from "./protect.tsx";
 import { Details } from "./vm-details.tsx";
 import { SettingsDialog } from "./vm-settings.tsx";
 
@@ -217,6 +217,7 @@ export function VmsPage({ cluster, jobs }: Shown) {
                     now={now} pause={pauses.get(nameOf(vm))} show={show} selected={keys.includes(keyOf(vm))}
                     select={on => { setKeys(on ? [...keys, keyOf(vm)] : keys.filter(key => key !== keyOf(vm))); }} />)}
             </Table>}
+            <Unprotected turn={String(cluster.vms.length)} />
             {dialog?.kind === "move" && <MoveDialog vm={dialog.vm} jobs={jobs} close={close} />}
             {dialog?.kind === "power" && <PowerDialog vms={dialog.vms} power={dialog.power} close={close} />}
             {(dialog?.kind === "placement" || dialog?.kind === "disk") &&
