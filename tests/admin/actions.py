@@ -393,6 +393,36 @@ def show(s, command):
     return s.quickmig_elsewhere(command)
 
 
+def console(s):
+    """It stays open until the timeout ends it."""
+    s.run("sh", "-c", 'sleep 3 | timeout 3 quickmig console "$0"', s.name,
+          node=s.other_node())
+
+
+def resize(s):
+    return s.quickmig_elsewhere("resize", "vda", f"{80 + s.step}M")
+
+
+def remove(s, how):
+    """Afterwards the VM is protected again, with the disk that was left."""
+    if how == "unconfirmed":
+        if s.quickmig_elsewhere("remove"):
+            raise Violation(f"{s.name} was removed without a confirmation")
+        return False
+    s.oracle.give_up_memory()
+    if not s.quickmig_elsewhere("remove", "--yes"):
+        s.read_target_role()
+        return False
+    s.claims("removed", lambda nodes: not nodes and s.vm.resource() is None)
+    s.oracle.check_disk(s.vm)
+    s.vm.tags -= {"vault-copy", "attached"}
+    if s.vm.vault.kind == "dir":
+        s.vm.vault.path.mkdir(exist_ok=True)
+    s.vm.protect()
+    s.vm.shorten_waits()
+    return True
+
+
 def set_priority(s):
     return s.quickmig("set", "--priority", str(s.step))
 
@@ -429,6 +459,8 @@ def _alias(volume, suffix):
     """Another address of the same storage: the second portal, or a link."""
     if volume.kind == "lun":
         return volume.address.replace("10.78.0.254", "10.77.0.253")
+    if volume.kind == "rbd":
+        return "/alias"  # Volume.retype() names the monitor with its port
     os.symlink(volume.address, f"{volume.path}-{suffix}")
     return f"{benchlab.SHARED}/{volume.name}-{suffix}"
 
@@ -549,7 +581,10 @@ def restart_target(s):
 # --- vaults
 
 def back_up_vault(s):
-    run("cp", "-aT", "--sparse=always", s.vm.vault.path, s.vault_backup)
+    if s.vm.vault.kind == "ceph":
+        s.vm.vault.copy_objects("quickmig", "backup")
+    else:
+        run("cp", "-aT", "--sparse=always", s.vm.vault.path, s.vault_backup)
 
 
 def _vault_was_written(s):
@@ -564,6 +599,8 @@ def restore_vault(s):
     if vault.kind == "lun":
         run("qemu-img", "convert", "-n", "-f", "raw", s.vault_backup,
             vault.path)
+    elif vault.kind == "ceph":
+        vault.copy_objects("backup", "quickmig")
     else:
         run("rm", "-rf", vault.path)
         run("cp", "-aT", s.vault_backup, vault.path)
@@ -574,6 +611,8 @@ def delete_vault(s):
     vault = s.vm.vault
     if vault.kind == "lun":
         run("fallocate", "--punch-hole", "-l", adminlab.VAULT_SIZE, vault.path)
+    elif vault.kind == "ceph":
+        vault.delete_objects("quickmig")
     else:
         run("find", vault.path, "-mindepth", "1", "-delete")
     _vault_was_written(s)

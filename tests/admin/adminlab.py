@@ -20,6 +20,7 @@ DISK_SIZE = "64M"
 VAULT_SIZE = "256M"
 POOL = "shared"  # libvirt's name for the shared directory
 BRIDGE = "br-guests"
+CEPH_MON = "10.78.0.254"  # as in tests/cluster/ceph.sh
 MONITOR_INTERVAL = 3  # seconds
 
 
@@ -36,12 +37,16 @@ class Volume:
     its name on the nodes, `path` is where the test finds its content."""
 
     def __init__(self, lab, name, kind, size=DISK_SIZE):
-        self.name, self.kind = name, kind
+        self.lab, self.name, self.kind = lab, name, kind
         self.format = "qcow2" if "qcow2" in sequence.DISKS.get(kind, ()) \
             else "raw"
         if kind == "lun":
             self.address = lab.lab("lun", "create", name, size)
             self.path = pathlib.Path(lab.lab("lun", "path", name))
+        elif kind == "rbd":
+            self.address = f"vms/{name}"
+        elif kind == "ceph":
+            self.address = f"ceph://vm@{CEPH_MON}/vms/{name}"
         else:
             self.address = f"{benchlab.SHARED}/{name}"
             self.path = lab.dir / "shared" / name
@@ -49,7 +54,9 @@ class Volume:
             self.path.mkdir()
 
     def create_image(self, *options):
-        if self.kind != "lun":
+        if self.kind == "rbd":
+            self.lab.ceph("rbd", "create", self.address, "--size", DISK_SIZE)
+        elif self.kind != "lun":
             run("qemu-img", "create", "-f", self.format, *options, self.path,
                 DISK_SIZE)
             self.path.chmod(0o666)
@@ -68,8 +75,38 @@ class Volume:
         os.chmod(f"{self.path}.dev", 0o666)
         self.address += ".dev"
 
+    def protocol(self):
+        """QEMU's options to read it."""
+        if self.kind == "rbd":
+            return {"driver": "rbd", "pool": "vms", "image": self.name,
+                    "conf": str(self.lab.dir / "ceph/ceph.conf")}
+        return {"driver": "file", "filename": str(self.path), "locking": "off"}
+
+    def objects(self, namespace):
+        """Those of a vault in Ceph."""
+        return [name for name in self.lab.rados(namespace, "ls").split()
+                if name.partition(".")[2].partition("/")[0] == self.name]
+
+    def delete_objects(self, namespace):
+        for name in self.objects(namespace):
+            self.lab.rados(namespace, "rm", name)
+
+    def copy_objects(self, source, target):
+        self.delete_objects(target)
+        for name in self.objects(source):
+            self.lab.rados(source, "cp", name, name, "--target-nspace", target)
+
     def retype(self, xml):
         """Corrects a domain XML that names this Volume as a file."""
+        if self.kind == "rbd":
+            return re.sub(
+                r"<disk type='file'(.*?)<source file='([^']*)'/>",
+                r"<disk type='network'\1<source protocol='rbd' "
+                rf"name='{self.address}'><host name='{CEPH_MON}'" +
+                " port='3300'" * (f"'{self.address}'" not in xml) +
+                "/><auth username='vm'><secret type='ceph' "
+                "usage='client.vm secret'/></auth></source>", xml, count=1,
+                flags=re.S)
         source = {"block": f"dev='{self.address}'",
                   "volume": f"pool='{POOL}' volume='{self.name}'"}
         if self.kind not in source or f"'{self.address}'" not in xml:
@@ -136,10 +173,9 @@ class Vm:
         image = None
         for layer in self.layers:
             below = {"backing": image} if image else {}
-            image = {"driver": layer.format, **below, "file": {
-                "driver": "file", "filename": str(layer.path),
-                "locking": "off"}}
-        run("qemu-img", "convert", f"json:{json.dumps(image)}", path)
+            image = {"driver": layer.format, **below, "file": layer.protocol()}
+        self.lab.on("sw", "qemu-img", "convert", f"json:{json.dumps(image)}",
+                    str(path))
 
     def protect(self):
         vhost = "vhost" in self.tags
@@ -196,8 +232,9 @@ class Vm:
 class AdminLab(chaoslab.ChaosLab):
     """Has one VM of its own, the bystander, which no action may harm."""
 
-    def __init__(self, nodes, keep, parent=None):
+    def __init__(self, nodes, keep, parent=None, ceph=False):
         super().__init__(0, keep, parent)
+        self.has_ceph = ceph
         self.nodes = self.nodes[:nodes]
         self.env.pop("TMPDIR", None)  # closed to the users of the nodes
         self.bystander = Vm(self, "bystander", 1000)
@@ -215,8 +252,20 @@ class AdminLab(chaoslab.ChaosLab):
                     f"{benchlab.SHARED}; pool-autostart {POOL}; "
                     f"pool-start {POOL}")
             self.add_guest_network(node)
+        if self.has_ceph:
+            run("env", f"QM_LAB_DIR={self.dir}",
+                f"NODES={' '.join(self.nodes)}", "bash", "-ec",
+                '. "$0/lib.sh"; . "$0/ceph.sh"; ceph_up',
+                benchlab.SRC / "tests/cluster")
         self.bystander.create_storage("lun", "lun")
         self.bystander.protect()
+
+    def ceph(self, program, *args):
+        return self.on("sw", program, "-c", f"{self.dir}/ceph/ceph.conf",
+                       *args)
+
+    def rados(self, namespace, *args):
+        return self.ceph("rados", "-p", "vms", "-N", namespace, *args)
 
     def add_guest_network(self, node):
         """Its uplink eth2 has carrier while the other end, "port", is up."""

@@ -14,8 +14,10 @@ import random
 # Kinds of disk, and their tags.
 DISKS = {"lun": {"lun"}, "raw": {"raw"}, "qcow2": {"qcow2"},
          "chain": {"chain"}, "vhost": {"lun", "vhost"},
-         "volume": {"qcow2", "volume"}, "block": {"block"}}
-VAULTS = ("lun", "dir")
+         "volume": {"qcow2", "volume"}, "block": {"block"},
+         "rbd": {"rbd"}}
+VAULTS = ("lun", "dir", "ceph")
+CEPH = ("rbd", "ceph")  # these need a lab with Ceph
 # Observed after every action. "up": the VM has a QEMU.
 STATES = {"up", "running", "paused", "crashed", "pmsuspended"}
 MISTAKE = 0.05  # relative weight of an action that makes no sense now
@@ -26,8 +28,9 @@ MISTAKE = 0.05  # relative weight of an action that makes no sense now
 Action = collections.namedtuple("Action", "weight needs effects variants",
                                 defaults=("", "", ""))
 MANAGED = "!plain !unmanaged"
-# A block device is only sampled, which misses most changes of the disk log.
-OFFLINE = "!up !wanted !snapshot !no-disk !block"
+# Block devices and RBD images are only sampled, which misses most changes of
+# the disk log.
+OFFLINE = "!up !wanted !snapshot !no-disk !block !rbd"
 TOOLS = "quickmig quickmig crm pcs"
 
 ACTIONS = {
@@ -84,7 +87,11 @@ ACTIONS = {
     # Definitions
     "edit": Action(3, "!plain", "", "title from-running truncated"),
     "edit-with-libvirt": Action(3, "running !plain !no-vault"),
-    "show": Action(2, "!plain?", "", "show uri"),
+    "show": Action(2, "!plain?", "", "show uri history"),
+    "console": Action(2, "running? !plain"),
+    "resize": Action(2, "!plain !snapshot !no-disk !lun !block"),
+    "remove": Action(2, f"running {MANAGED} !standby !snapshot !no-vault "
+                     "!old-vault !vhost", "", "unconfirmed confirmed"),
     "set-priority": Action(2, "!plain?"),
     "release": Action(2, "!up? !plain"),
     "move-disk": Action(5, "running? !snapshot? !plain !io-error !no-vault",
@@ -169,11 +176,13 @@ def apply_effects(name, tags):
         change(tags, effect[1:])
 
 
-def make_round(seed, number, length):
-    """Any 14 consecutive rounds have every pair of disk and vault."""
+def make_round(seed, number, length, ceph=False):
+    """Any 14 consecutive rounds have every pair of disk and vault, except
+    those of Ceph."""
     rng = random.Random(f"{seed}/{number}")
-    turn = seed + number
-    disk, vault = list(DISKS)[turn % len(DISKS)], VAULTS[turn % len(VAULTS)]
+    choices = ([kind for kind in kinds if (kind in CEPH) == ceph]
+               for kinds in (DISKS, VAULTS))
+    disk, vault = (kinds[(seed + number) % len(kinds)] for kinds in choices)
     tags, steps, name = DISKS[disk] | {"up", "running", "wanted"}, [], None
     for _ in range(length):
         names = [other for other in ACTIONS if other != name]

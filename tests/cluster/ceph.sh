@@ -8,6 +8,7 @@
 #   ceph_up [OSDS]                 after cluster_up
 #   ceph COMMAND..., rbd COMMAND...  as the administrator
 #   ceph_signal mon|osdN SIGNAL
+#   ceph_restart                   all daemons
 #   ceph_secret USER KEY           defines it in libvirt on every node
 #   rbd_vm NODE NAME OPTION...     a guest on a new image, under plain libvirt
 #   rbd_clients NAME               the addresses that its image has recorded
@@ -53,7 +54,8 @@ mgr data = $CEPH
 osd data = $CEPH/osd\$id
 pid file = $CEPH/osd\$id.pid
 osd objectstore = memstore
-memstore device bytes = 2G
+memstore device bytes = 4G
+osd fast shutdown = false
 osd heartbeat grace = 600
 osd op thread suicide timeout = 600
 [client]
@@ -98,6 +100,21 @@ ceph_up() {
     say "Ceph is up"
 }
 
+# An OSD in memory writes its data to a file when it is told to end.
+ceph_restart() {
+    local file daemon pid
+    for file in "$CEPH"/osd*.pid "$CEPH/mon.pid"; do
+        daemon=$(basename "$file" .pid) pid=$(<"$file")
+        ceph_signal "$daemon" TERM
+        lab_wait_until 60 is_false on sw test -e "/proc/$pid/cwd" || die "$daemon does not end"
+        if [[ $daemon == mon ]]; then
+            _ceph_daemon ceph-mon -i a
+        else
+            _ceph_daemon ceph-osd -i "${daemon#osd}"
+        fi
+    done
+}
+
 ceph_secret() {
     local node uuid
     uuid=$(md5sum <<<"$1" | sed -E 's/(.{8})(.{4})(.{4})(.{4})(.{12}).*/\1-\2-\3-\4-\5/')
@@ -118,13 +135,16 @@ rbd_disk() { # IMAGE TARGET
         "</source><target dev='$2' bus='virtio'/></disk>"
 }
 
+rbd_xml() { # NAME OPTION...: also creates the image
+    rbd create "vms/$1" --size 32M
+    lab vm-xml "$1" --disk-file /rbd "${@:2}" | tr '\n' ' ' |
+        sed "s|<disk type='file' device='disk'>.*</disk>|$(rbd_disk "$1" vda)|" \
+            >"$QM_LAB_DIR/$1.xml"
+}
+
 rbd_vm() {
     local node=$1 name=$2
-    shift 2
-    rbd create "vms/$name" --size 32M
-    lab vm-xml "$name" --disk-file /rbd "$@" | tr '\n' ' ' |
-        sed "s|<disk type='file' device='disk'>.*</disk>|$(rbd_disk "$name" vda)|" \
-            >"$QM_LAB_DIR/$name.xml"
+    rbd_xml "${@:2}"
     on "$node" virsh -q "define $QM_LAB_DIR/$name.xml; start $name" >/dev/null ||
         die "virsh start $name"
     guest_wait_ticks "$name" 5 60 || die "$name does not tick"

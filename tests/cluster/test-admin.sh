@@ -11,6 +11,8 @@ run=$(dirname "$0")/../admin/run
 rounds=1-3
 if [[ ${QM_ALL:-no} == yes ]]; then
     rounds=1-14
+    "$run" --do "qcow2/dir resize console remove:unconfirmed remove:confirmed show:history" \
+        --do "lun/lun attach edit-with-libvirt move-disk:qcow2 remove:confirmed move:live"
     "$run" --kind failover --only 12-16
     "$run" --kind placement --only 1-3
 fi

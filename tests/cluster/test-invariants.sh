@@ -10,13 +10,15 @@
 # other path; and the same while the target restarts.
 #
 #   QM_TARGET=lio    LIO instead of tgt
+#   QM_TARGET=ceph   an RBD image and a vault in Ceph, whose daemons restart
 #   QM_PATHS=1       one portal
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
 
 FIRST=10.78.0.254:3260 SECOND=10.77.0.253:3260
-PATHS=${QM_PATHS:-2}
+PATHS=${QM_PATHS:-2} STORAGE=${QM_TARGET:-tgt}
+GUEST=(--disk 20 --dirty 2 --ip 10.77.0.101)
 
 portals() { # URL
     if [[ $PATHS == 2 ]]; then
@@ -26,12 +28,40 @@ portals() { # URL
     fi
 }
 
-create() {
-    local url
-    url=$(vm_lun vm1-disk 64M)
-    lab vm-xml vm1 --disk-url "$(portals "$url")" --disk 20 --dirty 2 \
-        --ip 10.77.0.101 >"$QM_LAB_DIR/vm1.xml"
+create_storage() {
+    lab vm-xml vm1 --disk-url "$(portals "$(vm_lun vm1-disk 64M)")" "${GUEST[@]}" \
+        >"$QM_LAB_DIR/vm1.xml"
     VM_VAULT[vm1]=$(portals "$(vm_lun vm1-vault 512M)")
+}
+
+restart_storage() {
+    lab target restart
+}
+
+if [[ $STORAGE == ceph ]]; then
+    unset QM_TARGET
+    PATHS=1
+    # shellcheck source=tests/cluster/ceph.sh
+    . "$(dirname "$0")/ceph.sh"
+
+    create_storage() {
+        ceph_up 2
+        node_daemons_up # it kills the old copy, which has no gate
+        rbd_xml vm1 "${GUEST[@]}" --live-safe
+        VM_VAULT[vm1]=ceph://vm@$CEPH_MON/vms/vm1
+    }
+
+    restart_storage() {
+        ceph_restart
+    }
+
+    old_nexus_refused() { # NODE
+        [[ $(blocklist) == *"10.78.0.${1#n}:"* ]]
+    }
+fi
+
+create() {
+    create_storage
     on n1 quickmig vault create "${VM_VAULT[vm1]}" --xml "$QM_LAB_DIR/vm1.xml" ||
         die "no vault"
     configure "$(primitive vm1 VirtualMachine vault="${VM_VAULT[vm1]}" -- \
@@ -58,7 +88,7 @@ target_restarts_in_move() {
     remember
     ask_cluster crm_resource --move -r vm1 -N "$to" --force
     lab_wait_until 60 record_is "$from" SAVING || die "no move"
-    lab target restart
+    restart_storage
     vm_wait_node vm1 "$to" 180
     ask_cluster crm_resource --clear -r vm1
     cluster_idle
@@ -106,7 +136,7 @@ create
 vm_start vm1
 target_restarts_in_move
 fencing_lies true
-fencing_lies lab target restart
-echo "shown: invariants: ${QM_TARGET:-tgt}, $PATHS path(s): target restarted in a move," \
+fencing_lies restart_storage
+echo "shown: invariants: $STORAGE, $PATHS path(s): target restarted in a move," \
     "2 takeovers from a node that lives on: no stale block, none lost"
 say "ok"

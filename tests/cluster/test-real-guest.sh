@@ -8,7 +8,7 @@
 # outside commits rows.  No acknowledged commit is lost, the guest reboots only when
 # it must, and pg_amcheck and e2fsck find no damage.
 #
-# usage: test-real-guest.sh [qcow2|lun]...
+# usage: test-real-guest.sh [qcow2|lun|ceph]...
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -65,24 +65,52 @@ expect_guest() { # resumed|booted NODE
     say "db $seen on $2; $(commits) commits, none lost"
 }
 
-# These set VAULT, DISK (virt-install's option), DISK_FILE and PROTECT_OPTIONS.
+back_up() { # FILE
+    cp --sparse=always "$DISK_FILE" "$1"
+}
+
+restore() { # FILE
+    cp --sparse=always "$1" "$DISK_FILE"
+}
+
+# These set DISK (virt-install's option), DISK_FILE and PROTECT_OPTIONS.
 storage_qcow2() {
-    VAULT=$SHARED/db-vault DISK=$SHARED/db.qcow2 DISK_FILE=$QM_LAB_DIR/shared/db.qcow2
-    PROTECT_OPTIONS=(--force) # the lab's shared directory looks like local storage
-    on n1 mkdir "$VAULT"
+    DISK=$SHARED/db.qcow2 DISK_FILE=$QM_LAB_DIR/shared/db.qcow2
+    # The lab's shared directory looks like local storage.
+    PROTECT_OPTIONS=(--vault "$SHARED/db-vault" --force)
+    on n1 mkdir "$SHARED/db-vault"
     qemu-img convert -f raw -O qcow2 "$IMAGE" "$DISK_FILE"
 }
 
 storage_lun() {
     local url
-    VAULT=$(lab lun create db-vault 2G)
+    PROTECT_OPTIONS=(--vault "$(lab lun create db-vault 2G)")
     url=$(lab lun create db-disk 1G)
     [[ $url =~ ^iscsi://([^:/]+):([0-9]+)/(.+)$ ]] || die "unexpected LUN URL: $url"
     DISK=source.protocol=iscsi,source.host.name=${BASH_REMATCH[1]}
     DISK+=,source.host.port=${BASH_REMATCH[2]},source.name=${BASH_REMATCH[3]}
     DISK_FILE=$(lab lun path db-disk)
-    PROTECT_OPTIONS=()
-    cp --sparse=always "$IMAGE" "$DISK_FILE"
+    restore "$IMAGE"
+}
+
+# shellcheck disable=SC2317 # the steps call these instead
+storage_ceph() {
+    back_up() {
+        on sw qemu-img convert -f raw -O raw "$DISK_FILE" "$1"
+    }
+
+    restore() {
+        on sw qemu-img convert -n -f raw -O raw "$1" "$DISK_FILE"
+    }
+
+    # shellcheck source=tests/cluster/ceph.sh
+    . "$QM_SRC/tests/cluster/ceph.sh"
+    ceph_up
+    rbd import --no-progress "$IMAGE" vms/db
+    DISK=source.protocol=rbd,source.name=vms/db,source.host.name=$CEPH_MON,auth.username=vm
+    DISK+=",auth.secret.type=ceph,xpath1.set=./auth/secret/@usage=client.vm secret"
+    DISK_FILE=rbd:vms/db:conf=$CEPH/ceph.conf PROTECT_OPTIONS=()
+    on n1 quickmig pool add vms "ceph://vm@$CEPH_MON/vms"
 }
 
 step_install() {
@@ -95,7 +123,7 @@ step_install() {
 }
 
 step_protect() {
-    on n1 quickmig protect db --vault "$VAULT" "${PROTECT_OPTIONS[@]}"
+    on n1 quickmig protect db "${PROTECT_OPTIONS[@]}"
     vm_wait_node db n1
     expect_guest resumed n1
 }
@@ -123,7 +151,7 @@ stop_vm() {
 # Reading the disk of a saved VM must not cost it its memory.
 step_stop_back_up_start() {
     stop_vm
-    cp --sparse=always "$DISK_FILE" "$QM_LAB_DIR/backup"
+    back_up "$QM_LAB_DIR/backup"
     BACKED_UP=$(commits)
     on n1 quickmig start db
     expect_guest resumed "$(vm_node db)"
@@ -133,7 +161,7 @@ step_stop_back_up_start() {
 step_restore_backup() {
     stop_vm
     tail -n "+$((BACKED_UP + 1))" "$ACKNOWLEDGED" | sort >"$ROLLED_BACK"
-    cp --sparse=always "$QM_LAB_DIR/backup" "$DISK_FILE"
+    restore "$QM_LAB_DIR/backup"
     on n1 quickmig start db
     expect_guest booted "$(vm_node db)"
 }
@@ -184,7 +212,7 @@ step_check_file_system() {
     local raw=$QM_LAB_DIR/disk.raw superblock
     on "$SURVIVOR" quickmig shutdown db
     [[ $(vm_record db state) == OFF ]] || die "db is not off"
-    qemu-img convert -O raw "$DISK_FILE" "$raw"
+    on sw qemu-img convert -O raw "$DISK_FILE" "$raw"
     superblock=$(dumpe2fs -h "$raw?offset=1048576")
     [[ $superblock != *needs_recovery* ]] || die "the guest did not shut down cleanly"
     [[ $superblock != *'FS Error count'* ]] || die "ext4 recorded errors: $superblock"
