@@ -34,6 +34,7 @@ dist_guides_DATA = \
 	doc/guides/protected-networks.md \
 	doc/guides/recovery.md \
 	doc/guides/sbd.md \
+	doc/guides/shared-lvm.md \
 	doc/guides/ceph.md \
 	doc/guides/iscsi.md \
 	doc/guides/nfs.md \

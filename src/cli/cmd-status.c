@@ -54,6 +54,11 @@ describe_gates(const qm_vm_report *look)
     for (guint i = 0; i < look->reserved->len; i++)
         g_string_append_printf(text, "%s%s reserved", text->len > 0 ? ", " : "",
                                (const char *) look->reserved->pdata[i]);
+    for (guint i = 0; i < look->volumes->len; i++)
+        g_string_append_printf(text, "%s%s LV (fenced per host)",
+                               text->len > 0 ? ", " : "",
+                               (const char *) look->volumes->pdata[i]);
+    others -= MIN(others, look->volumes->len);
     for (guint i = 0; look->rbd != NULL && i < look->rbd->len; i++) {
         const qm_rbd_report *r = look->rbd->pdata[i];
 
@@ -343,6 +348,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
         print_gates(b, look, steady);
         cli_json_number(b, "ungated_disks", look->ungated_disks);
         cli_json_number(b, "reserved_disks", look->reserved->len);
+        cli_json_number(b, "lvm_disks", look->volumes->len);
         cli_json_number(b, "fenced_rbd_disks",
                         qm__rbd_reports_fenced(look->rbd));
         cli_disks_now_json(b, look->sources);

@@ -7,6 +7,7 @@
 #include <uuid/uuid.h>
 #include "cli.h"
 #include "editor.h"
+#include "ops/vault-contents.h"
 #include "ops/vault-edit.h"
 #include "ops/vm-report.h"
 
@@ -124,28 +125,31 @@ bool
 cli_vault_show(const cli_options *o, GString *out, GError **error)
 {
     g_autoptr(qm_vm_ref) target = NULL;
-    g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_domxml) dom = NULL;
-    g_autofree char *xml = NULL;
+    g_auto(qm_vault_contents) read = {0};
+    bool only_xml = o->show_xml && !o->json;
     contents c = {0};
 
     if (!qm__vm_ref_find(&o->op, o->args[0], &target, error) ||
-        !qm__vm_ref_open(&o->op, target, 0, &vault, error) ||
-        !qm_vault_read_xml(vault, &xml, error))
+        !qm__op_vault_contents(
+            &o->op, target,
+            QM_CONTENTS_XML |
+                (only_xml ? 0 : QM_CONTENTS_RECORD | QM_CONTENTS_HOLDER),
+            &read, error))
         return false;
-    if (o->show_xml && !o->json) {
-        g_string_append(out, xml);
-        if (!g_str_has_suffix(xml, "\n"))
+    if (only_xml) {
+        g_string_append(out, read.xml);
+        if (!g_str_has_suffix(read.xml, "\n"))
             g_string_append_c(out, '\n');
         return true;
     }
-    if (!qm_vault_read_record(vault, &c.record, error) ||
-        !qm_vault_read_holder(vault, &c.holder, error) ||
-        !qm__domxml_parse(xml, &dom, error))
+    if (!qm_record_in(read.record, read.info.uuid, &c.record, error) ||
+        !qm__domxml_parse(read.xml, &dom, error))
         return false;
-    c.url = qm_vault_get_url(vault);
-    c.info = qm_vault_get_info(vault);
-    c.xml = xml;
+    c.url = read.url;
+    c.info = &read.info;
+    c.holder = read.holder;
+    c.xml = read.xml;
     c.dom = dom;
     if (o->json)
         show_json(&c, out);

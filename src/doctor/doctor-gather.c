@@ -307,6 +307,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
         p->weak_mounts = cli_weak_mounts(p->looks, NULL);
         p->pools = qm__pool_reports(ctx, p->cib, p->looks);
         cli_patient_attached(p);
+        cli_patient_volumes(p);
     }
     (void) qm__inventory_read(ctx->connect, true, qm__op_deadline(ctx),
                               &p->host, &p->host_error);
@@ -336,6 +337,8 @@ cli_patient_clear(cli_patient *p)
     g_clear_error(&p->simulation_error);
     g_clear_pointer(&p->statuses, g_array_unref);
     g_clear_pointer(&p->attached, g_ptr_array_unref);
+    g_clear_pointer(&p->volumes, g_ptr_array_unref);
+    g_clear_error(&p->volumes_error);
     g_clear_pointer(&p->direct, g_ptr_array_unref);
     g_clear_pointer(&p->secrets, g_ptr_array_unref);
     qm__inventory_free(p->host);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * VMs on storage that Pacemaker moves.
+ * VMs on storage that Pacemaker provides.
  */
 #include "config.h"
 #include "ops/storage-deps.h"
@@ -15,23 +15,41 @@ cli_moves_along(const cli_patient *p, const char *resource)
     return carriers->len > 0;
 }
 
+/* A clone comes with every node, so a missing constraint does less harm. */
 static void
-examine(cli_examination *x, const qm_vm_ref *target)
+report(cli_examination *x, const char *resource, qm_storage_dep *t)
 {
-    const char *const paths[] = {target->vault, NULL};
-    g_autoptr(GPtrArray) ties =
-        qm__storage_deps_find(x->patient->cib, target->resource, paths);
     g_autoptr(GString) commands = g_string_new(NULL);
-    const qm_storage_dep *t = ties->len > 0 ? ties->pdata[0] : NULL;
+    g_autoptr(GPtrArray) one = g_ptr_array_new();
 
-    if (t == NULL || (!t->with && !t->after))
-        return;
-    qm__storage_deps_crm(ties, target->resource, commands);
-    cli_find(x, CLI_ERROR, target->resource,
-             g_strdup_printf("its vault is in the %s, and Pacemaker moves %s "
-                             "without it",
-                             t->text, t->id),
+    g_ptr_array_add(one, t);
+    qm__storage_deps_crm(one, resource, commands);
+    cli_find(x, t->cloned ? CLI_WARNING : CLI_ERROR, resource,
+             g_strdup_printf("it needs the %s, and Pacemaker %s %s without it",
+                             t->text, t->cloned ? "starts and stops" : "moves",
+                             t->id),
              g_strchomp(g_strdup(commands->str)));
+}
+
+static void
+examine(cli_examination *x, const qm_vm_report *vm)
+{
+    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
+    g_auto(GStrv) paths = NULL;
+    g_autoptr(GPtrArray) ties = NULL;
+
+    g_strv_builder_add(builder, vm->target->vault);
+    if (vm->files != NULL)
+        g_strv_builder_addv(builder, (const char **) vm->files);
+    paths = g_strv_builder_end(builder);
+    ties = qm__storage_deps_find(x->patient->cib, vm->target->resource,
+                                 (const char *const *) paths);
+    for (guint i = 0; i < ties->len; i++) {
+        qm_storage_dep *t = ties->pdata[i];
+
+        if (t->with || t->after)
+            report(x, vm->target->resource, t);
+    }
 }
 
 void
@@ -40,10 +58,9 @@ cli_check_moving_storage(cli_examination *x)
     const GPtrArray *looks = x->patient->looks;
 
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_ref *target =
-            ((const qm_vm_report *) looks->pdata[i])->target;
+        const qm_vm_report *vm = looks->pdata[i];
 
-        if (target->resource != NULL && target->vault != NULL)
-            examine(x, target);
+        if (vm->target->resource != NULL && vm->target->vault != NULL)
+            examine(x, vm);
     }
 }

@@ -84,6 +84,8 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_VMS, cli_check_rbd},
     {"attached-disks", "this node sees the LUNs that VMs need attached",
      CLI_NEEDS_VMS, cli_check_attached},
+    {"shared-lvm", "shared volume groups are locked, active and fenced",
+     CLI_NEEDS_VMS, cli_check_volumes},
     {"snapshots", "every node can reach every VM's newest data", CLI_NEEDS_VMS,
      cli_check_snapshots},
     {"moving-storage", "VMs are colocated with their storage resources",

@@ -12,6 +12,7 @@
 #include "domain/domxml.h"
 #include "guest/inventory.h"
 #include "ops/cluster-status.h"
+#include "ops/lvm.h"
 #include "ops/pool.h"
 #include "ops/weak-locks.h"
 #include "base/xml-walk.h"
@@ -51,6 +52,13 @@ typedef struct {
     GError *error;   /* NOT_FOUND: it is not here; UNSUPPORTED: no whole LUN */
     bool reserved;   /* by the VM's owner */
 } cli_attached_lun;
+
+/* A disk whose name is that of a logical volume. */
+typedef struct {
+    char *resource, *group, *name;
+    bool active; /* on this node */
+    qm_vg_guard guard;
+} cli_volume;
 
 /* A file or directory of this host that must be right. */
 typedef struct {
@@ -119,6 +127,8 @@ typedef struct {
     GPtrArray *luns;          /* cli_lun */
     GPtrArray *attached;      /* cli_attached_lun; NULL: not looked for */
     bool takes_keys;          /* multipathd; not asked where no LUN needs it */
+    GPtrArray *volumes;       /* cli_volume; NULL: not looked for */
+    GError *volumes_error;    /* their groups are unknown */
     GPtrArray *secrets;       /* cli_image_secret; NULL: not looked for */
     GPtrArray *direct;        /* cli_direct_problem; NULL: not tested */
     qm_inventory *host;       /* NULL: @host_error */
@@ -145,6 +155,8 @@ void cli_patient_direct(const qm_op_context *ctx, cli_patient *p);
 void cli_patient_simulate(const qm_op_context *ctx, cli_patient *p);
 /* doctor-attached.c: likewise */
 void cli_patient_attached(cli_patient *p);
+/* doctor-lvm.c: likewise */
+void cli_patient_volumes(cli_patient *p);
 /* doctor-host.c: likewise */
 void cli_patient_setup(cli_setup *s);
 void cli_setup_clear(cli_setup *s);
@@ -286,6 +298,9 @@ void cli_check_file_locks(cli_examination *x);
 
 /* doctor-ceph.c */
 void cli_check_rbd(cli_examination *x);
+
+/* doctor-lvm.c */
+void cli_check_volumes(cli_examination *x);
 
 /* doctor-pools.c */
 void cli_check_pools(cli_examination *x);

@@ -13,6 +13,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-gather.c \
 	src/doctor/doctor-host.c \
 	src/doctor/doctor-load.c \
+	src/doctor/doctor-lvm.c \
 	src/doctor/doctor-node.c \
 	src/doctor/doctor-peers.c \
 	src/doctor/doctor-pools.c \

@@ -15,9 +15,11 @@
 #include "ops/discard.h"
 #include "ops/disks.h"
 #include "ops/move-disk.h"
+#include "ops/protect-anywhere.h"
 #include "ops/release.h"
 #include "ops/remove.h"
 #include "ops/unprotect-anywhere.h"
+#include "ops/vault-contents.h"
 #include "ops/vault-edit.h"
 #include "ops/vault-move.h"
 #include "ops/vault-rebuild.h"
@@ -33,9 +35,10 @@ static const qm_remote_op *const operations[] = {
     &qm__remote_console,    &qm__remote_detach,
     &qm__remote_details,    &qm__remote_discard,
     &qm__remote_edit,       &qm__remote_move_disk,
-    &qm__remote_rebuild,    &qm__remote_release,
-    &qm__remote_remove,     &qm__remote_resize,
-    &qm__remote_set_cpu,    &qm__remote_unprotect,
+    &qm__remote_protect,    &qm__remote_rebuild,
+    &qm__remote_release,    &qm__remote_remove,
+    &qm__remote_resize,     &qm__remote_set_cpu,
+    &qm__remote_unprotect,  &qm__remote_vault_contents,
     &qm__remote_vault_move, NULL,
 };
 

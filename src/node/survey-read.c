@@ -446,9 +446,12 @@ static bool
 is_away(const qm_resource *r, const GPtrArray *carriers)
 {
     g_autoptr(qm_url) url = NULL;
+    const qm_carrier *missing =
+        qm_url_parse(r->vault, &url, NULL) && qm__vault_path(url) != NULL
+            ? qm__carrier_missing(carriers, qm__vault_path(url))
+            : NULL;
 
-    return qm_url_parse(r->vault, &url, NULL) && qm__vault_path(url) != NULL &&
-           qm__carrier_missing(carriers, qm__vault_path(url)) != NULL;
+    return missing != NULL && !missing->everywhere;
 }
 
 /* Which copies are to be read anew, oldest first. */

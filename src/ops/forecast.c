@@ -8,6 +8,7 @@
 #include "base/timeouts.h"
 #include "guest/throttle-plan.h"
 #include "guest/throttle.h"
+#include "vault-contents.h"
 #include "vault/switchover.h"
 
 #define USUAL_RATE                                                             \
@@ -46,12 +47,16 @@ take_mode(qm_move_survey *l, const qm_given *given)
 }
 
 /* The last image, and the last pause: not necessarily of the same move. */
-static void
-take_history(qm_move_survey *l, const GArray *entries)
+static bool
+take_history(qm_move_survey *l, GStrv history, GError **error)
 {
-    for (guint i = 0; i < entries->len; i++) {
-        const qm_history *h = &g_array_index(entries, qm_history, i);
+    for (; history != NULL && *history != NULL; history++) {
+        g_autofree char *cause = NULL;
+        qm_history entry;
+        const qm_history *h = &entry;
 
+        if (!qm__vault_history_entry(*history, &entry, &cause, error))
+            return false;
         if (h->from == QM_STATE_SAVING && h->to == QM_STATE_SAVED &&
             h->duration_us > 0 && h->bytes > 0) {
             l->bytes = h->bytes;
@@ -68,18 +73,17 @@ take_history(qm_move_survey *l, const GArray *entries)
             l->restore_us = (uint64_t) h->duration_us;
         }
     }
+    return true;
 }
 
 static void
-take_disks(qm_move_survey *l, const qm_source_note *note)
+take_disks(qm_move_survey *l, const qm_vault_contents *c)
 {
-    const qm_source *s = qm__source_note_bound(note, 0);
-
-    if (s == NULL)
+    if (c->bound_disk == NULL)
         return;
-    l->bound_to = g_strdup(note->node);
+    l->bound_to = g_strdup(c->bound_node);
     l->bound = g_strdup_printf("disk %s is on %s only: see quickmig status",
-                               s->target, note->node);
+                               c->bound_disk, c->bound_node);
 }
 
 static bool
@@ -121,23 +125,19 @@ static bool
 read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
         const qm_given *given, qm_move_survey *l, GError **error)
 {
-    g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(GArray) entries = NULL;
-    g_autoptr(qm_source_note) note = NULL;
-    g_autofree char *xml = NULL;
+    unsigned parts = QM_CONTENTS_XML | QM_CONTENTS_RECORD |
+                     QM_CONTENTS_HISTORY | QM_CONTENTS_BOUND;
+    g_auto(qm_vault_contents) c = {0};
 
     if (!qm__vm_ref_find(ctx, vm, &l->target, error) ||
-        !qm__vm_ref_open(ctx, l->target, 0, &vault, error) ||
-        !qm_vault_read_record(vault, &l->record, error) ||
-        !qm_vault_read_xml(vault, &xml, error) ||
-        !qm__needs_parse(xml, &l->needs, error) ||
-        !qm__fit_bound(xml, &l->displays, error) ||
-        !qm_vault_read_history(vault, &entries, error) ||
-        !qm__source_note_read(vault, &note, error))
+        !qm__op_vault_contents(ctx, l->target, parts, &c, error) ||
+        !qm_record_in(c.record, c.info.uuid, &l->record, error) ||
+        !qm__needs_parse(c.xml, &l->needs, error) ||
+        !qm__fit_bound(c.xml, &l->displays, error) ||
+        !take_history(l, c.history, error))
         return false;
-    l->info = *qm_vault_get_info(vault);
-    take_disks(l, note);
-    take_history(l, entries);
+    l->info = c.info;
+    take_disks(l, &c);
     take_mode(l, given);
     if (qm__has_owner(&l->record))
         l->where = l->record.owner.name;

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "base/cause.h"
 #include "history.h"
-#include "vault/long-cause.h"
+#include "vault-contents.h"
 #include "vm-report.h"
 
 #define AT_ONCE 8 /* vaults read in parallel */
@@ -64,23 +64,25 @@ static void
 read_history(gpointer data, gpointer ctx)
 {
     qm_vm_history *p = data;
-    g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(GArray) entries = NULL;
+    g_autoptr(GArray) items =
+        g_array_new(FALSE, FALSE, sizeof(qm_history_item));
+    g_auto(qm_vault_contents) c = {0};
 
-    if (!qm__vm_ref_open(ctx, p->target, 0, &vault, &p->error) ||
-        !qm_vault_read_history(vault, &entries, &p->error))
+    g_array_set_clear_func(items, clear_item);
+    if (!qm__op_vault_contents(ctx, p->target, QM_CONTENTS_HISTORY, &c,
+                               &p->error))
         return;
-    p->info = *qm_vault_get_info(vault);
-    p->entries = g_array_new(FALSE, FALSE, sizeof(qm_history_item));
-    g_array_set_clear_func(p->entries, clear_item);
-    for (guint i = 0; i < entries->len; i++) {
-        qm_history_item item = {.entry = g_array_index(entries, qm_history, i)};
+    for (char **text = c.history; text != NULL && *text != NULL; text++) {
+        qm_history_item item = {0};
 
-        item.cause =
-            qm__vault_whole_cause(vault, item.entry.sequence, item.entry.cause);
-        g_array_append_val(p->entries, item);
+        if (!qm__vault_history_entry(*text, &item.entry, &item.cause,
+                                     &p->error))
+            return;
+        g_array_append_val(items, item);
     }
-    qm__history_mark_failures(p->entries);
+    qm__history_mark_failures(items);
+    p->info = c.info;
+    p->entries = g_steal_pointer(&items);
 }
 
 /* In parallel, so that the timeouts of unreachable vaults overlap. */

@@ -65,6 +65,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/jobs.h \
 	src/ops/local-vm.c \
 	src/ops/local-vm.h \
+	src/ops/lvm.c \
+	src/ops/lvm.h \
 	src/ops/migration-params.c \
 	src/ops/migration-params.h \
 	src/ops/migrations.c \
@@ -99,6 +101,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/preflight.h \
 	src/ops/previous-params.c \
 	src/ops/previous-params.h \
+	src/ops/protect-anywhere.c \
+	src/ops/protect-anywhere.h \
 	src/ops/protect-checks.c \
 	src/ops/protect-many.c \
 	src/ops/protect-many.h \
@@ -153,6 +157,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/unprotect.h \
 	src/ops/vault-access.c \
 	src/ops/vault-access.h \
+	src/ops/vault-contents.c \
+	src/ops/vault-contents.h \
 	src/ops/vault-create.c \
 	src/ops/vault-create.h \
 	src/ops/vault-edit.c \

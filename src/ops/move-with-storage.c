@@ -182,8 +182,9 @@ qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
     if (!confirm(&a, error))
         return false;
     a.deadline = qm__deadline_in(time_limit(&a) * QM_S);
-    qm__op_progress(ctx, "%s is saved, moves with %s, and resumes there",
-                    request->vm, with);
+    if (carriers->len > 0)
+        qm__op_progress(ctx, "%s is saved, moves with %s, and resumes there",
+                        request->vm, with);
     qm__op_begin_changes(ctx);
     return move_and_wait(&a, &node, error) && set_result(&a, node, ret, error);
 }

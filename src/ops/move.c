@@ -17,6 +17,7 @@
 #include "move.h"
 #include "planning.h"
 #include "registry.h"
+#include "remote-vault.h"
 #include "resource-plan.h"
 
 #define ANSWER       (10 * QM_S) /* for the source's daemon to begin */
@@ -491,8 +492,9 @@ move(mover *v, qm_move_result *ret, GError **error)
 {
     const qm_move_request *request = v->request;
     g_autoptr(GPtrArray) carriers = NULL;
+    g_autoptr(qm_remote_vault) away = NULL;
     g_autofree char *node = NULL;
-    bool ok;
+    bool blind, ok; /* the vault does not show the progress here */
 
     if (v->target->resource == NULL)
         return qm__refuse(error, "%s is not a resource of this cluster",
@@ -508,10 +510,13 @@ move(mover *v, qm_move_result *ret, GError **error)
                                 .node = g_steal_pointer(&node)};
         return true;
     }
-    if (!qm__storage_resources_of(v->ctx, v->job.resource, &carriers, error) ||
-        (carriers->len == 0 && !identify(v, error)) || !approve(v, ret, error))
+    if (!qm__storage_resources_of(v->ctx, v->job.resource, &carriers, error))
         return false;
-    if (carriers->len > 0)
+    away = qm__remote_vault_find(v->ctx, NULL, v->target->vault);
+    blind = carriers->len > 0 || away != NULL;
+    if ((!blind && !identify(v, error)) || !approve(v, ret, error))
+        return false;
+    if (blind)
         return qm__move_with_storage(v->ctx, request, v->target, &v->job,
                                      v->effects, carriers, ret, error);
     if (request->confirm != NULL &&

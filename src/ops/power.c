@@ -26,6 +26,7 @@
 #include "registry.h"
 #include "resource-wait.h"
 #include "target-role.h"
+#include "vault-contents.h"
 #include "vault/long-cause.h"
 
 #define CALL    (20 * QM_S)
@@ -423,19 +424,28 @@ discard_memory(power *p, GError **error)
     return qm__op_discard(p->ctx, &request, &unused, error) && look(p, error);
 }
 
+/* A stopped VM may have saved memory in a vault that only another node has. */
+static void
+look_elsewhere(power *p)
+{
+    if (!p->known && is_nowhere(p))
+        p->known = qm__op_vault_record(p->ctx, p->target, &p->record, NULL);
+}
+
 static bool
 turn_off(power *p, qm_stop action, GError **error)
 {
-    bool clean = action == QM_STOP_SHUTDOWN, before;
+    bool clean = action == QM_STOP_SHUTDOWN, before, override;
     g_autoptr(qm_vault) vault = NULL;
 
     if (!begin(p, error))
         return false;
+    override = !p->known || (clean && has_stop_action(p, "poweroff"));
+    look_elsewhere(p);
     before = is_nowhere(p) && !is_saved(p);
-    if (!request_stop(p, action,
-                      !p->known || (clean && has_stop_action(p, "poweroff")),
-                      error))
+    if (!request_stop(p, action, override, error))
         return false;
+    look_elsewhere(p);
     /* An older release ignores the request and saves the guest. */
     if (is_saved(p) && !(clean ? request_stop(p, action, true, error)
                                : discard_memory(p, error)))

@@ -3,6 +3,7 @@
 #include "config.h"
 #include <string.h>
 #include "remote-vault.h"
+#include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
 #include "base/timeouts.h"
 #include "guest/state-file.h"
@@ -43,6 +44,23 @@ node_of(const char *monitor, const char *resource, bool *ret_known)
     return node;
 }
 
+/* A node on which the cloned @primitive is started, or NULL. */
+static char *
+node_of_instance(const char *monitor, const char *primitive)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *n = NULL;
+
+    if (monitor == NULL || !qm__walk_parse(monitor, "status", &doc, NULL))
+        return NULL;
+    while ((n = qm__cib_next(xmlDocGetRootElement(doc), n, "resource")) != NULL)
+        if (qm__walk_has(n, "id", primitive) &&
+            qm__walk_has(n, "role", "Started") &&
+            qm__cib_next(n, NULL, "node") != NULL)
+            return qm__walk_get(qm__cib_next(n, NULL, "node"), "name");
+    return NULL;
+}
+
 qm_remote_vault *
 qm__remote_vault_read(const qm_carrier *missing, const char *resource,
                       const char *monitor)
@@ -52,8 +70,14 @@ qm__remote_vault_read(const qm_carrier *missing, const char *resource,
 
     away->carrier = g_strdup(missing->own);
     away->mount = g_strdup(missing->what);
-    away->node = node_of(monitor, missing->own, &ignored);
     away->runs_on = node_of(monitor, resource, &away->known);
+    away->cloned = missing->everywhere;
+    if (!away->cloned)
+        away->node = node_of(monitor, missing->own, &ignored);
+    else if (away->runs_on != NULL)
+        away->node = g_strdup(away->runs_on);
+    else
+        away->node = node_of_instance(monitor, missing->own);
     return away;
 }
 
@@ -100,7 +124,7 @@ qm__remote_vault_find(const qm_op_context *ctx, const char *resource,
 static bool
 refuse(const qm_remote_vault *away, const char *vault, GError **error)
 {
-    if (away->node != NULL)
+    if (away->node != NULL && !away->cloned)
         return qm__refuse(error,
                           "%s is in the file system %s, which %s has now "
                           "(resource %s): run this there",

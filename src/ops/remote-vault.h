@@ -4,8 +4,8 @@
 #define QM_OPS_REMOTE_VAULT_H
 
 /*
- * Vaults on file systems that one node mounts at a time.  Other nodes cannot
- * read them and rely on Pacemaker's status.
+ * Vaults on file systems that Pacemaker has not mounted here: another node has
+ * it, or this one is in standby.  Pacemaker's status replaces them.
  */
 #include "op.h"
 #include "pacemaker/carrier.h"
@@ -13,9 +13,10 @@
 typedef struct {
     char *carrier; /* the resource that brings its file system */
     char *mount;   /* where that is mounted */
-    char *node;    /* that has it now; NULL: none */
+    char *node;    /* that has it now, if possible the VM's; NULL: none */
     char *runs_on; /* where Pacemaker has the VM; NULL: nowhere, or not known */
-    bool known;    /* the latter is */
+    bool cloned;   /* all active nodes mount it */
+    bool known;    /* @runs_on is */
 } qm_remote_vault;
 
 /* @vault: a directory.  NULL: it is mounted here, is not such a vault, or there

@@ -1,43 +1,26 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Without these constraints Pacemaker moves the storage away from a running VM.
- * Existing constraints count.
+ * Without these constraints Pacemaker moves or stops the storage under a
+ * running VM.  Existing constraints count.
  */
 #include "config.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include "attached-disks.h"
+#include "lvm.h"
 #include "storage-deps.h"
 
 /* --- paths --------------------------------------------------------------- */
 
-/* "/dev/dm-3" is "/dev/mapper/vg0-web"; the kernel knows. */
-static char *
-mapped_name(const char *path)
-{
-    g_autofree char *name = g_path_get_basename(path);
-    g_autofree char *file =
-        g_strdup_printf("/sys/class/block/%s/dm/name", name);
-    g_autofree char *text = NULL;
-
-    if (!g_str_has_prefix(path, "/dev/dm-") ||
-        !g_file_get_contents(file, &text, NULL, NULL))
-        return g_strdup(path);
-    return g_build_filename("/dev/mapper", g_strstrip(text), NULL);
-}
-
 static void
 add_path(GStrvBuilder *paths, const char *path)
 {
-    char *real = realpath(path, NULL); /* NULL: it is on another node */
-    g_autofree char *name = real != NULL ? mapped_name(real) : NULL;
+    g_autofree char *name = qm__real_device_name(path);
 
     g_strv_builder_add(paths, path);
     if (name != NULL && strcmp(name, path) != 0)
         g_strv_builder_add(paths, name);
-    free(real);
 }
 
 GStrv
@@ -100,7 +83,7 @@ qm__storage_deps_find(xmlNode *cib, const char *resource,
 
     for (; *paths != NULL; paths++) {
         const qm_carrier *c =
-            qm__carrier_of_path(carriers, *paths, QM_DRBD_LINKS);
+            qm__carrier_providing(carriers, *paths, QM_DRBD_LINKS);
         bool with, after;
         qm_storage_dep *t;
 
@@ -111,6 +94,7 @@ qm__storage_deps_find(xmlNode *cib, const char *resource,
         t->id = g_strdup(c->id);
         t->text = qm__carrier_text(c);
         t->role = c->promoted ? promoted_role(cib) : NULL;
+        t->cloned = c->everywhere;
         t->with = !with;
         t->after = !after;
         g_ptr_array_add(ties, t);
@@ -151,8 +135,38 @@ carrier_of(const GPtrArray *carriers, const char *path)
     add_path(builder, path);
     names = g_strv_builder_end(builder);
     for (char **name = names; c == NULL && *name != NULL; name++)
-        c = qm__carrier_of_path(carriers, *name, QM_DRBD_LINKS);
+        c = qm__carrier_providing(carriers, *name, QM_DRBD_LINKS);
     return c;
+}
+
+static void
+reword(qm_obstacle *o, qm_obstacle_kind kind, char *text)
+{
+    g_free(o->text);
+    o->kind = kind;
+    o->text = text;
+}
+
+static void
+judge(qm_obstacle *o, const qm_carrier *c)
+{
+    g_autofree char *what = c != NULL ? qm__carrier_text(c) : NULL;
+
+    if (c != NULL && !c->everywhere)
+        reword(o, QM_OBSTACLE_NOTE,
+               g_strdup_printf("%s is in the %s: it moves with %s", o->path,
+                               what, c->id));
+    else if (c != NULL && c->shared)
+        reword(o, QM_OBSTACLE_NOTE,
+               g_strdup_printf("%s is in the shared %s, which %s activates on "
+                               "every node: fencing is per host",
+                               o->path, what, c->id));
+    else if (qm__is_logical_volume(o->path))
+        reword(o, QM_OBSTACLE_DOUBT,
+               g_strdup_printf("%s is a logical volume that Pacemaker does not "
+                               "activate on every node: it needs a clone of "
+                               "LVM-activate with " QM_LVM_SHARED,
+                               o->path));
 }
 
 void
@@ -160,17 +174,9 @@ qm__storage_deps_accept(qm_hardware *hardware, const GPtrArray *carriers)
 {
     for (guint i = 0; carriers != NULL && i < hardware->obstacles->len; i++) {
         qm_obstacle *o = hardware->obstacles->pdata[i];
-        const qm_carrier *c = o->path != NULL && o->kind == QM_OBSTACLE_DOUBT
-                                  ? carrier_of(carriers, o->path)
-                                  : NULL;
-        g_autofree char *what = c != NULL ? qm__carrier_text(c) : NULL;
 
-        if (c == NULL)
-            continue;
-        g_free(o->text);
-        o->kind = QM_OBSTACLE_NOTE;
-        o->text = g_strdup_printf("%s is in the %s: it moves with %s", o->path,
-                                  what, c->id);
+        if (o->path != NULL && o->kind == QM_OBSTACLE_DOUBT)
+            judge(o, carrier_of(carriers, o->path));
     }
     qm__hardware_sort(hardware);
 }

@@ -4,7 +4,7 @@
 #define QM_OPS_STORAGE_DEPS_H
 
 /*
- * Colocation and order between a VM and storage that Pacemaker moves.
+ * Colocation and order between a VM and the resources that provide its storage.
  */
 #include "pacemaker/carrier.h"
 #include "hardware.h"
@@ -25,8 +25,8 @@ GPtrArray *qm__storage_deps_for(xmlNode *cib, const char *resource,
 /* Is the constraint one of these? */
 bool qm__is_storage_dep(const char *constraint, const char *resource);
 
-/* Files on the storage resources @carriers (NULL: unknown) are no obstacle:
- * they move with the VM. */
+/* Files on the storage resources @carriers (NULL: unknown) are no obstacle
+ * if they move with the VM; nor are shared logical volumes. */
 void qm__storage_deps_accept(qm_hardware *hardware, const GPtrArray *carriers);
 /* As qm__hardware_read(), of a VM of this host, with that. */
 bool qm__local_hardware(const char *xml, const GPtrArray *carriers,

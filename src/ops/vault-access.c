@@ -282,8 +282,7 @@ qm__refuse_if_lost(const char *resource, const GError *why, GError **error)
     return !is_lost(resource, why) ||
            qm__refuse(error,
                       "%s would be shut down and could not start again; if its "
-                      "vault is lost, first run quickmig vault rebuild %s on "
-                      "its node: %s",
+                      "vault is lost, first run quickmig vault rebuild %s: %s",
                       resource, resource, why->message);
 }
 

@@ -113,7 +113,7 @@ check_stopped(const char *resource, GError **error)
     if (ok && at.nodes != NULL && at.nodes[0] != NULL)
         ok = qm__refuse(error,
                         "this is the vault of %s, which is active on %s; if it "
-                        "was lost, run quickmig vault rebuild %s there",
+                        "was lost, run quickmig vault rebuild %s",
                         resource, at.nodes[0], resource);
     qm__placement_clear_look(&at);
     return ok;

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/timeouts.h"
+#include "lvm.h"
 #include "vm-report.h"
 #include "storage/attached.h"
 #include "vault/long-cause.h"
@@ -31,6 +32,7 @@ qm__vm_report_new(qm_vm_ref *target)
     look->target = target;
     look->gates = g_ptr_array_new_with_free_func(free_gate);
     look->reserved = g_ptr_array_new_with_free_func(g_free);
+    look->volumes = g_ptr_array_new_with_free_func(g_free);
     return look;
 }
 
@@ -42,6 +44,7 @@ qm__vm_report_free(qm_vm_report *look)
     qm__vm_ref_free(look->target);
     g_ptr_array_unref(look->gates);
     g_ptr_array_unref(look->reserved);
+    g_ptr_array_unref(look->volumes);
     g_clear_pointer(&look->rbd, g_ptr_array_unref);
     qm__domxml_free(look->dom);
     g_strfreev(look->files);
@@ -75,6 +78,8 @@ look_at_devices(qm_vm_report *look, const qm_domxml *dom)
 
         if (is_reserved(look, device))
             g_ptr_array_add(look->reserved, g_strdup(device->target));
+        else if (qm__is_logical_volume(device->path))
+            g_ptr_array_add(look->volumes, g_strdup(device->target));
     }
 }
 

@@ -30,6 +30,7 @@ typedef struct {
     unsigned ungated_disks; /* protected by fencing only */
     GPtrArray *reserved;    /* char *: disks that the host has attached, and its
                                owner has reserved, as far as is seen here */
+    GPtrArray *volumes;     /* char *: disks that are logical volumes here */
     GPtrArray *rbd;         /* qm_rbd_report; NULL: not read */
     qm_domxml *dom;         /* the vault's domain XML */
     GStrv files;            /* disks that are files or devices; NULL */

@@ -97,6 +97,15 @@ static const struct {
     {"linbit", "drbd", QM_CARRIER_DRBD, "drbd_resource", NULL},
 };
 
+static bool
+has_parameter(xmlNode *cib, const xmlNode *primitive, const char *name,
+              const char *value)
+{
+    g_autofree char *is = parameter(cib, primitive, name);
+
+    return g_strcmp0(is, value) == 0;
+}
+
 /* NULL: it brings no storage. */
 static qm_carrier *
 read_carrier(xmlNode *cib, const xmlNode *primitive)
@@ -121,6 +130,9 @@ read_carrier(xmlNode *cib, const xmlNode *primitive)
         }
         if (agents[i].volume != NULL)
             c->volume = parameter(cib, primitive, agents[i].volume);
+        c->shared =
+            has_parameter(cib, primitive, "vg_access_mode", "lvmlockd") &&
+            has_parameter(cib, primitive, "activation_mode", "shared");
         place(cib, primitive, c);
         return c;
     }
@@ -191,24 +203,32 @@ split_mapped(const char *name, char **ret_group, char **ret_volume)
     return *ret_group != NULL;
 }
 
-/* Under /dev/GROUP/VOLUME, or /dev/mapper/. */
+bool
+qm__volume_names(const char *path, char **ret_group, char **ret_volume)
+{
+    g_auto(GStrv) parts = NULL;
+
+    *ret_group = *ret_volume = NULL;
+    if (g_str_has_prefix(path, DEV "mapper/"))
+        return split_mapped(path + strlen(DEV "mapper/"), ret_group,
+                            ret_volume);
+    if (!g_str_has_prefix(path, DEV))
+        return false;
+    parts = g_strsplit(path + strlen(DEV), "/", -1);
+    if (g_strv_length(parts) != 2)
+        return false;
+    *ret_group = g_strdup(parts[0]);
+    *ret_volume = g_strdup(parts[1]);
+    return true;
+}
+
 static bool
 is_volume(const char *path, const qm_carrier *c)
 {
     g_autofree char *group = NULL, *volume = NULL;
 
-    if (g_str_has_prefix(path, DEV "mapper/")) {
-        if (!split_mapped(path + strlen(DEV "mapper/"), &group, &volume))
-            return false;
-    } else if (g_str_has_prefix(path, DEV)) {
-        g_auto(GStrv) parts = g_strsplit(path + strlen(DEV), "/", -1);
-
-        if (g_strv_length(parts) != 2)
-            return false;
-        group = g_strdup(parts[0]);
-        volume = g_strdup(parts[1]);
-    }
-    return g_strcmp0(group, c->what) == 0 &&
+    return qm__volume_names(path, &group, &volume) &&
+           strcmp(group, c->what) == 0 &&
            (c->volume == NULL || strcmp(c->volume, volume) == 0);
 }
 
@@ -259,8 +279,8 @@ brings(const qm_carrier *c, const char *path, const char *drbd_links)
 }
 
 const qm_carrier *
-qm__carrier_of_path(const GPtrArray *carriers, const char *path,
-                    const char *drbd_links)
+qm__carrier_providing(const GPtrArray *carriers, const char *path,
+                      const char *drbd_links)
 {
     const qm_carrier *best = NULL;
 
@@ -272,7 +292,16 @@ qm__carrier_of_path(const GPtrArray *carriers, const char *path,
             (best == NULL || strlen(c->what) > strlen(best->what)))
             best = c;
     }
-    return best != NULL && !best->everywhere ? best : NULL;
+    return best;
+}
+
+const qm_carrier *
+qm__carrier_of_path(const GPtrArray *carriers, const char *path,
+                    const char *drbd_links)
+{
+    const qm_carrier *c = qm__carrier_providing(carriers, path, drbd_links);
+
+    return c != NULL && !c->everywhere ? c : NULL;
 }
 
 /* --- this node ----------------------------------------------------------- */
@@ -344,6 +373,5 @@ qm__carrier_missing(const GPtrArray *carriers, const char *directory)
 {
     const qm_carrier *c = qm__carrier_of_mount(carriers, directory, false);
 
-    return c != NULL && !c->everywhere && !qm__is_mounted(c->what, NULL) ? c
-                                                                         : NULL;
+    return c != NULL && !qm__is_mounted(c->what, NULL) ? c : NULL;
 }

@@ -6,7 +6,8 @@
 /*
  * Storage that Pacemaker moves: resources that bring a file system, a volume
  * group or a DRBD device to one node at a time.  A VM on it goes where that
- * goes: stopped before, started after it.
+ * goes: stopped before, started after it.  Clones provide theirs on all nodes,
+ * and a VM only has to start after them.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -28,14 +29,22 @@ typedef struct {
     char *volume;    /* the only one of the group that it activates; or NULL */
     bool promoted;   /* to be used where the clone is promoted */
     bool everywhere; /* all nodes have it at once: it moves nobody */
+    bool shared;     /* volumes are activated with lvmlockd's shared locks */
 } qm_carrier;
 
 /* All of the configuration; GPtrArray of qm_carrier. */
 GPtrArray *qm__carriers(xmlNode *cib);
-/* The one that brings this file, directory or block device, or NULL.
+/* The one that moves this file, directory or block device, or NULL.
  * @drbd_links: QM_DRBD_LINKS, but for tests. */
 const qm_carrier *qm__carrier_of_path(const GPtrArray *carriers,
                                       const char *path, const char *drbd_links);
+/* The same, but it may be a clone. */
+const qm_carrier *
+qm__carrier_providing(const GPtrArray *carriers, const char *path,
+                      const char *drbd_links);
+/* Splits /dev/GROUP/VOLUME or /dev/mapper/GROUP-VOLUME, by the name alone.  The
+ * caller frees both, also on failure. */
+bool qm__volume_names(const char *path, char **ret_group, char **ret_volume);
 /* The file system that this directory belongs into, also one that all nodes
  * have at once; NULL: none that Pacemaker mounts.  @links: follows them, which
  * takes as long as the file system does. */
@@ -67,7 +76,7 @@ GPtrArray *qm__carrier_steps(xmlNode *cib, const GPtrArray *carriers);
  * it is if NULL. */
 bool qm__is_mounted(const char *directory, const char *table);
 /* The file system that @directory belongs into, if this node does not have it
- * now; else NULL. */
+ * now; else NULL.  It may be a clone. */
 const qm_carrier *
 qm__carrier_missing(const GPtrArray *carriers, const char *directory);
 

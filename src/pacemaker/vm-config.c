@@ -226,7 +226,10 @@ add_daemon(GString *out)
 static bool
 may_migrate(const qm_vm_config *p)
 {
-    return !p->bound && (p->ties == NULL || p->ties->len == 0);
+    for (guint i = 0; p->ties != NULL && i < p->ties->len; i++)
+        if (!((const qm_storage_dep *) p->ties->pdata[i])->cloned)
+            return false;
+    return !p->bound;
 }
 
 static void

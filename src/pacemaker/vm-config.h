@@ -22,11 +22,12 @@
  */
 #define QM_LOAD_THRESHOLD "1000%"
 
-/* Colocation and order with a storage resource that Pacemaker moves. */
+/* Colocation and order with a storage resource. */
 typedef struct {
     char *id;         /* of the storage resource, as constraints name it */
     char *text;       /* "file system /vm" */
     const char *role; /* that it must have; NULL: Started */
+    bool cloned;      /* all nodes have it, so it does not move */
     bool with, after; /* the colocation, or the order, is missing */
 } qm_storage_dep;
 

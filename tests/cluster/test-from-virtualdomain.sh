@@ -175,6 +175,19 @@ killed() {
     done
 }
 
+from_another_node() {
+    say "--- protect, from another node"
+    on n1 quickmig pool add vms "$SHARED/vaults" >/dev/null # brings quickmigd
+    vm_remember web
+    ends n2 0 quickmig protect web --vault "$VAULT" --dry-run
+    says "Resource vm-web changes in place"
+    ends n2 0 quickmig protect web --vault "$VAULT"
+    says "is protected; it runs on n1"
+    is_of quickmig
+    ends n2 0 quickmig unprotect vm-web
+    vm_same_boot web
+}
+
 role() { # ROLE
     on n1 crm_resource -r vm-web --meta -p target-role -v "$1"
     cluster_idle
@@ -203,5 +216,6 @@ there
 it_moves
 and_back
 killed
+from_another_node
 off
 say "ok"

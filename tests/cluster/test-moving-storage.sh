@@ -108,7 +108,8 @@ planned() {
     local there
     there=$(other_of "$HERE")
     lab_wait_until 60 on "$HERE" quickmig plan vm1 "$there" || :
-    ends 0 "$HERE" quickmig plan vm1 "$there"
+    ends 0 "$there" quickmig hosts vm1
+    ends 0 "$there" quickmig plan vm1 "$there"
     says "ok  *pacemaker  *would stop it, and start it there"
     says "pause: .* save .*, fs_vm [0-9.]* m*s, restore"
     say "$(grep pause: <<<"$OUT")"

@@ -112,7 +112,7 @@ CONF
 
 # As an administrator does it after the installation.
 _pair_settle() { # NODE
-    at "$1" host_put "$TMPDIR/corosync.conf" "$QM_SRC"/tests/host/{fence_board,clock} /root/
+    at "$1" host_put "$TMPDIR/corosync.conf" "$QM_SRC/tests/host/clock" /root/
     on "$1" sh -es "$1" "${1#n}" <<'SH'
 systemctl stop pacemaker corosync
 rm -f /var/lib/pacemaker/cib/*
@@ -123,7 +123,7 @@ printf 'auto eth1\niface eth1 inet static\n    address 10.0.0.%s/24\n' "$2" \
     >>/etc/network/interfaces
 ifup eth1
 mv /root/corosync.conf /etc/corosync/
-mv /root/fence_board /root/clock /usr/sbin/
+mv /root/clock /usr/sbin/
 cat >/etc/systemd/system/clock.service <<UNIT
 [Unit]
 After=network.target
@@ -197,7 +197,7 @@ pair_boot() {
     exec 9>"$PAIR_CACHE/lock"
     flock 9
     sum=$({
-        cat "$HOST_CACHE/sum" "$TMPDIR/corosync.conf" "$QM_SRC"/tests/host/{fence_board,clock}
+        cat "$HOST_CACHE/sum" "$TMPDIR/corosync.conf" "$QM_SRC/tests/host/clock"
         declare -f host_start _pair_start _pair_settle _pair_keep
         echo "$PAIR_DISK $PAIR_SHARED"
     } | sha1sum)
@@ -211,6 +211,7 @@ pair_boot() {
         on "$node" sh -c "date --set=@$(date +%s) && systemctl start clock" >/dev/null ||
             fail "$node has no clock"
     done
+    on_both host_put "$QM_SRC/tests/host/fence_board" /usr/sbin/ || fail "no fence agent"
     on_both on_host systemctl start pacemaker || fail "Pacemaker does not start"
     on_both _pair_is_one || fail "no cluster: $(on n1 crm_mon --one-shot 2>&1)"
     _pair_fencing

@@ -126,6 +126,10 @@ check_PROGRAMS += tests/unit/cli_doctor_attached_test
 TESTS += tests/unit/cli_doctor_attached_test
 tests_unit_cli_doctor_attached_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/cli_doctor_lvm_test
+TESTS += tests/unit/cli_doctor_lvm_test
+tests_unit_cli_doctor_lvm_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/cli_doctor_nodes_test
 TESTS += tests/unit/cli_doctor_nodes_test
 tests_unit_cli_doctor_nodes_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

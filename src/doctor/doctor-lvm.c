@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * VMs on logical volumes.  Two hosts that change an unlocked volume group give
+ * out the same extents twice.  A reservation covers the whole LUN, so a failed
+ * node is fenced as a whole, and by Pacemaker.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/timeouts.h"
+#include "doctor.h"
+#include "ops/lvm.h"
+#include "pacemaker/cib-read.h"
+
+#define CALL (20 * QM_S)
+
+/* --- what there is ------------------------------------------------------- */
+
+static void
+free_volume(gpointer data)
+{
+    cli_volume *v = data;
+
+    g_free(v->resource);
+    g_free(v->group);
+    g_free(v->name);
+    g_free(v);
+}
+
+/* By its name alone.  NULL: it cannot be a logical volume. */
+static cli_volume *
+volume_at(const char *path)
+{
+    g_autofree char *real =
+        g_str_has_prefix(path, "/dev/") ? qm__real_device_name(path) : NULL;
+    cli_volume *v = g_new0(cli_volume, 1);
+
+    v->active = real != NULL;
+    if (!qm__volume_names(v->active ? real : path, &v->group, &v->name))
+        g_clear_pointer(&v, free_volume);
+    return v;
+}
+
+void
+cli_patient_volumes(cli_patient *p)
+{
+    g_autoptr(GHashTable) groups = NULL;
+
+    p->volumes = g_ptr_array_new_with_free_func(free_volume);
+    for (guint i = 0; i < p->looks->len; i++) {
+        const qm_vm_report *vm = p->looks->pdata[i];
+
+        for (char **path = vm->files; path != NULL && *path != NULL; path++) {
+            cli_volume *v = volume_at(*path);
+
+            if (v == NULL)
+                continue;
+            v->resource = g_strdup(vm->target->resource);
+            g_ptr_array_add(p->volumes, v);
+        }
+    }
+    if (p->volumes->len == 0 ||
+        !qm__volume_groups(qm__deadline_in(CALL), &groups, &p->volumes_error))
+        return;
+    for (guint i = 0; i < p->volumes->len; i++) {
+        cli_volume *v = p->volumes->pdata[i];
+
+        v->guard = GPOINTER_TO_INT(g_hash_table_lookup(groups, v->group));
+    }
+}
+
+/* --- volumes ------------------------------------------------------------- */
+
+static void
+check_volume(cli_examination *x, const cli_volume *v, const qm_carrier *c)
+{
+    if (v->guard == QM_VG_UNGUARDED)
+        cli_find(x, CLI_ERROR, v->resource,
+                 g_strdup_printf("volume group %s has no locking: nodes that "
+                                 "share it can give the same extents to two "
+                                 "volumes, which destroys both",
+                                 v->group),
+                 g_strdup_printf("vgchange --locktype dlm %s   # with its VMs "
+                                 "off; see the guide to shared LVM",
+                                 v->group));
+    else if (c == NULL || !c->shared)
+        cli_find(x, CLI_ERROR, v->resource,
+                 g_strdup_printf("no resource activates %s/%s in shared mode: "
+                                 "a node that has rebooted cannot run it",
+                                 v->group, v->name),
+                 g_strdup_printf("clone an LVM-activate resource with "
+                                 "vgname=%s " QM_LVM_SHARED,
+                                 v->group));
+    else if (!v->active)
+        cli_find(
+            x, CLI_WARNING, v->resource,
+            g_strdup_printf("%s/%s is not active on this node: the VM "
+                            "cannot run here",
+                            v->group, v->name),
+            g_strdup_printf("lvchange --activate sy %s/%s", v->group, v->name));
+}
+
+/* --- fencing ------------------------------------------------------------- */
+
+static bool
+is_storage_fence(xmlNode *cib, const xmlNode *primitive)
+{
+    return qm__cib_is_a(cib, primitive, "stonith", NULL, "fence_scsi") ||
+           qm__cib_is_a(cib, primitive, "stonith", NULL, "fence_mpath");
+}
+
+/* Does a fencing level use @device together with another one? */
+static bool
+is_combined(xmlNode *cib, const xmlNode *device)
+{
+    g_autofree char *id = qm__walk_get(device, "id");
+    xmlNode *level = NULL;
+
+    while ((level = qm__cib_next(cib, level, "fencing-level")) != NULL) {
+        g_autofree char *list = qm__walk_get(level, "devices");
+        g_auto(GStrv) devices = g_strsplit(list != NULL ? list : "", ",", -1);
+
+        if (g_strv_length(devices) > 1 &&
+            g_strv_contains((const char *const *) devices, id))
+            return true;
+    }
+    return false;
+}
+
+static void
+check_fencing(cli_examination *x)
+{
+    xmlNode *cib = x->patient->cib, *n = NULL;
+    bool found = false, combined = false;
+
+    while ((n = qm__cib_next(cib, n, "primitive")) != NULL)
+        if (is_storage_fence(cib, n)) {
+            found = true;
+            combined = combined || is_combined(cib, n);
+        }
+    if (!found)
+        cli_find(x, CLI_WARNING, "cluster",
+                 g_strdup("VMs use shared LVM without fence_scsi or "
+                          "fence_mpath: if power fencing wrongly reports "
+                          "success, the old copy of a VM can still write"),
+                 g_strdup("crm ra info stonith:fence_scsi   # see the guide to "
+                          "shared LVM"));
+    else if (!combined)
+        cli_find(x, CLI_WARNING, "cluster",
+                 g_strdup("no fencing level combines storage and power "
+                          "fencing: a failed node keeps either its access to "
+                          "the shared LVM, or its VMs on the network"),
+                 g_strdup("crm configure fencing_topology SCSI-DEVICE,"
+                          "POWER-DEVICE"));
+}
+
+void
+cli_check_volumes(cli_examination *x)
+{
+    const cli_patient *p = x->patient;
+    g_autoptr(GPtrArray) carriers = qm__carriers(p->cib);
+    bool shared = false;
+
+    if (p->volumes_error != NULL &&
+        !g_error_matches(p->volumes_error, QM_ERROR, QM_ERROR_NOT_FOUND))
+        cli_find(x, CLI_WARNING, cli_self_name(p),
+                 g_strdup(p->volumes_error->message), g_strdup("vgs"));
+    for (guint i = 0; p->volumes != NULL && i < p->volumes->len; i++) {
+        const cli_volume *v = p->volumes->pdata[i];
+        g_autofree char *path =
+            g_build_filename("/dev", v->group, v->name, NULL);
+        const qm_carrier *c =
+            qm__carrier_providing(carriers, path, QM_DRBD_LINKS);
+
+        /* One node at a time uses those. */
+        if (v->guard == QM_VG_UNKNOWN || v->guard == QM_VG_OWNED ||
+            (c != NULL && !c->everywhere))
+            continue;
+        shared = shared || v->guard == QM_VG_LOCKED;
+        check_volume(x, v, c);
+    }
+    if (shared)
+        check_fencing(x);
+}
