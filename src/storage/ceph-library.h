@@ -20,13 +20,14 @@
     X(create) X(create_write_op) X(getaddrs) X(getxattr) X(ioctx_create) \
     X(ioctx_destroy) X(ioctx_set_namespace) X(list_lockers) X(mon_command) \
     X(nobjects_list_close) X(nobjects_list_next) X(nobjects_list_open) \
-    X(read) X(release_write_op) X(set_pool_full_try) X(shutdown) \
+    X(read) X(release_write_op) X(set_pool_full_try) X(shutdown) X(stat) \
     X(wait_for_latest_osdmap) X(write_op_assert_exists) X(write_op_cmpxattr) \
     X(write_op_create) X(write_op_operate) X(write_op_setxattr) \
     X(write_op_truncate) X(write_op_write)
 #define QM_RBD_FUNCTIONS(X) \
-    X(close) X(diff_iterate2) X(get_id) X(get_modify_timestamp) X(get_size) \
-    X(open_read_only) X(read) X(snap_list) X(snap_list_end) X(watchers_list) \
+    X(close) X(diff_iterate2) X(get_block_name_prefix) X(get_id) \
+    X(get_modify_timestamp) X(get_size) X(open_read_only) X(read) \
+    X(snap_list) X(snap_list_end) X(stat) X(watchers_list) \
     X(watchers_list_cleanup)
 /* clang-format on */
 

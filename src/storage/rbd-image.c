@@ -7,11 +7,14 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include "base/timeouts.h"
 #include "ceph-internal.h"
 #include "rbd-image.h"
+
+#define STAT_OBJECTS 64 /* evenly spread, and the first is one of them */
 
 /* "v1:[::1]:0/5" is on "::1". */
 static char *
@@ -64,16 +67,42 @@ qm__rbd_header(const qm_ceph *c)
 
 /* --- contents ------------------------------------------------------------ */
 
+/* Raises @latest.  An object that was never written does not exist. */
+static int
+stat_objects(const qm_ceph *c, uint64_t count, time_t *latest)
+{
+    uint64_t n = MIN(count, STAT_OBJECTS), size;
+    char prefix[RBD_MAX_IMAGE_NAME_SIZE];
+    int r = c->rbd->get_block_name_prefix(c->image, prefix, sizeof prefix);
+
+    for (uint64_t i = 0; i < n && (r >= 0 || r == -ENOENT); i++) {
+        g_autofree char *name =
+            g_strdup_printf("%s.%016" PRIx64, prefix, i * count / n);
+        time_t modified = 0;
+
+        r = c->rados->stat(c->io, name, &size, &modified);
+        if (r >= 0)
+            *latest = MAX(*latest, modified);
+    }
+    return r == -ENOENT ? 0 : r;
+}
+
 static int
 run_stat(qm_ceph_call *call)
 {
     qm_ceph *c = call->ceph;
     struct timespec modified = {0};
+    rbd_image_info_t info = {0};
     int r = c->rbd->get_modify_timestamp(c->image, &modified);
 
+    if (r >= 0)
+        r = c->rbd->stat(c->image, &info, sizeof info);
+    if (r >= 0)
+        r = stat_objects(c, info.num_objs, &modified.tv_sec);
     call->offset =
         (uint64_t) (modified.tv_sec * QM_S + modified.tv_nsec / 1000);
-    return r < 0 ? r : c->rbd->get_size(c->image, &call->length);
+    call->length = info.size;
+    return r;
 }
 
 bool

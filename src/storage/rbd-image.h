@@ -15,7 +15,8 @@ qm__rbd_open(qm_ceph *c, const char *image, int64_t deadline, GError **error);
 /* The name of its header object. */
 const char *qm__rbd_header(const qm_ceph *c);
 
-/* @ret_mtime_us: librbd updates that at most once a minute. */
+/* @ret_mtime_us: librbd updates the image's at most once a minute, so those of
+ * a sample of its objects count, too. */
 bool qm__rbd_stat(qm_ceph *c, int64_t deadline, uint64_t *ret_size,
                   int64_t *ret_mtime_us, GError **error);
 bool qm__rbd_read(qm_ceph *c, uint64_t offset, void *buf, size_t length,

@@ -107,8 +107,9 @@ storage_ceph() {
     . "$QM_SRC/tests/cluster/ceph.sh"
     ceph_up
     rbd import --no-progress "$IMAGE" vms/db
-    DISK=source.protocol=rbd,source.name=vms/db,source.host.name=$CEPH_MON,auth.username=vm
-    DISK+=",auth.secret.type=ceph,xpath1.set=./auth/secret/@usage=client.vm secret"
+    DISK=source.protocol=rbd,source.name=vms/db,source.host.name=$CEPH_MON
+    DISK+=,xpath1.set=./auth/@username=vm,xpath2.set=./auth/secret/@type=ceph
+    DISK+=",xpath3.set=./auth/secret/@usage=client.vm secret"
     DISK_FILE=rbd:vms/db:conf=$CEPH/ceph.conf PROTECT_OPTIONS=()
     on n1 quickmig pool add vms "ceph://vm@$CEPH_MON/vms"
 }
