@@ -315,15 +315,18 @@ const steps = {
     },
 
     /** Follows the link to the real cockpit-machines, and sets the VM's memory there. */
-    async machines(page, vm, mib) {
+    async machines(first, vm, mib) {
+        /* Cockpit's session ends while no page is open, so the first one stays. */
+        const page = await first.context().browser().newPage({ viewport: { width: WIDTH, height: 900 } });
+        page.setDefaultTimeout(40_000 * PATIENCE);
         /* The nodes have no KVM. */
-        await page.evaluate(() => localStorage.setItem("virtualization-disabled-ignored", "true"));
+        await page.addInitScript(() => localStorage.setItem("virtualization-disabled-ignored", "true"));
         await page.goto(new URL("/quickmig", PAGE_URL).href);
         const ours = page.frameLocator("iframe[name$='/quickmig']");
         const theirs = page.frameLocator("iframe[name$='/machines']");
         await button(ours.locator(`tbody[data-vm="${vm}"]`), `${vm} Details`).click();
         await button(ours, /^Console, hardware and snapshots on /).click();
-        await button(theirs.locator(`#vm-${vm}-memory-count`), "edit").click({ timeout: LONG });
+        await button(theirs.locator(`#vm-${vm}-memory-count`), "edit").click();
         const dialog = theirs.getByRole("dialog");
         await dialog.locator(`#vm-${vm}-memory-modal-memory`).fill(mib);
         await dialog.locator(`#vm-${vm}-memory-modal-memory`).blur();
