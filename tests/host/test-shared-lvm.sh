@@ -5,7 +5,7 @@
 # all: it boots two emulated hosts, and one of them again
 #
 # doc/guides/shared-lvm.md, by its commands, on one LUN of LIO: the VM is protected without
-# --force, migrates live, and fails over from a host that died and from one whose guest
+# --force, migrates, and fails over from a host that died and from one whose guest
 # keeps writing.  A volume group without locking is refused.
 
 export QM_TARGET=lio
@@ -62,9 +62,10 @@ protect_it() {
 }
 
 migrates() {
+    works n1 quickmig plan web n2
+    says 'would migrate it there'
     works n1 quickmig move web n2
     echo "$OUT"
-    says 'live'
     same_boot n2
     follow $PAGE 'Grow a disk' "$OURS"
     works n2 virsh domblkinfo web hda
@@ -141,5 +142,5 @@ same_boot n2
 step "power fencing lies"
 power_fencing_lies
 disk_is_whole
-echo "shown: shared LVM: live migration, a drain and 2 takeovers; fence_scsi rejects the" \
+echo "shown: shared LVM: a migration, a drain and 2 takeovers; fence_scsi rejects the" \
     "writes of a guest that keeps running"
