@@ -395,8 +395,9 @@ def show(s, command):
 
 def console(s):
     """It stays open until the timeout ends it."""
-    s.run("sh", "-c", 'sleep 3 | timeout 3 quickmig console "$0"', s.name,
+    s.run("sh", "-c", 'sleep 5 | timeout 5 quickmig console "$0"', s.name,
           node=s.other_node())
+    return "TICK" in s.output
 
 
 def resize(s):

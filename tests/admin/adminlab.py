@@ -125,6 +125,7 @@ class Vm:
         self.vault = None
         self.can_sleep = False
         self.has_network = False
+        self.has_terminal = False  # on its serial port
         self.shares_memory = False  # vhost-user needs that
         self.tags = set()     # see sequence.py
         self.node = lab.nodes[0]  # where it runs, or ran last
@@ -162,6 +163,9 @@ class Vm:
         text = text.replace("type='raw'",
                             f"type='{disk.format}' error_policy='stop'")
         text = text.replace("</devices>", "<panic model='isa'/></devices>")
+        if self.has_terminal:
+            text = re.sub(r"<serial type='file'><source path=",
+                          "<serial type='pty'><log file=", text)
         if self.can_sleep:
             # Boots more slowly, but at a wake-up QEMU would load the unpacked
             # kernel again, over the running one.

@@ -105,7 +105,7 @@ storage_ceph() {
 
     # shellcheck source=tests/cluster/ceph.sh
     . "$QM_SRC/tests/cluster/ceph.sh"
-    ceph_up
+    ceph_up 1
     rbd import --no-progress "$IMAGE" vms/db
     DISK=source.protocol=rbd,source.name=vms/db,source.host.name=$CEPH_MON
     DISK+=,xpath1.set=./auth/@username=vm,xpath2.set=./auth/secret/@type=ceph
