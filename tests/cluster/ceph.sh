@@ -53,6 +53,7 @@ mgr data = $CEPH
 [osd]
 osd data = $CEPH/osd\$id
 pid file = $CEPH/osd\$id.pid
+osd class dir = /usr/lib/$(gcc -print-multiarch)/rados-classes
 osd objectstore = memstore
 memstore device bytes = 4G
 osd fast shutdown = false

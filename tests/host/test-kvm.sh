@@ -45,8 +45,9 @@ remember n1
 works n1 quickmig protect web --vault "$VAULT" --migration-uri 'qemu+ssh://%n/system'
 works n1 crm_resource -r web -p downtime_limit -v 30
 settled
+HERE=$(node_of web) # the first change of a parameter restarts it
 step "through the vault"
-migrates n1 n2 live
+migrates "$HERE" "$(other_of "$HERE")" live
 step "directly"
-migrates n2 n1 direct
+migrates "$(other_of "$HERE")" "$HERE" direct
 echo "shown: KVM: a busy guest is throttled, and migrates by both transports"
