@@ -204,7 +204,7 @@ export function VmsPage({ cluster, jobs }: Shown) {
                                 onChange={event => { setKeys(event.target.checked ? vms.map(keyOf) : []); }} />
                         </Th>
                         {[_("Name"), _("Node"), _("State"), _("Health")].map((title, columnIndex) =>
-                            <Th key={title} sort={{
+                            <Th key={title} modifier="nowrap" sort={{
                                 sortBy, columnIndex,
                                 onSort: (_event, index, direction) => { setSortBy({ index, direction }); },
                             }}>{title}</Th>)}
