@@ -20,8 +20,6 @@
 #define SLOW_PASSES 5  /* then it was no good idea */
 #define SLOW_MIN    (UINT64_C(16) << 20) /* bytes/s */
 
-#define OUTRUNS "it dirties memory faster than that can be copied"
-
 /* What may have to be written if the guest is suspended now: the rest of this
  * pass, and what was written since it began, which QEMU will only find out at
  * its end.  The guest may write faster than in the pass before, and does so
@@ -154,14 +152,10 @@ qm__converge_sampled(qm_converge *c, const qm_converge_sample *s,
     uint64_t goal;
 
     load.dirty_rate = dirty_rate;
-    goal = qm__throttle_early_goal(&load, seconds, c->limits.downtime_limit_ms);
-    *ret_why = OUTRUNS;
-    if (goal == 0) {
-        goal = qm__throttle_first_goal(&load, s->total, s->elapsed, seconds);
-        *ret_why = "the next pass would need too much space or time";
-    }
+    goal = qm__throttle_first_goal(&load, s->total, s->elapsed, seconds);
     if (goal == 0 || !can_throttle(c))
         return QM_CONVERGE_WAIT;
+    *ret_why = "the next pass would need too much space or time";
     return throttle(c, s, dirty_rate, goal);
 }
 
@@ -214,7 +208,7 @@ judge_pass(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
     c->remaining = s->remaining;
     c->sent = s->iteration > 1 ? s->sent : 0;
     if (s->iteration > 1 && throttle_pass(c, s, sent)) {
-        *ret_why = OUTRUNS;
+        *ret_why = "it dirties memory faster than that can be copied";
         return QM_CONVERGE_THROTTLE;
     }
     if (first || helped)

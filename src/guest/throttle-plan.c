@@ -20,8 +20,7 @@
 #define FIRST_PASS_SHARE 0.6
 /* A working set may stop growing: a sample predicts so many times its length.
  */
-#define HORIZON    8
-#define SHORT_PASS (20 * QM_S)
+#define HORIZON 8
 
 uint64_t
 qm__throttle_goal(const qm_throttle_load *load)
@@ -59,21 +58,6 @@ qm__throttle_first_goal(const qm_throttle_load *load, uint64_t total,
     goal = MAX((allowed - rate * past) / left,
                RATIO_MIN * (double) load->bandwidth);
     return goal < rate ? MAX((uint64_t) goal, 1) : 0;
-}
-
-/* Such a guest is throttled after this pass anyway.  Beginning now keeps the
- * next one short.  If the working set was about to stop growing it was in vain,
- * so not for long. */
-uint64_t
-qm__throttle_early_goal(const qm_throttle_load *load, unsigned seconds,
-                        unsigned pause_ms)
-{
-    if (load->bandwidth == 0 || load->dirty_rate <= load->bandwidth ||
-        qm__transfer_time(load->dirty_rate * seconds, load->bandwidth) <=
-            pause_ms * QM_MS ||
-        qm__transfer_time(load->remaining, load->bandwidth) > SHORT_PASS)
-        return 0;
-    return MAX((uint64_t) (RATIO_MIN * (double) load->bandwidth), 1);
 }
 
 unsigned

@@ -25,10 +25,6 @@ uint64_t qm__throttle_goal(const qm_throttle_load *load);
  * sampled over @seconds.  @total: the guest's memory. */
 uint64_t qm__throttle_first_goal(const qm_throttle_load *load, uint64_t total,
                                  int64_t elapsed, unsigned seconds);
-/* The same, for a guest that outruns the copy near the end of that pass.
- * @pause_ms: the downtime limit. */
-uint64_t qm__throttle_early_goal(const qm_throttle_load *load, unsigned seconds,
-                                 unsigned pause_ms);
 
 /* The share that takes a guest from @dirty_rate to @goal.  @usage: what it uses
  * now.  @max_percent: the most that may be taken away. */

@@ -151,23 +151,13 @@ test_quiet_guests_are_not_throttled(void **state)
 }
 
 static void
-test_long_first_pass_is_throttled_only_for_space(void **state)
+test_first_pass_is_throttled_only_for_space(void **state)
 {
     static const guest growing = {8192, 8192, 500, 110, 1000};
     static const guest small = {16384, 200, 3000, 110, 1000};
 
     assert_int_equal(migrate(&growing, 99).throttled_in, 1);
     assert_true(migrate(&small, 99).throttled_in > 1);
-}
-
-static void
-test_short_first_pass_is_throttled(void **state)
-{
-    static const guest g = {600, 500, 120, 60, 1000};
-    migration m = migrate(&g, 99);
-
-    assert_int_equal(m.throttled_in, 1);
-    assert_true((double) m.s.sent < (g.memory + g.working_set / 2) * MIB);
 }
 
 static void
@@ -186,8 +176,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_busy_guests_converge),
         cmocka_unit_test(test_quiet_guests_are_not_throttled),
-        cmocka_unit_test(test_long_first_pass_is_throttled_only_for_space),
-        cmocka_unit_test(test_short_first_pass_is_throttled),
+        cmocka_unit_test(test_first_pass_is_throttled_only_for_space),
         cmocka_unit_test(test_max_throttle_is_kept),
     };
 
