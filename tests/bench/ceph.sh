@@ -39,7 +39,8 @@ failover() {
     lab kill "$node"
     LAB_POLL=0.02 lab_wait_until 60 is_above "$fencings" fence_count "$node"
     began=$(now_wall_ms)
-    lab_wait_until 120 eval "[[ \$(guest_boot_id web) != ${VM_BOOT[web]} ]]"
+    # The new boot first reports the end of the log that it has found.
+    lab_wait_until 120 eval "[[ \$(guest_field web boot) != ${VM_BOOT[web]} ]]"
     lab_wait_until 120 is_above "$(guest_synced web)" guest_synced web
     MS=$(($(now_wall_ms) - began))
     lab start "$node"
