@@ -339,7 +339,7 @@ mounts_of_a_directory(void **state)
     assert_ptr_equal(qm__carrier_of_mount(all, real, true), &inner);
     assert_ptr_equal(qm__carrier_of_mount(all, top, true), &outer);
     assert_null(qm__carrier_of_mount(all, "/proc", true));
-    assert_null(qm__carrier_missing(all, link));
+    assert_ptr_equal(qm__carrier_missing(all, link), &inner);
     assert_ptr_equal(qm__carrier_missing(all, top), &outer);
     assert_int_equal(g_unlink(link), 0);
     assert_int_equal(g_rmdir(real), 0);
