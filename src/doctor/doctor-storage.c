@@ -39,8 +39,8 @@ examine(cli_examination *x, const qm_vm_report *vm)
     g_autoptr(GPtrArray) ties = NULL;
 
     g_strv_builder_add(builder, vm->target->vault);
-    if (vm->files != NULL)
-        g_strv_builder_addv(builder, (const char **) vm->files);
+    for (char **file = vm->files; file != NULL && *file != NULL; file++)
+        g_strv_builder_add(builder, *file);
     paths = g_strv_builder_end(builder);
     ties = qm__storage_deps_find(x->patient->cib, vm->target->resource,
                                  (const char *const *) paths);
