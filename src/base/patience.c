@@ -11,15 +11,16 @@
 static const struct {
     qm_error_code code;
     int64_t unknown, known; /* µs, by address */
+    bool denial;
 } limits[] = {
     /* Nobody answers. */
-    {QM_ERROR_IO, 10 * QM_S, ALL},
-    {QM_ERROR_TIMEOUT, 10 * QM_S, ALL},
-    {QM_ERROR_LOST, 10 * QM_S, ALL},
-    {QM_ERROR_CONFLICT, 10 * QM_S, ALL},
+    {QM_ERROR_IO, 10 * QM_S, ALL, false},
+    {QM_ERROR_TIMEOUT, 10 * QM_S, ALL, false},
+    {QM_ERROR_LOST, 10 * QM_S, ALL, false},
+    {QM_ERROR_CONFLICT, 10 * QM_S, ALL, false},
     /* A target answers, but has no such name, LUN or (yet) access list. */
-    {QM_ERROR_NOT_FOUND, 3 * QM_S, ALL},
-    {QM_ERROR_AUTH, 0, 10 * QM_S},
+    {QM_ERROR_NOT_FOUND, 3 * QM_S, ALL, true},
+    {QM_ERROR_AUTH, 0, 10 * QM_S, true},
 };
 
 bool
@@ -33,7 +34,8 @@ qm__patience_lasts(qm_patience *p, const GError *why)
         p->since = now;
     p->code = why->code;
     for (size_t i = 0; i < G_N_ELEMENTS(limits); i++)
-        if ((int) limits[i].code == why->code)
+        if ((int) limits[i].code == why->code &&
+            !(p->urgent && limits[i].denial))
             limit = p->known ? limits[i].known : limits[i].unknown;
     return now - p->since < limit;
 }

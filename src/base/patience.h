@@ -16,6 +16,7 @@
 
 typedef struct {
     bool known;    /* the address has worked before */
+    bool urgent;   /* somebody waits for the answer: a denial is final */
     int64_t until; /* deadline, whatever happens */
     int code;      /* of the last failure */
     int64_t since; /* it has been that one, monotonic µs; 0: none yet */

@@ -28,6 +28,7 @@ qm__engine_new(const qm_engine_setup *setup)
     e->began = setup->began != 0 ? setup->began : qm__now();
     e->report = setup->report;
     e->report_opaque = setup->report_opaque;
+    e->urgent = setup->urgent;
     e->names_log = setup->names_log;
     qm__timeouts_for(setup->timeout_ms, e->began, &e->t);
     return e;
@@ -215,7 +216,8 @@ static bool
 patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
           GError **error)
 {
-    qm_patience patience = {.known = known, .until = e->t.storage};
+    qm_patience patience = {
+        .known = known, .urgent = e->urgent, .until = e->t.storage};
     int reported = -1;
 
     for (;;) {

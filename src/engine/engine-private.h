@@ -40,6 +40,7 @@ struct qm_engine {
     const char *resource; /* the cluster resource's id; NULL: none */
     qm_report report;
     void *report_opaque;
+    bool urgent;
     bool names_log;
 
     qm_cluster *cluster;

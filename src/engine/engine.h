@@ -29,6 +29,7 @@ typedef struct {
     int64_t timeout_ms;   /* 0: the default */
     qm_report report;     /* may be NULL */
     void *report_opaque;
+    bool urgent;    /* storage that denies access is not waited for */
     bool names_log; /* once open, log lines name the VM and this node */
 } qm_engine_setup;
 

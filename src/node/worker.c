@@ -103,35 +103,13 @@ copy_ahead(qm_engine *e, const qm_message *m, GError **error)
     return ok;
 }
 
-/* The source of an @offer has just opened the vault, and soon saves the guest
- * unless it is told not to.  So there is no waiting for storage that denies
- * this node access.  @ret is set on failure, too. */
-static bool
-open_engine(const qm_engine_setup *setup, const qm_message *offer,
-            qm_engine **ret, GError **error)
-{
-    *ret = qm__engine_new(setup);
-    if (offer == NULL)
-        return qm__engine_open_patiently(*ret, error);
-    if (qm__engine_open(*ret, error))
-        return true;
-    if (!g_error_matches(*error, QM_ERROR, QM_ERROR_AUTH) &&
-        !g_error_matches(*error, QM_ERROR, QM_ERROR_NOT_FOUND)) {
-        g_clear_error(error);
-        qm__engine_free(*ret);
-        *ret = qm__engine_new(setup);
-        if (qm__engine_open_patiently(*ret, error))
-            return true;
-    }
-    qm__engine_decline(*ret, offer, *error);
-    return false;
-}
-
 static bool
 run(worker *w, bool send, const qm_message *m, GError **error)
 {
     int64_t timeout =
         m->offer.timeout_ms != 0 ? m->offer.timeout_ms : TIMEOUT_DEFAULT;
+    /* The source of an offer soon saves the guest, unless it is declined. */
+    bool offered = !send && m->kind != QM_MESSAGE_FINISH;
     g_auto(GStrv) environment = NULL;
     g_autoptr(qm_engine) e = NULL;
     qm_params params;
@@ -141,17 +119,20 @@ run(worker *w, bool send, const qm_message *m, GError **error)
     if (!qm__node_params(m->job.resource, w->began + timeout * QM_MS,
                          &environment, &params, error))
         return false;
-    if (!open_engine(&(qm_engine_setup){.params = &params,
-                                        .action = w->what,
-                                        .resource = m->job.resource,
-                                        .began = w->began,
-                                        .timeout_ms = timeout,
-                                        .report = on_report,
-                                        .report_opaque = w,
-                                        .names_log = true},
-                     !send && m->kind != QM_MESSAGE_FINISH ? m : NULL, &e,
-                     error))
+    e = qm__engine_new(&(qm_engine_setup){.params = &params,
+                                          .action = w->what,
+                                          .resource = m->job.resource,
+                                          .began = w->began,
+                                          .timeout_ms = timeout,
+                                          .report = on_report,
+                                          .report_opaque = w,
+                                          .urgent = offered,
+                                          .names_log = true});
+    if (!qm__engine_open_patiently(e, error)) {
+        if (offered)
+            qm__engine_decline(e, m, *error);
         return false;
+    }
     if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
                     "vault %s of resource %s is of another VM", params.vault,

@@ -21,11 +21,11 @@ clock_us(void)
 
 /* Seconds until it is given up, looked at ten times a second. */
 static int
-waits(bool known, int code)
+waits(qm_patience p, int code)
 {
-    qm_patience p = {.known = known, .until = END};
     g_autoptr(GError) why = g_error_new(QM_ERROR, code, "away");
 
+    p.until = END;
     for (now = BEGIN; qm__patience_lasts(&p, why); now += QM_S / 10)
         ;
     return (int) ((now - BEGIN + QM_S / 2) / QM_S);
@@ -46,9 +46,21 @@ how_long(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(expected); i++) {
-        assert_int_equal(waits(false, expected[i].code), expected[i].unknown);
-        assert_int_equal(waits(true, expected[i].code), expected[i].known);
+        assert_int_equal(waits((qm_patience){.known = false}, expected[i].code),
+                         expected[i].unknown);
+        assert_int_equal(waits((qm_patience){.known = true}, expected[i].code),
+                         expected[i].known);
     }
+}
+
+static void
+urgent_denial_is_final(void **state)
+{
+    qm_patience urgent = {.known = true, .urgent = true};
+
+    assert_int_equal(waits(urgent, QM_ERROR_AUTH), 0);
+    assert_int_equal(waits(urgent, QM_ERROR_NOT_FOUND), 0);
+    assert_int_equal(waits(urgent, QM_ERROR_IO), 60);
 }
 
 /* A target that comes up fails in another way before it is there. */
@@ -76,6 +88,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(how_long),
+        cmocka_unit_test(urgent_denial_is_final),
         cmocka_unit_test(another_failure_counts_anew),
     };
 
