@@ -11,36 +11,6 @@
 #include "lvm.h"
 #include "storage-deps.h"
 
-/* --- paths --------------------------------------------------------------- */
-
-static void
-add_path(GStrvBuilder *paths, const char *path)
-{
-    g_autofree char *name = qm__real_device_name(path);
-
-    g_strv_builder_add(paths, path);
-    if (name != NULL && strcmp(name, path) != 0)
-        g_strv_builder_add(paths, name);
-}
-
-GStrv
-qm__storage_deps_paths(const qm_hardware *hardware, const char *vault)
-{
-    g_autoptr(GStrvBuilder) paths = g_strv_builder_new();
-
-    if (vault != NULL)
-        add_path(paths, vault);
-    for (guint i = 0; i < hardware->disks->len; i++) {
-        const qm_hw_disk *d = hardware->disks->pdata[i];
-
-        if (!d->drive && d->source != NULL && d->source[0] == '/')
-            add_path(paths, d->source);
-    }
-    return g_strv_builder_end(paths);
-}
-
-/* --- dependencies --------------------------------------------------------- */
-
 static void
 free_tie(gpointer p)
 {
@@ -74,6 +44,37 @@ is_known(const GPtrArray *ties, const char *id)
     return false;
 }
 
+/* Of what @path leads to. */
+static const qm_carrier *
+carrier_of_link(const GPtrArray *carriers, const char *path)
+{
+    g_autofree char *real = qm__real_device_name(path);
+
+    return real != NULL ? qm__carrier_providing(carriers, real, QM_DRBD_LINKS)
+                        : NULL;
+}
+
+/* @c may be NULL. */
+static void
+add_dep(GPtrArray *ties, xmlNode *cib, const char *resource,
+        const qm_carrier *c)
+{
+    bool with, after;
+    qm_storage_dep *t;
+
+    if (c == NULL || is_known(ties, c->id))
+        return;
+    qm__carrier_ties(cib, c, resource, &with, &after);
+    t = g_new0(qm_storage_dep, 1);
+    t->id = g_strdup(c->id);
+    t->text = qm__carrier_text(c);
+    t->role = c->promoted ? promoted_role(cib) : NULL;
+    t->cloned = c->everywhere;
+    t->with = !with;
+    t->after = !after;
+    g_ptr_array_add(ties, t);
+}
+
 GPtrArray *
 qm__storage_deps_find(xmlNode *cib, const char *resource,
                       const char *const *paths)
@@ -82,22 +83,9 @@ qm__storage_deps_find(xmlNode *cib, const char *resource,
     g_autoptr(GPtrArray) carriers = qm__carriers(cib);
 
     for (; *paths != NULL; paths++) {
-        const qm_carrier *c =
-            qm__carrier_providing(carriers, *paths, QM_DRBD_LINKS);
-        bool with, after;
-        qm_storage_dep *t;
-
-        if (c == NULL || is_known(ties, c->id))
-            continue;
-        qm__carrier_ties(cib, c, resource, &with, &after);
-        t = g_new0(qm_storage_dep, 1);
-        t->id = g_strdup(c->id);
-        t->text = qm__carrier_text(c);
-        t->role = c->promoted ? promoted_role(cib) : NULL;
-        t->cloned = c->everywhere;
-        t->with = !with;
-        t->after = !after;
-        g_ptr_array_add(ties, t);
+        add_dep(ties, cib, resource,
+                qm__carrier_providing(carriers, *paths, QM_DRBD_LINKS));
+        add_dep(ties, cib, resource, carrier_of_link(carriers, *paths));
     }
     return ties;
 }
@@ -106,9 +94,19 @@ GPtrArray *
 qm__storage_deps_for(xmlNode *cib, const char *resource,
                      const qm_hardware *hardware, const char *vault)
 {
-    g_auto(GStrv) paths = qm__storage_deps_paths(hardware, vault);
+    g_autoptr(GPtrArray) paths = g_ptr_array_new();
 
-    return qm__storage_deps_find(cib, resource, (const char *const *) paths);
+    if (vault != NULL)
+        g_ptr_array_add(paths, (gpointer) vault);
+    for (guint i = 0; i < hardware->disks->len; i++) {
+        const qm_hw_disk *d = hardware->disks->pdata[i];
+
+        if (!d->drive && d->source != NULL && d->source[0] == '/')
+            g_ptr_array_add(paths, d->source);
+    }
+    g_ptr_array_add(paths, NULL);
+    return qm__storage_deps_find(cib, resource,
+                                 (const char *const *) paths->pdata);
 }
 
 /* --- constraints --------------------------------------------------------- */
@@ -128,15 +126,9 @@ qm__is_storage_dep(const char *constraint, const char *resource)
 static const qm_carrier *
 carrier_of(const GPtrArray *carriers, const char *path)
 {
-    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
-    g_auto(GStrv) names = NULL;
-    const qm_carrier *c = NULL;
+    const qm_carrier *c = qm__carrier_providing(carriers, path, QM_DRBD_LINKS);
 
-    add_path(builder, path);
-    names = g_strv_builder_end(builder);
-    for (char **name = names; c == NULL && *name != NULL; name++)
-        c = qm__carrier_providing(carriers, *name, QM_DRBD_LINKS);
-    return c;
+    return c != NULL ? c : carrier_of_link(carriers, path);
 }
 
 static void

@@ -10,11 +10,8 @@
 #include "hardware.h"
 #include "pacemaker/vm-config.h"
 
-/* Files and devices that the VM needs; @vault: directory, or NULL.  With the
- * names that they have where links lead. */
-GStrv qm__storage_deps_paths(const qm_hardware *hardware, const char *vault);
-/* Those of @resource, which need not be there yet, by @paths; GPtrArray of
- * qm_storage_dep. */
+/* Those of @resource, which need not be there yet, by @paths and what they link
+ * to; GPtrArray of qm_storage_dep. */
 GPtrArray *qm__storage_deps_find(xmlNode *cib, const char *resource,
                                  const char *const *paths);
 

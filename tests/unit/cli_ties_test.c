@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include <unistd.h>
 #include "unit.h"
 #include "ops/remote-vault.h"
 #include "ops/resource-plan.h"
@@ -68,6 +69,26 @@ both_are_made(void **state)
     assert_true(qm__is_storage_dep("quickmig-web-after-fs", "web"));
     assert_false(qm__is_storage_dep("quickmig-web-never", "web"));
     assert_false(qm__is_storage_dep("quickmig-web2-with-fs", "web"));
+}
+
+static void
+links_are_followed(void **state)
+{
+    g_autofree char *dir = g_dir_make_tmp(NULL, NULL);
+    g_autofree char *link = g_build_filename(dir, "disk", NULL);
+    const char *const paths[] = {link, NULL};
+    g_autoptr(GPtrArray) ties = NULL;
+
+    assert_int_equal(symlink("/proc/version", link), 0);
+    ties = find("<cib><resources><primitive id='fs' class='ocf' "
+                "provider='heartbeat' type='Filesystem'><instance_attributes "
+                "id='f'><nvpair id='d' name='directory' value='/proc'/>"
+                "</instance_attributes></primitive></resources></cib>",
+                paths);
+    assert_int_equal(unlink(link), 0);
+    assert_int_equal(rmdir(dir), 0);
+    assert_int_equal(ties->len, 1);
+    assert_string_equal(((qm_storage_dep *) ties->pdata[0])->id, "fs");
 }
 
 /* A disk that is a DRBD device is there where that is promoted. */
@@ -214,6 +235,7 @@ main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_are_made),
+        cmocka_unit_test(links_are_followed),
         cmocka_unit_test(the_promoted_one),
         cmocka_unit_test(what_is_there_is_not_made_again),
         cmocka_unit_test(it_is_stopped_and_started),
