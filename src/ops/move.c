@@ -512,7 +512,8 @@ move(mover *v, qm_move_result *ret, GError **error)
     }
     if (!qm__storage_resources_of(v->ctx, v->job.resource, &carriers, error))
         return false;
-    away = qm__remote_vault_find(v->ctx, NULL, v->target->vault);
+    if (carriers->len == 0)
+        away = qm__remote_vault_find(v->ctx, NULL, v->target->vault);
     blind = carriers->len > 0 || away != NULL;
     if ((!blind && !identify(v, error)) || !approve(v, ret, error))
         return false;
