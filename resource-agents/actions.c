@@ -16,11 +16,13 @@
 #include "pacemaker/placement.h"
 #include "engine/engine-ownership.h"
 #include "engine/engine-outage.h"
+#include "engine/local.h"
 #include "vault/vault-address.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
 #define FORGIVE_TIME (5 * QM_S)
+#define CANCEL_TIME  (5 * QM_S) /* for Pacemaker to act on a report */
 
 static const qm_agent_action actions[] = {
     {"start", qm__do_start, 180, 0, -1, true, true},
@@ -420,12 +422,27 @@ check_health(qm_agent *a)
                : OCF_ERR_GENERIC;
 }
 
+/* quickmigd reports the same failure, or stops a guest that is to stay off.
+ * Pacemaker then cancels this monitor, whose result would count once more. */
+static void
+yield_to_daemon(const qm_agent *a, bool ended, int64_t deadline)
+{
+    qm_local note;
+
+    if (!qm__local_read(a->params.vault, &note, NULL))
+        return;
+    if ((ended && a->params.stays_off) || !qm__local_claim_failure(note.uuid))
+        g_usleep((gulong) MIN(CANCEL_TIME, qm__remaining(deadline)));
+    qm__local_clear(&note);
+}
+
 ocf_code
 qm__do_monitor(qm_agent *a)
 {
     g_autoptr(GError) error = NULL;
     ocf_code code = OCF_SUCCESS;
     bool running = false, vouched = false;
+    int64_t deadline;
 
     if (a->watched && !a->probe && a->depth == 0) {
         begin_engine(a);
@@ -444,7 +461,10 @@ qm__do_monitor(qm_agent *a)
         code = running ? check_health(a) : OCF_NOT_RUNNING;
     if (a->probe)
         qm__engine_probed(a->engine);
+    deadline = qm__engine_timeouts(a->engine)->work;
     end_engine(a);
+    if (!a->probe && code != OCF_SUCCESS)
+        yield_to_daemon(a, code == OCF_NOT_RUNNING, deadline);
     return code;
 }
 

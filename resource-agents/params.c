@@ -49,10 +49,10 @@ set_on_lost_snapshot(qm_params *p, const char *value)
         strcmp(value, "boot") == 0 ? QM_FAILURE_BOOT : QM_FAILURE_BLOCK;
 }
 
-/* quickmigd reads it by itself, when it hears that a guest has shut down. */
 static void
 set_on_guest_shutdown(qm_params *p, const char *value)
 {
+    p->stays_off = strcmp(value, "stop") == 0;
 }
 
 static void

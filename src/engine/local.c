@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #include "base/runtime.h"
 
 #define GROUP "vm"
+#define CLAIM "failure-reported"
 
 static char *
 path_of(const char *url)
@@ -34,9 +36,11 @@ qm__local_write(const char *url, const qm_local *local, GError **error)
     g_autofree char *path = path_of(url);
     g_autofree char *dir = g_path_get_dirname(path);
     g_autofree char *text = NULL;
+    g_autofree char *claim = qm__vm_path(local->uuid, CLAIM);
     char uuid[UUID_STR_LEN];
     gsize length;
 
+    (void) unlink(claim); /* usually there is none */
     uuid_unparse_lower(local->uuid, uuid);
     g_key_file_set_string(file, GROUP, "vault", url);
     g_key_file_set_string(file, GROUP, "uuid", uuid);
@@ -185,6 +189,18 @@ qm__local_remove(const char *url)
     g_autofree char *path = path_of(url);
 
     (void) unlink(path); /* absent is what is wanted */
+}
+
+bool
+qm__local_claim_failure(const uint8_t *uuid)
+{
+    g_autofree char *path = qm__vm_path(uuid, CLAIM);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return errno != EEXIST; /* twice is better than never */
+    close(fd);
+    return true;
 }
 
 /* --- addresses ----------------------------------------------------------- */

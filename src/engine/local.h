@@ -33,6 +33,9 @@ bool qm__local_find(const char *resource, char **ret_url, GError **error);
 bool qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local);
 void qm__local_clear(qm_local *local);
 void qm__local_remove(const char *url);
+/* Pacemaker counts each report of a failure, so only the first to find one
+ * reports it.  False: this run's is taken.  Writing the note resets that. */
+bool qm__local_claim_failure(const uint8_t *uuid);
 
 /* Has this vault ever been open on this node, in whatever boot?  Then its
  * address is right, and storage that does not answer there is away.  Below

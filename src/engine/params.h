@@ -43,6 +43,7 @@ typedef struct {
     unsigned downtime_limit_ms;
     unsigned max_throttle;         /* percent; 0: never */
     bool keep_downtime_limit;      /* on_downtime_exceeded=cancel */
+    bool stays_off;                /* on_guest_shutdown=stop */
     const char *migration_uri;     /* NULL: no direct migration */
     const char *migration_address; /* NULL: libvirt chooses */
     bool migration_tls;

@@ -41,14 +41,15 @@
 #include "guest/vm-room.h"
 #include "engine/engine.h"
 
-#define URI         "qemu:///system"
-#define AGAIN_S     2
-#define LOOK_AFTER  (300 * QM_MS) /* for an action that has just ended it */
-#define CALL_LIMIT  (5 * QM_S)
-#define KEEPALIVE_S 5
-#define KEEPALIVES  3
-#define REPORTERS   4
-#define HEARD       3 /* kinds of events */
+#define URI          "qemu:///system"
+#define AGAIN_S      2
+#define LOOK_AFTER   (300 * QM_MS) /* for an action that has just ended it */
+#define MONITOR_ENDS (2 * QM_S)
+#define CALL_LIMIT   (5 * QM_S)
+#define KEEPALIVE_S  5
+#define KEEPALIVES   3
+#define REPORTERS    4
+#define HEARD        3 /* kinds of events */
 
 struct qm_events {
     char *node;
@@ -145,21 +146,37 @@ stays_off(const qm_events *events, const qm_local *note)
     return false;
 }
 
+static bool
+is_still_noted(const uint8_t *uuid, uint64_t generation)
+{
+    qm_local now = {0};
+    bool same = qm__local_find_vm(uuid, &now) && now.generation == generation;
+
+    qm__local_clear(&now);
+    return same;
+}
+
+/* Whoever has the lock ends the VM, or finds it ended.  But a monitor cannot
+ * tell that the guest has shut itself down, so then it is waited for. */
 static void
 report_if_lost(const qm_events *events, const report *r, const qm_local *note)
 {
     g_autofree char *path = qm__vm_path(r->uuid, "lock");
+    int64_t until = r->how == END_BY_GUEST ? qm__deadline_in(MONITOR_ENDS) : 0;
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GError) why = NULL;
     const char *how;
 
-    /* Whoever has the lock ends it, and knows. */
-    if (!qm__lock_take(path, "looking for its end", 0, &lock, &why) ||
-        !has_ended(r->uuid, &how))
+    if (!qm__lock_take(path, "looking for its end", until, &lock, &why) ||
+        !is_still_noted(r->uuid, note->generation) || !has_ended(r->uuid, &how))
         return;
     g_clear_pointer(&lock, qm__lock_release);
     if (r->how == END_BY_GUEST && stays_off(events, note))
         return;
+    if (!qm__local_claim_failure(r->uuid)) {
+        qm__info("VM %s %s: already reported", note->name, how);
+        return;
+    }
     qm__warning("VM %s %s unexpectedly: notifying Pacemaker", note->name, how);
     if (!tell_pacemaker(events->node, note->resource, &why))
         qm__warning("VM %s: %s; its next monitor will report it", note->name,

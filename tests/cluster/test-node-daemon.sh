@@ -131,6 +131,33 @@ qemu_dies() { # WHAT
     cluster_idle
 }
 
+_monitor_finds_none() {
+    local code=0
+    agent "$HERE" vm1 monitor OCF_RESKEY_CRM_meta_interval=10000 || code=$?
+    [[ $code == 7 ]]
+}
+
+# Pacemaker would count two failures.
+monitor_is_first() {
+    local seen pid
+    say "--- QEMU dies, and a monitor is faster than quickmigd"
+    seen=$(reports)
+    vm_remember vm1
+    HERE=$(vm_node vm1)
+    pid=$(on "$HERE" pgrep -ox quickmigd)
+    on "$HERE" kill -STOP "$pid"
+    on "$HERE" pkill -KILL -f 'qemu-system.*guest=vm1,'
+    lab_wait_until 20 _monitor_finds_none || die "the monitor does not find it"
+    on "$HERE" kill -CONT "$pid"
+    lab_wait_until 20 grep -q 'vm1 has ended: already reported' "$(log_of "$HERE")" ||
+        die "quickmigd has sent $(($(reports) - seen)) reports"
+    [[ $(reports) == "$seen" ]] || die "it was reported twice"
+    # That monitor was not Pacemaker's.
+    on "$HERE" crm_resource --fail -r vm1 -N "$HERE"
+    vm_other_boot vm1
+    cluster_idle
+}
+
 no_false_alarm() {
     local seen
     say "--- a move and a stop are no failures"
@@ -247,6 +274,7 @@ monitors
 monitors_spare_the_vault
 daemon_dies
 with_all no_false_alarm
+with_all monitor_is_first
 qemu_dies ""
 with_all libvirtd_restarts
 with_all qemu_dies " after that"
