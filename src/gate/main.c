@@ -323,7 +323,7 @@ keeper_ended(void *opaque, uint32_t events)
 {
     program *p = opaque;
 
-    if (keeper_lives(p->keeper))
+    if (p->gate->quit || keeper_lives(p->keeper))
         return;
     qm__error("disk %s: the gate's keeper has ended: ending too, so that a new "
               "gate is started",
