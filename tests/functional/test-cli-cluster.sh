@@ -37,6 +37,7 @@ quorum {
 }
 logging {
     to_syslog: no
+    blackbox: off
 }
 CONF
 corosync -f >corosync.log 2>&1 </dev/null &

@@ -18,7 +18,7 @@ printf '%s\n' 'system {' 'state_dir: /run/corosync' '}' \
     'totem {' 'version: 2' 'cluster_name: down' '}' \
     'nodelist {' 'node {' 'name: n1' 'nodeid: 9' 'ring0_addr: 127.0.0.1' '}' '}' \
     'quorum {' 'provider: corosync_votequorum' '}' \
-    'logging {' 'to_syslog: no' '}' >corosync.conf
+    'logging {' 'to_syslog: no' 'blackbox: off' '}' >corosync.conf
 corosync -f -c /run/corosync.conf >corosync.log 2>&1 </dev/null &
 wait_until 20 corosync-cmapctl -g nodelist.local_node_pos || fail "corosync: $(<corosync.log)"
 
