@@ -106,10 +106,12 @@ none_on() { # NODE
     done
 }
 
-ran_on_n3() { # VM
+# Fencing reboots it, and it may then get the VMs that have not left n1 yet.
+ran_on_n3() { # VM BEFORE-MS
     on n2 quickmig history "$1" --json |
-        jq -e --argjson g "${GENERATION[$1]}" '.entries | any(.node == "n3" and
-            .to == "RUNNING" and .generation > $g)' >/dev/null
+        jq -e --argjson g "${GENERATION[$1]}" --argjson ms "$2" '.entries |
+            any(.node == "n3" and .to == "RUNNING" and .generation > $g and
+                .time_us < $ms * 1000)' >/dev/null
 }
 
 booted_once() { # VM
@@ -190,7 +192,7 @@ one_there_one_under_way() {
 
 # Slow storage, so that the middle is long.
 target_dies() {
-    local vm booted=''
+    local vm killed booted=''
     say "--- standby, and a target dies when it has one VM and gets another"
     remember
     lab limit n1 100mbit storage
@@ -198,11 +200,12 @@ target_dies() {
     lab_wait_until 120 one_there_one_under_way ||
         die "that does not come: $(on n2 quickmig status)"
     lab kill n3
+    killed=$(now_wall_ms)
     lab limit n1 none storage
     cluster_idle 180
     none_on n1
     for vm in $VMS; do
-        if ran_on_n3 "$vm"; then
+        if ran_on_n3 "$vm" "$killed"; then
             booted_once "$vm"
             booted+=" $vm"
         else

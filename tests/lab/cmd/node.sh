@@ -104,8 +104,11 @@ cmd_start() {
         node_set_software "$node"
     done
     if node_pid "$node" >/dev/null; then
-        [[ $wait == no ]] || die "$node is running already"
-        return 0
+        [[ $wait == yes ]] || return 0
+        [[ $AUTO_REBOOT == yes ]] || die "$node is running already"
+        exec {fd}>&-
+        cluster_wait_member "$node" # fencing was faster
+        return
     fi
     ( # none of the daemons may hold the lock
         exec {fd}>&-
