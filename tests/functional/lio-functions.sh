@@ -42,7 +42,8 @@ lio() {
     exec {fd}<>"/dev/tcp/${TGT_PORTAL%:*}/7000" || return 1
     printf '%s\n' "$@" >&"$fd"
     for line; do
-        IFS= read -r -t "${LIO_LIMIT:-60}" -u "$fd" answer || answer="error $line: no answer"
+        IFS= read -r -t "$(patient "${LIO_LIMIT:-60}")" -u "$fd" answer ||
+            answer="error $line: no answer"
         [[ $answer == ok* ]] || break
         [[ $answer == ok ]] || echo "${answer#ok }"
     done

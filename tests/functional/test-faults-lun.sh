@@ -145,7 +145,7 @@ shown "LUN grown while its target restarts: the guest goes on"
 
 step "another LUN of the same size behind its name: not taken"
 limit=10 # the target has to be back long before
-if is_lio; then limit=20; fi # it has to boot
+if is_lio; then limit=$(patient 20); fi # it has to boot
 faulty_gate "\"reconnect_limit_s\":$limit"
 ready
 restart_as another

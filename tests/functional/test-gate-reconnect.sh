@@ -113,7 +113,7 @@ cpu_ticks() { # PID
 }
 
 limit=10 # the target has to be back long before
-if is_lio; then limit=20; fi # it has to boot
+if is_lio; then limit=$(patient 20); fi # it has to boot
 step "another LUN in its place is not taken"
 record RUNNING 1 5
 gate "\"reconnect_limit_s\":$limit"
