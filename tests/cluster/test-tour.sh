@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# shares: a cluster of three nodes
+# alone: its guests leave no CPU time for other tests
 # all: a guest for each of virsh's commands takes minutes
 # timeout: 900
 #
