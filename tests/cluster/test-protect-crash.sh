@@ -222,15 +222,13 @@ left_a_definition() {
     ends_well libvirt same
 }
 
-# The node fails before the definition is removed, with the disk still reserved.
+# The node fails with the disk still reserved.  Its probe removes any definition.
 boots_it_on_a_reserved_disk() {
     need quickmig
-    on n1 virsh -q define "$CONFIG"
     killed quickmig resource-held node unprotect
-    is_refused on n1 virsh -q start --paused web || die "the hook lets it start"
-    on n1 chmod 644 /etc/libvirt/hooks/qemu.d/quickmig
+    cluster_idle
+    on n1 virsh -q define "$CONFIG"
     on n1 virsh -q start --paused web
-    on n1 chmod 755 /etc/libvirt/hooks/qemu.d/quickmig
     succeeds unprotect
     on n1 virsh -q resume web
     ends_well libvirt other
