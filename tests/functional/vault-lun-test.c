@@ -21,11 +21,21 @@
 #include "../unit/unit.h"
 #include "vault/vault-backend.h"
 
-#define SOON qm__deadline_in(10 * QM_S)
+#define SOON within(10)
 #define MIB  (1024 * 1024)
 
 static const uint8_t vm_uuid[QM_UUID_LEN] = {0xbb, 1, 2};
 static const char *url; /* of this round */
+
+/* A deadline, scaled as in tests/run. */
+static int64_t
+within(int64_t seconds)
+{
+    const char *patience = g_getenv("QM_PATIENCE");
+
+    return qm__deadline_in(seconds * QM_S *
+                           (patience != NULL ? atoi(patience) : 3) / 3);
+}
 
 static bool
 yes(const qm_record *record, void *opaque, GError **error)
@@ -313,7 +323,7 @@ static bool
 settle(qm_store *s, tally *t)
 {
     /* A machine that loses power says nothing, until it is back. */
-    int64_t deadline = qm__deadline_in(60 * QM_S);
+    int64_t deadline = within(60);
     bool alive = true;
 
     while (t->pending > 0 && alive) {
@@ -455,7 +465,7 @@ busy_connections(const bool *known, int *ret_last)
 static void
 many_sessions_read(void **state)
 {
-    int64_t deadline = qm__deadline_in(30 * QM_S);
+    int64_t deadline = within(30);
     bool known[FDS];
     int last = -1;
     qm_record r;
@@ -552,10 +562,11 @@ a_dead_target_is_a_lost_session(void **state)
     assert_true(g_error_matches(t.error, QM_ERROR, QM_ERROR_LOST));
     g_error_free(t.error);
     assert_false(qm__vault_acquired(v));
+    qm__vault_set_deadline(v, SOON);
     CHECK_FAILS(qm_vault_write_record(v, &r, &err), QM_ERROR_LOST);
     /* Its address was right: it is read, and taken, as soon as it is back,
      * whatever it said until then. */
-    qm__vault_set_deadline(v, qm__deadline_in(30 * QM_S));
+    qm__vault_set_deadline(v, within(30));
     assert_int_equal(read_generation(v), r.generation);
     CHECK_OK(qm_vault_acquire(v, yes, NULL, SOON, &r, &err));
     r.generation++;
