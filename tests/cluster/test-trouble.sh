@@ -250,7 +250,8 @@ libvirt_forgets() {
     lab libvirtd n1 kill
     on n1 sh -c 'echo damaged >/run/libvirt/qemu/vm1.xml'
     lab libvirtd n1 start
-    is_false on n1 virsh -q domstate vm1 || die "libvirt still knows it"
+    # Its working copy remains, as a domain that is shut off.
+    [[ $(on n1 virsh -q list --inactive --name) == vm1 ]] || die "libvirt still runs it"
     agent n1 vm1 monitor OCF_RESKEY_CRM_meta_interval=10000 \
         2>"$QM_LAB_DIR/out" || code=$?
     [[ $code == 1 ]] || die "the monitor says $code while QEMU runs"
