@@ -463,7 +463,7 @@ qm__do_monitor(qm_agent *a)
         qm__engine_probed(a->engine);
     deadline = qm__engine_timeouts(a->engine)->work;
     end_engine(a);
-    if (!a->probe && code != OCF_SUCCESS)
+    if (!a->probe && !a->unscheduled && code != OCF_SUCCESS)
         yield_to_daemon(a, code == OCF_NOT_RUNNING, deadline);
     return code;
 }

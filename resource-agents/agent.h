@@ -62,10 +62,14 @@ typedef struct {
     bool probe;          /* monitor without an interval */
     int64_t interval_ms; /* of a monitor */
     bool watched;        /* quickmigd runs it, and watches the VM */
+    bool unscheduled;    /* quickmigd's own monitor, not Pacemaker's */
     unsigned depth;      /* OCF_CHECK_LEVEL */
     int64_t timeout_ms;  /* of the action; 0: not given */
     int64_t began;       /* monotonic µs */
 } qm_agent;
+
+/* In the environment of an unscheduled monitor. */
+#define QM_AGENT_UNSCHEDULED "QM_UNSCHEDULED"
 
 struct qm_agent_action {
     const char *name;

@@ -128,6 +128,7 @@ qm__agent_run(const char *name, char *const *environment)
     a.interval_ms = get_number(environment, "OCF_RESKEY_CRM_meta_interval");
     a.probe = a.interval_ms == 0;
     a.watched = get(environment, QM_MONITORS_WATCHED) != NULL;
+    a.unscheduled = get(environment, QM_AGENT_UNSCHEDULED) != NULL;
     a.depth = (unsigned) get_number(environment, "OCF_CHECK_LEVEL");
     qm__log_set_context(a.resource, NULL);
     return a.action->needs_params ? run_with_params(&a, environment)

@@ -67,6 +67,8 @@ run_monitor(const char *resource)
                                    "10000", TRUE);
     environment = g_environ_setenv(environment, "OCF_RESKEY_CRM_meta_timeout",
                                    "20000", TRUE);
+    environment =
+        g_environ_setenv(environment, QM_AGENT_UNSCHEDULED, "1", TRUE);
     (void) qm__agent_run("monitor", environment);
 }
 
