@@ -183,6 +183,22 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
                     why->message);
 }
 
+/* No stop follows that would remove the note.  With it, this node would take
+ * the domain for a leftover of its own if it is migrated back, and end it. */
+static void
+forget(const qm_local *note)
+{
+    g_autofree char *path = qm__vm_path(note->uuid, "lock");
+    g_autoptr(qm_lock) lock = NULL;
+    g_autofree char *url = NULL;
+
+    if (qm__lock_take(path, "its migration", qm__deadline_in(CALL_LIMIT), &lock,
+                      NULL) &&
+        is_still_noted(note->uuid, note->generation) &&
+        qm__local_find(note->resource, &url, NULL) && url != NULL)
+        qm__local_remove(url);
+}
+
 /* The destination may be probed first, and adopts only a released VM. */
 static void
 follow_migration(const qm_local *note)
@@ -200,6 +216,8 @@ follow_migration(const qm_local *note)
         !qm__resource_reprobe(note->resource, deadline, &why))
         qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
                     why->message, note->resource);
+    else
+        forget(note);
 }
 
 static void

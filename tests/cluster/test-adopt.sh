@@ -89,6 +89,9 @@ migrate_by_hand() { # GENERATION
     [[ $(vm_record db generation) == "$1" &&
         $(grep -c adopted: <<<"$history") == $(($1 - 1)) ]] ||
         die "a second start was attempted: $history"
+    # Else it would end the domain that comes back.
+    lab_wait_until 20 is_false on "$from" grep -rqx resource=db /run/quickmig/local ||
+        die "$from still counts db as started there"
     HERE=$to
 }
 
