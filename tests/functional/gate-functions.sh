@@ -73,7 +73,7 @@ configuration() { # MORE
     echo "{\"vm_uuid\":\"$UUID\",\"vm_name\":\"vm\",\"disk\":\"vda\",
         \"portal\":\"$TGT_PORTAL\",\"iqn\":\"$IQN\",\"lun\":${LUN:-1},
         \"vault\":\"/run/vault\",\"node_id\":1,\"qemu_uid\":0,
-        \"qemu_gid\":0,\"check_quorum\":false,\"reconnect_limit_s\":$(patient 20)
+        \"qemu_gid\":0,\"check_quorum\":false,\"reconnect_limit_s\":$(patient 90)
         ${1:+,$1}}"
 }
 
