@@ -16,7 +16,6 @@
 
 #define REVIVE_PAUSE  (100 * QM_MS)
 #define SPARE_LIMIT_S 86400
-#define SILENT        (5 * QM_S) /* this gate hangs; less in a short action */
 
 static const qm_disk *
 disk_at(const qm_engine *e, guint i)
@@ -262,7 +261,8 @@ static bool
 ask_gate(qm_engine *e, const qm_disk *disk, int64_t deadline,
          qm_gate_status *status, GError **error)
 {
-    int64_t answer = MIN(qm__engine_call(e, deadline), qm__deadline_in(SILENT));
+    int64_t answer =
+        MIN(qm__engine_call(e, deadline), qm__deadline_in(QM_GATE_SILENT));
     g_autoptr(GError) why = NULL;
 
     if (qm__gate_get_status(qm__engine_uuid(e), disk->target, answer, status,

@@ -107,6 +107,8 @@ typedef struct {
  * QM_GATE_PROGRAM in the environment: another program (tests). */
 bool
 qm__gate_start(const qm_gate_config *config, int64_t deadline, GError **error);
+/* A gate that takes longer to report its status hangs. */
+#define QM_GATE_SILENT (5 * QM_S)
 bool qm__gate_get_status(const uint8_t *uuid, const char *disk,
                          int64_t deadline, qm_gate_status *ret_status,
                          GError **error); /* NOT_FOUND: no gate runs */

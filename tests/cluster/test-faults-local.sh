@@ -416,11 +416,16 @@ nothing_left() {
 
 # It can neither log in again nor answer anybody: another one takes its place.
 gate_without_descriptors() {
-    local gate
+    local gate uid gid
     say "--- the gate has no descriptor left, and its target is restarted"
+    op_timeout stop 600 # a quarter of it is longer than the gate reconnects
+    cluster_idle
     ready
     gate=$(on "$(vm_node vm1)" pgrep -x quickmig-gate)
-    on "$(vm_node vm1)" prlimit --pid "$gate" --nofile=3:1024
+    # As its own user: containers deny root CAP_SYS_RESOURCE.
+    read -r uid gid < <(on "$(vm_node vm1)" ps -o uid=,gid= -p "$gate")
+    on "$(vm_node vm1)" setpriv --reuid "$uid" --regid "$gid" --clear-groups \
+        prlimit --pid "$gate" --nofile=3:1024
     lab target restart
     lab_wait_until 120 _gate_is_new "$gate" || die "no new gate"
     cluster_idle
