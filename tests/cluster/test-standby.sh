@@ -185,20 +185,27 @@ called_off_again() {
         die "a failure is left"
 }
 
-one_there_one_under_way() {
-    records '.state == "RUNNING" and .owner == "n3"' &&
-        records '.state == "SAVING" and .target == "n3"'
+arrivals_on_n3() {
+    grep -c 'RESTORING -> RUNNING' "$(log_of n3)" || true
 }
 
-# Slow storage, so that the middle is long.
+has_arrived_on_n3() { # ARRIVALS-BEFORE
+    [[ $(arrivals_on_n3) -gt $1 ]]
+}
+
+# All go to n3, four at a time.  Slow storage makes the middle long.
 target_dies() {
-    local vm killed booted=''
+    local vm before killed booted=''
     say "--- standby, and a target dies when it has one VM and gets another"
     remember
+    before=$(arrivals_on_n3)
+    on n1 crm configure location then-n3 '/^s[1-5]$/' 50: n3
     lab limit n1 100mbit storage
     on n1 crm node standby n1
-    lab_wait_until 120 one_there_one_under_way ||
-        die "that does not come: $(on n2 quickmig status)"
+    lab_wait_until 120 has_arrived_on_n3 "$before" || die "none arrives on n3"
+    lab limit n1 20mbit storage
+    lab_wait_until 60 records '.state == "SAVING" and .target == "n3"' ||
+        die "none is on its way: $(on n2 quickmig status)"
     lab kill n3
     killed=$(now_wall_ms)
     lab limit n1 none storage
