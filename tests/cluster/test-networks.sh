@@ -96,11 +96,16 @@ feature=$(grep -oP 'policy="require" name="\K[^"]+' <<<"$xml" | head -n 1)
 less=${told/%$feature/-$feature}
 [[ $less != "$told" ]] || less=${told/,$feature,/,-$feature,}
 [[ $less != "$told" ]] || less=${told/\/$feature,//-$feature,}
+# Its quickmigd would publish the real one again.
+daemon=$(on n1 pgrep -ox quickmigd)
+on n1 kill -STOP "$daemon"
+lab_wait_until 60 is_false on n1 pgrep -r RSD -f -- '^quickmigd --survey' ||
+    die "a survey does not end"
 on n1 attrd_updater -n quickmig-cpu -N n1 -U "$less"
-lesser() {
-    [[ $(told_cpu n1) == "$less" ]]
+n1_tells() { # CPU
+    [[ $(told_cpu n1) == "$1" ]]
 }
-lab_wait_until 20 lesser || die "not told: $(told_cpu n1)"
+lab_wait_until 20 n1_tells "$less" || die "not told: $(told_cpu n1)"
 lab_wait_until 20 on n2 quickmig vault set-cpu vm1 --baseline || die "set-cpu"
 on n2 quickmig vault set-cpu vm1 --baseline --json >"$QM_LAB_DIR/cpu.json" ||
     die "set-cpu"
@@ -110,11 +115,12 @@ jq -e --arg f "$feature" '.nodes == ["n1", "n2"] and (.xml |
 say "$(jq -r .cpu "$QM_LAB_DIR/cpu.json")"
 on n1 attrd_updater -n quickmig-cpu -N n1 -D
 code=0
-lab_wait_until 20 test -z "$(told_cpu n1)" || die "n1 tells its CPU still"
+lab_wait_until 20 n1_tells '' || die "n1 tells its CPU still"
 on n2 quickmig vault set-cpu vm1 --baseline 2>"$QM_LAB_DIR/out" || code=$?
 [[ $code -eq 4 ]] || die "without n1's CPU: exit code $code"
 grep -q 'what CPU n1 has.*--force' "$QM_LAB_DIR/out" ||
     die "it does not say why: $(<"$QM_LAB_DIR/out")"
+on n1 kill -CONT "$daemon"
 
 say "--- it boots with that"
 on n1 crm_resource -r vm1 --set-parameter stop_action \
