@@ -489,6 +489,7 @@ many_sessions_read(void **state)
     r.generation = 55;
     CHECK_OK(qm_vault_write_record(c, &r, &err));
     check_pieces(s);
+    qm__vault_set_deadline(b, SOON);
     assert_int_equal(read_generation(b), 55);
     assert_int_equal(s->ops->widen(s, 0), 0);
     check_pieces(s);
