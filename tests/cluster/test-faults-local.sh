@@ -434,31 +434,27 @@ gate_without_descriptors() {
         "restored with a new gate, same boot"
 }
 
-# How long the last save waited before it began to copy, which its figures
-# leave out.
-save_waited_ms() {
-    on n1 quickmig history vm1 --json | jq '[.entries[] |
-        select(.to == "SAVING" or .to == "SAVED")][-2:] |
-        if [.[].to] == ["SAVING", "SAVED"] and .[1].bytes > 0
-        then (.[1].time_us - .[0].time_us - .[1].duration_us) / 1000 | floor
-        else error("no save: \(.)") end'
+# How long the last stop on a node waited before it began to copy, which its
+# figures leave out.
+save_waited_ms() { # NODE
+    sed -nE 's/.* stop: saved: .* in ([0-9]+) ms, .*\(\+([0-9]+) ms\)$/\1 \2/p' \
+        "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log" |
+        awk 'END { if (NR == 0) exit 1; print $2 - $1 }'
 }
 
-# After 5 s without an answer a gate is killed, however much time the stop has.
-# They do not count as time of the save: the next stop, which has less, would not
-# dare to save the guest.
 gate_hangs() {
     local gate node waited
     say "--- the gate hangs"
     op_timeout stop 300
     cluster_idle
     ready
-    gate=$(on "$(vm_node vm1)" pgrep -x quickmig-gate)
-    on "$(vm_node vm1)" kill -STOP "$gate"
+    node=$(vm_node vm1)
+    gate=$(on "$node" pgrep -x quickmig-gate)
+    on "$node" kill -STOP "$gate"
     lab_wait_until 120 _gate_is_new "$gate" || die "no new gate"
     cluster_idle
     vm_same_boot vm1
-    waited=$(save_waited_ms) || die "history: $(on n1 quickmig history vm1)"
+    waited=$(save_waited_ms "$node") || die "$node has logged no save"
     [[ $waited -ge 4500 && $waited -lt $(patient 30000) ]] ||
         die "the save waited $waited ms: $(on n1 quickmig history vm1)"
     maintenance true
