@@ -100,7 +100,8 @@ tests_cluster_skewed_clock_la_LDFLAGS = \
 
 # Vaults on LUNs, as several nodes see them.
 noinst_PROGRAMS += tests/functional/vault-lun-test
-tests_functional_vault_lun_test_SOURCES = tests/functional/vault-lun-test.c
+tests_functional_vault_lun_test_SOURCES = tests/functional/vault-lun-test.c \
+	tests/functional/deadline.h
 tests_functional_vault_lun_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 # What libiscsi and a target can do, to compare ours with.

@@ -20,22 +20,13 @@
 #include "base/timeouts.h"
 #include "../unit/unit.h"
 #include "vault/vault-backend.h"
+#include "deadline.h"
 
 #define SOON within(10)
 #define MIB  (1024 * 1024)
 
 static const uint8_t vm_uuid[QM_UUID_LEN] = {0xbb, 1, 2};
 static const char *url; /* of this round */
-
-/* A deadline, scaled as in tests/run. */
-static int64_t
-within(int64_t seconds)
-{
-    const char *patience = g_getenv("QM_PATIENCE");
-
-    return qm__deadline_in(seconds * QM_S *
-                           (patience != NULL ? atoi(patience) : 3) / 3);
-}
 
 static bool
 yes(const qm_record *record, void *opaque, GError **error)
