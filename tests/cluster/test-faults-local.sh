@@ -442,6 +442,9 @@ save_waited_ms() { # NODE
         awk 'END { if (NR == 0) exit 1; print $2 - $1 }'
 }
 
+# After 5 s without an answer a gate is killed, however much time the stop has.
+# They do not count as time of the save: the next stop, which has less, would not
+# dare to save the guest.
 gate_hangs() {
     local gate node waited
     say "--- the gate hangs"
