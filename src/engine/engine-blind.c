@@ -99,8 +99,8 @@ end_blind(qm_engine *e, const qm_local *note, GError **error)
                             e->t.end, error))
         return false;
     for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++) {
-        if (qm__gate_get_status(note->uuid, *disk, qm__engine_call(e, e->t.end),
-                                &gate, NULL) &&
+        if (qm__gate_poll(note->uuid, *disk, qm__engine_call(e, e->t.end),
+                          &gate, NULL) &&
             gate.state == QM_GATE_FENCED)
             qm__address_forget(e->params.vault);
         if (!qm__gate_stop(note->uuid, *disk, qm__engine_call(e, e->t.end),

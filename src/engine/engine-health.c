@@ -112,9 +112,8 @@ waits_for_disk(const checkup *c)
     qm_gate_status gate;
 
     for (char **disk = c->vm.disks; disk != NULL && *disk != NULL; disk++)
-        if (qm__gate_get_status(c->vm.uuid, *disk,
-                                qm__engine_call(c->e, c->e->t.end), &gate,
-                                NULL) &&
+        if (qm__gate_poll(c->vm.uuid, *disk, qm__engine_call(c->e, c->e->t.end),
+                          &gate, NULL) &&
             gate.state == QM_GATE_RECONNECTING)
             return true;
     return false;

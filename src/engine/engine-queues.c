@@ -13,25 +13,14 @@
 #include "hints/told.h"
 #include "rating/facts.h"
 
-/* The save that follows replaces a gate that hangs, and has to come before that
- * gate gives its disk up. */
-static bool
-get_status(qm_engine *e, const char *target, qm_gate_status *ret)
-{
-    int64_t deadline =
-        MIN(qm__engine_call(e, e->t.work), qm__deadline_in(QM_GATE_SILENT));
-
-    return qm__gate_get_status(qm__engine_uuid(e), target, deadline, ret, NULL);
-}
-
 static bool
 can_serve(void *opaque, const char *target)
 {
     qm_engine *e = opaque;
     qm_gate_status s;
 
-    return qm__gate_get_status(qm__engine_uuid(e), target,
-                               qm__engine_call(e, e->t.work), &s, NULL) &&
+    return qm__gate_poll(qm__engine_uuid(e), target,
+                         qm__engine_call(e, e->t.work), &s, NULL) &&
            s.vhost;
 }
 
@@ -72,7 +61,8 @@ qm__engine_has_queues(qm_engine *e)
         const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
         qm_gate_status s;
 
-        if (get_status(e, disk->target, &s) &&
+        if (qm__gate_poll(qm__engine_uuid(e), disk->target,
+                          qm__engine_call(e, e->t.work), &s, NULL) &&
             strcmp(s.protocol, "vhost-user") == 0)
             return true;
     }

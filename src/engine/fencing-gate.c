@@ -261,12 +261,10 @@ static bool
 ask_gate(qm_engine *e, const qm_disk *disk, int64_t deadline,
          qm_gate_status *status, GError **error)
 {
-    int64_t answer =
-        MIN(qm__engine_call(e, deadline), qm__deadline_in(QM_GATE_SILENT));
     g_autoptr(GError) why = NULL;
 
-    if (qm__gate_get_status(qm__engine_uuid(e), disk->target, answer, status,
-                            &why))
+    if (qm__gate_poll(qm__engine_uuid(e), disk->target,
+                      qm__engine_call(e, deadline), status, &why))
         return true;
     if (g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT)) {
         qm__engine_report(e, "gate", "%s: killing the gate", why->message);
@@ -428,8 +426,7 @@ gates_describe_errors(qm_engine *e, int64_t deadline, GString *text)
         const char *target = disk_at(e, i)->target;
         qm_gate_status s;
 
-        if (qm__gate_get_status(qm__engine_uuid(e), target, deadline, &s,
-                                NULL) &&
+        if (qm__gate_poll(qm__engine_uuid(e), target, deadline, &s, NULL) &&
             s.errors > 0 && s.reason[0] != '\0')
             g_string_append_printf(text, "%sdisk %s: %s",
                                    text->len > 0 ? "; " : "", target, s.reason);

@@ -294,6 +294,15 @@ qm__gate_get_status(const uint8_t *uuid, const char *disk, int64_t deadline,
 }
 
 bool
+qm__gate_poll(const uint8_t *uuid, const char *disk, int64_t deadline,
+              qm_gate_status *ret_status, GError **error)
+{
+    return qm__gate_get_status(uuid, disk,
+                               MIN(deadline, qm__deadline_in(5 * QM_S)),
+                               ret_status, error);
+}
+
+bool
 qm__gate_acquire(const uint8_t *uuid, const char *disk, uint64_t generation,
                  bool hold, int64_t deadline, GError **error)
 {

@@ -107,11 +107,13 @@ typedef struct {
  * QM_GATE_PROGRAM in the environment: another program (tests). */
 bool
 qm__gate_start(const qm_gate_config *config, int64_t deadline, GError **error);
-/* A gate that takes longer to report its status hangs. */
-#define QM_GATE_SILENT (5 * QM_S)
 bool qm__gate_get_status(const uint8_t *uuid, const char *disk,
                          int64_t deadline, qm_gate_status *ret_status,
                          GError **error); /* NOT_FOUND: no gate runs */
+/* The same, but waits 5 s at most; TIMEOUT: the gate hangs.  For an action that
+ * has to replace such a gate before the gate gives its disk up. */
+bool qm__gate_poll(const uint8_t *uuid, const char *disk, int64_t deadline,
+                   qm_gate_status *ret_status, GError **error);
 /* Take the reservation.  @hold: keep the guest's writes waiting. */
 bool
 qm__gate_acquire(const uint8_t *uuid, const char *disk, uint64_t generation,
