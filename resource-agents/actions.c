@@ -431,8 +431,11 @@ yield_to_daemon(const qm_agent *a, bool ended, int64_t deadline)
 
     if (!qm__local_read(a->params.vault, &note, NULL))
         return;
-    if ((ended && a->params.stays_off) || !qm__local_claim_failure(note.uuid))
+    if ((ended && a->params.stays_off) ||
+        !qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR)) {
+        qm__info("waiting for quickmigd to notify Pacemaker");
         g_usleep((gulong) MIN(CANCEL_TIME, qm__remaining(deadline)));
+    }
     qm__local_clear(&note);
 }
 

@@ -6,7 +6,6 @@
  */
 #include "config.h"
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -192,15 +191,18 @@ qm__local_remove(const char *url)
 }
 
 bool
-qm__local_claim_failure(const uint8_t *uuid)
+qm__local_claim_failure(const uint8_t *uuid, qm_finder finder)
 {
+    const char *name = finder == QM_FOUND_BY_DAEMON ? "quickmigd" : "monitor";
     g_autofree char *path = qm__vm_path(uuid, CLAIM);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    g_autofree char *first = NULL;
 
-    if (fd < 0)
-        return errno != EEXIST; /* twice is better than never */
-    close(fd);
-    return true;
+    /* A link is created together with its content. */
+    if (symlink(name, path) == 0)
+        return true;
+    first = g_file_read_link(path, NULL);
+    return first == NULL || /* twice is better than never */
+           strcmp(first, name) == 0;
 }
 
 /* --- addresses ----------------------------------------------------------- */

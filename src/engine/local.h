@@ -33,9 +33,13 @@ bool qm__local_find(const char *resource, char **ret_url, GError **error);
 bool qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local);
 void qm__local_clear(qm_local *local);
 void qm__local_remove(const char *url);
+
+typedef enum { QM_FOUND_BY_MONITOR, QM_FOUND_BY_DAEMON } qm_finder;
+
 /* Pacemaker counts each report of a failure, so only the first to find one
- * reports it.  False: this run's is taken.  Writing the note resets that. */
-bool qm__local_claim_failure(const uint8_t *uuid);
+ * reports it.  True: that is @finder, now or earlier.  Writing the note resets
+ * it. */
+bool qm__local_claim_failure(const uint8_t *uuid, qm_finder finder);
 
 /* Has this vault ever been open on this node, in whatever boot?  Then its
  * address is right, and storage that does not answer there is away.  Below

@@ -173,7 +173,7 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
     g_clear_pointer(&lock, qm__lock_release);
     if (r->how == END_BY_GUEST && stays_off(events, note))
         return;
-    if (!qm__local_claim_failure(r->uuid)) {
+    if (!qm__local_claim_failure(r->uuid, QM_FOUND_BY_DAEMON)) {
         qm__info("VM %s %s: already reported", note->name, how);
         return;
     }
