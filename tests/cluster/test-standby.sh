@@ -16,8 +16,9 @@ set -euo pipefail
 VMS='s1 s2 s3 s4 s5'
 declare -A SIZE GENERATION # of a VM's console, and its record's
 
+# s1 takes longer to migrate than the others.
 guest_options() { # NUMBER
-    echo --ip "10.77.0.11$1" --memory 96 --fill 8 --live-safe
+    echo --ip "10.77.0.11$1" --memory 96 --fill $(($1 == 1 ? 32 : 8)) --live-safe
 }
 
 # The first one as people do it, which sets up the cluster, too.
@@ -193,19 +194,26 @@ has_arrived_on_n3() { # ARRIVALS-BEFORE
     [[ $(arrivals_on_n3) -gt $1 ]]
 }
 
-# All go to n3, four at a time.  Slow storage makes the middle long.
+migrating_to_both() {
+    on n2 quickmig status --json | jq -e '["n2", "n3"] -
+        [.vms[] | select(.state == "SAVING").target] == []' >/dev/null
+}
+
+# s1 goes to n2, the others to n3, four at a time.  Slow storage makes the middle
+# long.
 target_dies() {
     local vm before killed booted=''
     say "--- standby, and a target dies when it has one VM and gets another"
     remember
     before=$(arrivals_on_n3)
-    on n1 crm configure location then-n3 '/^s[1-5]$/' 50: n3
+    on n1 crm configure location then-n2 s1 50: n2
+    on n1 crm configure location then-n3 '/^s[2-5]$/' 50: n3
     lab limit n1 100mbit storage
     on n1 crm node standby n1
     lab_wait_until 120 has_arrived_on_n3 "$before" || die "none arrives on n3"
     lab limit n1 20mbit storage
-    lab_wait_until 60 records '.state == "SAVING" and .target == "n3"' ||
-        die "none is on its way: $(on n2 quickmig status)"
+    lab_wait_until 60 migrating_to_both ||
+        die "not migrating to both: $(on n2 quickmig status)"
     lab kill n3
     killed=$(now_wall_ms)
     lab limit n1 none storage

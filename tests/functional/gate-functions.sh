@@ -70,10 +70,12 @@ start() {
 }
 
 configuration() { # MORE
+    local limit=20
+    ! is_lio || limit=90 # a restart of LIO is a boot
     echo "{\"vm_uuid\":\"$UUID\",\"vm_name\":\"vm\",\"disk\":\"vda\",
         \"portal\":\"$TGT_PORTAL\",\"iqn\":\"$IQN\",\"lun\":${LUN:-1},
         \"vault\":\"/run/vault\",\"node_id\":1,\"qemu_uid\":0,
-        \"qemu_gid\":0,\"check_quorum\":false,\"reconnect_limit_s\":$(patient 90)
+        \"qemu_gid\":0,\"check_quorum\":false,\"reconnect_limit_s\":$(patient $limit)
         ${1:+,$1}}"
 }
 
