@@ -98,7 +98,7 @@ network_cut() { # SECONDS [DIRECTION]
 }
 
 network_gone() {
-    local node began
+    local node began known
     say "--- the storage is away for longer than the gate waits"
     node=$(vm_node vm1)
     vm_remember vm1
@@ -113,7 +113,8 @@ network_gone() {
         "$QM_LAB_DIR/nodes/$node/log/quickmig/quickmig.log" ||
         die "the gate does not say why it gave up"
     # What was given up is set aside under another name.
-    ! on "$node" ls /var/lib/quickmig/known | grep -qv '\.away$' ||
+    known=$(printf %s "${VM_VAULT[vm1]}" | sha1sum | cut -d' ' -f1)
+    [[ $(on "$node" ls /var/lib/quickmig/known | grep "^$known") == "$known.away" ]] ||
         die "$node goes on waiting for storage that it has given up"
     shown "storage network gone for good: disk given up after $LIMIT s," \
         "guest booted elsewhere after $((($(now_wall_ms) - began) / 1000)) s"

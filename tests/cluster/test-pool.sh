@@ -117,27 +117,40 @@ full_pool() {
     say "the vault moved there and back; a full pool kept the guest running"
 }
 
-# The pool fills up after the save has begun.
+quick_moves() { # NODE
+    grep -c 'migrate_to: mode: quick' \
+        "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log" || true
+}
+
+has_begun() { # NODE COUNT-BEFORE
+    [[ $(quick_moves "$1") -gt $2 ]]
+}
+
+# The pool fills up after its free space was checked, while the migration waits
+# for the target's quickmigd.
 full_during_save() {
-    local here filler
+    local here there filler daemon before
     here=$(vm_node web)
+    there=$(other_node web)
     mount -o remount,size=200M "$SMALL"
     ends n1 0 quickmig pool add small "$SMALL"
     ends "$here" 0 quickmig vault move web --pool small
     vm_remember web
+    before=$(quick_moves "$here")
+    daemon=$(on "$there" pgrep -ox quickmigd)
+    on "$there" kill -STOP "$daemon"
     (
-        until compgen -G "$SMALL/web-*/image.*" >/dev/null; do sleep 0.005; done
-        fallocate -l 170M "$SMALL/filler" || fallocate -l 140M "$SMALL/filler"
+        lab_wait_until 60 has_begun "$here" "$before"
+        mount -o remount,size=30M "$SMALL"
+        on "$there" kill -CONT "$daemon"
     ) &
     filler=$!
-    is_refused on n1 quickmig move web "$(other_node web)" --mode quick ||
-        die "it has moved"
+    is_refused on n1 quickmig move web "$there" --mode quick || die "it has moved"
     wait "$filler"
     cluster_idle
     ends n1 0 quickmig history web
     says "No space left"
     vm_same_boot web
-    rm "$SMALL/filler"
     ends "$here" 0 quickmig vault move web --pool vms
     ends n1 0 quickmig pool remove small
     say "a save that ran out of space left the guest running"
