@@ -4,6 +4,7 @@
  * The CIB and the cluster's status as XML trees.
  */
 #include "config.h"
+#include <string.h>
 #include "internal.h"
 
 bool
@@ -30,24 +31,41 @@ qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error)
            qm__walk_parse(text, "the cluster's nodes", ret_doc, error);
 }
 
+/* crm_mon 2.1 also exits with 0, and prints no status, while Pacemaker starts
+ * or the CIB manager does not answer.  That must not read as "nothing runs". */
+bool
+qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
+{
+    const char *const argv[] = {"crm_mon",
+                                "--one-shot",
+                                "--output-as=xml",
+                                "--inactive",
+                                brief ? "--include=none,nodes,resources" : NULL,
+                                NULL};
+    g_autofree char *out = NULL, *err = NULL;
+    int code;
+
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
+        return false;
+    if (code != 0 || strstr(out, "<nodes") == NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "cannot read the cluster's status: %s (crm_mon, exit %d); "
+                    "is Pacemaker running on this node?",
+                    *g_strstrip(err) != '\0' ? err : "no answer", code);
+        return false;
+    }
+    *ret_xml = g_steal_pointer(&out);
+    return true;
+}
+
 bool
 qm__status_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
                 GError **error)
 {
-    static const char *const argv[] = {"crm_mon", "--one-shot",
-                                       "--output-as=xml", "--inactive", NULL};
     g_autofree char *text = NULL;
-    int code;
 
-    if (!qm__tool_run(argv, NULL, deadline, &code, &text, NULL, error))
+    if (!qm__status_query(false, deadline, &text, error))
         return false;
-    if (code != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the cluster's status (crm_mon, exit %d); is "
-                    "Pacemaker running on this node?",
-                    code);
-        return false;
-    }
     if (!qm__walk_parse(text, "the cluster's state", ret_doc, error))
         return false;
     *ret_root = xmlDocGetRootElement(*ret_doc);

@@ -42,7 +42,10 @@ qm_gone qm__gone_decide(const qm_record *record, const qm_seen *seen);
 bool qm__identity_is_former(const qm_node *owner, const qm_node *self,
                             xmlNode *nodes);
 
-/* cib-load.c: the CIB's nodes section. */
+/* cib-load.c.  crm_mon's XML; @brief: only nodes and resources. */
+bool
+qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error);
+/* The CIB's nodes section. */
 bool qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error);
 
 /* cluster.c */

@@ -371,26 +371,7 @@ qm__placement_parse_status(const char *xml, const char *resource,
 bool
 qm__placement_query(int64_t deadline, char **ret_xml, GError **error)
 {
-    static const char *const argv[] = {"crm_mon",
-                                       "--one-shot",
-                                       "--output-as=xml",
-                                       "--inactive",
-                                       "--include=none,nodes,resources",
-                                       NULL};
-    g_autofree char *out = NULL, *err = NULL;
-    int code;
-
-    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
-        return false;
-    if (code != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot see the cluster's state: %s (crm_mon, exit %d); "
-                    "is Pacemaker running on this node?",
-                    g_strstrip(*err != '\0' ? err : out), code);
-        return false;
-    }
-    *ret_xml = g_steal_pointer(&out);
-    return true;
+    return qm__status_query(true, deadline, ret_xml, error);
 }
 
 bool

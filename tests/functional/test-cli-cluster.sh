@@ -119,6 +119,13 @@ PATH=/run/bin:$PATH expect 0 "$QUICKMIG" start web --json
 json '.state == "RUNNING" and .node == "n1" and .changed == false'
 [[ $(<bin/crm_mon.times) == 0 ]] || fail "it was not asked"
 
+step "crm_mon succeeds without a status"
+no_answer crm_mon 2
+sed -i 's|^exit 102$|echo "<pacemaker-result><status code=\\"0\\"/></pacemaker-result>"|' bin/crm_mon
+PATH=/run/bin:$PATH expect 0 "$QUICKMIG" start web --json
+json '.state == "RUNNING" and .node == "n1" and .changed == false'
+[[ $(<bin/crm_mon.times) == 0 ]] || fail "it was not asked"
+
 # Each command waits so long in vain; on a busy machine its first steps take seconds.
 IN_VAIN=$((2 * ${QM_PATIENCE:-3}))
 
