@@ -19,6 +19,8 @@
 #include "definitions.h"
 #include "rating/uplinks.h"
 #include "pacemaker/cib.h"
+#include "pacemaker/probe-history.h"
+#include "pacemaker/rest.h"
 #include "domain/cpu.h"
 #include "rating/eligible.h"
 #include "rating/host.h"
@@ -370,6 +372,29 @@ expire_changed(const survey *s)
     survey_write(path, now->str);
 }
 
+/* Only while the cluster is idle, so that no transition is aborted. */
+static void
+remove_probe_duplicates(const survey *s, xmlNode *cib)
+{
+    int64_t deadline = MIN(qm__deadline_in(CALL), s->deadline);
+    bool idle = false;
+
+    for (guint i = 0; i < s->vms->len; i++) {
+        const survey_vm *vm = s->vms->pdata[i];
+        g_autofree char *entry =
+            vm->here ? qm__probe_duplicate_find(cib, vm->resource, s->self)
+                     : NULL;
+        g_autoptr(GError) why = NULL;
+
+        if (entry == NULL)
+            continue;
+        if (!idle && (!qm__cluster_rests(NULL, deadline, &idle, NULL) || !idle))
+            return;
+        if (!qm__probe_duplicate_remove(entry, deadline, &why))
+            qm__info("%s: %s", vm->resource, why->message);
+    }
+}
+
 static bool
 check(survey *s, const char *cib, GError **error)
 {
@@ -383,6 +408,7 @@ check(survey *s, const char *cib, GError **error)
     if (!survey_check(&host, s->vms, &catalog, error))
         return false;
     s->uplinks = survey_uplinks(s->vms, catalog, s->deadline);
+    remove_probe_duplicates(s, host.cib);
     return true;
 }
 

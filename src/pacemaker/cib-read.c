@@ -275,3 +275,16 @@ qm__cib_next_host(xmlNode *monitor, xmlNode *after)
             return n;
     return NULL;
 }
+
+xmlNode *
+qm__cib_action(xmlNode *cib, const char *resource, const char *node,
+               const char *which)
+{
+    g_autofree char *id = g_strdup_printf("%s_%s_0", resource, which);
+    xmlNode *state = NULL;
+
+    while ((state = qm__cib_next(cib, state, "node_state")) != NULL)
+        if (qm__walk_has(state, "uname", node))
+            return qm__walk_find(state, "lrm_rsc_op", id);
+    return NULL;
+}

@@ -49,6 +49,11 @@ xmlNode *qm__cib_node(xmlNode *root, const char *name);
 /* A transient node attribute, from the status section. */
 char *qm__cib_transient(xmlNode *root, const char *node, const char *attribute);
 
+/* The history entry of a resource's non-recurring action on @node.  @which:
+ * "last" or "last_failure". */
+xmlNode *qm__cib_action(xmlNode *cib, const char *resource, const char *node,
+                        const char *which);
+
 /* The next <node> that crm_mon lists and that can be a host of VMs: neither a
  * guest node nor a remote node. */
 xmlNode *qm__cib_next_host(xmlNode *monitor, xmlNode *after);

@@ -110,27 +110,13 @@ restarts_on_failure(xmlNode *cib, const xmlNode *primitive)
     return policy == NULL || strcmp(policy, "restart") == 0;
 }
 
-/* @which: "last" or "last_failure" */
-static xmlNode *
-find_action(xmlNode *cib, const char *resource, const char *node,
-            const char *which)
-{
-    g_autofree char *id = g_strdup_printf("%s_%s_0", resource, which);
-    xmlNode *state = NULL;
-
-    while ((state = qm__cib_next(cib, state, "node_state")) != NULL)
-        if (qm__walk_has(state, "uname", node))
-            return qm__walk_find(state, "lrm_rsc_op", id);
-    return NULL;
-}
-
 qm_start_result
 qm__failed_start_find(xmlNode *cib, const char *resource, const char *node,
                       bool timed_out)
 {
     xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
-    xmlNode *last = find_action(cib, resource, node, "last");
-    xmlNode *failure = find_action(cib, resource, node, "last_failure");
+    xmlNode *last = qm__cib_action(cib, resource, node, "last");
+    xmlNode *failure = qm__cib_action(cib, resource, node, "last_failure");
 
     if (primitive == NULL || !restarts_on_failure(cib, primitive))
         return QM_START_NOT_FAILED;

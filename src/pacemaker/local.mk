@@ -46,6 +46,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/placement.h \
 	src/pacemaker/pool-config.c \
 	src/pacemaker/pool-config.h \
+	src/pacemaker/probe-history.c \
+	src/pacemaker/probe-history.h \
 	src/pacemaker/quorum.c \
 	src/pacemaker/quorum.h \
 	src/pacemaker/related.c \

@@ -14,8 +14,16 @@ set -euo pipefail
 # shellcheck source=tests/cluster/direct.sh
 . "$(dirname "$0")/direct.sh"
 
+# As doc/guides/migration.md says.
+_probe_is_settled() { # VM
+    local history="//lrm_resource[lrm_rsc_op[@id='$1_last_0' and @operation='monitor']]"
+    ! on n3 cibadmin --query --xpath \
+        "$history/lrm_rsc_op[@id='$1_last_failure_0' and @rc-code='0']" &>/dev/null
+}
+
 set_parameter() { # VM NAME [VALUE]
     local generation
+    lab_wait_until 60 _probe_is_settled "$1" || die "quickmigd leaves the probe's entry"
     generation=$(vm_record "$1" generation)
     if [[ $# -gt 2 ]]; then
         ask_cluster crm_resource -r "$1" -p "$2" -v "$3"

@@ -258,6 +258,10 @@ check_PROGRAMS += tests/unit/crc32c_vectors_test
 TESTS += tests/unit/crc32c_vectors_test
 tests_unit_crc32c_vectors_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/probe_history_test
+TESTS += tests/unit/probe_history_test
+tests_unit_probe_history_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/storage_wait_test
 TESTS += tests/unit/storage_wait_test
 tests_unit_storage_wait_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/* Which history entry counts as the duplicate of a probe's result. */
+#include "config.h"
+#include <libxml/xpath.h>
+#include "pacemaker/probe-history.h"
+#include "unit.h"
+
+#define OP(id, operation, status, code, magic)                                 \
+    "<lrm_rsc_op id='web_" id "_0' operation='" operation                      \
+    "' interval='0' op-status='" status "' rc-code='" code                     \
+    "' transition-magic='" magic "'/>"
+#define RUNNING(id, magic) OP(id, "monitor", "0", "0", magic)
+#define PROBED(magic)      RUNNING("last", magic) RUNNING("last_failure", magic)
+
+/* @history is n2's; n1 has a duplicate of its own. */
+static xmlDoc *
+cib_with(const char *history)
+{
+    g_autofree char *text =
+        g_strdup_printf("<cib><status><node_state uname='n1'>%s</node_state>"
+                        "<node_state uname='n2'>%s</node_state></status></cib>",
+                        PROBED("1"), history);
+    xmlDoc *doc = NULL;
+
+    CHECK_OK(qm__walk_parse(text, "cib", &doc, &err));
+    return doc;
+}
+
+static int
+count_matches(const char *xpath, const char *history)
+{
+    g_autoptr(xmlDoc) doc = cib_with(history);
+    xmlXPathContext *context = xmlXPathNewContext(doc);
+    xmlXPathObject *found = xmlXPathEvalExpression(BAD_CAST xpath, context);
+    int count = xmlXPathNodeSetGetLength(found->nodesetval);
+
+    xmlXPathFreeObject(found);
+    xmlXPathFreeContext(context);
+    return count;
+}
+
+static void
+a_later_failure_is_not_matched(void **state)
+{
+    g_autoptr(xmlDoc) doc = cib_with(PROBED("2"));
+    g_autofree char *xpath =
+        qm__probe_duplicate_find(xmlDocGetRootElement(doc), "web", "n2");
+
+    assert_non_null(xpath);
+    assert_int_equal(count_matches(xpath, PROBED("2")), 1);
+    assert_int_equal(
+        count_matches(xpath, RUNNING("last", "2")
+                                 OP("last_failure", "monitor", "0", "1", "3")),
+        0);
+}
+
+static void
+other_entries_stay(void **state)
+{
+    static const char *const histories[] = {
+        "",
+        RUNNING("last", "2"),
+        RUNNING("last_failure", "2"),
+        RUNNING("last", "2") OP("last_failure", "monitor", "0", "1", "3"),
+        RUNNING("last", "2") OP("last_failure", "monitor", "2", "0", "3"),
+        OP("last", "start", "0", "0", "3") RUNNING("last_failure", "2"),
+        OP("last", "monitor", "-1", "193", "3") RUNNING("last_failure", "2"),
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(histories); i++) {
+        g_autoptr(xmlDoc) doc = cib_with(histories[i]);
+
+        assert_null(
+            qm__probe_duplicate_find(xmlDocGetRootElement(doc), "web", "n2"));
+    }
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_later_failure_is_not_matched),
+        cmocka_unit_test(other_entries_stay),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
