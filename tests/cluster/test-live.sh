@@ -201,9 +201,10 @@ pass_each_other() {
     arrive vm3 "$a"
 }
 
-# A guest that writes a lot, and one with a small vault.
+# A guest that writes too much for its limit even when it gets little CPU time,
+# and one with a small vault.
 other_vms() {
-    VAULT_SIZE=2G vm_create vm2 lun mode=live downtime_limit=30 max_throttle=0 -- \
+    VAULT_SIZE=2G vm_create vm2 lun mode=live downtime_limit=1 max_throttle=0 -- \
         --ip 10.77.0.102 --live-safe --memory 256 --fill 160 --dirty 400
     vm_start vm2
     [[ $(vm_node vm2) != n3 ]] || vm_move vm2 n1

@@ -122,13 +122,22 @@ conflict() {
     on n1 crm_resource -r web --meta -p maintenance -v true
     cluster_idle
     on n1 quickmig vault show web --xml | sed s/store/vault/ >"$QM_LAB_DIR/new.xml"
-    at web sh -c "EDITOR='virsh -q desc web --config --title libvirt &&
-        cp $QM_LAB_DIR/new.xml' quickmig vault edit web"
-    rejected 'at the same time'
-    stored web '>vault<' || die "quickmig's edit is lost"
+    refuses 4 'changed by someone else' at web env TMPDIR="$SHARED" \
+        EDITOR="virsh -q desc web --config --title libvirt && cp $QM_LAB_DIR/new.xml" \
+        quickmig vault edit web
+    stored web '>libvirt<' || die "libvirt's edit is lost"
+    at web sh -c "grep -q '>vault<' $SHARED/quickmig-*.xml" || die "the text is not kept"
+    say "the same, too late for quickmig to see it"
+    # Without the node's note, vault edit does not look at libvirt's definition.
+    at web virsh -q desc web --config --title late
+    at web mv /run/quickmig/local /run/quickmig/hidden
+    at web env EDITOR="cp $QM_LAB_DIR/new.xml" quickmig vault edit web
+    at web mv -T /run/quickmig/hidden /run/quickmig/local
     on n1 crm_resource -r web --meta -d maintenance
     on n1 crm_resource -r quickmigd-clone --meta -d target-role
     cluster_idle
+    rejected 'at the same time'
+    stored web '>vault<' || die "quickmig's edit is lost"
 }
 
 administrator_sizes() {
