@@ -202,7 +202,7 @@ qm__local_claim_failure(const uint8_t *uuid, qm_finder finder)
         return true;
     first = g_file_read_link(path, NULL);
     return first == NULL || /* twice is better than never */
-           strcmp(first, name) == 0;
+           (finder == QM_FOUND_BY_MONITOR && strcmp(first, name) == 0);
 }
 
 /* --- addresses ----------------------------------------------------------- */

@@ -37,8 +37,8 @@ void qm__local_remove(const char *url);
 typedef enum { QM_FOUND_BY_MONITOR, QM_FOUND_BY_DAEMON } qm_finder;
 
 /* Pacemaker counts each report of a failure, so only the first to find one
- * reports it.  True: that is @finder, now or earlier.  Writing the note resets
- * it. */
+ * reports it.  True: that is @finder.  A monitor keeps the claim of an earlier
+ * monitor, but quickmigd reports once.  Writing the note resets it. */
 bool qm__local_claim_failure(const uint8_t *uuid, qm_finder finder);
 
 /* Has this vault ever been open on this node, in whatever boot?  Then its
