@@ -31,6 +31,21 @@ qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error)
            qm__walk_parse(text, "the cluster's nodes", ret_doc, error);
 }
 
+/* Once its output is set up, crm_mon reports errors there, not on stderr. */
+static char *
+failure_cause(const char *xml, char *err)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root = qm__walk_parse(xml, "crm_mon's output", &doc, NULL)
+                        ? xmlDocGetRootElement(doc)
+                        : NULL;
+
+    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
+        if (qm__walk_is(n, "error"))
+            return qm__walk_content(n);
+    return g_strdup(*g_strstrip(err) != '\0' ? err : "no answer");
+}
+
 /* crm_mon 2.1 also exits with 0, and prints no status, while Pacemaker starts
  * or the CIB manager does not answer.  That must not read as "nothing runs". */
 bool
@@ -48,10 +63,12 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
     if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, error))
         return false;
     if (code != 0 || strstr(out, "<nodes") == NULL) {
+        g_autofree char *cause = failure_cause(out, err);
+
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "cannot read the cluster's status: %s (crm_mon, exit %d); "
                     "is Pacemaker running on this node?",
-                    *g_strstrip(err) != '\0' ? err : "no answer", code);
+                    cause, code);
         return false;
     }
     *ret_xml = g_steal_pointer(&out);

@@ -126,6 +126,13 @@ PATH=/run/bin:$PATH expect 0 "$QUICKMIG" start web --json
 json '.state == "RUNNING" and .node == "n1" and .changed == false'
 [[ $(<bin/crm_mon.times) == 0 ]] || fail "it was not asked"
 
+step "crm_mon names the cause in its XML"
+mkdir lost
+printf '#!/bin/sh\nCIB_file=/run/none exec %s "$@"\n' "$(command -v crm_mon)" >lost/crm_mon
+chmod +x lost/crm_mon
+PATH=/run/lost:$PATH refuse 1 "cannot read the cluster's status: .*connect" \
+    "$QUICKMIG" capacity
+
 # Each command waits so long in vain; on a busy machine its first steps take seconds.
 IN_VAIN=$((2 * ${QM_PATIENCE:-3}))
 
