@@ -19,6 +19,7 @@
 #include <glib/gstdio.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
+#include "engine/local.h"
 
 static const uint8_t vm[QM_UUID_LEN] = {0xaa, 1, 2, 3, 4, 5, 6, 7,
                                         8,    9, 1, 2, 3, 4, 5, 0xbb};
@@ -328,6 +329,22 @@ room_is_kept_and_used(void **state)
     assert_int_equal(access(path, F_OK), -1);
 }
 
+static void
+failure_is_reported_by_its_first_finder(void **state)
+{
+    qm_local note = {.name = "web"};
+
+    memcpy(note.uuid, vm, sizeof note.uuid);
+    assert_true(qm__runtime_prepare(vm, NULL));
+    assert_true(qm__local_claim_failure(vm, QM_FOUND_BY_DAEMON));
+    assert_false(qm__local_claim_failure(vm, QM_FOUND_BY_DAEMON));
+    assert_false(qm__local_claim_failure(vm, QM_FOUND_BY_MONITOR));
+    assert_true(qm__local_write("/vault", &note, NULL)); /* the next start */
+    assert_true(qm__local_claim_failure(vm, QM_FOUND_BY_MONITOR));
+    assert_true(qm__local_claim_failure(vm, QM_FOUND_BY_MONITOR));
+    assert_false(qm__local_claim_failure(vm, QM_FOUND_BY_DAEMON));
+}
+
 int
 main(void)
 {
@@ -344,6 +361,7 @@ main(void)
         T(tombstone_covers_this_image_and_older),
         T(settled_is_noted),
         T(room_is_kept_and_used),
+        T(failure_is_reported_by_its_first_finder),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
