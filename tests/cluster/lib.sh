@@ -30,6 +30,8 @@
 #                                  seen; until "lab limit NODE none storage"
 #   cluster_idle [S]               no transition, no pending action
 #   on NODE COMMAND...             lab exec
+#   log_of NODE                    the path of its quickmig.log
+#   log_count NODE PATTERN         how many lines of it match
 #   agent NODE NAME ACTION [VAR=VALUE...]   by hand, as Pacemaker would
 #   with_all COMMAND...            a step that is run only by tests/run --all
 
@@ -60,6 +62,18 @@ with_all() {
 
 on() {
     lab exec "$@"
+}
+
+log_of() { # NODE
+    echo "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log"
+}
+
+log_count() { # NODE PATTERN
+    grep -c "$2" "$(log_of "$1")" || true
+}
+
+log_count_exceeds() { # NODE PATTERN N
+    [[ $(log_count "$1" "$2") -gt $3 ]]
 }
 
 # A node that is up, to ask the cluster from.

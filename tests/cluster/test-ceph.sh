@@ -19,10 +19,6 @@ set -euo pipefail
 # shellcheck source=tests/cluster/direct.sh
 . "$(dirname "$0")/direct.sh"
 
-log_of() { # NODE
-    cat "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log"
-}
-
 has_no_image() {
     local objects
     objects=$(rados -p vaults -N quickmig ls) && [[ $objects != *image.* ]]
@@ -107,7 +103,7 @@ old_node_returns() {
     lab_wait_until 60 new_guest_has_written || die "the new guest does not write"
     on "$OLD" pkill -CONT '^quickmigd'
     lab_wait_until 40 has_no_qemu "$OLD" || die "the old guest was not killed"
-    log_of "$OLD" | grep "QEMU killed" || say "its Pacemaker has stopped it"
+    grep "QEMU killed" "$(log_of "$OLD")" || say "its Pacemaker has stopped it"
     lab kill "$OLD"
     lab fencing honest
     writes
@@ -190,7 +186,7 @@ no_monitor() {
     here=$(vm_node web)
     vm_remember web
     ceph_signal mon STOP
-    lab_wait_until 90 eval "log_of $here | grep -q 'timed out; the VM keeps running'" ||
+    lab_wait_until 90 grep -q 'timed out; the VM keeps running' "$(log_of "$here")" ||
         die "no monitor has noticed"
     ends n1 1 quickmig pool list --timeout 2
     writes

@@ -17,8 +17,10 @@ set -euo pipefail
 # As doc/guides/migration.md says.
 _probe_is_settled() { # VM
     local history="//lrm_resource[lrm_rsc_op[@id='$1_last_0' and @operation='monitor']]"
-    ! on n3 cibadmin --query --xpath \
-        "$history/lrm_rsc_op[@id='$1_last_failure_0' and @rc-code='0']" &>/dev/null
+    local rc=0 no_such_object=105
+    on n3 cibadmin --query --xpath \
+        "$history/lrm_rsc_op[@id='$1_last_failure_0' and @rc-code='0']" &>/dev/null || rc=$?
+    [[ $rc == "$no_such_object" ]]
 }
 
 set_parameter() { # VM NAME [VALUE]

@@ -253,10 +253,6 @@ starts_often() {
     cluster_idle
 }
 
-log_of() { # NODE
-    echo "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log"
-}
-
 cluster_up 3
 NODE_INTERVAL=5s node_daemons_up
 everywhere

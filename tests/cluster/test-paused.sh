@@ -139,27 +139,18 @@ is_off() {
     vm_is_gone vm1 && [[ $(vm_record vm1 state) == OFF ]]
 }
 
-monitor_waits() { # NODE COUNT-BEFORE
-    [[ $(waiting_monitors "$1") -gt $2 ]]
-}
-
-waiting_monitors() { # NODE
-    grep -c 'waiting for quickmigd to notify' \
-        "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log" || true
-}
-
 monitor_is_first() {
-    local node pid before
+    local node pid before line='waiting for quickmigd to notify'
     say "--- the same, and a monitor finds it before quickmigd does"
     vm_start vm1
     vm_other_boot vm1
     vm_remember vm1
     node=$(vm_node vm1)
-    before=$(waiting_monitors "$node")
+    before=$(log_count "$node" "$line")
     pid=$(on "$node" pgrep -ox quickmigd)
     on "$node" kill -STOP "$pid"
     power_button
-    lab_wait_until 60 monitor_waits "$node" "$before" || die "no monitor waits"
+    lab_wait_until 60 log_count_exceeds "$node" "$line" "$before" || die "no monitor waits"
     on "$node" kill -CONT "$pid"
     lab_wait_until 60 is_off || die "vm1 is $(vm_record vm1 state)"
     cluster_idle

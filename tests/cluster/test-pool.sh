@@ -117,30 +117,21 @@ full_pool() {
     say "the vault moved there and back; a full pool kept the guest running"
 }
 
-quick_moves() { # NODE
-    grep -c 'migrate_to: mode: quick' \
-        "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log" || true
-}
-
-has_begun() { # NODE COUNT-BEFORE
-    [[ $(quick_moves "$1") -gt $2 ]]
-}
-
 # The pool fills up after its free space was checked, while the migration waits
 # for the target's quickmigd.
 full_during_save() {
-    local here there filler daemon before
+    local here there filler daemon before line='migrate_to: mode: quick'
     here=$(vm_node web)
     there=$(other_node web)
     mount -o remount,size=200M "$SMALL"
     ends n1 0 quickmig pool add small "$SMALL"
     ends "$here" 0 quickmig vault move web --pool small
     vm_remember web
-    before=$(quick_moves "$here")
+    before=$(log_count "$here" "$line")
     daemon=$(on "$there" pgrep -ox quickmigd)
     on "$there" kill -STOP "$daemon"
     (
-        lab_wait_until 60 has_begun "$here" "$before"
+        lab_wait_until 60 log_count_exceeds "$here" "$line" "$before"
         mount -o remount,size=30M "$SMALL"
         on "$there" kill -CONT "$daemon"
     ) &

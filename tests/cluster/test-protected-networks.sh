@@ -29,10 +29,6 @@ cable() { # up|down NODE...
     for n in "${@:2}"; do on "$n" ip link set port5 "$1"; done
 }
 
-log_of() { # NODE
-    echo "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log"
-}
-
 _uplinks() { # NODE PATTERN
     [[ $(on n2 attrd_updater -Q -N "$1" -n quickmig-uplinks) =~ $2 ]]
 }

@@ -64,10 +64,6 @@ remember() {
     done
 }
 
-log_of() { # NODE
-    echo "$QM_LAB_DIR/nodes/$1/log/quickmig/quickmig.log"
-}
-
 # How many moves from n1 were under way at the same time?  Each says at its end
 # how long it took.
 most_at_once() {
