@@ -17,7 +17,9 @@
 
 #define SETTLE       (200 * QM_MS) /* changes come in bursts */
 #define SETTLE_MOST  (2 * QM_S)
-#define SETTLE_COST  8 /* times the cost of the last refresh */
+#define SETTLE_COST  8           /* times the cost of the last refresh */
+#define READY_MOST   (60 * QM_S) /* the same for failover readiness */
+#define READY_COST   256
 #define GATES_EVERY  (5 * QM_S)
 #define AGAIN        (5 * QM_S)   /* at a cluster that does not answer */
 #define AWAY_EVERY   (20 * QM_S)  /* at vaults that cannot be read */
@@ -51,6 +53,8 @@ typedef struct {
     int64_t refresh_at, gates_at, health_at, stale_at, away_at, peer_at;
     guint retried; /* index of the unreadable vault that was retried last */
     qm_cpu_budget budget;
+    int64_t cost;       /* CPU time of the last refresh */
+    int64_t not_before; /* when the budget allows the next */
 } watch;
 
 static void
@@ -88,11 +92,10 @@ entry_of(const watch *w, const char *resource)
 static void
 refresh_soon(watch *w, int64_t delay)
 {
-    if (w->due)
-        return;
+    int64_t at = MAX(qm__deadline_in(delay), w->not_before);
+
+    w->refresh_at = w->due ? MIN(w->refresh_at, at) : at;
     w->due = true;
-    w->refresh_at =
-        MAX(qm__deadline_in(delay), qm__cpu_budget_next(&w->budget));
 }
 
 /* Pacemaker's tools need a fifth of a second for 200 VMs: the more a refresh
@@ -100,8 +103,15 @@ refresh_soon(watch *w, int64_t delay)
 static int64_t
 settle(const watch *w)
 {
-    return CLAMP(SETTLE_COST * qm__cpu_budget_used(&w->budget), SETTLE,
-                 SETTLE_MOST);
+    return CLAMP(SETTLE_COST * w->cost, SETTLE, SETTLE_MOST);
+}
+
+/* Nodes publish readiness VM by VM, for minutes after their storage has failed.
+ * That must not use up the budget and delay the news of a failover. */
+static int64_t
+settle_readiness(const watch *w)
+{
+    return CLAMP(READY_COST * w->cost, SETTLE, READY_MOST);
 }
 
 static void
@@ -315,9 +325,13 @@ static void
 refresh(watch *w)
 {
     g_autoptr(GError) why = NULL;
+    int64_t before = qm__cpu_used();
+    bool ok = refresh_cluster(w, &why);
 
     w->due = false;
-    if (!refresh_cluster(w, &why)) {
+    w->cost = qm__cpu_used() - before;
+    w->not_before = qm__cpu_budget_next(&w->budget);
+    if (!ok) {
         publish_error(w, why);
         refresh_soon(w, AGAIN);
     } else if (any_due(w)) {
@@ -349,7 +363,7 @@ poll_health(watch *w)
     bool changed = qm__passed(w->stale_at);
 
     w->health_at = qm__deadline_in(HEALTH_EVERY);
-    if (w->due)
+    if (w->due && w->refresh_at < w->health_at)
         return;
     (void) qm__cluster_get_told(QM_ATTRIBUTE_HEALTH, qm__op_deadline(&w->hasty),
                                 &health, NULL); /* else unknown */
@@ -383,6 +397,8 @@ take_cib_news(watch *w)
     w->configured |= news.resources;
     if (news.any)
         refresh_soon(w, settle(w));
+    if (news.readiness)
+        refresh_soon(w, settle_readiness(w));
     qm__cib_news_clear(&news);
 }
 
@@ -490,7 +506,6 @@ begin(watch *w, GError **error)
     }
     read_vaults(w, w->ctx, G_MAXUINT);
     refresh(w);
-    (void) qm__cpu_budget_next(&w->budget); /* from now on it counts */
     return true;
 }
 

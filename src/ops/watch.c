@@ -36,8 +36,8 @@ us(const struct timeval *t)
     return t->tv_sec * QM_S + t->tv_usec;
 }
 
-static int64_t
-used(void)
+int64_t
+qm__cpu_used(void)
 {
     struct rusage own, children;
 
@@ -51,7 +51,7 @@ used(void)
 int64_t
 qm__cpu_budget_next(qm_cpu_budget *t)
 {
-    int64_t now = qm__now(), all = used();
+    int64_t now = qm__now(), all = qm__cpu_used();
 
     if (t->at == 0)
         t->saved = SAVED_AT_MOST; /* the first time costs nothing */
@@ -61,10 +61,4 @@ qm__cpu_budget_next(qm_cpu_budget *t)
     t->at = now;
     t->used = all;
     return t->saved > 0 ? now : now - t->saved * SHARE;
-}
-
-int64_t
-qm__cpu_budget_used(const qm_cpu_budget *t)
-{
-    return t->at == 0 ? 0 : used() - t->used;
 }

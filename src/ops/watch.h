@@ -21,7 +21,7 @@ typedef struct {
 
 /* When the next work may begin.  Call it after each. */
 int64_t qm__cpu_budget_next(qm_cpu_budget *budget);
-/* What was used since then, µs. */
-int64_t qm__cpu_budget_used(const qm_cpu_budget *budget);
+/* CPU time so far, µs. */
+int64_t qm__cpu_used(void);
 
 #endif

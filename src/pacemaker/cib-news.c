@@ -118,29 +118,34 @@ brings(const xmlNode *change, const char *element)
     return qm__walk_child(change, element) != NULL;
 }
 
-/* Was an attribute that quickmig status shows added, changed or deleted?  An
- * nvpair's ID ends with its name. */
+/* Was such an attribute added, changed or deleted?  An nvpair's ID ends with
+ * its name. */
 static bool
-is_shown(xmlNode *change, const char *path)
+touches(xmlNode *change, const char *path, const char *prefix)
 {
-    static const char *const prefixes[] = {
-        QM_ATTRIBUTE_STORAGE, "quickmig-rehearsals", "quickmig-uplinks",
-        "quickmig-reason-", "standby"};
+    g_autofree char *in_id = g_strconcat("-", prefix, NULL);
 
-    for (size_t i = 0; i < G_N_ELEMENTS(prefixes); i++) {
-        g_autofree char *in_id = g_strconcat("-", prefixes[i], NULL);
+    if (strstr(path, in_id) != NULL)
+        return true;
+    for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n)) {
+        g_autofree char *name =
+            qm__walk_is(n, "nvpair") ? qm__walk_get(n, "name") : NULL;
 
-        if (strstr(path, in_id) != NULL)
+        if (name != NULL && g_str_has_prefix(name, prefix))
             return true;
-        for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n)) {
-            g_autofree char *name =
-                qm__walk_is(n, "nvpair") ? qm__walk_get(n, "name") : NULL;
-
-            if (name != NULL && g_str_has_prefix(name, prefixes[i]))
-                return true;
-        }
     }
     return false;
+}
+
+/* Those that quickmig status shows. */
+static void
+read_attributes(xmlNode *change, const char *path, qm_cib_news *news)
+{
+    news->any |= touches(change, path, QM_ATTRIBUTE_STORAGE) ||
+                 touches(change, path, "quickmig-uplinks") ||
+                 touches(change, path, "standby");
+    news->readiness |= touches(change, path, "quickmig-rehearsals") ||
+                       touches(change, path, "quickmig-reason-");
 }
 
 static void
@@ -148,7 +153,7 @@ read_status(xmlNode *change, const char *path, qm_cib_news *news)
 {
     if (strstr(path, "/transient_attributes") != NULL ||
         brings(change, "transient_attributes")) {
-        news->any |= is_shown(change, path);
+        read_attributes(change, path, news);
         return;
     }
     if (strstr(path, "/lrm") == NULL)
@@ -226,7 +231,7 @@ on_change(const char *event, xmlNode *message)
 
     g_mutex_lock(&ear.mutex);
     qm__cib_news_read(message, &ear.news);
-    any = ear.news.any;
+    any = ear.news.any || ear.news.readiness;
     g_mutex_unlock(&ear.mutex);
     if (any)
         ring();

@@ -12,6 +12,7 @@
 
 typedef struct {
     bool any;          /* something that is worth a look at the state */
+    bool readiness;    /* where VMs can fail over to; does not set @any */
     bool resources;    /* they, or their parameters, are configured anew */
     bool lost;         /* the connection was: anything may have changed */
     GHashTable *acted; /* set of resources that an action was made with */

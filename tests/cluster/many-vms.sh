@@ -12,6 +12,7 @@
 
 many_vms() {
     local i node primitives='' constraints=''
+    vm_disk_create many file >/dev/null
     lab vm-xml many --disk-file "$SHARED/many.img" >"$QM_LAB_DIR/shared/many.xml"
     # shellcheck disable=SC2016 # for the node's shell
     on n1 sh -c 'for i in $(seq '"$1"'); do

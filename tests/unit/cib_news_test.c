@@ -83,10 +83,6 @@ static const struct {
             "rsc_location[@id=&apos;cli-prefer-vm1&apos;]",
             ""),
      false, false, NULL},
-    {"a reason",
-     CHANGE("create", PATH("/transient_attributes"),
-            "<nvpair name='quickmig-reason-vm1'/>"),
-     true, false, NULL},
     {"a move's constraint",
      CHANGE("create", "/cib/configuration/constraints", "<rsc_location/>"),
      false, false, NULL},
@@ -127,6 +123,26 @@ what_is_news(void **state)
     }
 }
 
+static void
+readiness_is_news_of_its_own(void **state)
+{
+    static const char *const messages[] = {
+        CHANGE("create", PATH("/transient_attributes"),
+               "<nvpair name='quickmig-reason-vm1'/>"),
+        CHANGE("create", PATH("/transient_attributes"),
+               "<nvpair name='quickmig-rehearsals'/>")};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(messages); i++) {
+        g_autoptr(xmlDoc) doc = NULL;
+        qm_cib_news news = {0};
+
+        CHECK_OK(qm__walk_parse(messages[i], "it", &doc, &err));
+        qm__cib_news_read(xmlDocGetRootElement(doc), &news);
+        assert_true(news.readiness);
+        assert_false(news.any);
+    }
+}
+
 /* They are added up until somebody takes them. */
 static void
 several_at_once(void **state)
@@ -149,6 +165,7 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_news),
+        cmocka_unit_test(readiness_is_news_of_its_own),
         cmocka_unit_test(several_at_once),
     };
 
