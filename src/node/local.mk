@@ -39,6 +39,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/survey-network.c \
 	src/node/survey-past.c \
 	src/node/survey-devices.c \
+	src/node/survey-publish.c \
+	src/node/survey-publish.h \
 	src/node/survey-read.c \
 	src/node/survey-spread.c \
 	src/node/survey.c \

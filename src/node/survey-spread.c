@@ -17,9 +17,15 @@
 
 #define AT_MOST (5 * QM_S) /* VMs may wait for it */
 
+qm_pace
+survey_pace(const qm_told *told)
+{
+    return qm__pace_new(g_strv_length((GStrv) qm__told_nodes(told)));
+}
+
 static bool
-tell(const qm_spread *s, const qm_told *told, int self, int64_t deadline,
-     GError **error)
+tell(const qm_spread *s, const qm_told *told, int self, qm_pace *pace,
+     int64_t deadline, GError **error)
 {
     g_autofree unsigned *scores = g_new0(unsigned, s->c->users->len + 1);
     const char *node = ((qm_capacity_node *) s->c->nodes->pdata[self])->name;
@@ -32,8 +38,12 @@ tell(const qm_spread *s, const qm_told *told, int self, int64_t deadline,
         g_autofree char *value =
             scores[i] > 0 ? g_strdup_printf("%u", scores[i]) : NULL;
 
-        if (g_strcmp0(before, value) != 0 &&
-            !qm__cluster_tell(name, value, deadline, error))
+        if (g_strcmp0(before, value) == 0)
+            continue;
+        if (!qm__pace_allows(pace, deadline))
+            break;
+        pace->changes++;
+        if (!qm__cluster_tell(name, value, deadline, error))
             return false;
     }
     return true;
@@ -53,8 +63,8 @@ check_rules(const qm_given *given)
 
 bool
 survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-              const char *self, int64_t deadline, qm_spread **ret_plan,
-              GError **error)
+              const char *self, qm_pace *pace, int64_t deadline,
+              qm_spread **ret_plan, GError **error)
 {
     g_autofree char *state = NULL;
     g_autoptr(xmlDoc) cib_doc = NULL;
@@ -75,7 +85,7 @@ survey_spread(const char *cib, const qm_told *told, const qm_given *given,
     if (node < 0)
         return true;
     survey_balance(s, told, given, self);
-    return tell(s, told, node, deadline, error);
+    return tell(s, told, node, pace, deadline, error);
 }
 
 int
@@ -92,10 +102,13 @@ qm__spread_main(void)
     if (qm__cluster_open(deadline, &cluster, &error) &&
         qm__cluster_given(qm__cluster_self(cluster)->name, deadline, &cib,
                           &given, &error) &&
-        qm__told_parse(cib, &told, &error) &&
-        survey_spread(cib, told, given, qm__cluster_self(cluster)->name,
-                      deadline, &plan, &error))
-        return EXIT_SUCCESS;
+        qm__told_parse(cib, &told, &error)) {
+        qm_pace pace = survey_pace(told);
+
+        if (survey_spread(cib, told, given, qm__cluster_self(cluster)->name,
+                          &pace, deadline, &plan, &error))
+            return EXIT_SUCCESS;
+    }
     qm__warning("cannot publish the failover destinations: %s", error->message);
     return EXIT_FAILURE;
 }

@@ -22,16 +22,13 @@
 #include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
 #include "domain/cpu.h"
-#include "rating/eligible.h"
 #include "rating/host.h"
 #include "base/log.h"
-#include "base/plain.h"
 #include "node.h"
-#include "rating/verdict.h"
 #include "base/runtime.h"
 #include "rehearsals.h"
 #include "storage/lun.h"
-#include "survey.h"
+#include "survey-publish.h"
 #include "hints/told.h"
 #include "metrics.h"
 
@@ -41,256 +38,14 @@
 #define CALL        (10 * QM_S)
 #define END_AT_MOST (2 * QM_S) /* a stop waits for it */
 
-/* Machine type of a VM that runs here, if its XML says "q35".  It stays when
- * the VM leaves: nobody reads it then, and each change costs. */
-#define TOLD_MACHINE "quickmig-machine-"
-/* The same of its CPU, as qm__cpu_line_of_guest(). */
-#define TOLD_GUEST_CPU "quickmig-guest-cpu-"
-
-typedef struct {
-    char *dir;  /* /run/quickmig/survey */
-    char *self; /* this node's name */
-    int64_t deadline;
-    qm_told *told;
-    qm_given *given;
-    qm_spread *plan;        /* NULL: not known */
-    GPtrArray *vms;         /* survey_vm */
-    GPtrArray *uplinks;     /* qm_uplink */
-    GHashTable *rehearsals; /* resource -> qm_rehearsal */
-    qm_host_view *view;
-    qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
-} survey;
-
-/* --- telling ------------------------------------------------------------- */
-
-/* What did not get through is different the next time, too. */
-static bool
-publish(const survey *s, const char *attribute, const char *value)
-{
-    g_autoptr(GError) why = NULL;
-
-    if (qm__cluster_tell(attribute, value,
-                         MIN(qm__deadline_in(CALL), s->deadline), &why))
-        return true;
-    qm__warning("%s", why->message);
-    return false;
-}
-
-static void
-tell(const survey *s, const char *prefix, const char *name, const char *value)
-{
-    g_autofree char *attribute = g_strconcat(prefix, name, NULL);
-
-    if (g_strcmp0(qm__told_get(s->told, s->self, prefix, name), value) != 0)
-        (void) publish(s, attribute, value);
-}
-
-static void
-tell_facts(const survey *s)
-{
-    g_autofree char *text = qm__facts_to_json(s->view->facts);
-    const char *before = qm__told_get(s->told, s->self, QM_TOLD_FACTS, NULL);
-    g_autoptr(qm_node_facts) told = NULL;
-
-    if (g_strcmp0(before, text) == 0 ||
-        (before != NULL && qm__facts_from_json(before, &told, NULL) &&
-         !qm__facts_worth_telling(told, s->view->facts,
-                                  survey_facts_age(s->dir))))
-        return;
-    if (publish(s, QM_TOLD_FACTS, text))
-        survey_facts_told(s->dir);
-}
-
-static qm_node_facts *
-facts_of(const survey *s, const char *node)
-{
-    const char *text =
-        node != NULL ? qm__told_get(s->told, node, QM_TOLD_FACTS, NULL) : NULL;
-    qm_node_facts *facts = NULL;
-
-    if (text != NULL)
-        (void) qm__facts_from_json(text, &facts, NULL);
-    return facts;
-}
-
-/* What speaks against it here; @ret_why: NULL: nothing. */
-static qm_finding
-examine(const survey *s, guint i, char **ret_why)
-{
-    static const qm_needs unknown = {0};
-    const survey_vm *vm = s->vms->pdata[i];
-    const char *where = qm__told_where(s->told, vm->resource);
-    g_autoptr(qm_node_facts) owner = facts_of(s, where);
-    qm_candidate c = {.needs = vm->needs != NULL ? vm->needs : &unknown,
-                      .host = &s->view->host,
-                      .facts = &s->steady,
-                      .owner = owner,
-                      .runs_as = where != NULL
-                                     ? qm__told_get(s->told, where,
-                                                    TOLD_MACHINE, vm->resource)
-                                     : NULL,
-                      .cpu = s->view->cpu_problems->pdata[i],
-                      .storage_problem = vm->problem};
-    const qm_rehearsal *last = g_hash_table_lookup(s->rehearsals, vm->resource);
-    bool failed =
-        last != NULL && last->state == QM_REHEARSAL_FAILED && !last->outdated;
-    const struct {
-        const char *why;
-        qm_finding finding;
-    } others[] = {{vm->missing, QM_FINDING_LIKELY},
-                  {vm->no_carrier, QM_FINDING_LIKELY},
-                  {failed ? last->reason : NULL, QM_FINDING_REHEARSAL},
-                  {vm->doubt, QM_FINDING_DOUBT}};
-    qm_finding finding;
-    bool certain;
-
-    *ret_why = qm__ineligible(&c, &certain, NULL);
-    finding = certain            ? QM_FINDING_CERTAIN
-              : *ret_why != NULL ? QM_FINDING_DOUBT
-                                 : QM_FINDING_NOTHING;
-    for (size_t n = 0; !certain && n < G_N_ELEMENTS(others); n++) {
-        if (others[n].why == NULL)
-            continue;
-        if (others[n].finding != finding) {
-            g_free(*ret_why);
-            *ret_why = g_strdup(others[n].why);
-        }
-        finding = others[n].finding;
-        break;
-    }
-    if (*ret_why != NULL)
-        g_strdelimit(qm__one_line(*ret_why), "\t\"", ' ');
-    return finding;
-}
-
-static bool
-is_stranded(const survey *s, const char *resource)
-{
-    for (guint i = 0; s->plan != NULL && i < s->plan->c->users->len; i++) {
-        const qm_capacity_user *user = s->plan->c->users->pdata[i];
-
-        if (g_strcmp0(user->id, resource) == 0)
-            return user->wanted && user->node < 0;
-    }
-    return false;
-}
-
-static const char *
-verdict_of(const survey *s, const char *resource, qm_finding finding)
-{
-    return is_stranded(s, resource)
-               ? qm__verdict_stranded(s->told, s->self, resource, finding)
-               : qm__verdict(s->told, s->self, resource, finding);
-}
-
-static void
-tell_verdict(const survey *s, const char *resource, const char *verdict,
-             const char *why)
-{
-    /* A verdict is never there without its reason. */
-    if (why != NULL)
-        tell(s, QM_TOLD_REASON, resource, why);
-    tell(s, QM_TOLD_ELIGIBLE, resource, verdict);
-    if (why == NULL)
-        tell(s, QM_TOLD_REASON, resource, NULL);
-}
-
-static bool
-said_no(const survey *s, const char *resource)
-{
-    return g_strcmp0(qm__told_get(s->told, s->self, QM_TOLD_ELIGIBLE, resource),
-                     "no") == 0;
-}
-
-/* Nothing new is known of it, and a "no" ends all the same when no other node
- * is left. */
-static void
-reconsider(const survey *s, const char *resource)
-{
-    if (said_no(s, resource))
-        tell(s, QM_TOLD_ELIGIBLE, resource,
-             verdict_of(s, resource, QM_FINDING_CERTAIN));
-}
-
-/* The look at this host took its time: whether the VM has come meanwhile is
- * asked last. */
-static void
-tell_vm(const survey *s, guint i)
-{
-    const survey_vm *vm = s->vms->pdata[i];
-    g_autofree char *why = NULL;
-    qm_finding finding = examine(s, i, &why);
-    const char *verdict;
-    bool here;
-
-    if (vm->here) {
-        tell(s, TOLD_MACHINE, vm->resource, s->view->machines->pdata[i]);
-        tell(s, TOLD_GUEST_CPU, vm->resource, s->view->cpus->pdata[i]);
-    }
-    if (survey_vm_look(vm, &here)) {
-        finding = here ? QM_FINDING_HERE : QM_FINDING_NOTHING;
-        g_clear_pointer(&why, g_free);
-    } else if (vm->unread ||
-               ((vm->needs == NULL || !vm->checked) && vm->problem == NULL)) {
-        reconsider(s, vm->resource);
-        return;
-    }
-    verdict = verdict_of(s, vm->resource, finding);
-    tell_verdict(s, vm->resource, verdict, why);
-    /* A start that has begun meanwhile may succeed, and a ban would stop it. */
-    if (g_strcmp0(verdict, "no") == 0 && survey_vm_look(vm, &here)) {
-        g_autofree char *name =
-            g_strconcat(QM_TOLD_ELIGIBLE, vm->resource, NULL);
-
-        (void) publish(s, name, "last");
-    }
-}
-
-static void
-reconsider_all(const survey *s)
-{
-    g_auto(GStrv) names = qm__told_names(s->told, s->self, QM_TOLD_ELIGIBLE);
-
-    for (guint i = 0; names[i] != NULL; i++)
-        reconsider(s, names[i]);
-}
-
-static bool
-is_there(const survey *s, const char *resource)
-{
-    for (guint i = 0; i < s->vms->len; i++)
-        if (strcmp(((survey_vm *) s->vms->pdata[i])->resource, resource) == 0)
-            return true;
-    return false;
-}
-
-/* Of resources that the cluster has no more. */
-static void
-forget_old(const survey *s)
-{
-    static const char *const prefixes[] = {QM_TOLD_ELIGIBLE, QM_TOLD_REASON,
-                                           QM_TOLD_RATING, TOLD_MACHINE,
-                                           TOLD_GUEST_CPU};
-
-    for (size_t p = 0; p < G_N_ELEMENTS(prefixes); p++) {
-        g_auto(GStrv) names = qm__told_names(s->told, s->self, prefixes[p]);
-
-        for (guint i = 0; names[i] != NULL; i++)
-            if (!is_there(s, names[i]))
-                tell(s, prefixes[p], names[i], NULL);
-    }
-}
-
-/* --- all of it ----------------------------------------------------------- */
-
 /* First of all: it is quick, and the VMs of a starting cluster wait for it. */
 static void
 spread(survey *s, const char *cib)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!survey_spread(cib, s->told, s->given, s->self, s->deadline, &s->plan,
-                       &why))
+    if (!survey_spread(cib, s->told, s->given, s->self, s->pace, s->deadline,
+                       &s->plan, &why))
         qm__warning("%s", why->message);
 }
 
@@ -305,6 +60,8 @@ listen(survey *s, qm_cluster **ret_cluster, char **ret_cib, GError **error)
         !qm__told_parse(*ret_cib, &s->told, error))
         return false;
     s->self = g_strdup(qm__cluster_self(*ret_cluster)->name);
+    s->pace = g_new(qm_pace, 1);
+    *s->pace = survey_pace(s->told);
     return true;
 }
 
@@ -315,7 +72,7 @@ tell_initiator(const survey *s)
     g_autoptr(GError) why = NULL;
 
     if (qm__initiator_name(&name, &why))
-        tell(s, QM_TOLD_INITIATOR, NULL, name);
+        survey_tell(s, QM_TOLD_INITIATOR, NULL, name);
     else
         qm__info("%s", why->message);
 }
@@ -424,7 +181,7 @@ look(survey *s, GError **error)
         return false;
     /* Vaults and libvirt may take their time, or not answer.  A VM whose other
      * nodes have gone does not wait for that. */
-    reconsider_all(s);
+    survey_reconsider(s);
     tell_initiator(s);
     if (!qm__cib_given(cib, s->self, MIN(qm__deadline_in(CALL), s->deadline),
                        &s->given, error))
@@ -450,7 +207,7 @@ look(survey *s, GError **error)
 static void
 steady(survey *s)
 {
-    g_autoptr(qm_node_facts) told = facts_of(s, s->self);
+    g_autoptr(qm_node_facts) told = survey_facts_of(s, s->self);
 
     s->steady = *s->view->facts;
     s->steady.memory_free = qm__facts_steady_memory(told, s->view->facts);
@@ -475,6 +232,7 @@ clear(survey *s)
 {
     g_free(s->dir);
     g_free(s->self);
+    g_free(s->pace);
     qm__told_free(s->told);
     qm__given_free(s->given);
     qm__spread_free(s->plan);
@@ -513,17 +271,15 @@ report(survey *s)
     s->view->facts->storage_mbs = survey_rate(s->vms, s->dir);
     survey_network(s->dir, s->view->facts);
     log_uplinks(s);
-    tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
-    tell_facts(s);
+    survey_tell(s, QM_TOLD_UPLINKS, NULL, uplinks);
+    survey_tell_facts(s);
     steady(s);
     if (s->view->cpu != NULL)
-        tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
+        survey_tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
     s->rehearsals =
         survey_rehearsals(s->told, s->given, s->self, s->vms, s->deadline);
-    for (guint i = 0; i < s->vms->len; i++)
-        tell_vm(s, i);
+    survey_tell_verdicts(s);
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);
-    forget_old(s);
     write_metrics(s);
     survey_evacuate(s->vms, s->told, s->given, s->self, s->uplinks, s->plan);
 }
@@ -578,7 +334,7 @@ qm__survey_end(void)
     if (listen(&s, &cluster, &cib, &why))
         all = qm__told_names(s.told, s.self, QM_TOLD_ELIGIBLE);
     for (guint i = 0; all != NULL && all[i] != NULL; i++)
-        if (said_no(&s, all[i]))
+        if (survey_said_no(&s, all[i]))
             g_strv_builder_add(refused, all[i]);
     names = g_strv_builder_end(refused);
     if (why != NULL || (names[0] != NULL &&
@@ -586,6 +342,6 @@ qm__survey_end(void)
                                             "last", s.deadline, &why)))
         qm__info("%s", why->message); /* it may be the cluster's end, too */
     else /* nobody would report a loss of carrier */
-        tell(&s, QM_TOLD_UPLINKS, NULL, NULL);
+        survey_tell(&s, QM_TOLD_UPLINKS, NULL, NULL);
     clear(&s);
 }

@@ -9,6 +9,7 @@
  */
 #include <quickmig/vault.h>
 #include "pacemaker/cib-given.h"
+#include "pacemaker/pace.h"
 #include "rating/facts.h"
 #include "engine/local.h"
 #include "domain/needs.h"
@@ -98,11 +99,13 @@ void survey_evacuate(const GPtrArray *vms, const qm_told *told,
 /* No further migration begins. */
 void survey_evacuate_end(void);
 
+/* For all attributes that one survey changes. */
+qm_pace survey_pace(const qm_told *told);
 /* Tells which VMs would come to this node; @told, @given: of the same @cib.
  * @ret_plan may be set on failure, too. */
 bool survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-                   const char *self, int64_t deadline, qm_spread **ret_plan,
-                   GError **error);
+                   const char *self, qm_pace *pace, int64_t deadline,
+                   qm_spread **ret_plan, GError **error);
 
 /* Evens out the nodes' load, if it is to and this node's turn. */
 void survey_balance(const qm_spread *spread, const qm_told *told,

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig-pcmk's requests to the controller, about a VM's resource on one
- * node.
+ * quickmig-pcmk's requests to the controller.
  */
 #include "config.h"
 #include <errno.h>
+#include <stdio.h>
 #include <crm/crm.h>
 #include <crm/common/ipc.h>
 #include <crm/common/ipc_controld.h>
@@ -30,6 +30,10 @@ on_event(pcmk_ipc_api_t *api, enum pcmk_ipc_event event, crm_exit_t status,
     else if (event == pcmk_ipc_event_reply)
         x->answered |= x->awaited == pcmk_controld_reply_unknown ||
                        (status == CRM_EX_OK && reply->reply_type == x->awaited);
+    if (event == pcmk_ipc_event_reply && status == CRM_EX_OK &&
+        reply->reply_type == pcmk_controld_reply_ping &&
+        reply->data.ping.fsa_state != NULL)
+        puts(reply->data.ping.fsa_state);
 }
 
 static pcmk_ipc_api_t *
@@ -91,5 +95,19 @@ client_refresh(char **args)
                                    "quickmig", "VirtualMachine", false);
     if (rc == pcmk_rc_ok)
         rc = pcmk_controld_api_node_info(api, 0);
+    return rc == pcmk_rc_ok ? await_answer(api, &x) : rc;
+}
+
+/* Prints it, such as S_IDLE.  While there is no DC, nobody answers. */
+int
+client_dc_state(char **args)
+{
+    exchange x = {.awaited = pcmk_controld_reply_ping};
+    pcmk_ipc_api_t *api = connect_controller(&x);
+    int rc;
+
+    if (api == NULL)
+        return ENOTCONN;
+    rc = pcmk_controld_api_ping(api, NULL);
     return rc == pcmk_rc_ok ? await_answer(api, &x) : rc;
 }

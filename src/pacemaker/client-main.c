@@ -36,6 +36,7 @@ static const struct {
     {"fence-devices", "NODE", 1, 1, client_fence_devices},
     {"fail", "NODE RESOURCE", 2, 2, client_fail},
     {"refresh", "NODE RESOURCE", 2, 2, client_refresh},
+    {"dc-state", "", 0, 0, client_dc_state},
 };
 
 static G_GNUC_NORETURN void

@@ -22,5 +22,6 @@ int client_fence_devices(char **args);
 /* client-controller.c */
 int client_fail(char **args);
 int client_refresh(char **args);
+int client_dc_state(char **args);
 
 #endif

@@ -40,6 +40,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/fence-watch.c \
 	src/pacemaker/fence-watch.h \
 	src/pacemaker/internal.h \
+	src/pacemaker/pace.c \
+	src/pacemaker/pace.h \
 	src/pacemaker/placement-edit.c \
 	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \

@@ -745,3 +745,8 @@ tests_unit_pool_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 check_PROGRAMS += tests/unit/remote_test
 TESTS += tests/unit/remote_test
 tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/pace_test
+TESTS += tests/unit/pace_test
+tests_unit_pace_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_pace_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=qm__library_call

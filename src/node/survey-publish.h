@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_NODE_SURVEY_PUBLISH_H
+#define QM_NODE_SURVEY_PUBLISH_H
+
+/*
+ * What one survey has found, and how it becomes node attributes.
+ */
+#include "rating/host.h"
+#include "survey.h"
+
+/* Machine type of a VM that runs here, if its XML says "q35".  It stays when
+ * the VM leaves: nobody reads it then, and each change costs. */
+#define TOLD_MACHINE "quickmig-machine-"
+/* The same of its CPU, as qm__cpu_line_of_guest(). */
+#define TOLD_GUEST_CPU "quickmig-guest-cpu-"
+
+typedef struct {
+    char *dir;  /* /run/quickmig/survey */
+    char *self; /* this node's name */
+    int64_t deadline;
+    qm_told *told;
+    qm_given *given;
+    qm_spread *plan;        /* NULL: not known */
+    GPtrArray *vms;         /* survey_vm */
+    GPtrArray *uplinks;     /* qm_uplink */
+    GHashTable *rehearsals; /* resource -> qm_rehearsal */
+    qm_host_view *view;
+    qm_pace *pace;
+    qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
+} survey;
+
+/* Sets the attribute @prefix@name if it differs; @value NULL deletes it. */
+void survey_tell(const survey *s, const char *prefix, const char *name,
+                 const char *value);
+void survey_tell_facts(const survey *s);
+/* As @node has published them; NULL: it has not.  The caller frees. */
+qm_node_facts *survey_facts_of(const survey *s, const char *node);
+/* Does this node ban the VM? */
+bool survey_said_no(const survey *s, const char *resource);
+
+/* These two stop where s->pace says so, and the next survey continues. */
+
+/* Lifts the bans of VMs that have no other node left. */
+void survey_reconsider(const survey *s);
+/* Whether each VM can run here, and why not. */
+void survey_tell_verdicts(const survey *s);
+
+#endif

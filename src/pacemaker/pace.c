@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "base/timeouts.h"
+#include "internal.h"
+#include "pace.h"
+
+#define CLUSTER_BURST 60 /* changes, of all nodes together */
+#define BURST_MIN     5
+#define BURSTS        10
+#define PATIENCE      (10 * QM_S)
+#define POLL          (250 * QM_MS)
+
+qm_pace
+qm__pace_new(unsigned nodes)
+{
+    return (qm_pace){.burst = MAX(CLUSTER_BURST / MAX(nodes, 1), BURST_MIN),
+                     .bursts_left = BURSTS - 1,
+                     .patience = PATIENCE};
+}
+
+/* The DC stays in S_POLICY_ENGINE until the scheduler has seen every change. */
+static bool
+await_scheduler(int64_t deadline)
+{
+    static const char *const request[] = {"dc-state", NULL};
+
+    while (!qm__passed(deadline)) {
+        g_autofree char *state = NULL;
+
+        if (!qm__library_call(request, NULL, "ask the DC", deadline, &state,
+                              NULL))
+            return false;
+        if (strcmp(g_strstrip(state), "S_POLICY_ENGINE") != 0)
+            return true;
+        g_usleep((gulong) CLAMP(qm__remaining(deadline), 0, POLL));
+    }
+    return false;
+}
+
+bool
+qm__pace_allows(qm_pace *pace, int64_t deadline)
+{
+    int64_t began = qm__now();
+
+    if (qm__passed(deadline))
+        return false;
+    if (pace->changes < pace->burst)
+        return true;
+    if (pace->bursts_left == 0 ||
+        !await_scheduler(MIN(deadline, began + pace->patience))) {
+        pace->bursts_left = 0;
+        return false;
+    }
+    pace->patience -= qm__now() - began;
+    pace->bursts_left--;
+    pace->changes = 0;
+    return true;
+}
