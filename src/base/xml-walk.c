@@ -42,11 +42,17 @@ qm__walk_get(const xmlNode *node, const char *name)
     return copy;
 }
 
+/* Searches call it for every element, so a plain value is not copied. */
 bool
 qm__walk_has(const xmlNode *node, const char *name, const char *value)
 {
-    g_autofree char *found = qm__walk_get(node, name);
+    const xmlAttr *a = xmlHasNsProp(node, (const xmlChar *) name, NULL);
+    g_autofree char *found = NULL;
 
+    if (a != NULL && a->type == XML_ATTRIBUTE_NODE && a->children != NULL &&
+        a->children->type == XML_TEXT_NODE && a->children->next == NULL)
+        return g_strcmp0((const char *) a->children->content, value) == 0;
+    found = qm__walk_get(node, name);
     return g_strcmp0(found, value) == 0;
 }
 

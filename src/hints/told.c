@@ -106,22 +106,15 @@ add_configured(qm_told *t, const xmlNode *configured)
     node_named(t, name)->idle |= is_idle(own);
 }
 
-bool
-qm__told_parse(const char *cib, qm_told **ret, GError **error)
+qm_told *
+qm__told_read(xmlNode *root)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    qm_told *t;
-    xmlNode *root;
+    qm_told *t = g_new0(qm_told, 1);
     GList *names;
     guint i = 0;
 
-    if (!qm__walk_parse(cib, "the cluster's state as printed by cibadmin", &doc,
-                        error))
-        return false;
-    t = g_new0(qm_told, 1);
     t->nodes =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_node);
-    root = xmlDocGetRootElement(doc);
     for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
         if (qm__walk_has(n, "remote_node", "true") ||
             (qm__walk_is(n, "node") && qm__walk_has(n, "type", "remote")))
@@ -137,7 +130,18 @@ qm__told_parse(const char *cib, qm_told **ret, GError **error)
     for (GList *l = names; l != NULL; l = l->next)
         t->names[i++] = g_strdup(l->data);
     g_list_free(names);
-    *ret = t;
+    return t;
+}
+
+bool
+qm__told_parse(const char *cib, qm_told **ret, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (!qm__walk_parse(cib, "the cluster's state as printed by cibadmin", &doc,
+                        error))
+        return false;
+    *ret = qm__told_read(xmlDocGetRootElement(doc));
     return true;
 }
 

@@ -21,6 +21,7 @@
  *   quickmig-rating-RES     score of a node that takes it (rating/spread.h)
  */
 #include <quickmig/error.h>
+#include "base/xml-walk.h"
 #include <stdbool.h>
 
 #define QM_TOLD_FACTS      "quickmig-facts"
@@ -35,6 +36,8 @@ typedef struct qm_told qm_told;
 
 /* @cib: as cibadmin prints it. */
 bool qm__told_parse(const char *cib, qm_told **ret, GError **error);
+/* The same of a CIB that is already parsed. */
+qm_told *qm__told_read(xmlNode *root);
 void qm__told_free(qm_told *told);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_told, qm__told_free)
 

@@ -34,11 +34,9 @@ may_lose_quorum(xmlNode *monitor)
 void
 qm__snapshot_add_reports(const qm_op_context *ctx, qm_snapshot *s)
 {
-    g_autofree char *cib =
-        s->cib != NULL ? qm__walk_text(s->cib->doc, s->cib) : NULL;
-
-    if (cib == NULL || !qm__told_parse(cib, &s->told, NULL))
+    if (s->cib == NULL)
         return;
+    s->told = qm__told_read(s->cib);
     s->readiness = qm__readiness_read(s->told, g_get_real_time());
     s->capacities =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
