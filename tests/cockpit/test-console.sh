@@ -269,6 +269,11 @@ drain_stopped() {
     undisturbed
 }
 
+# A page that opens runs history and discover once; its two watchers stay.
+_is_loaded() { # NODE
+    [[ $(on "$1" pgrep -xc quickmig) == 2 ]]
+}
+
 # What the nodes spend on it; the browser's part is the administrator's machine's.
 costs_little() {
     local node vms pids=() began used seconds programs=(cockpit-ws cockpit-bridge quickmig)
@@ -281,6 +286,7 @@ costs_little() {
     done
     for node in n1 n2 n3; do
         lab_wait_until 120 test -e "$QM_LAB_DIR/page/open-$node" || die "no page on $node"
+        lab_wait_until 60 _is_loaded $node || die "the page on $node keeps running commands"
     done
     began=$(ticks_of "${programs[@]}")
     seconds=$SECONDS
