@@ -177,7 +177,8 @@ locks_that_do_not_hold(void **state)
         g_autofree char *table = NULL;
         int fd = g_file_open_tmp("mounts.XXXXXX", &table, NULL);
         g_autoptr(GPtrArray) weak = NULL;
-        g_autoptr(GPtrArray) found = g_ptr_array_new();
+        g_autoptr(GPtrArray) found =
+            g_ptr_array_new_with_free_func(cli_finding_free);
         cli_patient p = {0};
         cli_examination x = {&p, NULL, found};
         const cli_finding *f;

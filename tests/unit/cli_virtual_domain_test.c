@@ -129,7 +129,7 @@ and_back(void **state)
     replace(cib);
     assert_true(qm__vd_restore(cib, "vm-web", NULL));
     /* What was added for quickmig alone, and does no harm, may stay. */
-    xmlUnlinkNode(qm__walk_child(qm__walk_find(cib, "primitive", "vm-web"),
+    qm__walk_drop(qm__walk_child(qm__walk_find(cib, "primitive", "vm-web"),
                                  "utilization"));
     for (size_t i = 0; i < G_N_ELEMENTS(same); i++) {
         xmlNode *a = cib, *b = old;
