@@ -131,7 +131,7 @@ mkdir lost
 printf '#!/bin/sh\nCIB_file=/run/none exec %s "$@"\n' "$(command -v crm_mon)" >lost/crm_mon
 chmod +x lost/crm_mon
 PATH=/run/lost:$PATH refuse 1 "cannot read the cluster's status: .*connect" \
-    "$QUICKMIG" capacity
+    "$QUICKMIG" verify web
 
 # Each command waits so long in vain; on a busy machine its first steps take seconds.
 IN_VAIN=$((2 * ${QM_PATIENCE:-3}))
