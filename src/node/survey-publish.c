@@ -200,7 +200,7 @@ tell_vm(const survey *s, guint i)
 static bool
 may_continue(const survey *s)
 {
-    return qm__pace_allows(s->pace, s->deadline);
+    return qm__attr_rate_allows(s->pace, s->deadline);
 }
 
 static void

@@ -26,7 +26,7 @@ typedef struct {
     GPtrArray *uplinks;     /* qm_uplink */
     GHashTable *rehearsals; /* resource -> qm_rehearsal */
     qm_host_view *view;
-    qm_pace *pace;
+    qm_attr_rate *pace;
     qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
 } survey;
 

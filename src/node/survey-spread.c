@@ -17,14 +17,14 @@
 
 #define AT_MOST (5 * QM_S) /* VMs may wait for it */
 
-qm_pace
+qm_attr_rate
 survey_pace(const qm_told *told)
 {
-    return qm__pace_new(g_strv_length((GStrv) qm__told_nodes(told)));
+    return qm__attr_rate_new(g_strv_length((GStrv) qm__told_nodes(told)));
 }
 
 static bool
-tell(const qm_spread *s, const qm_told *told, int self, qm_pace *pace,
+tell(const qm_spread *s, const qm_told *told, int self, qm_attr_rate *pace,
      int64_t deadline, GError **error)
 {
     g_autofree unsigned *scores = g_new0(unsigned, s->c->users->len + 1);
@@ -40,7 +40,7 @@ tell(const qm_spread *s, const qm_told *told, int self, qm_pace *pace,
 
         if (g_strcmp0(before, value) == 0)
             continue;
-        if (!qm__pace_allows(pace, deadline))
+        if (!qm__attr_rate_allows(pace, deadline))
             break;
         pace->changes++;
         if (!qm__cluster_tell(name, value, deadline, error))
@@ -63,7 +63,7 @@ check_rules(const qm_given *given)
 
 bool
 survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-              const char *self, qm_pace *pace, int64_t deadline,
+              const char *self, qm_attr_rate *pace, int64_t deadline,
               qm_spread **ret_plan, GError **error)
 {
     g_autofree char *state = NULL;
@@ -103,7 +103,7 @@ qm__spread_main(void)
         qm__cluster_given(qm__cluster_self(cluster)->name, deadline, &cib,
                           &given, &error) &&
         qm__told_parse(cib, &told, &error)) {
-        qm_pace pace = survey_pace(told);
+        qm_attr_rate pace = survey_pace(told);
 
         if (survey_spread(cib, told, given, qm__cluster_self(cluster)->name,
                           &pace, deadline, &plan, &error))

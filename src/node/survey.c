@@ -60,7 +60,7 @@ listen(survey *s, qm_cluster **ret_cluster, char **ret_cib, GError **error)
         !qm__told_parse(*ret_cib, &s->told, error))
         return false;
     s->self = g_strdup(qm__cluster_self(*ret_cluster)->name);
-    s->pace = g_new(qm_pace, 1);
+    s->pace = g_new(qm_attr_rate, 1);
     *s->pace = survey_pace(s->told);
     return true;
 }

@@ -9,7 +9,7 @@
  */
 #include <quickmig/vault.h>
 #include "pacemaker/cib-given.h"
-#include "pacemaker/pace.h"
+#include "pacemaker/attribute-rate.h"
 #include "rating/facts.h"
 #include "engine/local.h"
 #include "domain/needs.h"
@@ -100,11 +100,11 @@ void survey_evacuate(const GPtrArray *vms, const qm_told *told,
 void survey_evacuate_end(void);
 
 /* For all attributes that one survey changes. */
-qm_pace survey_pace(const qm_told *told);
+qm_attr_rate survey_pace(const qm_told *told);
 /* Tells which VMs would come to this node; @told, @given: of the same @cib.
  * @ret_plan may be set on failure, too. */
 bool survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-                   const char *self, qm_pace *pace, int64_t deadline,
+                   const char *self, qm_attr_rate *pace, int64_t deadline,
                    qm_spread **ret_plan, GError **error);
 
 /* Evens out the nodes' load, if it is to and this node's turn. */

@@ -3,6 +3,8 @@
 # Pacemaker and corosync.
 
 src_libqmcore_la_SOURCES += \
+	src/pacemaker/attribute-rate.c \
+	src/pacemaker/attribute-rate.h \
 	src/pacemaker/carrier-ties.c \
 	src/pacemaker/carrier.c \
 	src/pacemaker/carrier.h \
@@ -40,8 +42,6 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/fence-watch.c \
 	src/pacemaker/fence-watch.h \
 	src/pacemaker/internal.h \
-	src/pacemaker/pace.c \
-	src/pacemaker/pace.h \
 	src/pacemaker/placement-edit.c \
 	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \

@@ -746,7 +746,8 @@ check_PROGRAMS += tests/unit/remote_test
 TESTS += tests/unit/remote_test
 tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
-check_PROGRAMS += tests/unit/pace_test
-TESTS += tests/unit/pace_test
-tests_unit_pace_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
-tests_unit_pace_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=qm__library_call
+check_PROGRAMS += tests/unit/attribute_rate_test
+TESTS += tests/unit/attribute_rate_test
+tests_unit_attribute_rate_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_attribute_rate_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__library_call

@@ -4,7 +4,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "internal.h"
-#include "pace.h"
+#include "attribute-rate.h"
 
 #define CLUSTER_BURST 60 /* changes, of all nodes together */
 #define BURST_MIN     5
@@ -12,12 +12,13 @@
 #define PATIENCE      (10 * QM_S)
 #define POLL          (250 * QM_MS)
 
-qm_pace
-qm__pace_new(unsigned nodes)
+qm_attr_rate
+qm__attr_rate_new(unsigned nodes)
 {
-    return (qm_pace){.burst = MAX(CLUSTER_BURST / MAX(nodes, 1), BURST_MIN),
-                     .bursts_left = BURSTS - 1,
-                     .patience = PATIENCE};
+    return (qm_attr_rate){.burst =
+                              MAX(CLUSTER_BURST / MAX(nodes, 1), BURST_MIN),
+                          .bursts_left = BURSTS - 1,
+                          .patience = PATIENCE};
 }
 
 /* The DC stays in S_POLICY_ENGINE until the scheduler has seen every change. */
@@ -40,7 +41,7 @@ await_scheduler(int64_t deadline)
 }
 
 bool
-qm__pace_allows(qm_pace *pace, int64_t deadline)
+qm__attr_rate_allows(qm_attr_rate *pace, int64_t deadline)
 {
     int64_t began = qm__now();
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_PACEMAKER_PACE_H
-#define QM_PACEMAKER_PACE_H
+#ifndef QM_PACEMAKER_ATTRIBUTE_RATE_H
+#define QM_PACEMAKER_ATTRIBUTE_RATE_H
 
 /*
  * Limits how fast a node changes its attributes.
@@ -17,12 +17,12 @@ typedef struct {
     unsigned changes; /* in this burst; the caller counts them */
     unsigned burst, bursts_left;
     int64_t patience; /* time left for waiting, µs */
-} qm_pace;
+} qm_attr_rate;
 
 /* For one periodic check, in a cluster of that many @nodes. */
-qm_pace qm__pace_new(unsigned nodes);
+qm_attr_rate qm__attr_rate_new(unsigned nodes);
 /* Call it before each group of changes that belong together.  After a burst it
  * waits for the DC to catch up.  False: leave the rest to the next check. */
-bool qm__pace_allows(qm_pace *pace, int64_t deadline);
+bool qm__attr_rate_allows(qm_attr_rate *pace, int64_t deadline);
 
 #endif
