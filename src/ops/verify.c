@@ -116,9 +116,9 @@ read_cluster(verification *v, GError **error)
     forget_cluster(v);
     if (!qm__cib_query(qm__op_deadline(v->ctx), &text, error) ||
         !qm__walk_parse(text, "the CIB", &cib, error) ||
-        !qm__told_parse(text, &v->told, error) ||
         !qm__status_load(qm__op_deadline(v->ctx), &v->status, &status, error))
         return false;
+    v->told = qm__told_read(xmlDocGetRootElement(cib));
     v->readiness = qm__readiness_read(v->told, g_get_real_time());
     read_owners(v, xmlDocGetRootElement(cib), status);
     return true;

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "cib-read.h"
 #include "internal.h"
 
 bool
@@ -36,13 +37,13 @@ static char *
 failure_cause(const char *xml, char *err)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root = qm__walk_parse(xml, "crm_mon's output", &doc, NULL)
-                        ? xmlDocGetRootElement(doc)
-                        : NULL;
+    const xmlNode *first =
+        qm__walk_parse(xml, "crm_mon's output", &doc, NULL)
+            ? qm__cib_next(xmlDocGetRootElement(doc), NULL, "error")
+            : NULL;
 
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-        if (qm__walk_is(n, "error"))
-            return qm__walk_content(n);
+    if (first != NULL)
+        return qm__walk_content(first);
     return g_strdup(*g_strstrip(err) != '\0' ? err : "no answer");
 }
 
