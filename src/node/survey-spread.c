@@ -106,8 +106,13 @@ qm__spread_main(void)
         qm_attr_rate pace = survey_pace(told);
 
         if (survey_spread(cib, told, given, qm__cluster_self(cluster)->name,
-                          &pace, deadline, &plan, &error))
-            return EXIT_SUCCESS;
+                          &pace, deadline, &plan, &error)) {
+            if (pace.deferred)
+                qm__warning(
+                    "published only some of the failover destinations, because "
+                    "the cluster is busy; the next survey publishes the rest");
+            return pace.deferred ? EXIT_FAILURE : EXIT_SUCCESS;
+        }
     }
     qm__warning("cannot publish the failover destinations: %s", error->message);
     return EXIT_FAILURE;

@@ -40,8 +40,8 @@ await_scheduler(int64_t deadline)
     return false;
 }
 
-bool
-qm__attr_rate_allows(qm_attr_rate *pace, int64_t deadline)
+static bool
+await_turn(qm_attr_rate *pace, int64_t deadline)
 {
     int64_t began = qm__now();
 
@@ -58,4 +58,13 @@ qm__attr_rate_allows(qm_attr_rate *pace, int64_t deadline)
     pace->bursts_left--;
     pace->changes = 0;
     return true;
+}
+
+bool
+qm__attr_rate_allows(qm_attr_rate *pace, int64_t deadline)
+{
+    bool allowed = await_turn(pace, deadline);
+
+    pace->deferred = pace->deferred || !allowed;
+    return allowed;
 }

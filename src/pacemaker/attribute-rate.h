@@ -17,6 +17,7 @@ typedef struct {
     unsigned changes; /* in this burst; the caller counts them */
     unsigned burst, bursts_left;
     int64_t patience; /* time left for waiting, µs */
+    bool deferred;    /* a change was left to the next check */
 } qm_attr_rate;
 
 /* For one periodic check, in a cluster of that many @nodes. */

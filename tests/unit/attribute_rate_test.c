@@ -56,7 +56,9 @@ a_few_changes_do_not_wait(void **state)
 
     assert_int_equal(change(&pace, 20), 20);
     assert_int_equal(asked, 0);
+    assert_false(pace.deferred);
     assert_false(qm__attr_rate_allows(&pace, qm__now() - 1));
+    assert_true(pace.deferred);
 }
 
 static void
@@ -67,6 +69,7 @@ the_next_burst_waits_for_the_scheduler(void **state)
     busy = 2;
     assert_int_equal(change(&pace, 40), 40);
     assert_int_equal(asked, 3);
+    assert_false(pace.deferred);
 }
 
 static void
@@ -77,6 +80,7 @@ a_busy_dc_gets_one_burst(void **state)
     busy = G_MAXUINT;
     pace.patience = 10 * QM_MS;
     assert_int_equal(change(&pace, 1000), 20);
+    assert_true(pace.deferred);
 }
 
 static void
