@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 # all: publishing 1,200 attributes takes minutes
+# alone: three CIB managers with 200 VMs keep two processors busy
 # timeout: 900
 #
 # All nodes lose the disk of 200 VMs, and publish a verdict and a reason for each.

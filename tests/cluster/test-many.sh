@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 # all: forty guests take a while to boot
+# alone: forty guests keep two processors busy
 # timeout: 3000
 #
 # A full host: QM_MANY VMs, 40 by default, on one node of three, protected as
