@@ -197,16 +197,17 @@ no_monitor() {
 }
 
 wrong_key() {
-    local other generation
-    other=$(other_node web)
+    local here other generation
+    here=$(vm_node web) other=$(other_node web)
     vm_remember web
     NODES=$other ceph_secret quickmig "$(ceph-authtool --gen-print-key)"
-    ends "$(vm_node web)" 4 quickmig pool add vaults "ceph://quickmig@$CEPH_MON/vaults"
+    ends "$here" 4 quickmig pool add vaults "ceph://quickmig@$CEPH_MON/vaults"
     says "$other cannot use .* check the user's key"
-    generation=$(vm_record web generation)
-    ends "$(vm_node web)" 4 quickmig move web "$other"
+    generation=$(NODES=$here vm_record web generation)
+    ends "$here" 4 quickmig move web "$other"
     says "check the user's key"
-    [[ $(vm_record web generation) == "$generation" ]] || die "the guest was saved and restored"
+    [[ $(NODES=$here vm_record web generation) == "$generation" ]] ||
+        die "the guest was saved and restored"
     NODES=$other ceph_secret quickmig "$(<"$QM_LAB_DIR/quickmig.key")"
     cluster_idle
     vm_same_boot web
