@@ -242,7 +242,7 @@ def check_failure(r, cluster, before, vm, nodes):
     node = r.choice([n for n in nodes if n != owner])
     plan = cluster.plan("failover", vm, node)
     after = before.idle()
-    for other in set(nodes) - {node}:
+    for other in {*nodes, "guest"} - {node}:
         after.edit(lambda e, n=other: e.constraint(
             "location", f"not-{n}", rsc=vm, node=n, score="-INFINITY"))
     after.fail(owner)
