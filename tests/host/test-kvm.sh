@@ -45,7 +45,7 @@ remember n1
 works n1 quickmig protect web --vault "$VAULT" --migration-uri 'qemu+ssh://%n/system'
 works n1 crm_resource -r web -p downtime_limit -v 30
 settled
-HERE=$(node_of web) # the first change of a parameter restarts it
+HERE=$(node_of web) # a change so soon after protect may restart it
 step "through the vault"
 migrates "$HERE" "$(other_of "$HERE")" live
 step "directly"
