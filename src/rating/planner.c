@@ -394,6 +394,20 @@ qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
     return true;
 }
 
+/* Bans @vm from all other nodes, guest and remote nodes included. */
+static void
+confine(qm_simulation *s, const char *vm, const char *node)
+{
+    xmlNode *nodes = qm__walk_child(qm__simulation_status(s), "nodes");
+
+    for (xmlNode *n = NULL; (n = qm__cib_next(nodes, n, "node")) != NULL;) {
+        g_autofree char *other = qm__walk_get(n, "name");
+
+        if (other != NULL && strcmp(other, node) != 0)
+            qm__simulation_score(s, vm, other, QM_SCORE_BAN);
+    }
+}
+
 bool
 qm__plan_failover(const qm_planner *p, const char *vm, const char *node,
                   char **ret_node, char **ret_why_not, GError **error)
@@ -407,10 +421,8 @@ qm__plan_failover(const qm_planner *p, const char *vm, const char *node,
         fail_node(p, s, owner);
     else
         qm__simulation_set_meta(s, vm, "target-role", "Started");
-    for (const char *const *other = qm__told_nodes(p->told);
-         node != NULL && *other != NULL; other++)
-        if (strcmp(*other, node) != 0)
-            qm__simulation_score(s, vm, *other, QM_SCORE_BAN);
+    if (node != NULL)
+        confine(s, vm, node);
     if (!qm__simulation_run(s, error))
         return false;
     e = outage_of(s, vm, owner, node);

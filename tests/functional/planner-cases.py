@@ -172,6 +172,20 @@ def group():
 
 
 @case
+def guest_node_is_no_substitute():
+    c = vms(3, "a")
+    c.primitive("host", remote_node="guest")
+    c.constraint("location", "inside", rsc="a", node="guest", score=50)
+    c.constraint("location", "never", rsc="a", node="n3", score="-INFINITY")
+    cluster = running(c, a="n1", host="n2")
+    # The controller sets this, but crm_simulate does not.
+    cluster.edit(lambda e: e.root.find(
+        ".//node_state[@uname='guest']").set("remote_node", "true"))
+    assert cluster.plan("failover", "a", "n2")["node"] == "n2"
+    assert "never" in cluster.plan("failover", "a", "n3")["why_not"]
+
+
+@case
 def guest_node():
     c = Config(2)
     c.primitive("a", remote_node="guest")
