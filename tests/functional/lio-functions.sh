@@ -59,6 +59,12 @@ lio_answers() {
     lio "read /proc/version" 2>/dev/null
 }
 
+# Where each CPU is.  With nokaslr, the kernel's System.map has these addresses.
+_lio_addresses() {
+    echo 'info registers -a' 1<>"$LIO_MONITOR.in"
+    timeout 2 cat "$LIO_MONITOR.out" | grep -ao 'RIP=[0-9a-f]*'
+}
+
 _lio_network() {
     local i
     for i in 0 1; do
@@ -88,7 +94,8 @@ tgt_start() {
         -mon mon -device virtio-scsi-pci,id=scsi "${nics[@]}" \
         "${LIO_ARGUMENTS[@]}" </dev/null >>"$TMPDIR/lio.log" 2>&1 &
     TGT_PID=$!
-    wait_until 60 lio_answers || fail "LIO: $(tail -n 5 "$TMPDIR/lio.log" "$LIO_CONSOLE")"
+    wait_until 60 lio_answers ||
+        fail "LIO: $(tail -n 5 "$TMPDIR/lio.log" "$LIO_CONSOLE"; _lio_addresses)"
     lio "mkdir $LIO_FABRIC" || fail "no LIO"
 }
 
