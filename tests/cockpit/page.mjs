@@ -89,7 +89,7 @@ async function fits(place, where) {
 async function parts(page, mode) {
     for (const part of ["Jobs and history", "Nodes", "Doctor", "Virtual machines"]) {
         await go(page, part);
-        await page.locator("table").first().waitFor();
+        await page.locator(part === "Nodes" ? "table meter" : "table").first().waitFor();
         await check(page, `${mode}: ${part}`);
         await fits(page.locator("main"), `${mode}: ${part}`);
     }
