@@ -82,7 +82,7 @@ step "asked to drain while the session is away"
 tool open vda
 tgt_kill
 wait_until 10 state reconnecting || fail "not noticed"
-tool drain vda &
+GATE_TOOL_LIMIT=$(patient 30) tool drain vda & # LIO has to boot
 drain=$!
 tgt_start
 luns
