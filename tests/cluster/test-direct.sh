@@ -143,10 +143,13 @@ step_cancel() {
 step_destination_fails() {
     say "the destination fails during the copy"
     begin_slowly vm1
+    # The fallback to the vault must not end before Corosync misses the node.
+    lab limit "$FROM" 20mbit storage
     lab kill "$TO"
     full_speed
     lab_wait_until 90 grep "event=done .*node=$TO " "$QM_LAB_DIR/fence.log" ||
         die "$TO was not fenced"
+    lab limit "$FROM" none storage
     cluster_idle
     vm_same_boot vm1
     lab start "$TO"
