@@ -26,6 +26,7 @@ allow_ssh() {
 migrates() { # FROM TO MODE
     works "$1" quickmig move web "$2" --mode "$3"
     echo "$OUT"
+    on "$1" grep ' live: ' /var/log/quickmig/quickmig.log | tail -n 20
     same_boot "$2"
     works "$2" quickmig history web --json
     answers "[.entries[] | select(.from == \"SAVING\")][-1] |
@@ -49,5 +50,7 @@ HERE=$(node_of web) # a change so soon after protect may restart it
 step "through the vault"
 migrates "$HERE" "$(other_of "$HERE")" live
 step "directly"
+# The host has one CPU: at full speed, the copy leaves the guest too little of it.
+works "$(other_of "$HERE")" tc qdisc add dev eth1 root tbf rate 12mbit burst 64k latency 50ms
 migrates "$(other_of "$HERE")" "$HERE" direct
 echo "shown: KVM: a busy guest is throttled, and migrates by both transports"
