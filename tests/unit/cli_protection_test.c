@@ -186,11 +186,14 @@ static void
 an_inherited_vault_is_taken(void **state)
 {
     static const char cib[] =
-        "<cib><configuration><nodes><node id='1' uname='n1'/></nodes>"
+        "<cib validate-with='pacemaker-3.9' admin_epoch='0' epoch='1' "
+        "num_updates='0'><configuration><crm_config/>"
+        "<nodes><node id='1' uname='n1'/></nodes>"
         "<resources><group id='g'><instance_attributes id='i'>"
         "<nvpair id='v' name='vault' value='%s'/></instance_attributes>"
         "<primitive id='x' class='ocf' provider='quickmig' "
-        "type='VirtualMachine'/></group></resources></configuration></cib>";
+        "type='VirtualMachine'/></group></resources><constraints/>"
+        "</configuration><status/></cib>";
     g_autofree char *same = g_strdup_printf(cib, "/srv/v&amp;1");
     g_autofree char *other = g_strdup_printf(cib, "/srv/v2");
     g_autoptr(qm_vm_config) p = plan(other, "web");

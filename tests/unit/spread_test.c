@@ -72,7 +72,9 @@ add_nodes(const row *r, GString *cib, GString *monitor)
 {
     g_auto(GStrv) sizes = g_strsplit(r->nodes, " ", -1);
 
-    g_string_append(cib, "<cib><configuration><nodes>");
+    g_string_append(cib, "<cib validate-with='pacemaker-3.9' admin_epoch='0' "
+                         "epoch='1' num_updates='0'>"
+                         "<configuration><crm_config/><nodes>");
     g_string_append(monitor, "<m><nodes>");
     for (guint i = 0; sizes[i] != NULL; i++) {
         bool standby = *sizes[i] == '!';
