@@ -82,7 +82,9 @@ step "asked to drain while the session is away"
 tool open vda
 tgt_kill
 wait_until 10 state reconnecting || fail "not noticed"
-GATE_TOOL_LIMIT=$(patient 30) tool drain vda & # LIO has to boot
+limit=10
+if is_lio; then limit=$(patient 30); fi # it has to boot
+GATE_TOOL_LIMIT=$limit tool drain vda &
 drain=$!
 tgt_start
 luns
