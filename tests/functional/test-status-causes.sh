@@ -116,8 +116,8 @@ is_down() {
     echo "ok: $1: $(jq -r '.vms[0].down.text' out)"
 }
 
-ban() { # NODE
-    echo "<rsc_location id='ban-$1' rsc='web' node='$1' score='-INFINITY'/>"
+ban() { # NODE [RESOURCE]
+    echo "<rsc_location id='ban-${2:+$2-}$1' rsc='${2:-web}' node='$1' score='-INFINITY'/>"
 }
 
 rule() { # ID ATTRIBUTE OPERATION [VALUE]
@@ -155,9 +155,7 @@ DB=target-role=Stopped CONSTRAINTS="<rsc_colocation id='c' score='INFINITY'>
     <resource_set id='s'><resource_ref id='db'/><resource_ref id='web'/></resource_set>
     </rsc_colocation>" is_down dependency "depends on db (constraint c)"
 # Pacemaker 3 would move db out of the way if it could.
-DB_ON=n1 CONSTRAINTS="$(ban n2 && ban n3)
-    <rsc_location id='db-n2' rsc='db' node='n2' score='-INFINITY'/>
-    <rsc_location id='db-n3' rsc='db' node='n3' score='-INFINITY'/>
+DB_ON=n1 CONSTRAINTS="$(ban n2 && ban n3 && ban n2 db && ban n3 db)
     <rsc_colocation id='c' rsc='web' with-rsc='db' score='-INFINITY'/>" \
     is_down constraint "n1: constraint c keeps it apart from db"
 CONSTRAINTS="<rsc_ticket id='t' rsc='web' ticket='site'/>" is_down dependency "ticket site"

@@ -50,7 +50,7 @@ HERE=$(node_of web) # a change so soon after protect may restart it
 step "through the vault"
 migrates "$HERE" "$(other_of "$HERE")" live
 step "directly"
-# The host has one CPU: at full speed, the copy leaves the guest too little of it.
+# At full speed, the copy converges without throttling.
 works "$(other_of "$HERE")" tc qdisc add dev eth1 root tbf rate 12mbit burst 64k latency 50ms
 migrates "$(other_of "$HERE")" "$HERE" direct
 echo "shown: KVM: a busy guest is throttled, and migrates by both transports"
