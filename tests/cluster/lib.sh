@@ -8,6 +8,10 @@
 #   cluster_up [NODES]             a lab of our own; torn down at exit, or left
 #                                  to the next test ("# shares: " in the head)
 #   node_daemons_up                quickmigd on every node, as a clone
+#   share_up                       each node gets its own mount of $SHARED; for
+#                                  its faults see "lab share"
+#   share_cut_off [NODE...]        it hangs and their locks are lost, as after an
+#                                  NFS lease; until "lab share resume"
 #   daemon_runs NODE               quickmigd, there
 #   vm_create NAME lun|dir|file [PARAM=VALUE...] -- [vm-xml OPTION...]
 #                                  disk, vault, resource; not started.  lun:
@@ -137,6 +141,7 @@ cluster_empty() {
         _forget_told "$node"
         _node_empty "$node" || return 1
     done
+    lab share off || return 1
     for lun in "$QM_LAB_DIR"/luns/*.conf; do
         [[ ! -e $lun ]] || lab lun delete "$(basename "$lun" .conf)" || return 1
     done
@@ -163,7 +168,8 @@ _forget_told() { # NODE
 _node_empty() { # NODE
     # shellcheck disable=SC2016 # for the node's shell
     on "$1" sh -c 'test -z "$(virsh -q list --all --name)" &&
-        ! pgrep -f "[q]emu-system|[q]uickmig-gate" && rm -rf /run/quickmig &&
+        ! pgrep -f "[q]emu-system|[q]uickmig-gate" &&
+        rm -rf /run/quickmig /etc/slow-qemu &&
         : >/var/log/quickmig/quickmig.log'
 }
 
@@ -298,6 +304,15 @@ node_daemons_up() {
         <nvpair id='node-clone-interleave' name='interleave' value='true'/>
         </meta_attributes>$node</clone>"
     cluster_idle
+}
+
+share_up() {
+    lab share mount || die "cannot mount the share"
+}
+
+share_cut_off() { # [NODE...]
+    lab share hang "$@" || die "cannot hang the share"
+    lab share expire "$@" || die "cannot expire the locks"
 }
 
 daemon_runs() { # NODE

@@ -100,6 +100,7 @@ net_apply() {
     pid=$(node_pid "$node") || return 0
     sw=$(node_pid sw)
     net_load "$node" "$net"
+    [[ $net != storage ]] || share_follow_cable "$node" "$IN" "$OUT"
     net_shape "$sw" "$node-${net:0:1}" "$IN" "$RATE"
     net_shape "$pid" "eth$(net_index "$net")" "$OUT" "$RATE"
 }

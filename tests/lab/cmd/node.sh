@@ -225,3 +225,16 @@ cmd_libvirtd() {
     *) die_usage "libvirtd: unknown '$2'" ;;
     esac
 }
+
+cmd_slow_qemu() {
+    [[ $# -eq 2 && $2 =~ ^[0-9]+$ ]] || die_usage "slow-qemu needs NODE and SECONDS"
+    need_node "$1" >/dev/null
+    log "$1: QEMU starts $2 s late"
+    if [[ $2 -eq 0 ]]; then
+        in_node "$1" rm -f /etc/ld.so.preload /etc/slow-qemu
+        return
+    fi
+    [[ -e $LAB_DIR/slow-qemu ]] || build_helper slow-qemu -shared -fPIC
+    in_node "$1" sh -c "umask 022; echo $2 >/etc/slow-qemu &&
+        echo '$LAB_DIR/slow-qemu' >/etc/ld.so.preload"
+}

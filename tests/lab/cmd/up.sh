@@ -20,6 +20,19 @@ build_tools() {
     exec {fd}>&-
 }
 
+# Compiles src/NAME*.c to $LAB_DIR/NAME, through the cache.
+build_helper() { # NAME GCC_OPTION...
+    local cached
+    cached=$LAB_CACHE/$1-$(cat "$LAB_SRC/src/$1"* | sha1sum | cut -c1-12)
+    cached+=${QM_RELEASE:+-$QM_RELEASE}
+    if [[ ! -e $cached ]]; then
+        gcc -std=gnu11 -O1 -Wall -Wextra -Werror -o "$cached.$$" \
+            "$LAB_SRC/src/$1"*.c "${@:2}"
+        mv "$cached.$$" "$cached"
+    fi
+    install -m 755 "$cached" "$LAB_DIR/$1"
+}
+
 # QEMU runs as libvirt-qemu and must reach guest, consoles and shared files.
 prepare_dir() {
     mkdir -p "$LAB_DIR"/{nodes,luns,console,shared,guest}
@@ -131,7 +144,7 @@ cmd_up() {
     prepare_dir
     save_config
     # New cables and an honest fence device; the nodes' disks stay.
-    rm -f "$LAB_DIR"/nodes/*/{net.*,software.conf} "$LAB_DIR/bmc/mode"
+    rm -f "$LAB_DIR"/nodes/*/{net.*,software.conf,share/*} "$LAB_DIR/bmc/mode"
     log "up: id $LAB_ID, $NODES nodes, token $TOKEN, overlay '$OVERLAY'" \
         "${RELEASE:+, Debian $RELEASE}"
     trap up_failed EXIT
