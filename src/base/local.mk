@@ -17,6 +17,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/error.c \
 	src/base/file-system.c \
 	src/base/file-system.h \
+	src/base/fs-cache.c \
+	src/base/fs-cache.h \
 	src/base/harden.c \
 	src/base/harden.h \
 	src/base/kill.c \

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "base/bounded.h"
 #include "base/file-system.h"
+#include "base/fs-cache.h"
 #include "base/spawn.h"
 #include "disk.h"
 #include "storage/attached.h"
@@ -79,11 +80,12 @@ run_stat(void *data, GError **error)
 {
     path_io *io = data;
 
+    qm__fs_revalidate(io->path);
     return stat(io->path, &io->st) == 0 || fail(io, error);
 }
 
-/* Opening a file makes NFS revalidate it.  The page cache of a device is stale
- * after another host has written to it, hence O_DIRECT. */
+/* The page cache of a device is stale after another host has written to it,
+ * hence O_DIRECT. */
 static bool
 run_open(void *data, GError **error)
 {

@@ -26,8 +26,11 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-ceph-internal.h \
 	src/vault/vault-ceph.c \
 	src/vault/vault-create.c \
+	src/vault/vault-dir-file.c \
+	src/vault/vault-dir-image.c \
 	src/vault/vault-dir-pool.c \
 	src/vault/vault-dir.c \
+	src/vault/vault-dir.h \
 	src/vault/vault-format.c \
 	src/vault/vault-format.h \
 	src/vault/vault-internal.h \

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fs-cache.h"
 #include "vault-backend.h"
 
 #define MARKER ".quickmig-pool"
@@ -23,6 +24,7 @@ make_directory(const qm_url *url, const qm_vault_params *params,
     bool ok;
     int fd;
 
+    qm__fs_revalidate(url->dir);
     if (mkdir(url->dir, 0700) < 0)
         return errno == EEXIST ||
                qm__dir_failed("creating directory", url->dir, error);
@@ -56,6 +58,7 @@ pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     g_autoptr(GDir) dir = NULL;
     const char *name;
 
+    qm__fs_revalidate(marker);
     if (access(marker, F_OK) < 0)
         return qm__dir_failed("is its file system mounted? Checking", marker,
                               error);
@@ -66,6 +69,7 @@ pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
         g_autofree char *superblock = g_build_filename(
             url->dir, name, qm__dir_area_name(QM_AREA_SUPERBLOCK), NULL);
 
+        qm__fs_revalidate(superblock);
         if (access(superblock, F_OK) == 0)
             g_strv_builder_add(names, name);
     }

@@ -6,33 +6,37 @@
  * disks, sources.0 …, nvram.0 …, tpm.0 …, image.ID, lock.  Small files are
  * replaced whole (write new, fsync, rename, fsync directory).  Who holds the
  * OFD lock on `lock` may write; the file system takes it from a host that died.
+ *
+ * On a remote file system the record is overwritten in place, because a
+ * migrating guest waits for it; its second copy covers a torn write.  An NFS
+ * server also takes the lock from a host that is only cut off, but rejects that
+ * host's later writes only to files that it had locked.  So the holder locks
+ * the record's files too.
  */
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <dirent.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+#include "base/fs-cache.h"
 #include "base/timeouts.h"
-#include "vault-backend.h"
 #include "base/url.h"
+#include "vault-dir.h"
 
 #define LOCK_POLL_US (10 * 1000)
-#define MAX_TRANSFER (1024 * 1024)
+
+/* The files that the lock's holder keeps open on NFS. */
+enum { HELD_RECORD_0, HELD_RECORD_1, HELD_HISTORY, HELD_COUNT };
 
 typedef struct {
     qm_backend base;
-    qm_store store; /* the open image */
     char *path;
-    int dir;   /* the directory */
-    int lock;  /* OFD lock held while open; -1: not acquired */
-    int image; /* -1: none, or not there yet */
-    char image_name[32];
+    qm_dir dir;
+    int lock;             /* OFD lock held while open; -1: not acquired */
+    int held[HELD_COUNT]; /* -1: not open */
+    qm_store *image;      /* NULL: none is open */
     int64_t deadline;
 } dir_backend;
 
@@ -93,16 +97,33 @@ area_file(qm_area area, unsigned copy, char *buf, size_t size)
         g_snprintf(buf, size, "%s.%u", area_names[area], copy);
 }
 
+/* Unlocks explicitly: a child between fork and exec shares the lock. */
+static void
+dir_yield(qm_backend *base)
+{
+    dir_backend *b = (dir_backend *) base;
+    struct flock whole = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
+
+    if (b->lock < 0)
+        return;
+    (void) fcntl(b->lock, F_OFD_SETLK, &whole); /* else close() does it */
+    (void) close(b->lock);
+    b->lock = -1;
+    for (int i = 0; i < HELD_COUNT; i++) {
+        if (b->held[i] >= 0)
+            (void) close(b->held[i]); /* flushed */
+        b->held[i] = -1;
+    }
+}
+
 static void
 dir_close(qm_backend *base)
 {
     dir_backend *b = (dir_backend *) base;
 
-    if (b->image >= 0)
-        (void) close(b->image); /* flushed where it mattered */
-    base->ops->yield(base);
-    if (b->dir >= 0)
-        (void) close(b->dir);
+    g_clear_pointer(&b->image, qm__dir_image_close);
+    dir_yield(base);
+    (void) close(b->dir.fd);
     g_free(b->path);
     g_free(b);
 }
@@ -111,61 +132,54 @@ static bool
 dir_open(const qm_url *url, const qm_vault_params *params, int64_t deadline,
          qm_backend **ret, GError **error)
 {
-    dir_backend *b = g_new0(dir_backend, 1);
+    dir_backend b = {.base.ops = &qm__vault_dir_ops,
+                     .lock = -1,
+                     .held = {-1, -1, -1},
+                     .deadline = deadline};
 
-    b->base.ops = &qm__vault_dir_ops;
-    b->path = g_strdup(url->dir);
-    b->lock = b->image = -1;
-    b->deadline = deadline;
-    b->dir = open(url->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (b->dir < 0) {
-        (void) qm__dir_failed("opening directory", url->dir, error);
-        dir_close(&b->base);
+    if (!qm__dir_open(url->dir, &b.dir, error))
         return false;
-    }
-    *ret = &b->base;
+    b.path = g_strdup(url->dir);
+    *ret = g_memdup2(&b, sizeof b);
     return true;
 }
 
-/* Reads up to @length bytes; what is not there reads as zeros. */
+/* I/O fails on a file whose lock the server has revoked.  LOST makes the caller
+ * acquire the vault and read the record again. */
 static bool
-read_at(int fd, const char *name, off_t offset, void *buf, size_t length,
-        GError **error)
+verify_lock(dir_backend *b, GError **error)
 {
-    size_t have = 0;
+    char byte;
 
-    while (have < length) {
-        ssize_t n = pread(fd, (char *) buf + have, length - have,
-                          offset + (off_t) have);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return qm__dir_failed("reading", name, error);
-        if (n == 0)
-            break;
-        have += (size_t) n;
-    }
-    memset((char *) buf + have, 0, length - have);
-    return true;
+    if (!b->dir.remote || b->lock < 0 || pread(b->lock, &byte, 1, 0) >= 0)
+        return true;
+    dir_yield(&b->base);
+    g_clear_error(error);
+    g_set_error(error, QM_ERROR, QM_ERROR_LOST,
+                "the file server has revoked this node's lock on %s", b->path);
+    return false;
 }
 
+/* Replaces @error if a revoked lock is its cause. */
 static bool
-write_at(int fd, const char *name, off_t offset, const void *buf, size_t length,
-         GError **error)
+failed(dir_backend *b, GError **error)
 {
-    while (length > 0) {
-        ssize_t n = pwrite(fd, buf, length, offset);
+    (void) verify_lock(b, error);
+    return false;
+}
 
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return qm__dir_failed("writing", name, error);
-        buf = (const char *) buf + n;
-        offset += n;
-        length -= (size_t) n;
-    }
-    return true;
+static int
+held_file(const dir_backend *b, qm_area area, unsigned copy)
+{
+    return area == QM_AREA_RECORD    ? b->held[HELD_RECORD_0 + copy]
+           : area == QM_AREA_HISTORY ? b->held[HELD_HISTORY]
+                                     : -1;
+}
+
+static off_t
+area_offset(qm_area area, unsigned copy)
+{
+    return area == QM_AREA_HISTORY ? (off_t) copy * QM_HISTORY_SIZE : 0;
 }
 
 static bool
@@ -173,22 +187,24 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
          size_t length, GError **error)
 {
     dir_backend *b = (dir_backend *) base;
-    off_t offset = area == QM_AREA_HISTORY ? (off_t) copy * QM_HISTORY_SIZE : 0;
+    int held = held_file(b, area, copy), fd;
     char name[32];
     bool ok;
-    int fd;
 
     area_file(area, copy, name, sizeof name);
-    fd = openat(b->dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (b->dir.remote && b->lock < 0)
+        qm__fs_revalidate_dir(b->dir.fd);
+    fd = held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_RDONLY);
     if (fd < 0 && errno == ENOENT) {
         memset(buf, 0, length);
         return true;
     }
     if (fd < 0)
         return qm__dir_failed("opening", name, error);
-    ok = read_at(fd, name, offset, buf, length, error);
-    (void) close(fd); /* only read */
-    return ok;
+    ok = qm__dir_read_at(fd, name, area_offset(area, copy), buf, length, error);
+    if (fd != held)
+        (void) close(fd); /* only read */
+    return ok || failed(b, error);
 }
 
 /* Writes a file anew: a crash leaves the old or the new one, never a part. */
@@ -197,60 +213,48 @@ replace_file(dir_backend *b, const char *name, const void *buf, size_t length,
              GError **error)
 {
     g_autofree char *temp = g_strconcat(name, ".new", NULL);
-    int fd =
-        openat(b->dir, temp,
-               O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = qm__dir_open_file(&b->dir, temp, O_WRONLY | O_CREAT | O_TRUNC);
     bool ok;
 
     if (fd < 0)
         return qm__dir_failed("creating", temp, error);
-    ok = write_at(fd, temp, 0, buf, length, error);
+    ok = qm__dir_write_at(fd, temp, 0, buf, length, error);
     if (ok && fsync(fd) < 0)
         ok = qm__dir_failed("flushing", temp, error);
     if (close(fd) < 0 && ok)
         ok = qm__dir_failed("closing", temp, error);
-    if (ok && renameat(b->dir, temp, b->dir, name) < 0)
+    ok = ok && verify_lock(b, error);
+    if (ok && renameat(b->dir.fd, temp, b->dir.fd, name) < 0)
         ok = qm__dir_failed("renaming", temp, error);
     if (!ok)
-        (void) unlinkat(b->dir, temp, 0); /* best effort: frees the space */
-    if (ok && fsync(b->dir) < 0)
+        (void) unlinkat(b->dir.fd, temp, 0); /* best effort: frees the space */
+    if (ok && fsync(b->dir.fd) < 0)
         ok = qm__dir_failed("flushing directory", b->path, error);
     return ok;
 }
 
-/* In place, which needs no space: for what has a second copy. */
+/* For what has a checksum and can be lost.  A record needs no free space. */
 static bool
-overwrite_file(dir_backend *b, const char *name, const void *buf, size_t length,
-               GError **error)
+write_in_place(dir_backend *b, qm_area area, unsigned copy, const void *buf,
+               size_t length, GError **error)
 {
-    int fd = openat(b->dir, name, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+    int held = held_file(b, area, copy), fd;
+    char name[32];
     bool ok;
 
+    area_file(area, copy, name, sizeof name);
+    fd =
+        held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_WRONLY | O_CREAT);
     if (fd < 0)
         return qm__dir_failed("opening", name, error);
-    ok = write_at(fd, name, 0, buf, length, error);
-    if (ok && fsync(fd) < 0)
-        ok = qm__dir_failed("flushing", name, error);
-    (void) close(fd); /* flushed */
-    return ok;
-}
-
-static bool
-write_history(dir_backend *b, unsigned slot, const void *buf, size_t length,
-              GError **error)
-{
-    const char *name = area_names[QM_AREA_HISTORY];
-    int fd =
-        openat(b->dir, name, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    bool ok;
-
-    if (fd < 0)
-        return qm__dir_failed("opening", name, error);
-    ok = write_at(fd, name, (off_t) slot * QM_HISTORY_SIZE, buf, length, error);
+    ok =
+        (fd == held || verify_lock(b, error)) &&
+        qm__dir_write_at(fd, name, area_offset(area, copy), buf, length, error);
     if (ok && fdatasync(fd) < 0)
         ok = qm__dir_failed("flushing", name, error);
-    (void) close(fd); /* flushed */
-    return ok;
+    if (fd != held)
+        (void) close(fd); /* flushed */
+    return ok || failed(b, error);
 }
 
 static bool
@@ -273,14 +277,14 @@ dir_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
 
     if (!need_lock(b, error))
         return false;
-    if (area == QM_AREA_HISTORY)
-        return write_history(b, copy, buf, length, error);
+    if (area == QM_AREA_HISTORY || (area == QM_AREA_RECORD && b->dir.remote))
+        return write_in_place(b, area, copy, buf, length, error);
     area_file(area, copy, name, sizeof name);
-    if (replace_file(b, name, buf, length, &why))
+    if (verify_lock(b, &why) && replace_file(b, name, buf, length, &why))
         return true;
     if (area == QM_AREA_RECORD &&
         g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
-        return overwrite_file(b, name, buf, length, error);
+        return write_in_place(b, area, copy, buf, length, error);
     g_propagate_error(error, g_steal_pointer(&why));
     return false;
 }
@@ -305,45 +309,51 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
     return true;
 }
 
+/* The locks are shared, so they never wait.  They belong to the same lease as
+ * the vault's lock if that is still valid afterwards.  A file that cannot be
+ * opened is reported when it is used. */
+static bool
+hold_files(dir_backend *b, GError **error)
+{
+    struct flock shared = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
+    char name[32];
+
+    for (unsigned i = 0; i < HELD_COUNT; i++) {
+        qm_area area = i == HELD_HISTORY ? QM_AREA_HISTORY : QM_AREA_RECORD;
+
+        area_file(area, i, name, sizeof name);
+        b->held[i] = qm__dir_open_file(&b->dir, name, O_RDWR);
+        if (area == QM_AREA_RECORD && b->held[i] >= 0 &&
+            fcntl(b->held[i], F_OFD_SETLK, &shared) < 0)
+            return qm__dir_failed("locking", name, error);
+    }
+    return verify_lock(b, error);
+}
+
 static bool
 dir_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
             int64_t deadline, GError **error)
 {
     dir_backend *b = (dir_backend *) base;
-    int fd;
 
     if (b->lock >= 0)
-        return check(opaque, error);
-    fd =
-        openat(b->dir, "lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0)
+        return verify_lock(b, error) && check(opaque, error);
+    b->lock = qm__dir_open_file(&b->dir, "lock", O_RDWR | O_CREAT);
+    if (b->lock < 0)
         return qm__dir_failed("opening", "lock", error);
-    if (!take_lock(b, fd, deadline, error) || !check(opaque, error)) {
-        (void) close(fd); /* gives the lock back */
-        return false;
+    if (take_lock(b, b->lock, deadline, error)) {
+        qm__fs_revalidate_dir(b->dir.fd);
+        if ((!b->dir.nfs || hold_files(b, error)) && check(opaque, error))
+            return true;
     }
-    b->lock = fd;
-    return true;
+    dir_yield(base);
+    return false;
 }
 
 static bool
 dir_acquired(qm_backend *base)
 {
     return ((dir_backend *) base)->lock >= 0;
-}
-
-/* Unlocks explicitly: a child between fork and exec shares the lock. */
-static void
-dir_yield(qm_backend *base)
-{
-    dir_backend *b = (dir_backend *) base;
-    struct flock whole = {.l_type = F_UNLCK, .l_whence = SEEK_SET};
-
-    if (b->lock < 0)
-        return;
-    (void) fcntl(b->lock, F_OFD_SETLK, &whole); /* else close() does it */
-    (void) close(b->lock);
-    b->lock = -1;
 }
 
 static bool
@@ -366,7 +376,7 @@ dir_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
     dir_backend *b = (dir_backend *) base;
     struct statvfs fs;
 
-    if (fstatvfs(b->dir, &fs) < 0)
+    if (fstatvfs(b->dir.fd, &fs) < 0)
         return qm__dir_failed("querying the file system of", b->path, error);
     *ret_size = (uint64_t) fs.f_blocks * fs.f_frsize;
     *ret_image = (uint64_t) fs.f_bavail * fs.f_frsize;
@@ -379,136 +389,21 @@ dir_set_deadline(qm_backend *base, int64_t deadline)
     ((dir_backend *) base)->deadline = deadline;
 }
 
-/* --- image --------------------------------------------------------------- */
-
-static dir_backend *
-from_store(qm_store *s)
-{
-    return (dir_backend *) ((char *) s - offsetof(dir_backend, store));
-}
-
-static bool
-store_write(qm_store *s, uint64_t offset, const struct iovec *iov, int n_iov,
-            qm_store_cb cb, void *opaque, GError **error)
-{
-    dir_backend *b = from_store(s);
-    g_autoptr(GError) why = NULL;
-
-    for (int i = 0; i < n_iov && why == NULL; i++) {
-        (void) write_at(b->image, b->image_name, (off_t) offset,
-                        iov[i].iov_base, iov[i].iov_len, &why);
-        offset += iov[i].iov_len;
-    }
-    /* The record will need the space that a dead image takes. */
-    if (g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
-        (void) !ftruncate(b->image, 0);
-    cb(opaque, why);
-    return true;
-}
-
-/* The image for reading.  false without an error: not there (yet). */
-static bool
-find_image(dir_backend *b, GError **error)
-{
-    if (b->image >= 0)
-        return true;
-    b->image = openat(b->dir, b->image_name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    if (b->image < 0 && errno != ENOENT)
-        (void) qm__dir_failed("opening", b->image_name, error);
-    return b->image >= 0;
-}
-
-static bool
-store_read(qm_store *s, uint64_t offset, void *buf, uint32_t length,
-           qm_store_cb cb, void *opaque, GError **error)
-{
-    dir_backend *b = from_store(s);
-    g_autoptr(GError) why = NULL;
-
-    if (find_image(b, &why))
-        (void) read_at(b->image, b->image_name, (off_t) offset, buf, length,
-                       &why);
-    else if (why == NULL)
-        memset(buf, 0, length);
-    cb(opaque, why);
-    return true;
-}
-
-static bool
-store_flush(qm_store *s, int64_t deadline, GError **error)
-{
-    dir_backend *b = from_store(s);
-
-    return fsync(b->image) == 0 ||
-           qm__dir_failed("flushing", b->image_name, error);
-}
-
-static int
-store_get_fd(qm_store *s)
-{
-    return -1;
-}
-
-static short
-store_events(qm_store *s)
-{
-    return 0;
-}
-
-static bool
-store_service(qm_store *s, short revents, GError **error)
-{
-    return true;
-}
-
-static const qm_store_ops store_ops = {
-    .write = store_write,
-    .read = store_read,
-    .flush = store_flush,
-    .get_fd = store_get_fd,
-    .events = store_events,
-    .service = store_service,
-};
-
-static void
-remove_images(dir_backend *b, uint64_t image_id, const char *keep)
-{
-    int fd = openat(b->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *d = fd < 0 ? NULL : fdopendir(fd);
-    struct dirent *e;
-
-    if (d == NULL) {
-        if (fd >= 0)
-            (void) close(fd);
-        return; /* costs space, nothing else */
-    }
-    while ((e = readdir(d)) != NULL)
-        if (g_str_has_prefix(e->d_name, QM_DIR_IMAGE) &&
-            strcmp(e->d_name, keep) != 0 &&
-            g_ascii_strtoull(e->d_name + strlen(QM_DIR_IMAGE), NULL, 10) <=
-                image_id)
-            (void) unlinkat(b->dir, e->d_name, 0); /* likewise */
-    (void) closedir(d);
-}
-
 static void
 dir_trim(qm_backend *base, uint64_t image_id)
 {
-    remove_images((dir_backend *) base, image_id, "");
+    dir_backend *b = (dir_backend *) base;
+
+    /* NFS would only rename a file that is still open. */
+    g_clear_pointer(&b->image, qm__dir_image_close);
+    qm__dir_image_trim(&b->dir, image_id);
 }
 
-/* Older images are stale as soon as a new one is begun. */
-static bool
-create_image(dir_backend *b, GError **error)
+static void
+dir_announce(qm_backend *base, uint64_t image_id)
 {
-    remove_images(b, UINT64_MAX, b->image_name);
-    b->image =
-        openat(b->dir, b->image_name,
-               O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (b->image < 0)
-        return qm__dir_failed("creating", b->image_name, error);
-    return fsync(b->dir) == 0 ||
-           qm__dir_failed("flushing directory", b->path, error);
+    if (dir_acquired(base))
+        qm__dir_image_announce(&((dir_backend *) base)->dir, image_id);
 }
 
 static bool
@@ -517,20 +412,12 @@ dir_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
 {
     dir_backend *b = (dir_backend *) base;
 
-    if (for_writing && !need_lock(b, error))
+    if (for_writing && !(need_lock(b, error) && verify_lock(b, error)))
         return false;
-    if (b->image >= 0)
-        (void) close(b->image); /* flushed where it mattered */
-    b->image = -1;
-    g_snprintf(b->image_name, sizeof b->image_name, QM_DIR_IMAGE "%" PRIu64,
-               image_id);
-    if (for_writing && !create_image(b, error))
+    g_clear_pointer(&b->image, qm__dir_image_close);
+    if (!qm__dir_image_open(&b->dir, image_id, for_writing, &b->image, error))
         return false;
-    b->store = (qm_store){.ops = &store_ops,
-                          .capacity = INT64_MAX / 2,
-                          .align = 512,
-                          .max_transfer = MAX_TRANSFER};
-    *ret = &b->store;
+    *ret = b->image;
     return true;
 }
 
@@ -568,6 +455,7 @@ const qm_backend_ops qm__vault_dir_ops = {
     .holder = dir_holder,
     .key = dir_key,
     .image = dir_image,
+    .announce = dir_announce,
     .trim = dir_trim,
     .room = dir_room,
     .set_deadline = dir_set_deadline,

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_FS_CACHE_H
+#define QM_FS_CACHE_H
+
+/*
+ * A client of a file server caches attributes and names, missing ones too, for
+ * up to a minute.  These calls make it check them with the server.  They block
+ * while the server is unreachable.
+ */
+
+/* Later lookups in this open directory see other hosts' changes so far. */
+void qm__fs_revalidate_dir(int dir);
+/* The same for every component of @path, and for the last one's attributes.
+ * Needs no permission to read the file. */
+void qm__fs_revalidate(const char *path);
+
+#endif

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Opening, reading and writing the files of a directory vault.
+ *
+ * On NFS every file is opened with O_DIRECT, which needs no alignment there.
+ * Besides bypassing the cache, it makes the client decline delegations (NFS 4.1
+ * and later).  A failed node's delegation would block the next write for a
+ * whole lease, even if that node had only read the vault.
+ */
+#include "config.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <string.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+#include "base/file-system.h"
+#include "base/fs-cache.h"
+#include "vault-dir.h"
+
+bool
+qm__dir_open(const char *path, qm_dir *ret, GError **error)
+{
+    struct statfs fs;
+    int fd;
+
+    qm__fs_revalidate(path);
+    fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return qm__dir_failed("opening directory", path, error);
+    ret->fd = fd;
+    ret->nfs = fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC;
+    ret->remote = ret->nfs || qm__fs_kind(path) != QM_FS_LOCAL;
+    return true;
+}
+
+int
+qm__dir_open_file(const qm_dir *dir, const char *name, int flags)
+{
+    int fd;
+
+    flags |= O_CLOEXEC | O_NOFOLLOW | (dir->nfs ? O_DIRECT : 0);
+    fd = openat(dir->fd, name, flags, 0600);
+    if (fd < 0 && errno == EINVAL)
+        fd = openat(dir->fd, name, flags & ~O_DIRECT, 0600);
+    return fd;
+}
+
+bool
+qm__dir_read_at(int fd, const char *name, off_t offset, void *buf,
+                size_t length, GError **error)
+{
+    size_t have = 0;
+
+    while (have < length) {
+        ssize_t n = pread(fd, (char *) buf + have, length - have,
+                          offset + (off_t) have);
+
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return qm__dir_failed("reading", name, error);
+        if (n == 0)
+            break;
+        have += (size_t) n;
+    }
+    memset((char *) buf + have, 0, length - have);
+    return true;
+}
+
+bool
+qm__dir_write_at(int fd, const char *name, off_t offset, const void *buf,
+                 size_t length, GError **error)
+{
+    while (length > 0) {
+        ssize_t n = pwrite(fd, buf, length, offset);
+
+        if (n < 0 && errno == EINTR)
+            continue;
+        if (n < 0)
+            return qm__dir_failed("writing", name, error);
+        buf = (const char *) buf + n;
+        offset += n;
+        length -= (size_t) n;
+    }
+    return true;
+}
