@@ -21,8 +21,6 @@
 #include "transport.h"
 #include "vault/switchover.h"
 
-#define READY_AT_MOST  (3 * QM_S)  /* for the target to log in to the storage */
-#define READY_DIRECT   (20 * QM_S) /* the same; there is no way without it */
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
 #define DAEMON_EVERY   (50 * QM_MS)
 
@@ -153,14 +151,11 @@ open_hints(qm_engine *e, const qm_node *target)
     e->hints = qm__hints_new(&job);
 }
 
-/* The target has logged in to the storage, or is not there, or takes too
- * long: all are right.  Only its refusal counts, or what it said before. */
+/* Until the target has logged in to the storage, or steps aside. */
 static bool
 await_target(qm_engine *e, const qm_node *node, GError **error)
 {
-    int64_t until = qm__deadline_in(e->transport->direct ? READY_DIRECT
-                                                         : READY_AT_MOST),
-            age;
+    int64_t until = qm__deadline_in(qm__transport_patience(e)), age;
     const qm_job *target;
 
     while (!qm__passed(until)) {
@@ -172,7 +167,7 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
         if (target != NULL && qm__job_steps_aside(target)) {
             qm__engine_report(e, "target", "%s restores the VM later: %s",
                               node->name, target->text);
-            return true;
+            return qm__transport_may_pause(e, target->text, error);
         }
         if (target != NULL && target->phase >= QM_PHASE_READY) {
             qm__engine_report(
@@ -181,10 +176,12 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
                 (int) target->elapsed_ms);
             return true;
         }
-        (void) poll(&p, 1, qm__remaining_ms(until));
+        if (e->precopy)
+            qm__worker_alive(qm__engine_uuid(e));
+        qm__hints_progress(e->hints);
+        (void) poll(&p, 1, DAEMON_EVERY / QM_MS);
     }
-    qm__engine_report(e, "target", "not ready in time: continuing without it");
-    return qm__engine_target_has_key(e, node, error);
+    return qm__transport_not_ready(e, "its quickmigd does not answer", error);
 }
 
 /* For a target of the first release. */
@@ -231,6 +228,8 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
                           "state is saved completely",
                           target->name);
         return qm__engine_target_has_key(e, target, error) &&
+               qm__transport_may_pause(e, "the destination has no quickmigd",
+                                       error) &&
                qm__hints_check(e->hints, error);
     }
     if (!qm__engine_key_mark(e, offer.key_mark, error))

@@ -18,7 +18,9 @@
 #include "base/urgent.h"
 #include "engine-sources.h"
 #include "firmware.h"
+#include "guest/vm-load.h"
 #include "hints/pace.h"
+#include "image/stream.h"
 #include "worker.h"
 #include "engine-private.h"
 #include "transport.h"
@@ -40,6 +42,7 @@ typedef struct {
     uint32_t source;
     const qm_message *offer;
     qm_image_reader *reader; /* while it reads */
+    qm_load *load;
     int64_t next_look;
 } receiver;
 
@@ -106,6 +109,45 @@ read_ahead(const receiver *r)
         qm__urgent_end();
 }
 
+static void
+close_fifo(void *fifo)
+{
+    qm__fifo_close(fifo);
+}
+
+/* The source sends no memory before it has heard that QEMU reads.  If libvirt
+ * compresses the stream, the reader is a program that it starts earlier. */
+static void
+report_qemu(const receiver *r)
+{
+    qm_engine *e = r->e;
+    qm_job *job = qm__hints_job(e->hints);
+
+    if (job->qemu == QM_QEMU_LOADING || !qm__fifo_is_read(r->load->fifo) ||
+        qm__vm_lacks_process(e->vm))
+        return;
+    job->qemu = QM_QEMU_LOADING;
+    qm__hints_tell(e->hints);
+    /* QEMU can finish loading before the commit.  Without gates it would then
+     * lock the disks, and the source could not roll back. */
+    if (qm__disks_all_gated(e))
+        qm__image_reader_on_end(r->reader, close_fifo, r->load->fifo);
+}
+
+/* With nothing to write, no broken pipe shows that QEMU failed to start. */
+static bool
+check_starting(const receiver *r, GError **error)
+{
+    struct pollfd p = {.fd = qm__fifo_fd(r->load->fifo)};
+
+    if (qm__hints_job(r->e->hints)->qemu == QM_QEMU_LOADING ||
+        poll(&p, 1, 0) <= 0)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                "libvirt has stopped reading the saved state");
+    return false;
+}
+
 static bool
 keep_going(void *opaque, GError **error)
 {
@@ -117,8 +159,11 @@ keep_going(void *opaque, GError **error)
     qm__worker_alive(qm__engine_uuid(e));
     if (r->reader != NULL) {
         job->bytes = qm__image_read_bytes(r->reader);
-        qm__hints_progress(e->hints);
+        if (!check_starting(r, error))
+            return false;
+        report_qemu(r);
     }
+    qm__hints_progress(e->hints);
     if (!qm__hints_check(e->hints, error))
         return false;
     read_ahead(r);
@@ -238,6 +283,7 @@ follow(receiver *r, qm_load *load, GError **error)
 {
     const qm_following following = {keep_going, r, &r->reader};
 
+    r->load = load;
     if (!await_record(r, QM_STATE_SAVING, BEGIN_EVERY, BEGIN_AT_MOST, error))
         return false;
     qm__hints_phase(r->e->hints, QM_PHASE_COPY, NULL);
@@ -251,12 +297,12 @@ follow(receiver *r, qm_load *load, GError **error)
     return true;
 }
 
-/* A libvirtd that has just crashed will be back.  There is no sign of life from
- * here, so that an action that waits for the lock ends this worker, and clears
- * up itself. */
+/* A libvirtd that has just crashed will be back.  Meanwhile an action that
+ * waits for the lock ends this worker, and clears up itself. */
 static bool
 clear_later(qm_engine *e)
 {
+    qm__worker_give_way(qm__engine_uuid(e));
     while (!qm__engine_clear(e, e->t.end, NULL)) {
         if (qm__passed(e->t.end))
             return false;
@@ -306,6 +352,7 @@ open_hints(qm_engine *e, const qm_message *offer)
 
     job.side = QM_SIDE_TARGET;
     job.phase = QM_PHASE_PREPARE;
+    job.qemu = QM_QEMU_STARTING;
     job.bytes = job.rate = 0;
     e->hints = qm__hints_new(&job);
 }

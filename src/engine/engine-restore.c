@@ -80,18 +80,6 @@ qm__engine_boot(qm_engine *e, GError **error)
     return true;
 }
 
-/* libvirt's helper hands on a MiB at a time, or what there is at the end: so
- * that QEMU has all of it long before the source has committed.  Where disks
- * have no gate, QEMU would lock them then, and a source that goes on after all
- * could not. */
-static void
-on_end(void *data)
-{
-    qm_fifo *fifo = data;
-
-    qm__fifo_close(fifo);
-}
-
 /* Does libvirt wait for more? */
 static bool
 is_open(int fd)
@@ -120,8 +108,6 @@ stream_in(qm_engine *e, const qm_following *following, qm_load *load,
     qm__image_reader_threads(r, qm__crew_size(e->params.threads));
     if (f->reader != NULL)
         *f->reader = r;
-    if (following != NULL && qm__disks_all_gated(e))
-        qm__image_reader_on_end(r, on_end, load->fifo);
     ok = qm__fifo_connect(load->fifo, qm__vm_job_fd(load->job), e->t.work,
                           error) &&
          qm__image_read_to(r, qm__fifo_fd(load->fifo), following != NULL,

@@ -251,11 +251,8 @@ qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
                       GError **error)
 {
     uint64_t length;
-    int64_t began;
+    int64_t began = qm__now();
 
-    if (e->copy == QM_COPY_PAUSED && !qm__engine_suspend(e, error))
-        return false;
-    began = qm__now();
     return qm__engine_stream(e, target, deadline, &length, error) &&
            commit(e, length, began, error);
 }
@@ -264,7 +261,6 @@ qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
 static bool
 transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 {
-    bool paused = e->copy == QM_COPY_PAUSED;
     bool again = qm__engine_pause_begins(e);
     const qm_transport *t =
         e->transport != NULL ? e->transport : &qm__transport_vault;
@@ -273,8 +269,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     e->paused_at = 0; /* of a save that failed */
     e->ran_on = false;
     if (e->hints != NULL)
-        qm__hints_phase(e->hints, paused ? QM_PHASE_PAUSED : QM_PHASE_COPY,
-                        NULL);
+        qm__hints_phase(e->hints, QM_PHASE_COPY, NULL);
     ok = wake(e, again, error) && t->transfer(e, target, deadline, error);
     qm__urgent_end();
     return ok;

@@ -19,10 +19,9 @@
 #include "worker.h"
 #include "base/urgent.h"
 #include "image/image-crew.h"
-#include "image/stream-head.h"
 #include "image/stream.h"
 #include "transport.h"
-#include "disk-move.h"
+#include "save-start.h"
 
 #define LOOK_AROUND (200 * QM_MS) /* how often membership is looked at */
 /* What a paused guest may need of the vault: its memory, with headers, */
@@ -30,7 +29,11 @@
 #define DEVICES       (UINT64_C(16) << 20) /* bytes; */
 #define ALLOWANCE_MIN (UINT64_C(8) << 20)  /* what is always there before */
 #define FLUSH_EVERY   (UINT64_C(32) << 20) /* bytes, while the guest runs */
-#define FOLLOWER_OLD  (2 * QM_S) /* a follower that is silent binds nobody */
+#define FOLLOWER_LATE (2 * QM_S)           /* silent, or without progress */
+#define SMALL_SPEED                                                            \
+    (UINT64_C(1) << 20) /* bytes/s at least, of a small guest                  \
+                         */
+#define SMALL_SECONDS 8 /* for all that it has touched */
 #define HOLD_AT       (UINT64_C(32) << 20) /* bytes left of a pre-copy, */
 #define HOLD_EARLIER  10 /* or one part of what is copied in a second */
 #define WAIT_AT_MOST  (60 * QM_S) /* for migrate_to */
@@ -45,8 +48,14 @@
 typedef struct {
     qm_engine *e;
     qm_image_writer *w;
+    qm_save *save;
     bool move;
-    unsigned changes; /* of the live view, as reported */
+    int64_t began;     /* of the copy */
+    uint64_t zeros;    /* bytes of this pass that were never touched */
+    bool gentle;       /* the first pass of a small guest, at a low speed */
+    uint64_t followed; /* bytes, as the target reported */
+    int64_t stuck;     /* since when it has held the copy up; 0: it has not */
+    unsigned changes;  /* of the live view, as reported */
     int64_t next_look;
     qm_pace pace;
     bool slow;          /* QEMU was told to copy slowly */
@@ -67,6 +76,18 @@ look_at_cluster(watch *w, GError **error)
     return qm__cluster_still_whole(w->e->cluster, error);
 }
 
+/* Bytes of this pass.  QEMU's figure includes zeros, which take no time. */
+static uint64_t
+left_to_send(const watch *w, const qm_vm_progress *p)
+{
+    uint64_t touched = w->save->touched;
+
+    if (p->iteration > 1)
+        return p->remaining;
+    return MIN(p->remaining,
+               touched > p->processed ? touched - p->processed : 1);
+}
+
 static bool
 look_at_live(watch *w, qm_job *job, GError **error)
 {
@@ -82,10 +103,13 @@ look_at_live(watch *w, qm_job *job, GError **error)
         w->suspending = true;
     if (job == NULL)
         return true;
-    qm__pace_look(&w->pace, view.progress.remaining, written, view.looked_at);
+    qm__pace_look(&w->pace, left_to_send(w, &view.progress), written);
+    w->zeros = view.progress.remaining - w->pace.left;
+    w->gentle &= view.progress.iteration <= 1 &&
+                 view.progress.processed <= w->save->touched;
     w->slow = view.slow;
     if (view.progress.active)
-        job->total = written + view.progress.remaining;
+        job->total = written + w->pace.left;
     return true;
 }
 
@@ -103,7 +127,7 @@ slow_down(watch *w, const qm_job *job, const qm_job *target)
         w->e->copy != QM_COPY_LIVE || target == NULL ||
         !qm__pace_has_come(&w->pace, target->bytes))
         return;
-    speed = qm__converge_slow(job->rate, left, job->dirty_rate);
+    speed = qm__converge_slow(job->rate, left + w->zeros, job->dirty_rate);
     if (speed == 0)
         return;
     w->slow = true;
@@ -114,13 +138,40 @@ slow_down(watch *w, const qm_job *job, const qm_job *target)
 static const qm_job *
 follower(const watch *w)
 {
-    int64_t age = 0;
-    const qm_job *target = qm__hints_other(w->e->hints, &age);
-    bool there =
-        target != NULL && !target->direct && age <= FOLLOWER_OLD &&
-        (target->phase == QM_PHASE_READY || target->phase == QM_PHASE_COPY);
+    int64_t age;
 
-    return there ? target : NULL;
+    return qm__transport_follower(w->e, &age);
+}
+
+/* For how long the target has been silent, or has held the copy up. */
+static int64_t
+delay_of_follower(const watch *w)
+{
+    int64_t age;
+
+    if (w->e->paused_at != 0 || w->suspending ||
+        qm__transport_follower(w->e, &age) == NULL)
+        return 0;
+    return MAX(age, w->stuck != 0 ? qm__now() - w->stuck : 0);
+}
+
+/* Nobody suspends the guest for a target that is late.  If QEMU already has,
+ * waiting would only prolong the pause. */
+static bool
+check_follower(watch *w, GError **error)
+{
+    qm_engine *e = w->e;
+    int64_t delay = delay_of_follower(w);
+    bool late = delay > FOLLOWER_LATE;
+
+    if (e->live != NULL) {
+        qm__live_hold(e->live, late || w->gentle || (e->precopy && !w->asked));
+        if (late && qm__passed(w->next_look) && qm__save_has_paused(w->save))
+            w->suspending = true;
+    }
+    return delay <= qm__transport_patience(e) ||
+           qm__transport_not_ready(e, "it has stopped loading the memory",
+                                   error);
 }
 
 /* A target that follows waits for each step of ours when the guest is paused.
@@ -151,7 +202,7 @@ suspend_for_room(watch *w)
     if (w->suspending || qm__image_written(w->w) < w->allowance)
         return;
     target = follower(w);
-    if (target != NULL && qm__pace_is_cold(&w->pace, target->bytes, qm__now()))
+    if (target != NULL && qm__pace_is_cold(&w->pace, target->bytes))
         return;
     w->suspending = true;
     qm__live_suspend(w->e->live);
@@ -163,13 +214,15 @@ keep_going(void *opaque, GError **error)
     watch *w = opaque;
     qm_hints *h = w->e->hints;
     qm_job *job = h != NULL ? qm__hints_job(h) : NULL;
-    int64_t took = qm__now() - w->pace.began - qm__image_idle(w->w);
+    int64_t took = qm__now() - w->began - qm__image_idle(w->w);
     g_autofree char *decision = qm__image_writer_decision(w->w);
 
     if (decision != NULL)
         qm__engine_report(w->e, "compress", "%s", decision);
     if (w->e->precopy)
         qm__worker_alive(qm__engine_uuid(w->e));
+    if (w->waiting == 0 && job != NULL && job->phase == QM_PHASE_WAIT)
+        w->waiting = qm__now();
     if (w->waiting != 0 && !w->asked && qm__now() - w->waiting > WAIT_AT_MOST) {
         g_set_error(
             error, QM_ERROR, QM_ERROR_CANCELLED,
@@ -183,7 +236,7 @@ keep_going(void *opaque, GError **error)
         job->rate =
             (uint64_t) ((double) job->bytes * QM_S / (double) MAX(took, 1));
         qm__hints_progress(h);
-        if (!qm__hints_check(h, error))
+        if (!qm__hints_check(h, error) || !check_follower(w, error))
             return false;
         suspend_for_room(w);
         slow_down(w, job, follower(w));
@@ -204,16 +257,15 @@ is_waiting(watch *w)
     if (!w->e->precopy || w->asked)
         return false;
     w->asked = qm__worker_asked(qm__engine_uuid(w->e));
-    if (w->asked) {
+    if (w->asked)
         QM_CRASH_POINT("precopy-asked");
-        qm__live_release(w->e->live);
-    }
     if (w->asked || w->waiting != 0)
         return !w->asked;
     qm__live_look(w->e->live, &view);
     hold_at = MAX(HOLD_AT, view.progress.rate / HOLD_EARLIER);
     if (!view.progress.active || view.progress.total == 0 ||
-        (view.progress.remaining > hold_at && view.progress.iteration <= 1))
+        (left_to_send(w, &view.progress) > hold_at &&
+         view.progress.iteration <= 1))
         return false;
     w->waiting = qm__now();
     qm__hints_phase(w->e->hints, QM_PHASE_WAIT, NULL);
@@ -228,8 +280,7 @@ is_waiting(watch *w)
 static qm_pace_verdict
 pace(watch *w, const qm_job *target)
 {
-    qm_pace_sample s = {.now = qm__now(),
-                        .written = qm__image_written(w->w),
+    qm_pace_sample s = {.written = qm__image_written(w->w),
                         .landed = qm__image_landed(w->w),
                         .followed = target->bytes,
                         .slow = w->slow};
@@ -240,7 +291,12 @@ pace(watch *w, const qm_job *target)
         qm__hints_job(w->e->hints)->bytes = w->pace.mark;
         qm__hints_tell(w->e->hints);
     }
-    return verdict;
+    if (verdict == QM_PACE_GO || target->bytes != w->followed)
+        w->stuck = 0;
+    else if (w->stuck == 0 && s.landed == s.written)
+        w->stuck = qm__now();
+    w->followed = target->bytes;
+    return delay_of_follower(w) > FOLLOWER_LATE ? QM_PACE_COLD : verdict;
 }
 
 static uint64_t
@@ -255,6 +311,7 @@ bound(void *opaque, bool *ret_storage)
         return UINT64_MAX;
     (void) qm__hints_check(w->e->hints, &ignored);
     if (is_waiting(w)) {
+        w->stuck = 0;
         *ret_storage = false;
         return 0;
     }
@@ -277,37 +334,47 @@ qm__engine_add_gates(void *engine, const char *xml, char **ret_xml,
                : qm__domxml_gate_direct(xml, e->dom, ret_xml, NULL, error);
 }
 
-/* What libvirt writes before QEMU begins. */
+/* At full speed, most of a small guest would still be in pipes when QEMU pauses
+ * it.  The limit has to be set before the stream is read. */
 static bool
-take_head(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, int64_t deadline,
-          GByteArray **ret, GError **error)
+steer(watch *w, GError **error)
 {
-    uint8_t header[QM_SAVE_HEADER];
+    qm_engine *e = w->e;
+    const qm_save *s = w->save;
+    uint64_t speed = MAX(s->touched / SMALL_SECONDS, SMALL_SPEED);
 
-    if (!qm__fifo_take(fifo, qm__vm_job_fd(job), deadline, header, error))
+    w->gentle = qm__save_is_small(s) && !s->second;
+    if (w->gentle &&
+        !qm__vm_set_speed(e->vm, speed, qm__engine_call(e, s->deadline), error))
         return false;
-    if (e->adopted || e->sources->direct[0] != NULL ||
-        qm__disk_move_has_links(e))
-        return qm__head_edit(qm__fifo_fd(fifo), header, qm__engine_add_gates, e,
-                             deadline, ret, error);
-    *ret = g_byte_array_append(g_byte_array_new(), header, sizeof header);
+    if (!qm__transport_steer(e, w->gentle || e->precopy, s->deadline, error))
+        return false;
+    if (w->gentle)
+        qm__live_slow_down(e->live, speed);
+    /* So that little is left to be made durable when the guest is paused. */
+    qm__image_writer_flush_every(w->w, FLUSH_EVERY);
+    if (e->hints != NULL)
+        qm__image_writer_bound(w->w, bound, qm__hints_fd(e->hints), w);
     return true;
 }
 
 /* Streams the guest's state into the log, all but the last chunk. */
 static bool
-stream_out(qm_fifo *fifo, qm_vm_job *job, watch *w, int64_t deadline,
-           GError **error)
+stream_out(watch *w, GError **error)
 {
-    g_autoptr(GByteArray) head = NULL;
+    qm_save *s = w->save;
 
     /* Whoever asks libvirt about a job that is only beginning waits for it,
      * half a minute: so not before the header has come. */
-    return take_head(w->e, fifo, job, deadline, &head, error) &&
-           (w->e->copy == QM_COPY_PAUSED ||
-            qm__transport_steer(w->e, deadline, error)) &&
-           qm__image_write_from(w->w, qm__fifo_fd(fifo), head->data, head->len,
-                                deadline, keep_going, w, error);
+    if (!qm__save_start(s, error) ||
+        (w->e->copy != QM_COPY_PAUSED && !steer(w, error)))
+        return false;
+    w->began = qm__now();
+    w->pace.warm = s->primed;
+    qm__fifo_widen(s->fifo);
+    return qm__image_write_from(w->w, qm__fifo_fd(s->fifo), s->head->data,
+                                s->head->len, s->deadline, keep_going, w,
+                                error);
 }
 
 /* The stream has ended, so the guest is paused.  What it wrote must be durable
@@ -327,20 +394,6 @@ finish_image(qm_engine *e, qm_vm_job *job, qm_image_writer *w, int64_t deadline,
         return false;
     QM_CRASH_POINT("image-whole");
     return true;
-}
-
-/* The stream broke: libvirt's own words tell more than a closed pipe. */
-static void
-end_job(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, GError **why)
-{
-    g_autoptr(GError) also = NULL;
-
-    /* A broken stream ends the save; an abort alone waits for a reader. */
-    qm__fifo_close(fifo);
-    qm__vm_job_abort(job);
-    if (!qm__vm_job_wait(job, qm__engine_call(e, e->t.end), &also) &&
-        why != NULL && g_error_matches(*why, QM_ERROR, QM_ERROR_IO))
-        g_prefix_error(why, "%s; ", also->message);
 }
 
 /* QEMU paused the guest by itself, a little before its stream @ended. */
@@ -388,12 +441,11 @@ await_asking(watch *w, GError **error)
 }
 
 static bool
-run_stream(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, watch *w,
-           int64_t deadline, GError **error)
+run_stream(qm_engine *e, watch *w, int64_t deadline, GError **error)
 {
     int64_t ended;
 
-    if (!stream_out(fifo, job, w, deadline, error))
+    if (!stream_out(w, error))
         return false;
     QM_CRASH_POINT("stream-ended");
     ended = qm__now();
@@ -401,7 +453,8 @@ run_stream(qm_engine *e, qm_fifo *fifo, qm_vm_job *job, watch *w,
         qm__live_ended(e->live);
     if (e->precopy)
         qm__worker_busy(qm__engine_uuid(e), END_AT_MOST);
-    if (!await_asking(w, error) || !finish_image(e, job, w->w, deadline, error))
+    if (!await_asking(w, error) ||
+        !finish_image(e, w->save->job, w->w, deadline, error))
         return false;
     note_pause(e, ended);
     return true;
@@ -424,44 +477,30 @@ bool
 qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
                   uint64_t *ret_length, GError **error)
 {
-    bool runs = e->copy != QM_COPY_PAUSED;
-    g_autofree char *dir = qm__vm_path(qm__engine_uuid(e), NULL);
     g_autoptr(qm_image_writer) writer = NULL;
-    g_autoptr(qm_fifo) fifo = NULL;
-    g_autoptr(qm_vm_job) job = NULL;
     watch w = {.e = e,
                .move = target != NULL,
-               .pace.began = qm__now(),
+               .began = qm__now(),
                .allowance = allowance(e)};
-    qm_store *store;
-    bool ok;
+    g_auto(qm_save) save = {
+        .e = e, .deadline = deadline, .keep_going = keep_going, .opaque = &w};
 
     qm__vault_set_deadline(e->vault, deadline);
-    if (!qm__vault_image(e->vault, e->record.image_id, true, &store, error) ||
-        !qm__fifo_new(dir, QM_FIFO_SAVE, &fifo, error) ||
-        (runs && !qm__transport_limit_pause(e, deadline, error)) ||
-        !qm__vm_save_begin(e->vm, qm__fifo_path(fifo), runs, &job, error))
+    if (!qm__vault_image(e->vault, e->record.image_id, true, &save.store,
+                         error))
         return false;
-    QM_CRASH_POINT("save-begun");
-    writer = qm__image_writer_new(store, qm__engine_uuid(e), e->record.image_id,
-                                  e->params.compress);
+    writer = qm__image_writer_new(save.store, qm__engine_uuid(e),
+                                  e->record.image_id, e->params.compress);
     qm__image_writer_threads(writer, qm__crew_size(e->params.threads));
-    w.w = writer;
-    if (!qm__image_writer_encrypt(writer, e->image_key, error)) {
-        end_job(e, fifo, job, error);
+    w.w = save.writer = writer;
+    w.save = &save;
+    if (!qm__image_writer_encrypt(writer, e->image_key, error) ||
+        !run_stream(e, &w, deadline, error)) {
+        qm__save_abort(&save, error);
         return false;
     }
-    /* So that little is left to be made durable when the guest is paused. */
-    if (runs)
-        qm__image_writer_flush_every(writer, FLUSH_EVERY);
-    if (runs && e->hints != NULL)
-        qm__image_writer_bound(writer, bound, qm__hints_fd(e->hints), &w);
-    ok = run_stream(e, fifo, job, &w, deadline, error);
-    if (!ok)
-        end_job(e, fifo, job, error);
-    else
-        *ret_length = qm__image_written(writer);
-    return ok;
+    *ret_length = qm__image_written(writer);
+    return true;
 }
 
 bool
@@ -470,6 +509,8 @@ qm__engine_suspend(qm_engine *e, GError **error)
     if (!qm__vm_suspend(e->vm, qm__engine_call(e, e->t.work), error))
         return false;
     e->paused_at = qm__now();
+    if (e->hints != NULL)
+        qm__hints_phase(e->hints, QM_PHASE_PAUSED, NULL);
     QM_CRASH_POINT("suspended");
     qm__engine_report(e, "suspend", "guest paused");
     return true;

@@ -16,9 +16,8 @@
 #include "vault/long-cause.h"
 #include "vault/switchover.h"
 
-#define MAX_TRIES      8 /* of one transition whose outcome was unknown */
-#define LOCK_LOOK      (100 * QM_MS) /* how often its holder is looked at */
-#define WORKER_STALLED (3 * QM_S)    /* it says nothing for so long */
+#define MAX_TRIES 8 /* of one transition whose outcome was unknown */
+#define LOCK_LOOK (100 * QM_MS) /* how often its holder is looked at */
 
 /* For what is read of it without a deadline of its own. */
 static void
@@ -33,7 +32,8 @@ get_lock(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
          int64_t deadline, GError **error)
 {
     g_autofree char *path = qm__vm_path(uuid, "lock");
-    int64_t silence = rule == QM_WORKER_REAP ? 0 : WORKER_STALLED;
+    /* A worker is silent during each call, which a slow host prolongs. */
+    int64_t silence = rule == QM_WORKER_REAP ? 0 : e->t.call;
 
     for (;;) {
         g_autoptr(GError) why = NULL;

@@ -104,6 +104,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/rbd-note.h \
 	src/engine/reserved.c \
 	src/engine/reserved.h \
+	src/engine/save-start.c \
+	src/engine/save-start.h \
 	src/engine/stop-request.c \
 	src/engine/stop-request.h \
 	src/engine/storage-wait.c \

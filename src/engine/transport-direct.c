@@ -230,7 +230,7 @@ typedef struct {
     qm_migrate_state state;
     unsigned changes; /* of the live view, as logged */
     uint64_t sent;    /* bytes */
-    int64_t sent_at;  /* when that last grew; 0: libvirt has not begun */
+    int64_t sent_at;  /* when that last grew; 0: QEMU has not begun */
     int64_t next_around, next_abort;
     GError *abort; /* why it is to end; NULL: it is not */
     bool lost;     /* the destination may be unreachable */
@@ -244,8 +244,9 @@ look_at_copy(migration *m, GError **error)
 
     if (!qm__transport_look(m->e, &m->changes, &view, error))
         return false;
+    /* libvirt's job also covers the start of the destination's QEMU. */
     if (view.progress.processed > m->sent ||
-        (m->sent_at == 0 && view.progress.active))
+        (m->sent_at == 0 && view.progress.total > 0))
         m->sent_at = qm__now();
     m->sent = MAX(m->sent, view.progress.processed);
     job->bytes = m->sent;
@@ -391,7 +392,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     if (!qm__sources_shelve_snapshots(e, error) ||
         !qm__switchover_begin(e, QM_ROLE_SOURCE, e->record.image_id, error) ||
         !qm__transport_limit_pause(e, deadline, error) ||
-        !qm__transport_steer(e, deadline, error) ||
+        !qm__transport_steer(e, false, deadline, error) ||
         !qm__virt_migrate(link->domain, link->there, &link->options,
                           &link->call, error))
         return false;

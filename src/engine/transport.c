@@ -69,6 +69,35 @@ qm__transport_may_pause(qm_engine *e, const char *why, GError **error)
                                    (suspended || exceeds_limit(e, why, error)));
 }
 
+int64_t
+qm__transport_patience(const qm_engine *e)
+{
+    return e->t.call / 2;
+}
+
+bool
+qm__transport_not_ready(qm_engine *e, const char *what, GError **error)
+{
+    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
+                "%s is not ready: %s; see quickmig's log there, or raise the "
+                "timeout of %s",
+                qm__hints_job(e->hints)->target_name, what,
+                e->precopy ? "quickmig move" : "migrate_to");
+    return false;
+}
+
+const qm_job *
+qm__transport_follower(const qm_engine *e, int64_t *ret_age)
+{
+    const qm_job *target =
+        e->hints != NULL ? qm__hints_other(e->hints, ret_age) : NULL;
+    bool follows =
+        target != NULL && !target->direct &&
+        (target->phase == QM_PHASE_READY || target->phase == QM_PHASE_COPY);
+
+    return follows ? target : NULL;
+}
+
 /* QEMU ends the copy by itself as soon as what is left fits into the allowed
  * pause; its default is longer than anybody wants to begin with. */
 bool
@@ -82,7 +111,7 @@ qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error)
 }
 
 bool
-qm__transport_steer(qm_engine *e, int64_t deadline, GError **error)
+qm__transport_steer(qm_engine *e, bool held, int64_t deadline, GError **error)
 {
     int64_t time = qm__remaining(deadline);
     bool once = e->copy == QM_COPY_ONCE;
@@ -95,8 +124,7 @@ qm__transport_steer(qm_engine *e, int64_t deadline, GError **error)
     };
 
     return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
-                          e->precopy, qm__engine_call(e, deadline), &e->live,
-                          error);
+                          held, qm__engine_call(e, deadline), &e->live, error);
 }
 
 bool

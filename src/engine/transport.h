@@ -39,10 +39,18 @@ bool qm__transport_may_run(qm_engine *e, char **ret_why, GError **error);
 /* Before a copy that is not live, because of @why.  CANCELLED:
  * on_downtime_exceeded forbids that. */
 bool qm__transport_may_pause(qm_engine *e, const char *why, GError **error);
+/* How long the destination may be silent or make no progress, µs. */
+int64_t qm__transport_patience(const qm_engine *e);
+/* Fails with CANCELLED, because of what the destination does: @what. */
+bool qm__transport_not_ready(qm_engine *e, const char *what, GError **error);
+/* The destination, if it loads the image while that is written, or is about to.
+ * @ret_age: of its last report, µs. */
+const qm_job *qm__transport_follower(const qm_engine *e, int64_t *ret_age);
 /* Before libvirt's job begins, if the guest is to run meanwhile. */
 bool qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error);
-/* Once that job has begun: starts e->live. */
-bool qm__transport_steer(qm_engine *e, int64_t deadline, GError **error);
+/* Once that job has begun: starts e->live, perhaps @held. */
+bool
+qm__transport_steer(qm_engine *e, bool held, int64_t deadline, GError **error);
 /* Logs what e->live has done since *@changes, and updates the hints. CANCELLED:
  * it cannot meet downtime_limit, and must not pause the guest. */
 bool qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,

@@ -18,6 +18,7 @@
 #define NAME          "worker"
 #define GO            "go"
 #define GONE_AT_MOST  (2 * QM_S)
+#define LONG_AGO      (30 * 24 * 3600 * QM_S)
 #define STAT_STARTED  22 /* field of /proc/PID/stat, counted from 1 */
 #define AFTER_COMMAND 3  /* the field behind the command in parentheses */
 
@@ -91,6 +92,12 @@ void
 qm__worker_alive(const uint8_t *uuid)
 {
     qm__worker_busy(uuid, 0);
+}
+
+void
+qm__worker_give_way(const uint8_t *uuid)
+{
+    qm__worker_busy(uuid, -LONG_AGO);
 }
 
 void

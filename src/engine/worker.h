@@ -25,6 +25,8 @@ bool qm__worker_register(const uint8_t *uuid, const char *target,
 void qm__worker_alive(const uint8_t *uuid);
 /* The same, and for @time µs from now its silence means nothing. */
 void qm__worker_busy(const uint8_t *uuid, int64_t time);
+/* Any action may kill it from now on. */
+void qm__worker_give_way(const uint8_t *uuid);
 /* It is none any more. */
 void qm__worker_unregister(const uint8_t *uuid);
 

@@ -256,7 +256,6 @@ look(qm_live *live)
         p.dirty_rate = s.sampled_rate;
     g_mutex_lock(&live->mutex);
     live->view.progress = p;
-    live->view.looked_at = s.now;
     /* Never too early: an answer takes its time. */
     if (live->view.began == 0 || s.now - p.elapsed < live->view.began)
         live->view.began = s.now - p.elapsed;
@@ -387,10 +386,10 @@ qm__live_set_room(qm_live *live, uint64_t bytes)
 }
 
 void
-qm__live_release(qm_live *live)
+qm__live_hold(qm_live *live, bool held)
 {
     g_mutex_lock(&live->mutex);
-    live->held = false;
+    live->held = held;
     g_mutex_unlock(&live->mutex);
 }
 

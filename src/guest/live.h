@@ -16,7 +16,6 @@ typedef struct qm_live qm_live;
 
 typedef struct {
     qm_vm_progress progress;
-    int64_t looked_at; /* when that was so */
     uint32_t expected_pause_ms;
     int64_t suspended_at; /* monotonic µs, by us; 0: not */
     int64_t began;        /* when libvirt's job did; 0: not known yet */
@@ -27,8 +26,8 @@ typedef struct {
     unsigned changes;     /* raised with every new text */
 } qm_live_view;
 
-/* @held: it shall not end yet: until qm__live_release() no pause is allowed,
- * and nobody suspended but by qm__live_suspend(). */
+/* @held: it shall not end yet: until qm__live_hold() ends that, no pause is
+ * allowed, and nobody suspended but by qm__live_suspend(). */
 bool qm__live_start(const char *uri, const uint8_t *uuid,
                     const qm_converge_limits *limits, bool held,
                     int64_t deadline, qm_live **ret, GError **error);
@@ -38,7 +37,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_live, qm__live_free)
 
 /* How many bytes the vault has left. */
 void qm__live_set_room(qm_live *live, uint64_t bytes);
-void qm__live_release(qm_live *live);
+void qm__live_hold(qm_live *live, bool held);
 /* Suspends the guest as soon as may be; the stream must go on meanwhile: QEMU
  * does not answer while its copying waits for a reader. */
 void qm__live_suspend(qm_live *live);

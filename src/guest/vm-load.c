@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <stdio.h>
+#include <string.h>
 #include "agent-reply.h"
 #include "base/timeouts.h"
 #include "vm-internal.h"
@@ -95,6 +97,57 @@ qm__vm_dirty_rate(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
         g_usleep(POLL_EVERY);
     }
     return true;
+}
+
+/* --- the process --------------------------------------------------------- */
+
+/* QEMU marks the mappings of guest memory "do not copy on fork". */
+static uint64_t
+sum_guest_mappings(FILE *smaps)
+{
+    static const char *const keys[] = {
+        "Rss:", "Swap:", "Shared_Hugetlb:", "Private_Hugetlb:"};
+    uint64_t all = 0, mapping = 0; /* KiB */
+    char line[256];
+
+    while (fgets(line, sizeof line, smaps) != NULL) {
+        for (size_t i = 0; i < G_N_ELEMENTS(keys); i++)
+            if (g_str_has_prefix(line, keys[i]))
+                mapping += g_ascii_strtoull(line + strlen(keys[i]), NULL, 10);
+        if (g_str_has_prefix(line, "VmFlags:")) {
+            all += strstr(line, " dc") != NULL ? mapping : 0;
+            mapping = 0;
+        }
+    }
+    return all << 10;
+}
+
+uint64_t
+qm__vm_touched_memory(qm_vm *vm)
+{
+    g_autofree char *path = NULL;
+    uint64_t bytes;
+    FILE *smaps;
+    pid_t pid;
+
+    if (!qm__vm_is_near(vm) || !qm__vm_process(vm->uuid_text, &pid, NULL))
+        return UINT64_MAX;
+    path = g_strdup_printf("/proc/%d/smaps", (int) pid);
+    smaps = fopen(path, "re");
+    if (smaps == NULL)
+        return UINT64_MAX;
+    bytes = sum_guest_mappings(smaps);
+    (void) fclose(smaps); /* only read */
+    return bytes != 0 ? bytes : UINT64_MAX;
+}
+
+bool
+qm__vm_lacks_process(qm_vm *vm)
+{
+    pid_t pid;
+
+    return qm__vm_is_near(vm) && qm__vm_process(vm->uuid_text, &pid, NULL) &&
+           pid == 0;
 }
 
 /* --- vCPUs --------------------------------------------------------------- */

@@ -20,6 +20,12 @@ bool qm__vm_sample_result(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
 bool qm__vm_dirty_rate(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
                        GError **error);
 
+/* Bytes of guest memory that have ever been written; the rest is zeros.
+ * UINT64_MAX: unknown. */
+uint64_t qm__vm_touched_memory(qm_vm *vm);
+/* Is it certain that its QEMU has not been started? */
+bool qm__vm_lacks_process(qm_vm *vm);
+
 /* A throttle for its vCPUs.  UNSUPPORTED: QEMU runs on another host. */
 bool
 qm__vm_throttle(qm_vm *vm, int64_t deadline, qm_throttle **ret, GError **error);

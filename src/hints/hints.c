@@ -6,6 +6,7 @@
 #include "base/timeouts.h"
 
 #define OPEN_AT_MOST (500 * QM_MS)
+#define JOIN_AT_MOST (10 * QM_S) /* without hints a migration is not live */
 /* People are told now and then, and a target answers its source when it has
  * come to where that one last said to be.  Each message lets corosync's token
  * go around dozens of times, at real-time priority, on all nodes of the
@@ -32,7 +33,7 @@ qm__hints_new(const qm_job *job)
 
     h->job = *job;
     h->began = qm__now();
-    if (!qm__peer_open(false, qm__deadline_in(OPEN_AT_MOST), &h->peer,
+    if (!qm__peer_open(false, qm__deadline_in(JOIN_AT_MOST), &h->peer,
                        &ignored))
         h->peer = NULL;
     return h;

@@ -104,6 +104,7 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, direct),
     OF(qm_job, FIELD_U32, throttle),
     OF(qm_job, FIELD_U32, usage),
+    OF(qm_job, FIELD_U32, qemu),
 };
 
 static const field offer_fields[] = {

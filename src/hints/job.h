@@ -38,6 +38,13 @@ bool qm__phase_ended(qm_phase phase);
 
 typedef enum { QM_SIDE_SOURCE, QM_SIDE_TARGET } qm_side;
 
+/* The destination's QEMU, in a migration through the vault. */
+typedef enum {
+    QM_QEMU_UNREPORTED, /* an older release */
+    QM_QEMU_STARTING,
+    QM_QEMU_LOADING,
+} qm_qemu_stage;
+
 #define QM_JOB_TEXT_MAX 1024 /* bytes */
 
 /* One side of one move.  Unknown numbers are 0. */
@@ -53,6 +60,7 @@ typedef struct {
     uint32_t direct;   /* 1: from QEMU to QEMU; a target says so if it agrees */
     uint32_t throttle; /* percent of its CPU time that the guest loses */
     uint32_t usage;    /* of its busiest vCPU, in thousandths of a CPU */
+    uint32_t qemu;     /* target: a qm_qemu_stage */
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */

@@ -3,20 +3,15 @@
 #include "config.h"
 #include <glib.h>
 #include "pace.h"
-#include "base/timeouts.h"
 
 /* A target may be behind by up to two of these parts of what is left: */
 #define STEP_SHARE 8
 #define STEP_MIN   (UINT64_C(4) << 20) /* bytes */
 #define STEP_MAX   (UINT64_C(128) << 20)
 #define LAST       (UINT64_C(8) << 20) /* with so many left it is awaited */
-/* Its libvirt starts a QEMU when it has read the beginning.  That takes half a
- * second, several on a busy node; it has when more is taken than pipes hold. */
-#define COLD_TAKEN   (UINT64_C(6) << 20) /* bytes */
-#define COLD_AT_MOST (10 * QM_S)
-/* Only where so much was left a moment ago something is left now. */
-#define COLD_LEFT  (UINT64_C(128) << 20) /* bytes */
-#define COLD_KNOWN (50 * QM_MS)
+/* An older release does not report that its QEMU has started.  It has when more
+ * is taken than pipes hold. */
+#define COLD_TAKEN (UINT64_C(6) << 20) /* bytes */
 
 /* How much will be left at the next mark? */
 static uint64_t
@@ -28,9 +23,8 @@ after(uint64_t left)
 }
 
 void
-qm__pace_look(qm_pace *p, uint64_t left, uint64_t written, int64_t now)
+qm__pace_look(qm_pace *p, uint64_t left, uint64_t written)
 {
-    p->looked_at = now;
     if (left == p->left)
         return;
     if (left > p->left) /* a new pass */
@@ -48,10 +42,10 @@ qm__pace_left(const qm_pace *p, uint64_t written)
 }
 
 bool
-qm__pace_is_cold(qm_pace *p, uint64_t followed, int64_t now)
+qm__pace_is_cold(qm_pace *p, uint64_t followed)
 {
     p->warm |= followed >= COLD_TAKEN;
-    return !p->warm && now - p->began < COLD_AT_MOST;
+    return !p->warm;
 }
 
 bool
@@ -71,7 +65,9 @@ set_mark(qm_pace *p, const qm_pace_sample *s)
 static bool
 is_due(const qm_pace *p, const qm_pace_sample *s)
 {
-    return p->next_mark != 0 && qm__pace_left(p, s->written) <= p->next_mark;
+    if (p->next_mark == 0) /* more may come than was expected */
+        return s->landed >= p->mark + 2 * LAST;
+    return qm__pace_left(p, s->written) <= p->next_mark;
 }
 
 /* The target has come to the last mark. */
@@ -93,13 +89,12 @@ qm_pace_verdict
 qm__pace(qm_pace *p, const qm_pace_sample *s, bool *ret_mark)
 {
     *ret_mark = false;
-    if (qm__pace_is_cold(p, s->followed, s->now) && s->landed >= COLD_TAKEN) {
+    if (qm__pace_is_cold(p, s->followed) && s->landed >= COLD_TAKEN) {
         if (p->mark == 0) {
             set_mark(p, s);
             *ret_mark = true;
         }
-        if (p->left <= COLD_LEFT || s->now - p->looked_at >= COLD_KNOWN)
-            return QM_PACE_COLD;
+        return QM_PACE_COLD;
     }
     if (s->followed >= p->mark)
         return go_on(p, s, ret_mark);

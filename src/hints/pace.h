@@ -14,7 +14,7 @@
  * writer that waits while there is much to be written.
  *
  * Each message costs, so the target does not tell all the time where it is, but
- * when it has come to a mark.  A pure function of bytes and times.
+ * when it has come to a mark.  A pure function of bytes.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -22,20 +22,17 @@
 /* With so many bytes left the guest may be paused any moment. */
 #define QM_NEAR_END (UINT64_C(32) << 20)
 
-/* Zeroed but for began. */
+/* Zeroed. */
 typedef struct {
-    int64_t began;
-    uint64_t left;     /* bytes, as QEMU said last, */
-    uint64_t left_at;  /* when so many were written: a change, */
-    int64_t looked_at; /* and when it said so */
-    bool warm;         /* the target's QEMU takes what comes */
-    uint64_t mark;     /* bytes written: where the target is awaited; 0: none */
+    uint64_t left;    /* bytes, as QEMU said last, */
+    uint64_t left_at; /* when so many were written */
+    bool warm;        /* the target's QEMU takes what comes */
+    uint64_t mark;    /* bytes written: where the target is awaited; 0: none */
     uint64_t next_mark; /* bytes left, when the next is set; 0: no more */
     bool stays;         /* until it has come there */
 } qm_pace;
 
 typedef struct {
-    int64_t now;
     uint64_t written;  /* bytes */
     uint64_t landed;   /* the same, without what is in flight */
     uint64_t followed; /* bytes that the target has taken, as it said last */
@@ -48,14 +45,14 @@ typedef enum {
     QM_PACE_COLD, /* wait: its QEMU has not started */
 } qm_pace_verdict;
 
-/* QEMU said at @now that @left bytes were left, when @written were written. */
-void qm__pace_look(qm_pace *p, uint64_t left, uint64_t written, int64_t now);
+/* QEMU said that @left bytes were left, when @written were written. */
+void qm__pace_look(qm_pace *p, uint64_t left, uint64_t written);
 /* Bytes left by now, at most. */
 uint64_t qm__pace_left(const qm_pace *p, uint64_t written);
 /* Of a target that follows.  @ret_mark: there is a new one, for it to hear. */
 qm_pace_verdict qm__pace(qm_pace *p, const qm_pace_sample *s, bool *ret_mark);
-/* Its QEMU has not started yet; there is a limit to how long it is awaited. */
-bool qm__pace_is_cold(qm_pace *p, uint64_t followed, int64_t now);
+/* Its QEMU has not started yet. */
+bool qm__pace_is_cold(qm_pace *p, uint64_t followed);
 /* It has come to the last mark that was set. */
 bool qm__pace_has_come(const qm_pace *p, uint64_t followed);
 

@@ -36,7 +36,7 @@ struct qm_image_reader {
     qm_image_cipher *cipher; /* from the first chunk on */
     void (*on_end)(void *);  /* NULL: nobody asks */
     void *on_end_opaque;
-    uint32_t full;       /* raw bytes of the first chunk */
+    uint32_t full;       /* raw bytes of the longest chunk */
     bool ended;          /* the stream has, as the last chunk shows */
     unsigned threads;    /* that may work for it */
     qm_outlet *outlet;   /* theirs; NULL: there are none */
@@ -167,7 +167,7 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
     return true;
 }
 
-/* The writer fills each chunk: one that is shorter than the first is the
+/* After libvirt's header the writer fills each chunk: a shorter one is the
  * stream's end, and the last one brings nothing more. */
 static bool
 look_for_end(qm_image_reader *r, const qm_chunk *c, bool *ret_end,
@@ -177,8 +177,7 @@ look_for_end(qm_image_reader *r, const qm_chunk *c, bool *ret_end,
     if (r->ended)
         return c->raw_length == 0 ||
                damaged(r, "it has data after its end", error);
-    if (c->sequence == 0)
-        r->full = c->raw_length;
+    r->full = MAX(r->full, c->raw_length);
     *ret_end = c->raw_length < r->full && r->on_end != NULL;
     r->ended = *ret_end;
     return true;

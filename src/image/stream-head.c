@@ -94,3 +94,14 @@ qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit, void *opaque,
     *ret_head = g_steal_pointer(&head);
     return true;
 }
+
+bool
+qm__head_add_magic(int fd, GByteArray *head, int64_t deadline, GError **error)
+{
+    uint8_t magic[2]; /* gzip's is no longer */
+
+    if (!read_all(fd, magic, sizeof magic, deadline, error))
+        return false;
+    g_byte_array_append(head, magic, sizeof magic);
+    return true;
+}

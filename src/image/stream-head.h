@@ -19,5 +19,9 @@ typedef bool (*qm_head_edit)(void *opaque, const char *xml, char **ret_xml,
 bool
 qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit, void *opaque,
               int64_t deadline, GByteArray **ret_head, GError **error);
+/* Appends the magic number of the stream that follows, which is the same in
+ * every save.  libvirt leaves it for QEMU to read. */
+bool
+qm__head_add_magic(int fd, GByteArray *head, int64_t deadline, GError **error);
 
 #endif

@@ -14,8 +14,9 @@
 struct qm_fifo {
     char *path;
     qm_fifo_use use;
-    int fd;    /* -1: not open */
-    bool late; /* libvirt may still open it */
+    int fd;       /* -1: not open */
+    bool late;    /* libvirt may still open it */
+    int *reading; /* shared with the pump; atomic, and reference-counted */
 };
 
 /* Opens @path, a FIFO, for writing as soon as somebody reads it.  IO: libvirt's

@@ -27,9 +27,10 @@
 #include "stream-internal.h"
 #include "base/timeouts.h"
 
-#define PIECE      (64 * 1024)
-#define KEPT_MAX   (4 * 1024 * 1024) /* more XML than libvirt ever writes */
-#define LOOK_AGAIN 2 /* ms, while the reader takes the last bytes */
+#define PIECE       (64 * 1024)
+#define KEPT_MAX    (4 * 1024 * 1024) /* more XML than libvirt ever writes */
+#define LOOK_AGAIN  2  /* ms, while the reader takes the last bytes */
+#define START_AGAIN 10 /* ms, while QEMU starts */
 
 typedef struct {
     char *path;
@@ -39,6 +40,7 @@ typedef struct {
     int64_t deadline;
     GByteArray *sent; /* what may have to be sent again */
     bool last_open;   /* libvirt will not open the path again */
+    int *reading;     /* see qm_fifo */
 } pump;
 
 static void
@@ -54,6 +56,7 @@ pump_free(pump *p)
     (void) close(p->in);
     (void) close(p->job);
     g_byte_array_unref(p->sent);
+    g_atomic_rc_box_release(p->reading);
     g_free(p->path);
     g_free(p);
 }
@@ -119,6 +122,8 @@ start_again(pump *p)
 {
     bool ended;
 
+    if (p->last_open)
+        return false;
     (void) close(p->out);
     p->out = -1;
     if (!qm__fifo_open_writer(p->path, p->job, p->deadline, &p->out, &ended,
@@ -153,8 +158,18 @@ pass_beginning(pump *p, bool *ret_more)
 
     *ret_more = true;
     while (consumed(p) <= MIN(beginning(p), KEPT_MAX)) {
-        ssize_t n = read(p->in, buf, PIECE);
+        struct pollfd fds[2] = {{.fd = p->in, .events = POLLIN},
+                                {.fd = p->out}};
+        ssize_t n;
 
+        /* A migration's source sends no more until QEMU reads. */
+        (void) poll(fds, 2, START_AGAIN);
+        if (fds[1].revents != 0 &&
+            (consumed(p) > beginning(p) || !start_again(p)))
+            return false;
+        if (fds[0].revents == 0)
+            continue;
+        n = read(p->in, buf, PIECE);
         if (n < 0 && errno == EINTR)
             continue;
         if (n <= 0) {
@@ -162,9 +177,10 @@ pass_beginning(pump *p, bool *ret_more)
             return finish_early(p);
         }
         g_byte_array_append(p->sent, buf, (guint) n);
-        if (!put(p->out, buf, (size_t) n))
-            return start_again(p);
+        if (!put(p->out, buf, (size_t) n) && !start_again(p))
+            return false;
     }
+    g_atomic_int_set(p->reading, 1);
     return true;
 }
 
@@ -215,11 +231,11 @@ start_thread(pump *p, GError **error)
     return thread != NULL;
 }
 
-/* Puts a pump before the FIFO @path, which is connected as @fifo_fd (taken over
- * on success).  @ret_fd: where to write instead, non-blocking. */
+/* Puts a pump before @fifo, which is connected as @fifo_fd (taken over
+ * on success).  Its fd is then where to write instead. */
 static bool
-start_pump(const char *path, int fifo_fd, int job_fd, int64_t deadline,
-           int *ret_fd, GError **error)
+start_pump(qm_fifo *fifo, int fifo_fd, int job_fd, int64_t deadline,
+           GError **error)
 {
     int ends[2], job = fcntl(job_fd, F_DUPFD_CLOEXEC, 0);
     g_autoptr(GError) why = NULL;
@@ -236,14 +252,15 @@ start_pump(const char *path, int fifo_fd, int job_fd, int64_t deadline,
     (void) fcntl(ends[1], F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
     set_blocking(fifo_fd);
     p = g_new0(pump, 1);
-    p->path = g_strdup(path);
+    p->path = g_strdup(fifo->path);
+    p->reading = g_atomic_rc_box_acquire(fifo->reading);
     p->in = ends[0];
     p->out = fifo_fd;
     p->job = job;
     p->deadline = deadline;
     p->sent = g_byte_array_new();
-    if (renew(path) && start_thread(p, &why)) {
-        *ret_fd = ends[1];
+    if (renew(p->path) && start_thread(p, &why)) {
+        fifo->fd = ends[1];
         return true;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_IO,
@@ -253,6 +270,12 @@ start_pump(const char *path, int fifo_fd, int job_fd, int64_t deadline,
     pump_free(p);
     (void) close(ends[1]);
     return false;
+}
+
+bool
+qm__fifo_is_read(const qm_fifo *fifo)
+{
+    return g_atomic_int_get(fifo->reading) != 0;
 }
 
 bool
@@ -268,7 +291,7 @@ qm__fifo_connect(qm_fifo *fifo, int job_fd, int64_t deadline, GError **error)
         return false;
     }
     (void) fcntl(fd, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
-    if (start_pump(fifo->path, fd, job_fd, deadline, &fifo->fd, error))
+    if (start_pump(fifo, fd, job_fd, deadline, error))
         return true;
     (void) close(fd);
     return false;

@@ -49,6 +49,7 @@ qm__fifo_new(const char *dir, qm_fifo_use use, qm_fifo **ret_fifo,
 
     fifo->use = use;
     fifo->fd = -1;
+    fifo->reading = g_atomic_rc_box_new0(int);
     for (;;) {
         fifo->path = g_strdup_printf("%s/%s%08x%08x" SUFFIX, dir, prefixes[use],
                                      g_random_int(), g_random_int());
@@ -106,6 +107,7 @@ qm__fifo_free(qm_fifo *fifo)
         (void) unlink(fifo->path);
     qm__fifo_close(fifo);
     g_free(fifo->path);
+    g_atomic_rc_box_release(fifo->reading);
     g_free(fifo);
 }
 
@@ -244,11 +246,16 @@ qm__fifo_take(qm_fifo *fifo, int job_fd, int64_t deadline, uint8_t *ret_header,
     }
     if (!check_header(header, error) || !replace(fifo, error))
         return false;
-    (void) fcntl(fifo->fd, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
     fifo->late = false;
     memcpy(header, complete, MAGIC);
     memcpy(ret_header, header, sizeof(header));
     return true;
+}
+
+void
+qm__fifo_widen(qm_fifo *fifo)
+{
+    (void) fcntl(fifo->fd, F_SETPIPE_SZ, QM__PIPE_SIZE); /* only for speed */
 }
 
 bool

@@ -63,10 +63,14 @@ void qm__fifo_close(qm_fifo *fifo);
  * this cannot handle.  TIMEOUT. */
 bool qm__fifo_take(qm_fifo *fifo, int job_fd, int64_t deadline,
                    uint8_t *ret_header, GError **error);
+/* SAVE: makes it faster, but lets QEMU run further ahead of the reader. */
+void qm__fifo_widen(qm_fifo *fifo);
 /* RESTORE: waits until libvirt has opened it.  @deadline holds for opening it
  * again, too.  IO: the call ended before. */
 bool
 qm__fifo_connect(qm_fifo *fifo, int job_fd, int64_t deadline, GError **error);
+/* RESTORE: has more been read than libvirt's header and XML? */
+bool qm__fifo_is_read(const qm_fifo *fifo);
 
 /* Removes FIFOs that a killed process left in @dir.  Lets go whoever waits for
  * the other end of one: libvirtd then ends a call that would hold the domain

@@ -96,10 +96,12 @@ save(saver *s, const char *pool, const char *name, GError **error)
         volume = send_volume(there, pool, name, error);
     if (volume == NULL)
         return false;
-    ok = begin(s, header, &why) &&
-         send_upload_pipe(there, volume, header, sizeof header,
-                          qm__fifo_fd(s->fifo), send_tell_bytes, &s->job->tell,
-                          &why);
+    ok = begin(s, header, &why);
+    if (ok)
+        qm__fifo_widen(s->fifo);
+    ok = ok && send_upload_pipe(there, volume, header, sizeof header,
+                                qm__fifo_fd(s->fifo), send_tell_bytes,
+                                &s->job->tell, &why);
     if (s->steer != NULL)
         qm__live_ended(s->steer);
     if (s->fifo != NULL)

@@ -7,19 +7,15 @@
 #include "config.h"
 #include "unit.h"
 #include "hints/pace.h"
-#include "base/timeouts.h"
 
 #define MIB (UINT64_C(1) << 20)
 
 /* All of @written has landed. */
 static qm_pace_verdict
-ask(qm_pace *p, int64_t now, uint64_t written, uint64_t followed,
-    bool *ret_mark)
+ask(qm_pace *p, uint64_t written, uint64_t followed, bool *ret_mark)
 {
-    qm_pace_sample s = {.now = now,
-                        .written = written,
-                        .landed = written,
-                        .followed = followed};
+    qm_pace_sample s = {
+        .written = written, .landed = written, .followed = followed};
 
     return qm__pace(p, &s, ret_mark);
 }
@@ -27,57 +23,46 @@ ask(qm_pace *p, int64_t now, uint64_t written, uint64_t followed,
 static void
 test_a_cold_target_is_awaited(void **state)
 {
-    qm_pace p = {.began = QM_S};
+    qm_pace p = {0};
     bool mark;
 
-    qm__pace_look(&p, 96 * MIB, 0, QM_S);
-    assert_int_equal(ask(&p, QM_S, 5 * MIB, 0, &mark), QM_PACE_GO);
+    qm__pace_look(&p, 96 * MIB, 0);
+    assert_int_equal(ask(&p, 5 * MIB, 0, &mark), QM_PACE_GO);
     assert_false(mark);
-    assert_int_equal(ask(&p, QM_S, 6 * MIB, 0, &mark), QM_PACE_COLD);
+    assert_int_equal(ask(&p, 6 * MIB, 0, &mark), QM_PACE_COLD);
     assert_true(mark);
     assert_int_equal(p.mark, 6 * MIB);
-    assert_int_equal(ask(&p, 2 * QM_S, 6 * MIB, 3 * MIB, &mark), QM_PACE_COLD);
+    assert_int_equal(ask(&p, 6 * MIB, 3 * MIB, &mark), QM_PACE_COLD);
     assert_false(mark);
     assert_false(qm__pace_has_come(&p, 3 * MIB));
-    assert_int_equal(ask(&p, 3 * QM_S, 6 * MIB, 6 * MIB, &mark), QM_PACE_GO);
+    assert_int_equal(ask(&p, 6 * MIB, 6 * MIB, &mark), QM_PACE_GO);
     assert_true(qm__pace_has_come(&p, 6 * MIB));
     /* It says nothing new: once warm, always warm. */
-    assert_int_equal(ask(&p, 3 * QM_S, 7 * MIB, 6 * MIB, &mark), QM_PACE_GO);
+    assert_int_equal(ask(&p, 7 * MIB, 6 * MIB, &mark), QM_PACE_GO);
+}
+
+/* What is left may be zeros, which take no time. */
+static void
+test_a_large_guest_waits_too(void **state)
+{
+    qm_pace p = {0};
+    bool mark;
+
+    qm__pace_look(&p, 1000 * MIB, 8 * MIB);
+    assert_int_equal(ask(&p, 10 * MIB, 0, &mark), QM_PACE_COLD);
 }
 
 static void
-test_not_for_ever(void **state)
+test_more_than_expected(void **state)
 {
-    qm_pace p = {.began = QM_S};
+    qm_pace p = {.warm = true};
     bool mark;
 
-    qm__pace_look(&p, 96 * MIB, 0, QM_S);
-    assert_int_equal(ask(&p, 10 * QM_S, 7 * MIB, 0, &mark), QM_PACE_COLD);
-    assert_int_equal(ask(&p, 11 * QM_S, 7 * MIB, 0, &mark), QM_PACE_GO);
-    assert_false(qm__pace_is_cold(&p, 0, 11 * QM_S));
-}
-
-/* Nor while much is left, if that is known. */
-static void
-test_a_large_guest_goes_on(void **state)
-{
-    qm_pace p = {.began = QM_S};
-    bool mark;
-
-    qm__pace_look(&p, 1000 * MIB, 8 * MIB, QM_S);
-    assert_int_equal(ask(&p, QM_S + 40 * QM_MS, 10 * MIB, 0, &mark),
-                     QM_PACE_GO);
+    qm__pace_look(&p, MIB, 0);
+    assert_int_equal(ask(&p, 16 * MIB, 0, &mark), QM_PACE_GO);
     assert_true(mark);
-    assert_int_equal(ask(&p, QM_S + 40 * QM_MS, 20 * MIB, 0, &mark),
-                     QM_PACE_GO);
-    assert_false(mark);
-    /* What was so long ago may be zeros that are over. */
-    assert_int_equal(ask(&p, QM_S + 50 * QM_MS, 20 * MIB, 0, &mark),
-                     QM_PACE_COLD);
-    qm__pace_look(&p, 1000 * MIB, 20 * MIB, 2 * QM_S);
-    assert_int_equal(ask(&p, 2 * QM_S, 20 * MIB, 0, &mark), QM_PACE_GO);
-    qm__pace_look(&p, 128 * MIB, 20 * MIB, 2 * QM_S);
-    assert_int_equal(ask(&p, 2 * QM_S, 20 * MIB, 0, &mark), QM_PACE_COLD);
+    assert_int_equal(ask(&p, 32 * MIB, 0, &mark), QM_PACE_FAR);
+    assert_int_equal(ask(&p, 32 * MIB, 16 * MIB, &mark), QM_PACE_GO);
 }
 
 /* Goes over a pass of @total without zeros; the target takes one byte of
@@ -88,14 +73,13 @@ follow(uint64_t total, unsigned slowness, uint64_t near, unsigned *ret_marks)
 {
     qm_pace p = {.warm = true};
     uint64_t written = 0, taken = 0, said = 0, most = 0;
-    int64_t now = QM_S;
     unsigned stuck = 0;
 
     *ret_marks = 0;
-    qm__pace_look(&p, total, 0, now);
+    qm__pace_look(&p, total, 0);
     while (written < total) {
         bool mark;
-        qm_pace_verdict verdict = ask(&p, now, written, said, &mark);
+        qm_pace_verdict verdict = ask(&p, written, said, &mark);
 
         *ret_marks += mark;
         if (p.mark != 0 && taken >= p.mark)
@@ -107,7 +91,6 @@ follow(uint64_t total, unsigned slowness, uint64_t near, unsigned *ret_marks)
             most = MAX(most, written - taken);
         stuck = verdict == QM_PACE_GO ? 0 : stuck + 1;
         assert_true(stuck < 300 * slowness);
-        now += QM_MS;
     }
     return most;
 }
@@ -136,14 +119,14 @@ test_zeros(void **state)
     qm_pace p = {.warm = true};
     bool mark;
 
-    qm__pace_look(&p, 1000 * MIB, 0, QM_S);
-    assert_int_equal(ask(&p, QM_S, 100 * MIB, 50 * MIB, &mark), QM_PACE_GO);
-    qm__pace_look(&p, 500 * MIB, 100 * MIB, QM_S);
-    assert_int_equal(ask(&p, QM_S, 100 * MIB, 50 * MIB, &mark), QM_PACE_GO);
+    qm__pace_look(&p, 1000 * MIB, 0);
+    assert_int_equal(ask(&p, 100 * MIB, 50 * MIB, &mark), QM_PACE_GO);
+    qm__pace_look(&p, 500 * MIB, 100 * MIB);
+    assert_int_equal(ask(&p, 100 * MIB, 50 * MIB, &mark), QM_PACE_GO);
     assert_true(mark);
-    qm__pace_look(&p, 20 * MIB, 101 * MIB, QM_S);
-    assert_int_equal(ask(&p, QM_S, 101 * MIB, 50 * MIB, &mark), QM_PACE_FAR);
-    assert_int_equal(ask(&p, QM_S, 101 * MIB, 100 * MIB, &mark), QM_PACE_GO);
+    qm__pace_look(&p, 20 * MIB, 101 * MIB);
+    assert_int_equal(ask(&p, 101 * MIB, 50 * MIB, &mark), QM_PACE_FAR);
+    assert_int_equal(ask(&p, 101 * MIB, 100 * MIB, &mark), QM_PACE_GO);
     assert_true(mark);
 }
 
@@ -151,10 +134,10 @@ static void
 test_nothing_is_on_its_way_at_the_last(void **state)
 {
     qm_pace p = {.warm = true};
-    qm_pace_sample s = {.now = QM_S, .written = 90 * MIB, .landed = 88 * MIB};
+    qm_pace_sample s = {.written = 90 * MIB, .landed = 88 * MIB};
     bool mark;
 
-    qm__pace_look(&p, 10 * MIB, 80 * MIB, QM_S);
+    qm__pace_look(&p, 10 * MIB, 80 * MIB);
     p.next_mark = 8 * MIB;
     assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_FAR);
     assert_false(mark);
@@ -165,8 +148,8 @@ test_nothing_is_on_its_way_at_the_last(void **state)
     assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
     assert_int_equal(p.next_mark, 0);
     /* A QEMU that copies slowly is not held up: the target keeps up. */
-    qm__pace_look(&p, 9 * MIB, 91 * MIB, QM_S);
-    s = (qm_pace_sample){QM_S, 93 * MIB, 93 * MIB, 90 * MIB, true};
+    qm__pace_look(&p, 9 * MIB, 91 * MIB);
+    s = (qm_pace_sample){93 * MIB, 93 * MIB, 90 * MIB, true};
     p.next_mark = 8 * MIB;
     assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
     assert_true(mark);
@@ -177,12 +160,12 @@ test_a_new_pass_has_marks_of_its_own(void **state)
 {
     qm_pace p = {.warm = true};
 
-    qm__pace_look(&p, 100 * MIB, 0, QM_S);
+    qm__pace_look(&p, 100 * MIB, 0);
     assert_int_equal(p.next_mark, 100 * MIB - 100 * MIB / 8);
-    qm__pace_look(&p, 40 * MIB, 60 * MIB, QM_S);
+    qm__pace_look(&p, 40 * MIB, 60 * MIB);
     assert_int_equal(qm__pace_left(&p, 65 * MIB), 35 * MIB);
     assert_int_equal(qm__pace_left(&p, 165 * MIB), 0);
-    qm__pace_look(&p, 60 * MIB, 100 * MIB, QM_S);
+    qm__pace_look(&p, 60 * MIB, 100 * MIB);
     assert_int_equal(p.next_mark, 60 * MIB - 60 * MIB / 8);
 }
 
@@ -191,8 +174,8 @@ main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cold_target_is_awaited),
-        cmocka_unit_test(test_not_for_ever),
-        cmocka_unit_test(test_a_large_guest_goes_on),
+        cmocka_unit_test(test_more_than_expected),
+        cmocka_unit_test(test_a_large_guest_waits_too),
         cmocka_unit_test(test_the_distance_is_bounded),
         cmocka_unit_test(test_zeros),
         cmocka_unit_test(test_nothing_is_on_its_way_at_the_last),
