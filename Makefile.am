@@ -60,6 +60,7 @@ include src/storage/local.mk
 include src/domain/local.mk
 include src/vault/local.mk
 include src/disk/local.mk
+include src/config/local.mk
 include src/image/local.mk
 include src/guest/local.mk
 include src/hints/local.mk

@@ -55,10 +55,14 @@ qm__agent_find(const char *name)
 static ocf_code
 code_of(const qm_agent *a, const GError *error)
 {
-    if (!a->action->may_configured)
+    if (!a->action->may_ban)
         return OCF_ERR_GENERIC; /* 5 and 6 would stop it everywhere */
+    /* From a probe, 5 also means that the VM does not run here. */
     if (g_error_matches(error, QM_ERROR, QM_ERROR_FORMAT))
-        return OCF_ERR_INSTALLED;
+        return a->action->run == qm__do_monitor && a->probe &&
+                       (a->engine == NULL || qm__engine_started_here(a->engine))
+                   ? OCF_ERR_GENERIC
+                   : OCF_ERR_INSTALLED;
     if (a->action->run == qm__do_validate &&
         g_error_matches(error, QM_ERROR, QM_ERROR_UNSUPPORTED))
         return OCF_ERR_CONFIGURED;
@@ -244,19 +248,14 @@ ask_for_mode(qm_agent *a)
 {
     g_autofree char *mode = NULL;
     g_autoptr(GError) why = NULL;
+    qm_mode parsed;
 
     if (!qm__cluster_get_mode(a->resource, qm__deadline_in(QM_S), &mode, &why))
         qm__warning("%s: cannot read which mode quickmig move asked for, using "
                     "the resource's: %s",
                     a->resource, why->message);
-    else if (g_strcmp0(mode, "quick") == 0)
-        qm__engine_set_mode(a->engine, QM_MODE_QUICK);
-    else if (g_strcmp0(mode, "live") == 0)
-        qm__engine_set_mode(a->engine, QM_MODE_LIVE);
-    else if (g_strcmp0(mode, "direct") == 0)
-        qm__engine_set_mode(a->engine, QM_MODE_DIRECT);
-    else if (g_strcmp0(mode, "auto") == 0)
-        qm__engine_set_mode(a->engine, QM_MODE_AUTO);
+    else if (qm__mode_parse(mode, &parsed))
+        qm__engine_set_mode(a->engine, parsed);
 }
 
 static bool
@@ -407,7 +406,6 @@ judge_failure(qm_agent *a, const GError *error)
     return OCF_NOT_RUNNING;
 }
 
-/* What the XML lacks is the same on every node. */
 static ocf_code
 check_health(qm_agent *a)
 {
@@ -416,10 +414,7 @@ check_health(qm_agent *a)
     if (a->probe ||
         qm__engine_health(a->engine, a->depth >= 10, a->interval_ms, &error))
         return OCF_SUCCESS;
-    (void) qm__agent_failed(a, error);
-    return g_error_matches(error, QM_ERROR, QM_ERROR_UNSUPPORTED)
-               ? OCF_ERR_CONFIGURED
-               : OCF_ERR_GENERIC;
+    return qm__agent_failed(a, error);
 }
 
 /* quickmigd reports the same failure, or stops a guest that is to stay off.
@@ -513,9 +508,11 @@ qm__do_reload(qm_agent *a)
 {
     g_autoptr(GError) error = NULL;
 
-    /* Every action reads its parameters anew: there is nothing to reload. */
+    /* Every action reads its parameters anew: there is nothing to reload.
+     * A failure would make Pacemaker restart the VM. */
     if (!note_secret(a, &error))
-        return qm__agent_failed(a, error);
+        qm__warning("%s: cannot record its image_secret: %s", a->resource,
+                    error->message);
     qm__notice("%s: parameters reloaded", a->resource);
     return OCF_SUCCESS;
 }

@@ -23,33 +23,6 @@ typedef enum {
     OCF_NOT_RUNNING = 7
 } ocf_code;
 
-/* One parameter of the resource. */
-typedef struct {
-    const char *name;
-    const char *type;          /* OCF content type: string, integer, select; or
-                                  uuid, which is a string to OCF */
-    const char *default_value; /* NULL: none */
-    const char *choices;       /* select: "a b c"; else NULL */
-    unsigned min, max;         /* integer */
-    bool required, unique, reloadable;
-    const char *shortdesc, *longdesc;
-    bool (*check)(const char *value, GError **error); /* NULL: by type */
-    /* Where the value goes: to the field at @offset, or else to @set. */
-    enum { QM_FIELD_OTHER, QM_FIELD_TEXT, QM_FIELD_NUMBER, QM_FIELD_FLAG } kind;
-    size_t offset;
-    void (*set)(qm_params *p, const char *value);
-} qm_parameter;
-
-const qm_parameter *qm__parameters(size_t *ret_count);
-/* Reads the environment (OCF_RESKEY_…).  INVALID: missing or malformed; the
- * message names the parameter.  @forgiving: an optional one that is malformed
- * has its default.  Unknown ones are passed over. */
-bool qm__parameters_read(char *const *environment, bool forgiving,
-                         qm_params *ret_params, GError **error);
-
-/* One that this version does not know; NULL: none.  Caller frees. */
-char *qm__parameters_unknown(char *const *environment);
-
 typedef struct qm_agent_action qm_agent_action;
 
 /* What an action gets. */
@@ -78,7 +51,7 @@ struct qm_agent_action {
     unsigned interval_s; /* monitor */
     int depth;           /* -1: none */
     bool needs_params;
-    bool may_configured; /* may answer OCF_ERR_CONFIGURED, INSTALLED */
+    bool may_ban; /* may answer OCF_ERR_INSTALLED, which bans this node */
 };
 
 const qm_agent_action *qm__agent_actions(size_t *ret_count);

@@ -28,8 +28,7 @@ typedef struct {
     const char *action, *resource;
     char **given; /* PARAMETER=VALUE */
     int64_t timeout_ms;
-    GStrv environment; /* params point into it */
-    qm_params params;
+    qm_config *config;
     qm_engine *engine;
     qm_lock *lock; /* held across all steps; taken before the VM's lock */
 } handover;
@@ -45,27 +44,11 @@ on_report(void *opaque, const char *step, const char *text)
 static bool
 read_params(handover *h, GError **error)
 {
-    g_autoptr(GStrvBuilder) list = g_strv_builder_new();
-    g_autoptr(qm_given) given = NULL;
-
-    for (char **p = h->given; *p != NULL; p++) {
-        g_autofree char *line = g_strconcat("OCF_RESKEY_", *p, NULL);
-
-        g_strv_builder_add(list, line);
-    }
-    if (*h->given != NULL) {
-        h->environment = g_strv_builder_end(list);
-    } else {
-        if (!qm__cluster_given(NULL, qm__deadline_in(20 * QM_S), NULL, &given,
-                               error))
-            return false;
-        h->environment = qm__given_environment(given, h->resource);
-    }
-    if (h->environment != NULL)
-        return qm__parameters_read(h->environment, false, &h->params, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "the cluster has no resource \"%s\"", h->resource);
-    return false;
+    if (*h->given == NULL)
+        return qm__cluster_config(h->resource, qm__deadline_in(20 * QM_S),
+                                  &h->config, error);
+    h->config = qm__config_new(h->given, "");
+    return qm__config_check_vault(h->config, error);
 }
 
 static bool
@@ -84,13 +67,14 @@ static bool
 open_engine(handover *h, GError **error)
 {
     qm__engine_free(h->engine);
-    h->engine = qm__engine_new(&(qm_engine_setup){.params = &h->params,
-                                                  .action = h->action,
-                                                  .resource = h->resource,
-                                                  .timeout_ms = h->timeout_ms,
-                                                  .report = on_report,
-                                                  .report_opaque = h,
-                                                  .names_log = true});
+    h->engine = qm__engine_new(
+        &(qm_engine_setup){.params = qm__config_params(h->config),
+                           .action = h->action,
+                           .resource = h->resource,
+                           .timeout_ms = h->timeout_ms,
+                           .report = on_report,
+                           .report_opaque = h,
+                           .names_log = true});
     return qm__engine_open(h->engine, error);
 }
 
@@ -241,11 +225,11 @@ run(handover *h)
         qm__error("%s: %s", h->action, error->message);
         (void) fprintf(stderr, "%s\n", error->message);
     }
-    if (h->environment != NULL)
+    if (h->config != NULL)
         (void) printf("%s\n", where(h));
     qm__engine_free(h->engine);
     g_clear_pointer(&h->lock, qm__lock_release);
-    g_strfreev(h->environment);
+    qm__config_unref(h->config);
     return ok ? 0 : 1;
 }
 

@@ -11,8 +11,6 @@ resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/later.c \
 	resource-agents/metadata.c \
 	resource-agents/monitors.h \
-	resource-agents/params-parse.c \
-	resource-agents/params.c \
 	resource-agents/run.c \
 	$(NULL)
 resource_agents_libqmagent_la_LIBADD = src/libqmcore.la

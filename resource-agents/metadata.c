@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "agent.h"
+#include "config/param-table.h"
 
 #define LONGDESC                                                               \
     "Manages a highly available libvirt virtual machine (QEMU/KVM) on shared " \
@@ -36,8 +37,7 @@ add_content(GString *s, const qm_parameter *p)
 {
     g_auto(GStrv) choices = NULL;
 
-    add(s, "      <content type=\"%s\"",
-        strcmp(p->type, "uuid") == 0 ? "string" : p->type);
+    add(s, "      <content type=\"%s\"", p->type);
     if (p->default_value != NULL)
         add(s, " default=\"%s\"", p->default_value);
     if (p->choices == NULL) {

@@ -28,87 +28,87 @@ get_number(char *const *environment, const char *name)
     return value;
 }
 
-/* What the note of @vault knows. */
-static GStrv
-environment_from_note(char *const *environment, const char *vault)
+/* The only action that may answer 6, which stops a VM on all nodes.  Pacemaker
+ * never schedules it. */
+static ocf_code
+validate(qm_agent *a, const qm_config *config)
 {
-    GStrv result = g_environ_setenv(g_strdupv((char **) environment),
-                                    "OCF_RESKEY_vault", vault, TRUE);
-    qm_local note;
+    const qm_param_problem *problem;
 
-    if (!qm__local_read(vault, &note, NULL))
-        return result;
-    if (note.image_secret != NULL)
-        result = g_environ_setenv(result, "OCF_RESKEY_image_secret",
-                                  note.image_secret, FALSE);
-    qm__local_clear(&note);
-    return result;
+    for (unsigned i = 0; (problem = qm__config_problem(config, i)) != NULL; i++)
+        qm__error("%s: %s", a->resource, problem->cause);
+    problem = qm__config_problem(config, 0);
+    if (problem == NULL)
+        return a->action->run(a);
+    qm__agent_reason(a, problem->cause);
+    return OCF_ERR_CONFIGURED;
 }
 
-/* A stop that fails gets the node fenced: neither a typo nor a resource that
- * was deleted while it ran may do that.  What the resource started here is
- * known to this node; nothing: there is nothing to stop. */
-static ocf_code
-stop_without_params(qm_agent *a, char *const *environment)
+static void
+log_problems(const qm_agent *a, const qm_config *config)
 {
+    const qm_param_problem *problem;
+
+    for (unsigned i = 0; (problem = qm__config_problem(config, i)) != NULL; i++)
+        if (problem->unknown)
+            qm__warning("%s: %s is ignored", a->resource, problem->cause);
+        else
+            qm__warning("%s: %s; %s", a->resource, problem->cause,
+                        problem->effect);
+}
+
+/* With what this node recorded when it started the VM of @vault. */
+static ocf_code
+run_as_started(qm_agent *a, const char *vault)
+{
+    qm_local note = {0};
+    ocf_code code;
+
+    a->params.vault = vault;
+    if (a->params.image_secret == NULL && qm__local_read(vault, &note, NULL))
+        a->params.image_secret = note.image_secret;
+    code = a->action->run(a);
+    qm__local_clear(&note);
+    return code;
+}
+
+/* The address has a typo, is of a later release, or the resource was deleted.
+ * What the resource started here can still be monitored and stopped.  Otherwise
+ * only this node is unusable: Pacemaker takes 5 from a probe for "stopped". */
+static ocf_code
+run_without_vault(qm_agent *a, const GError *why)
+{
+    bool stop = a->action->run == qm__do_stop;
     g_autoptr(GError) error = NULL;
     g_autofree char *vault = NULL;
-    g_auto(GStrv) with_vault = NULL;
 
-    if (qm__parameters_read(environment, true, &a->params, &error))
-        return a->action->run(a);
-    g_clear_error(&error);
     if (!qm__local_find(a->resource, &vault, &error))
         return qm__agent_failed(a, error);
-    if (vault == NULL) {
+    if (vault != NULL && (stop || a->action->run == qm__do_monitor ||
+                          a->action->run == qm__do_reload))
+        return run_as_started(a, vault);
+    if (stop) {
         qm__notice("%s: it started no VM on this node: nothing to stop",
                    a->resource);
         return OCF_SUCCESS;
     }
-    with_vault = environment_from_note(environment, vault);
-    if (!qm__parameters_read(with_vault, true, &a->params, &error))
-        return qm__agent_failed(a, error);
-    return a->action->run(a);
-}
-
-/* Of a newer version, or a typo: said, but no reason to fail, which would ban
- * the VM from the cluster.  Only who asks whether it is right gets an error. */
-static bool
-check_unknown(const qm_agent *a, char *const *environment)
-{
-    g_autofree char *unknown = qm__parameters_unknown(environment);
-
-    if (unknown == NULL)
-        return true;
-    if (a->action->run == qm__do_validate) {
-        g_autofree char *text =
-            g_strdup_printf("unknown parameter \"%s\"", unknown);
-
-        qm__error("%s: %s", a->resource, text);
-        qm__agent_reason(a, text);
-        return false;
-    }
-    if (a->action->run != qm__do_monitor || a->probe) /* not every 10 s */
-        qm__warning("%s: unknown parameter \"%s\" is ignored", a->resource,
-                    unknown);
-    return true;
+    qm__agent_reason(a, why->message);
+    return a->action->may_ban ? OCF_ERR_INSTALLED : OCF_ERR_GENERIC;
 }
 
 static ocf_code
 run_with_params(qm_agent *a, char *const *environment)
 {
-    g_autoptr(GError) error = NULL;
+    g_autoptr(qm_config) config = qm__config_new(environment, QM_RESKEY);
+    g_autoptr(GError) why = NULL;
 
-    if (!check_unknown(a, environment))
-        return OCF_ERR_CONFIGURED;
-
-    if (qm__parameters_read(environment, false, &a->params, &error))
-        return a->action->run(a);
-    qm__error("%s: %s", a->resource, error->message);
-    if (a->action->run == qm__do_stop)
-        return stop_without_params(a, environment);
-    qm__agent_reason(a, error->message);
-    return a->action->may_configured ? OCF_ERR_CONFIGURED : OCF_ERR_GENERIC;
+    a->params = *qm__config_params(config);
+    if (a->action->run == qm__do_validate)
+        return validate(a, config);
+    if (a->action->run != qm__do_monitor || a->probe) /* not every 10 s */
+        log_problems(a, config);
+    return qm__config_check_vault(config, &why) ? a->action->run(a)
+                                                : run_without_vault(a, why);
 }
 
 ocf_code

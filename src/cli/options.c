@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "config/param-value.h"
 #include "ops/preflight.h"
 #include "options.h"
 #include "terminal/output.h"
@@ -145,6 +146,14 @@ build_group(const cli_command *command, cli_options *options)
     return group;
 }
 
+/* For an option that takes the values of a resource parameter. */
+static bool
+is_valid(const char *parameter, const char *value)
+{
+    return value == NULL || qm__parameter_parse(qm__parameter_find(parameter),
+                                                value, NULL, NULL);
+}
+
 static bool
 check_values(const cli_command *command, const cli_options *options,
              GError **error)
@@ -165,17 +174,11 @@ check_values(const cli_command *command, const cli_options *options,
         options->op.move_timeout > MAX_TIMEOUT)
         return usage(error, "%s: --timeout takes 1 to %d seconds",
                      command->name, MAX_TIMEOUT);
-    if (options->stop_action != NULL &&
-        strcmp(options->stop_action, "save") != 0 &&
-        strcmp(options->stop_action, "shutdown") != 0 &&
-        strcmp(options->stop_action, "poweroff") != 0)
+    if (!is_valid("stop_action", options->stop_action))
         return usage(error,
                      "%s: --stop-action takes save, shutdown or poweroff",
                      command->name);
-    if (options->mode != NULL && strcmp(options->mode, "quick") != 0 &&
-        strcmp(options->mode, "live") != 0 &&
-        strcmp(options->mode, "direct") != 0 &&
-        strcmp(options->mode, "auto") != 0)
+    if (!is_valid("mode", options->mode))
         return usage(error, "%s: --mode takes quick, live, direct or auto",
                      command->name);
     if (options->limit < 0)

@@ -124,8 +124,8 @@ problem_new(const qm_resource *r, char *text, char *fix)
     cli_direct_problem *d = g_new0(cli_direct_problem, 1);
 
     *d = (cli_direct_problem){g_strdup(r->id), text, fix,
-                              g_strcmp0(r->mode, "direct") == 0 ||
-                                  !qm__resource_needs_image(r)};
+                              r->params->mode == QM_MODE_DIRECT ||
+                                  !qm__params_need_image(r->params)};
     return d;
 }
 
@@ -143,8 +143,9 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
         if (!qm__walk_has(n, "online", "true") || g_strcmp0(node, p->self) == 0)
             continue;
         to = g_atomic_rc_box_new0(route);
-        *to = (route){g_strdup(node), qm__migration_uri(r->migration_uri, node),
-                      qm__migration_address(r->migration_address, node)};
+        *to = (route){
+            g_strdup(node), qm__migration_uri(r->params->migration_uri, node),
+            qm__migration_address(r->params->migration_address, node)};
         g_ptr_array_add(routes, to);
         g_ptr_array_add(threads, g_thread_new("route", test_route,
                                               g_atomic_rc_box_acquire(to)));
@@ -172,16 +173,12 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
 static char *
 check_parameters(const qm_resource *r)
 {
-    bool tls =
-        r->image_secret != NULL || g_strcmp0(r->migration_tls, "true") == 0;
-    g_autoptr(GError) why = NULL;
+    bool tls = r->params->image_secret != NULL || r->params->migration_tls;
 
-    if (r->migration_uri == NULL)
+    if (r->params->migration_uri == NULL)
         return g_strdup("mode=direct needs migration_uri");
-    if (!qm__migration_uri_check(r->migration_uri, &why))
-        return g_strconcat("migration_uri: ", why->message, NULL);
-    if (r->image_secret != NULL &&
-        !qm__migration_uri_is_encrypted(r->migration_uri))
+    if (r->params->image_secret != NULL &&
+        !qm__migration_uri_is_encrypted(r->params->migration_uri))
         return g_strdup("with image_secret, migration_uri must use TLS or SSH");
     if (tls &&
         !qemu_conf_sets("^\\s*(default|migrate)_tls_x509_cert_dir\\s*=") &&
@@ -195,8 +192,8 @@ check_parameters(const qm_resource *r)
 static const GPtrArray *
 test_once(cli_patient *p, const qm_resource *r, GHashTable *tested)
 {
-    g_autofree char *key =
-        g_strjoin(" ", r->migration_uri, r->migration_address, NULL);
+    g_autofree char *key = g_strjoin(" ", r->params->migration_uri,
+                                     r->params->migration_address, NULL);
     GPtrArray *problems = g_hash_table_lookup(tested, key);
 
     if (problems == NULL) {
@@ -222,7 +219,7 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
         g_autofree char *wrong = NULL;
         const GPtrArray *problems;
 
-        if (!qm__mode_is_direct(r->mode, r->migration_uri))
+        if (!qm__params_direct(r->params))
             continue;
         wrong = check_parameters(r);
         if (wrong != NULL) {

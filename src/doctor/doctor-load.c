@@ -61,13 +61,10 @@ largest_first(gconstpointer a, gconstpointer b)
 }
 
 static bool
-is_saved(const cli_patient *p, xmlNode *vm, const qm_vm_report *look)
+is_saved(const qm_vm_report *look)
 {
-    g_autofree char *action =
-        qm__cib_value(p->cib, vm, "instance_attributes", "stop_action");
-
     return look->dom->bound == NULL &&
-           (action == NULL || strcmp(action, "save") == 0);
+           qm__vm_params(look->target)->stop_action == QM_STOP_SAVE;
 }
 
 /* How long such an action copies before it gives up. */
@@ -89,7 +86,7 @@ add_vm(const cli_patient *p, const qm_vm_report *look, load *l)
 {
     xmlNode *vm = qm__walk_find(p->cib, "primitive", look->target->resource);
 
-    if (vm == NULL || !is_saved(p, vm, look))
+    if (vm == NULL || !is_saved(look))
         return;
     g_array_append_val(l->memory, look->dom->memory);
     l->all += look->dom->memory;

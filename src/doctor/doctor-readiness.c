@@ -166,16 +166,11 @@ cli_check_failover(cli_examination *x)
 static void
 check_channel(cli_examination *x, const qm_vm_report *vm)
 {
-    xmlNode *cib = x->patient->cib;
     const char *id = vm->target->resource;
-    const xmlNode *primitive;
-    g_autofree char *mode = NULL;
+    const char *mode = qm__config_value(vm->target->config, "health_check");
 
-    if (vm->error != NULL || vm->dom->has_agent ||
-        (primitive = qm__walk_find(cib, "primitive", id)) == NULL)
-        return;
-    mode = qm__cib_value(cib, primitive, "instance_attributes", "health_check");
-    if (mode != NULL && strcmp(mode, "off") != 0)
+    if (vm->error == NULL && !vm->dom->has_agent &&
+        qm__vm_params(vm->target)->health_check != QM_CHECK_OFF)
         cli_find(x, CLI_WARNING, id,
                  g_strdup_printf("it has health_check=%s, but no guest agent "
                                  "channel: its health is never checked",

@@ -31,9 +31,10 @@ look_at(const qm_op_context *ctx, const qm_resource *r, GError **error)
     char *value = NULL;
     bool ok;
 
-    ok = qm__vm_open(r->hypervisor, no_vm, qm__op_deadline(ctx), &vm, error) &&
-         qm__vm_secret(vm, r->image_secret, qm__op_deadline(ctx), &value,
-                       error) &&
+    ok = qm__vm_open(r->params->hypervisor, no_vm, qm__op_deadline(ctx), &vm,
+                     error) &&
+         qm__vm_secret(vm, r->params->image_secret, qm__op_deadline(ctx),
+                       &value, error) &&
          qm__image_key_new(value, &key, error);
     qm__secret_free(value);
     return ok;
@@ -51,11 +52,11 @@ cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
         const qm_resource *r = resources->pdata[i];
         cli_image_secret *s;
 
-        if (r->image_secret == NULL)
+        if (r->params->image_secret == NULL)
             continue;
         s = g_new0(cli_image_secret, 1);
         s->resource = g_strdup(r->id);
-        s->uuid = g_strdup(r->image_secret);
+        s->uuid = g_strdup(r->params->image_secret);
         (void) look_at(ctx, r, &s->error);
         g_ptr_array_add(p->secrets, s);
     }

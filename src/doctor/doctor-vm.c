@@ -209,7 +209,6 @@ asks_guest(xmlNode *op)
     return false;
 }
 
-/* The agent answers 6 then: nothing else is stopped for good so easily. */
 void
 cli_check_guest_agent(cli_examination *x)
 {
@@ -227,7 +226,7 @@ cli_check_guest_agent(cli_examination *x)
                 cli_find(x, CLI_ERROR, id,
                          g_strdup("a monitor queries its guest agent, but its "
                                   "domain XML has no guest agent channel: "
-                                  "Pacemaker stops it on all nodes"),
+                                  "its health is never checked"),
                          g_strdup_printf("quickmig vault edit %s", id));
                 break;
             }
@@ -402,7 +401,7 @@ check_size(cli_examination *x, const qm_vm_report *look)
     g_autofree char *live = qm__bytes(qm__room_to_move_live(memory));
     bool directory = qm__vault_in_file_system(look->target->vault);
 
-    if (look->target->no_image)
+    if (!qm__params_need_image(qm__vm_params(look->target)))
         return;
     if (look->info.image_capacity < needed)
         cli_find(x, CLI_ERROR, look->target->resource,

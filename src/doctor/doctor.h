@@ -89,6 +89,7 @@ typedef struct {
     char *denial; /* by AppArmor or SELinux; NULL: none */
     char *closed; /* directory that QEMU's user cannot pass; NULL: none */
     bool no_rule; /* AppArmor has none for the gates */
+    struct cli_selinux *selinux; /* NULL: it is not enforcing */
 } cli_setup;
 
 typedef struct {

@@ -99,8 +99,8 @@ check_room(const qm_engine *e, const qm_domxml *dom, GError **error)
     g_autofree char *has = qm__bytes(capacity);
     g_autofree char *needs = qm__bytes(qm__room_to_save(dom->memory));
 
-    return !qm__transport_needs_image(e) || dom->memory <= e->dom->memory ||
-           qm__vault_path(e->url) != NULL ||
+    return !qm__params_need_image(&e->params) ||
+           dom->memory <= e->dom->memory || qm__vault_path(e->url) != NULL ||
            capacity >= qm__room_to_save(dom->memory) ||
            refuse(error,
                   "the vault has space for %s of saved state, and this memory "

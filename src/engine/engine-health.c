@@ -381,9 +381,9 @@ check_guest(checkup *c, GError **error)
     examine(c, &last);
     if (c->level_10 &&
         g_error_matches(c->why, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "VM %s: %s",
-                    c->vm.name, qm__health_advice);
-        return false;
+        /* A missing channel says nothing about the guest. */
+        qm__engine_report(c->e, "health", "%s", qm__health_advice);
+        c->agent_checked = false;
     }
     return !is_undisturbed(c) || conclude(c, error);
 }

@@ -35,7 +35,8 @@ qm__engine_validate(qm_engine *e, int64_t timeout_ms, GError **error)
 
     if (!qm__engine_need_xml(e, error))
         return false;
-    if (info->image_capacity < e->dom->memory && qm__transport_needs_image(e)) {
+    if (info->image_capacity < e->dom->memory &&
+        qm__params_need_image(&e->params)) {
         g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
                     "make the vault larger: it has space for %" PRIu64
                     " MiB, the VM's memory needs %" PRIu64 " MiB (%s)",

@@ -13,7 +13,7 @@
 #include "base/timeouts.h"
 #include "hints/job.h"
 #include "pacemaker/cluster.h"
-#include "params.h"
+#include "config/params.h"
 
 typedef struct qm_engine qm_engine;
 

@@ -95,7 +95,6 @@ src_libqmcore_la_SOURCES += \
 	src/engine/local.h \
 	src/engine/ownership.c \
 	src/engine/ownership.h \
-	src/engine/params.h \
 	src/engine/permit.c \
 	src/engine/permit.h \
 	src/engine/place.c \

@@ -10,7 +10,7 @@
  * µs.
  */
 #include <quickmig/error.h>
-#include "params.h"
+#include "config/params.h"
 
 typedef struct {
     /* Written by the agent: */

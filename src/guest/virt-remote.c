@@ -13,10 +13,6 @@
 #define ALIVE_EVERY 3 /* seconds */
 #define ALIVE_LOST  4 /* so many without an answer: the host is gone */
 
-#define NODE "%n"
-
-/* --- connections --------------------------------------------------------- */
-
 typedef struct {
     char *uri;
     bool ask;
@@ -108,84 +104,4 @@ qm__virt_connect(const char *uri, bool ask, int64_t deadline,
         *ret = g_steal_pointer(&b->conn);
     g_atomic_rc_box_release_full(b, clear_box);
     return ok;
-}
-
-/* --- the other nodes' addresses ------------------------------------------ */
-
-static char *
-expand(const char *pattern, const char *node)
-{
-    g_autofree char *escaped = g_uri_escape_string(node, NULL, FALSE);
-    g_auto(GStrv) parts = g_strsplit(pattern, NODE, -1);
-
-    return g_strjoinv(escaped, parts);
-}
-
-/* A password would be readable in the CIB and in logs. */
-static bool
-names_host(const char *uri)
-{
-    g_autoptr(GUri) parsed = g_uri_parse(uri, G_URI_FLAGS_HAS_PASSWORD, NULL);
-
-    return parsed != NULL && g_uri_get_password(parsed) == NULL &&
-           g_uri_get_host(parsed) != NULL && *g_uri_get_host(parsed) != '\0';
-}
-
-bool
-qm__migration_uri_check(const char *pattern, GError **error)
-{
-    g_autofree char *uri = expand(pattern, "node");
-
-    if (strstr(pattern, NODE) != NULL && names_host(uri) &&
-        (g_str_has_prefix(uri, "qemu+") || g_str_has_prefix(uri, "qemu:")))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "expected a libvirt URI with %%n for the node and no password, "
-                "such as qemu+ssh://%%n/system");
-    return false;
-}
-
-bool
-qm__migration_address_check(const char *pattern, GError **error)
-{
-    g_autofree char *uri = qm__migration_address(pattern, "node");
-
-    if (strstr(pattern, NODE) != NULL && strpbrk(pattern, "/:@?# ") == NULL &&
-        names_host(uri))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "expected a host name with %%n for the node, such as "
-                "%%n-migration");
-    return false;
-}
-
-char *
-qm__migration_uri(const char *pattern, const char *node)
-{
-    g_autofree char *uri = expand(pattern, node);
-
-    if (!g_str_has_prefix(uri, "qemu+ssh:") || strstr(uri, "no_tty=") != NULL)
-        return g_steal_pointer(&uri);
-    return g_strconcat(uri, strchr(uri, '?') != NULL ? "&" : "?", "no_tty=1",
-                       NULL);
-}
-
-char *
-qm__migration_address(const char *pattern, const char *node)
-{
-    g_autofree char *host = pattern != NULL ? expand(pattern, node) : NULL;
-
-    return host != NULL ? g_strconcat("tcp://", host, NULL) : NULL;
-}
-
-bool
-qm__migration_uri_is_encrypted(const char *pattern)
-{
-    static const char *const schemes[] = {
-        "qemu:", "qemu+tls:", "qemu+ssh:", "qemu+libssh:", "qemu+libssh2:"};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(schemes); i++)
-        if (g_str_has_prefix(pattern, schemes[i]))
-            return true;
-    return false;
 }

@@ -12,19 +12,12 @@
  */
 #include <quickmig/record.h>
 #include <quickmig/error.h>
+#include "config/codec.h"
 #include "vault/store.h"
 
 #define QM_CHUNK_MAX     (1024 * 1024) /* bytes, header included */
 #define QM_CHUNK_HEADER  4096          /* bytes */
 #define QM_CHUNK_PAYLOAD (QM_CHUNK_MAX - QM_CHUNK_HEADER)
-
-/* The first two are part of the format; AUTO is the writer's: each chunk as it
- * pays. */
-typedef enum {
-    QM_CODEC_NONE = 0,
-    QM_CODEC_LZ4 = 1,
-    QM_CODEC_AUTO = 255
-} qm_codec;
 
 #define QM_DIGEST_LEN 32 /* bytes: SHA-256 */
 #define QM_CHUNK_LAST 1u /* flag */

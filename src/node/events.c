@@ -128,16 +128,14 @@ is_leaving(void)
 /* on_guest_shutdown=stop: Pacemaker stops what has ended already, and that is
  * no failure. */
 static bool
-stays_off(const qm_events *events, const qm_local *note)
+stays_off(const qm_local *note)
 {
-    g_autoptr(qm_given) given = NULL;
+    g_autoptr(qm_config) config = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!qm__cluster_given(events->node, qm__deadline_in(CALL_LIMIT), NULL,
-                           &given, &why) ||
-        g_strcmp0(qm__given_get(given, note->resource, "on_guest_shutdown"),
-                  "stop") != 0 ||
-        is_leaving())
+    if (!qm__cluster_config(note->resource, qm__deadline_in(CALL_LIMIT),
+                            &config, &why) ||
+        !qm__config_params(config)->stays_off || is_leaving())
         return false;
     qm__notice("VM %s: its guest has shut down, and it stays off", note->name);
     if (qm__placement_stop(note->resource, qm__deadline_in(CALL_LIMIT), &why))
@@ -171,7 +169,7 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
         !is_still_noted(r->uuid, note->generation) || !has_ended(r->uuid, &how))
         return;
     g_clear_pointer(&lock, qm__lock_release);
-    if (r->how == END_BY_GUEST && stays_off(events, note))
+    if (r->how == END_BY_GUEST && stays_off(note))
         return;
     if (!qm__local_claim_failure(r->uuid, QM_FOUND_BY_DAEMON)) {
         qm__info("VM %s %s: already reported", note->name, how);

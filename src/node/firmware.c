@@ -89,14 +89,13 @@ store(qm_engine *e, const uint8_t *uuid, GError **error)
 static bool
 keep(const uint8_t *uuid, const char *resource, int64_t began, GError **error)
 {
-    g_auto(GStrv) environment = NULL;
+    g_autoptr(qm_config) config = NULL;
     g_autoptr(qm_engine) e = NULL;
-    qm_params params;
 
-    if (!qm__node_params(resource, began + AT_MOST_MS * QM_MS, &environment,
-                         &params, error))
+    if (!qm__cluster_config(resource, began + AT_MOST_MS * QM_MS, &config,
+                            error))
         return false;
-    e = qm__engine_new(&(qm_engine_setup){.params = &params,
+    e = qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
                                           .action = "firmware",
                                           .resource = resource,
                                           .began = began,

@@ -8,6 +8,7 @@
 #include "guest/vm-load.h"
 #include "node.h"
 #include "base/timeouts.h"
+#include "pacemaker/cluster.h"
 
 #define AT_MOST (5 * QM_S)
 
@@ -15,14 +16,13 @@ static bool
 measure(qm_job *job, GError **error)
 {
     int64_t deadline = qm__deadline_in(AT_MOST);
-    g_auto(GStrv) environment = NULL;
+    g_autoptr(qm_config) config = NULL;
     g_autoptr(qm_throttle) vcpus = NULL;
     g_autoptr(qm_vm) vm = NULL;
-    qm_params params;
 
-    if (!qm__node_params(job->resource, deadline, &environment, &params,
-                         error) ||
-        !qm__vm_open(params.hypervisor, job->uuid, deadline, &vm, error) ||
+    if (!qm__cluster_config(job->resource, deadline, &config, error) ||
+        !qm__vm_open(qm__config_params(config)->hypervisor, job->uuid, deadline,
+                     &vm, error) ||
         !qm__vm_throttle(vm, deadline, &vcpus, error) ||
         !qm__vm_dirty_rate(vm, deadline, &job->dirty_rate, error))
         return false;

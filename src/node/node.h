@@ -38,11 +38,6 @@ int qm__worker_main(bool send);
 /* measure.c: answers a MEASURE. */
 bool qm__node_measure(const qm_message *request, GError **error);
 
-/* A resource's parameters, as the agent would get them.  @ret_environment holds
- * what they point to. */
-bool qm__node_params(const char *resource, int64_t deadline,
-                     GStrv *ret_environment, qm_params *ret, GError **error);
-
 /* For crm_mon; @target NULL: it is over. */
 void qm__node_show_moving(const char *resource, const char *target);
 

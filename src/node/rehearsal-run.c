@@ -37,23 +37,22 @@ qm__rehearse_main(void)
     g_autoptr(GHashTable) results = qm__rehearsals_parse(NULL, 0);
     g_autoptr(qm_engine) e = NULL;
     g_autoptr(GError) why = NULL;
-    g_auto(GStrv) environment = NULL;
+    g_autoptr(qm_config) config = NULL;
     g_autofree char *text = NULL;
     char resource[QM_NAME_MAX];
-    qm_params params;
 
     (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void) signal(SIGPIPE, SIG_IGN);
     if (fgets(resource, sizeof resource, stdin) == NULL)
         return EXIT_FAILURE;
-    if (!qm__node_params(g_strchomp(resource), qm__deadline_in(CALL),
-                         &environment, &params, &why)) {
+    if (!qm__cluster_config(g_strchomp(resource), qm__deadline_in(CALL),
+                            &config, &why)) {
         (void) fputs(why->message, stdout);
         return g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)
                    ? EXIT_UNKNOWN
                    : EXIT_FAILURE;
     }
-    e = qm__engine_new(&(qm_engine_setup){.params = &params,
+    e = qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
                                           .action = "rehearsal",
                                           .resource = resource,
                                           .timeout_ms = TIMEOUT_MS});

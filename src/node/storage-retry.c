@@ -32,10 +32,11 @@
 static bool
 reach(const qm_storage_wait *wait, uint64_t *ret_version)
 {
-    const qm_params params = {.vault = wait->vault,
-                              .hypervisor = wait->hypervisor};
+    g_autoptr(qm_config) base = qm__config_with(NULL, "vault", wait->vault);
+    g_autoptr(qm_config) config =
+        qm__config_with(base, "hypervisor", wait->hypervisor);
     g_autoptr(qm_engine) e =
-        qm__engine_new(&(qm_engine_setup){.params = &params,
+        qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
                                           .action = "poll",
                                           .resource = wait->resource,
                                           .timeout_ms = REACH_MS});

@@ -99,13 +99,13 @@ static bool
 is_due(const survey_vm *vm, const qm_given *given)
 {
     g_autofree char *path = path_of(vm->resource, ".stays");
+    g_autoptr(qm_config) config = qm__given_config(given, vm->resource);
     unsigned failed = failures(path);
 
     if (failed > 0 && (!vm->here || vm->no_carrier == NULL))
         (void) g_unlink(path); /* else it only waits longer the next time */
     return vm->here && vm->cut_off &&
-           qm__cib_bool(qm__given_get(given, vm->resource, "protect_networks"),
-                        false) &&
+           qm__config_params(config)->protect_networks &&
            (failed == 0 || survey_file_age(path) >= RETRY << (failed - 1));
 }
 

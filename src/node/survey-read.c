@@ -175,8 +175,8 @@ secret_for(const qm_resource *r, char **ret, GError **error)
     if (!qm_url_parse(r->vault, &url, error))
         return false;
     return url->user == NULL ||
-           (qm__vm_open(r->hypervisor, no_vm, qm__deadline_in(VAULT_CALL), &vm,
-                        error) &&
+           (qm__vm_open(r->params->hypervisor, no_vm,
+                        qm__deadline_in(VAULT_CALL), &vm, error) &&
             qm__vm_secret(vm, qm__url_secret_name(url),
                           qm__deadline_in(VAULT_CALL), ret, error));
 }
@@ -353,9 +353,9 @@ add_parameters(const qm_resource *r, GPtrArray *references)
 {
     g_autoptr(qm_url) url = NULL;
 
-    if (r->image_secret != NULL && r->image_secret[0] != '\0')
+    if (r->params->image_secret != NULL && r->params->image_secret[0] != '\0')
         qm__references_add(references, QM_REF_SECRET, QM_REF_READABLE,
-                           r->image_secret, NULL, "image_secret");
+                           r->params->image_secret, NULL, "image_secret");
     if (!qm_url_parse(r->vault, &url, NULL))
         return;
     if (qm__vault_path(url) != NULL)
@@ -547,7 +547,8 @@ survey_vms_read(const char *cib, const qm_given *given, const char *dir,
         vm->vault = g_strdup(r->vault);
         vm->here = is_here(r, &vm->local);
         vm->networks = g_ptr_array_new_with_free_func(g_free);
-        (void) qm__netmap_parse(r->network_map, &vm->map, NULL); /* or NULL */
+        (void) qm__netmap_parse(r->params->network_map, &vm->map,
+                                NULL); /* or NULL */
         take_copy(dir, self->name, vm);
         take_references(r, dir, self->name, vm);
         take_problem(g_hash_table_lookup(problems, r->id), dir, self->name, vm);

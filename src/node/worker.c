@@ -71,22 +71,6 @@ qm__node_show_moving(const char *resource, const char *target)
         qm__info("%s", why->message); /* only people would see it */
 }
 
-bool
-qm__node_params(const char *resource, int64_t deadline, GStrv *ret_environment,
-                qm_params *ret, GError **error)
-{
-    g_autoptr(qm_given) given = NULL;
-
-    if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
-        return false;
-    *ret_environment = qm__given_environment(given, resource);
-    if (*ret_environment != NULL)
-        return qm__parameters_read(*ret_environment, false, ret, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "the cluster has no resource \"%s\"", resource);
-    return false;
-}
-
 /* Pacemaker knows nothing of a copy made ahead of its move. */
 static bool
 copy_ahead(qm_engine *e, const qm_message *m, GError **error)
@@ -110,16 +94,15 @@ run(worker *w, bool send, const qm_message *m, GError **error)
         m->offer.timeout_ms != 0 ? m->offer.timeout_ms : TIMEOUT_DEFAULT;
     /* The source of an offer soon saves the guest, unless it is declined. */
     bool offered = !send && m->kind != QM_MESSAGE_FINISH;
-    g_auto(GStrv) environment = NULL;
+    g_autoptr(qm_config) config = NULL;
     g_autoptr(qm_engine) e = NULL;
-    qm_params params;
 
     if (m->kind == QM_MESSAGE_MEASURE)
         return qm__node_measure(m, error);
-    if (!qm__node_params(m->job.resource, w->began + timeout * QM_MS,
-                         &environment, &params, error))
+    if (!qm__cluster_config(m->job.resource, w->began + timeout * QM_MS,
+                            &config, error))
         return false;
-    e = qm__engine_new(&(qm_engine_setup){.params = &params,
+    e = qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
                                           .action = w->what,
                                           .resource = m->job.resource,
                                           .began = w->began,
@@ -135,8 +118,8 @@ run(worker *w, bool send, const qm_message *m, GError **error)
     }
     if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) != 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "vault %s of resource %s is of another VM", params.vault,
-                    m->job.resource);
+                    "vault %s of resource %s is of another VM",
+                    qm__config_params(config)->vault, m->job.resource);
         return false;
     }
     if (m->kind == QM_MESSAGE_FINISH)

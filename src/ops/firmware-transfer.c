@@ -148,6 +148,7 @@ qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,
     static const uint8_t nobody[QM_UUID_LEN];
     const char *uri = ctx->connect != NULL ? ctx->connect : target->hypervisor;
     g_autoptr(qm_given) given = NULL;
+    g_autoptr(qm_config) config = NULL;
     g_autoptr(qm_vm) vm = NULL;
     const char *name;
     char *secret = NULL;
@@ -158,7 +159,8 @@ qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,
         return true;
     if (!qm__cluster_given(NULL, qm__op_deadline(ctx), NULL, &given, error))
         return false;
-    name = qm__given_get(given, target->resource, "image_secret");
+    config = qm__given_config(given, target->resource);
+    name = qm__config_params(config)->image_secret;
     if (name == NULL)
         return true;
     ok = qm__vm_open(uri, nobody, qm__op_deadline(ctx), &vm, error) &&

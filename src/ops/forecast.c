@@ -12,38 +12,15 @@
 #include "vault/switchover.h"
 
 #define USUAL_RATE                                                             \
-    (UINT64_C(100) * 1000 * 1000)  /* bytes/s: 1 Gbit/s, nearly                \
-                                    */
-#define LIVE_PAUSE   (100 * QM_MS) /* as a guess, where none was measured */
-#define DOWNTIME_MS  300           /* the agent's defaults */
-#define MAX_THROTTLE 99
-
-static unsigned
-number(const qm_given *given, const char *id, const char *name,
-       unsigned otherwise)
-{
-    const char *text = qm__given_get(given, id, name);
-    guint64 value;
-
-    return text != NULL && g_ascii_string_to_unsigned(text, 10, 0, G_MAXINT,
-                                                      &value, NULL)
-               ? (unsigned) value
-               : otherwise;
-}
+    (UINT64_C(100) * 1000 * 1000) /* bytes/s: 1 Gbit/s, nearly                 \
+                                   */
+#define LIVE_PAUSE (100 * QM_MS)  /* as a guess, where none was measured */
 
 static void
-take_mode(qm_move_survey *l, const qm_given *given)
+take_mode(qm_move_survey *l)
 {
-    const char *id = l->target->resource;
-
-    if (id == NULL)
-        return;
-    l->mode = g_strdup(qm__given_get(given, id, "mode"));
-    l->direct =
-        qm__mode_is_direct(l->mode, qm__given_get(given, id, "migration_uri"));
-    l->downtime_limit_ms = number(given, id, "downtime_limit", DOWNTIME_MS);
-    l->max_throttle =
-        MIN(number(given, id, "max_throttle", MAX_THROTTLE), MAX_THROTTLE);
+    l->mode = g_strdup(qm__config_value(l->target->config, "mode"));
+    l->direct = qm__params_direct(qm__vm_params(l->target));
 }
 
 /* The last image, and the last pause: not necessarily of the same move. */
@@ -138,7 +115,7 @@ read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
         return false;
     l->info = c.info;
     take_disks(l, &c);
-    take_mode(l, given);
+    take_mode(l);
     if (qm__has_owner(&l->record))
         l->where = l->record.owner.name;
     if (l->target->resource == NULL)
@@ -261,7 +238,8 @@ forecast_along(const qm_move_survey *l, qm_forecast *f)
 static void
 forecast_live(const qm_move_survey *l, qm_forecast *f)
 {
-    uint64_t limit = l->downtime_limit_ms * (uint64_t) QM_MS, goal;
+    const qm_params *params = qm__vm_params(l->target);
+    uint64_t limit = params->downtime_limit_ms * (uint64_t) QM_MS, goal;
     unsigned usage = l->load.usage > 0 ? l->load.usage : QM_SHARE_ALL, share;
     qm_throttle_load load = {
         .bandwidth = f->rate,
@@ -274,7 +252,8 @@ forecast_live(const qm_move_survey *l, qm_forecast *f)
     goal = l->load.known ? qm__throttle_goal(&load) : 0;
     if (goal == 0)
         return;
-    share = qm__throttle_share(usage, load.dirty_rate, goal, l->max_throttle);
+    share =
+        qm__throttle_share(usage, load.dirty_rate, goal, params->max_throttle);
     f->throttle = qm__throttle_percent(share);
     f->diverges = load.dirty_rate * MIN(share, usage) / usage >= f->rate;
     f->pause_us = f->diverges

@@ -26,9 +26,8 @@ typedef struct {
     GStrv displays; /* addresses of one host that they listen on */
     char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
     char *bound_to;
-    char *mode;  /* the resource's; NULL: not set */
-    bool direct; /* it is configured for direct migration */
-    unsigned downtime_limit_ms, max_throttle;
+    char *mode;              /* the resource's */
+    bool direct;             /* it is configured for direct migration */
     qm_guest_load load;      /* only if the caller measures it */
     uint64_t direct_rate;    /* of its last direct migration; 0: none yet */
     const char *where;       /* node that it runs on; NULL: none */

@@ -17,7 +17,6 @@ qm__local_vm_clear(qm_local_vm *j)
     qm__vm_ref_free(j->target);
     qm_vault_close(j->vault);
     g_free(j->xml);
-    qm__given_free(j->given);
 }
 
 bool
@@ -47,25 +46,19 @@ on_report(void *opaque, const char *step, const char *text)
 bool
 qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error)
 {
-    const char *id = j->target->resource, *limit;
-    qm_params params = {0};
+    const char *id = j->target->resource;
+    qm_params params;
 
     if (id == NULL)
         return qm__refuse(error, "%s: name its resource, not its vault",
                           j->info.name);
-    if (!qm__cluster_given(NULL, qm__op_deadline(j->ctx), NULL, &j->given,
-                           error))
+    if (j->target->config == NULL &&
+        !qm__cluster_config(id, qm__op_deadline(j->ctx), &j->target->config,
+                            error))
         return false;
     g_clear_pointer(&j->vault, qm_vault_close);
-    limit = qm__given_get(j->given, id, "reconnect_limit");
-    params.vault = j->target->vault;
-    params.hypervisor = j->target->hypervisor;
-    params.allow_unfenced = j->target->unfenced;
-    params.reserve_disks =
-        g_strcmp0(qm__given_get(j->given, id, "reserve_disks"), "true") == 0;
-    params.reconnect_limit_s =
-        limit != NULL ? (unsigned) g_ascii_strtoull(limit, NULL, 10) : 0;
-    params.image_secret = qm__given_get(j->given, id, "image_secret");
+    params = *qm__vm_params(j->target);
+    params.vault = j->target->vault; /* as the caller opened it */
     j->engine = qm__engine_new(&(qm_engine_setup){.params = &params,
                                                   .action = action,
                                                   .resource = id,

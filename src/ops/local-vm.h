@@ -20,7 +20,6 @@ typedef struct {
     qm_record record;
     char *xml;
     qm_node self;
-    qm_given *given;   /* the resource's parameters */
     qm_engine *engine; /* NULL: not opened */
 } qm_local_vm;
 

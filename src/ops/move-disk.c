@@ -84,7 +84,6 @@ await_copy(const qm_local_vm *j, const char *disk, GError **error)
 static bool
 end(qm_local_vm *j, bool complete, bool *ret_moved, GError **error)
 {
-    g_clear_pointer(&j->given, qm__given_free);
     return qm__local_vm_engine(j, "move-disk", error) &&
            qm__disk_move_end(j->engine, complete, ret_moved, error);
 }

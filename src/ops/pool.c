@@ -249,18 +249,6 @@ largest_first(gconstpointer a, gconstpointer b)
     return (x < y) - (x > y);
 }
 
-static bool
-stop_saves(xmlNode *cib, const char *resource)
-{
-    const xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
-    g_autofree char *action =
-        primitive != NULL ? qm__cib_value(cib, primitive, "instance_attributes",
-                                          "stop_action")
-                          : NULL;
-
-    return action == NULL || strcmp(action, "save") == 0;
-}
-
 /* Each image is freed when its VM has arrived, so the largest few count. */
 static uint64_t
 drain_demand(const GPtrArray *running, const char *node)
@@ -280,7 +268,7 @@ drain_demand(const GPtrArray *running, const char *node)
 }
 
 void
-qm__pool_demand(qm_pool_report *r, xmlNode *cib, const GPtrArray *vms)
+qm__pool_demand(qm_pool_report *r, const GPtrArray *vms)
 {
     g_autoptr(GPtrArray) running = g_ptr_array_new();
 
@@ -300,7 +288,7 @@ qm__pool_demand(qm_pool_report *r, xmlNode *cib, const GPtrArray *vms)
         const qm_vm_report *vm = running->pdata[i];
         uint64_t drain = drain_demand(running, vm->record.owner.name);
 
-        if (stop_saves(cib, vm->target->resource))
+        if (qm__vm_params(vm->target)->stop_action == QM_STOP_SAVE)
             r->shutdown += qm__room_to_save(vm->dom->memory);
         if (drain <= r->drain)
             continue;
@@ -357,7 +345,7 @@ qm__pool_reports(const qm_op_context *ctx, xmlNode *cib, const GPtrArray *vms)
         r->orphans =
             g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
         if (read_pool(ctx, pool, vms, r, &r->error))
-            qm__pool_demand(r, cib, vms);
+            qm__pool_demand(r, vms);
         g_ptr_array_add(reports, r);
     }
     return reports;

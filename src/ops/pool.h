@@ -45,8 +45,7 @@ bool qm__pool_vaults(const qm_op_context *ctx, const qm_pool *pool,
 GPtrArray *
 qm__pool_reports(const qm_op_context *ctx, xmlNode *cib, const GPtrArray *vms);
 /* Pure: sets @report's used, drain and shutdown. */
-void
-qm__pool_demand(qm_pool_report *report, xmlNode *cib, const GPtrArray *vms);
+void qm__pool_demand(qm_pool_report *report, const GPtrArray *vms);
 /* What does not fit into it, as a sentence; NULL: all does. */
 char *qm__pool_shortage(const qm_pool_report *report);
 

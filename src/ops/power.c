@@ -300,20 +300,14 @@ set_temporary(const power *p, unsigned what, const char *node, GError **error)
 
 /* --- stop ---------------------------------------------------------------- */
 
+/* Read again, because a temporary override may just have been withdrawn. */
 static bool
-has_stop_action(const power *p, const char *value)
+has_stop_action(const power *p, qm_stop action)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *action = NULL;
-    xmlNode *cib, *primitive;
+    g_autoptr(qm_config) config = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &doc, &cib, NULL))
-        return false;
-    primitive = qm__walk_find(cib, "primitive", p->id);
-    if (primitive != NULL)
-        action =
-            qm__cib_value(cib, primitive, "instance_attributes", "stop_action");
-    return strcmp(action != NULL ? action : "save", value) == 0;
+    return qm__cluster_config(p->id, qm__op_deadline(p->ctx), &config, NULL) &&
+           qm__config_params(config)->stop_action == action;
 }
 
 static bool
@@ -336,7 +330,7 @@ check_can_save(const power *p, GError **error)
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (p->known || is_nowhere(p) || !has_stop_action(p, "save") ||
+    if (p->known || is_nowhere(p) || !has_stop_action(p, QM_STOP_SAVE) ||
         qm__vm_ref_open(p->ctx, p->target, 0, &vault, &why))
         return true;
     return qm__refuse_if_lost(p->id, why, error);
@@ -355,7 +349,7 @@ stop(power *p, GError **error)
         !await_stop(p, error))
         return false;
     if (!before && p->known && p->record.state == QM_STATE_OFF &&
-        has_stop_action(p, "save"))
+        has_stop_action(p, QM_STOP_SAVE))
         qm__op_warn(p->ctx,
                     "%s: its memory was NOT saved: %s; see the log of the node "
                     "that ran it",
@@ -440,7 +434,7 @@ turn_off(power *p, qm_stop action, GError **error)
 
     if (!begin(p, error))
         return false;
-    override = !p->known || (clean && has_stop_action(p, "poweroff"));
+    override = !p->known || (clean && has_stop_action(p, QM_STOP_POWEROFF));
     look_elsewhere(p);
     before = is_nowhere(p) && !is_saved(p);
     if (!request_stop(p, action, override, error))

@@ -259,6 +259,14 @@ free_space_warning(const qm_domxml *dom, const qm_url *vault,
         vault->text, has, dom->name, wants);
 }
 
+unsigned
+qm__preflight_flags(const qm_params *params, bool saved)
+{
+    return (params->allow_unfenced ? QM_PREFLIGHT_UNFENCED : 0) |
+           (qm__params_direct(params) ? QM_PREFLIGHT_DIRECT : 0) |
+           (saved || qm__params_need_image(params) ? 0 : QM_PREFLIGHT_NO_IMAGE);
+}
+
 bool
 qm__preflight_size(const qm_op_context *ctx, unsigned flags,
                    const qm_domxml *dom, const qm_url *vault,

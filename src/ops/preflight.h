@@ -6,6 +6,7 @@
 /*
  * Checks made before a vault is formatted or its XML replaced.
  */
+#include "config/params.h"
 #include "domain/domxml.h"
 #include "op.h"
 
@@ -45,6 +46,10 @@ typedef enum {
     QM_PREFLIGHT_DIRECT = 1 << 2,   /* migrations need no room in the vault */
     QM_PREFLIGHT_NO_IMAGE = 1 << 3, /* nothing does */
 } qm_preflight_flag;
+
+/* The flags for a VM with these parameters.  @saved: its vault must hold its
+ * memory now, whatever they say. */
+unsigned qm__preflight_flags(const qm_params *params, bool saved);
 
 /*
  * Checks every disk's LUN without registering.  It is an error if a LUN is

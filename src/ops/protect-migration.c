@@ -47,7 +47,7 @@ as_before(const qm_protect_result *p, xmlNode *cib, const char *old_node,
     qm__migration_params_clear(ret);
     qm__op_warn(p->ctx,
                 "%s will migrate through its vault (%s%s); for direct "
-                "migration, set the resource's migration_uri",
+                "migration, set migration_uri with quickmig set",
                 p->dom->name,
                 why != NULL ? why->message : "quickmig is too old on node ",
                 why != NULL ? "" : old_node);
@@ -55,15 +55,15 @@ as_before(const qm_protect_result *p, xmlNode *cib, const char *old_node,
 
 /* A running guest reaches the cluster by a save. */
 static unsigned
-size_flags(const qm_protect_result *p)
+size_flags(const qm_protect_result *p, const char *uri)
 {
-    const char *stop = p->request->stop_action;
+    g_autoptr(qm_config) config =
+        qm__config_with(NULL, "stop_action", p->request->stop_action);
+    qm_params params = *qm__config_params(config);
     bool saved = (p->defined & QM_DEFINED_ACTIVE) && !p->request->restart;
 
-    return QM_PREFLIGHT_DIRECT |
-           (stop != NULL && strcmp(stop, "save") != 0 && !saved
-                ? QM_PREFLIGHT_NO_IMAGE
-                : 0);
+    params.migration_uri = uri;
+    return qm__preflight_flags(&params, saved);
 }
 
 bool
@@ -84,7 +84,7 @@ qm__protect_plan_migration(qm_protect_result *p, xmlNode *cib, GError **error)
         add(pairs, "migration_uri", params.uri);
         add(pairs, "migration_address", params.address);
         add(pairs, "migration_tls", params.tls ? "true" : NULL);
-        p->size_flags = size_flags(p);
+        p->size_flags = size_flags(p, params.uri);
     }
     p->plan->chosen = g_strv_builder_end(pairs);
     return true;

@@ -142,7 +142,7 @@ is_same(const qm_vm_ref *a, const qm_vm_ref *b)
 {
     return g_strcmp0(a->vault, b->vault) == 0 &&
            g_strcmp0(a->hypervisor, b->hypervisor) == 0 &&
-           a->unfenced == b->unfenced;
+           qm__config_equal(a->config, b->config);
 }
 
 /* The configuration has changed. */

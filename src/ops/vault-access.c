@@ -39,7 +39,7 @@ qm__vm_ref_copy(const qm_vm_ref *t)
     qm_vm_ref *copy = qm__vm_ref_new(t->resource, t->vault, t->hypervisor);
 
     copy->unfenced = t->unfenced;
-    copy->no_image = t->no_image;
+    copy->config = qm__config_ref(t->config);
     return copy;
 }
 
@@ -51,7 +51,14 @@ qm__vm_ref_free(qm_vm_ref *t)
     g_free(t->resource);
     g_free(t->vault);
     g_free(t->hypervisor);
+    qm__config_unref(t->config);
     g_free(t);
+}
+
+const qm_params *
+qm__vm_params(const qm_vm_ref *t)
+{
+    return qm__config_params(t->config);
 }
 
 bool
@@ -97,13 +104,11 @@ qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
     }
     for (guint i = 0; i < resources->len; i++) {
         const qm_resource *r = resources->pdata[i];
+        qm_vm_ref *t = qm__vm_ref_new(r->id, r->vault, r->params->hypervisor);
 
-        g_ptr_array_add(targets,
-                        qm__vm_ref_new(r->id, r->vault, r->hypervisor));
-        ((qm_vm_ref *) targets->pdata[i])->unfenced =
-            g_strcmp0(r->allow_unfenced, "true") == 0;
-        ((qm_vm_ref *) targets->pdata[i])->no_image =
-            !qm__resource_needs_image(r);
+        t->config = qm__config_ref(r->config);
+        t->unfenced = r->params->allow_unfenced;
+        g_ptr_array_add(targets, t);
     }
     *ret = g_steal_pointer(&targets);
     return true;

@@ -8,6 +8,7 @@
  */
 #include <quickmig/vault.h>
 #include "base/runtime.h"
+#include "config/params.h"
 #include "op.h"
 
 /*
@@ -19,11 +20,11 @@
 
 /* A vault, and the resource it belongs to. */
 typedef struct {
-    char *resource;   /* NULL: named by its address */
-    char *vault;      /* address; NULL: the resource names none */
-    char *hypervisor; /* libvirt URI; NULL: default */
-    bool unfenced;    /* its allow_unfenced is true */
-    bool no_image;    /* its vault needs no space for its memory */
+    char *resource;    /* NULL: named by its address */
+    char *vault;       /* address; NULL: the resource names none */
+    char *hypervisor;  /* libvirt URI; NULL: default */
+    bool unfenced;     /* its allow_unfenced is true */
+    qm_config *config; /* of its resource; NULL: not known */
 } qm_vm_ref;
 
 qm_vm_ref *
@@ -31,6 +32,9 @@ qm__vm_ref_new(const char *resource, const char *vault, const char *hypervisor);
 qm_vm_ref *qm__vm_ref_copy(const qm_vm_ref *t);
 void qm__vm_ref_free(qm_vm_ref *t);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_vm_ref, qm__vm_ref_free)
+
+/* Its parameters; the defaults if it was named by its address. */
+const qm_params *qm__vm_params(const qm_vm_ref *t);
 
 /* Is it an address (true) or the name of a resource or a VM? */
 bool qm__is_address(const char *text);

@@ -162,7 +162,9 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     default:
         break;
     }
-    if (!replace_xml(ctx, request, vault, !target->no_image, &self, ret, error))
+    if (!replace_xml(ctx, request, vault,
+                     qm__params_need_image(qm__vm_params(target)), &self, ret,
+                     error))
         return false;
     g_clear_pointer(&vault, qm_vault_close);
     if (ret->changed)

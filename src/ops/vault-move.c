@@ -217,6 +217,8 @@ check_destination(const relocation *r, const char *xml, const qm_url *space,
     g_autoptr(GPtrArray) checks = NULL;
     g_autoptr(qm_url) url = NULL;
     g_autofree char *warning = NULL;
+    unsigned flags = qm__preflight_flags(qm__vm_params(r->target),
+                                         record->state == QM_STATE_SAVED);
     qm_record its;
 
     if (open_at(r, r->to, &there, NULL) &&
@@ -231,7 +233,7 @@ check_destination(const relocation *r, const char *xml, const qm_url *space,
         !qm__preflight_disks(r->ctx, QM_PREFLIGHT_SKIP, dom, url, &checks,
                              error) ||
         !qm__check_owner(r->ctx, xml, r->to, false, error) ||
-        !qm__preflight_size(r->ctx, 0, dom, space, &warning, error))
+        !qm__preflight_size(r->ctx, flags, dom, space, &warning, error))
         return false;
     if (warning != NULL)
         qm__op_warn(r->ctx, "%s", warning);

@@ -346,7 +346,7 @@ check_storage(const rebuild *r, GError **error)
     g_autoptr(GPtrArray) checks = NULL;
     g_autofree char *warning = NULL;
     unsigned flags = (r->request->no_check ? QM_PREFLIGHT_SKIP : 0) |
-                     (r->target->unfenced ? QM_PREFLIGHT_UNFENCED : 0);
+                     qm__preflight_flags(qm__vm_params(r->target), false);
 
     if (!qm__preflight_disks(r->ctx, flags, r->dom, r->url, &checks, error) ||
         (!r->request->no_check &&

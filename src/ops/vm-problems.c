@@ -3,6 +3,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "base/units.h"
+#include "config/param-table.h"
 #include "image/room.h"
 #include "vm-problems.h"
 
@@ -96,7 +97,8 @@ add_memory(GArray *problems, const qm_vm_report *vm)
     g_autofree char *has = qm__bytes(vm->info.image_capacity);
     g_autofree char *needs = qm__bytes(qm__room_to_save(memory));
 
-    if (memory > 0 && vm->record.state == QM_STATE_RUNNING &&
+    if (memory > 0 && qm__params_need_image(qm__vm_params(vm->target)) &&
+        vm->record.state == QM_STATE_RUNNING &&
         vm->info.image_capacity < qm__room_to_save(memory))
         add(problems, QM_PROBLEM_DEFINITION, true,
             g_strdup_printf("it cannot be saved or migrated: its vault has "
@@ -105,11 +107,36 @@ add_memory(GArray *problems, const qm_vm_report *vm)
             g_strdup("enlarge the vault, or unplug the memory"));
 }
 
+static char *
+parameter_fix(const char *resource, const qm_param_problem *p)
+{
+    if (p->unknown)
+        return g_strdup_printf("quickmig set %s %s=   # removes it", resource,
+                               p->name);
+    if (qm__parameter_find(p->name)->reloadable)
+        return g_strdup_printf("quickmig set %s %s=VALUE", resource, p->name);
+    return g_strdup_printf(
+        "crm_resource -r %s -p %s -v VALUE   # or upgrade this node", resource,
+        p->name);
+}
+
+static void
+add_parameters(GArray *problems, const qm_vm_ref *vm)
+{
+    const qm_param_problem *p;
+
+    for (unsigned i = 0; (p = qm__config_problem(vm->config, i)) != NULL; i++)
+        add(problems, QM_PROBLEM_DEFINITION, p->serious,
+            g_strdup_printf("%s; %s", p->cause, p->effect),
+            parameter_fix(vm->resource, p));
+}
+
 static void
 add_definition(GArray *problems, const qm_vm_report *vm)
 {
     const qm_source_note *note = vm->sources;
 
+    add_parameters(problems, vm->target);
     if (vm->error != NULL || note == NULL)
         return;
     add_memory(problems, vm);

@@ -22,7 +22,6 @@
 #define CIB_TEXT   "the cluster's configuration"
 #define GRAPH_TEXT "crm_simulate's transition graph"
 #define PROBE      "_monitor_0"
-#define RESKEY     "OCF_RESKEY_"
 #define DAEMON     "" /* instead of its id, which is of no interest */
 
 /* --- the question -------------------------------------------------------- */
@@ -313,9 +312,18 @@ qm__given_environment(const qm_given *given, const char *resource)
     g_hash_table_iter_init(&iter, pairs);
     while (g_hash_table_iter_next(&iter, &name, &value)) {
         g_autofree char *line =
-            g_strconcat(RESKEY, (char *) name, "=", (char *) value, NULL);
+            g_strconcat(QM_RESKEY, (char *) name, "=", (char *) value, NULL);
 
         g_strv_builder_add(list, line);
     }
     return g_strv_builder_end(list);
+}
+
+qm_config *
+qm__given_config(const qm_given *given, const char *resource)
+{
+    g_auto(GStrv) environment =
+        given != NULL ? qm__given_environment(given, resource) : NULL;
+
+    return environment != NULL ? qm__config_new(environment, QM_RESKEY) : NULL;
 }

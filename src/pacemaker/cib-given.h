@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
+#include "config/params.h"
 
 /* Names and values of parameters, by resource; of quickmig's agents only. */
 typedef GHashTable qm_given;
@@ -31,6 +32,8 @@ const char *
 qm__given_get(const qm_given *given, const char *resource, const char *name);
 /* A parameter of quickmigd's resource, ocf:quickmig:Node; NULL: not set. */
 const char *qm__given_setting(const qm_given *given, const char *name);
+/* A VM's parameters, parsed; unref it.  NULL: no such resource. */
+qm_config *qm__given_config(const qm_given *given, const char *resource);
 /* The agent's environment: OCF_RESKEY_NAME=VALUE.  NULL: no such resource. */
 GStrv qm__given_environment(const qm_given *given, const char *resource);
 

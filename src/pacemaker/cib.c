@@ -18,18 +18,7 @@ resource_free(void *data)
     qm_resource *r = data;
 
     g_free(r->id);
-    g_free(r->vault);
-    g_free(r->hypervisor);
-    g_free(r->mode);
-    g_free(r->downtime_limit);
-    g_free(r->image_secret);
-    g_free(r->reconnect_limit);
-    g_free(r->network_map);
-    g_free(r->allow_unfenced);
-    g_free(r->stop_action);
-    g_free(r->migration_uri);
-    g_free(r->migration_address);
-    g_free(r->migration_tls);
+    qm__config_unref(r->config);
     g_free(r);
 }
 
@@ -37,28 +26,19 @@ static qm_resource *
 resource_new(const char *id, const qm_given *given)
 {
     qm_resource *r = g_new0(qm_resource, 1);
-    const struct {
-        const char *name;
-        char **value;
-    } parameters[] = {
-        {"vault", &r->vault},
-        {"hypervisor", &r->hypervisor},
-        {"mode", &r->mode},
-        {"image_secret", &r->image_secret},
-        {"downtime_limit", &r->downtime_limit},
-        {"allow_unfenced", &r->allow_unfenced},
-        {"reconnect_limit", &r->reconnect_limit},
-        {"network_map", &r->network_map},
-        {"stop_action", &r->stop_action},
-        {"migration_uri", &r->migration_uri},
-        {"migration_address", &r->migration_address},
-        {"migration_tls", &r->migration_tls},
-    };
 
     r->id = g_strdup(id);
-    for (size_t i = 0; i < G_N_ELEMENTS(parameters); i++)
-        *parameters[i].value =
-            g_strdup(qm__given_get(given, id, parameters[i].name));
+    r->config = qm__given_config(given, id);
+    r->params = qm__config_params(r->config);
+    r->vault = r->params->vault;
+    r->hypervisor = qm__config_value(r->config, "hypervisor");
+    r->mode = qm__config_value(r->config, "mode");
+    r->downtime_limit = qm__config_value(r->config, "downtime_limit");
+    r->reconnect_limit = qm__config_value(r->config, "reconnect_limit");
+    r->image_secret = qm__config_value(r->config, "image_secret");
+    r->network_map = qm__config_value(r->config, "network_map");
+    r->allow_unfenced = qm__config_value(r->config, "allow_unfenced");
+    r->migration_uri = qm__config_value(r->config, "migration_uri");
     return r;
 }
 
@@ -125,16 +105,30 @@ qm__cluster_resources(const char *node, int64_t deadline, GPtrArray **ret,
 }
 
 bool
-qm__mode_is_direct(const char *mode, const char *migration_uri)
+qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
+                   GError **error)
 {
-    return mode == NULL || strcmp(mode, "auto") == 0
-               ? migration_uri != NULL
-               : strcmp(mode, "direct") == 0;
+    g_autoptr(qm_given) given = NULL;
+    g_autoptr(qm_config) config = NULL;
+
+    if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
+        return false;
+    config = qm__given_config(given, resource);
+    if (config == NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                    "the cluster has no resource \"%s\"", resource);
+        return false;
+    }
+    if (!qm__config_check_vault(config, error))
+        return false;
+    *ret = g_steal_pointer(&config);
+    return true;
 }
 
 bool
-qm__resource_needs_image(const qm_resource *r)
+qm__mode_is_direct(const char *mode, const char *migration_uri)
 {
-    return r->stop_action == NULL || strcmp(r->stop_action, "save") == 0 ||
-           !qm__mode_is_direct(r->mode, r->migration_uri);
+    qm_params params = {.migration_uri = migration_uri};
+
+    return qm__mode_parse(mode, &params.mode) && qm__params_direct(&params);
 }

@@ -10,6 +10,7 @@
  */
 #include <quickmig/lifecycle.h>
 #include <quickmig/error.h>
+#include "config/params.h"
 
 typedef struct qm_cluster qm_cluster;
 
@@ -134,19 +135,19 @@ bool qm__cluster_shutting_down(qm_cluster *c, int64_t deadline,
 /* --- the CIB --- */
 
 typedef struct {
-    char *id;    /* resource id */
-    char *vault; /* parameters as the agent is told them; NULL: default */
-    char *hypervisor;
-    char *mode, *downtime_limit, *reconnect_limit, *image_secret;
-    char *network_map;
-    char *allow_unfenced, *stop_action;
-    char *migration_uri, *migration_address, *migration_tls;
+    char *id; /* resource id */
+    qm_config *config;
+    const qm_params *params; /* of @config */
+    const char *vault;       /* the same as in @params; NULL: not set */
+    const char *hypervisor, *mode, *downtime_limit, *reconnect_limit;
+    const char *image_secret, *network_map, *allow_unfenced, *migration_uri;
 } qm_resource;
 
-/* Is a migration with these parameters (NULL: not set) tried directly? */
 bool qm__mode_is_direct(const char *mode, const char *migration_uri);
-/* Do its stops or migrations write its memory to the vault? */
-bool qm__resource_needs_image(const qm_resource *r);
+
+/* The parameters of one VM on this node.  NOT_FOUND; INVALID: its vault is. */
+bool qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
+                        GError **error);
 
 /* Every ocf:quickmig:VirtualMachine in the CIB, as GPtrArray of qm_resource
  * with a free function set.  @node: where its parameters count; NULL: here. */

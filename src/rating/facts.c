@@ -46,10 +46,9 @@ static const struct {
     const char *name;
     qm_feature bit;
 } features[] = {
-    {"yields", QM_FEATURE_YIELDS},
-    {"vhost", QM_FEATURE_VHOST},
-    {"reserves", QM_FEATURE_RESERVES},
-    {"direct", QM_FEATURE_DIRECT},
+    {"yields", QM_FEATURE_YIELDS},     {"vhost", QM_FEATURE_VHOST},
+    {"reserves", QM_FEATURE_RESERVES}, {"direct", QM_FEATURE_DIRECT},
+    {"lenient", QM_FEATURE_LENIENT},
 };
 
 static uint64_t

@@ -18,10 +18,11 @@ typedef enum {
     QM_FEATURE_RESERVES = 1 << 2, /* supports reserve_disks */
     QM_FEATURE_DIRECT =
         1 << 3, /* migrates directly, and measures dirty rates */
+    QM_FEATURE_LENIENT = 1 << 4, /* runs VMs whose parameters are invalid */
 } qm_feature;
 #define QM_FEATURES                                                            \
     (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
-     QM_FEATURE_DIRECT)
+     QM_FEATURE_DIRECT | QM_FEATURE_LENIENT)
 
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */

@@ -80,7 +80,7 @@ no_channel() {
     local node code=0
     node=$(vm_node vm2)
     say "a VM without a channel"
-    expect 6 "$node" vm2
+    expect 0 "$node" vm2
     grep -q "org.qemu.guest_agent.0" "$QM_LAB_DIR/health.out" ||
         die "reason: $(<"$QM_LAB_DIR/health.out")"
     agent "$node" vm2 validate-all OCF_CHECK_LEVEL=10 \

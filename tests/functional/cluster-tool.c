@@ -173,9 +173,10 @@ do_resources(tool *t, bool *ret_yes, GError **error)
         return false;
     for (guint i = 0; i < list->len; i++) {
         const qm_resource *r = g_ptr_array_index(list, i);
+        const char *hypervisor = qm__config_given(r->config, "hypervisor");
 
         printf("%s %s %s\n", r->id, r->vault != NULL ? r->vault : "-",
-               r->hypervisor != NULL ? r->hypervisor : "-");
+               hypervisor != NULL ? hypervisor : "-");
     }
     return true;
 }

@@ -73,12 +73,28 @@ test_moves_never_answer_5_or_6(void **state)
 static void
 test_malformed_parameter(void **state)
 {
-    static const char *const names[] = {"start", "monitor", "validate-all",
-                                        "reload-agent"};
+    static const char *const names[] = {"start", "monitor", "reload-agent"};
+    static const char *const values[] = {"OCF_RESKEY_compress=gzip",
+                                         "OCF_RESKEY_stop_action=shutdwn",
+                                         "OCF_RESKEY_image_secret=x"};
 
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
-        assert_int_equal(run(names[i], "OCF_RESKEY_compress=gzip"),
-                         OCF_ERR_CONFIGURED);
+    for (size_t v = 0; v < G_N_ELEMENTS(values); v++) {
+        assert_int_equal(run("validate-all", values[v]), OCF_ERR_CONFIGURED);
+        for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+            assert_int_equal(run(names[i], values[v]), run(names[i], NULL));
+    }
+}
+
+static void
+test_vault_of_later_release(void **state)
+{
+    static const char later[] = "OCF_RESKEY_vault=nvme://array/1";
+
+    assert_int_equal(run("monitor", later), OCF_ERR_INSTALLED);
+    assert_int_equal(run("start", later), OCF_ERR_INSTALLED);
+    assert_int_equal(run("migrate_from", later), OCF_ERR_GENERIC);
+    assert_int_equal(run("stop", later), OCF_SUCCESS);
+    assert_int_equal(run("validate-all", later), OCF_ERR_CONFIGURED);
 }
 
 /* 6 would stop the VM on all nodes: only who asks whether it is right gets
@@ -156,6 +172,7 @@ main(void)
         cmocka_unit_test(test_malformed_parameter),
         cmocka_unit_test(test_unknown_parameter),
         cmocka_unit_test(test_stop_with_malformed_parameter),
+        cmocka_unit_test(test_vault_of_later_release),
         cmocka_unit_test(test_validate),
         cmocka_unit_test(test_unsure_is_not_stopped),
     };

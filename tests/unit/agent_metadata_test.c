@@ -6,6 +6,7 @@
 #include <string.h>
 #include <libxml/parser.h>
 #include <libxml/tree.h>
+#include "config/param-table.h"
 #include "unit.h"
 #include "resource-agents/agent.h"
 
@@ -102,8 +103,7 @@ check_parameter(xmlNode *node, const qm_parameter *p)
     check_attribute(node, "unique", ""); /* OCF 1.0's word */
     check_text(node, "longdesc");
     check_text(node, "shortdesc");
-    check_attribute(content, "type",
-                    strcmp(p->type, "uuid") == 0 ? "string" : p->type);
+    check_attribute(content, "type", p->type);
     check_attribute(content, "default",
                     p->default_value != NULL ? p->default_value : "");
     if (p->choices != NULL)
@@ -201,9 +201,9 @@ test_defaults_parse(void **state)
             "OCF_RESKEY_%s=%s", name, *value != '\0' ? value : example(name));
         char *environment[] = {(char *) "OCF_RESKEY_vault=/srv/vaults/vm1",
                                variable, NULL};
-        qm_params p;
+        g_autoptr(qm_config) config = qm__config_new(environment, QM_RESKEY);
 
-        CHECK_OK(qm__parameters_read(environment, false, &p, &err));
+        assert_null(qm__config_problem(config, 0));
     }
 }
 

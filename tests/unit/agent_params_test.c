@@ -4,10 +4,14 @@
 #include "config.h"
 #include <string.h>
 #include "unit.h"
-#include "resource-agents/agent.h"
+#include "config/param-value.h"
 
 #define VAULT "OCF_RESKEY_vault=/srv/vaults/vm1"
 
+/* The last one that was read; its strings are in use. */
+static qm_config *config;
+
+/* False: there is a problem, which validate-all would report. */
 static bool
 read_params(qm_params *ret_params, GError **error, const char *first, ...)
 {
@@ -20,8 +24,14 @@ read_params(qm_params *ret_params, GError **error, const char *first, ...)
         g_ptr_array_add(environment, (char *) p);
     va_end(args);
     g_ptr_array_add(environment, NULL);
-    return qm__parameters_read((char *const *) environment->pdata, false,
-                               ret_params, error);
+    qm__config_unref(config);
+    config = qm__config_new((char *const *) environment->pdata, QM_RESKEY);
+    *ret_params = *qm__config_params(config);
+    if (qm__config_problem(config, 0) == NULL)
+        return true;
+    g_set_error_literal(error, QM_ERROR, QM_ERROR_INVALID,
+                        qm__config_problem(config, 0)->cause);
+    return false;
 }
 
 /* Refused with INVALID, and the message names it. */
@@ -31,13 +41,11 @@ check_refused(const char *variable, const char *named)
     GError *error = NULL;
     qm_params p;
 
-    memset(&p, 0x5a, sizeof p);
     assert_false(read_params(&p, &error, VAULT, variable, NULL));
     assert_non_null(error);
     assert_true(g_error_matches(error, QM_ERROR, QM_ERROR_INVALID));
     if (strstr(error->message, named) == NULL)
         fail_msg("\"%s\" does not name %s", error->message, named);
-    assert_int_equal(((unsigned char *) &p)[0], 0x5a); /* untouched */
     g_error_free(error);
 }
 
@@ -69,8 +77,6 @@ test_defaults(void **state)
 static void
 test_image_secret(void **state)
 {
-    static char *const wrong[] = {(char *) VAULT,
-                                  (char *) "OCF_RESKEY_image_secret=x", NULL};
     qm_params p;
 
     CHECK_OK(
@@ -79,8 +85,7 @@ test_image_secret(void **state)
     check_refused("OCF_RESKEY_image_secret=", "image_secret");
     check_refused("OCF_RESKEY_network_map=br0=br1", "network_map");
     check_refused("OCF_RESKEY_image_secret=my-key", "image_secret");
-    CHECK_OK(qm__parameters_read(wrong, true, &p, &err));
-    assert_string_equal(p.image_secret, "x");
+    assert_string_equal(qm__config_params(config)->image_secret, "my-key");
 }
 
 static void
@@ -154,16 +159,16 @@ test_unknown(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
-        g_auto(GStrv) environment =
-            g_environ_setenv(NULL, "OCF_RESKEY_vault", "/srv/v", TRUE);
-        g_auto(GStrv) pair = g_strsplit(rows[i].variable, "=", 2);
-        g_autofree char *unknown = NULL;
         qm_params p;
 
-        environment = g_environ_setenv(environment, pair[0], pair[1], TRUE);
-        unknown = qm__parameters_unknown(environment);
-        assert_int_equal(g_strcmp0(unknown, rows[i].unknown), 0);
-        CHECK_OK(qm__parameters_read(environment, false, &p, &err));
+        assert_int_equal(read_params(&p, NULL, VAULT, rows[i].variable, NULL),
+                         rows[i].unknown == NULL);
+        CHECK_OK(qm__config_check_vault(config, &err));
+        if (rows[i].unknown == NULL)
+            continue;
+        assert_true(qm__config_problem(config, 0)->unknown);
+        assert_string_equal(qm__config_problem(config, 0)->name,
+                            rows[i].unknown);
     }
 }
 
@@ -247,21 +252,134 @@ test_bad_vault(void **state)
                 QM_ERROR_INVALID);
 }
 
-/* For stop: defaults instead of what is malformed; but no vault, no answer. */
+/* An invalid value leaves the others alone; only the vault has no fallback. */
 static void
 test_forgiving(void **state)
 {
-    char *bad[] = {(char *) VAULT, (char *) "OCF_RESKEY_bogus=1",
-                   (char *) "OCF_RESKEY_shutdown_timeout=soon",
-                   (char *) "OCF_RESKEY_stop_action=poweroff", NULL};
-    char *no_vault[] = {(char *) "OCF_RESKEY_bogus=1", NULL};
     qm_params p;
 
-    CHECK_OK(qm__parameters_read(bad, true, &p, &err));
+    assert_false(read_params(&p, NULL, VAULT, "OCF_RESKEY_bogus=1",
+                             "OCF_RESKEY_shutdown_timeout=soon",
+                             "OCF_RESKEY_stop_action=poweroff", NULL));
     assert_int_equal(p.shutdown_timeout_s, 0);
     assert_int_equal(p.stop_action, QM_STOP_POWEROFF);
-    CHECK_FAILS(qm__parameters_read(no_vault, true, &p, &err),
-                QM_ERROR_INVALID);
+    CHECK_OK(qm__config_check_vault(config, &err));
+    CHECK_FAILS(qm__config_check_vault(NULL, &err), QM_ERROR_INVALID);
+}
+
+static void
+test_units(void **state)
+{
+    static const char *const rows[][3] = {
+        {"downtime_limit", "500ms", "500"},
+        {"downtime_limit", "2s", "2000"},
+        {"downtime_limit", "0.07 S", "70"},
+        {"downtime_limit", "1min", "60000"},
+        {"shutdown_timeout", "1h", "3600"},
+        {"shutdown_timeout", "1.5m", "90"},
+        {"shutdown_timeout", "1ms", "1"},
+        {"max_throttle", "80%", "80"},
+        {"downtime_limit", "61s"},
+        {"downtime_limit", "1G"},
+        {"downtime_limit", "1.5"},
+        {"downtime_limit", "1.s"},
+        {"downtime_limit", "-1s"},
+        {"downtime_limit", "5%"},
+        {"shutdown_timeout", "s"},
+        {"shutdown_timeout", "18446744073709551617s"},
+        {"max_throttle", "%"},
+        {"max_throttle", "1s"},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autofree char *plain = NULL;
+
+        (void) qm__parameter_parse(qm__parameter_find(rows[i][0]), rows[i][1],
+                                   &plain, NULL);
+        if (g_strcmp0(plain, rows[i][2]) != 0)
+            fail_msg("%s=%s", rows[i][0], rows[i][1]);
+    }
+}
+
+static void
+test_fallbacks(void **state)
+{
+    static const char *const rows[][3] = {
+        {"downtime_limit", "fast", "300"},
+        {"stop_action", "shutdwn", "save"},
+        {"on_restore_failure", "blok", "block"},
+        {"on_lost_snapshot", "bot", "block"},
+        {"on_guest_crash", "keep", "preserve"},
+        {"migration_tls", "ture", "true"},
+        {"allow_unfenced", "ture", "false"},
+        {"reserve_disks", "ture", "true"},
+        {"health_check", "on", "report"},
+        {"health_command", "/bin/check 'x", NULL},
+        {"network_map", "n1:a=b  n2:a n3:a=c", "n1:a=b n3:a=c"},
+        {"network_map", "a", NULL},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        g_autoptr(qm_config) c = qm__config_with(NULL, rows[i][0], rows[i][1]);
+
+        if (g_strcmp0(qm__config_value(c, rows[i][0]), rows[i][2]) != 0)
+            fail_msg("%s=%s", rows[i][0], rows[i][1]);
+    }
+}
+
+static void
+test_every_fallback_is_valid(void **state)
+{
+    size_t n;
+    const qm_parameter *t = qm__parameters(&n);
+
+    for (size_t i = 0; i < n; i++) {
+        assert_true(t[i].default_value != NULL || t[i].if_invalid != NULL);
+        if (t[i].safest != NULL)
+            CHECK_OK(qm__parameter_parse(&t[i], t[i].safest, NULL, &err));
+    }
+}
+
+static void
+test_need_image(void **state)
+{
+    static const char *const changes[] = {
+        "OCF_RESKEY_mode=live", "OCF_RESKEY_stop_action=save",
+        "OCF_RESKEY_migration_uri=ssh://%n",
+        "OCF_RESKEY_migration_address=10.0.0.1", NULL};
+    qm_params p;
+
+    for (size_t i = 0; i < G_N_ELEMENTS(changes); i++) {
+        (void) read_params(&p, NULL, VAULT, "OCF_RESKEY_mode=direct",
+                           "OCF_RESKEY_stop_action=shutdown",
+                           "OCF_RESKEY_migration_uri=qemu://%n/system",
+                           changes[i], NULL);
+        assert_int_equal(qm__params_need_image(&p), changes[i] != NULL);
+    }
+}
+
+static void
+test_earlier_releases(void **state)
+{
+    static const struct {
+        const char *name, *value;
+        qm_release first;
+    } rows[] = {
+        {"downtime_limit", "500", QM_RELEASE_EARLY},
+        {"downtime_limit", "500ms", QM_RELEASE_LENIENT},
+        {"compress", "zstd", QM_RELEASE_LENIENT},
+        {"bogus", "1", QM_RELEASE_0_1},
+        {"max_throttle", "50", QM_RELEASE_0_1},
+        {"shutdown_timeout", "0", QM_RELEASE_0_1},
+        {"mode", "direct", QM_RELEASE_0_2},
+        {"vault", "ceph://u@m/pool/vm", QM_RELEASE_0_2},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++)
+        for (qm_release r = QM_RELEASE_EARLY; r <= QM_RELEASE_LENIENT; r++)
+            assert_int_equal(
+                qm__parameter_suits(rows[i].name, rows[i].value, r),
+                r >= rows[i].first);
 }
 
 int
@@ -278,6 +396,11 @@ main(void)
         cmocka_unit_test(test_ranges),
         cmocka_unit_test(test_bad_vault),
         cmocka_unit_test(test_forgiving),
+        cmocka_unit_test(test_units),
+        cmocka_unit_test(test_fallbacks),
+        cmocka_unit_test(test_every_fallback_is_valid),
+        cmocka_unit_test(test_need_image),
+        cmocka_unit_test(test_earlier_releases),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

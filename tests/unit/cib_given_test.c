@@ -179,9 +179,15 @@ inherited_parameters_count(void **state)
 
         assert_string_equal(r->id, expected[i].id);
         assert_int_equal(g_strcmp0(r->vault, expected[i].vault), 0);
-        assert_int_equal(g_strcmp0(r->hypervisor, expected[i].hypervisor), 0);
-        assert_int_equal(g_strcmp0(r->image_secret, expected[i].secret), 0);
-        assert_int_equal(g_strcmp0(r->mode, expected[i].mode), 0);
+        assert_int_equal(g_strcmp0(qm__config_given(r->config, "hypervisor"),
+                                   expected[i].hypervisor),
+                         0);
+        assert_int_equal(g_strcmp0(qm__config_given(r->config, "image_secret"),
+                                   expected[i].secret),
+                         0);
+        assert_int_equal(
+            g_strcmp0(qm__config_given(r->config, "mode"), expected[i].mode),
+            0);
     }
 }
 
@@ -191,12 +197,12 @@ rules_count_where_they_say(void **state)
     g_autoptr(GPtrArray) list = resources_on("n2", "x");
     const qm_resource *ruled = list->pdata[list->len - 3];
 
-    assert_string_equal(ruled->mode, "quick");
-    assert_null(ruled->image_secret);
+    assert_string_equal(qm__config_given(ruled->config, "mode"), "quick");
+    assert_null(qm__config_given(ruled->config, "image_secret"));
     for (guint i = 1; i <= 2; i++) {
         const qm_resource *referred = list->pdata[list->len - i];
 
-        assert_null(referred->mode);
+        assert_null(qm__config_given(referred->config, "mode"));
     }
 }
 
@@ -211,7 +217,8 @@ the_node_s_state_does_not_matter(void **state)
         g_autoptr(GPtrArray) list = resources_on("n1", attributes[i]);
         const qm_resource *r = list->pdata[1];
 
-        assert_string_equal(r->image_secret, SECRET);
+        assert_string_equal(qm__config_given(r->config, "image_secret"),
+                            SECRET);
     }
 }
 

@@ -73,22 +73,18 @@ static void
 test_demand(void **state)
 {
     g_autoptr(GPtrArray) vms = g_ptr_array_new();
-    g_autoptr(xmlDoc) doc = NULL;
     char address[] = "/p";
     qm_pool_report r = {.address = address};
 
-    assert_true(qm__walk_parse(
-        "<cib><primitive id='vm0'><instance_attributes><nvpair "
-        "name='stop_action' value='shutdown'/></instance_attributes>"
-        "</primitive></cib>",
-        "a CIB", &doc, NULL));
     add_vm(vms, "/p/a", "n2", 7);
+    ((qm_vm_report *) vms->pdata[0])->target->config =
+        qm__config_with(NULL, "stop_action", "shutdown");
     add_vm(vms, "/p/b", "n1", 1);
     for (int i = 0; i < 4; i++)
         add_vm(vms, "/p/c", "n1", 2);
     add_vm(vms, "/p/saved", NULL, 64);
     add_vm(vms, "/other/d", "n1", 64);
-    qm__pool_demand(&r, xmlDocGetRootElement(doc), vms);
+    qm__pool_demand(&r, vms);
     assert_int_equal(r.used, 7);
     assert_string_equal(r.drain_node, "n1");
     assert_int_equal(r.drain, 4 * qm__room_to_save(2 * GIB));

@@ -6,9 +6,9 @@
 #include "config.h"
 #include <stddef.h>
 #include <string.h>
-#include "agent.h"
-#include "domain/netmap.h"
-#include "guest/virt-remote.h"
+#include "migration-uri.h"
+#include "param-table.h"
+#include "param-value.h"
 
 /* The field that takes the value as it is.  A flag is set by the second choice.
  */
@@ -80,19 +80,14 @@ set_health_check(qm_params *p, const char *value)
                                                       : QM_CHECK_OFF;
 }
 
-static bool
-check_network_map(const char *value, GError **error)
-{
-    g_autoptr(qm_netmap) map = NULL;
-
-    return qm__netmap_parse(value, &map, error);
-}
-
 static const qm_parameter parameters[] = {
     {.name = "vault",
      .type = "string",
      .required = true,
      .unique = true,
+     .check = qm__param_check_vault,
+     .salvage = g_strdup,
+     .if_invalid = "this node cannot start the VM",
      .shortdesc = "location of the VM's vault",
      .longdesc =
          "The VM's vault, created by \"quickmig protect\" or \"quickmig vault "
@@ -116,6 +111,7 @@ static const qm_parameter parameters[] = {
      .default_value = "save",
      .choices = "save shutdown poweroff",
      .reloadable = true,
+     .safest = "save",
      .shortdesc = "how the VM is stopped",
      .longdesc =
          "save: save the VM's memory to the vault; the next start resumes it "
@@ -129,6 +125,7 @@ static const qm_parameter parameters[] = {
      .default_value = "boot",
      .choices = "boot block",
      .reloadable = true,
+     .safest = "block",
      .shortdesc = "what to do if the saved state cannot be restored",
      .longdesc =
          "Applies if the saved state is damaged, or if QEMU has failed to "
@@ -153,6 +150,8 @@ static const qm_parameter parameters[] = {
      .default_value = "block",
      .choices = "block boot",
      .reloadable = true,
+     .since = QM_RELEASE_0_1,
+     .safest = "block",
      .shortdesc = "what to do if an external snapshot is unavailable",
      .longdesc =
          "After an external snapshot, the guest writes to an overlay file, "
@@ -167,6 +166,7 @@ static const qm_parameter parameters[] = {
      .default_value = "restart",
      .choices = "restart stop",
      .reloadable = true,
+     .since = QM_RELEASE_0_1,
      .shortdesc = "what to do if the guest shuts itself down",
      .longdesc =
          "Applies to a shutdown from inside the guest or by \"virsh "
@@ -181,6 +181,8 @@ static const qm_parameter parameters[] = {
      .default_value = "restart",
      .choices = "restart preserve ignore",
      .reloadable = true,
+     .since = QM_RELEASE_0_2,
+     .safest = "preserve",
      .shortdesc = "what to do if the guest has crashed",
      .longdesc =
          "Applies to a guest that cannot continue although its QEMU still "
@@ -197,6 +199,7 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 3600,
      .reloadable = true,
+     .unit = QM_UNIT_SECONDS,
      .shortdesc = "seconds to wait for a guest to shut down",
      .longdesc =
          "How many seconds to wait for the guest to shut down before powering "
@@ -233,6 +236,7 @@ static const qm_parameter parameters[] = {
      .min = 1,
      .max = 60000,
      .reloadable = true,
+     .unit = QM_UNIT_MS,
      .shortdesc = "maximum live migration downtime in milliseconds",
      .longdesc = "The maximum downtime of a live migration, in milliseconds. A "
                  "migration starts with a goal of 20 ms. If the guest dirties "
@@ -246,6 +250,8 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 99,
      .reloadable = true,
+     .unit = QM_UNIT_PERCENT,
+     .since = QM_RELEASE_0_2,
      .shortdesc = "maximum CPU throttling in percent",
      .longdesc = "If a live migration does not converge, the guest's vCPUs "
                  "lose up to this percentage of their time until it ends. The "
@@ -257,6 +263,7 @@ static const qm_parameter parameters[] = {
      .default_value = "pause",
      .choices = "pause cancel",
      .reloadable = true,
+     .since = QM_RELEASE_0_2,
      .shortdesc = "what to do if downtime_limit cannot be met",
      .longdesc =
          "pause: pause the guest for the rest of the copy. cancel: cancel the "
@@ -268,6 +275,8 @@ static const qm_parameter parameters[] = {
      .type = "string",
      .reloadable = true,
      .check = qm__migration_uri_check,
+     .since = QM_RELEASE_0_2,
+     .if_invalid = "migrating through the vault",
      .shortdesc = "libvirt URI of the other nodes, for direct migration",
      .longdesc =
          "Enables direct migration, which sends the memory from QEMU to QEMU "
@@ -282,6 +291,8 @@ static const qm_parameter parameters[] = {
      .type = "string",
      .reloadable = true,
      .check = qm__migration_address_check,
+     .since = QM_RELEASE_0_2,
+     .if_invalid = "migrating through the vault",
      .shortdesc = "host name of the other nodes on the migration network",
      .longdesc = "The host name to which a direct migration sends the memory, "
                  "with %n for the destination node's name, for example "
@@ -293,6 +304,8 @@ static const qm_parameter parameters[] = {
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
+     .since = QM_RELEASE_0_2,
+     .safest = "true",
      .shortdesc = "encrypt direct migrations",
      .longdesc =
          "true: QEMU encrypts the memory with TLS during a direct migration, "
@@ -305,6 +318,7 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 64,
      .reloadable = true,
+     .since = QM_RELEASE_0_2,
      .shortdesc = "parallel connections of a direct migration",
      .longdesc = "The number of connections over which a direct migration "
                  "sends the memory. With 0, quickmig uses one for every four "
@@ -327,6 +341,7 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 16,
      .reloadable = true,
+     .since = QM_RELEASE_0_1,
      .shortdesc = "number of threads for save and restore",
      .longdesc =
          "The number of threads that copy, compress and encrypt the saved "
@@ -334,8 +349,11 @@ static const qm_parameter parameters[] = {
          "single thread on nodes with fewer than four CPUs.",
      NUMBER(threads)},
     {.name = "image_secret",
-     .type = "uuid",
+     .type = "string",
      .reloadable = true,
+     .check = qm__param_check_uuid,
+     .salvage = g_strdup,
+     .if_invalid = "its memory is neither saved nor migrated",
      .shortdesc = "libvirt secret that encrypts the saved state",
      .longdesc =
          "The UUID of a libvirt secret of at least 32 bytes, with the same "
@@ -350,7 +368,9 @@ static const qm_parameter parameters[] = {
     {.name = "network_map",
      .type = "string",
      .reloadable = true,
-     .check = check_network_map,
+     .check = qm__param_check_netmap,
+     .salvage = qm__param_salvage_netmap,
+     .if_invalid = "using only its valid entries",
      .shortdesc = "per-node network names",
      .longdesc =
          "A space-separated list of NODE:NETWORK=NAME entries, for networks "
@@ -363,6 +383,7 @@ static const qm_parameter parameters[] = {
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
+     .since = QM_RELEASE_0_2,
      .shortdesc = "migrate away from a node whose uplink is down",
      .longdesc =
          "true: if the uplink of one of the VM's networks loses its carrier on "
@@ -376,6 +397,7 @@ static const qm_parameter parameters[] = {
      .min = 5,
      .max = 3600,
      .reloadable = true,
+     .unit = QM_UNIT_SECONDS,
      .shortdesc = "seconds that a disk may be unreachable",
      .longdesc =
          "While an iSCSI disk is unreachable, the guest's I/O stalls without "
@@ -388,6 +410,7 @@ static const qm_parameter parameters[] = {
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
+     .safest = "false",
      .shortdesc = "accept disks without persistent reservations",
      .longdesc =
          "By default, a disk whose iSCSI target does not support SCSI-3 "
@@ -403,6 +426,7 @@ static const qm_parameter parameters[] = {
      .default_value = "nbd",
      .choices = "nbd vhost-user",
      .reloadable = true,
+     .since = QM_RELEASE_0_1,
      .shortdesc = "protocol between QEMU and the gates",
      .longdesc =
          "nbd: QEMU forwards each disk request to the gate. vhost-user: the "
@@ -421,6 +445,8 @@ static const qm_parameter parameters[] = {
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
+     .since = QM_RELEASE_0_1,
+     .safest = "true",
      .shortdesc = "reserve host-attached LUNs",
      .longdesc =
          "true: block disks that are whole SCSI LUNs (Fibre Channel, SAS or "
@@ -436,6 +462,8 @@ static const qm_parameter parameters[] = {
      .default_value = "off",
      .choices = "off report restart",
      .reloadable = true,
+     .since = QM_RELEASE_0_2,
+     .safest = "report",
      .shortdesc = "health checks through the guest agent",
      .longdesc =
          "report: the monitor pings the QEMU guest agent and runs "
@@ -467,6 +495,7 @@ static const qm_parameter parameters[] = {
      .min = 1,
      .max = 600,
      .reloadable = true,
+     .unit = QM_UNIT_SECONDS,
      .shortdesc = "timeout of one health check in seconds",
      .longdesc =
          "How many seconds the guest has to pass a health check, including "
@@ -479,6 +508,7 @@ static const qm_parameter parameters[] = {
      .min = 0,
      .max = 86400,
      .reloadable = true,
+     .unit = QM_UNIT_SECONDS,
      .shortdesc = "grace period for a booting guest in seconds",
      .longdesc =
          "A booting guest cannot respond yet. Failed health checks are "
@@ -490,6 +520,8 @@ static const qm_parameter parameters[] = {
     {.name = "health_command",
      .type = "string",
      .reloadable = true,
+     .check = qm__param_check_command,
+     .if_invalid = "checking only the guest agent",
      .shortdesc = "health check command to run in the guest",
      .longdesc =
          "The path and arguments of a program in the guest. Quotes group "
@@ -505,4 +537,13 @@ qm__parameters(size_t *ret_count)
 {
     *ret_count = G_N_ELEMENTS(parameters);
     return parameters;
+}
+
+const qm_parameter *
+qm__parameter_find(const char *name)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(parameters); i++)
+        if (strcmp(parameters[i].name, name) == 0)
+            return &parameters[i];
+    return NULL;
 }

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CONFIG_CODEC_H
+#define QM_CONFIG_CODEC_H
+
+/*
+ * How the chunks of a saved state are compressed.
+ */
+
+/* The first two are part of the format; AUTO is the writer's: each chunk as it
+ * pays. */
+typedef enum {
+    QM_CODEC_NONE = 0,
+    QM_CODEC_LZ4 = 1,
+    QM_CODEC_AUTO = 255
+} qm_codec;
+
+#endif

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CONFIG_PARAM_TABLE_H
+#define QM_CONFIG_PARAM_TABLE_H
+
+/*
+ * The parameters of ocf:quickmig:VirtualMachine.  The table drives parsing,
+ * validation, the agent's meta-data and its manual page.
+ */
+#include "params.h"
+
+typedef enum {
+    QM_UNIT_NONE,
+    QM_UNIT_MS,
+    QM_UNIT_SECONDS,
+    QM_UNIT_PERCENT
+} qm_unit;
+
+/* The releases that differ in the parameters they accept. */
+typedef enum {
+    QM_RELEASE_EARLY, /* early 0.1.0; it also rejects unknown names */
+    QM_RELEASE_0_1,
+    QM_RELEASE_0_2,
+    QM_RELEASE_LENIENT /* understands units, and replaces invalid values */
+} qm_release;
+
+typedef struct {
+    const char *name;
+    const char *type;          /* OCF content type: string, integer, select */
+    const char *default_value; /* NULL: none */
+    const char *choices;       /* select: "a b c"; else NULL */
+    unsigned min, max;         /* integer */
+    qm_unit unit;              /* of a number that is given without one */
+    bool required, unique;
+    bool reloadable; /* it can change without a restart */
+    qm_release since;
+    /* An invalid value of a tuning parameter is replaced by the default.  A
+     * safety parameter has a @safest value, or a function that returns what can
+     * safely be kept of the invalid one. */
+    const char *safest;
+    char *(*salvage)(const char *value);
+    const char *if_invalid; /* the effect, unless it is "using VALUE" */
+    const char *shortdesc, *longdesc;
+    bool (*check)(const char *value, GError **error); /* NULL: by type */
+    /* Where the value goes: to the field at @offset, or else to @set. */
+    enum { QM_FIELD_OTHER, QM_FIELD_TEXT, QM_FIELD_NUMBER, QM_FIELD_FLAG } kind;
+    size_t offset;
+    void (*set)(qm_params *p, const char *value);
+} qm_parameter;
+
+const qm_parameter *qm__parameters(size_t *ret_count);
+/* NULL: this release has no such parameter. */
+const qm_parameter *qm__parameter_find(const char *name);
+
+#endif

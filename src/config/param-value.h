@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_CONFIG_PARAM_VALUE_H
+#define QM_CONFIG_PARAM_VALUE_H
+
+/*
+ * Validating the value of one parameter.  Errors are INVALID.
+ */
+#include "param-table.h"
+
+/* @ret_plain (may be NULL): @value without a unit, which is how earlier
+ * releases need it.  The caller frees. */
+bool qm__parameter_parse(const qm_parameter *p, const char *value,
+                         char **ret_plain, GError **error);
+/* Does the agent of @release run with @value?  If not, it exits with 6, and
+ * Pacemaker stops the VM on all nodes. */
+bool
+qm__parameter_suits(const char *name, const char *value, qm_release release);
+
+/* For the table's rows. */
+bool qm__param_check_vault(const char *value, GError **error);
+bool qm__param_check_uuid(const char *value, GError **error);
+bool qm__param_check_command(const char *value, GError **error);
+bool qm__param_check_netmap(const char *value, GError **error);
+char *qm__param_salvage_netmap(const char *value);
+
+#endif
