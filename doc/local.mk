@@ -55,6 +55,7 @@ dist_reference_DATA = \
 	doc/reference/guest-states.md \
 	doc/reference/limits.md \
 	doc/reference/metrics.md \
+	doc/reference/parameters.md \
 	doc/reference/performance.md \
 	doc/reference/placement.md \
 	doc/reference/security.md \

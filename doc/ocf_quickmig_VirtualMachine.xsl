@@ -29,13 +29,25 @@ ocf_quickmig_VirtualMachine \- </xsl:text>
 </xsl:call-template>
 <xsl:text>
 .SH PARAMETERS
-Reloadable parameters can be changed without restarting the VM.
-One exception: after
-.B crm resource cleanup
-or
-.B quickmig cancel
-of a running VM, Pacemaker 2.1.5 does not reload it.
-The next change stops and starts the VM once; it is saved and restored.
+.B quickmig set
+validates reloadable parameters and changes them without restarting the VM.
+Times accept the units ms, s, min and h.
+.PP
+An invalid value is logged and reported by
+.BR "quickmig status" ,
+and the VM keeps running.
+The default applies instead, or for these parameters the safest value:
+.BR on_restore_failure=block ,
+.BR on_guest_crash=preserve ,
+.BR health_check=report ,
+.BR reserve_disks=true ,
+.BR migration_tls=true .
+The valid entries of a
+.B network_map
+still apply.
+With an invalid
+.BR image_secret ,
+the memory is neither saved nor migrated.
 </xsl:text>
 <xsl:apply-templates select="parameters/parameter"/>
 <xsl:text>.SH ACTIONS
@@ -88,8 +100,7 @@ is
 op monitor timeout=30s interval=30s OCF_CHECK_LEVEL=10
 .fi
 .PP
-Add the channel first, then the operation: without the channel this monitor returns 6,
-and Pacemaker stops the VM on all nodes.
+Without the channel, this monitor logs the problem and checks only for a crash.
 .B health_misses
 times its interval should be longer than a reboot of the guest takes.
 </xsl:text>
@@ -187,10 +198,13 @@ Not called with exactly one argument.
 Unknown action.
 .TP
 .B 5
-The vault's format is newer than this program.
+This node cannot run the VM: the vault's address is missing or not understood, or its format
+is newer than this program.
 .TP
 .B 6
-A parameter is missing, malformed or unknown; at level 10: the domain has no
+Only from
+.BR validate\-all :
+a parameter is missing, malformed or unknown; at level 10: the domain has no
 channel for the guest agent.
 .TP
 .B 7
@@ -201,9 +215,9 @@ the VM does not run here.
 and
 .B migrate_from
 return only 0 or 1: after 5 or 6 Pacemaker would stop the VM everywhere.
-.B stop
-never returns 6: it uses the default for a malformed parameter, and without a vault it
-stops what this resource started on the node.
+Without a valid vault address,
+.BR stop " and " monitor
+act on what this resource started on the node.
 Pacemaker's status shows the reason of a failure
 .RB ( "crm_mon \-1f" ).
 .SH ENVIRONMENT

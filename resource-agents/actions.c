@@ -17,6 +17,7 @@
 #include "engine/engine-ownership.h"
 #include "engine/engine-outage.h"
 #include "engine/local.h"
+#include "pacemaker/probe-history.h"
 #include "vault/vault-address.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
@@ -459,6 +460,8 @@ qm__do_monitor(qm_agent *a)
         code = running ? check_health(a) : OCF_NOT_RUNNING;
     if (a->probe)
         qm__engine_probed(a->engine);
+    if (a->probe && code == OCF_SUCCESS)
+        qm__probe_announce();
     deadline = qm__engine_timeouts(a->engine)->work;
     end_engine(a);
     if (!a->probe && !a->unscheduled && code != OCF_SUCCESS)

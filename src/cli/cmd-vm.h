@@ -12,6 +12,8 @@ bool cli_console(const cli_options *o, GString *out, GError **error);
 bool cli_move_disk(const cli_options *o, GString *out, GError **error);
 bool cli_release(const cli_options *o, GString *out, GError **error);
 bool cli_remove(const cli_options *o, GString *out, GError **error);
+/* Parameters, or the placement through cli_set(). */
+bool cli_set_any(const cli_options *o, GString *out, GError **error);
 bool cli_set(const cli_options *o, GString *out, GError **error);
 bool cli_show(const cli_options *o, GString *out, GError **error);
 bool cli_uri(const cli_options *o, GString *out, GError **error);

@@ -202,18 +202,23 @@ const cli_command cli_commands[] = {
      cli_plan},
     {"show", "VM", "Show a VM's hardware, usage and placement policy", NULL, 1,
      1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_show},
-    {"set", "VM", "Set a VM's priority, home node or VMs to keep apart from",
-     "Pacemaker migrates VMs as needed. An empty value removes a setting.\n"
-     "Exit code 4: refused, because a resource would stop or restart.",
-     1, 1,
+    {"set", "VM [NAME=VALUE]...", "Set a VM's parameters or placement",
+     "Validates resource parameters, such as downtime_limit=500ms, and "
+     "applies\n"
+     "them without a restart. After --priority, --home or --apart, Pacemaker\n"
+     "migrates VMs as needed. An empty value removes a setting. Exit code 4:\n"
+     "refused, for example because a resource would stop or restart.",
+     1, G_MAXUINT,
      CLI_OPTIONS(
+         CLI_FLAG("list", list, "print all parameters and their values"),
+         DRY_RUN,
          CLI_TEXT("priority", priority, "N",
                   "higher ones run first if capacity is short"),
          CLI_TEXT("home", home, "NODE", "the node to run on and return to"),
          CLI_TEXT("apart", apart, "VMS",
                   "the VMs to avoid, separated by commas"),
          SECRETS, CLI_OPT_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_set},
+     cli_set_any},
     {"edit", "VM", "Change a VM's domain XML",
      "Opens $VISUAL or $EDITOR, or reads the XML from --xml. A change takes\n"
      "effect at the VM's next cold boot.",

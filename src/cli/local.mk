@@ -25,6 +25,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-protect.c \
 	src/cli/cmd-remove.c \
 	src/cli/cmd-send.c \
+	src/cli/cmd-set.c \
 	src/cli/cmd-show.c \
 	src/cli/cmd-status.c \
 	src/cli/cmd-unprotect.c \

@@ -15,9 +15,9 @@
 #define FIELD(member, type, as)                                                \
     .kind = as, .offset = _Generic(((qm_params *) NULL)->member, type          \
                                    : offsetof(qm_params, member))
-#define TEXT(member)   FIELD(member, const char *, QM_FIELD_TEXT)
-#define NUMBER(member) FIELD(member, unsigned, QM_FIELD_NUMBER)
-#define FLAG(member)   FIELD(member, bool, QM_FIELD_FLAG)
+#define TEXT(member)   FIELD(member, const char *, QM_PARAM_TEXT)
+#define NUMBER(member) FIELD(member, unsigned, QM_PARAM_NUMBER)
+#define FLAG(member)   FIELD(member, bool, QM_PARAM_FLAG)
 
 static void
 set_stop_action(qm_params *p, const char *value)
@@ -371,6 +371,7 @@ static const qm_parameter parameters[] = {
      .check = qm__param_check_netmap,
      .salvage = qm__param_salvage_netmap,
      .if_invalid = "using only its valid entries",
+     .applies = "start or migration",
      .shortdesc = "per-node network names",
      .longdesc =
          "A space-separated list of NODE:NETWORK=NAME entries, for networks "
@@ -398,6 +399,7 @@ static const qm_parameter parameters[] = {
      .max = 3600,
      .reloadable = true,
      .unit = QM_UNIT_SECONDS,
+     .applies = "start or migration",
      .shortdesc = "seconds that a disk may be unreachable",
      .longdesc =
          "While an iSCSI disk is unreachable, the guest's I/O stalls without "
@@ -411,6 +413,7 @@ static const qm_parameter parameters[] = {
      .choices = "false true",
      .reloadable = true,
      .safest = "false",
+     .applies = "start or migration",
      .shortdesc = "accept disks without persistent reservations",
      .longdesc =
          "By default, a disk whose iSCSI target does not support SCSI-3 "
@@ -427,6 +430,7 @@ static const qm_parameter parameters[] = {
      .choices = "nbd vhost-user",
      .reloadable = true,
      .since = QM_RELEASE_0_1,
+     .applies = "cold boot",
      .shortdesc = "protocol between QEMU and the gates",
      .longdesc =
          "nbd: QEMU forwards each disk request to the gate. vhost-user: the "
@@ -447,6 +451,7 @@ static const qm_parameter parameters[] = {
      .reloadable = true,
      .since = QM_RELEASE_0_1,
      .safest = "true",
+     .applies = "start or migration",
      .shortdesc = "reserve host-attached LUNs",
      .longdesc =
          "true: block disks that are whole SCSI LUNs (Fibre Channel, SAS or "

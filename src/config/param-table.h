@@ -32,7 +32,8 @@ typedef struct {
     unsigned min, max;         /* integer */
     qm_unit unit;              /* of a number that is given without one */
     bool required, unique;
-    bool reloadable; /* it can change without a restart */
+    bool reloadable;     /* it can change without a restart */
+    const char *applies; /* at the next such event; NULL: at once */
     qm_release since;
     /* An invalid value of a tuning parameter is replaced by the default.  A
      * safety parameter has a @safest value, or a function that returns what can
@@ -43,7 +44,7 @@ typedef struct {
     const char *shortdesc, *longdesc;
     bool (*check)(const char *value, GError **error); /* NULL: by type */
     /* Where the value goes: to the field at @offset, or else to @set. */
-    enum { QM_FIELD_OTHER, QM_FIELD_TEXT, QM_FIELD_NUMBER, QM_FIELD_FLAG } kind;
+    enum { QM_PARAM_OTHER, QM_PARAM_TEXT, QM_PARAM_NUMBER, QM_PARAM_FLAG } kind;
     size_t offset;
     void (*set)(qm_params *p, const char *value);
 } qm_parameter;

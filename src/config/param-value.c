@@ -73,7 +73,7 @@ plain_value(const qm_parameter *p, const char *value)
     g_auto(GStrv) choices = NULL;
     guint64 n;
 
-    if (p->kind == QM_FIELD_NUMBER)
+    if (p->kind == QM_PARAM_NUMBER)
         return parse_number(value, p->unit, &n) && n >= p->min && n <= p->max
                    ? g_strdup_printf("%u", (unsigned) n)
                    : NULL;
@@ -94,7 +94,7 @@ describe_values(const qm_parameter *p)
         [QM_UNIT_SECONDS] = " (seconds, or with a unit: 2min)",
         [QM_UNIT_PERCENT] = " (percent)"};
 
-    if (p->kind == QM_FIELD_NUMBER)
+    if (p->kind == QM_PARAM_NUMBER)
         return g_strdup_printf("a number from %u to %u%s", p->min, p->max,
                                units[p->unit]);
     return p->choices != NULL ? g_strdup(p->choices) : g_strdup("a value");
@@ -153,7 +153,7 @@ qm__parameter_suits(const char *name, const char *value, qm_release release)
     if (p == NULL || p->since > release)
         return release != QM_RELEASE_EARLY;
     return qm__parameter_parse(p, value, &plain, NULL) &&
-           (p->kind != QM_FIELD_NUMBER ||
+           (p->kind != QM_PARAM_NUMBER ||
             value[strspn(value, DIGITS)] == '\0') &&
            first_release(name, plain) <= release;
 }

@@ -24,17 +24,17 @@ store(qm_config *c, const qm_parameter *p, char *value)
 {
     g_hash_table_insert(c->values, (char *) p->name, value);
     switch (p->kind) {
-    case QM_FIELD_OTHER:
+    case QM_PARAM_OTHER:
         p->set(&c->params, value);
         break;
-    case QM_FIELD_TEXT:
+    case QM_PARAM_TEXT:
         G_STRUCT_MEMBER(const char *, &c->params, p->offset) = value;
         break;
-    case QM_FIELD_NUMBER:
+    case QM_PARAM_NUMBER:
         G_STRUCT_MEMBER(unsigned, &c->params, p->offset) =
             (unsigned) g_ascii_strtoull(value, NULL, 10);
         break;
-    case QM_FIELD_FLAG:
+    case QM_PARAM_FLAG:
         G_STRUCT_MEMBER(bool, &c->params, p->offset) =
             g_strcmp0(value, strchr(p->choices, ' ') + 1) == 0;
         break;

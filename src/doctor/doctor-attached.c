@@ -115,11 +115,7 @@ cli_check_ungated(cli_examination *x)
                                  "reserved: only fencing protects them",
                                  look->ungated_disks),
                  id != NULL && has_lun(x->patient, id)
-                     ? g_strdup_printf("crm_resource --resource %s "
-                                       "--set-parameter reserve_disks "
-                                       "--parameter-value true   # when all "
-                                       "nodes have this version",
-                                       id)
+                     ? g_strdup_printf("quickmig set %s reserve_disks=true", id)
                      : NULL);
     }
 }

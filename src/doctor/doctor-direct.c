@@ -227,7 +227,9 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
                 p->direct,
                 problem_new(
                     r, g_strconcat("direct migration fails: ", wrong, NULL),
-                    g_strdup("man ocf_quickmig_VirtualMachine")));
+                    g_strdup_printf("quickmig set %s migration_uri=URI   # see "
+                                    "man ocf_quickmig_VirtualMachine",
+                                    r->id)));
             continue;
         }
         problems = test_once(p, r, tested);

@@ -121,8 +121,7 @@ warn_not_migratable(cli_examination *x, const char *id, const char *why)
                         why),
         g_strdup_printf(
             "crm_resource --resource %s --meta --set-parameter allow-migrate "
-            "--parameter-value false && crm_resource --resource %s "
-            "--set-parameter stop_action --parameter-value shutdown",
+            "--parameter-value false && quickmig set %s stop_action=shutdown",
             id, id));
 }
 

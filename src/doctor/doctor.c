@@ -57,6 +57,8 @@ const cli_check cli_checks[] = {
      cli_check_on_fail},
     {"guest-agent", "VMs with guest health checks have a channel for the agent",
      CLI_NEEDS_CLUSTER, cli_check_guest_agent},
+    {"old-nodes", "no node's release rejects a VM's parameters",
+     CLI_NEEDS_CLUSTER | CLI_NEEDS_VMS, cli_check_old_nodes},
     {"failures", "no VM is down, has failed, is blocked or unmanaged",
      CLI_NEEDS_CLUSTER, cli_check_failures},
     {"failover", "every running VM can start on another node", CLI_NEEDS_VMS,

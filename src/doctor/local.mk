@@ -15,6 +15,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-load.c \
 	src/doctor/doctor-lvm.c \
 	src/doctor/doctor-node.c \
+	src/doctor/doctor-params.c \
 	src/doctor/doctor-peers.c \
 	src/doctor/doctor-pools.c \
 	src/doctor/doctor-readiness.c \

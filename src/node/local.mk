@@ -20,6 +20,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/moves.c \
 	src/node/node.h \
 	src/node/pool-trial.c \
+	src/node/probes.c \
 	src/node/process.c \
 	src/node/publish-health.c \
 	src/node/publish-health.h \

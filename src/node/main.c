@@ -193,6 +193,7 @@ serve(node *n)
     n->watcher = qm__node_keep("--watch", "snapshots are noticed later");
     n->fencing = qm__fencing_watch();
     qm__firmware_keep();
+    qm__probes_watch();
     qm__rehearsals_begin();
     if (take_seat(n) == G_SOURCE_CONTINUE)
         (void) g_timeout_add_seconds(TRY_AGAIN_S, take_seat, n);
@@ -248,6 +249,7 @@ static const struct {
     {"--request", qm__request_main},       {"--send", send_main},
     {"--spread", qm__spread_main},         {"--survey", qm__survey_main},
     {"--try-pool", qm__pool_trial_main},   {"--watch", qm__watch_main},
+    {"--probes", qm__probes_main},
 };
 
 static const struct option options[] = {

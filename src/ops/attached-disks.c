@@ -82,8 +82,8 @@ qm__attached_disks_warning(unsigned luns)
 {
     return g_strdup_printf(
         "%u of its disks are host-attached LUNs.  They can be reserved, but "
-        "not every node's quickmigd reports support for that: set "
-        "reserve_disks=true on the resource when all do",
+        "not every node's quickmigd reports support for that: when all do, run "
+        "quickmig set VM reserve_disks=true",
         luns);
 }
 

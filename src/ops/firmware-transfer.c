@@ -142,25 +142,16 @@ qm__firmware_export(const qm_op_context *ctx, qm_vault *vault,
 }
 
 bool
-qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,
-                 const char *xml, qm_image_key **ret, GError **error)
+qm__image_key_fetch(const qm_op_context *ctx, const qm_vm_ref *target,
+                    const char *name, qm_image_key **ret, GError **error)
 {
     static const uint8_t nobody[QM_UUID_LEN];
     const char *uri = ctx->connect != NULL ? ctx->connect : target->hypervisor;
-    g_autoptr(qm_given) given = NULL;
-    g_autoptr(qm_config) config = NULL;
     g_autoptr(qm_vm) vm = NULL;
-    const char *name;
     char *secret = NULL;
     bool ok;
 
     *ret = NULL;
-    if (!qm__has_firmware_state(xml))
-        return true;
-    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), NULL, &given, error))
-        return false;
-    config = qm__given_config(given, target->resource);
-    name = qm__config_params(config)->image_secret;
     if (name == NULL)
         return true;
     ok = qm__vm_open(uri, nobody, qm__op_deadline(ctx), &vm, error) &&
@@ -168,6 +159,23 @@ qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,
          qm__image_key_new(secret, ret, error);
     qm__secret_free(secret);
     return ok;
+}
+
+bool
+qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,
+                 const char *xml, qm_image_key **ret, GError **error)
+{
+    g_autoptr(qm_given) given = NULL;
+    g_autoptr(qm_config) config = NULL;
+
+    *ret = NULL;
+    if (!qm__has_firmware_state(xml))
+        return true;
+    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), NULL, &given, error))
+        return false;
+    config = qm__given_config(given, target->resource);
+    return qm__image_key_fetch(
+        ctx, target, qm__config_params(config)->image_secret, ret, error);
 }
 
 /* --- forgetting ----------------------------------------------------------- */

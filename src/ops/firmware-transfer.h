@@ -24,6 +24,9 @@ bool
 qm__firmware_export(const qm_op_context *ctx, qm_vault *vault,
                     const qm_record *record, const qm_node *self,
                     const char *xml, const qm_image_key *key, GError **error);
+/* The key from this node's libvirt secret @name; NULL if @name is. */
+bool qm__image_key_fetch(const qm_op_context *ctx, const qm_vm_ref *target,
+                         const char *name, qm_image_key **ret, GError **error);
 /* The key that the resource's image_secret names; NULL: it has none, or the VM
  * neither variables nor TPM. */
 bool qm__firmware_key(const qm_op_context *ctx, const qm_vm_ref *target,

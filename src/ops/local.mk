@@ -83,6 +83,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move-with-storage.h \
 	src/ops/move.c \
 	src/ops/move.h \
+	src/ops/old-nodes.c \
+	src/ops/old-nodes.h \
 	src/ops/op.c \
 	src/ops/op.h \
 	src/ops/outage.c \
@@ -133,6 +135,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource-plan.h \
 	src/ops/resource-wait.c \
 	src/ops/resource-wait.h \
+	src/ops/set-params.c \
+	src/ops/set-params.h \
 	src/ops/snapshot-transfer.c \
 	src/ops/snapshot-transfer.h \
 	src/ops/snapshot.c \

@@ -6,6 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include <quickmig/error.h>
+#include "old-nodes.h"
 #include "resource-defaults.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-given.h"
@@ -296,7 +297,8 @@ qm__vm_config_plan_for(xmlNode *cib, const char *id, const char *vault,
 {
     g_autoptr(qm_vm_config) p = g_new0(qm_vm_config, 1);
 
-    if (!check_vault(cib, vault, error))
+    if (!check_vault(cib, vault, error) ||
+        !qm__old_nodes_accept(cib, id, "vault", vault, error))
         return false;
     p->id = g_strdup(id);
     p->vault = g_strdup(vault);

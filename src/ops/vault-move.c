@@ -13,6 +13,7 @@
 #include "engine/engine-reclaim.h"
 #include "handover.h"
 #include "local-vm.h"
+#include "old-nodes.h"
 #include "pacemaker/cib-read.h"
 #include "pool.h"
 #include "preflight.h"
@@ -242,6 +243,17 @@ check_destination(const relocation *r, const char *xml, const qm_url *space,
 }
 
 static bool
+check_old_nodes(const relocation *r, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    return qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error) &&
+           qm__old_nodes_accept(cib, r->target->resource, "vault", r->to,
+                                error);
+}
+
+static bool
 plan(relocation *r, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
@@ -261,7 +273,7 @@ plan(relocation *r, GError **error)
     }
     return choose_address(r, xml, &space, error) &&
            (strcmp(r->from, r->to) == 0 ||
-            (may_move(&record, r, error) &&
+            (may_move(&record, r, error) && check_old_nodes(r, error) &&
              check_destination(r, xml, space, &record, error)));
 }
 

@@ -42,6 +42,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/fence-watch.c \
 	src/pacemaker/fence-watch.h \
 	src/pacemaker/internal.h \
+	src/pacemaker/param-edit.c \
+	src/pacemaker/param-edit.h \
 	src/pacemaker/placement-edit.c \
 	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \

@@ -22,4 +22,16 @@ qm__probe_duplicate_find(xmlNode *cib, const char *resource, const char *node);
 bool
 qm__probe_duplicate_remove(const char *xpath, int64_t deadline, GError **error);
 
+/* Removes those of all VMs from a copy of the CIB.  Pure. */
+void qm__probe_duplicates_drop(xmlNode *cib);
+/* Removes those of all VMs from the cluster's CIB. */
+bool qm__probe_duplicates_remove(int64_t deadline, GError **error);
+/* The same once the cluster is idle, so that no migration is disturbed. */
+bool qm__probe_duplicates_settle(int64_t deadline, GError **error);
+
+/* From the agent to this node's quickmigd: a probe has found a VM running. */
+void qm__probe_announce(void);
+/* Has that happened since the last call? */
+bool qm__probe_announced(void);
+
 #endif

@@ -22,6 +22,7 @@ typedef struct {
     gboolean yes;      /* do not ask */
     gboolean show_xml;
     gboolean dry_run, restart, stopped;
+    gboolean list;
     gboolean baseline;       /* of all nodes\' CPUs */
     gboolean all;            /* what is fine, too */
     gboolean allow_unfenced; /* disks that cannot be reserved are taken */

@@ -35,7 +35,7 @@ refused() { # CODE REASON NAME ACTION [VAR=VALUE...]
 }
 
 # A start and a monitor are refused; a probe finds nothing that was started, but
-# says what is the same everywhere; the stop that follows is content.
+# says what this node cannot understand; the stop that follows is content.
 bad_vault() { # CODE REASON URL
     local code=0
     refused "$1" "$2" vm1 start OCF_RESKEY_vault="$3"
@@ -85,11 +85,11 @@ bad_calls() {
     [[ $code -eq 3 && $out == *'unknown action "migrate"'* ]] ||
         die "unknown action: rc $code: $out"
     refused 6 'unknown parameter "disk"' vm1 validate-all OCF_RESKEY_disk=x
-    refused 6 'compress="zip": expected auto none lz4' vm1 start \
+    refused 6 'compress="zip": expected auto none lz4' vm1 validate-all \
         OCF_RESKEY_compress=zip
     refused 6 'restore_attempts="0": expected a number' vm1 validate-all \
         OCF_RESKEY_restore_attempts=0
-    refused 6 'a value' vm1 monitor OCF_RESKEY_vault=
+    refused 5 'parameter vault' vm1 monitor OCF_RESKEY_vault=
     refused 1 'CRM_meta_migrate_target is not set' vm1 migrate_to
 }
 
@@ -97,7 +97,7 @@ bad_addresses() {
     local iqn
     say "--- addresses"
     iqn=${VM_VAULT[vm1]#iscsi://*/}
-    at_once bad_vault 6 'vault' "iscsi://$SAN/${iqn%/*}"
+    at_once bad_vault 5 'vault' "iscsi://$SAN/${iqn%/*}"
     at_once bad_vault 1 'refused|connect' "iscsi://10.78.0.254:3999/$iqn"
     at_once bad_vault 1 'target|not found' "iscsi://$SAN/iqn.2026-11.org.example:no/1"
     at_once bad_vault 1 'LUN' "iscsi://$SAN/${iqn%/*}/7"
@@ -262,8 +262,7 @@ typo_in_the_cluster() {
     on n1 cibadmin --create -o resources -X '<primitive id="typo"
         class="ocf" provider="quickmig" type="VirtualMachine">
         <instance_attributes id="typo-params">
-        <nvpair id="typo-vault" name="vault" value="/srv/quickmig/vm3"/>
-        <nvpair id="typo-compress" name="compress" value="zip"/>
+        <nvpair id="typo-vault" name="vault" value="srv/quickmig/vm3"/>
         </instance_attributes></primitive>' || die "cibadmin"
     on n1 cibadmin --create -o resources -X '<primitive id="lost"
         class="ocf" provider="quickmig" type="VirtualMachine">
@@ -272,7 +271,7 @@ typo_in_the_cluster() {
         </instance_attributes></primitive>' || die "cibadmin"
     cluster_idle
     status=$(on n1 crm_mon -1rf)
-    grep -q 'typo.*compress="zip": expected auto none lz4' <<<"$status" ||
+    grep -q 'typo.*parameter vault' <<<"$status" ||
         die "no reason for typo: $status"
     grep -q 'lost.*No such file' <<<"$status" ||
         die "no reason for lost: $status"

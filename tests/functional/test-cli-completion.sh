@@ -22,6 +22,8 @@ if [[ \$1 == status && \$2 == --json ]]; then
     echo '}, { "x" : 1,'
     echo '      "resource" : "db"'
     echo '} ] }'
+elif [[ \$* == "set web --list"* ]]; then
+    printf '%s\n' 'PARAMETER  SOURCE  VALUE' 'vault  set  /v' 'mode  default  auto'
 else
     exec "$QM_BUILD/src/cli/quickmig" "\$@"
 fi
@@ -65,6 +67,8 @@ offers "quickmig " vault status history start stop shutdown poweroff \
 offers "quickmig sta" status start
 offers "quickmig status --w" --watch
 offers "quickmig reboot w" web
+offers "quickmig set web " mode=
+offers "quickmig set web mode = m"
 offers "quickmig undrain n" n1 n2
 offers "quickmig verify web --node " n1 n2
 offers "quickmig balance " # takes nothing

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig set.
+ */
+#include "config.h"
+#include "cmd-vm.h"
+#include "config/param-table.h"
+#include "ops/set-params.h"
+
+static void
+print_json(const qm_set_result *r, bool dry_run, GString *out)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    json_builder_begin_object(b);
+    cli_json_string(b, "resource", r->resource);
+    cli_json_bool(b, "changed", r->changed);
+    cli_json_bool(b, "dry_run", dry_run);
+    json_builder_set_member_name(b, "parameters");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < r->names->len; i++) {
+        const char *name = r->names->pdata[i];
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "name", name);
+        cli_json_string(b, "value", qm__config_value(r->after, name));
+        cli_json_string(b, "previous", qm__config_value(r->before, name));
+        cli_json_string(b, "default", qm__config_value(NULL, name));
+        cli_json_bool(b, "configured",
+                      qm__config_given(r->after, name) != NULL);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+static char *
+show_value(const qm_config *config, const char *name)
+{
+    static const char *const units[] = {[QM_UNIT_NONE] = "",
+                                        [QM_UNIT_MS] = "ms",
+                                        [QM_UNIT_SECONDS] = "s",
+                                        [QM_UNIT_PERCENT] = "%"};
+    const char *value = qm__config_value(config, name);
+
+    return value != NULL
+               ? g_strconcat(value, units[qm__parameter_find(name)->unit], NULL)
+               : g_strdup("-");
+}
+
+static void
+print_list(const qm_set_result *r, GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new("PARAMETER|SOURCE|VALUE");
+
+    for (guint i = 0; i < r->names->len; i++) {
+        const char *name = r->names->pdata[i];
+        g_autofree char *value = show_value(r->after, name);
+
+        cli_table_row(t, name,
+                      qm__config_given(r->after, name) != NULL ? "set"
+                                                               : "default",
+                      value, NULL);
+    }
+    cli_table_print(t, out);
+}
+
+static void
+print_changes(const qm_set_result *r, bool dry_run, GString *out)
+{
+    for (guint i = 0; i < r->names->len; i++) {
+        const char *name = r->names->pdata[i];
+        const qm_parameter *p = qm__parameter_find(name);
+        g_autofree char *value = show_value(r->after, name);
+        bool same = g_strcmp0(qm__config_given(r->before, name),
+                              qm__config_given(r->after, name)) == 0;
+
+        g_string_append_printf(
+            out, "%s: %s %s %s", r->resource, name,
+            same      ? "is already"
+            : dry_run ? "would be"
+                      : "is now",
+            qm__config_value(r->after, name) != NULL ? value : "unset");
+        if (!same && p != NULL && p->applies != NULL)
+            g_string_append_printf(out, ", from its next %s", p->applies);
+        g_string_append_c(out, '\n');
+    }
+}
+
+static bool
+set_parameters(const cli_options *o, GString *out, GError **error)
+{
+    const qm_set_request request = {.vm = o->args[0],
+                                    .assignments = o->args + 1,
+                                    .dry_run = o->dry_run,
+                                    .force = o->force};
+    g_auto(qm_set_result) r = {0};
+    const qm_param_problem *p;
+    size_t count;
+    const qm_parameter *table = qm__parameters(&count);
+
+    if (!qm__op_set(&o->op, &request, &r, error))
+        return false;
+    for (size_t i = 0; o->list && i < count; i++)
+        g_ptr_array_add(r.names, g_strdup(table[i].name));
+    for (unsigned i = 0; (p = qm__config_problem(r.after, i)) != NULL; i++)
+        qm__op_warn(&o->op, "%s: %s; %s", r.resource, p->cause, p->effect);
+    if (o->json)
+        print_json(&r, o->dry_run, out);
+    else if (o->list)
+        print_list(&r, out);
+    else
+        print_changes(&r, o->dry_run, out);
+    return true;
+}
+
+bool
+cli_set_any(const cli_options *o, GString *out, GError **error)
+{
+    bool placement = o->priority != NULL || o->home != NULL || o->apart != NULL;
+
+    if (placement + (o->args[1] != NULL) + o->list != 1 ||
+        (placement && o->dry_run)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "set: give --priority, --home or --apart; or NAME=VALUE "
+                    "[--dry-run]; or --list");
+        return false;
+    }
+    return placement ? cli_set(o, out, error) : set_parameters(o, out, error);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Parameters that stop a VM as soon as a node with an earlier release sees
+ * them.
+ */
+#include "config.h"
+#include "doctor.h"
+#include "ops/old-nodes.h"
+
+#define EXCLUDE                                                                \
+    "cibadmin --create --scope constraints --xml-text '<rsc_location "         \
+    "id=\"%s-not-%s\" rsc=\"%s\" node=\"%s\" score=\"-INFINITY\" "             \
+    "resource-discovery=\"never\"/>' && crm_resource --cleanup --resource %s " \
+    "  # until that node is upgraded"
+
+static void
+check_vm(cli_examination *x, const qm_vm_ref *vm)
+{
+    const char *id = vm->resource;
+    g_autofree char *node = qm__old_node_vetoing(x->patient->cib, id);
+    g_autoptr(GError) why = NULL;
+
+    if (node != NULL)
+        cli_find(
+            x, CLI_ERROR, id,
+            g_strdup_printf(
+                "the older quickmig on node %s has rejected its configuration, "
+                "so Pacemaker keeps it stopped on all nodes",
+                node),
+            g_strdup_printf(EXCLUDE, id, node, id, node, id));
+    else if (!qm__old_nodes_accept_all(x->patient->cib, id, vm->config, &why))
+        cli_find(x, CLI_ERROR, id, g_strdup(why->message),
+                 g_strdup_printf("quickmig set %s NAME=VALUE   # accepts only "
+                                 "what all nodes understand",
+                                 id));
+}
+
+void
+cli_check_old_nodes(cli_examination *x)
+{
+    const GPtrArray *vms = x->patient->looks;
+
+    for (guint i = 0; i < vms->len; i++)
+        check_vm(x, ((const qm_vm_report *) vms->pdata[i])->target);
+}
