@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <errno.h>
 #include <mntent.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/vfs.h>
 #include "file-system.h"
+#include "share.h"
 
 #define FUSE 0x65735546
 
@@ -31,8 +33,12 @@ qm__fs_kind(const char *path)
 {
     struct statfs fs;
 
-    if (statfs(path, &fs) != 0)
-        return QM_FS_UNKNOWN;
+    if (qm__path_statfs(path, &fs) != 0) {
+        g_autoptr(qm_mount) hung =
+            errno == ETIMEDOUT ? qm__remote_mount(path) : NULL;
+
+        return hung != NULL ? hung->kind : QM_FS_UNKNOWN;
+    }
     for (size_t i = 0; i < G_N_ELEMENTS(shared); i++)
         if ((uint32_t) fs.f_type == shared[i])
             return QM_FS_SHARED;

@@ -17,6 +17,7 @@ typedef enum {
     QM_FS_FUSE,   /* anything */
 } qm_fs_kind;
 
+/* If its server hangs, the mount table answers after a few seconds. */
 qm_fs_kind qm__fs_kind(const char *path);
 
 typedef enum {

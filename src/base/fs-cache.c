@@ -7,30 +7,39 @@
 #include <glib.h>
 #include "fs-cache.h"
 
-static void
-revalidate_at(int dir, const char *name)
+static int64_t
+run_statx(const qm_io_call *call, void *name)
 {
     struct statx ignored;
 
-    /* The caller's next system call reports any error. */
-    (void) statx(dir, name, AT_EMPTY_PATH | AT_STATX_FORCE_SYNC,
+    return statx(call->fd, name, AT_EMPTY_PATH | AT_STATX_FORCE_SYNC,
                  STATX_BASIC_STATS, &ignored);
 }
 
-void
-qm__fs_revalidate_dir(int dir)
+static void
+revalidate_at(qm_share *s, int dir, const char *name)
 {
-    revalidate_at(dir, "");
+    qm_io_call call = {.run = run_statx, .fd = dir, .length = strlen(name) + 1};
+
+    /* The caller's next system call reports any error. */
+    if (qm__share_mount(s) != NULL)
+        (void) qm__share_call(s, &call, name, NULL);
 }
 
 void
-qm__fs_revalidate(const char *path)
+qm__fs_revalidate_dir(qm_share *s, int dir)
+{
+    revalidate_at(s, dir, "");
+}
+
+void
+qm__fs_revalidate(qm_share *s, const char *path)
 {
     for (const char *end = path; *end != '\0';) {
         g_autofree char *prefix = NULL;
 
         end = strchrnul(end + 1, '/');
         prefix = g_strndup(path, (size_t) (end - path));
-        revalidate_at(AT_FDCWD, prefix);
+        revalidate_at(s, AT_FDCWD, prefix);
     }
 }

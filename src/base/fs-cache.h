@@ -8,11 +8,12 @@
  * up to a minute.  These calls make it check them with the server.  They block
  * while the server is unreachable.
  */
+#include "share.h"
 
 /* Later lookups in this open directory see other hosts' changes so far. */
-void qm__fs_revalidate_dir(int dir);
+void qm__fs_revalidate_dir(qm_share *s, int dir);
 /* The same for every component of @path, and for the last one's attributes.
  * Needs no permission to read the file. */
-void qm__fs_revalidate(const char *path);
+void qm__fs_revalidate(qm_share *s, const char *path);
 
 #endif

@@ -21,10 +21,16 @@ src_libqmvault_la_SOURCES += \
 	src/base/fs-cache.h \
 	src/base/harden.c \
 	src/base/harden.h \
+	src/base/io-helper.c \
+	src/base/io-helper.h \
 	src/base/kill.c \
 	src/base/kill.h \
 	src/base/log.c \
 	src/base/log.h \
+	src/base/mount-probe.c \
+	src/base/mount-probe.h \
+	src/base/mounts.c \
+	src/base/mounts.h \
 	src/base/node-state.c \
 	src/base/node-state.h \
 	src/base/patience.c \
@@ -35,6 +41,9 @@ src_libqmvault_la_SOURCES += \
 	src/base/reason.h \
 	src/base/runtime.c \
 	src/base/runtime.h \
+	src/base/share-calls.c \
+	src/base/share.c \
+	src/base/share.h \
 	src/base/socket-label.c \
 	src/base/socket-label.h \
 	src/base/spawn.c \

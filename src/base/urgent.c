@@ -62,3 +62,13 @@ qm__urgent_join(void)
     if (g_atomic_int_get(&urgent) != 0)
         go_first(0);
 }
+
+void
+qm__urgent_extend(pid_t helper, bool *is_urgent)
+{
+    bool now = g_atomic_int_get(&urgent) != 0;
+
+    if (now != *is_urgent)
+        (now ? go_first : go_as_usual)(helper);
+    *is_urgent = now;
+}

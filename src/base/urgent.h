@@ -9,6 +9,8 @@
  * which takes longer than all of the steps.  So for that moment this process
  * goes first.  Without the right to do that it goes on as before.
  */
+#include <stdbool.h>
+#include <sys/types.h>
 
 /* All threads that there are.  Neither children nor threads that begin later
  * inherit it. */
@@ -16,5 +18,7 @@ void qm__urgent_begin(void);
 void qm__urgent_end(void);
 /* For a thread that has just begun: as urgent as the process is. */
 void qm__urgent_join(void);
+/* The same for a helper process.  @is_urgent: its state, which is updated. */
+void qm__urgent_extend(pid_t helper, bool *is_urgent);
 
 #endif

@@ -16,6 +16,7 @@
 #include "base/runtime.h"
 #include "ops/vault-access.h"
 #include "privileges.h"
+#include "base/share.h"
 
 /* Pacemaker admits every member of haclient. */
 static bool
@@ -47,7 +48,7 @@ is_own_directory(const char *vault)
 {
     struct stat st;
 
-    return qm__is_address(vault) && stat(vault, &st) == 0 &&
+    return qm__is_address(vault) && qm__path_stat(vault, &st) == 0 &&
            S_ISDIR(st.st_mode) && st.st_uid == geteuid();
 }
 

@@ -19,6 +19,7 @@
 #include "base/timeouts.h"
 #include "guest/vm.h"
 #include "vault/vault-address.h"
+#include "base/share.h"
 
 #define CALL    (10 * QM_S)
 #define AT_ONCE 8 /* LUNs looked at in parallel */
@@ -237,7 +238,7 @@ look_at_path(cli_patient *p, const char *path, const cli_path_rule *rule)
 
     s->path = g_strdup(path);
     s->rule = rule;
-    if (stat(path, &st) == 0) {
+    if (qm__path_stat(path, &st) == 0) {
         s->mode = st.st_mode & 07777;
         s->foreign = st.st_uid != 0;
     } else {
@@ -290,6 +291,18 @@ look_at_clock(cli_patient *p)
     p->clock_synchronized = !(t.status & STA_UNSYNC);
 }
 
+/* A file server that hangs may have blocked libvirtd, too. */
+static void
+ask_libvirt(const qm_op_context *ctx, cli_patient *p)
+{
+    g_autoptr(qm_mount) hung = qm__share_past_outage();
+    int64_t deadline =
+        hung != NULL ? qm__deadline_in(3 * QM_S) : qm__op_deadline(ctx);
+
+    (void) qm__inventory_read(ctx->connect, true, deadline, &p->host,
+                              &p->host_error);
+}
+
 void
 cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
 {
@@ -309,8 +322,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
         cli_patient_attached(p);
         cli_patient_volumes(p);
     }
-    (void) qm__inventory_read(ctx->connect, true, qm__op_deadline(ctx),
-                              &p->host, &p->host_error);
+    ask_libvirt(ctx, p);
     (void) qm__initiator_name(&p->initiator, &p->initiator_error);
     look_at_paths(p);
     look_at_clock(p);

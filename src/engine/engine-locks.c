@@ -6,12 +6,13 @@
  * NFS as it is usually set up; until then QEMU does not start.
  */
 #include "config.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
-#include "base/bounded.h"
 #include "engine-sources.h"
 #include "engine-private.h"
+#include "base/share.h"
 
 /* Bytes on which QEMU has a lock when it writes, and when it lets nobody else
  * do so.  Disks that are read only, or shared on purpose, have one of them. */
@@ -20,55 +21,26 @@
 
 #define LOOK_AGAIN (500 * QM_MS)
 
-typedef struct {
-    char *path;
-    bool locked;
-} question;
-
-static void
-clear_question(void *data)
-{
-    question *q = data;
-
-    g_free(q->path);
-}
-
-/* What cannot be told here, QEMU will tell. */
 static bool
-has_lock(int fd, off_t at)
+has_lock(qm_share *s, int fd, off_t at)
 {
     struct flock lock = {
         .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = at, .l_len = 1};
 
-    return fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    return qm__share_lock(s, fd, F_OFD_GETLK, &lock) == 0 &&
+           lock.l_type != F_UNLCK;
 }
 
-static bool
-look(void *data, GError **error)
-{
-    question *q = data;
-    int fd = open(q->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-
-    if (fd < 0)
-        return true;
-    q->locked = has_lock(fd, WRITES) && has_lock(fd, ALONE);
-    (void) close(fd);
-    return true;
-}
-
-/* A file server that is away holds up whoever asks. */
+/* QEMU reports any error but a server that hangs. */
 static bool
 is_locked(const char *path, int64_t deadline, bool *ret_locked, GError **error)
 {
-    question *q = g_atomic_rc_box_new0(question);
-    bool ok;
+    g_autoptr(qm_share) s = qm__share_new(path, deadline);
+    int fd = qm__share_openat(s, AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
 
-    q->path = g_strdup(path);
-    ok = qm__bounded("checking a disk's file", look, q, clear_question,
-                     deadline, error);
-    *ret_locked = ok && q->locked;
-    g_atomic_rc_box_release_full(q, clear_question);
-    return ok;
+    *ret_locked = fd >= 0 && has_lock(s, fd, WRITES) && has_lock(s, fd, ALONE);
+    return (fd >= 0 && qm__share_close(s, fd) == 0) || errno != ETIMEDOUT ||
+           qm__share_failed(s, "checking the locks of", path, error);
 }
 
 static bool

@@ -23,6 +23,7 @@
 #include "guest/disk-stand-in.h"
 #include "storage/reservation.h"
 #include "base/url.h"
+#include "base/share.h"
 
 /* QEMU's docs/interop/qcow2.txt */
 #define QCOW2_VERSION_BYTE   7
@@ -271,7 +272,8 @@ read_layers(disk_job *j, GError **error)
         if (!bypass_gate(j, l, error) ||
             (l->pool != NULL &&
              !j->host.volume_path(&j->host, l->pool, l->volume, &l->path,
-                                  error)))
+                                  error)) ||
+            (l->path != NULL && !qm__path_responds(l->path, error)))
             return false;
         squashed |= l->path != NULL && access(l->path, R_OK) != 0;
     }

@@ -15,11 +15,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 #include "base/file-system.h"
 #include "base/timeouts.h"
 #include "state-file.h"
+#include "base/share.h"
 
 #define QUIET     (300 * QM_MS)
 #define AGAIN     (100 * QM_MS)
@@ -64,7 +64,7 @@ qm__state_look(const char *path, qm_stamp *ret, GError **error)
 {
     struct stat st;
 
-    if (lstat(path, &st) < 0)
+    if (qm__path_lstat(path, &st) < 0)
         return fail("checking", path, error);
     if (!check(&st, path, error))
         return false;
@@ -81,17 +81,22 @@ qm__state_get_label(const char *path, qm_run_label *ret)
 {
     static const qm_run_label none;
     qm_run_label label;
-    bool ok = lgetxattr(path, LABEL, &label, sizeof label) == sizeof label;
+    g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
+    bool ok = qm__share_lgetxattr(s, path, LABEL, &label, sizeof label) ==
+              sizeof label;
 
     *ret = ok ? label : none;
-    return ok || lsetxattr(path, LABEL, &none, sizeof none, 0) == 0;
+    return ok || (errno != ETIMEDOUT &&
+                  qm__share_lsetxattr(s, path, LABEL, &none, sizeof none) == 0);
 }
 
 /* Where that fails, owners are asked for instead. */
 void
 qm__state_set_label(const char *path, const qm_run_label *label)
 {
-    (void) lsetxattr(path, LABEL, label, sizeof *label, 0);
+    g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
+
+    (void) qm__share_lsetxattr(s, path, LABEL, label, sizeof *label);
 }
 
 /* What is behind FUSE is anything; labels tell it apart. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/spawn.h"
 #include "lvm.h"
+#include "base/share.h"
 
 /* @device: as realpath() returns it.  NULL: it is not the device mapper's. */
 static char *
@@ -28,13 +29,11 @@ mapper_attribute(const char *device, const char *attribute)
 char *
 qm__real_device_name(const char *path)
 {
-    char *real = realpath(path, NULL);
+    g_autofree char *real = qm__path_resolve(path);
     g_autofree char *name = mapper_attribute(real, "name");
-    char *result = name != NULL ? g_build_filename("/dev/mapper", name, NULL)
-                                : g_strdup(real);
 
-    free(real);
-    return result;
+    return name != NULL ? g_build_filename("/dev/mapper", name, NULL)
+                        : g_steal_pointer(&real);
 }
 
 bool

@@ -22,6 +22,7 @@
 #include "weak-locks.h"
 #include "resource-plan.h"
 #include "vault/vault-storage.h"
+#include "base/share.h"
 
 void
 qm__vault_create_result_clear(qm_vault_create_result *c)
@@ -99,7 +100,7 @@ is_same_storage(const qm_url *a, const qm_url *b)
     if (a->dir == NULL || b->dir == NULL)
         return qm__url_same_lun(a, b) || strcmp(a->text, b->text) == 0;
     return strcmp(a->text, b->text) == 0 ||
-           (stat(a->dir, &x) == 0 && stat(b->dir, &y) == 0 &&
+           (qm__path_stat(a->dir, &x) == 0 && qm__path_stat(b->dir, &y) == 0 &&
             x.st_dev == y.st_dev && x.st_ino == y.st_ino);
 }
 

@@ -6,6 +6,7 @@
  * apart; the first one counts.
  */
 #include "config.h"
+#include <errno.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 #include "carrier.h"
 #include "cib-read.h"
+#include "base/share.h"
 
 #define DEV "/dev/"
 
@@ -327,27 +329,23 @@ is_in_table(const char *directory, const char *table)
 bool
 qm__is_mounted(const char *directory, const char *table)
 {
-    char *real;
-    bool found;
+    g_autofree char *real = NULL;
 
     if (is_in_table(directory, table))
         return true;
-    real = realpath(directory, NULL);
-    found = real != NULL && strcmp(real, directory) != 0 &&
-            is_in_table(real, table);
-    free(real);
-    return found;
+    real = qm__path_resolve(directory);
+    if (real == NULL)
+        return errno == ETIMEDOUT; /* only a mounted one can hang */
+    return strcmp(real, directory) != 0 && is_in_table(real, table);
 }
 
 static bool
 is_really_below(const char *path, const char *directory)
 {
-    char *real = realpath(path, NULL), *top = realpath(directory, NULL);
-    bool below = real != NULL && top != NULL && is_below(real, top);
+    g_autofree char *real = qm__path_resolve(path);
+    g_autofree char *top = qm__path_resolve(directory);
 
-    free(real);
-    free(top);
-    return below;
+    return real != NULL && top != NULL && is_below(real, top);
 }
 
 const qm_carrier *

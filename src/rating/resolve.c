@@ -1,84 +1,48 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A file server that hangs blocks stat(), so that runs on a thread which can be
- * left behind, and a directory that has hung once is not tried again.
+ * Paths may be on a file server that hangs, so each is checked with a deadline.
  */
 #include "config.h"
 #include <errno.h>
 #include <net/if.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "base/bounded.h"
+#include "base/share.h"
 #include "base/timeouts.h"
 #include "guest/disk-host.h"
 #include "pacemaker/carrier.h"
 #include "resolve.h"
 
-#define STAT_TIME (3 * QM_S)
+#define VOLUME_TIME (3 * QM_S)
 
 typedef struct {
-    char *path;
     struct stat st;
     int code; /* errno */
-} stat_box;
-
-static void
-clear_box(void *data)
-{
-    g_free(((stat_box *) data)->path);
-}
-
-static bool
-run_stat(void *data, GError **error)
-{
-    stat_box *b = data;
-
-    b->code = stat(b->path, &b->st) == 0 ? 0 : errno;
-    return true;
-}
-
-static void
-release_box(gpointer b)
-{
-    g_atomic_rc_box_release_full(b, clear_box);
-}
+} stat_result;
 
 /* 0, or an errno.  Many VMs share an emulator, firmware and base images. */
 static int
 bounded_stat(qm_resolver *resolver, const char *path, struct stat *ret)
 {
-    g_autofree char *directory = g_path_get_dirname(path);
-    stat_box *b;
+    stat_result *r;
 
-    if (resolver->hung == NULL) {
-        resolver->hung =
-            g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
+    if (resolver->paths == NULL)
         resolver->paths =
-            g_hash_table_new_full(g_str_hash, g_str_equal, NULL, release_box);
+            g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
+    r = g_hash_table_lookup(resolver->paths, path);
+    if (r == NULL) {
+        r = g_new0(stat_result, 1);
+        r->code = qm__path_stat(path, &r->st) == 0 ? 0 : errno;
+        g_hash_table_insert(resolver->paths, g_strdup(path), r);
     }
-    if (g_hash_table_contains(resolver->hung, directory))
-        return ETIMEDOUT;
-    b = g_hash_table_lookup(resolver->paths, path);
-    if (b == NULL) {
-        b = g_atomic_rc_box_new0(stat_box);
-        b->path = g_strdup(path);
-        if (!qm__bounded("checking a path", run_stat, b, clear_box,
-                         qm__deadline_in(STAT_TIME), NULL)) {
-            g_hash_table_add(resolver->hung, g_steal_pointer(&directory));
-            release_box(b);
-            return ETIMEDOUT;
-        }
-        g_hash_table_insert(resolver->paths, b->path, b);
-    }
-    *ret = b->st;
-    return b->code;
+    *ret = r->st;
+    return r->code;
 }
 
 void
 qm__resolver_clear(qm_resolver *resolver)
 {
-    g_clear_pointer(&resolver->hung, g_hash_table_unref);
     g_clear_pointer(&resolver->paths, g_hash_table_unref);
 }
 
@@ -113,7 +77,7 @@ check_path(qm_resolver *resolver, qm_reference_kind kind, const char *path,
 static char *
 check_chain(qm_resolver *resolver, const char *path, GString *state)
 {
-    qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(STAT_TIME));
+    qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(VOLUME_TIME));
     g_autoptr(GPtrArray) layers = qm__layers_new();
     qm_layer *top = qm__layer_at(path, "", QM_USE_EXCLUSIVE);
 

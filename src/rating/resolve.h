@@ -17,7 +17,6 @@ typedef struct {
     int64_t deadline;
     /* Its own; NULL at first. */
     GHashTable *paths; /* those that were checked */
-    GHashTable *hung;  /* directories that have not responded */
 } qm_resolver;
 
 void qm__resolver_clear(qm_resolver *resolver);

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include "attached.h"
+#include "base/share.h"
 
 #define SYS       "/sys/class/block"
 #define MULTIPATH "mpath-"
@@ -150,7 +151,7 @@ qm__attached_find(const char *path, qm_attached **ret, GError **error)
     g_autofree char *link = NULL, *target = NULL, *device = NULL;
     struct stat st;
 
-    if (stat(path, &st) < 0) {
+    if (qm__path_stat(path, &st) < 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "%s is not on this host: %s", path, g_strerror(errno));
         return false;

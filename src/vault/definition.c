@@ -18,6 +18,7 @@
 #include "disk-note.h"
 #include "part.h"
 #include "source-note.h"
+#include "base/share.h"
 
 #define GROUP        "definition"
 #define COPY_VERSION 1
@@ -176,8 +177,9 @@ qm__definition_file_system(const char *path)
     struct stat st, root;
     struct statfs fs;
 
-    if (path[0] != '/' || stat(path, &st) != 0 || !S_ISDIR(st.st_mode) ||
-        stat("/", &root) != 0 || statfs(path, &fs) != 0)
+    if (path[0] != '/' || qm__path_stat(path, &st) != 0 ||
+        !S_ISDIR(st.st_mode) || stat("/", &root) != 0 ||
+        qm__path_statfs(path, &fs) != 0)
         return g_strdup("");
     return st.st_dev == root.st_dev
                ? g_strdup("root")

@@ -100,8 +100,6 @@ const qm_backend_ops *qm__vault_backend(const qm_url *url);
 extern const qm_pool_ops qm__pool_dir_ops;
 #define QM_DIR_IMAGE "image." /* followed by its ID */
 const char *qm__dir_area_name(qm_area area);
-/* False, with an error for errno. */
-bool qm__dir_failed(const char *what, const char *name, GError **error);
 
 #define QM_HISTORY_SLOTS 1024         /* entries kept */
 #define QM_HISTORY_SIZE  512          /* bytes, one encoded entry */

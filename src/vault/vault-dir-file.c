@@ -15,24 +15,37 @@
 #include <string.h>
 #include <sys/vfs.h>
 #include <unistd.h>
-#include "base/file-system.h"
 #include "base/fs-cache.h"
 #include "vault-dir.h"
 
 bool
 qm__dir_open(const char *path, qm_dir *ret, GError **error)
 {
+    qm_dir dir = {.io = qm__share_new(path, QM_SHARE_BRIEFLY)};
     struct statfs fs;
-    int fd;
 
-    qm__fs_revalidate(path);
-    fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return qm__dir_failed("opening directory", path, error);
-    ret->fd = fd;
-    ret->nfs = fstatfs(fd, &fs) == 0 && fs.f_type == NFS_SUPER_MAGIC;
-    ret->remote = ret->nfs || qm__fs_kind(path) != QM_FS_LOCAL;
+    qm__fs_revalidate(dir.io, path);
+    dir.fd =
+        qm__share_openat(dir.io, AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
+    if (dir.fd < 0 || qm__share_fstatfs(dir.io, dir.fd, &fs) < 0) {
+        (void) qm__share_failed(dir.io, "opening directory", path, error);
+        qm__dir_close(&dir);
+        return false;
+    }
+    dir.path = g_strdup(path);
+    dir.nfs = fs.f_type == NFS_SUPER_MAGIC;
+    dir.remote = dir.nfs || qm__share_mount(dir.io) != NULL;
+    *ret = dir;
     return true;
+}
+
+void
+qm__dir_close(qm_dir *dir)
+{
+    if (dir->fd >= 0)
+        (void) qm__share_close(dir->io, dir->fd); /* only read */
+    qm__share_free(dir->io);
+    g_free(dir->path);
 }
 
 int
@@ -41,26 +54,26 @@ qm__dir_open_file(const qm_dir *dir, const char *name, int flags)
     int fd;
 
     flags |= O_CLOEXEC | O_NOFOLLOW | (dir->nfs ? O_DIRECT : 0);
-    fd = openat(dir->fd, name, flags, 0600);
+    fd = qm__share_openat(dir->io, dir->fd, name, flags, 0600);
     if (fd < 0 && errno == EINVAL)
-        fd = openat(dir->fd, name, flags & ~O_DIRECT, 0600);
+        fd = qm__share_openat(dir->io, dir->fd, name, flags & ~O_DIRECT, 0600);
     return fd;
 }
 
 bool
-qm__dir_read_at(int fd, const char *name, off_t offset, void *buf,
+qm__dir_read_at(qm_share *io, int fd, const char *name, off_t offset, void *buf,
                 size_t length, GError **error)
 {
     size_t have = 0;
 
     while (have < length) {
-        ssize_t n = pread(fd, (char *) buf + have, length - have,
-                          offset + (off_t) have);
+        ssize_t n = qm__share_pread(io, fd, (char *) buf + have, length - have,
+                                    offset + (off_t) have);
 
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return qm__dir_failed("reading", name, error);
+            return qm__share_failed(io, "reading", name, error);
         if (n == 0)
             break;
         have += (size_t) n;
@@ -70,16 +83,16 @@ qm__dir_read_at(int fd, const char *name, off_t offset, void *buf,
 }
 
 bool
-qm__dir_write_at(int fd, const char *name, off_t offset, const void *buf,
-                 size_t length, GError **error)
+qm__dir_write_at(qm_share *io, int fd, const char *name, off_t offset,
+                 const void *buf, size_t length, GError **error)
 {
     while (length > 0) {
-        ssize_t n = pwrite(fd, buf, length, offset);
+        ssize_t n = qm__share_pwrite(io, fd, buf, length, offset);
 
         if (n < 0 && errno == EINTR)
             continue;
         if (n < 0)
-            return qm__dir_failed("writing", name, error);
+            return qm__share_failed(io, "writing", name, error);
         buf = (const char *) buf + n;
         offset += n;
         length -= (size_t) n;

@@ -9,7 +9,6 @@
  * the caller's deadlines hold while the server is unreachable.
  */
 #include "config.h"
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -24,14 +23,19 @@
 #define MAX_TRANSFER (1024 * 1024)
 #define THREADS      8
 
+/* A session serves one request at a time, so each thread needs one. */
+typedef struct {
+    qm_dir dir; /* its descriptor is opened with the file */
+    int fd;     /* -1: not open yet */
+} lane;
+
 /* Reference counted: a blocked request keeps it after it was closed. */
 typedef struct {
     qm_store store;
-    qm_dir dir; /* with its own descriptor */
     char *name;
     int flags;
-    GMutex opening;       /* guards fd */
-    int fd;               /* -1: the writer has not created it yet */
+    GAsyncQueue *lanes;   /* the idle ones; used in turn, so all open early */
+    gint closed;          /* atomic: queued requests are dropped */
     GThreadPool *threads; /* NULL: requests run in the caller */
     GAsyncQueue *done;    /* requests whose callback is due */
     int wake;             /* eventfd: done is not empty */
@@ -40,7 +44,8 @@ typedef struct {
 } image_file;
 
 typedef struct request {
-    bool (*run)(image_file *f, const struct request *r, GError **error);
+    bool (*run)(image_file *f, lane *l, const struct request *r,
+                GError **error);
     off_t offset;
     struct iovec *iov;
     int n_iov;
@@ -60,16 +65,37 @@ free_request(void *data)
 }
 
 static void
+free_lane(void *data)
+{
+    lane *l = data;
+
+    if (l->fd >= 0)
+        (void) qm__share_close(l->dir.io,
+                               l->fd); /* flushed where it mattered */
+    qm__dir_close(&l->dir);
+    g_free(l);
+}
+
+static lane *
+new_lane(const qm_dir *dir)
+{
+    lane l = {.dir = *dir, .fd = -1};
+
+    l.dir.path = g_strdup(dir->path);
+    l.dir.io = qm__share_new(dir->path, INT64_MAX);
+    l.dir.fd = -1;
+    return g_memdup2(&l, sizeof l);
+}
+
+static void
 clear_file(void *data)
 {
     image_file *f = data;
-    const int fds[] = {f->fd, f->dir.fd, f->wake};
 
-    for (size_t i = 0; i < G_N_ELEMENTS(fds); i++)
-        if (fds[i] >= 0)
-            (void) close(fds[i]); /* flushed where it mattered */
+    if (f->wake >= 0)
+        (void) close(f->wake);
+    g_async_queue_unref(f->lanes);
     g_async_queue_unref(f->done);
-    g_mutex_clear(&f->opening);
     g_clear_error(&f->flush_error);
     g_free(f->name);
 }
@@ -78,53 +104,65 @@ clear_file(void *data)
 
 /* false without an error: it does not exist yet. */
 static bool
-find_file(image_file *f, GError **error)
+find_file(image_file *f, lane *l, GError **error)
 {
-    bool found;
-
-    g_mutex_lock(&f->opening);
-    if (f->fd < 0) {
-        qm__fs_revalidate_dir(f->dir.fd);
-        f->fd = qm__dir_open_file(&f->dir, f->name, f->flags);
-        if (f->fd < 0 && errno != ENOENT)
-            (void) qm__dir_failed("opening", f->name, error);
-    }
-    found = f->fd >= 0;
-    g_mutex_unlock(&f->opening);
-    return found;
+    if (l->dir.fd < 0)
+        l->dir.fd = qm__share_openat(l->dir.io, AT_FDCWD, l->dir.path,
+                                     O_RDONLY | O_DIRECTORY, 0);
+    if (l->dir.fd < 0)
+        return qm__share_failed(l->dir.io, "opening", l->dir.path, error);
+    if (l->fd >= 0)
+        return true;
+    qm__fs_revalidate_dir(l->dir.io, l->dir.fd);
+    l->fd = qm__dir_open_file(&l->dir, f->name, f->flags);
+    if (l->fd < 0 && (errno != ENOENT || (f->flags & O_RDWR) != 0))
+        return qm__share_failed(l->dir.io, "opening", f->name, error);
+    return l->fd >= 0;
 }
 
 static bool
-run_read(image_file *f, const request *r, GError **error)
+run_read(image_file *f, lane *l, const request *r, GError **error)
 {
-    if (find_file(f, error))
-        return qm__dir_read_at(f->fd, f->name, r->offset, r->iov->iov_base,
-                               r->iov->iov_len, error);
+    if (find_file(f, l, error))
+        return qm__dir_read_at(l->dir.io, l->fd, f->name, r->offset,
+                               r->iov->iov_base, r->iov->iov_len, error);
     memset(r->iov->iov_base, 0, r->iov->iov_len);
     return *error == NULL;
 }
 
 static bool
-run_write(image_file *f, const request *r, GError **error)
+run_write(image_file *f, lane *l, const request *r, GError **error)
 {
     off_t offset = r->offset;
-    bool ok = true;
+    bool ok = find_file(f, l, error);
 
     for (int i = 0; ok && i < r->n_iov; i++) {
-        ok = qm__dir_write_at(f->fd, f->name, offset, r->iov[i].iov_base,
-                              r->iov[i].iov_len, error);
+        ok = qm__dir_write_at(l->dir.io, l->fd, f->name, offset,
+                              r->iov[i].iov_base, r->iov[i].iov_len, error);
         offset += (off_t) r->iov[i].iov_len;
     }
     /* The record will need the space that a dead image takes. */
     if (g_error_matches(*error, QM_ERROR, QM_ERROR_NO_SPACE))
-        (void) !ftruncate(f->fd, 0);
+        (void) qm__share_ftruncate(l->dir.io, l->fd, 0);
     return ok;
 }
 
 static bool
-run_flush(image_file *f, const request *r, GError **error)
+run_flush(image_file *f, lane *l, const request *r, GError **error)
 {
-    return fsync(f->fd) == 0 || qm__dir_failed("flushing", f->name, error);
+    return find_file(f, l, error) &&
+           (qm__share_fsync(l->dir.io, l->fd) == 0 ||
+            qm__share_failed(l->dir.io, "flushing", f->name, error));
+}
+
+static void
+run_request(image_file *f, request *r)
+{
+    lane *l = g_async_queue_pop(f->lanes);
+
+    if (!g_atomic_int_get(&f->closed))
+        (void) r->run(f, l, r, &r->error); /* the callback gets the error */
+    g_async_queue_push(f->lanes, l);
 }
 
 static void
@@ -133,7 +171,7 @@ run_in_thread(void *data, void *file)
     image_file *f = file;
     request *r = data;
 
-    (void) r->run(f, r, &r->error); /* the callback gets the error */
+    run_request(f, r);
     g_async_queue_push(f->done, r);
     (void) eventfd_write(f->wake, 1); /* cannot overflow */
     g_atomic_rc_box_release_full(f, clear_file);
@@ -156,7 +194,7 @@ submit(qm_store *s, request what, const struct iovec *iov)
 
     r->iov = g_memdup2(iov, (size_t) r->n_iov * sizeof *iov);
     if (f->threads == NULL) {
-        (void) r->run(f, r, &r->error); /* the callback gets the error */
+        run_request(f, r);
         complete(r);
     } else {
         (void) g_atomic_rc_box_acquire(f);
@@ -266,22 +304,14 @@ file_name(uint64_t image_id)
 static void
 remove_images(const qm_dir *dir, uint64_t image_id, const char *keep)
 {
-    int fd = openat(dir->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *d = fd < 0 ? NULL : fdopendir(fd);
-    struct dirent *e;
+    g_auto(GStrv) names = qm__share_list(dir->io, dir->fd, ".");
 
-    if (d == NULL) {
-        if (fd >= 0)
-            (void) close(fd);
-        return; /* costs space, nothing else */
-    }
-    while ((e = readdir(d)) != NULL)
-        if (g_str_has_prefix(e->d_name, QM_DIR_IMAGE) &&
-            strcmp(e->d_name, keep) != 0 &&
-            g_ascii_strtoull(e->d_name + strlen(QM_DIR_IMAGE), NULL, 10) <=
+    /* A failure costs space, nothing else. */
+    for (char **name = names; name != NULL && *name != NULL; name++)
+        if (g_str_has_prefix(*name, QM_DIR_IMAGE) && strcmp(*name, keep) != 0 &&
+            g_ascii_strtoull(*name + strlen(QM_DIR_IMAGE), NULL, 10) <=
                 image_id)
-            (void) unlinkat(dir->fd, e->d_name, 0); /* likewise */
-    (void) closedir(d);
+            (void) qm__share_unlinkat(dir->io, dir->fd, *name, 0);
 }
 
 void
@@ -298,29 +328,32 @@ qm__dir_image_announce(const qm_dir *dir, uint64_t image_id)
     int fd = dir->nfs ? qm__dir_open_file(dir, name, O_WRONLY | O_CREAT) : -1;
 
     if (fd >= 0)
-        (void) close(fd); /* nothing was written */
+        (void) qm__share_close(dir->io, fd); /* nothing was written */
 }
 
 /* Older images are stale as soon as a new one is begun. */
 static bool
-create_file(image_file *f, GError **error)
+create_file(const qm_dir *dir, image_file *f, GError **error)
 {
-    remove_images(&f->dir, UINT64_MAX, f->name);
-    f->fd = qm__dir_open_file(&f->dir, f->name, f->flags | O_CREAT | O_TRUNC);
-    if (f->fd < 0)
-        return qm__dir_failed("creating", f->name, error);
-    return fsync(f->dir.fd) == 0 ||
-           qm__dir_failed("flushing the directory of", f->name, error);
+    int fd;
+
+    remove_images(dir, UINT64_MAX, f->name);
+    fd = qm__dir_open_file(dir, f->name, f->flags | O_CREAT | O_TRUNC);
+    if (fd < 0 || qm__share_close(dir->io, fd) < 0)
+        return qm__share_failed(dir->io, "creating", f->name, error);
+    return qm__share_fsync(dir->io, dir->fd) == 0 ||
+           qm__share_failed(dir->io, "flushing the directory of", f->name,
+                            error);
 }
 
 static bool
-start_threads(image_file *f, GError **error)
+start_threads(const qm_dir *dir, image_file *f, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
     f->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (f->wake < 0)
-        return qm__dir_failed("opening", f->name, error);
+        return qm__share_failed(dir->io, "opening", f->name, error);
     f->threads = g_thread_pool_new(run_in_thread, f, THREADS, TRUE, &why);
     if (why != NULL)
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "opening %s: %s", f->name,
@@ -340,14 +373,13 @@ qm__dir_image_open(const qm_dir *dir, uint64_t image_id, bool for_writing,
                           .max_transfer = MAX_TRANSFER};
     f->name = file_name(image_id);
     f->flags = (for_writing ? O_RDWR : O_RDONLY) | (dir->remote ? O_DIRECT : 0);
-    f->fd = f->wake = -1;
+    f->wake = -1;
     f->done = g_async_queue_new_full(free_request);
-    g_mutex_init(&f->opening);
-    f->dir = *dir;
-    f->dir.fd = fcntl(dir->fd, F_DUPFD_CLOEXEC, 0);
-    if ((f->dir.fd < 0 && !qm__dir_failed("opening", f->name, error)) ||
-        (for_writing && !create_file(f, error)) ||
-        (dir->remote && !start_threads(f, error))) {
+    f->lanes = g_async_queue_new_full(free_lane);
+    for (int i = 0; i < (dir->remote ? THREADS : 1); i++)
+        g_async_queue_push(f->lanes, new_lane(dir));
+    if ((for_writing && !create_file(dir, f, error)) ||
+        (dir->remote && !start_threads(dir, f, error))) {
         qm__dir_image_close(&f->store);
         return false;
     }
@@ -360,6 +392,7 @@ qm__dir_image_close(qm_store *store)
 {
     image_file *f = (image_file *) store;
 
+    g_atomic_int_set(&f->closed, 1);
     if (f->threads != NULL)
         g_thread_pool_free(f->threads, FALSE, FALSE);
     g_atomic_rc_box_release_full(f, clear_file);

@@ -21,18 +21,19 @@ make_directory(const qm_url *url, const qm_vault_params *params,
                int64_t deadline, GError **error)
 {
     g_autofree char *parent = g_path_get_dirname(url->dir);
+    g_autoptr(qm_share) io = qm__share_new(url->dir, deadline);
     bool ok;
     int fd;
 
-    qm__fs_revalidate(url->dir);
-    if (mkdir(url->dir, 0700) < 0)
+    qm__fs_revalidate(io, url->dir);
+    if (qm__share_mkdir(io, url->dir, 0700) < 0)
         return errno == EEXIST ||
-               qm__dir_failed("creating directory", url->dir, error);
-    fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    ok = (fd >= 0 && fsync(fd) == 0) ||
-         qm__dir_failed("flushing directory", parent, error);
+               qm__share_failed(io, "creating directory", url->dir, error);
+    fd = qm__share_openat(io, AT_FDCWD, parent, O_RDONLY | O_DIRECTORY, 0);
+    ok = (fd >= 0 && qm__share_fsync(io, fd) == 0) ||
+         qm__share_failed(io, "flushing directory", parent, error);
     if (fd >= 0)
-        (void) close(fd); /* flushed */
+        (void) qm__share_close(io, fd); /* flushed */
     return ok;
 }
 
@@ -41,13 +42,15 @@ pool_init(const qm_url *url, const qm_vault_params *params, int64_t deadline,
           GError **error)
 {
     g_autofree char *marker = g_build_filename(url->dir, MARKER, NULL);
+    g_autoptr(qm_share) io = qm__share_new(url->dir, deadline);
     int fd;
 
     if (!make_directory(url, params, deadline, error))
         return false;
-    fd = open(marker, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-    return (fd >= 0 && close(fd) == 0) ||
-           qm__dir_failed("creating", marker, error);
+    fd = qm__share_openat(io, AT_FDCWD, marker,
+                          O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    return (fd >= 0 && qm__share_close(io, fd) == 0) ||
+           qm__share_failed(io, "creating", marker, error);
 }
 
 static bool
@@ -55,23 +58,26 @@ pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
           GStrvBuilder *names, GError **error)
 {
     g_autofree char *marker = g_build_filename(url->dir, MARKER, NULL);
-    g_autoptr(GDir) dir = NULL;
-    const char *name;
+    g_autoptr(qm_share) io = qm__share_new(url->dir, QM_SHARE_BRIEFLY);
+    g_auto(GStrv) entries = NULL;
+    struct stat st;
 
-    qm__fs_revalidate(marker);
-    if (access(marker, F_OK) < 0)
-        return qm__dir_failed("is its file system mounted? Checking", marker,
-                              error);
-    dir = g_dir_open(url->dir, 0, NULL);
-    if (dir == NULL)
-        return qm__dir_failed("opening directory", url->dir, error);
-    while ((name = g_dir_read_name(dir)) != NULL) {
+    qm__fs_revalidate(io, marker);
+    if (qm__share_fstatat(io, AT_FDCWD, marker, &st, 0) < 0)
+        return qm__share_failed(io, "is its file system mounted? Checking",
+                                marker, error);
+    entries = qm__share_list(io, AT_FDCWD, url->dir);
+    if (entries == NULL)
+        return qm__share_failed(io, "opening directory", url->dir, error);
+    for (char **name = entries; *name != NULL; name++) {
         g_autofree char *superblock = g_build_filename(
-            url->dir, name, qm__dir_area_name(QM_AREA_SUPERBLOCK), NULL);
+            url->dir, *name, qm__dir_area_name(QM_AREA_SUPERBLOCK), NULL);
 
-        qm__fs_revalidate(superblock);
-        if (access(superblock, F_OK) == 0)
-            g_strv_builder_add(names, name);
+        qm__fs_revalidate(io, superblock);
+        if (qm__share_fstatat(io, AT_FDCWD, superblock, &st, 0) == 0)
+            g_strv_builder_add(names, *name);
+        else if (errno == ETIMEDOUT)
+            return qm__share_failed(io, "checking", superblock, error);
     }
     return true;
 }
@@ -89,28 +95,30 @@ is_vault_file(const char *name)
 }
 
 static bool
-remove_file(const qm_url *url, const char *name, GError **error)
+remove_file(qm_share *io, const qm_url *url, const char *name, GError **error)
 {
     g_autofree char *path = g_build_filename(url->dir, name, NULL);
 
-    return unlink(path) == 0 || errno == ENOENT ||
-           qm__dir_failed("deleting", path, error);
+    return qm__share_unlinkat(io, AT_FDCWD, path, 0) == 0 || errno == ENOENT ||
+           qm__share_failed(io, "deleting", path, error);
 }
 
 static bool
 pool_remove(const qm_url *url, const qm_vault_params *params, int64_t deadline,
             GError **error)
 {
-    const char *superblock = qm__dir_area_name(QM_AREA_SUPERBLOCK), *name;
-    g_autoptr(GDir) dir = g_dir_open(url->dir, 0, NULL);
+    const char *superblock = qm__dir_area_name(QM_AREA_SUPERBLOCK);
+    g_autoptr(qm_share) io = qm__share_new(url->dir, deadline);
+    g_auto(GStrv) names = qm__share_list(io, AT_FDCWD, url->dir);
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
-        if (is_vault_file(name) && strcmp(name, superblock) != 0 &&
-            !remove_file(url, name, error))
+    for (char **name = names; name != NULL && *name != NULL; name++)
+        if (is_vault_file(*name) && strcmp(*name, superblock) != 0 &&
+            !remove_file(io, url, *name, error))
             return false;
-    if (!remove_file(url, superblock, error))
+    if (!remove_file(io, url, superblock, error))
         return false;
-    (void) rmdir(url->dir); /* it may be a mount point, or have other files */
+    /* It may be a mount point, or have other files. */
+    (void) qm__share_unlinkat(io, AT_FDCWD, url->dir, AT_REMOVEDIR);
     return true;
 }
 

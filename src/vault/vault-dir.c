@@ -18,7 +18,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 #include "base/fs-cache.h"
 #include "base/timeouts.h"
@@ -32,11 +31,11 @@ enum { HELD_RECORD_0, HELD_RECORD_1, HELD_HISTORY, HELD_COUNT };
 
 typedef struct {
     qm_backend base;
-    char *path;
     qm_dir dir;
     int lock;             /* OFD lock held while open; -1: not acquired */
     int held[HELD_COUNT]; /* -1: not open */
     qm_store *image;      /* NULL: none is open */
+    bool writer;          /* a reader does not wait for a server that hangs */
     int64_t deadline;
 } dir_backend;
 
@@ -58,35 +57,6 @@ qm__dir_area_name(qm_area area)
     return area_names[area];
 }
 
-bool
-qm__dir_failed(const char *what, const char *name, GError **error)
-{
-    int code;
-
-    switch (errno) {
-    case ENOENT:
-    case ENOTDIR:
-        code = QM_ERROR_NOT_FOUND;
-        break;
-    case ENOSPC:
-    case EDQUOT:
-        code = QM_ERROR_NO_SPACE;
-        break;
-    case EROFS:
-        code = QM_ERROR_READ_ONLY;
-        break;
-    case EACCES:
-    case EPERM:
-        code = QM_ERROR_AUTH;
-        break;
-    default:
-        code = QM_ERROR_IO;
-    }
-    g_set_error(error, QM_ERROR, code, "%s %s: %s", what, name,
-                g_strerror(errno));
-    return false;
-}
-
 static void
 area_file(qm_area area, unsigned copy, char *buf, size_t size)
 {
@@ -97,7 +67,8 @@ area_file(qm_area area, unsigned copy, char *buf, size_t size)
         g_snprintf(buf, size, "%s.%u", area_names[area], copy);
 }
 
-/* Unlocks explicitly: a child between fork and exec shares the lock. */
+/* Unlocks explicitly: a child between fork and exec shares the lock.  After a
+ * write that has timed out, the lock is released only when that has ended. */
 static void
 dir_yield(qm_backend *base)
 {
@@ -106,12 +77,15 @@ dir_yield(qm_backend *base)
 
     if (b->lock < 0)
         return;
-    (void) fcntl(b->lock, F_OFD_SETLK, &whole); /* else close() does it */
-    (void) close(b->lock);
+    qm__share_set_deadline(b->dir.io, QM_SHARE_BRIEFLY);
+    (void) qm__share_lock(b->dir.io, b->lock, F_OFD_SETLK,
+                          &whole); /* else close() does it */
+    qm__share_set_deadline(b->dir.io, b->deadline);
+    (void) qm__share_close(b->dir.io, b->lock);
     b->lock = -1;
     for (int i = 0; i < HELD_COUNT; i++) {
         if (b->held[i] >= 0)
-            (void) close(b->held[i]); /* flushed */
+            (void) qm__share_close(b->dir.io, b->held[i]); /* flushed */
         b->held[i] = -1;
     }
 }
@@ -123,8 +97,7 @@ dir_close(qm_backend *base)
 
     g_clear_pointer(&b->image, qm__dir_image_close);
     dir_yield(base);
-    (void) close(b->dir.fd);
-    g_free(b->path);
+    qm__dir_close(&b->dir);
     g_free(b);
 }
 
@@ -135,11 +108,11 @@ dir_open(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     dir_backend b = {.base.ops = &qm__vault_dir_ops,
                      .lock = -1,
                      .held = {-1, -1, -1},
-                     .deadline = deadline};
+                     .writer = params->node_id != 0,
+                     .deadline = QM_SHARE_BRIEFLY};
 
     if (!qm__dir_open(url->dir, &b.dir, error))
         return false;
-    b.path = g_strdup(url->dir);
     *ret = g_memdup2(&b, sizeof b);
     return true;
 }
@@ -151,12 +124,16 @@ verify_lock(dir_backend *b, GError **error)
 {
     char byte;
 
-    if (!b->dir.remote || b->lock < 0 || pread(b->lock, &byte, 1, 0) >= 0)
+    if (!b->dir.remote || b->lock < 0 ||
+        qm__share_pread(b->dir.io, b->lock, &byte, 1, 0) >= 0)
         return true;
-    dir_yield(&b->base);
     g_clear_error(error);
+    if (errno == ETIMEDOUT)
+        return qm__share_failed(b->dir.io, "reading", "lock", error);
+    dir_yield(&b->base);
     g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                "the file server has revoked this node's lock on %s", b->path);
+                "the file server has revoked this node's lock on %s",
+                b->dir.path);
     return false;
 }
 
@@ -193,17 +170,18 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
 
     area_file(area, copy, name, sizeof name);
     if (b->dir.remote && b->lock < 0)
-        qm__fs_revalidate_dir(b->dir.fd);
+        qm__fs_revalidate_dir(b->dir.io, b->dir.fd);
     fd = held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_RDONLY);
     if (fd < 0 && errno == ENOENT) {
         memset(buf, 0, length);
         return true;
     }
     if (fd < 0)
-        return qm__dir_failed("opening", name, error);
-    ok = qm__dir_read_at(fd, name, area_offset(area, copy), buf, length, error);
+        return qm__share_failed(b->dir.io, "opening", name, error);
+    ok = qm__dir_read_at(b->dir.io, fd, name, area_offset(area, copy), buf,
+                         length, error);
     if (fd != held)
-        (void) close(fd); /* only read */
+        (void) qm__share_close(b->dir.io, fd); /* only read */
     return ok || failed(b, error);
 }
 
@@ -217,19 +195,21 @@ replace_file(dir_backend *b, const char *name, const void *buf, size_t length,
     bool ok;
 
     if (fd < 0)
-        return qm__dir_failed("creating", temp, error);
-    ok = qm__dir_write_at(fd, temp, 0, buf, length, error);
-    if (ok && fsync(fd) < 0)
-        ok = qm__dir_failed("flushing", temp, error);
-    if (close(fd) < 0 && ok)
-        ok = qm__dir_failed("closing", temp, error);
+        return qm__share_failed(b->dir.io, "creating", temp, error);
+    ok = qm__dir_write_at(b->dir.io, fd, temp, 0, buf, length, error);
+    if (ok && qm__share_fsync(b->dir.io, fd) < 0)
+        ok = qm__share_failed(b->dir.io, "flushing", temp, error);
+    if (qm__share_close(b->dir.io, fd) < 0 && ok)
+        ok = qm__share_failed(b->dir.io, "closing", temp, error);
     ok = ok && verify_lock(b, error);
-    if (ok && renameat(b->dir.fd, temp, b->dir.fd, name) < 0)
-        ok = qm__dir_failed("renaming", temp, error);
+    if (ok && qm__share_renameat(b->dir.io, b->dir.fd, temp, name) < 0)
+        ok = qm__share_failed(b->dir.io, "renaming", temp, error);
     if (!ok)
-        (void) unlinkat(b->dir.fd, temp, 0); /* best effort: frees the space */
-    if (ok && fsync(b->dir.fd) < 0)
-        ok = qm__dir_failed("flushing directory", b->path, error);
+        (void) qm__share_unlinkat(b->dir.io, b->dir.fd, temp,
+                                  0); /* best effort: frees the space */
+    if (ok && qm__share_fsync(b->dir.io, b->dir.fd) < 0)
+        ok = qm__share_failed(b->dir.io, "flushing directory", b->dir.path,
+                              error);
     return ok;
 }
 
@@ -246,14 +226,14 @@ write_in_place(dir_backend *b, qm_area area, unsigned copy, const void *buf,
     fd =
         held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_WRONLY | O_CREAT);
     if (fd < 0)
-        return qm__dir_failed("opening", name, error);
-    ok =
-        (fd == held || verify_lock(b, error)) &&
-        qm__dir_write_at(fd, name, area_offset(area, copy), buf, length, error);
-    if (ok && fdatasync(fd) < 0)
-        ok = qm__dir_failed("flushing", name, error);
+        return qm__share_failed(b->dir.io, "opening", name, error);
+    ok = (fd == held || verify_lock(b, error)) &&
+         qm__dir_write_at(b->dir.io, fd, name, area_offset(area, copy), buf,
+                          length, error);
+    if (ok && qm__share_fdatasync(b->dir.io, fd) < 0)
+        ok = qm__share_failed(b->dir.io, "flushing", name, error);
     if (fd != held)
-        (void) close(fd); /* flushed */
+        (void) qm__share_close(b->dir.io, fd); /* flushed */
     return ok || failed(b, error);
 }
 
@@ -295,12 +275,12 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     gulong pause = LOCK_POLL_US / 32; /* a migrating guest may be waiting */
 
-    while (fcntl(fd, F_OFD_SETLK, &whole) < 0) {
+    while (qm__share_lock(b->dir.io, fd, F_OFD_SETLK, &whole) < 0) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
-            return qm__dir_failed("locking", "lock", error);
+            return qm__share_failed(b->dir.io, "locking", "lock", error);
         if (qm__passed(deadline)) {
             g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "another process holds %s/lock", b->path);
+                        "another process holds %s/lock", b->dir.path);
             return false;
         }
         g_usleep(pause);
@@ -324,8 +304,8 @@ hold_files(dir_backend *b, GError **error)
         area_file(area, i, name, sizeof name);
         b->held[i] = qm__dir_open_file(&b->dir, name, O_RDWR);
         if (area == QM_AREA_RECORD && b->held[i] >= 0 &&
-            fcntl(b->held[i], F_OFD_SETLK, &shared) < 0)
-            return qm__dir_failed("locking", name, error);
+            qm__share_lock(b->dir.io, b->held[i], F_OFD_SETLK, &shared) < 0)
+            return qm__share_failed(b->dir.io, "locking", name, error);
     }
     return verify_lock(b, error);
 }
@@ -340,9 +320,9 @@ dir_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
         return verify_lock(b, error) && check(opaque, error);
     b->lock = qm__dir_open_file(&b->dir, "lock", O_RDWR | O_CREAT);
     if (b->lock < 0)
-        return qm__dir_failed("opening", "lock", error);
+        return qm__share_failed(b->dir.io, "opening", "lock", error);
     if (take_lock(b, b->lock, deadline, error)) {
-        qm__fs_revalidate_dir(b->dir.fd);
+        qm__fs_revalidate_dir(b->dir.io, b->dir.fd);
         if ((!b->dir.nfs || hold_files(b, error)) && check(opaque, error))
             return true;
     }
@@ -374,19 +354,23 @@ dir_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
          GError **error)
 {
     dir_backend *b = (dir_backend *) base;
-    struct statvfs fs;
+    struct statfs fs;
 
-    if (fstatvfs(b->dir.fd, &fs) < 0)
-        return qm__dir_failed("querying the file system of", b->path, error);
-    *ret_size = (uint64_t) fs.f_blocks * fs.f_frsize;
-    *ret_image = (uint64_t) fs.f_bavail * fs.f_frsize;
+    if (qm__share_fstatfs(b->dir.io, b->dir.fd, &fs) < 0)
+        return qm__share_failed(b->dir.io, "querying the file system of",
+                                b->dir.path, error);
+    *ret_size = (uint64_t) fs.f_blocks * (uint64_t) fs.f_frsize;
+    *ret_image = (uint64_t) fs.f_bavail * (uint64_t) fs.f_frsize;
     return true;
 }
 
 static void
 dir_set_deadline(qm_backend *base, int64_t deadline)
 {
-    ((dir_backend *) base)->deadline = deadline;
+    dir_backend *b = (dir_backend *) base;
+
+    b->deadline = b->writer ? deadline : QM_SHARE_BRIEFLY;
+    qm__share_set_deadline(b->dir.io, b->deadline);
 }
 
 static void
@@ -396,7 +380,9 @@ dir_trim(qm_backend *base, uint64_t image_id)
 
     /* NFS would only rename a file that is still open. */
     g_clear_pointer(&b->image, qm__dir_image_close);
+    qm__share_set_deadline(b->dir.io, QM_SHARE_BRIEFLY);
     qm__dir_image_trim(&b->dir, image_id);
+    qm__share_set_deadline(b->dir.io, b->deadline);
 }
 
 static void
@@ -432,10 +418,11 @@ static bool
 dir_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
             qm_vault_space *ret, GError **error)
 {
-    struct statvfs fs;
+    struct statfs fs;
 
-    *ret = (qm_vault_space){.bytes = statvfs(url->dir, &fs) == 0
-                                         ? (uint64_t) fs.f_bavail * fs.f_frsize
+    *ret = (qm_vault_space){.bytes = qm__path_statfs(url->dir, &fs) == 0
+                                         ? (uint64_t) fs.f_bavail *
+                                               (uint64_t) fs.f_frsize
                                          : UINT64_MAX};
     return true;
 }

@@ -8,8 +8,11 @@
  */
 #include <sys/types.h>
 #include "vault-backend.h"
+#include "base/share.h"
 
 typedef struct {
+    char *path;
+    qm_share *io; /* owns this and all other descriptors */
     int fd;
     bool remote; /* other hosts may change it, and calls may block */
     bool nfs;
@@ -17,13 +20,14 @@ typedef struct {
 
 /* vault-dir-file.c */
 bool qm__dir_open(const char *path, qm_dir *ret, GError **error);
+void qm__dir_close(qm_dir *dir);
 /* openat(), with O_DIRECT only where the file system accepts it. */
 int qm__dir_open_file(const qm_dir *dir, const char *name, int flags);
 /* What is past the file's end reads as zeros. */
-bool qm__dir_read_at(int fd, const char *name, off_t offset, void *buf,
-                     size_t length, GError **error);
-bool qm__dir_write_at(int fd, const char *name, off_t offset, const void *buf,
-                      size_t length, GError **error);
+bool qm__dir_read_at(qm_share *io, int fd, const char *name, off_t offset,
+                     void *buf, size_t length, GError **error);
+bool qm__dir_write_at(qm_share *io, int fd, const char *name, off_t offset,
+                      const void *buf, size_t length, GError **error);
 
 /* vault-dir-image.c */
 bool qm__dir_image_open(const qm_dir *dir, uint64_t image_id, bool for_writing,

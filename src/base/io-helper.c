@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A thread is not enough for a file system that hangs.  A FUSE request that its
+ * daemon has read cannot be killed, and even close() sends one.  Such a thread
+ * keeps its process from exiting, with all its pipes and locks.
+ *
+ * Invariant: a helper has none of its parent's descriptors, and exits only
+ * between two calls.  So its file locks outlast its writes, even if the parent
+ * or its process group is killed.
+ */
+#include "config.h"
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <sys/fsuid.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <glib.h>
+#include "io-helper.h"
+#include "urgent.h"
+
+#define IDLE_MAX 8
+
+struct qm_io_helper {
+    pid_t pid, parent;
+    uid_t user; /* file_user() when it was started */
+    int socket;
+    void *data;       /* shared with it */
+    unsigned pending; /* calls without a reply */
+    bool urgent, dead;
+};
+
+typedef struct {
+    int64_t result;
+    int64_t code; /* errno */
+} reply;
+
+static struct {
+    GMutex mutex;    /* for what follows */
+    GQueue idle;     /* qm_io_helper */
+    GQueue unreaped; /* process IDs */
+} pool;
+
+/* --- the child ----------------------------------------------------------- */
+
+static void
+close_between(int first, int last)
+{
+#ifdef SYS_close_range
+    if (first > last || syscall(SYS_close_range, first, last, 0) == 0)
+        return;
+#endif
+    for (int fd = MIN(last, getdtablesize()); fd >= first; fd--)
+        (void) close(fd); /* most are not open */
+}
+
+/* Like fork(), but the child keeps only two descriptors.  Without an exit
+ * signal, the program's own wait() and SIGCHLD handler never see it. */
+static pid_t
+start_child(int keep, int keep_too)
+{
+    int low = MIN(keep, keep_too), high = MAX(keep, keep_too);
+    sigset_t all, old;
+    pid_t pid;
+
+    (void) sigfillset(&all);
+    (void) pthread_sigmask(SIG_SETMASK, &all, &old);
+    pid = (pid_t) syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+    if (pid != 0) {
+        (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
+        return pid;
+    }
+    close_between(0, low - 1);
+    close_between(low + 1, high - 1);
+    close_between(high + 1, INT_MAX);
+    (void) setsid();
+    (void) prctl(PR_SET_NAME, "quickmig-io");
+    return 0;
+}
+
+/* @parent: a pidfd, because the parent's other children may have its socket. */
+static _Noreturn void
+serve(int socket, int parent, void *data)
+{
+    struct pollfd p[2] = {{.fd = socket, .events = POLLIN},
+                          {.fd = parent, .events = POLLIN}};
+    qm_io_call call;
+    reply r;
+
+    while (TEMP_FAILURE_RETRY(poll(p, 2, -1)) > 0 && p[1].revents == 0 &&
+           recv(socket, &call, sizeof call, 0) == sizeof call) {
+        r.result = call.run(&call, data);
+        r.code = errno;
+        (void) send(socket, &r, sizeof r, MSG_NOSIGNAL); /* else recv fails */
+    }
+    _exit(0);
+}
+
+/* --- the pool ------------------------------------------------------------ */
+
+/* With root_squash, a rehearsal's thread accesses files as QEMU's user. */
+static uid_t
+file_user(void)
+{
+    return (uid_t) setfsuid((uid_t) -1);
+}
+
+static void
+lock_pool(void)
+{
+    g_mutex_lock(&pool.mutex);
+}
+
+static void
+unlock_pool(void)
+{
+    g_mutex_unlock(&pool.mutex);
+}
+
+static void
+guard_forks(void)
+{
+    (void) pthread_atfork(lock_pool, unlock_pool, unlock_pool);
+}
+
+/* Adds @pid, unless it is 0, and reaps those that have exited. */
+static void
+reap(pid_t pid)
+{
+    lock_pool();
+    if (pid > 0)
+        g_queue_push_tail(&pool.unreaped, GINT_TO_POINTER(pid));
+    for (guint n = pool.unreaped.length; n > 0; n--) {
+        gpointer next = g_queue_pop_head(&pool.unreaped);
+
+        if (waitpid(GPOINTER_TO_INT(next), NULL, WNOHANG | (int) __WCLONE) == 0)
+            g_queue_push_tail(&pool.unreaped, next);
+    }
+    unlock_pool();
+}
+
+static void
+dismiss(qm_io_helper *h)
+{
+    if (h->parent == getpid()) {
+        (void) shutdown(h->socket, SHUT_RDWR);
+        reap(h->pid);
+    }
+    (void) close(h->socket);
+    if (h->data != MAP_FAILED)
+        (void) munmap(h->data, QM_IO_DATA_MAX);
+    g_free(h);
+}
+
+static qm_io_helper *
+start_helper(void)
+{
+    qm_io_helper *h;
+    int ends[2], parent, code;
+
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return NULL;
+    h = g_new0(qm_io_helper, 1);
+    h->socket = ends[0];
+    h->parent = getpid();
+    h->user = file_user();
+    parent = (int) syscall(SYS_pidfd_open, h->parent, 0);
+    h->data = mmap(NULL, QM_IO_DATA_MAX, PROT_READ | PROT_WRITE,
+                   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    h->pid = h->data != MAP_FAILED ? start_child(ends[1], parent) : -1;
+    if (h->pid == 0)
+        serve(ends[1], parent, h->data);
+    code = errno;
+    (void) close(ends[1]);
+    if (parent >= 0)
+        (void) close(parent);
+    if (h->pid < 0)
+        g_clear_pointer(&h, dismiss);
+    errno = code;
+    return h;
+}
+
+static bool
+is_usable(const qm_io_helper *h)
+{
+    struct pollfd hangup = {.fd = h->socket};
+
+    return !h->dead && h->pending == 0 && h->parent == getpid() &&
+           h->user == file_user() && poll(&hangup, 1, 0) == 0;
+}
+
+qm_io_helper *
+qm__io_helper_get(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    (void) pthread_once(&once, guard_forks);
+    reap(0);
+    for (;;) {
+        qm_io_helper *h;
+
+        lock_pool();
+        h = g_queue_pop_head(&pool.idle);
+        unlock_pool();
+        if (h == NULL)
+            return start_helper();
+        if (is_usable(h))
+            return h;
+        dismiss(h);
+    }
+}
+
+void
+qm__io_helper_put(qm_io_helper *h, bool may_kill)
+{
+    if (is_usable(h)) {
+        lock_pool();
+        g_queue_push_head(&pool.idle, h);
+        h = pool.idle.length > IDLE_MAX ? g_queue_pop_tail(&pool.idle) : NULL;
+        unlock_pool();
+    } else if (may_kill && h->parent == getpid()) {
+        (void) kill(h->pid, SIGKILL); /* not reaped yet, so it is ours */
+    }
+    g_clear_pointer(&h, dismiss);
+}
+
+/* --- calls --------------------------------------------------------------- */
+
+void *
+qm__io_helper_data(qm_io_helper *h)
+{
+    return h->data;
+}
+
+bool
+qm__io_helper_is_busy(const qm_io_helper *h)
+{
+    return h->pending > 0;
+}
+
+bool
+qm__io_helper_submit(qm_io_helper *h, const qm_io_call *call)
+{
+    qm__urgent_extend(h->pid, &h->urgent);
+    h->dead = h->dead || h->parent != getpid() ||
+              send(h->socket, call, sizeof *call,
+                   MSG_NOSIGNAL | MSG_DONTWAIT) != sizeof *call;
+    if (h->dead)
+        errno = EIO;
+    else
+        h->pending++;
+    return !h->dead;
+}
+
+bool
+qm__io_helper_wait(qm_io_helper *h, int timeout_ms, int64_t *ret_result)
+{
+    struct pollfd p = {.fd = h->socket, .events = POLLIN};
+    reply r = {.result = -1, .code = EIO};
+
+    if (poll(&p, 1, timeout_ms) <= 0)
+        return false;
+    h->dead |= recv(h->socket, &r, sizeof r, 0) != sizeof r;
+    h->pending--;
+    *ret_result = r.result;
+    errno = (int) r.code;
+    return true;
+}
+
+void
+qm__io_detach(const qm_io_call *call, void *data)
+{
+    pid_t pid = start_child(call->fd, call->fd);
+
+    if (pid == 0)
+        _exit(call->run(call, data) < 0);
+    reap(pid);
+}
