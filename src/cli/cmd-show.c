@@ -8,6 +8,7 @@
 #include "ops/hardware.h"
 #include "ops/policy.h"
 #include "ops/vm-details.h"
+#include "ops/share-status.h"
 
 void
 cli_json_list(JsonBuilder *b, const char *key, GStrv list)
@@ -133,11 +134,15 @@ print(const cli_options *o, const qm_details *d, const qm_hardware *h,
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
     g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autofree char *stall =
+        d != NULL ? qm__query_stall(&o->op, d->resource) : NULL;
 
     if (o->json) {
         json_builder_begin_object(b);
-        if (d != NULL)
+        if (d != NULL) {
             details_json(d, h, b);
+            cli_json_string(b, "stalled", stall);
+        }
         policy_json(policy, b);
         json_builder_end_object(b);
         cli_json_print(b, out);
@@ -145,6 +150,8 @@ print(const cli_options *o, const qm_details *d, const qm_hardware *h,
     }
     if (d != NULL)
         details_text(d, h, t);
+    if (stall != NULL)
+        cli_table_row(t, "Problem", stall, NULL);
     policy_text(policy, t);
     cli_table_print(t, out);
 }

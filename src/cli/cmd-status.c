@@ -95,7 +95,9 @@ describe_failover(const qm_failover_status *f)
 static char *
 describe_health(const qm_vm_report *look, const qm_vm_status *status)
 {
-    if (look->record.state != QM_STATE_RUNNING || status->down != NULL)
+    if (status->stall == NULL &&
+        (look->error != NULL || look->record.state != QM_STATE_RUNNING ||
+         status->down != NULL))
         return g_strdup("-");
     return g_strconcat(qm__guest_health_name(status->health),
                        status->no_carrier != NULL ? ", no carrier" : "", NULL);
@@ -120,23 +122,26 @@ print_row(cli_table *t, const qm_vm_report *look, const qm_vm_status *status)
     }
     if (look->error != NULL) {
         cli_table_row(t, "?", or_dash(target->resource), "ERROR", "-", "-", "-",
-                      "-", "-", "-", "-", "-", failover, or_dash(target->vault),
-                      look->error->message, NULL);
+                      "-", "-", "-", "-", health, failover,
+                      or_dash(target->vault), look->error->message, NULL);
         return;
     }
     image = r->image_length > 0 ? qm__bytes(r->image_length) : g_strdup("-");
     generation = g_strdup_printf("%" G_GUINT64_FORMAT, r->generation);
     failed = g_strdup_printf("%u", r->failed_restores);
-    state = g_strconcat(qm_state_name(r->state),
-                        r->suspended ? " (paused)" : "", NULL);
+    state = g_strconcat(
+        qm_state_name(r->state),
+        r->suspended || status->health == QM_GUEST_IO_ERROR ? " (paused)" : "",
+        NULL);
     since = qm__local_time(r->time_us);
     gates = describe_gates(look);
-    cli_table_row(t, look->info.name, or_dash(target->resource),
-                  status->down != NULL && qm__has_owner(r) ? "DOWN" : state,
-                  qm__has_owner(r) ? r->owner.name : "-",
-                  r->target.id != 0 ? r->target.name : "-", generation, image,
-                  failed, since, or_dash(gates), health, failover,
-                  target->vault, or_dash(look->cause), NULL);
+    cli_table_row(
+        t, look->info.name, or_dash(target->resource),
+        status->down != NULL && qm__has_owner(r) ? "DOWN" : state,
+        qm__has_owner(r) ? r->owner.name : "-",
+        r->target.id != 0 ? r->target.name : "-", generation, image, failed,
+        since, or_dash(gates), health, failover, target->vault,
+        status->stall != NULL ? status->stall : or_dash(look->cause), NULL);
 }
 
 void
@@ -323,6 +328,7 @@ print_standing(JsonBuilder *b, const qm_vm_status *standing)
     cli_json_string(b, "doing", standing->doing);
     cli_json_string(b, "storage", standing->storage);
     cli_json_string(b, "health", qm__guest_health_name(standing->health));
+    cli_json_string(b, "stalled", standing->stall);
     print_failover(b, standing->failover);
 }
 

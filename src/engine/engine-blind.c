@@ -10,6 +10,9 @@
 #include "engine-shutdown.h"
 #include "reserved.h"
 #include "engine-private.h"
+#include "guest/stall.h"
+#include "postpone.h"
+#include "share-outage.h"
 
 #define SEEN     "seen" /* note: when a monitor read the vault */
 #define SEEN_FOR (60 * QM_S)
@@ -147,7 +150,8 @@ qm__engine_stop_blind(qm_engine *e, GError **error)
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    ok = stop_noted(e, &note, error);
+    ok = qm__stop_may_lose_memory(e, error) &&
+         (stop_noted(e, &note, error) || qm__stop_failed(e, error));
     qm__local_clear(&note);
     return ok;
 }
@@ -172,20 +176,59 @@ gate_vouches(qm_engine *e, const qm_local *note, const char *disk,
 }
 
 static bool
+holds_disks(qm_engine *e, const qm_local *note, GError **error)
+{
+    for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++)
+        if (!gate_vouches(e, note, *disk, error))
+            return false;
+    return qm__reserved_hold(note->uuid, qm__engine_call(e, e->t.end), error);
+}
+
+static bool
 vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
 {
     qm_vm_state state;
 
     if (!connect_blind(e, note, error) ||
-        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
-        return false;
-    for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++)
-        if (!gate_vouches(e, note, *disk, error))
-            return false;
-    if (!qm__reserved_hold(note->uuid, qm__engine_call(e, e->t.end), error))
+        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+        !holds_disks(e, note, error))
         return false;
     return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&
            note->generation != 0;
+}
+
+static qm_mount *
+find_outage(const qm_local *note, const GError *why)
+{
+    qm_mount *hung = qm__share_past_outage();
+
+    if (hung != NULL)
+        return hung;
+    return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT)
+               ? qm__outage_of_node()
+               : qm__outage_of_guest(note->uuid);
+}
+
+/* libvirt is left alone: each call could occupy one of its threads until the
+ * server is back. */
+bool
+qm__engine_is_stalled(qm_engine *e, const GError *why)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    g_autofree char *text = NULL;
+    qm_local note;
+
+    if (!qm__local_read(e->params.vault, &note, NULL))
+        return false;
+    if (note.generation != 0 && (hung = find_outage(&note, why)) != NULL &&
+        qm__vm_started(note.uuid) != 0 && holds_disks(e, &note, NULL)) {
+        text = qm__mount_outage_text(hung);
+        if (qm__stall_set(note.uuid, note.generation, QM_GUEST_NO_STORAGE,
+                          text))
+            qm__engine_report(e, "storage", "%s: the VM waits here", text);
+    }
+    qm__local_clear(&note);
+    return text != NULL;
 }
 
 void
@@ -215,13 +258,15 @@ qm__engine_seen_lately(qm_engine *e)
     if (!qm__local_read(e->params.vault, &note, NULL))
         return false;
     ok = note.disks != NULL && note.disks[0] != NULL &&
-         qm__seen_ago(note.uuid) < SEEN_FOR && vouch(e, &note, false, NULL);
+         qm__seen_ago(note.uuid) < SEEN_FOR &&
+         qm__stall_get(note.uuid, note.generation, NULL) == QM_GUEST_UNKNOWN &&
+         !qm__engine_is_stalled(e, NULL) && vouch(e, &note, false, NULL);
     qm__local_clear(&note);
     return ok;
 }
 
 bool
-qm__engine_vouched(qm_engine *e, GError **error)
+qm__engine_is_live(qm_engine *e, GError **error)
 {
     qm_local note;
     bool ok;
@@ -231,4 +276,17 @@ qm__engine_vouched(qm_engine *e, GError **error)
     ok = vouch(e, &note, true, error);
     qm__local_clear(&note);
     return ok;
+}
+
+bool
+qm__engine_vouched(qm_engine *e, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (qm__engine_is_stalled(e, NULL) || qm__engine_is_live(e, &why) ||
+        qm__engine_is_stalled(e, why))
+        return true;
+    if (why != NULL)
+        g_propagate_error(error, g_steal_pointer(&why));
+    return false;
 }

@@ -18,6 +18,8 @@
 #include "guest/vm-states.h"
 #include "engine-private.h"
 #include "disk-move.h"
+#include "guest/stall.h"
+#include "share-outage.h"
 
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
@@ -42,17 +44,26 @@ qm__engine_try_lock(qm_engine *e)
     return qm__engine_try_lock_vm(e, qm__engine_uuid(e));
 }
 
+static void
+report_pause(qm_engine *e, const char *text)
+{
+    (void) qm__stall_set(qm__engine_uuid(e), e->record.generation,
+                         QM_GUEST_IO_ERROR, text);
+}
+
 /* Storage that is full is as full on every other node, and a restart costs the
  * guest its memory: it waits here, and each look lets it try again. */
 static bool
 waits_for_room(qm_engine *e)
 {
-    g_autofree char *disks = NULL;
+    g_autofree char *disks = NULL, *text = NULL;
     g_autoptr(GError) why = NULL;
 
     if (!qm__vm_no_room(e->vm, qm__engine_call(e, e->t.end), &disks, &why) ||
         disks == NULL)
         return false;
+    text = g_strconcat("paused: no space for ", disks, NULL);
+    report_pause(e, text);
     qm__engine_report(e, "disk",
                       "no space left for %s: the guest is paused, and resumes "
                       "when space is freed",
@@ -92,6 +103,7 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
                     qm_vault_get_info(e->vault)->name, row->name);
         return false;
     }
+    qm__stall_clear(qm__engine_uuid(e));
     /* While an action works on the VM its gates may be in any state. */
     return !locked || qm__disks_check(e, e->record.generation,
                                       qm__engine_call(e, e->t.end), error);
@@ -210,7 +222,8 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
     if (probe && !qm__cluster_publish_boot(e->cluster,
                                            qm__engine_call(e, e->t.end), error))
         return false;
-    for (;;) {
+    *ret_running = qm__engine_is_stalled(e, NULL);
+    while (!*ret_running) {
         g_autoptr(GError) why = NULL;
 
         if (look(e, probe, ret_running, &why)) {
@@ -220,11 +233,13 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
                 qm__copy_remove(e, qm__engine_uuid(e), e->t.end);
             return true;
         }
-        if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-            qm__passed(MIN(until, e->t.work))) {
+        *ret_running = qm__engine_is_stalled(e, why);
+        if (!*ret_running && (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
+                              qm__passed(MIN(until, e->t.work)))) {
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }
         g_usleep(LOOK_AGAIN);
     }
+    return true;
 }

@@ -21,6 +21,7 @@
 #include "engine-private.h"
 #include "engine-watermark.h"
 #include "storage/reservation.h"
+#include "postpone.h"
 
 #define GATE_SUFFIX ".control"
 
@@ -238,6 +239,10 @@ qm__engine_end_copy(qm_engine *e, const qm_facts *facts, GError **error)
 void
 qm__engine_probed(qm_engine *e)
 {
+    /* After a cleanup by hand; otherwise quickmigd does it. */
+    if (e->resource != NULL)
+        (void) qm__postponed_stop_poll(
+            e->resource, qm__engine_call(e, e->t.end), NULL, NULL);
     if (e->vm == NULL)
         return;
     qm__engine_tell_key(e);

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "pacemaker/settle.h"
 #include "engine-private.h"
+#include "share-outage.h"
 
 #define SETTLE_TIME (10 * QM_S) /* a failed move holds up the whole cluster */
 
@@ -17,7 +18,7 @@
 static bool
 is_as_before(const qm_engine *e, qm_vm_state state)
 {
-    return state == QM_VM_RUNNING ||
+    return state == QM_VM_RUNNING || state == QM_VM_IO_ERROR ||
            (state == QM_VM_PAUSED && e->record.suspended);
 }
 
@@ -39,7 +40,7 @@ runs_on(qm_engine *e, uint8_t *ret_uuid)
                                 NULL) &&
                is_as_before(e, state);
     }
-    if (!qm__engine_vouched(e, NULL) ||
+    if (!qm__engine_is_live(e, NULL) ||
         !qm__local_read(e->params.vault, &note, NULL))
         return false;
     memcpy(ret_uuid, note.uuid, QM_UUID_LEN);

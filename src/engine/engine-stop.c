@@ -4,7 +4,7 @@
  * stop: afterwards nothing of the VM runs here, and the record does not say
  * so either.  A stop that fails gets the node fenced, so it falls back from
  * save to shutdown to destroy within its time; it fails only where it cannot
- * tell.
+ * tell.  While a file server is unreachable it is postponed (postpone.h).
  */
 #include "config.h"
 #include <inttypes.h>
@@ -24,6 +24,7 @@
 #include "engine-private.h"
 #include "engine-health.h"
 #include "disk-move.h"
+#include "postpone.h"
 
 /* Off, disks flushed, and written so. */
 static bool
@@ -76,7 +77,8 @@ force_off(qm_engine *e, qm_kill_reason reason, GError **error)
 
     if (e->params.stop_action == QM_STOP_POWEROFF)
         reason = QM_KILL_REQUESTED;
-    return qm__engine_destroy(e, qm__engine_uuid(e), reason, e->t.end, error) &&
+    return (reason != QM_KILL_NO_STOP || qm__stop_may_lose_memory(e, error)) &&
+           qm__engine_destroy(e, qm__engine_uuid(e), reason, e->t.end, error) &&
            power_off(e, cause, error);
 }
 
@@ -87,6 +89,8 @@ shut_down(qm_engine *e, qm_kill_reason or_else, GError **error)
     bool failed = or_else == QM_KILL_FAILED;
     g_autoptr(GError) why = NULL;
 
+    if (!failed && !qm__stop_may_lose_memory(e, error))
+        return false;
     if (ask_guest(e, failed, &why))
         return power_off(
             e,
@@ -377,8 +381,8 @@ stop_without_vault(qm_engine *e, const GError *why, GError **error)
     return false;
 }
 
-bool
-qm__engine_stop(qm_engine *e, GError **error)
+static bool
+stop_with_fallbacks(qm_engine *e, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
@@ -400,4 +404,11 @@ qm__engine_stop(qm_engine *e, GError **error)
     qm__local_remove(qm_vault_get_url(e->vault));
     QM_CRASH_POINT("note-removed");
     return true;
+}
+
+bool
+qm__engine_stop(qm_engine *e, GError **error)
+{
+    return qm__stop_await_server(e, error) &&
+           (stop_with_fallbacks(e, error) || qm__stop_failed(e, error));
 }

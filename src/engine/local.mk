@@ -99,12 +99,16 @@ src_libqmcore_la_SOURCES += \
 	src/engine/permit.h \
 	src/engine/place.c \
 	src/engine/place.h \
+	src/engine/postpone.c \
+	src/engine/postpone.h \
 	src/engine/rbd-note.c \
 	src/engine/rbd-note.h \
 	src/engine/reserved.c \
 	src/engine/reserved.h \
 	src/engine/save-start.c \
 	src/engine/save-start.h \
+	src/engine/share-outage.c \
+	src/engine/share-outage.h \
 	src/engine/stop-request.c \
 	src/engine/stop-request.h \
 	src/engine/storage-wait.c \

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A report is "TIME RESOURCE=WORD/GENERATION ... RESOURCE=awaits-storage ...".
+ * A VM that waits for storage has "RESOURCE=WORD:TEXT", escaped as in a URI.
  * Invariant: only a current report about the VM's current generation can say
  * "good".  Everything else reads as "unknown".
  */
@@ -9,6 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "health-report.h"
+#include "base/plain.h"
 
 #define AWAITS_STORAGE "awaits-storage"
 #define EXPIRES_S      (4 * QM_HEALTH_REFRESH_S)
@@ -33,6 +35,9 @@ static const struct {
                                  "QEMU stopped the guest on an internal error"},
     [QM_GUEST_SHUT_DOWN] = {"shutdown", "crashed",
                             "the guest shut down, but QEMU did not exit"},
+    [QM_GUEST_IO_ERROR] = {"paused", "paused", "paused by an I/O error"},
+    [QM_GUEST_NO_STORAGE] = {"no-storage", "no-storage",
+                             "its file server does not respond"},
 };
 
 const char *
@@ -50,7 +55,7 @@ qm__guest_health_text(qm_guest_health health)
 bool
 qm__guest_has_crashed(qm_guest_health health)
 {
-    return health >= QM_GUEST_PANICKED;
+    return health >= QM_GUEST_PANICKED && health <= QM_GUEST_SHUT_DOWN;
 }
 
 void
@@ -66,6 +71,14 @@ void
 qm__health_report_add_waiting(GString *entries, const char *resource)
 {
     g_string_append_printf(entries, " %s=" AWAITS_STORAGE, resource);
+}
+
+void
+qm__health_report_add_stall(GString *entries, const char *resource,
+                            qm_guest_health kind, const char *text)
+{
+    g_string_append_printf(entries, " %s=%s:", resource, kinds[kind].word);
+    g_string_append_uri_escaped(entries, text, "/:(),", FALSE);
 }
 
 char *
@@ -117,4 +130,36 @@ qm__health_report_awaits_storage(const char *report, const char *resource,
 
     qm__health_report_add_waiting(entry, resource);
     return is_current(report, now) && contains(report, entry);
+}
+
+static char *
+unescape(const char *at, qm_guest_health kind)
+{
+    g_autofree char *text =
+        g_uri_unescape_segment(at, strchrnul(at, ' '), NULL);
+
+    return qm__one_line(
+        g_utf8_make_valid(text != NULL ? text : kinds[kind].text, -1));
+}
+
+qm_guest_health
+qm__health_report_stall(const char *report, const char *resource, int64_t now,
+                        char **ret_text)
+{
+    if (!is_current(report, now))
+        return QM_GUEST_UNKNOWN;
+    for (qm_guest_health k = QM_GUEST_IO_ERROR; k < QM_GUEST_HEALTH_COUNT;
+         k++) {
+        g_autoptr(GString) entry = g_string_new(NULL);
+        const char *at;
+
+        qm__health_report_add_stall(entry, resource, k, "");
+        at = strstr(report, entry->str);
+        if (at == NULL)
+            continue;
+        if (ret_text != NULL)
+            *ret_text = unescape(at + entry->len, k);
+        return k;
+    }
+    return QM_GUEST_UNKNOWN;
 }

@@ -28,10 +28,14 @@ typedef enum {
     QM_GUEST_WATCHDOG,       /* paused by its watchdog */
     QM_GUEST_INTERNAL_ERROR, /* QEMU or KVM cannot run it any further */
     QM_GUEST_SHUT_DOWN,      /* it has shut down, but its QEMU remains */
+    /* It waits for its storage; see stall.h: */
+    QM_GUEST_IO_ERROR,   /* by an I/O error, such as a full disk */
+    QM_GUEST_NO_STORAGE, /* its file server does not respond */
     QM_GUEST_HEALTH_COUNT
 } qm_guest_health;
 
-/* "unknown", "good", "unresponsive", "unhealthy" or "crashed" */
+/* "unknown", "good", "unresponsive", "unhealthy", "crashed", "paused" or
+ * "no-storage" */
 const char *qm__guest_health_name(qm_guest_health health);
 /* A clause for messages: "the guest agent does not respond". */
 const char *qm__guest_health_text(qm_guest_health health);
@@ -47,11 +51,18 @@ qm_guest_health qm__health_report_find(const char *report, const char *resource,
  * The node then allows the start again when the storage is back. */
 bool qm__health_report_awaits_storage(const char *report, const char *resource,
                                       int64_t now);
+/* QM_GUEST_UNKNOWN: it does not wait for storage on that node.  @ret_text may
+ * be NULL; the caller frees. */
+qm_guest_health
+qm__health_report_stall(const char *report, const char *resource, int64_t now,
+                        char **ret_text);
 
 /* Append to the @entries of a report. */
 void qm__health_report_add(GString *entries, const char *resource,
                            uint64_t generation, qm_guest_health health);
 void qm__health_report_add_waiting(GString *entries, const char *resource);
+void qm__health_report_add_stall(GString *entries, const char *resource,
+                                 qm_guest_health kind, const char *text);
 /* The attribute's value; the caller frees. */
 char *qm__health_report_format(const char *entries, int64_t now);
 

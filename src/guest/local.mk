@@ -22,6 +22,8 @@ src_libqmcore_la_SOURCES += \
 	src/guest/live.h \
 	src/guest/pools.c \
 	src/guest/pools.h \
+	src/guest/stall.c \
+	src/guest/stall.h \
 	src/guest/state-file.c \
 	src/guest/state-file.h \
 	src/guest/throttle-plan.c \

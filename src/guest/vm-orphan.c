@@ -28,6 +28,8 @@
 #include "domain/scratch.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
+#include "base/runtime.h"
+#include "stall.h"
 
 #define CMDLINE_MAX  (1024 * 1024)
 #define GONE_IN      (5 * QM_S)
@@ -213,6 +215,45 @@ qm__vm_started(const uint8_t *uuid)
         return 0;
     g_snprintf(number, sizeof number, "%d", (int) pid);
     return g_get_real_time() - (qm__boottime() - started(number));
+}
+
+/* Every monitor needs it, so the last search of /proc is remembered. */
+static char *
+find_qemu(const uint8_t *uuid)
+{
+    g_autofree char *last = qm__note_read(uuid, "qemu");
+    char text[UUID_STR_LEN], *found;
+    pid_t pid;
+
+    uuid_unparse_lower(uuid, text);
+    if (last != NULL && is_qemu(last, text, false) && is_near(last))
+        return g_steal_pointer(&last);
+    if (!qm__vm_process(text, &pid, NULL) || pid == 0)
+        return NULL;
+    found = g_strdup_printf("%d", (int) pid);
+    (void) qm__note_write(uuid, "qemu", found, NULL); /* only a cache */
+    return found;
+}
+
+GStrv
+qm__vm_open_files(const uint8_t *uuid)
+{
+    g_autoptr(GStrvBuilder) files = g_strv_builder_new();
+    g_autofree char *pid = find_qemu(uuid);
+    g_autofree char *path = g_build_filename("/proc", pid, "fd", NULL);
+    g_autoptr(GDir) dir = pid != NULL ? g_dir_open(path, 0, NULL) : NULL;
+    const char *name;
+
+    if (dir == NULL)
+        return NULL;
+    while ((name = g_dir_read_name(dir)) != NULL) {
+        g_autofree char *link = g_build_filename(path, name, NULL);
+        g_autofree char *file = g_file_read_link(link, NULL);
+
+        if (file != NULL && file[0] == '/')
+            g_strv_builder_add(files, file);
+    }
+    return g_strv_builder_end(files);
 }
 
 /* @since: 0: whenever it was started, and whatever it does. */

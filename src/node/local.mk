@@ -32,6 +32,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/requests.c \
 	src/node/requests.h \
 	src/node/stale-guests.c \
+	src/node/stop-retry.c \
+	src/node/stop-retry.h \
 	src/node/storage-retry.c \
 	src/node/storage-retry.h \
 	src/node/storage.c \

@@ -21,14 +21,17 @@
 #include "engine/gate-client.h"
 #include "guest/health.h"
 #include "metrics.h"
+#include "guest/stall.h"
 
 #define GATE_CALL (2 * QM_S)
 
 typedef struct {
     const survey_vm *vm;
     survey_past past;
-    qm_health health; /* when it is here */
-    GArray *gates;    /* gate_seen */
+    qm_health health;      /* when it is here */
+    qm_guest_health stall; /* likewise */
+    char *stall_text;
+    GArray *gates; /* gate_seen */
 } vm_seen;
 
 typedef struct {
@@ -207,18 +210,38 @@ health(GString *out, const GArray *vms)
 }
 
 static void
+stalls(GString *out, const GArray *vms)
+{
+    metrics_family(out, "vm_stalled", "gauge", NULL,
+                   "A guest on this node waits for its storage.");
+    for (guint i = 0; i < vms->len; i++) {
+        const vm_seen *v = &g_array_index(vms, vm_seen, i);
+        g_autofree char *more = NULL;
+
+        if (v->stall_text == NULL)
+            continue;
+        more = g_strdup_printf(",reason=\"%s\"",
+                               g_strdelimit(v->stall_text, "\"\\\n", '?'));
+        metrics_number(out, "vm_stalled", v->vm->resource, more, 1);
+    }
+}
+
+static void
 guest_health(GString *out, const GArray *vms)
 {
-    static const qm_guest_health states[] = {QM_GUEST_UNKNOWN, QM_GUEST_GOOD,
-                                             QM_GUEST_SILENT, QM_GUEST_FAILING,
-                                             QM_GUEST_PANICKED};
+    static const qm_guest_health states[] = {
+        QM_GUEST_UNKNOWN,   QM_GUEST_GOOD,     QM_GUEST_SILENT,
+        QM_GUEST_FAILING,   QM_GUEST_PANICKED, QM_GUEST_IO_ERROR,
+        QM_GUEST_NO_STORAGE};
 
     metrics_family(out, "vm_health", "gauge", NULL,
                    "Health of a guest on this node.");
     for (guint i = 0; i < vms->len; i++) {
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
-        const char *now =
-            qm__guest_health_name(qm__health_current(&v->health, qm__now()));
+        const char *now = qm__guest_health_name(
+            v->stall != QM_GUEST_UNKNOWN
+                ? v->stall
+                : qm__health_current(&v->health, qm__now()));
 
         for (size_t s = 0; v->vm->here && s < G_N_ELEMENTS(states); s++) {
             const char *name = qm__guest_health_name(states[s]);
@@ -251,6 +274,7 @@ virtual_machines(GString *out, const GArray *vms)
           offsetof(survey_past, failed_restores));
     health(out, vms);
     guest_health(out, vms);
+    stalls(out, vms);
     metrics_family(out, "vm_no_carrier", "gauge", NULL,
                    "1: a network of the VM has lost its uplink on this node.");
     for (guint i = 0; i < vms->len; i++) {
@@ -393,6 +417,7 @@ clear_vm(gpointer p)
     for (guint i = 0; i < v->gates->len; i++)
         g_free(g_array_index(v->gates, gate_seen, i).disk);
     g_array_unref(v->gates);
+    g_free(v->stall_text);
 }
 
 static GArray *
@@ -407,8 +432,11 @@ look(const GPtrArray *vms, const char *dir)
                      .gates = g_array_new(FALSE, FALSE, sizeof(gate_seen))};
 
         (void) survey_past_get(dir, vm->resource, &v.past);
-        if (vm->here)
+        if (vm->here) {
             qm__health_read(vm->local.uuid, vm->local.generation, &v.health);
+            v.stall = qm__stall_get(vm->local.uuid, vm->local.generation,
+                                    &v.stall_text);
+        }
         for (char **d = vm->here ? vm->local.disks : NULL;
              d != NULL && *d != NULL; d++) {
             gate_seen g = {0};

@@ -12,6 +12,7 @@
 #include "guest/health.h"
 #include "pacemaker/cluster.h"
 #include "publish-health.h"
+#include "guest/stall.h"
 
 #define CALL (20 * QM_S)
 #define END  QM_S /* a stop waits for it */
@@ -22,8 +23,14 @@ static int64_t refresh_at;
 void
 qm__health_collect(GString *entries, const qm_local *vm)
 {
+    g_autofree char *text = NULL;
+    qm_guest_health stall = qm__stall_get(vm->uuid, vm->generation, &text);
     qm_health h;
 
+    if (stall != QM_GUEST_UNKNOWN) {
+        qm__health_report_add_stall(entries, vm->resource, stall, text);
+        return;
+    }
     qm__health_read(vm->uuid, vm->generation, &h);
     qm__health_report_add(entries, vm->resource, vm->generation,
                           qm__health_current(&h, qm__now()));

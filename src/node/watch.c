@@ -7,7 +7,7 @@
  * time; it notes it.  A merge or a copy
  * that ends does send an event: then the daemon wakes this process at once.
  * Now and then it looks at the disks' gates, too (storage.c), publishes the
- * guests' health, and retries starts that failed for their storage.
+ * guests' health, and retries starts and stops that failed for their storage.
  */
 #include "config.h"
 #include <poll.h>
@@ -29,6 +29,7 @@
 #include "publish-health.h"
 #include "resource-agents/agent.h"
 #include "storage-retry.h"
+#include "stop-retry.h"
 
 #define URI      "qemu:///system"
 #define EVERY_MS 2000
@@ -174,6 +175,7 @@ look_at_all(virConnectPtr conn, GHashTable *known)
         return;
     qm__storage_tell();
     qm__storage_retry(health);
+    qm__stop_retry();
     qm__health_publish(health->str);
 }
 

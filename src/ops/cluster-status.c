@@ -11,9 +11,31 @@
 #include "pacemaker/placement.h"
 #include "rating/uplinks.h"
 
+/* The vault, which names the owner, may be unreadable for the same reason. */
+qm_guest_health
+qm__vm_stall(GHashTable *health, const char *resource, char **ret_text)
+{
+    qm_guest_health kind = QM_GUEST_UNKNOWN;
+    GHashTableIter i;
+    gpointer report;
+
+    if (health == NULL || resource == NULL)
+        return kind;
+    g_hash_table_iter_init(&i, health);
+    while (kind == QM_GUEST_UNKNOWN &&
+           g_hash_table_iter_next(&i, NULL, &report))
+        kind = qm__health_report_stall(report, resource, g_get_real_time(),
+                                       ret_text);
+    return kind;
+}
+
 qm_guest_health
 qm__vm_health(GHashTable *health, const qm_vm_report *look)
 {
+    qm_guest_health stall = qm__vm_stall(health, look->target->resource, NULL);
+
+    if (stall != QM_GUEST_UNKNOWN)
+        return stall;
     if (health == NULL || look->error != NULL ||
         look->target->resource == NULL ||
         look->record.state != QM_STATE_RUNNING)
@@ -64,6 +86,7 @@ read_reports(const qm_snapshot *scene, const qm_vm_report *look,
         return;
     }
     status->health = qm__vm_health(scene->health, look);
+    (void) qm__vm_stall(scene->health, resource, &status->stall);
     status->failover = qm__failover_status_new(scene, resource);
     if (status->failover != NULL)
         status->no_carrier =
@@ -117,6 +140,7 @@ qm__vm_status_is_same(const qm_vm_status *a, const qm_vm_status *b)
     return a->down == NULL && b->down == NULL && a->known == b->known &&
            a->wanted == b->wanted && g_strcmp0(a->doing, b->doing) == 0 &&
            g_strcmp0(a->storage, b->storage) == 0 && a->health == b->health &&
+           g_strcmp0(a->stall, b->stall) == 0 &&
            g_strcmp0(a->no_carrier, b->no_carrier) == 0 &&
            qm__failover_status_equal(a->failover, b->failover);
 }
@@ -126,6 +150,7 @@ qm__vm_status_clear(qm_vm_status *standing)
 {
     g_clear_pointer(&standing->down, qm__outage_free);
     g_clear_pointer(&standing->doing, g_free);
+    g_clear_pointer(&standing->stall, g_free);
     g_clear_pointer(&standing->no_carrier, g_free);
     g_clear_pointer(&standing->failover, qm__failover_status_free);
 }

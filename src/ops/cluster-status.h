@@ -18,12 +18,16 @@ typedef struct {
     bool wanted;         /* false: its target role is Stopped */
     const char *storage; /* "open" …; NULL: not known, or it does not run */
     qm_guest_health health;
-    char *no_carrier;             /* of a network on its node; NULL: none */
+    char *stall;      /* why it waits for storage; NULL: it does not */
+    char *no_carrier; /* of a network on its node; NULL: none */
     qm_failover_status *failover; /* NULL: it does not run, or unknown */
 } qm_vm_status;
 
 /* @health: as in qm_snapshot. */
 qm_guest_health qm__vm_health(GHashTable *health, const qm_vm_report *look);
+/* See qm__health_report_stall(); on any node. */
+qm_guest_health
+qm__vm_stall(GHashTable *health, const char *resource, char **ret_text);
 /* Will a node start it when its storage is back? */
 bool qm__vm_awaits_storage(GHashTable *health, const char *resource);
 

@@ -15,6 +15,7 @@
 #include "resource-defaults.h"
 #include "resource-plan.h"
 #include "vm-report.h"
+#include "share-status.h"
 
 #define STANDBY (20 * QM_S)
 #define UNSURE  "%s is in standby, and may NOT be safe to switch off: "
@@ -162,13 +163,16 @@ check_vaults(const drain *d, GError **error)
         const qm_vm_report *vm = d->vms->pdata[i];
         const char *id = vm->target->resource;
 
-        if (qm__refuse_if_lost(id, vm->error, NULL))
+        if (qm__refuse_if_lost(id, vm->error, NULL) &&
+            !g_error_matches(vm->error, QM_ERROR, QM_ERROR_TIMEOUT))
             continue;
         if (state == NULL &&
             !qm__placement_query(qm__op_deadline(d->ctx), &state, error))
             return false;
-        if (qm__resource_location(state, id, d->node) == QM_IS_THERE)
-            return qm__refuse_if_lost(id, vm->error, error);
+        if (qm__resource_location(state, id, d->node) == QM_IS_THERE &&
+            !(qm__refuse_if_lost(id, vm->error, error) &&
+              qm__require_file_server(d->ctx, id, error)))
+            return false;
     }
     return true;
 }

@@ -137,6 +137,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/resource-wait.h \
 	src/ops/set-params.c \
 	src/ops/set-params.h \
+	src/ops/share-status.c \
+	src/ops/share-status.h \
 	src/ops/snapshot-transfer.c \
 	src/ops/snapshot-transfer.h \
 	src/ops/snapshot.c \

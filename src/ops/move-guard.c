@@ -11,6 +11,7 @@
 #include "explain.h"
 #include "move-guard.h"
 #include "planning.h"
+#include "share-status.h"
 
 #define CALL     (20 * QM_S)
 #define TRIES    3
@@ -43,7 +44,8 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
     qm_node from, to;
     bool ok = false;
 
-    if (!qm__placement_look(resource, node, qm__deadline_in(CALL), &at, &place,
+    if (!qm__require_file_server(ctx, resource, error) ||
+        !qm__placement_look(resource, node, qm__deadline_in(CALL), &at, &place,
                             error))
         return false;
     if (!at.found || !at.ours)

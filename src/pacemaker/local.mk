@@ -65,6 +65,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/settle.h \
 	src/pacemaker/simulation.c \
 	src/pacemaker/simulation.h \
+	src/pacemaker/stop-hold.c \
+	src/pacemaker/stop-hold.h \
 	src/pacemaker/temporary.c \
 	src/pacemaker/temporary.h \
 	src/pacemaker/tool.c \

@@ -371,6 +371,10 @@ TESTS += tests/unit/gate_states_test
 tests_unit_gate_states_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/src/gate
 tests_unit_gate_states_test_LDADD = src/gate/libqmgate.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/share_test
+TESTS += tests/unit/share_test
+tests_unit_share_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/gate_right_test
 TESTS += tests/unit/gate_right_test
 tests_unit_gate_right_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/src/gate

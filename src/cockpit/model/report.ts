@@ -115,7 +115,9 @@ export interface Vm {
     wanted?: boolean | null;
     /** what Pacemaker does with it now */
     doing?: string | null;
-    health?: "unknown" | "good" | "unresponsive" | "unhealthy" | "crashed";
+    health?: "unknown" | "good" | "unresponsive" | "unhealthy" | "crashed" | "paused" | "no-storage";
+    /** why it waits for its storage */
+    stalled?: string | null;
     /** null: it does not run */
     failover?: Failover | null;
     problems?: VmProblem[];

@@ -56,7 +56,7 @@ export function stateOf(vm: Vm, nodes: ClusterNode[], job?: Job): Judgement {
         return { level: "info", text: _("Migrating") };
     if (vm.away !== undefined)
         return { level: "info", text: _("Unreachable from here") };
-    if (vm.down?.cause === "storage")
+    if (vm.down?.cause === "storage" || vm.health === "no-storage")
         return { level: "danger", text: _("Waiting for storage") };
     if (vm.error !== null)
         return { level: "danger", text: _("Unknown") };
@@ -67,6 +67,8 @@ export function stateOf(vm: Vm, nodes: ClusterNode[], job?: Job): Judgement {
         return { level: "info", text: doing() };
     if (vm.down)
         return { level: "danger", text: _("Down") };
+    if (vm.health === "paused")
+        return { level: "danger", text: _("Paused") };
     if (vm.state === "RUNNING" && vm.paused)
         return { level: "warning", text: _("Paused") };
     return STATES[vm.state ?? ""]?.() ?? { level: "warning", text: vm.state ?? "?" };
@@ -143,6 +145,8 @@ const UNHEALTHY: Record<string, () => string> = {
 export function healthOf(vm: Vm, nodes: ClusterNode[]): Judgement | null {
     const problems = problemsOf(vm, nodes).filter(p => p.topic !== "failover" && p.level !== "info");
     const level = worst(problems.map(p => p.level));
+    if (vm.stalled)
+        return { level: "danger", text: vm.stalled };
     const only = problems.length === 1 ? problems[0]?.topic : undefined;
     if (only !== undefined && only !== "definition")
         return { level, text: only === "network" ? _("No carrier") : UNHEALTHY[vm.health ?? ""]?.() ?? _("Unknown") };

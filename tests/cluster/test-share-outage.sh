@@ -1,0 +1,69 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 300
+#
+# A file server that hangs for longer than a monitor's timeout, is full, or is
+# not mounted: the guest keeps its memory, and commands name the cause.
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/cluster/pools.sh
+. "$(dirname "$0")/pools.sh"
+# shellcheck source=tests/cluster/share-outage.sh
+. "$(dirname "$0")/share-outage.sh"
+
+server_hangs() {
+    local began=$SECONDS
+    say "the server hangs, and its clients cannot be killed"
+    lab share wedge
+    answers n2 "$HUNG" status
+    answers n1 "$HUNG" doctor
+    answers n3 "$HUNG" pool list
+    answers n1 "$HUNG" move web n2
+    await_health web no-storage
+    answers n2 "cannot be saved" stop web
+    stays_until $((began + MONITOR_TIMEOUT + 7)) web
+    lab share resume
+    vm_same_boot web
+}
+
+metrics_show() { # TEXT
+    on n1 quickmigd --survey
+    on n1 grep -F "$1" /run/quickmig.prom
+}
+
+share_is_full() {
+    local text="paused: no space for vda"
+    say "the share is full"
+    lab share fill
+    await_health web paused
+    answers n2 "$text" status
+    answers n2 "$text" show web
+    answers n2 "$text" doctor
+    lab_wait_until 20 metrics_show "vm_stalled{resource=\"web\",reason=\"$text\"} 1" ||
+        die "the metrics do not show the pause"
+    lab share free
+    vm_same_boot web
+    with_all await_health web unknown
+}
+
+not_mounted() { # NODE TEXT
+    lab share unmount "$1"
+    answers "$1" "$2" status
+    is_false grep rebuild "$QM_LAB_DIR/answer" || die "status advises a rebuild"
+    lab share mount "$1"
+}
+
+shared_cluster_up
+on n1 crm_resource -r node -p metrics -v /run/quickmig.prom
+vm_create web file
+start_impatient web
+server_hangs
+share_is_full
+say "the share is not mounted"
+not_mounted n2 "$SHARED is not mounted on this node: mount it"
+on n3 sh -c "echo 'sw:/share $SHARED nfs noauto 0 0' >>/etc/fstab"
+not_mounted n3 "(sw:/share) is not mounted on this node: run mount $SHARED"
+has_not_failed web
+nobody_is_fenced

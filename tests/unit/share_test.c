@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * I/O with deadlines.  Opening a FIFO stands in for a call that hangs.
+ */
+#include "config.h"
+#include <errno.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "unit.h"
+#include "base/share.h"
+#include "base/timeouts.h"
+#include "guest/health-report.h"
+
+static char *lock_path, *fifo;
+
+static bool
+is_locked(void)
+{
+    struct flock lock = {.l_type = F_WRLCK};
+    int fd = open(lock_path, O_RDWR);
+
+    assert_int_equal(fcntl(fd, F_OFD_GETLK, &lock), 0);
+    close(fd);
+    return lock.l_type != F_UNLCK;
+}
+
+static bool
+is_unlocked_within(int64_t time)
+{
+    int64_t deadline = qm__deadline_in(time);
+
+    while (is_locked() && !qm__passed(deadline))
+        g_usleep(QM_MS);
+    return !is_locked();
+}
+
+static qm_share *
+hang_with_lock(int *ret_fd)
+{
+    qm_share *s = qm__share_new_for_disk(fifo, INT64_MAX);
+    struct flock lock = {.l_type = F_WRLCK};
+
+    *ret_fd = qm__share_openat(s, AT_FDCWD, lock_path, O_RDWR | O_CREAT, 0600);
+    g_assert_cmpint(qm__share_lock(s, *ret_fd, F_OFD_SETLK, &lock), ==, 0);
+    qm__share_set_deadline(s, qm__deadline_in(300 * QM_MS));
+    g_assert_cmpint(qm__share_openat(s, AT_FDCWD, fifo, O_WRONLY, 0), ==, -1);
+    g_assert_cmpint(errno, ==, ETIMEDOUT);
+    return s;
+}
+
+static void
+expect_lock_until_call_ends(void)
+{
+    assert_false(is_unlocked_within(200 * QM_MS));
+    close(open(fifo, O_RDONLY));
+    assert_true(is_unlocked_within(30 * QM_S));
+}
+
+static void
+lock_outlasts_close(void **state)
+{
+    int fd;
+    qm_share *s = hang_with_lock(&fd);
+
+    assert_int_equal(qm__share_close(s, fd), -1);
+    qm__share_free(s);
+    expect_lock_until_call_ends();
+}
+
+/* As Pacemaker ends an action, whose output it reads to the end. */
+static void
+lock_outlasts_process_group(void **state)
+{
+    int output[2], fd, status;
+    char byte;
+
+    assert_int_equal(pipe(output), 0);
+    if (fork() == 0) {
+        setpgid(0, 0);
+        hang_with_lock(&fd);
+        kill(-getpid(), SIGKILL);
+    }
+    close(output[1]);
+    assert_int_equal(read(output[0], &byte, 1), 0);
+    assert_true(wait(&status) > 0 && WTERMSIG(status) == SIGKILL);
+    expect_lock_until_call_ends();
+}
+
+static void
+session_continues_after_late_call(void **state)
+{
+    int fd, reader;
+    g_autoptr(qm_share) s = hang_with_lock(&fd);
+    char text[8];
+
+    assert_int_equal(qm__share_pwrite(s, fd, "dropped", 8, 0), -1);
+    reader = open(fifo, O_RDONLY);
+    qm__share_set_deadline(s, INT64_MAX);
+    assert_int_equal(qm__share_pwrite(s, fd, "ok", 3, 0), 3);
+    assert_int_equal(qm__share_pread(s, fd, text, sizeof text, 0), 3);
+    assert_string_equal(text, "ok");
+    assert_int_equal(read(reader, text, 1), 0); /* the late file was closed */
+    assert_int_equal(qm__share_close(s, fd), 0);
+    assert_false(is_locked());
+    close(reader);
+}
+
+static void
+mounts_are_found(void **state)
+{
+    g_autoptr(GPtrArray) m = qm__mounts_parse(
+        "1 0 0:1 / / rw - 9p root rw\n"
+        "2 1 0:2 / /vm rw shared:1 - autofs systemd-1 rw\n"
+        "3 2 0:3 / /vm rw shared:2 master:3 - nfs4 nas:/vm rw\n"
+        "4 3 8:1 / /vm/local rw - ext4 /dev/sda1 rw\n"
+        "5 1 0:5 / /a\\040b rw - fuse.glusterfs g:/v rw\n"
+        "damaged - \n");
+
+    assert_string_equal(qm__mounts_find(m, "/vm/a")->source, "nas:/vm");
+    assert_int_equal(qm__mounts_find(m, "/a b")->kind, QM_FS_FUSE);
+    assert_null(qm__mounts_find(m, "/vm/local/a"));
+    assert_null(qm__mounts_find(m, "/vms"));
+}
+
+static void
+stalls_are_reported(void **state)
+{
+    g_autoptr(GString) r = g_string_new("1 bad=paused:%zz");
+    g_autofree char *text = NULL, *fallback = NULL;
+
+    qm__health_report_add_stall(r, "web", QM_GUEST_NO_STORAGE, "a db=good/1");
+    assert_int_equal(qm__health_report_stall(r->str, "web", QM_S, &text),
+                     QM_GUEST_NO_STORAGE);
+    assert_string_equal(text, "a db=good/1");
+    assert_int_equal(qm__health_report_find(r->str, "db", 1, QM_S),
+                     QM_GUEST_UNKNOWN);
+    assert_int_equal(qm__health_report_stall(r->str, "web", 999 * QM_S, NULL),
+                     QM_GUEST_UNKNOWN);
+    qm__health_report_stall(r->str, "bad", QM_S, &fallback);
+    assert_string_equal(fallback, "paused by an I/O error");
+}
+
+int
+main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lock_outlasts_close),
+        cmocka_unit_test(lock_outlasts_process_group),
+        cmocka_unit_test(session_continues_after_late_call),
+        cmocka_unit_test(mounts_are_found),
+        cmocka_unit_test(stalls_are_reported),
+    };
+    g_autofree char *dir = g_dir_make_tmp("share-XXXXXX", NULL);
+    int failed;
+
+    lock_path = g_build_filename(dir, "lock", NULL);
+    fifo = g_build_filename(dir, "fifo", NULL);
+    g_assert_cmpint(mkfifo(fifo, 0600), ==, 0);
+    failed = cmocka_run_group_tests(tests, NULL, NULL);
+    unlink(lock_path);
+    unlink(fifo);
+    rmdir(dir);
+    return failed;
+}
