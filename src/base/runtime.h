@@ -19,7 +19,6 @@
  *   vm/UUID/summary    the domain at the last look; see engine-sources.h
  *   vm/UUID/images     the generation in which its images were checked
  *   vm/UUID/disk-move  a disk is being moved; see engine/disk-journal.h
- *   request.key        for requests between nodes; see hints/seal.h
  *   hook               libvirt has run the hook
  *   gate/UUID-vda.sock      NBD, owned by QEMU's user, 0600
  *   gate/UUID-vda.vhost.sock  the same for vhost-user

@@ -41,7 +41,7 @@ create_key(const char *path)
 
     if (RAND_priv_bytes(secret, sizeof secret) == 1 &&
         g_file_set_contents_full(draft, (char *) secret, sizeof secret,
-                                 G_FILE_SET_CONTENTS_NONE, 0600, NULL))
+                                 G_FILE_SET_CONTENTS_DURABLE, 0600, NULL))
         (void) !link(draft, path);
     (void) unlink(draft);
     explicit_bzero(secret, sizeof secret);
@@ -56,8 +56,14 @@ qm__seal_new(const char *path, bool caller, qm_seal **ret, GError **error)
 
     if (access(path, F_OK) != 0)
         create_key(path);
-    if (!g_file_get_contents(path, &secret, &length, NULL))
-        return failed("read", error);
+    if (!g_file_get_contents(path, &secret, &length, NULL) ||
+        length != KEY_LEN) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "cannot create or read this node's key %s: check the free "
+                    "space, and delete the file if it is damaged",
+                    path);
+        return false;
+    }
     s->caller = caller;
     s->own = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL,
                                           (uint8_t *) secret, length);

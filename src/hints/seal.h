@@ -7,13 +7,11 @@
  * Encrypts and authenticates what two nodes send over a channel.  Anybody in
  * Pacemaker's group haclient can read and send on corosync, even with a
  * read-only ACL.  So each node has a key that only root can read, and its
- * public half counts only as the CIB has it.
+ * public half counts only as the CIB's configuration has it.
  */
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
-
-#define QM_SEAL_ATTRIBUTE "quickmig-request-key"
 
 /* What each side sends first, in the clear. */
 typedef struct {

@@ -2,8 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Tells the cluster, once, what does not change while this host is up: its
- * capacity.  On a thread of its own, because Pacemaker may take its time, or be
- * started later than quickmigd, and moves do not wait for this.
+ * capacity and its key.  On a thread of its own, because Pacemaker may take its
+ * time, or be started later than quickmigd, and moves do not wait for this.
  */
 #include "config.h"
 #include <sys/sysinfo.h>
@@ -11,6 +11,7 @@
 #include "pacemaker/cluster.h"
 #include "base/log.h"
 #include "node.h"
+#include "ops/channel.h"
 #include "base/timeouts.h"
 
 #define AT_MOST (60 * QM_S)
@@ -35,12 +36,23 @@ publish_capacity(const char *node)
     return false;
 }
 
+static bool
+publish_key(const char *node)
+{
+    g_autoptr(GError) error = NULL;
+
+    if (qm__channel_publish_key(node, qm__deadline_in(AT_MOST), &error))
+        return true;
+    qm__info("%s; trying again", error->message);
+    return false;
+}
+
 static gpointer
 run(gpointer data)
 {
     g_autofree char *node = data;
 
-    while (!publish_capacity(node))
+    while (!publish_capacity(node) || !publish_key(node))
         g_usleep((gulong) AGAIN);
     return NULL;
 }

@@ -9,6 +9,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "channel.h"
+#include "pacemaker/change.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "hints/peer.h"
@@ -17,12 +18,19 @@
 #define RETRY_MS    20 /* under flow control, and while a key is published */
 #define SEND_WITHIN (60 * QM_S)
 
+/* The CIB's ACLs guard a permanent node attribute.  A transient one proves
+ * nothing: Pacemaker writes each update with the rights of whoever created the
+ * attribute.  It is all that release 0.2.0 has. */
+#define PERMANENT_KEY "quickmig-node-key"
+#define TRANSIENT_KEY "quickmig-request-key"
+
 struct qm_channel {
     GMutex mutex;
     cpg_handle_t handle;
     bool initialized;
     int fd;
     qm_seal *seal;
+    bool caller, authenticated;
     uint32_t node, pid; /* the other side; pid 0: its hello has not come */
     qm_hello hello;
     GQueue in; /* GBytes, sealed */
@@ -130,35 +138,82 @@ await_input(const qm_channel *c, int timeout_ms)
 
 /* --- keys ---------------------------------------------------------------- */
 
-static bool
-is_published(uint32_t node, const qm_hello *hello, int64_t deadline,
-             char **ret_text)
-{
-    g_autofree char *id = g_strdup_printf("%" PRIu32, node);
-    g_autofree char *text = g_base64_encode(hello->key, sizeof hello->key);
-    g_autofree char *name = NULL, *value = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib, *state;
+typedef struct {
+    char *node;                  /* its name */
+    char *permanent, *transient; /* NULL: not set */
+} published_keys;
 
-    if (qm__cib_load(deadline, &doc, &cib, NULL) &&
-        (state = qm__walk_find(cib, "node_state", id)) != NULL &&
-        (name = qm__walk_get(state, "uname")) != NULL)
-        value = qm__cib_transient(cib, name, QM_SEAL_ATTRIBUTE);
-    if (ret_text != NULL)
-        *ret_text = g_strdup(text);
-    return g_strcmp0(value, text) == 0;
+static void
+clear_keys(published_keys *keys)
+{
+    g_free(keys->node);
+    g_free(keys->permanent);
+    g_free(keys->transient);
+}
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(published_keys, clear_keys)
+
+static bool
+read_keys(const char *name, uint32_t id, int64_t deadline, published_keys *ret,
+          GError **error)
+{
+    g_autofree char *number = g_strdup_printf("%" PRIu32, id);
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib, *nodes, *node = NULL;
+
+    if (!qm__cib_load(deadline, &doc, &cib, error))
+        return false;
+    if ((nodes = qm__cib_next(cib, NULL, "nodes")) != NULL)
+        node = name != NULL ? qm__cib_node(nodes, name)
+                            : qm__walk_find(nodes, "node", number);
+    if (node == NULL || (ret->node = qm__walk_get(node, "uname")) == NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                    "node %s is not in the CIB", name != NULL ? name : number);
+        return false;
+    }
+    ret->permanent =
+        qm__cib_value(nodes, node, "instance_attributes", PERMANENT_KEY);
+    ret->transient = qm__cib_transient(cib, ret->node, TRANSIENT_KEY);
+    return true;
 }
 
-/* Once in a boot, and only if the node takes part in a request. */
-static bool
-publish_key(qm_channel *c, int64_t deadline, GError **error)
+static char *
+key_text(const qm_hello *hello)
 {
-    g_autofree char *text = NULL;
-    unsigned self = 0;
+    return g_base64_encode(hello->key, sizeof hello->key);
+}
 
-    (void) cpg_local_get(c->handle, &self); /* else it is published again */
-    return is_published(self, qm__seal_hello(c->seal), deadline, &text) ||
-           qm__cluster_tell(QM_SEAL_ATTRIBUTE, text, deadline, error);
+/* The key outlasts reboots, so that it changes the configuration only once. */
+static bool
+load_key(bool caller, qm_seal **ret, GError **error)
+{
+    g_autofree char *path = g_build_filename(qm__state_dir(), "node.key", NULL);
+
+    (void) g_mkdir_with_parents(qm__state_dir(),
+                                0700); /* the next reports it */
+    return qm__seal_new(path, caller, ret, error);
+}
+
+/* This node is given by its @name or, if that is NULL, its @id. */
+static bool
+publish_key(const qm_seal *seal, const char *name, uint32_t id,
+            int64_t deadline, GError **error)
+{
+    g_autofree char *key = key_text(qm__seal_hello(seal));
+    g_auto(published_keys) own = {0};
+
+    return read_keys(name, id, deadline, &own, error) &&
+           (g_strcmp0(own.permanent, key) == 0 ||
+            qm__node_set_attribute(own.node, PERMANENT_KEY, key, deadline,
+                                   error));
+}
+
+bool
+qm__channel_publish_key(const char *self, int64_t deadline, GError **error)
+{
+    g_autoptr(qm_seal) seal = NULL;
+
+    return load_key(false, &seal, error) &&
+           publish_key(seal, self, 0, deadline, error);
 }
 
 static bool
@@ -175,17 +230,37 @@ await_hello(qm_channel *c, int64_t deadline, GError **error)
     return true;
 }
 
+/* A caller settles for the transient key only of a node that has no other.  A
+ * callee accepts it just to deliver its refusal. */
 static bool
 check_key(qm_channel *c, int64_t deadline, GError **error)
 {
-    while (!is_published(c->node, &c->hello, deadline, NULL))
-        if (!again(CS_ERR_TRY_AGAIN, deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                        "its key is not the node attribute %s in the CIB",
-                        QM_SEAL_ATTRIBUTE);
-            return false;
-        }
-    return qm__seal_meet(c->seal, &c->hello, error);
+    g_autofree char *key = key_text(&c->hello);
+    g_autofree char *own = key_text(qm__seal_hello(c->seal));
+
+    do {
+        g_auto(published_keys) other = {0};
+
+        if (!read_keys(NULL, c->node, deadline, &other, NULL))
+            continue;
+        c->authenticated = g_strcmp0(other.permanent, key) == 0;
+        if (c->authenticated)
+            return qm__seal_meet(c->seal, &c->hello, error);
+        if (g_strcmp0(other.transient, key) == 0 &&
+            (!c->caller || other.permanent == NULL))
+            return qm__cluster_tell(TRANSIENT_KEY, own, deadline, error) &&
+                   qm__seal_meet(c->seal, &c->hello, error);
+    } while (again(CS_ERR_TRY_AGAIN, deadline));
+    g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
+                "its key does not match its node attribute " PERMANENT_KEY
+                "; if the node was downgraded, delete that attribute");
+    return false;
+}
+
+bool
+qm__channel_authenticated(const qm_channel *c)
+{
+    return c->authenticated;
 }
 
 /* --- opening ------------------------------------------------------------- */
@@ -194,14 +269,16 @@ static qm_channel *
 open_channel(uint64_t id, uint32_t node, bool caller, int64_t deadline,
              GError **error)
 {
-    g_autofree char *key = g_build_filename(qm__run_dir(), "request.key", NULL);
     g_autoptr(qm_channel) c = g_new0(qm_channel, 1);
+    unsigned self = 0;
 
     g_mutex_init(&c->mutex);
     c->node = node;
-    if (!qm__runtime_prepare(NULL, error) ||
-        !qm__seal_new(key, caller, &c->seal, error) ||
-        !join(c, id, deadline, error) || !publish_key(c, deadline, error))
+    c->caller = caller;
+    if (!load_key(caller, &c->seal, error) || !join(c, id, deadline, error))
+        return NULL;
+    (void) cpg_local_get(c->handle, &self); /* 0 is not in the CIB */
+    if (!publish_key(c->seal, NULL, self, deadline, error))
         return NULL;
     return g_steal_pointer(&c);
 }

@@ -6,13 +6,16 @@
 /*
  * A reliable, private connection between two processes on different nodes: a
  * corosync process group of their own, with sealed messages (hints/seal.h).
- * Unlike a hint, what arrives here comes from root on the other node.
  */
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
 
 typedef struct qm_channel qm_channel;
+
+/* Stores the public key of this node, @self, in the CIB unless it is there. */
+bool
+qm__channel_publish_key(const char *self, int64_t deadline, GError **error);
 
 /* Asks quickmigd on @node for a process that accepts the channel.  REFUSED:
  * none runs there.  TIMEOUT: it does not answer. */
@@ -21,6 +24,9 @@ bool qm__channel_call(uint32_t node, int64_t deadline, qm_channel **ret,
 /* The other side, for a QM_MESSAGE_REQUEST from @node. */
 bool qm__channel_accept(uint64_t id, uint32_t node, int64_t deadline,
                         qm_channel **ret, GError **error);
+/* Is the other side root on its node?  If not, it may be an older release or
+ * any member of haclient: run nothing for it. */
+bool qm__channel_authenticated(const qm_channel *c);
 void qm__channel_close(qm_channel *c);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_channel, qm__channel_close)
 
