@@ -43,6 +43,15 @@ qm__fields_pack(const qm_field *fields, const void *from)
     return g_variant_builder_end(&b);
 }
 
+static void
+clear(const qm_field *f, void *member)
+{
+    if (f->kind == QM_FIELD_TEXT)
+        g_clear_pointer((char **) member, g_free);
+    else if (f->kind == QM_FIELD_LIST)
+        g_clear_pointer((GStrv *) member, g_strfreev);
+}
+
 static bool
 unpack(const qm_field *f, GVariant *value, void *member)
 {
@@ -50,6 +59,7 @@ unpack(const qm_field *f, GVariant *value, void *member)
                                          ? G_VARIANT_TYPE_BYTESTRING_ARRAY
                                          : G_VARIANT_TYPE_BYTESTRING))
         return false;
+    clear(f, member); /* a dictionary can repeat a key */
     if (f->kind == QM_FIELD_TEXT)
         *(char **) member = g_variant_dup_bytestring(value, NULL);
     else if (f->kind == QM_FIELD_LIST)
@@ -93,12 +103,6 @@ qm__fields_unpack(const qm_field *fields, GVariant *packed, void *to,
 void
 qm__fields_clear(const qm_field *fields, void *of)
 {
-    for (const qm_field *f = fields; f->name != NULL; f++) {
-        void *member = (char *) of + f->offset;
-
-        if (f->kind == QM_FIELD_TEXT)
-            g_clear_pointer((char **) member, g_free);
-        else if (f->kind == QM_FIELD_LIST)
-            g_clear_pointer((GStrv *) member, g_strfreev);
-    }
+    for (const qm_field *f = fields; f->name != NULL; f++)
+        clear(f, (char *) of + f->offset);
 }

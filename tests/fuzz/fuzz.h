@@ -26,6 +26,7 @@ void fuzz_message(const uint8_t *data, size_t size);
 void fuzz_nbd(const uint8_t *data, size_t size);
 void fuzz_params(const uint8_t *data, size_t size);
 void fuzz_record(const uint8_t *data, size_t size);
+void fuzz_request(const uint8_t *data, size_t size);
 void fuzz_settings(const uint8_t *data, size_t size);
 void fuzz_superblock(const uint8_t *data, size_t size);
 void fuzz_told(const uint8_t *data, size_t size);

@@ -11,6 +11,7 @@ tests_fuzz_fuzz_SOURCES = \
 	tests/fuzz/fuzz-image.c \
 	tests/fuzz/fuzz-iscsi.c \
 	tests/fuzz/fuzz-nbd.c \
+	tests/fuzz/fuzz-request.c \
 	tests/fuzz/fuzz-text.c \
 	tests/fuzz/fuzz-vault.c \
 	tests/fuzz/fuzz-vhost.c \
@@ -20,7 +21,7 @@ tests_fuzz_fuzz_SOURCES = \
 	tests/unit/vhost_fixture.h \
 	$(NULL)
 tests_fuzz_fuzz_LDADD = resource-agents/libqmagent.la \
-	src/gate/libqmgate.la src/libqmcore.la $(JSON_GLIB_LIBS)
+	src/gate/libqmgate.la src/ops/libqmops.la src/libqmcore.la $(JSON_GLIB_LIBS)
 tests_fuzz_fuzz_LDFLAGS = $(AM_LDFLAGS) -fsanitize=fuzzer
 endif
 

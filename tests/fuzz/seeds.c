@@ -358,6 +358,16 @@ put_messages(void)
 }
 
 static void
+put_request(void)
+{
+    g_autoptr(GVariant) v = g_variant_ref_sink(g_variant_new_parsed(
+        "{'text': <b'a'>, 'list': <[b'b', b'c']>, 'number': <b'1234567'>,"
+        " 'chars': <b'd'>, 'text': <b'again'>}"));
+
+    put("request", "all", g_variant_get_data(v), g_variant_get_size(v));
+}
+
+static void
 put_texts(void)
 {
     char cpu[] = "GenuineIntel";
@@ -448,6 +458,7 @@ main(int argc, char **argv)
     put_wire();
     put_login();
     put_messages();
+    put_request();
     put_texts();
     put_domains();
     return EXIT_SUCCESS;
