@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "libiscsi-login.h"
+#include "libiscsi-tap.h"
 
 #define STEPS_MAX      64  /* for a target that never comes to an end */
 #define NAME_MAX_BYTES 223 /* RFC 7143; libiscsi truncates near 240 */
@@ -54,6 +55,7 @@ typedef struct {
     bool challenged; /* … and accepted the algorithm */
     bool negotiated; /* the target has answered about digests */
     qm_login_terms terms;
+    qm_tap tap;
 } login;
 
 static bool
@@ -299,8 +301,10 @@ step(login *l, bool logging_in, GError **error)
         return send_with_digest_offer(l, error);
     if (logging_in && event == POLLIN && !inspect_response(l, error))
         return false;
-    return iscsi_service(l->iscsi, event) >= 0 ||
-           unsupported(error, iscsi_get_error(l->iscsi));
+    if (qm__tap_service(&l->tap, l->iscsi, event) < 0)
+        return unsupported(error, iscsi_get_error(l->iscsi));
+    return !logging_in || event != POLLIN || qm__tap_header(&l->tap) != NULL ||
+           unsupported(error, "this program cannot check what it receives");
 }
 
 /* Runs libiscsi until it calls on_done(). */

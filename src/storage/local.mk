@@ -28,6 +28,8 @@ src_libqmvault_la_SOURCES += \
 	src/storage/iscsi-wire.h \
 	src/storage/libiscsi-login.c \
 	src/storage/libiscsi-login.h \
+	src/storage/libiscsi-tap.c \
+	src/storage/libiscsi-tap.h \
 	src/storage/lun-attached.c \
 	src/storage/lun-command.c \
 	src/storage/lun-internal.h \

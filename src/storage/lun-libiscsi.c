@@ -13,6 +13,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include "libiscsi-tap.h"
 #include "lun-link.h"
 
 #define SENSE_LENGTH 2  /* bytes before the sense data in a SCSI Response */
@@ -21,6 +22,7 @@
 typedef struct {
     qm_link link;
     struct iscsi_context *iscsi;
+    qm_tap tap;
     int lun;
     bool ending;      /* its callbacks mean nothing any more */
     bool broken;      /* libiscsi has failed a request */
@@ -138,6 +140,23 @@ retire(libiscsi_link *l, qm_link_command *c, int status)
     g_ptr_array_add(l->retiring, g_steal_pointer(&c->task));
 }
 
+/* A status is valid only if the response is 0 (RFC 7143, 11.4), which libiscsi
+ * does not check.  NULL: it is valid. */
+static char *
+invalid_status(const libiscsi_link *l, const qm_link_command *c)
+{
+    const uint8_t *header = qm__tap_header(&l->tap);
+
+    if (header == NULL || qm__get_be32(header + QM_AT_TAG) != c->task->itt)
+        return g_strdup("libiscsi completed a command without its response");
+    if ((header[0] & QM_OP_MASK) == QM_OP_RESPONSE &&
+        header[QM_AT_RESPONSE] != 0)
+        return g_strdup_printf(
+            "the target could not carry out a command (response %#x)",
+            header[QM_AT_RESPONSE]);
+    return NULL;
+}
+
 static void
 on_answer(struct iscsi_context *iscsi, int status, void *data, void *opaque)
 {
@@ -147,6 +166,10 @@ on_answer(struct iscsi_context *iscsi, int status, void *data, void *opaque)
 
     if (l->ending)
         return;
+    if (status <= UINT8_MAX && l->why == NULL)
+        l->why = invalid_status(l, c);
+    if (l->why != NULL)
+        answer.status = status = SCSI_STATUS_ERROR;
     if (status > UINT8_MAX) /* not a SCSI status, but one of libiscsi's */
         l->broken = true;
     if (status == SCSI_STATUS_CHECK_CONDITION)
@@ -328,8 +351,10 @@ run(libiscsi_link *l, int revents)
     char byte;
 
     last_error[0] = '\0';
-    if (iscsi_service(l->iscsi, revents) >= 0)
+    if (qm__tap_service(&l->tap, l->iscsi, revents) >= 0)
         return !l->broken;
+    if (l->why != NULL)
+        return false;
     if (recv(fd_of(&l->link), &byte, 1, MSG_PEEK | MSG_DONTWAIT) == 0)
         l->why = g_strdup("the target closed the connection");
     else

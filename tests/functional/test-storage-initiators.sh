@@ -47,6 +47,16 @@ for initiator in libiscsi builtin; do
     faults "read 0 1 status=00" "write 0 always status=02"
     uses $initiator expect io check E 0 4096 check E 0 4096 expect io write F 0 4096
 
+    step "$initiator: a status counts only with response 0"
+    for rule in "write 0 1 response=01" "write 0 1 torn=01" "flush 0 1 response=80"; do
+        faults "$rule"
+        is_refused node 1 check E 0 $MIB write E 0 4096 flush >"$TMPDIR/out" 2>&1 ||
+            fail "$rule counts as completed"
+        grep -q "could not carry out a command" "$TMPDIR/out" || fail "$(<"$TMPDIR/out")"
+    done
+    faults "flush 0 1 torn=00"
+    uses $initiator flush check E 0 4096
+
     step "$initiator: a redirect"
     faults "login 0 always redirect"
     uses $initiator check E 0 4096
