@@ -18,6 +18,7 @@ qm__source_free(void *data)
     g_free(s->disk);
     g_free(s->element);
     g_free(s->proof);
+    g_free(s->sample);
     g_free(s);
 }
 

@@ -34,6 +34,7 @@ typedef struct {
     qm_source_kind kind;
     char *proof; /* what lies below was like this while the guest wrote here; as
                     long as it is, this is the newest.  NULL: no proof */
+    char *sample; /* "SIZE:HASH" of the gated LUN below it; NULL: none */
 } qm_source;
 
 void qm__source_free(void *source);

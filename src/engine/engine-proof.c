@@ -10,11 +10,16 @@
  * snapshot, nothing writes there.  A LUN behind a gate shows that by its
  * reservation's key, since a sealed gate takes another one before it lets a
  * write through.  A file shows it by its time.
+ *
+ * An overlay is also useless once its base was restored from a backup.  That
+ * leaves a LUN's key as it is, so a sample of its content is kept as well.
  */
 #include "config.h"
+#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "disk/fingerprint.h"
 #include "domain/domxml-direct.h"
 #include "engine-sources.h"
 #include "guest/disk-host.h"
@@ -22,17 +27,21 @@
 #include "engine-private.h"
 #include "base/url.h"
 
-/* Of a device nobody can tell. */
+#define SAMPLE_TIME (3 * QM_S) /* it delays recording the overlay */
+
+/* Of a device nobody can tell.  A cached time would prove nothing. */
 static bool
 add_file(GString *proof, const char *path)
 {
-    struct stat st;
+    struct statx st;
 
-    if (stat(path, &st) != 0 || !S_ISREG(st.st_mode))
+    if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_TYPE | STATX_MTIME,
+              &st) != 0 ||
+        !S_ISREG(st.stx_mode))
         return false;
-    g_string_append_printf(proof, "%s%s %" PRIi64 ".%09ld",
-                           proof->len > 0 ? "; " : "", path,
-                           (int64_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+    g_string_append_printf(
+        proof, "%s%s %" PRIi64 ".%09ld", proof->len > 0 ? "; " : "", path,
+        (int64_t) st.stx_mtime.tv_sec, (long) st.stx_mtime.tv_nsec);
     return true;
 }
 
@@ -149,4 +158,95 @@ qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
     now = compose(e, source, disk, key);
     *ret_holds = g_strcmp0(now, source->proof) == 0;
     return true;
+}
+
+/* --- a base that was restored -------------------------------------------- */
+
+static qm_layer
+layer_of(const qm_disk *disk)
+{
+    return (qm_layer){
+        .target = disk->target, .name = disk->url->text, .lun = disk->url};
+}
+
+char *
+qm__proof_sample(qm_engine *e, const qm_source *source)
+{
+    const qm_source *was = qm__sources_find(e->sources->disks, source->target);
+    const qm_disk *disk = qm__gated_disk(e->dom, source->target);
+    qm_disk_host host = qm__disk_host(
+        e->params.hypervisor, MIN(qm__deadline_in(SAMPLE_TIME), e->t.end));
+    g_autofree char *hash = NULL;
+    qm_fingerprint print = {0};
+    qm_layer layer;
+
+    if (disk == NULL || !source->snapshot || source->proof == NULL)
+        return NULL;
+    if (was != NULL && was->sample != NULL &&
+        g_strcmp0(was->proof, source->proof) == 0)
+        return g_strdup(was->sample);
+    layer = layer_of(disk);
+    if (!qm__fingerprint_take(&layer, &host, &print, NULL))
+        return NULL; /* the next monitor tries again */
+    hash = g_base64_encode(print.hash, sizeof print.hash);
+    return g_strdup_printf("%" PRIu64 ":%s", print.size, hash);
+}
+
+static bool
+find_changed_lun(qm_engine *e, const qm_source *source, char **ret_name,
+                 GError **error)
+{
+    const qm_disk *disk = qm__gated_disk(e->dom, source->target);
+    qm_disk_host host =
+        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_fingerprint print = {.sampled = true};
+    g_autofree guchar *hash = NULL;
+    g_autoptr(GError) why = NULL;
+    qm_layer layer;
+    gsize length;
+    char *rest;
+
+    if (disk == NULL || source->sample == NULL)
+        return true;
+    print.size = g_ascii_strtoull(source->sample, &rest, 10);
+    hash = g_base64_decode(rest + (*rest == ':'), &length);
+    memcpy(print.hash, hash, MIN(length, sizeof print.hash));
+    layer = layer_of(disk);
+    if (qm__fingerprint_check(&layer, &host, &print, true, &why))
+        return true;
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH)) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    *ret_name = g_strdup(layer.name);
+    return true;
+}
+
+/* A missing file is left to the start, which waits for its storage. */
+static bool
+file_changed(const qm_source *source, const char *path)
+{
+    g_autoptr(GString) now = g_string_new(NULL);
+
+    return path != NULL && add_file(now, path) &&
+           strstr(source->proof, now->str) == NULL;
+}
+
+bool
+qm__proof_changed_base(qm_engine *e, const qm_source *source, char **ret_name,
+                       GError **error)
+{
+    g_auto(GStrv) below = qm__source_below(source);
+    g_autofree char *own = NULL; /* a pool's volume is not in @below */
+
+    *ret_name = NULL;
+    if (source->proof == NULL)
+        return true;
+    own = source->snapshot ? defined_path(e, source->target) : NULL;
+    if (file_changed(source, own))
+        *ret_name = g_steal_pointer(&own);
+    for (char **path = below; *ret_name == NULL && *path != NULL; path++)
+        if (file_changed(source, *path))
+            *ret_name = g_strdup(*path);
+    return *ret_name != NULL || find_changed_lun(e, source, ret_name, error);
 }

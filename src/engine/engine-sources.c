@@ -95,6 +95,7 @@ complete(qm_engine *e, qm_source *s)
 {
     s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
     s->proof = qm__proof_make(e, s);
+    s->sample = qm__proof_sample(e, s);
 }
 
 /* @now: empty so far. */
@@ -406,6 +407,37 @@ is_here(const qm_source *s)
     return !s->local || access(s->source, R_OK) == 0;
 }
 
+/* See find_obstacle().  After a shutdown @s is known to be the newest, but its
+ * base may have been restored since. */
+static bool
+check_base(qm_engine *e, const qm_source *s, char **ret_why,
+           const char **ret_choice, GError **error)
+{
+    bool newest =
+        e->sources->ended != 0 && e->sources->ended == e->record.generation;
+    g_autofree char *base = NULL;
+
+    if (!qm__proof_changed_base(e, s, &base, error) ||
+        (!newest && !qm__proof_holds(e, s, &newest, error)))
+        return false;
+    if (base != NULL && (newest || e->record.state != QM_STATE_RUNNING)) {
+        *ret_why = g_strdup_printf("disk %s: the base image %s has changed "
+                                   "under the overlay %s",
+                                   s->target, base, s->source);
+        *ret_choice = "use --noted-disks if they still match, or boot without "
+                      "the overlays";
+    } else if (!newest) {
+        *ret_why =
+            g_strdup_printf("disk %s, last %s: perhaps that was merged "
+                            "%s",
+                            s->target, s->source,
+                            base != NULL ? "or its base was restored"
+                                         : "just before the VM was lost");
+        *ret_choice = "if not, --noted-disks instead of";
+    }
+    return true;
+}
+
 /* @ret_why: why this node cannot start on the newest data; NULL: it can.
  * @ret_choice: what then: Pacemaker shows little more than that. */
 static bool
@@ -415,7 +447,6 @@ find_obstacle(qm_engine *e, bool boot, char **ret_why, const char **ret_choice,
     const qm_source_note *note = e->sources;
     const qm_source *s =
         qm__source_note_bound(note, qm__cluster_self(e->cluster)->id);
-    bool hold;
 
     *ret_why = NULL;
     *ret_choice = "start it there, or accept older ones";
@@ -433,17 +464,9 @@ find_obstacle(qm_engine *e, bool boot, char **ret_why, const char **ret_choice,
         *ret_choice = "bring it back, or accept older data";
         return true;
     }
-    if (!boot || (note->ended != 0 && note->ended == e->record.generation))
-        return true;
-    if (!all_hold(e, &hold, error))
-        return false;
-    if (hold)
-        return true;
-    s = note->disks->pdata[0];
-    *ret_why = g_strdup_printf("disk %s, last %s: perhaps that was merged just "
-                               "before the VM was lost",
-                               s->target, s->source);
-    *ret_choice = "if not, --noted-disks instead of";
+    for (guint i = 0; boot && *ret_why == NULL && i < note->disks->len; i++)
+        if (!check_base(e, note->disks->pdata[i], ret_why, ret_choice, error))
+            return false;
     return true;
 }
 

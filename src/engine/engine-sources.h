@@ -91,6 +91,13 @@ char *qm__proof_make(qm_engine *e, const qm_source *source);
  * asked now. */
 bool qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
                      GError **error);
+/* qm_source.sample for @source, which has its proof.  The caller frees. */
+char *qm__proof_sample(qm_engine *e, const qm_source *source);
+/* @ret_name: a file or LUN below @source that has changed since its proof was
+ * made; NULL: none is known to have.  Unlike qm__proof_holds(), it does not
+ * depend on reservations. */
+bool qm__proof_changed_base(qm_engine *e, const qm_source *source,
+                            char **ret_name, GError **error);
 
 /* The vault's XML and disk overrides, which belong to @e, and the XML of the
  * running domain, which the caller frees. */

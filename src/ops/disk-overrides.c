@@ -87,6 +87,19 @@ may_settle(const qm_record *record, void *opaque, GError **error)
                              "disks: quickmig discard first");
 }
 
+/* The next start records the base images as they are then. */
+static void
+accept_bases(qm_source_note *note, uint64_t generation)
+{
+    note->ended = generation;
+    for (guint i = 0; i < note->disks->len; i++) {
+        qm_source *s = note->disks->pdata[i];
+
+        g_clear_pointer(&s->proof, g_free);
+        g_clear_pointer(&s->sample, g_free);
+    }
+}
+
 static bool
 change(const qm_op_context *ctx, qm_vault *vault, qm_source_note *note,
        bool old, GError **error)
@@ -104,7 +117,7 @@ change(const qm_op_context *ctx, qm_vault *vault, qm_source_note *note,
         g_strfreev(note->checkpoints);
         note->checkpoints = g_new0(char *, 1);
     } else
-        note->ended = record.generation;
+        accept_bases(note, record.generation);
     note->generation = record.generation;
     return qm__source_note_write(vault, note, error);
 }

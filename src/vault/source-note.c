@@ -65,6 +65,8 @@ disks_out(GKeyFile *file, const char *prefix, const GPtrArray *disks)
         g_key_file_set_string(file, group, "xml", s->disk);
         if (s->proof != NULL)
             g_key_file_set_string(file, group, "proof", s->proof);
+        if (s->sample != NULL)
+            g_key_file_set_string(file, group, "sample", s->sample);
         if (s->element != NULL)
             g_key_file_set_string(file, group, "element", s->element);
     }
@@ -145,6 +147,7 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
     s->source = g_key_file_get_string(file, group, "source", NULL);
     s->disk = g_key_file_get_string(file, group, "xml", NULL);
     s->proof = g_key_file_get_string(file, group, "proof", NULL);
+    s->sample = g_key_file_get_string(file, group, "sample", NULL);
     s->element = g_key_file_get_string(file, group, "element", NULL);
     s->local = g_key_file_get_boolean(file, group, "local", NULL);
     s->snapshot = g_key_file_get_boolean(file, group, "snapshot", NULL);
@@ -229,7 +232,8 @@ same_disk(const qm_source *a, const qm_source *b)
 {
     return strcmp(a->target, b->target) == 0 &&
            strcmp(a->source, b->source) == 0 && strcmp(a->disk, b->disk) == 0 &&
-           a->kind == b->kind && g_strcmp0(a->proof, b->proof) == 0;
+           a->kind == b->kind && g_strcmp0(a->proof, b->proof) == 0 &&
+           g_strcmp0(a->sample, b->sample) == 0;
 }
 
 static bool
