@@ -6,6 +6,7 @@
  * where that is the host's root, below the same directory.
  */
 #include "config.h"
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "base/file-system.h"
@@ -20,22 +21,40 @@ is_below(const char *path, const char *dir)
            (path[length] == '/' || dir[length - 1] == '/');
 }
 
+/* A file that is yet to be created will be on the file system of this. */
+static char *
+nearest_existing(const char *path)
+{
+    char *at = g_strdup(path);
+    struct stat st;
+
+    while (strlen(at) > 1 && lstat(at, &st) != 0 && errno == ENOENT) {
+        g_autofree char *child = at;
+
+        at = g_path_get_dirname(child);
+    }
+    return at;
+}
+
 /* @dir is shared. */
 static bool
 is_beside(const char *path, const char *dir)
 {
+    g_autofree char *existing = nearest_existing(path);
     struct stat root, there, here;
 
     return is_below(path, dir) ||
            (stat("/", &root) == 0 && stat(dir, &there) == 0 &&
-            stat(path, &here) == 0 && here.st_dev == there.st_dev &&
+            stat(existing, &here) == 0 && here.st_dev == there.st_dev &&
             here.st_dev != root.st_dev);
 }
 
 static bool
 is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
 {
-    if (qm__fs_kind(path) == QM_FS_SHARED ||
+    g_autofree char *existing = nearest_existing(path);
+
+    if (qm__fs_kind(existing) == QM_FS_SHARED ||
         (vault_dir != NULL && is_beside(path, vault_dir)))
         return true;
     for (guint i = 0; i < known->len; i++) {
