@@ -28,6 +28,8 @@ Provides:       bundled(libiscsi) = %{libiscsi}
 BuildRequires:  autoconf
 BuildRequires:  automake
 BuildRequires:  gcc
+BuildRequires:  librados-devel
+BuildRequires:  librbd-devel
 BuildRequires:  libtool
 BuildRequires:  make
 BuildRequires:  pkgconfig(cmocka)
@@ -39,26 +41,27 @@ BuildRequires:  pkgconfig(libcpg)
 BuildRequires:  pkgconfig(libcrypto)
 %if %{without bundled_libiscsi}
 BuildRequires:  pkgconfig(libiscsi)
-BuildRequires:  librados-devel
-BuildRequires:  librbd-devel
 %endif
 BuildRequires:  pkgconfig(liblz4)
 BuildRequires:  pkgconfig(libquorum)
 BuildRequires:  pkgconfig(libseccomp)
+BuildRequires:  pkgconfig(libtirpc)
 BuildRequires:  pkgconfig(libvirt)
 BuildRequires:  pkgconfig(libxml-2.0)
 BuildRequires:  pkgconfig(pacemaker)
 BuildRequires:  pkgconfig(uuid)
+BuildRequires:  rpcgen
 BuildRequires:  systemd-rpm-macros
 Requires:       corosync
 Requires:       libvirt-daemon-driver-qemu
 Requires:       logrotate
 Requires:       pacemaker
 Requires:       resource-agents
-Requires(post): shadow-utils
 %if 0%{?suse_version}
+Requires(post): shadow
 Recommends:     crmsh
 %else
+Requires(post): shadow-utils
 Recommends:     pcs
 %endif
 
