@@ -51,6 +51,18 @@ usual_nvram(const xmlNode *root, const xmlNode *loader, const xmlNode *nvram)
                            qcow2 ? "qcow2" : "fd");
 }
 
+/* From libvirt 12.1 on, the variables may be in a JSON file instead. */
+static char *
+find_varstore(const xmlNode *root, const xmlNode *varstore)
+{
+    g_autofree char *name = qm__walk_content(child(root, "name"));
+    char *path = absolute(attribute(varstore, "path"));
+
+    if (path != NULL || name == NULL || strchr(name, '/') != NULL)
+        return path;
+    return g_strdup_printf("%s/qemu/varstore/%s.json", libvirt_dir(), name);
+}
+
 static char *
 find_nvram(const xmlNode *root)
 {
@@ -60,6 +72,8 @@ find_nvram(const xmlNode *root)
     g_autofree char *type = attribute(nvram, "type");
     char *path;
 
+    if (child(os, "varstore") != NULL)
+        return find_varstore(root, child(os, "varstore"));
     if (os == NULL ||
         (loader != NULL && qm__walk_has(loader, "stateless", "yes")))
         return NULL;

@@ -32,4 +32,7 @@ void qm__fit_set(xmlNode *node, const char *name, const char *value);
 
 void qm__fit_pins(qm_fitting *f);
 
+/* layers.c: what is in a CD-ROM or floppy drive; NULL: nothing. */
+qm_layer *qm__xml_medium(xmlNode *drive);
+
 #endif

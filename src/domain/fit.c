@@ -232,8 +232,11 @@ fit_displays(qm_fitting *f)
 static void
 eject(xmlNode *drive)
 {
-    static const char *const names[] = {"source", "backingStore", "mirror"};
+    static const char *const names[] = {"source", "backingStore", "mirror",
+                                        "auth", "encryption"};
 
+    if (!qm__walk_has(drive, "type", "block"))
+        qm__fit_set(drive, "type", "file");
     for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
         xmlNode *n;
 
@@ -242,36 +245,21 @@ eject(xmlNode *drive)
     }
 }
 
-static char *
-path_of(const xmlNode *drive)
-{
-    static const char *const names[] = {"file", "dev", "dir"};
-    const xmlNode *source = qm__walk_child(drive, "source");
-
-    for (size_t i = 0; source != NULL && i < G_N_ELEMENTS(names); i++) {
-        char *path = qm__walk_get(source, names[i]);
-
-        if (path != NULL && path[0] == '/')
-            return path;
-        g_free(path);
-    }
-    return NULL;
-}
-
 static void
 fit_drive(qm_fitting *f, xmlNode *drive)
 {
     const xmlNode *target = qm__walk_child(drive, "target");
-    g_autofree char *path = path_of(drive);
+    g_autoptr(qm_layer) medium = qm__xml_medium(drive);
     g_autofree char *name = target != NULL ? qm__walk_get(target, "dev") : NULL;
     g_autofree char *line = NULL;
 
-    if (path == NULL || !f->host->is_missing(path))
+    if (medium == NULL || !f->host->is_missing(medium, f->host->opaque))
         return;
     eject(drive);
     f->changed = true;
     line = g_strdup_printf("%s ejected: %s has no %s",
-                           name != NULL ? name : "medium", f->host->node, path);
+                           name != NULL ? name : "medium", f->host->node,
+                           medium->name);
     g_strv_builder_add(f->changes, line);
 }
 

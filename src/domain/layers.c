@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include "domxml-internal.h"
+#include "fit-internal.h"
 #include "layers.h"
 
 void
@@ -91,6 +92,18 @@ read_layer(xmlNode *node)
     return l->name != NULL ? g_steal_pointer(&l) : NULL;
 }
 
+qm_layer *
+qm__xml_medium(xmlNode *drive)
+{
+    g_autofree char *dir = child_attribute(drive, "source", "dir");
+    qm_layer *l = dir != NULL ? qm__layer_at(dir, NULL, QM_USE_BACKING)
+                              : read_layer(drive);
+
+    if (l != NULL && l->lun != NULL) /* it has no gate */
+        l->element = qm__walk_text(drive->doc, drive);
+    return l;
+}
+
 static bool
 is_drive(const xmlNode *disk)
 {
@@ -104,7 +117,7 @@ is_writable(const xmlNode *disk)
     return !is_drive(disk) && qm__walk_child(disk, "readonly") == NULL;
 }
 
-/* A start ejects a medium whose file is missing. */
+/* A start ejects a medium that is missing. */
 static bool
 is_needed_read_only(const xmlNode *disk)
 {
@@ -112,7 +125,7 @@ is_needed_read_only(const xmlNode *disk)
 
     return !is_writable(disk) && source != NULL &&
            !qm__walk_has(source, "startupPolicy", "optional") &&
-           (!is_drive(disk) || qm__walk_has(disk, "type", "network"));
+           !is_drive(disk);
 }
 
 static qm_layer_use

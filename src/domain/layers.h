@@ -40,8 +40,8 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_layer, qm__layer_free)
 GPtrArray *qm__layers_new(void);
 /* Appends the layers of a domain XML.  Read-only disks have none.  CORRUPT. */
 bool qm__layers_of_domain(const char *xml, GPtrArray *layers, GError **error);
-/* The same for only its read-only disks and its drives, as QM_USE_BACKING,
- * without those that a start can do without. */
+/* The same for only the read-only disks that a start needs, as
+ * QM_USE_BACKING. */
 bool qm__layers_read_only(const char *xml, GPtrArray *layers, GError **error);
 /* The same for a single <disk> element, attached as @target. */
 bool qm__layers_of_disk(const char *xml, const char *target, GPtrArray *layers,

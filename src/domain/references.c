@@ -26,8 +26,8 @@ static const char *const loaded[] = {"kernel", "initrd", "dtb",      "shim",
                                      "loader", "table",  "emulator", "rom",
                                      "entry",  NULL};
 /* Their paths are created by a start. */
-static const char *const created[] = {"log",    "nvram", "path", "graphics",
-                                      "listen", "audio", NULL};
+static const char *const created[] = {"log",    "nvram", "path",     "graphics",
+                                      "listen", "audio", "varstore", NULL};
 /* Nothing in them is needed for a start. */
 static const char *const ignored[] = {"metadata", "mirror", NULL};
 /* libvirt creates directories below these itself. */
@@ -340,11 +340,8 @@ find_objects(const walk *w, const xmlNode *n)
 static bool
 is_ejected(const xmlNode *n)
 {
-    return qm__walk_is(n, "disk") &&
-           (qm__walk_has(n, "device", "cdrom") ||
-            qm__walk_has(n, "device", "floppy")) &&
-           !qm__walk_has(n, "type", "network") &&
-           !qm__walk_has(n, "type", "volume");
+    return qm__walk_is(n, "disk") && (qm__walk_has(n, "device", "cdrom") ||
+                                      qm__walk_has(n, "device", "floppy"));
 }
 
 /* A character device that keeps trying to connect. */

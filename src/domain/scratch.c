@@ -319,6 +319,7 @@ static const rule rules[] = {
     {"os/initrd", "initrd", QM_CHECK_SIZE, ".", false, use_stand_in},
     {"os/nvram[@type='block' or @type='network']", "UEFI variables",
      QM_CHECK_EXISTS, "source/@dev", true, NULL},
+    {"os/varstore/@path", NULL, 0, NULL, false, drop},
 
     {"memoryBacking/hugepages", "huge pages", 0, NULL, true, drop},
     {"devices/memory/source/pagesize", "huge pages", 0, NULL, true, drop},
@@ -548,8 +549,13 @@ void
 qm__scratch_set_nvram(qm_scratch *s, const char *path)
 {
     xmlNode *os = qm__scratch_child(xmlDocGetRootElement(s->doc), "os");
-    xmlNode *nvram = qm__scratch_child(os, "nvram");
+    xmlNode *nvram;
 
+    if (qm__walk_child(os, "varstore") != NULL) {
+        set_child(os, "varstore", "path", path);
+        return;
+    }
+    nvram = qm__scratch_child(os, "nvram");
     (void) xmlUnsetProp(nvram, BAD_CAST "type");
     set_text(nvram, path);
 }

@@ -8,41 +8,15 @@
  */
 #include "config.h"
 #include <arpa/inet.h>
-#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
-#include <fcntl.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 #include "base/topology.h"
 #include "domain/fit.h"
+#include "engine-media.h"
 #include "engine-sources.h"
 #include "guest/pools.h"
 #include "engine-private.h"
-
-/* A drive of the host's own. */
-static bool
-is_empty(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool empty = fd < 0 && (errno == ENOMEDIUM || errno == ENXIO);
-
-    if (fd >= 0)
-        (void) close(fd); /* it was only looked at */
-    return empty;
-}
-
-/* What cannot be looked at may be there for QEMU. */
-static bool
-is_missing(const char *path)
-{
-    struct stat st;
-
-    if (stat(path, &st) != 0)
-        return errno != EACCES && errno != EPERM;
-    return S_ISBLK(st.st_mode) && is_empty(path);
-}
 
 static unsigned
 ones(const uint8_t *mask, size_t size)
@@ -116,8 +90,10 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
     g_autofree char *cpus = qm__host_cpus();
     g_autofree char *nodes = qm__host_nodes();
     g_autofree char *before = g_steal_pointer(&e->fitted);
+    qm_media_check media = {e, xml};
     qm_fit_host host = {.node = qm__cluster_self(e->cluster)->name,
-                        .is_missing = is_missing,
+                        .is_missing = qm__medium_is_missing,
+                        .opaque = &media,
                         .cpus = cpus,
                         .nodes = nodes};
     char *labelled;
@@ -125,9 +101,9 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
     if (!own_addresses(&addresses, error))
         return false;
     host.addresses = (const char *const *) addresses;
+    qm__pools_prepare(e->params.hypervisor, xml, qm__engine_call(e, e->t.end));
     if (!qm__fit(xml, &host, ret_xml, &changes, error))
         return false;
-    qm__pools_prepare(e->params.hypervisor, xml, qm__engine_call(e, e->t.end));
     labelled = qm__files_claim(e, *ret_xml != NULL ? *ret_xml : xml);
     if (labelled != NULL) {
         g_free(*ret_xml);

@@ -37,6 +37,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-identity.c \
 	src/engine/engine-key.c \
 	src/engine/engine-locks.c \
+	src/engine/engine-media.c \
+	src/engine/engine-media.h \
 	src/engine/engine-monitor.c \
 	src/engine/engine-mount.c \
 	src/engine/engine-move.c \

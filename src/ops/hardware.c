@@ -183,8 +183,7 @@ check_disk(qm_hardware *h, const qm_hw_disk *d, const char *type,
 
     if (d->source == NULL || d->gated)
         return;
-    if (d->drive &&
-        (g_strcmp0(type, "file") == 0 || g_strcmp0(type, "block") == 0))
+    if (d->drive)
         object(h, QM_OBSTACLE_NOTE, "%s has %s: ejected on nodes without it",
                what, d->source);
     else if (g_strcmp0(type, "file") == 0)
@@ -347,7 +346,8 @@ read_firmware(qm_hardware *h, const xmlNode *os)
 {
     g_autofree char *firmware = get(os, "firmware");
 
-    if (child(os, "nvram") != NULL || g_strcmp0(firmware, "efi") == 0)
+    if (child(os, "nvram") != NULL || child(os, "varstore") != NULL ||
+        g_strcmp0(firmware, "efi") == 0)
         h->firmware = g_strdup("UEFI");
 }
 

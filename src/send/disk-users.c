@@ -213,6 +213,8 @@ path_in(const send_users *u, const xmlNode *node)
 
     if (qm__walk_is(node, "nvram") || qm__walk_is(node, "loader"))
         return qm__walk_content(node);
+    if (qm__walk_is(node, "varstore"))
+        return qm__walk_get(node, "path");
     if (!qm__walk_is(node, "source"))
         return NULL;
     if (pool != NULL && volume != NULL)

@@ -174,6 +174,7 @@ stale_pool() {
     on n1 crm_resource --move -r vm2 -N n2
     vm_start vm2
     [[ $(vm_node vm2) == n2 ]] || die "vm2 runs on $(vm_node vm2)"
+    [[ $(on n2 virsh domblklist vm2) == *data* ]] || die "the volume was ejected"
     on n1 quickmig poweroff vm2
     for node in $NODES; do on "$node" virsh -q pool-destroy shared; done
 }

@@ -28,6 +28,8 @@ static const struct {
      "/lib/qemu/nvram/web_VARS.qcow2", NULL},
     {"<os><loader readonly='yes' type='pflash'>/code</loader></os>", "",
      "/lib/qemu/nvram/web_VARS.fd", NULL},
+    {"<os firmware='efi'><varstore path='/srv/v'/></os>", "", "/srv/v", NULL},
+    {"<os><varstore/></os>", "", "/lib/qemu/varstore/web.json", NULL},
     {"<os><nvram>relative</nvram></os>", "", "/lib/qemu/nvram/web_VARS.fd",
      NULL},
     {"", TPM("<backend type='emulator' version='2.0'/>"), NULL,

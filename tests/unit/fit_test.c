@@ -11,8 +11,9 @@
 #define XML(devices, metadata)                                                 \
     "<domain><name>web</name><devices>" devices "</devices>" metadata          \
     "</domain>"
-#define DRIVE(kind, inside)                                                    \
-    "<disk type=\"file\" device=\"" kind "\">" inside                          \
+#define DRIVE(kind, inside) TYPED("file", kind, inside)
+#define TYPED(type, kind, inside)                                              \
+    "<disk type=\"" type "\" device=\"" kind "\">" inside                      \
     "<target dev=\"sda\" bus=\"sata\"/></disk>"
 #define MEDIUM(path) "<source file=\"" path "\" index=\"1\"/><backingStore/>"
 #define VNC(address)                                                           \
@@ -27,9 +28,9 @@
 #define MEMORY(address, now) FITTED(WAS("graphics 0", address, now))
 
 static bool
-is_missing(const char *path)
+is_missing(const qm_layer *medium, void *opaque)
 {
-    return strstr(path, "missing") != NULL;
+    return strstr(medium->name, "missing") != NULL;
 }
 
 static const char *const n1_has[] = {"127.0.0.1/8", "10.77.0.1/24",
@@ -38,9 +39,9 @@ static const char *const n2_has[] = {"127.0.0.1/8", "192.168.1.2/24",
                                      "10.77.0.2/24", "fd00::2/64", NULL};
 static const char *const n3_has[] = {"127.0.0.1/8", "10.77.0.1/0",
                                      "172.16.0.3/12", NULL};
-static const qm_fit_host n1 = {"n1", n1_has, is_missing, "0-7", "0-1"};
-static const qm_fit_host n2 = {"n2", n2_has, is_missing, "0-3", "0"};
-static const qm_fit_host n3 = {"n3", n3_has, is_missing, NULL, NULL};
+static const qm_fit_host n1 = {"n1", n1_has, is_missing, "0-7", "0-1", NULL};
+static const qm_fit_host n2 = {"n2", n2_has, is_missing, "0-3", "0", NULL};
+static const qm_fit_host n3 = {"n3", n3_has, is_missing, NULL, NULL, NULL};
 
 /* @want NULL: nothing to change. */
 static void
@@ -66,8 +67,19 @@ media(void **state)
     check(XML(DRIVE("cdrom", ""), ""), &n2, NULL, "");
     check(XML(DRIVE("cdrom", MEDIUM("/missing.iso")), ""), &n2,
           XML(DRIVE("cdrom", ""), ""), "sda ejected: n2 has no /missing.iso");
-    check(XML(DRIVE("floppy", "<source dev=\"/dev/missing\"/>"), ""), &n2,
-          XML(DRIVE("floppy", ""), ""), "sda ejected: n2 has no /dev/missing");
+    check(XML(TYPED("block", "floppy", "<source dev=\"/dev/missing\"/>"), ""),
+          &n2, XML(TYPED("block", "floppy", ""), ""),
+          "sda ejected: n2 has no /dev/missing");
+    check(XML(TYPED("dir", "floppy", "<source dir='/missing'/>"), ""), &n2,
+          XML(DRIVE("floppy", ""), ""), "sda ejected: n2 has no /missing");
+    check(XML(TYPED("volume", "cdrom", "<source pool='p' volume='missing'/>"),
+              ""),
+          &n2, XML(DRIVE("cdrom", ""), ""), "sda ejected: n2 has no p/missing");
+    check(XML(TYPED("network", "cdrom",
+                    "<auth/><source protocol='rbd' name='missing'/>"),
+              ""),
+          &n2, XML(DRIVE("cdrom", ""), ""),
+          "sda ejected: n2 has no rbd:/missing");
     /* A hard disk is never left out. */
     check(XML(DRIVE("disk", MEDIUM("/missing.img")), ""), &n2, NULL, "");
 }

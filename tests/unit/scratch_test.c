@@ -31,6 +31,8 @@ static const struct {
      "</entry></system></sysinfo>"},
     {"<os><kernel>/OWN &amp; x</kernel></os>", QM_CHECK_COPY, "/OWN & x", NULL,
      NULL, "<kernel>/d&amp;/file-1<"},
+    {"<os><varstore template='/t' path='/OWN'/></os>", 0, NULL, NULL, NULL,
+     "/t"},
     {"<os><initrd>/OWN</initrd></os>", QM_CHECK_SIZE, "/OWN"},
     {"<os><loader type='pflash'>/OWN</loader></os>", QM_CHECK_COPY, "/OWN"},
     {"<os><loader type='pflash' readonly='yes'>/code</loader></os>", 0, NULL,
@@ -152,21 +154,20 @@ a_probe_has_only_network_disks(void **state)
         "<source protocol='rbd' name='p/i'><encryption format='OWN'/></source>"
         "<target dev='sda' bus='sata'/></disk>"
         "<disk type='network' device='cdrom'><target dev='sdb'/>"
-        "<source protocol='http' name='iso'/></disk>"
+        "<source protocol='http' name='OWN'/></disk>"
         "<disk type='network'><readonly/><target dev='vdb'/>"
         "<source protocol='nbd' name='data'/></disk>"
         "<disk type='file' device='cdrom'><target dev='sdc'/>"
         "<source file='/ejected'/></disk></devices></domain>";
-    static const char *const kept[] = {"s390x",   "/qemu",   "v/base",
-                                       "\"g2\"",  "\"key\"", "p/i",
-                                       "\"iso\"", "\"data\""};
+    static const char *const kept[] = {"s390x",   "/qemu", "v/base",  "\"g2\"",
+                                       "\"key\"", "p/i",   "\"data\""};
     g_autoptr(GPtrArray) layers = qm__layers_new();
     g_autofree char *text = NULL;
     g_auto(GStrv) disks = NULL;
 
     CHECK_OK(qm__layers_of_domain(xml, layers, &err));
     CHECK_OK(qm__layers_read_only(xml, layers, &err));
-    assert_int_equal(layers->len, 5);
+    assert_int_equal(layers->len, 4);
     assert_null(((qm_layer *) layers->pdata[0])->element);
     g_ptr_array_remove_index(layers, 0);
     CHECK_OK(qm__scratch_for_probe(xml, layers, &text, &err));
@@ -175,7 +176,7 @@ a_probe_has_only_network_disks(void **state)
         if (strstr(text, kept[i]) == NULL)
             fail_msg("no %s in %s", kept[i], text);
     disks = g_strsplit(text, "<disk ", -1);
-    assert_int_equal(g_strv_length(disks), 5);
+    assert_int_equal(g_strv_length(disks), 4);
     for (char **disk = disks + 1; *disk != NULL; disk++)
         if (strstr(*disk, "<readonly/>") == NULL ||
             strstr(*disk, "<driver type=\"raw\"/>") == NULL ||
@@ -220,11 +221,28 @@ pinning_keeps_the_text(void **state)
     }
 }
 
+static void
+a_varstore_gets_the_stand_in(void **state)
+{
+    const qm_scratch_host host = {.dir = "/d"};
+    g_autoptr(qm_scratch) scratch = NULL;
+    g_autofree char *text = NULL;
+
+    CHECK_OK(
+        qm__scratch_new("<domain><os><varstore path='/OWN'/></os></domain>",
+                        &host, &scratch, &err));
+    qm__scratch_set_nvram(scratch, "/d/copy");
+    text = qm__scratch_text(scratch);
+    assert_non_null(strstr(text, "<varstore path=\"/d/copy\"/>"));
+    assert_null(strstr(text, "<nvram"));
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nothing_of_the_vm_remains),
+        cmocka_unit_test(a_varstore_gets_the_stand_in),
         cmocka_unit_test(a_probe_has_only_network_disks),
         cmocka_unit_test(identities_are_recognized),
         cmocka_unit_test(pinning_keeps_the_text),
