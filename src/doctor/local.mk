@@ -21,6 +21,8 @@ src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-readiness.c \
 	src/doctor/doctor-sbd.c \
 	src/doctor/doctor-secret.c \
+	src/doctor/doctor-selinux.c \
+	src/doctor/doctor-selinux.h \
 	src/doctor/doctor-storage.c \
 	src/doctor/doctor-vm.c \
 	src/doctor/doctor.c \
