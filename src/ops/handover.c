@@ -5,7 +5,6 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-read.h"
-#include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
 #include "handover.h"
 #include "resource-wait.h"
@@ -141,8 +140,6 @@ qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,
     ok =
         qm__resource_reprobe(id, MIN(deadline, qm__deadline_in(CALL)), error) &&
         qm__await_expected(ctx, &sight, deadline, error);
-    if (ok && node != NULL) /* else quickmigd does it a little later */
-        (void) qm__probe_duplicates_remove(qm__deadline_in(CALL), NULL);
     if (node != NULL && !qm__cib_remove("meta_attributes", CALM, &why))
         qm__op_warn(ctx, "%s; in a minute it ends by itself", why->message);
     return ok;

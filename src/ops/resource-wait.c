@@ -9,6 +9,7 @@
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
+#include "pacemaker/probe-history.h"
 #include "resource-wait.h"
 #include "base/node-state.h"
 #include "base/timeouts.h"
@@ -116,6 +117,8 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
     if (!done)
         g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
                     "timed out waiting for all nodes to probe %s", sight->id);
+    else if (sight->node != NULL) /* if this fails, quickmigd does it later */
+        (void) qm__probe_duplicates_remove(qm__op_deadline(ctx), NULL);
     return done;
 }
 

@@ -68,6 +68,7 @@ protect_web() {
     guest_wait_ticks web 3 60 || die "web does not tick"
     VM_VAULT[web]=$(vm_lun web-vault 512M)
     on n1 quickmig protect web --vault "${VM_VAULT[web]}"
+    has_no_duplicate || die "protect leaves the duplicate of its probe"
 }
 
 step_after_protect() {
