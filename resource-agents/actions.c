@@ -13,6 +13,7 @@
 #include "agent.h"
 #include "base/log.h"
 #include "base/plain.h"
+#include "engine/postpone.h"
 #include "pacemaker/placement.h"
 #include "engine/engine-ownership.h"
 #include "engine/engine-outage.h"
@@ -319,7 +320,8 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
          * this action has ended. */
         if (qm__passed(qm__engine_timeouts(a->engine)->work) ||
             qm__engine_has(a->engine, QM_ENGINE_UNMOUNTED) ||
-            (ret_vouched == NULL && is_pointless_to_wait(a, why)) ||
+            (ret_vouched == NULL && (is_pointless_to_wait(a, why) ||
+                                     qm__engine_outage_lasts(a->engine))) ||
             !qm__engine_started_here(a->engine) ||
             qm__engine_ended_here(a->engine)) {
             g_propagate_error(error, g_steal_pointer(&why));

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/cause.h"
 #include "base/file-system.h"
+#include "base/share.h"
 #include "base/units.h"
 #include "domain/rbd-source.h"
 #include "image/room.h"
@@ -37,12 +38,12 @@ qm__pools_load(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 static char *
 mount_of(const char *path)
 {
-    char *real = g_path_is_absolute(path) ? realpath(path, NULL) : NULL;
+    g_autofree char *real =
+        g_path_is_absolute(path) ? qm__path_resolve(path) : NULL;
     char *mount = NULL;
 
     if (real != NULL)
         (void) qm__fs_locks_at(real, NULL, &mount); /* doctor checks those */
-    free(real);
     if (g_strcmp0(mount, "/") == 0)
         g_clear_pointer(&mount, g_free);
     return mount;

@@ -25,6 +25,7 @@
 #include "power.h"
 #include "registry.h"
 #include "resource-wait.h"
+#include "share-status.h"
 #include "target-role.h"
 #include "vault-contents.h"
 #include "vault/long-cause.h"
@@ -166,6 +167,9 @@ begin(power *p, GError **error)
         return qm__refuse(error, "%s is not a resource of this cluster",
                           p->request->vm);
     if (!look(p, error))
+        return false;
+    if (action != QM_POWER_START && action != QM_POWER_POWEROFF &&
+        !is_nowhere(p) && !qm__require_file_server(p->ctx, p->id, error))
         return false;
     if (!p->at.managed)
         return qm__refuse_unmanaged(p->ctx, p->name, error);

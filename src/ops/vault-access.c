@@ -17,6 +17,7 @@
 #include "engine/local.h"
 #include "guest/vm.h"
 #include "remote-vault.h"
+#include "share-status.h"
 #include "vault-access.h"
 #include "vault/vault-storage.h"
 
@@ -237,7 +238,7 @@ advise_rebuild(const qm_vm_ref *t, GError *error)
 {
     char *text;
 
-    if (t->resource == NULL ||
+    if (t->resource == NULL || qm__explain_unmounted(t->vault, error) ||
         (!g_error_matches(error, QM_ERROR, QM_ERROR_NOT_FOUND) &&
          !g_error_matches(error, QM_ERROR, QM_ERROR_CORRUPT)))
         return;
@@ -284,6 +285,9 @@ is_lost(const char *resource, const GError *why)
 bool
 qm__refuse_if_lost(const char *resource, const GError *why, GError **error)
 {
+    if (is_lost(resource, why) && qm__vault_is_unmounted(resource))
+        return qm__refuse(error, "%s cannot be saved: %s", resource,
+                          why->message);
     return !is_lost(resource, why) ||
            qm__refuse(error,
                       "%s would be shut down and could not start again; if its "

@@ -165,7 +165,15 @@ qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
     const qm_failover_status *f = status->failover;
 
     g_array_set_clear_func(problems, clear_problem);
-    add_health(problems, vm->target->resource, status->health);
+    if (status->stall != NULL)
+        add(problems, QM_PROBLEM_HEALTH, true, g_strdup(status->stall),
+            g_strdup(status->health == QM_GUEST_IO_ERROR
+                         ? "free space on its storage, or repair it; the guest "
+                           "then resumes"
+                         : "restore its node's access to the server; the guest "
+                           "then continues"));
+    else
+        add_health(problems, vm->target->resource, status->health);
     if (f != NULL && status->no_carrier != NULL)
         add(problems, QM_PROBLEM_NETWORK, true,
             g_strdup_printf("its network is down on %s: %s", f->owner,
