@@ -75,3 +75,10 @@ test("a refusal keeps its effects", () => {
     assert.throws(() => readAnswer(refusal, { exit_status: 4 }),
         (error: unknown) => error instanceof CommandError && error.canForce && error.effects[0]?.text === "db stops");
 });
+
+test("a guest that waits for storage shows why", () => {
+    const full = aVm({ health: "paused", stalled: "paused: no space for vda" });
+    assert.equal(stateOf(full, nodes).text, "Paused");
+    assert.equal(healthOf(full, nodes)?.text, "paused: no space for vda");
+    assert.equal(stateOf(aVm({ health: "no-storage" }), nodes).text, "Waiting for storage");
+});
