@@ -124,10 +124,10 @@ serve(int socket, int parent, void *data)
     reply r;
 
     while (TEMP_FAILURE_RETRY(poll(p, 2, -1)) > 0 && p[1].revents == 0 &&
-           recv(socket, &call, sizeof call, 0) == sizeof call) {
+           read(socket, &call, sizeof call) == sizeof call) {
         r.result = call.run(&call, data);
         r.code = errno;
-        (void) send(socket, &r, sizeof r, MSG_NOSIGNAL); /* else recv fails */
+        (void) send(socket, &r, sizeof r, MSG_NOSIGNAL); /* else read fails */
     }
     _exit(0);
 }
@@ -296,7 +296,7 @@ qm__io_helper_wait(qm_io_helper *h, int timeout_ms, int64_t *ret_result)
 
     if (poll(&p, 1, timeout_ms) <= 0)
         return false;
-    h->dead |= recv(h->socket, &r, sizeof r, 0) != sizeof r;
+    h->dead |= read(h->socket, &r, sizeof r) != sizeof r;
     h->pending--;
     *ret_result = r.result;
     errno = (int) r.code;

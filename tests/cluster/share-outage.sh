@@ -4,6 +4,7 @@
 #
 # For the tests of an unreachable file server, sourced after lib.sh and pools.sh.
 
+# shellcheck disable=SC2034 # for the tests
 HUNG="the server of $SHARED (sw:/share) does not respond"
 MONITOR_TIMEOUT=20
 
