@@ -40,6 +40,13 @@ typedef struct {
 } limits;
 
 static qm_mount *first_outage; /* atomic; never freed */
+static bool without_helpers;   /* set before there are threads */
+
+void
+qm__share_forgo_helpers(void)
+{
+    without_helpers = true;
+}
 
 qm_share *
 qm__share_new_for_disk(const char *path, int64_t deadline)
@@ -220,7 +227,7 @@ qm__share_call(qm_share *s, const qm_io_call *call, const void *in, void *out)
     int64_t result = -1;
     int code;
 
-    if (s->direct)
+    if (s->direct || without_helpers)
         return call->run(call, out != NULL ? out : (void *) in);
     if (call->length > QM_IO_DATA_MAX) {
         errno = E2BIG;

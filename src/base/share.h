@@ -30,6 +30,9 @@ typedef struct qm_share qm_share;
 qm_share *qm__share_new(const char *path, int64_t deadline);
 /* With deadlines on any storage: a local path may lead to a SAN. */
 qm_share *qm__share_new_for_disk(const char *path, int64_t deadline);
+/* For a process that may block but not fork: all its calls are made directly.
+ */
+void qm__share_forgo_helpers(void);
 /* Close its descriptors first.  Keeps errno. */
 void qm__share_free(qm_share *s);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_share, qm__share_free)

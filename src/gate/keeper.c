@@ -25,6 +25,7 @@
 #include "admit.h"
 #include "right.h"
 #include "sandbox.h"
+#include "base/share.h"
 
 #define NAME    "quickmig-keeper"
 #define YES     (-1)
@@ -180,6 +181,7 @@ live(const gate_settings *s, int slow, int quick, char *title)
     memset(title, 0, room);
     memcpy(title, NAME, MIN(room, strlen(NAME)));
     program_invocation_short_name = name; /* was a part of it */
+    qm__share_forgo_helpers();            /* the gate has the deadlines */
     /* Without it the gate is where it would be without a keeper. */
     (void) gate_sandbox_keeper(NULL);
     (void) g_thread_new("quick", answer_quickly, &side);
