@@ -12,6 +12,7 @@
 #include "domxml-direct.h"
 #include "domxml-internal.h"
 #include "base/runtime.h"
+#include "error-policy.h"
 #include "tpm.h"
 
 /* For how long QEMU holds the guest's requests and tries to connect again
@@ -78,39 +79,6 @@ rewrite_source(xmlNodePtr source, const char *socket)
     set_attribute(child, "delay", RECONNECT_S);
 }
 
-/* libvirt takes these for reads, too, if nothing else is said of them. */
-static bool
-covers_reads(xmlNodePtr driver)
-{
-    return qm__xml_is(driver, "error_policy", "report") ||
-           qm__xml_is(driver, "error_policy", "ignore");
-}
-
-/* A guest whose disk fails stops, instead of seeing the error: it can go on
- * when the disk is back, or elsewhere. */
-static void
-rewrite_driver(xmlNodePtr disk)
-{
-    xmlNodePtr driver = qm__xml_find(disk->children, "driver");
-
-    if (driver == NULL) {
-        driver = xmlNewNode(NULL, BAD_CAST "driver");
-        if (driver == NULL ||
-            xmlAddPrevSibling(qm__xml_find(disk->children, "source"), driver) ==
-                NULL)
-            g_error("out of memory");
-        set_attribute(driver, "name", "qemu");
-        set_attribute(driver, "type", "raw");
-    }
-    /* Of host files and devices only. */
-    (void) xmlUnsetProp(driver, BAD_CAST "io");
-    if (xmlHasProp(driver, BAD_CAST "error_policy") == NULL)
-        set_attribute(driver, "error_policy", "stop");
-    if (xmlHasProp(driver, BAD_CAST "rerror_policy") == NULL &&
-        !covers_reads(driver))
-        set_attribute(driver, "rerror_policy", "stop");
-}
-
 /* @layer: the disk itself, or one of its backing stores. */
 static void
 rewrite_disk(xmlNodePtr disk, xmlNodePtr layer, const uint8_t *uuid)
@@ -123,7 +91,8 @@ rewrite_disk(xmlNodePtr disk, xmlNodePtr layer, const uint8_t *uuid)
     if (auth != NULL)
         qm__walk_drop(auth);
     rewrite_source(qm__xml_find(layer->children, "source"), socket);
-    rewrite_driver(disk);
+    /* Of host files and devices only. */
+    (void) xmlUnsetProp(qm__error_policy_add(disk), BAD_CAST "io");
 }
 
 char *

@@ -4,13 +4,14 @@
  * The other way round: a guest that ran behind gates is continued without.
  *
  * Invariant: every disk that had a gate is reached again as its owner had
- * written it; nothing else changes, or libvirt would not take the XML for the
- * saved state.
+ * written it, and no disk keeps an error policy of ours; nothing else changes,
+ * or libvirt would not take the XML for the saved state.
  */
 #include "config.h"
 #include <string.h>
 #include "domxml-internal.h"
 #include "domxml-leave.h"
+#include "error-policy.h"
 #include "marks.h"
 
 /* How a disk is reached, and by whom errors are dealt with. */
@@ -70,11 +71,14 @@ qm__domxml_leave(const char *saved, const char *own, char **ret_xml,
         g_autofree char *target = NULL;
         xmlNodePtr here;
 
-        if (!qm__xml_is_gated(disk))
-            continue;
         target =
             qm__xml_attribute(qm__xml_find(disk->children, "target"), "dev");
         here = find_disk(doc, target);
+        if (!qm__xml_is_gated(disk)) {
+            if (here != NULL)
+                qm__error_policy_remove(here, disk);
+            continue;
+        }
         if (here == NULL) {
             g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
                         "the guest was saved without its disk %s", target);

@@ -29,6 +29,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/domxml-text.h \
 	src/domain/domxml.c \
 	src/domain/domxml.h \
+	src/domain/error-policy.c \
+	src/domain/error-policy.h \
 	src/domain/firmware.c \
 	src/domain/firmware.h \
 	src/domain/fit-internal.h \

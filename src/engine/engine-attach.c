@@ -24,6 +24,7 @@
 #include "guest/vm-block.h"
 #include "disk-move.h"
 #include "fencing.h"
+#include "fencing-file.h"
 
 #define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
 #define ASK_AGAIN  (5 * QM_MS)   /* whether QEMU has connected */
@@ -121,6 +122,7 @@ plug(qm_engine *e, const char *target, GError **error)
     }
     if (!qm__domxml_for_gates(e->xml, &gates, error))
         return false;
+    qm__files_pause_on_error(e, gates, &gates);
     disk = qm__disk_text(gates, target);
     return qm__vm_attach(e->vm, disk, qm__engine_call(e, e->t.end), error);
 }

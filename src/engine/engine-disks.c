@@ -14,6 +14,7 @@ static const qm_fencing_ops *const methods[] = {
     &qm__fencing_gate,
     &qm__fencing_attached,
     &qm__fencing_rbd,
+    &qm__fencing_file,
 };
 
 #define STEP(name) offsetof(qm_fencing_ops, name)

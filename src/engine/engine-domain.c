@@ -11,6 +11,7 @@
 #include "engine-copy.h"
 #include "engine-sources.h"
 #include "engine-private.h"
+#include "fencing-file.h"
 
 #define PATIENCE (2 * QM_S) /* with libvirt's destroying */
 #define AGAIN    QM_S
@@ -35,9 +36,11 @@ qm__engine_boot_xml(qm_engine *e, char **ret_xml, GError **error)
         !qm__engine_fit_xml(e, mapped, &fitted, error) ||
         !qm__domxml_for_gates(fitted != NULL ? fitted : mapped, &gates, error))
         return false;
-    if (e->sources->disks->len > 0)
-        return qm__sources_apply(gates, e->sources->disks, ret_xml, error);
-    *ret_xml = g_steal_pointer(&gates);
+    if (e->sources->disks->len == 0)
+        *ret_xml = g_steal_pointer(&gates);
+    else if (!qm__sources_apply(gates, e->sources->disks, ret_xml, error))
+        return false;
+    qm__files_pause_on_error(e, *ret_xml, ret_xml);
     return true;
 }
 

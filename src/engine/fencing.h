@@ -46,6 +46,7 @@ typedef struct {
 extern const qm_fencing_ops qm__fencing_gate;     /* fencing-gate.c */
 extern const qm_fencing_ops qm__fencing_attached; /* fencing-attached.c */
 extern const qm_fencing_ops qm__fencing_rbd;      /* fencing-rbd.c */
+extern const qm_fencing_ops qm__fencing_file;     /* fencing-file.c */
 
 /* As a gate asks: does the vault say, at this moment, that this node owns the
  * VM in e->record's generation?  REFUSED. */

@@ -81,6 +81,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine.c \
 	src/engine/engine.h \
 	src/engine/fencing-attached.c \
+	src/engine/fencing-file.c \
+	src/engine/fencing-file.h \
 	src/engine/fencing-gate.c \
 	src/engine/fencing-rbd.c \
 	src/engine/fencing.h \

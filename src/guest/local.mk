@@ -24,6 +24,10 @@ src_libqmcore_la_SOURCES += \
 	src/guest/pools.h \
 	src/guest/stall.c \
 	src/guest/stall.h \
+	src/guest/qemu-locks.c \
+	src/guest/qemu-locks.h \
+	src/guest/remote-disks.c \
+	src/guest/remote-disks.h \
 	src/guest/state-file.c \
 	src/guest/state-file.h \
 	src/guest/throttle-plan.c \

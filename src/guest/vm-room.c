@@ -8,10 +8,10 @@
 #define DISKS_MAX 256
 
 static void
-add_full(GString *text, virDomainDiskErrorPtr found, int n)
+add_disks(GString *text, virDomainDiskErrorPtr found, int n, int code)
 {
     for (int i = 0; i < n; i++) {
-        if (found[i].error == VIR_DOMAIN_DISK_ERROR_NO_SPACE)
+        if (found[i].error == code)
             g_string_append_printf(text, "%s%s", text->len > 0 ? ", " : "",
                                    found[i].disk);
         free(found[i].disk);
@@ -19,7 +19,8 @@ add_full(GString *text, virDomainDiskErrorPtr found, int n)
 }
 
 static bool
-run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+list_disks(qm_vm *vm, virConnectPtr conn, int code, qm__vm_args *args,
+           GError **error)
 {
     static const char what[] = "querying its disk errors";
     g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
@@ -33,10 +34,31 @@ run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     n = virDomainGetDiskErrors(domain, found, DISKS_MAX, 0);
     if (n < 0)
         return qm__vm_failed(vm, what, error);
-    add_full(text, found, n);
+    add_disks(text, found, n, code);
     if (text->len > 0)
         args->out = g_string_free(g_steal_pointer(&text), FALSE);
     return true;
+}
+
+static bool
+run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    return list_disks(vm, conn, VIR_DOMAIN_DISK_ERROR_NO_SPACE, args, error);
+}
+
+static bool
+run_failed(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    return list_disks(vm, conn, VIR_DOMAIN_DISK_ERROR_UNSPEC, args, error);
+}
+
+bool
+qm__vm_failed_disks(qm_vm *vm, int64_t deadline, char **ret_disks,
+                    GError **error)
+{
+    static const qm__vm_op op = {"querying its disk errors", run_failed, false};
+
+    return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);
 }
 
 bool

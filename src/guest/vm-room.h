@@ -4,7 +4,7 @@
 #define QM_VM_ROOM_H
 
 /*
- * Guests that wait because their storage is full.
+ * Guests that wait because their storage is full or has failed.
  */
 #include "vm.h"
 
@@ -12,5 +12,8 @@
  * The caller frees. */
 bool
 qm__vm_no_room(qm_vm *vm, int64_t deadline, char **ret_disks, GError **error);
+/* The same for disks with any other error. */
+bool qm__vm_failed_disks(qm_vm *vm, int64_t deadline, char **ret_disks,
+                         GError **error);
 
 #endif

@@ -12,6 +12,7 @@
 #                                  its faults see "lab share"
 #   share_cut_off [NODE...]        it hangs and their locks are lost, as after an
 #                                  NFS lease; until "lab share resume"
+#   paused_by_disk NODE NAME       an I/O error has paused the guest
 #   daemon_runs NODE               quickmigd, there
 #   vm_create NAME lun|dir|file [PARAM=VALUE...] -- [vm-xml OPTION...]
 #                                  disk, vault, resource; not started.  lun:
@@ -313,6 +314,10 @@ share_up() {
 share_cut_off() { # [NODE...]
     lab share hang "$@" || die "cannot hang the share"
     lab share expire "$@" || die "cannot expire the locks"
+}
+
+paused_by_disk() { # NODE NAME
+    [[ $(on "$1" virsh -q domstate --reason "$2") == 'paused (I/O error)' ]]
 }
 
 daemon_runs() { # NODE

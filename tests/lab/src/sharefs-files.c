@@ -219,7 +219,10 @@ try_lock(handle *h, const struct flock *range, int operation)
     if ((range != NULL ? fcntl(h->fd, F_OFD_SETLK, range)
                        : flock(h->fd, operation | LOCK_NB)) < 0)
         return errno;
-    h->locked = true;
+    if (range != NULL ? range->l_type != F_UNLCK : !(operation & LOCK_UN))
+        h->locked = true;
+    else if (range == NULL || (range->l_start == 0 && range->l_len == 0))
+        h->locked = h->lost = false;
     return 0;
 }
 

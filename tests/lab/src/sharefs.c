@@ -380,7 +380,7 @@ int
 main(int argc, char **argv)
 {
     /* libvirt recognizes shared FUSE file systems by their subtype. */
-    char *options[] = {argv[0], "-oallow_other,default_permissions",
+    char *options[] = {argv[0], "-odev,allow_other,default_permissions",
                        "-ofsname=sw:/share,subtype=glusterfs"};
     struct fuse_args args = FUSE_ARGS_INIT(G_N_ELEMENTS(options), options);
     struct fuse_loop_config *loop = fuse_loop_cfg_create();

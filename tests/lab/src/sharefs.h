@@ -27,7 +27,7 @@ int open_inode(fuse_ino_t ino, int flags);
 /* sharefs-files.c: open files and locks */
 
 void add_file_operations(struct fuse_lowlevel_ops *ops);
-/* Drops this node's locks.  The descriptors that had any fail from now on. */
+/* Drops this node's locks.  Descriptors that had any fail until unlocked. */
 void expire_lease(void);
 
 #endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_ERROR_POLICY_H
+#define QM_ERROR_POLICY_H
+
+/*
+ * A guest whose disk fails is paused instead of seeing the error, so that it
+ * can continue when the disk is back.  The user's own policies are kept.
+ */
+#include "base/xml-walk.h"
+
+/* Changes a <disk> that has a source.  Returns its <driver>. */
+xmlNode *qm__error_policy_add(xmlNode *disk);
+/* Removes the policies that the user's <disk>, @own, does not have. */
+void qm__error_policy_remove(xmlNode *disk, const xmlNode *own);
+
+#endif
