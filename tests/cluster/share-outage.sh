@@ -78,8 +78,8 @@ stays_until() { # VALUE_OF_SECONDS NAME...
 }
 
 await_postponed() { # NAME
-    LAB_POLL=1 lab_wait_until 60 cib_has "//lrm_resource[@id='$1']/*[
-        @operation='stop' and contains(@exit-reason, 'postponed')]" ||
+    LAB_POLL=1 lab_wait_until 60 cib_has \
+        "//lrm_rsc_op[@id='$1_last_0'][contains(@exit-reason,'postponed')]" ||
         die "the stop of $1 is not postponed"
 }
 
