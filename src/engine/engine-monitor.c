@@ -17,6 +17,7 @@
 #include "engine-reclaim.h"
 #include "guest/vm-states.h"
 #include "engine-private.h"
+#include "fencing-file.h"
 #include "disk-move.h"
 #include "guest/stall.h"
 #include "share-outage.h"
@@ -74,6 +75,15 @@ waits_for_room(qm_engine *e)
 }
 
 static bool
+waits_for_files(qm_engine *e)
+{
+    if (!qm__files_recover(e))
+        return false;
+    report_pause(e, "paused: I/O error on a disk file");
+    return true;
+}
+
+static bool
 check_running(qm_engine *e, const qm_state_row *row, bool locked,
               GError **error)
 {
@@ -86,7 +96,8 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
             qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
         return false;
     }
-    if (row->monitor == QM_MONITOR_IO_ERROR && locked && waits_for_room(e))
+    if (row->monitor == QM_MONITOR_IO_ERROR && locked &&
+        (waits_for_room(e) || waits_for_files(e)))
         return true;
     if (row->monitor == QM_MONITOR_IO_ERROR) {
         g_autofree char *why =
