@@ -12,6 +12,7 @@
 #include "engine-sources.h"
 #include "engine-private.h"
 #include "fencing-file.h"
+#include "postpone.h"
 
 #define PATIENCE (2 * QM_S) /* with libvirt's destroying */
 #define AGAIN    QM_S
@@ -78,7 +79,7 @@ destroy_killed(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
 
     while (!qm__engine_reconnect(e, uuid, &why) ||
            !qm__vm_destroy(e->vm, reason, qm__engine_call(e, deadline), &why)) {
-        if (qm__remaining(deadline) < AGAIN) {
+        if (qm__remaining(deadline) < AGAIN || qm__engine_outage_lasts(e)) {
             g_propagate_error(error, why);
             return false;
         }
