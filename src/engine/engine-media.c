@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/share.h"
 #include "engine-media.h"
 #include "engine-private.h"
 #include "guest/disk-host.h"
@@ -38,11 +39,12 @@ is_empty(const char *path)
 
 /* What cannot be looked at may be there for QEMU. */
 static bool
-path_is_missing(const char *path)
+path_is_missing(const qm_engine *e, const char *path)
 {
+    g_autoptr(qm_share) share = qm__share_new(path, check_deadline(e));
     struct stat st;
 
-    if (stat(path, &st) != 0)
+    if (qm__share_fstatat(share, AT_FDCWD, path, &st, 0) != 0)
         return errno != EACCES && errno != EPERM;
     return S_ISBLK(st.st_mode) && is_empty(path);
 }
@@ -56,7 +58,7 @@ volume_is_missing(qm_engine *e, const qm_layer *medium)
     g_autofree char *path = NULL;
 
     if (host.volume_path(&host, medium->pool, medium->volume, &path, &why))
-        return path != NULL && path_is_missing(path);
+        return path != NULL && path_is_missing(e, path);
     qm__engine_report(e, "media", "%s: %s", medium->name, why->message);
     return !g_error_matches(why, QM_ERROR, QM_ERROR_LOST) &&
            !g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
@@ -80,10 +82,21 @@ qemu_cannot_open(const qm_media_check *check, const qm_layer *medium)
            qm__probe_disks(uri, check->xml, layers, check_deadline(e), NULL);
 }
 
-/* A start prepares its XML several times, and a probe costs a QEMU. */
 static bool
-remote_is_missing(const qm_media_check *check, const qm_layer *medium)
+is_missing(const qm_media_check *check, const qm_layer *medium)
 {
+    if (medium->path != NULL)
+        return g_path_is_absolute(medium->path) &&
+               path_is_missing(check->engine, medium->path);
+    return medium->pool != NULL ? volume_is_missing(check->engine, medium)
+                                : qemu_cannot_open(check, medium);
+}
+
+/* An action prepares its XML several times, and must wait only once. */
+bool
+qm__medium_is_missing(const qm_layer *medium, void *opaque)
+{
+    const qm_media_check *check = opaque;
     static GHashTable *results;
     g_autofree char *key =
         g_strdup_printf("%" PRIi64 " %s", check->engine->began, medium->name);
@@ -92,20 +105,8 @@ remote_is_missing(const qm_media_check *check, const qm_layer *medium)
     if (results == NULL)
         results = g_hash_table_new(g_str_hash, g_str_equal);
     if (!g_hash_table_lookup_extended(results, key, NULL, &missing)) {
-        missing = GINT_TO_POINTER(qemu_cannot_open(check, medium));
+        missing = GINT_TO_POINTER(is_missing(check, medium));
         g_hash_table_insert(results, g_steal_pointer(&key), missing);
     }
     return missing != NULL;
-}
-
-bool
-qm__medium_is_missing(const qm_layer *medium, void *opaque)
-{
-    const qm_media_check *check = opaque;
-
-    if (medium->path != NULL)
-        return g_path_is_absolute(medium->path) &&
-               path_is_missing(medium->path);
-    return medium->pool != NULL ? volume_is_missing(check->engine, medium)
-                                : remote_is_missing(check, medium);
 }

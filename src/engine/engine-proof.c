@@ -15,10 +15,10 @@
  * leaves a LUN's key as it is, so a sample of its content is kept as well.
  */
 #include "config.h"
-#include <fcntl.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
+#include "base/fs-cache.h"
 #include "disk/fingerprint.h"
 #include "domain/domxml-direct.h"
 #include "engine-sources.h"
@@ -29,19 +29,23 @@
 
 #define SAMPLE_TIME (3 * QM_S) /* it delays recording the overlay */
 
-/* Of a device nobody can tell.  A cached time would prove nothing. */
+/* Of a device nobody can tell.  Sets @outage only if the file's server hangs.
+ */
 static bool
-add_file(GString *proof, const char *path)
+add_file(GString *proof, const char *path, GError **outage)
 {
-    struct statx st;
+    g_autoptr(qm_share) share = qm__share_new(path, QM_SHARE_BRIEFLY);
+    struct stat st;
 
-    if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_TYPE | STATX_MTIME,
-              &st) != 0 ||
-        !S_ISREG(st.stx_mode))
+    qm__fs_revalidate(share, path);
+    if (qm__share_fstatat(share, AT_FDCWD, path, &st, 0) != 0)
+        return errno == ETIMEDOUT &&
+               qm__share_failed(share, "cannot check", path, outage);
+    if (!S_ISREG(st.st_mode))
         return false;
-    g_string_append_printf(
-        proof, "%s%s %" PRIi64 ".%09ld", proof->len > 0 ? "; " : "", path,
-        (int64_t) st.stx_mtime.tv_sec, (long) st.stx_mtime.tv_nsec);
+    g_string_append_printf(proof, "%s%s %" PRIi64 ".%09ld",
+                           proof->len > 0 ? "; " : "", path,
+                           (int64_t) st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
     return true;
 }
 
@@ -71,28 +75,29 @@ defined_path(qm_engine *e, const char *target)
 /* The disk that the vault's XML names may lie below or, where it was copied
  * from, beside. */
 static bool
-add_files(qm_engine *e, const qm_source *source, bool gated, GString *proof)
+add_files(qm_engine *e, const qm_source *source, bool gated, GString *proof,
+          GError **outage)
 {
     g_auto(GStrv) below = qm__source_below(source);
     g_autofree char *own = gated ? NULL : defined_path(e, source->target);
     bool ok = gated || own != NULL;
 
     if (own != NULL && !g_strv_contains((const char *const *) below, own))
-        ok = add_file(proof, own);
+        ok = add_file(proof, own, outage);
     for (char **path = below; ok && *path != NULL; path++)
-        ok = add_file(proof, *path);
+        ok = add_file(proof, *path, outage);
     return ok;
 }
 
 static char *
 compose(qm_engine *e, const qm_source *source, const qm_disk *disk,
-        uint64_t key)
+        uint64_t key, GError **outage)
 {
     g_autoptr(GString) proof = g_string_new(NULL);
 
     if (disk != NULL)
         g_string_append_printf(proof, "key %016" PRIx64, key);
-    return add_files(e, source, disk != NULL, proof)
+    return add_files(e, source, disk != NULL, proof, outage)
                ? g_string_free(g_steal_pointer(&proof), FALSE)
                : NULL;
 }
@@ -101,7 +106,9 @@ char *
 qm__proof_make(qm_engine *e, const qm_source *source)
 {
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
-    g_autoptr(GError) ignored = NULL;
+    const qm_source *was = qm__sources_find(e->sources->disks, source->target);
+    g_autoptr(GError) ignored = NULL, outage = NULL;
+    char *proof;
     uint64_t key = 0;
 
     if (source->merging ||
@@ -111,7 +118,11 @@ qm__proof_make(qm_engine *e, const qm_source *source)
                          qm__engine_call(e, e->t.end), &key, &ignored) ||
           key == 0)))
         return NULL;
-    return compose(e, source, disk, key);
+    proof = compose(e, source, disk, key, &outage);
+    /* An earlier proof is safe: it holds only if nothing has changed since. */
+    if (outage != NULL && was != NULL && strcmp(was->disk, source->disk) == 0)
+        return g_strdup(was->proof);
+    return proof;
 }
 
 /* On a nexus that never registers. */
@@ -146,6 +157,7 @@ qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
 {
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
     g_autofree char *now = NULL;
+    GError *outage = NULL;
     uint64_t key = 0;
 
     *ret_holds = false;
@@ -155,7 +167,11 @@ qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
         g_prefix_error(error, "disk %s: ", disk->target);
         return false;
     }
-    now = compose(e, source, disk, key);
+    now = compose(e, source, disk, key, &outage);
+    if (outage != NULL) {
+        g_propagate_error(error, outage);
+        return false;
+    }
     *ret_holds = g_strcmp0(now, source->proof) == 0;
     return true;
 }
@@ -224,12 +240,17 @@ find_changed_lun(qm_engine *e, const qm_source *source, char **ret_name,
 
 /* A missing file is left to the start, which waits for its storage. */
 static bool
-file_changed(const qm_source *source, const char *path)
+check_file(const qm_source *source, const char *path, char **ret_changed,
+           GError **error)
 {
     g_autoptr(GString) now = g_string_new(NULL);
+    GError *outage = NULL;
 
-    return path != NULL && add_file(now, path) &&
-           strstr(source->proof, now->str) == NULL;
+    if (add_file(now, path, &outage) && strstr(source->proof, now->str) == NULL)
+        *ret_changed = g_strdup(path);
+    if (outage != NULL)
+        g_propagate_error(error, outage);
+    return outage == NULL;
 }
 
 bool
@@ -243,10 +264,10 @@ qm__proof_changed_base(qm_engine *e, const qm_source *source, char **ret_name,
     if (source->proof == NULL)
         return true;
     own = source->snapshot ? defined_path(e, source->target) : NULL;
-    if (file_changed(source, own))
-        *ret_name = g_steal_pointer(&own);
+    if (own != NULL && !check_file(source, own, ret_name, error))
+        return false;
     for (char **path = below; *ret_name == NULL && *path != NULL; path++)
-        if (file_changed(source, *path))
-            *ret_name = g_strdup(*path);
+        if (!check_file(source, *path, ret_name, error))
+            return false;
     return *ret_name != NULL || find_changed_lun(e, source, ret_name, error);
 }

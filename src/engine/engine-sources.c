@@ -10,12 +10,14 @@
  * note lifts the record's alone; what the note says is old then.
  */
 #include "config.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "base/share.h"
 #include "definition-sync.h"
 #include "domain/devices.h"
 #include "engine-busy.h"
@@ -380,9 +382,10 @@ qm__sources_taken(qm_engine *e, GError **error)
         return true;
     for (guint i = 0; i < e->sources->disks->len; i++) {
         qm_source *s = e->sources->disks->pdata[i];
+        char *proof = qm__proof_make(e, s);
 
         g_free(s->proof);
-        s->proof = qm__proof_make(e, s);
+        s->proof = proof;
     }
     e->sources->node_id = self->id;
     g_strlcpy(e->sources->node, self->name, sizeof e->sources->node);
@@ -401,10 +404,12 @@ forget(qm_engine *e, GError **error)
     return write_note(e, none, error) && qm__sources_reload(e, error);
 }
 
+/* A server that hangs has not lost the file. */
 static bool
 is_here(const qm_source *s)
 {
-    return !s->local || access(s->source, R_OK) == 0;
+    return !s->local || qm__path_access(s->source, R_OK) == 0 ||
+           errno == ETIMEDOUT;
 }
 
 /* See find_obstacle().  After a shutdown @s is known to be the newest, but its

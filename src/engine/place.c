@@ -9,7 +9,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "base/file-system.h"
+#include "base/share.h"
 #include "place.h"
 
 static bool
@@ -28,7 +28,7 @@ nearest_existing(const char *path)
     char *at = g_strdup(path);
     struct stat st;
 
-    while (strlen(at) > 1 && lstat(at, &st) != 0 && errno == ENOENT) {
+    while (strlen(at) > 1 && qm__path_lstat(at, &st) != 0 && errno == ENOENT) {
         g_autofree char *child = at;
 
         at = g_path_get_dirname(child);
@@ -36,25 +36,39 @@ nearest_existing(const char *path)
     return at;
 }
 
-/* @dir is shared. */
+/* A local file system can move with the VM, as on DRBD. */
 static bool
-is_beside(const char *path, const char *dir)
+is_on_same_device(const char *path, const char *dir)
 {
     g_autofree char *existing = nearest_existing(path);
     struct stat root, there, here;
 
-    return is_below(path, dir) ||
-           (stat("/", &root) == 0 && stat(dir, &there) == 0 &&
-            stat(existing, &here) == 0 && here.st_dev == there.st_dev &&
-            here.st_dev != root.st_dev);
+    return stat("/", &root) == 0 && qm__path_stat(dir, &there) == 0 &&
+           qm__path_stat(existing, &here) == 0 && here.st_dev == there.st_dev &&
+           here.st_dev != root.st_dev;
+}
+
+/* @dir is shared.  No file server is contacted: it may hang. */
+static bool
+is_beside(const char *path, const char *dir)
+{
+    g_autoptr(qm_mount) here = qm__remote_mount(path);
+    g_autoptr(qm_mount) there = qm__remote_mount(dir);
+
+    if (is_below(path, dir))
+        return true;
+    if (here == NULL && there == NULL)
+        return is_on_same_device(path, dir);
+    return here != NULL && there != NULL &&
+           strcmp(here->device, there->device) == 0;
 }
 
 static bool
 is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
 {
-    g_autofree char *existing = nearest_existing(path);
+    g_autoptr(qm_mount) mount = qm__remote_mount(path);
 
-    if (qm__fs_kind(existing) == QM_FS_SHARED ||
+    if ((mount != NULL && mount->kind == QM_FS_SHARED) ||
         (vault_dir != NULL && is_beside(path, vault_dir)))
         return true;
     for (guint i = 0; i < known->len; i++) {

@@ -105,6 +105,7 @@ restored_lun() {
 }
 
 cluster_up 3
+share_up
 node_daemons_up
 create web file
 BASE=$(at web virsh -q domblklist web | awk '$1 == "vda" {print $2}')
