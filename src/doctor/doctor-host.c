@@ -12,7 +12,7 @@
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "doctor.h"
+#include "doctor-selinux.h"
 
 #define CALL        (10 * QM_S)
 #define PACEMAKER   "pacemaker.service"
@@ -71,7 +71,7 @@ ask_journal(void)
                           "--no-pager",
                           "--output=cat",
                           "--lines=1",
-                          "--grep=(apparmor=.DENIED|avc: *denied).*quickmig",
+                          ("--grep=" CLI_DENIAL_PATTERN),
                           NULL,
                           "_TRANSPORT=kernel",
                           "_TRANSPORT=audit",
@@ -114,6 +114,7 @@ cli_patient_setup(cli_setup *s)
         s->units = ask_systemd();
         s->denial = ask_journal();
     }
+    s->selinux = cli_selinux_of_host();
     s->closed = find_closed();
     s->no_rule = apparmor_runs() &&
                  g_file_test(ABSTRACTION, G_FILE_TEST_EXISTS) &&
@@ -126,6 +127,7 @@ cli_setup_clear(cli_setup *s)
     g_free(s->units);
     g_free(s->denial);
     g_free(s->closed);
+    cli_selinux_free(s->selinux);
     memset(s, 0, sizeof *s);
 }
 
@@ -270,6 +272,9 @@ cli_check_security_module(cli_examination *x)
     const cli_setup *s = &x->patient->setup;
     const char *self = cli_self_name(x->patient);
 
+    cli_check_selinux(x, s->selinux,
+                      s->units != NULL &&
+                          either(s->units, MANY, "ActiveState", "active"));
     if (s->no_rule)
         cli_find(
             x, CLI_WARNING, self,
