@@ -130,7 +130,7 @@ say "--- a resource that is gone leaves nothing"
 on n1 crm --force configure delete huge >/dev/null 2>&1 ||
     on n1 crm --force configure delete eligible-huge huge >/dev/null
 survey
-! grep -q 'quickmig-[a-z]*-huge' \
-    <<<"$(on n1 cibadmin --query --local --scope status)" ||
-    die "attributes are left"
+status=$(on n1 cibadmin --query --local --scope status)
+grep -q 'quickmig-[a-z]*-small' <<<"$status" || die "no VM has attributes"
+is_false grep 'quickmig-[a-z]*-huge' <<<"$status" || die "attributes are left"
 say "ok"
