@@ -36,6 +36,7 @@ dist_guides_DATA = \
 	doc/guides/sbd.md \
 	doc/guides/shared-lvm.md \
 	doc/guides/ceph.md \
+	doc/guides/file-server-outages.md \
 	doc/guides/iscsi.md \
 	doc/guides/nfs.md \
 	doc/guides/pools.md \
@@ -94,6 +95,7 @@ dist_decisions_DATA = \
 	doc/internals/decisions/0017-pacemaker-libraries.md \
 	doc/internals/decisions/0018-throttle.md \
 	doc/internals/decisions/0019-direct-migration.md \
+	doc/internals/decisions/0020-file-server-outages.md \
 	$(NULL)
 
 EXTRA_DIST += doc/ocf_quickmig_VirtualMachine.xsl
