@@ -89,7 +89,7 @@ bad_calls() {
         OCF_RESKEY_compress=zip
     refused 6 'restore_attempts="0": expected a number' vm1 validate-all \
         OCF_RESKEY_restore_attempts=0
-    refused 5 'parameter vault' vm1 monitor OCF_RESKEY_vault=
+    refused 5 'it is empty' vm1 monitor OCF_RESKEY_vault=
     refused 1 'CRM_meta_migrate_target is not set' vm1 migrate_to
 }
 
@@ -271,8 +271,9 @@ typo_in_the_cluster() {
         </instance_attributes></primitive>' || die "cibadmin"
     cluster_idle
     status=$(on n1 crm_mon -1rf)
-    grep -q 'typo.*parameter vault' <<<"$status" ||
-        die "no reason for typo: $status"
+    grep -q 'typo.*Stopped (not installed)' <<<"$status" || die "typo: $status"
+    grep -q 'typo.*nor an absolute path' <(on n1 quickmig status 2>&1) ||
+        die "no reason for typo"
     grep -q 'lost.*No such file' <<<"$status" ||
         die "no reason for lost: $status"
     [[ $(fence_count n1) == 0 ]] || die "n1 was fenced"
