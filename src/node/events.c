@@ -38,6 +38,7 @@
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
 #include "guest/health.h"
+#include "guest/remote-disks.h"
 #include "guest/vm-room.h"
 #include "engine/engine.h"
 
@@ -106,7 +107,9 @@ has_ended(const uint8_t *uuid, const char **ret_how)
 
     if (!qm__vm_open(URI, uuid, qm__deadline_in(CALL_LIMIT), &vm, NULL) ||
         !qm__vm_get_state(vm, qm__deadline_in(CALL_LIMIT), &state, NULL) ||
-        (state == QM_VM_IO_ERROR && waits_for_room(vm)))
+        (state == QM_VM_IO_ERROR &&
+         (waits_for_room(vm) ||
+          qm__vm_waits_for_server(vm, qm__deadline_in(CALL_LIMIT)))))
         return false;
     *ret_how = state == QM_VM_NONE ? "has ended" : "is paused: a disk failed";
     return state == QM_VM_NONE || state == QM_VM_IO_ERROR;
