@@ -107,9 +107,12 @@ files_repair(qm_engine *e, int64_t deadline, GError **error)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, CACHE_LOST);
         return false;
     }
-    if (disks.cached)
+    if (disks.cached) {
         qm__engine_report(e, "disk", CACHE_LOST);
-    return disks.cached || renew(e, lost, deadline, error);
+        return true;
+    }
+    return renew(e, lost, deadline, error) &&
+           (!disks.failed || qm__vm_resume(e->vm, deadline, error));
 }
 
 /* An error that persists on a working descriptor, such as an exceeded quota, is

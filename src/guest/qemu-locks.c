@@ -109,6 +109,7 @@ run_relock(const qm_io_call *call, void *data)
 
 /* --- one file ------------------------------------------------------------ */
 
+/* An NFS client may list an OFD lock as POSIX. */
 static void
 read_fdinfo(image *f, pid_t pid, const char *fd)
 {
@@ -123,7 +124,7 @@ read_fdinfo(image *f, pid_t pid, const char *fd)
         int first, last;
 
         if (sscanf(*line, "flags: %10o", &f->flags) == 1 ||
-            sscanf(*line, "lock: %*s OFDLCK %*s READ %*s %*s %9d %9d", &first,
+            sscanf(*line, "lock: %*s %*s %*s READ %*s %*s %9d %9d", &first,
                    &last) != 2)
             continue;
         for (int bit = 0; bit < N_BITS; bit++)

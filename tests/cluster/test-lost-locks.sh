@@ -81,7 +81,7 @@ step_migration() {
 
 step_page_cache() {
     local mode
-    for mode in writeback $(with_all echo unsafe); do
+    for mode in writeback unsafe; do
         set_driver "cache='$mode'"
         lab share expire "$HOST"
         vm_other_boot vm
@@ -150,8 +150,8 @@ node_daemons_up
 MONITOR_INTERVAL=3600s vm_create vm file -- --memory 96 --fill 4
 vm_start vm
 # shellcheck disable=SC2046 # a list of words
-[[ $# -gt 0 ]] || set -- owner other_writer stop page_cache \
-    $(with_all echo migration own_policy unprotect) false_fencing
+[[ $# -gt 0 ]] || set -- owner other_writer migration \
+    $(with_all echo stop page_cache own_policy unprotect) false_fencing
 for step; do
     say "--- ${step//_/ }"
     begin_step
