@@ -68,6 +68,9 @@ CPPFLAGS=$save_CPPFLAGS
 AC_CHECK_HEADERS([rados/librados.h rbd/librbd.h], [],
   [AC_MSG_ERROR([the headers of librados and librbd are missing])])
 AC_SEARCH_LIBS([dlopen], [dl])
+PKG_CHECK_MODULES([TIRPC], [libtirpc])
+AC_PATH_PROG([RPCGEN], [rpcgen])
+AS_IF([test -z "$RPCGEN"], [AC_MSG_ERROR([rpcgen is missing])])
 PKG_CHECK_MODULES([CMOCKA], [cmocka >= 1.1])
 
 # Autoconf 2.69 has no --runstatedir: pass runstatedir=DIR instead.

@@ -6,6 +6,14 @@ noinst_PROGRAMS += tests/functional/vault-poke
 tests_functional_vault_poke_SOURCES = tests/functional/vault-poke.c
 tests_functional_vault_poke_LDADD = src/libqmcore.la
 
+# A directory vault and its leases on NFS, for functional/nfs.
+noinst_PROGRAMS += tests/functional/nfs-vault-tool
+tests_functional_nfs_vault_tool_SOURCES = tests/functional/nfs-vault-tool.c
+tests_functional_nfs_vault_tool_LDADD = src/libqmcore.la
+noinst_PROGRAMS += tests/functional/nfs-lease-tool
+tests_functional_nfs_lease_tool_SOURCES = tests/functional/nfs-lease-tool.c
+tests_functional_nfs_lease_tool_LDADD = src/libqmcore.la
+
 # One step with a libvirt domain, for tests of the library's part for it.
 noinst_PROGRAMS += tests/functional/vm-tool
 tests_functional_vm_tool_SOURCES = tests/functional/vm-tool.c

@@ -6,6 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
+#include "ops/nfs-failover.h"
 #include "ops/pool-add.h"
 #include "ops/protect-many.h"
 #include "ops/vault-move.h"
@@ -20,6 +21,43 @@ add_names(JsonBuilder *b, const char *key, const GPtrArray *names)
     json_builder_end_array(b);
 }
 
+static void
+print_nfs(const GPtrArray *forecasts, GString *out)
+{
+    for (guint i = 0; i < forecasts->len; i++) {
+        const qm_nfs_forecast *f = forecasts->pdata[i];
+        g_autofree char *text = qm__nfs_forecast_text(f);
+
+        g_string_append_printf(out, "%s: %s\n", f->mount, text);
+    }
+}
+
+static void
+add_nfs(JsonBuilder *b, const GPtrArray *forecasts)
+{
+    static const char *const waits[] = {
+        [QM_NFS_WAIT_NONE] = "none",
+        [QM_NFS_WAIT_LEASE] = "lease",
+        [QM_NFS_WAIT_RETURN] = "node",
+        [QM_NFS_WAIT_UNKNOWN] = "unknown",
+    };
+
+    json_builder_set_member_name(b, "nfs");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < forecasts->len; i++) {
+        const qm_nfs_forecast *f = forecasts->pdata[i];
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "mount", f->mount);
+        cli_json_string(b, "failover_wait", waits[f->wait]);
+        if (f->wait != QM_NFS_WAIT_RETURN)
+            cli_json_number(b, "lease_s", f->lease_s);
+        cli_json_string(b, "cause", f->cause);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+}
+
 bool
 cli_pool_add(const cli_options *o, GString *out, GError **error)
 {
@@ -27,8 +65,10 @@ cli_pool_add(const cli_options *o, GString *out, GError **error)
         .name = o->args[0], .address = o->args[1], .force = o->force};
     g_autoptr(JsonBuilder) b = json_builder_new();
     g_auto(qm_pool_add_result) r = {0};
+    g_autoptr(GPtrArray) nfs = NULL;
 
-    if (!qm__op_pool_add(&o->op, &request, &r, error))
+    if (!qm__op_pool_add(&o->op, &request, &r, error) ||
+        !qm__op_nfs_forecasts(&o->op, r.address, &nfs, error))
         return false;
     if (!o->json) {
         g_string_append_printf(out, "pool %s %s; it works on", request.name,
@@ -37,6 +77,7 @@ cli_pool_add(const cli_options *o, GString *out, GError **error)
             g_string_append_printf(out, "%s %s", i > 0 ? "," : "",
                                    (const char *) r.checked->pdata[i]);
         g_string_append_c(out, '\n');
+        print_nfs(nfs, out);
         return true;
     }
     json_builder_begin_object(b);
@@ -45,6 +86,7 @@ cli_pool_add(const cli_options *o, GString *out, GError **error)
     cli_json_bool(b, "added", r.added);
     add_names(b, "checked", r.checked);
     add_names(b, "skipped", r.skipped);
+    add_nfs(b, nfs);
     json_builder_end_object(b);
     cli_json_print(b, out);
     return true;
@@ -188,13 +230,15 @@ bool
 cli_pool_list(const cli_options *o, GString *out, GError **error)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autoptr(GPtrArray) pools = NULL;
+    g_autoptr(GPtrArray) pools = NULL, nfs = NULL;
 
-    if (!qm__op_pool_list(&o->op, &pools, error))
+    if (!qm__op_pool_list(&o->op, &pools, error) ||
+        !qm__op_nfs_forecasts(&o->op, NULL, &nfs, error))
         return false;
     if (o->json) {
         json_builder_begin_object(b);
         cli_pools_json(b, pools);
+        add_nfs(b, nfs);
         json_builder_end_object(b);
         cli_json_print(b, out);
     } else if (pools->len == 0) {
@@ -202,6 +246,7 @@ cli_pool_list(const cli_options *o, GString *out, GError **error)
                              "--help.\n");
     } else {
         cli_pools_text(pools, out);
+        print_nfs(nfs, out);
         print_orphans(pools, out);
     }
     for (guint i = 0; i < pools->len; i++) {

@@ -319,6 +319,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
         look_at_luns(ctx, p);
         p->weak_mounts = cli_weak_mounts(p->looks, NULL);
         p->pools = qm__pool_reports(ctx, p->cib, p->looks);
+        cli_patient_nfs(p);
         cli_patient_attached(p);
         cli_patient_volumes(p);
     }
@@ -359,6 +360,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_error(&p->initiator_error);
     g_clear_pointer(&p->paths, g_ptr_array_unref);
     g_clear_pointer(&p->weak_mounts, g_ptr_array_unref);
+    g_clear_pointer(&p->nfs, g_ptr_array_unref);
     g_clear_pointer(&p->pools, g_ptr_array_unref);
     g_clear_pointer(&p->clocks, g_array_unref);
     cli_setup_clear(&p->setup);

@@ -94,6 +94,8 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_VMS, cli_check_moving_storage},
     {"file-locks", "a failed node's file locks do not keep VMs down",
      CLI_NEEDS_VMS, cli_check_file_locks},
+    {"nfs-leases", "no failover waits for an NFS lease", CLI_NEEDS_VMS,
+     cli_check_nfs},
     {"image-secrets", "this node has the secrets of encrypted saved states",
      CLI_NEEDS_VMS, cli_check_image_secret},
     {"direct-migration",

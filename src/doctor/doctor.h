@@ -138,6 +138,7 @@ typedef struct {
     GError *initiator_error;
     GPtrArray *paths;       /* cli_path_state */
     GPtrArray *weak_mounts; /* qm_weak_mount; NULL: not looked for */
+    GPtrArray *nfs;         /* qm_nfs_forecast; NULL: not looked for */
     GPtrArray *pools;       /* qm_pool_report; NULL: not looked for */
     bool clock_known, clock_synchronized;
     GArray *clocks; /* qm_clock: the other nodes', and this one's; NULL */
@@ -165,6 +166,7 @@ void cli_setup_clear(cli_setup *s);
 void cli_patient_clocks(cli_patient *p);
 /* doctor-files.c: likewise; @table: of mounts, NULL: this host's */
 GPtrArray *cli_weak_mounts(const GPtrArray *looks, const char *table);
+void cli_patient_nfs(cli_patient *p);
 /* doctor-sbd.c: likewise */
 void cli_patient_sbd(cli_sbd *s);
 void cli_sbd_clear(cli_sbd *s);
@@ -297,6 +299,7 @@ void cli_check_versions(cli_examination *x);
 
 /* doctor-files.c */
 void cli_check_file_locks(cli_examination *x);
+void cli_check_nfs(cli_examination *x);
 
 /* doctor-ceph.c */
 void cli_check_rbd(cli_examination *x);

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/cause.h"
 #include "base/crash.h"
+#include "engine-nfs.h"
 #include "engine-sources.h"
 #include "engine-turn.h"
 #include "firmware.h"
@@ -323,6 +324,21 @@ give_up(qm_engine *e, bool untouched)
     return false;
 }
 
+/* A failed node's file lock lasts until its lease expires, if that cannot be
+ * ended.  No other node could start the VM sooner. */
+static bool
+acquire_vault(qm_engine *e, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (qm__engine_acquire(e, right_to_start, qm__engine_storage(e), &why))
+        return true;
+    if (g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
+        return qm__engine_acquire(e, right_to_start, e->t.work, error);
+    g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}
+
 /* A boot copies nothing. */
 static bool
 has_turn(qm_engine *e, GError **error)
@@ -351,9 +367,10 @@ start_locked(qm_engine *e, bool migrating, GError **error)
         return false;
     qm__early_begin(e);
     qm__engine_need_fencing(e);
-    if (!wait_for_owner(e, error) ||
-        !qm__engine_acquire(e, right_to_start, qm__engine_storage(e), error))
+    if (!wait_for_owner(e, error) || !acquire_vault(e, error))
         return give_up(e, true);
+    if (!migrating)
+        qm__engine_unblock_disks(e);
     return ((migrating || qm__watermark_check(e, error)) &&
             run_patiently(e, error)) ||
            give_up(e, false);

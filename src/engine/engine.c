@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/crash.h"
+#include "engine-nfs.h"
 #include "engine-private.h"
 #include "firmware.h"
 #include "image/stream.h"
@@ -305,11 +306,18 @@ qm__right_own(const qm_record *record, void *engine, GError **error)
     return false;
 }
 
+static void
+on_vault_busy(void *engine)
+{
+    qm__engine_unblock_vault(engine);
+}
+
 bool
 qm__engine_acquire(qm_engine *e, qm_right_fn right, int64_t deadline,
                    GError **error)
 {
     e->right = right;
+    qm__vault_on_busy(e->vault, on_vault_busy, e);
     if (!qm_vault_acquire(e->vault, right, e, deadline, &e->record, error))
         return false;
     give_vault_time(e);

@@ -42,6 +42,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-monitor.c \
 	src/engine/engine-mount.c \
 	src/engine/engine-move.c \
+	src/engine/engine-nfs.c \
+	src/engine/engine-nfs.h \
 	src/engine/engine-open.c \
 	src/engine/engine-outage.c \
 	src/engine/engine-outage.h \
@@ -97,6 +99,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/gate-start.c \
 	src/engine/local.c \
 	src/engine/local.h \
+	src/engine/nfs-takeover.c \
+	src/engine/nfs-takeover.h \
 	src/engine/ownership.c \
 	src/engine/ownership.h \
 	src/engine/permit.c \

@@ -18,6 +18,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/metrics.h \
 	src/node/monitors.c \
 	src/node/moves.c \
+	src/node/nfs-client.c \
+	src/node/nfs-client.h \
 	src/node/node.h \
 	src/node/pool-trial.c \
 	src/node/probes.c \

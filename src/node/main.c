@@ -15,6 +15,7 @@
 #include "events.h"
 #include "hints/clocks.h"
 #include "base/log.h"
+#include "nfs-client.h"
 #include "node.h"
 #include "rehearsals.h"
 #include "base/runtime.h"
@@ -97,10 +98,11 @@ open_seat(node *n, GError **error)
     n->self = qm__cluster_self(cluster)->id;
     n->moves = qm__moves_new(n->self);
     qm__log_set_context(NULL, qm__cluster_self(cluster)->name);
-    if (n->events == NULL)
+    if (n->events == NULL) {
         qm__publish_host(qm__cluster_self(cluster)->name);
-    if (n->events == NULL)
+        qm__nfs_client_watch(qm__cluster_self(cluster)->name);
         n->events = qm__events_new(qm__cluster_self(cluster)->name, n->watcher);
+    }
     return true;
 }
 

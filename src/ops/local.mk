@@ -85,6 +85,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move.h \
 	src/ops/old-nodes.c \
 	src/ops/old-nodes.h \
+	src/ops/nfs-failover.c \
+	src/ops/nfs-failover.h \
 	src/ops/op.c \
 	src/ops/op.h \
 	src/ops/outage.c \

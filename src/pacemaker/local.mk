@@ -44,6 +44,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/internal.h \
 	src/pacemaker/param-edit.c \
 	src/pacemaker/param-edit.h \
+	src/pacemaker/nfs-clients.c \
+	src/pacemaker/nfs-clients.h \
 	src/pacemaker/placement-edit.c \
 	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \

@@ -63,3 +63,28 @@ src_libqmvault_la_SOURCES += \
 	src/storage/ways.c \
 	src/storage/ways.h \
 	$(NULL)
+
+# NFS leases.  rpcgen declares variables that it does not use.
+noinst_LTLIBRARIES += src/storage/libqmnfs.la
+src_storage_libqmnfs_la_SOURCES = \
+	src/storage/nfs-lease.c \
+	src/storage/nfs-lease.h \
+	src/storage/nfs-mount.c \
+	src/storage/nfs-mount.h \
+	$(NULL)
+nodist_src_storage_libqmnfs_la_SOURCES = src/storage/nfs4-xdr.c
+src_storage_libqmnfs_la_LIBADD = $(TIRPC_LIBS)
+src_libqmcore_la_LIBADD += src/storage/libqmnfs.la
+EXTRA_DIST += src/storage/nfs4.x
+CLEANFILES += src/storage/nfs4.h src/storage/nfs4-xdr.c
+BUILT_SOURCES += src/storage/nfs4.h
+NFS_OBJECTS = src/storage/nfs-lease.lo src/storage/nfs4-xdr.lo
+$(NFS_OBJECTS): src/storage/nfs4.h
+$(NFS_OBJECTS): AM_CFLAGS += $(TIRPC_CFLAGS) -Isrc/storage -Wno-unused-variable
+
+src/storage/nfs4.h: src/storage/nfs4.x
+	$(AM_V_GEN)$(MKDIR_P) src/storage && \
+	    (cd $(srcdir)/src/storage && $(RPCGEN) -h nfs4.x) >$@.new && mv $@.new $@
+src/storage/nfs4-xdr.c: src/storage/nfs4.x
+	$(AM_V_GEN)$(MKDIR_P) src/storage && \
+	    (cd $(srcdir)/src/storage && $(RPCGEN) -i 0 -c nfs4.x) >$@.new && mv $@.new $@

@@ -89,6 +89,8 @@ typedef struct {
 
 struct qm_backend {
     const qm_backend_ops *ops;
+    void (*on_busy)(void *opaque); /* see qm__vault_on_busy() */
+    void *busy_opaque;
 };
 
 extern const qm_backend_ops qm__vault_lun_ops;  /* vault-lun.c */
@@ -119,6 +121,8 @@ bool qm__vault_image(qm_vault *vault, uint64_t image_id, bool for_writing,
 bool
 qm__vault_history_at(qm_vault *vault, uint64_t sequence, qm_history *ret_entry);
 void qm__vault_set_deadline(qm_vault *vault, int64_t deadline);
+/* @fn is called every few seconds while an acquire waits for a file lock. */
+void qm__vault_on_busy(qm_vault *vault, void (*fn)(void *), void *opaque);
 bool qm__vault_acquired(qm_vault *vault);
 /* After this node's last write: another node can acquire the vault at once. */
 void qm__vault_yield(qm_vault *vault);

@@ -25,6 +25,7 @@
 #include "vault-dir.h"
 
 #define LOCK_POLL_US (10 * 1000)
+#define BUSY_EVERY   (2 * QM_S)
 
 /* The files that the lock's holder keeps open on NFS. */
 enum { HELD_RECORD_0, HELD_RECORD_1, HELD_HISTORY, HELD_COUNT };
@@ -274,6 +275,7 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
 {
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     gulong pause = LOCK_POLL_US / 32; /* a migrating guest may be waiting */
+    int64_t busy_at = qm__deadline_in(BUSY_EVERY);
 
     while (qm__share_lock(b->dir.io, fd, F_OFD_SETLK, &whole) < 0) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
@@ -282,6 +284,10 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
             g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
                         "another process holds %s/lock", b->dir.path);
             return false;
+        }
+        if (b->base.on_busy != NULL && qm__passed(busy_at)) {
+            b->base.on_busy(b->base.busy_opaque);
+            busy_at = qm__deadline_in(BUSY_EVERY);
         }
         g_usleep(pause);
         pause = MIN(2 * pause, LOCK_POLL_US);

@@ -121,6 +121,13 @@ qm__vault_set_deadline(qm_vault *v, int64_t deadline)
     v->ops->set_deadline(v->backend, deadline);
 }
 
+void
+qm__vault_on_busy(qm_vault *v, void (*fn)(void *), void *opaque)
+{
+    v->backend->on_busy = fn;
+    v->backend->busy_opaque = opaque;
+}
+
 bool
 qm__vault_acquired(qm_vault *v)
 {

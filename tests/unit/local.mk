@@ -754,6 +754,16 @@ check_PROGRAMS += tests/unit/pool_test
 TESTS += tests/unit/pool_test
 tests_unit_pool_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/nfs_takeover_test
+TESTS += tests/unit/nfs_takeover_test
+tests_unit_nfs_takeover_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_nfs_takeover_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__cib_load,--wrap=qm__fencing_history \
+	-Wl,--wrap=qm__cluster_node,--wrap=qm__cluster_quorate \
+	-Wl,--wrap=qm__cluster_is_member,--wrap=qm__cluster_lag \
+	-Wl,--wrap=qm__nfs_connect,--wrap=qm__nfs_has_lease \
+	-Wl,--wrap=qm__nfs_end_lease
+
 check_PROGRAMS += tests/unit/remote_test
 TESTS += tests/unit/remote_test
 tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

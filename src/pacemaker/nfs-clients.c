@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "base/node-state.h"
+#include "change.h"
+#include "cib-read.h"
+#include "internal.h"
+#include "nfs-clients.h"
+
+#define ATTRIBUTE "quickmig-nfs-client"
+#define SEPARATOR ";"
+
+static void
+free_client(void *data)
+{
+    qm_nfs_client *c = data;
+
+    g_free(c->node);
+    g_strfreev(c->owners);
+    g_free(c->twin);
+    g_free(c);
+}
+
+static char *
+published(xmlNode *root, const char *name)
+{
+    const xmlNode *node = qm__cib_node(root, name);
+    char *value = node != NULL ? qm__cib_value(root, node,
+                                               "instance_attributes", ATTRIBUTE)
+                               : NULL;
+
+    return value != NULL ? value : g_strdup("");
+}
+
+static void
+find_twin(const GPtrArray *clients, qm_nfs_client *c)
+{
+    for (guint i = 0; i < clients->len; i++) {
+        const qm_nfs_client *other = clients->pdata[i];
+
+        for (char **owner = c->owners; other != c && *owner != NULL; owner++)
+            if (g_strv_contains((const char *const *) other->owners, *owner)) {
+                c->twin = g_strdup(other->node);
+                return;
+            }
+    }
+}
+
+GPtrArray *
+qm__nfs_clients(xmlNode *cib)
+{
+    GPtrArray *clients = g_ptr_array_new_with_free_func(free_client);
+    xmlNode *state = NULL;
+
+    while ((state = qm__cib_next(cib, state, "node_state")) != NULL) {
+        g_autofree char *name = qm__walk_get(state, "uname"), *owners = NULL;
+        qm_nfs_client *c;
+
+        if (name == NULL || qm__walk_has(state, "remote_node", "true"))
+            continue;
+        owners = published(cib, name);
+        c = g_new0(qm_nfs_client, 1);
+        c->node = g_steal_pointer(&name);
+        c->owners = g_strsplit(owners, SEPARATOR, -1);
+        c->online = qm__node_state_is_online(state);
+        c->down = !c->online && qm__walk_has(state, "expected", "down");
+        g_ptr_array_add(clients, c);
+    }
+    for (guint i = 0; i < clients->len; i++)
+        find_twin(clients, clients->pdata[i]);
+    return clients;
+}
+
+bool
+qm__nfs_ending_enabled(xmlNode *cib)
+{
+    g_autofree char *value = qm__cib_property(cib, QM_NFS_SWITCH);
+
+    return qm__cib_bool(value, true);
+}
+
+bool
+qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
+                GError **error)
+{
+    g_autofree char *value = g_strjoinv(SEPARATOR, owners), *before = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+
+    if (!qm__cib_load_nodes(deadline, &doc, error))
+        return false;
+    before = published(xmlDocGetRootElement(doc), node);
+    return strcmp(before, value) == 0 ||
+           qm__node_set_attribute(
+               node, ATTRIBUTE, *value != '\0' ? value : NULL, deadline, error);
+}
+
+bool
+qm__nfs_fenced_at(const qm_nfs_client *client, int64_t deadline,
+                  int64_t *ret_us, GError **error)
+{
+    int64_t fenced_us = 0;
+    bool fencing = false;
+
+    if (client->down && !qm__fencing_history(client->node, deadline, &fenced_us,
+                                             &fencing, error))
+        return false;
+    *ret_us = fencing ? 0 : fenced_us;
+    return true;
+}

@@ -1,0 +1,11 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+#
+# lease.pml has no error, and has one without each of its steps.
+# shellcheck source=tests/model/small.sh
+. "$(dirname "$0")/small.sh"
+
+holds lease
+holds lease -DSTALL=1
+needs lease RECHECK LOCKS RECORD
