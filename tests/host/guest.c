@@ -11,7 +11,8 @@
  *
  * "bad" counts what has changed in its memory; "disk" is the last block that is
  * safely in the log on its disk (tests/lab/disklog).  The disk is the first one
- * on IDE.
+ * on IDE.  Built with PULSE, it also sends "." to the second serial port at
+ * each timer interrupt, and "W" after each write.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,7 +24,12 @@
 #define LOG_MAGIC 0x31474F4C4B534451ull
 #define FILLED    (4u * 1024 * 1024)
 #define CHECKED   (64u * 1024) /* of it, each second */
-#define HZ        18           /* the timer's, as the BIOS leaves it */
+#define PIT_HZ    1193182
+#ifdef PULSE
+#define HZ 100
+#else
+#define HZ 19
+#endif
 
 struct block {
     uint64_t magic, seq;
@@ -139,8 +145,16 @@ start_timer(void)
     out8(0x21, 0xFE);
     out8(0xA1, 0xFF);
     out8(0x43, 0x34);
-    out8(0x40, 0);
-    out8(0x40, 0);
+    out8(0x40, PIT_HZ / HZ & 0xFF);
+    out8(0x40, PIT_HZ / HZ >> 8);
+}
+
+static void
+pulse(__attribute__((unused)) char kind)
+{
+#ifdef PULSE
+    out8(0x2F8, (uint8_t) kind);
+#endif
 }
 
 static void
@@ -157,6 +171,7 @@ sleep_a_second(void)
         __asm__ volatile("sti; nop; cli" : : : "memory");
 #else
         __asm__ volatile("sti; hlt; cli" : : : "memory");
+        pulse('.');
 #endif
     }
 }
@@ -254,9 +269,10 @@ end_of_log(void)
 {
     uint32_t seq = 0;
 
-    while (seq < LOG_SIZE && disk_read(seq) && block.magic == LOG_MAGIC &&
-           block.seq == seq + 1)
-        seq++;
+    for (uint32_t step = LOG_SIZE; step > 0; step /= 2)
+        if (seq + step <= LOG_SIZE && disk_read(seq + step - 1) &&
+            block.magic == LOG_MAGIC && block.seq == seq + step)
+            seq += step;
     return seq;
 }
 
@@ -309,10 +325,12 @@ run(void)
     seq = end_of_log();
     start_timer();
     for (uint32_t n = 0;; n++) {
-        if (append(seq + 1))
+        if (append(seq + 1)) {
             seq++;
-        else
+            pulse('W');
+        } else {
             print("DISKERR\n");
+        }
         bad += check_memory();
         print("TICK boot=");
         print(id);

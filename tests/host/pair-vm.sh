@@ -16,6 +16,7 @@
 #   same_boot NODE            still that one
 #   other_boot NODE           another one, which is remembered
 #   host_dies NODE            it is booted on the other one, before this one is back
+#   allow_ssh                 root logs in from each host to the other
 
 # shellcheck source=tests/functional/functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/functions.sh" || exit 1
@@ -91,4 +92,15 @@ host_dies() {
     grep -q "$1 is off" "$TMPDIR/board.log" || fail "$1 was not fenced"
     pair_on "$1"
     settled
+}
+
+# As doc/guides/migration.md says.
+allow_ssh() {
+    local node
+    ssh-keygen -q -t ed25519 -N '' -f "$TMPDIR/id_ed25519"
+    on_both host_put "$TMPDIR"/id_ed25519{,.pub} /root/.ssh/
+    for node in n1 n2; do
+        works $node sh -c 'cat /root/.ssh/id_ed25519.pub >>/root/.ssh/authorized_keys &&
+            ssh-keyscan -T 60 -t ed25519 n1 n2 >>/root/.ssh/known_hosts'
+    done
 }

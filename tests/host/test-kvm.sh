@@ -12,17 +12,6 @@ PAIR_VM_TYPE=kvm PAIR_VM_GUEST=busy
 . "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
 isolate "$@"
 
-# As doc/guides/migration.md says.
-allow_ssh() {
-    local node
-    ssh-keygen -q -t ed25519 -N '' -f "$TMPDIR/id_ed25519"
-    on_both host_put "$TMPDIR"/id_ed25519{,.pub} /root/.ssh/
-    for node in n1 n2; do
-        works $node sh -c 'cat /root/.ssh/id_ed25519.pub >>/root/.ssh/authorized_keys &&
-            ssh-keyscan -T 60 -t ed25519 n1 n2 >>/root/.ssh/known_hosts'
-    done
-}
-
 migrates() { # FROM TO MODE
     works "$1" quickmig move web "$2" --mode "$3"
     echo "$OUT"

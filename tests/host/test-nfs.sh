@@ -9,45 +9,11 @@
 # full or away, and is booted on n1 when n2 dies.  With version 3 protect and the doctor say
 # what is wrong with it, and it is so: a dead host's locks stay until the host is back.
 
-# shellcheck source=tests/host/pair-vm.sh
-. "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
+# shellcheck source=tests/host/pair-nfs.sh
+. "${QM_SRC:?the source directory}/tests/host/pair-nfs.sh" || exit 1
 isolate "$@"
 
 LEASE=20 # seconds that a dead client keeps its locks, with version 4
-MOUNT=/srv/vm
-
-# shellcheck disable=SC2034 # for vm.sh
-VM_DISK='file'
-
-vm_source() {
-    echo "<source file='$MOUNT/$VM.img'/>"
-}
-
-serve() {
-    on n1 sh -es $LEASE <<'SH' >"$TMPDIR/serve.log" 2>&1 ||
-lvcreate --name export --size 300M vg0
-mkfs.ext4 -q /dev/vg0/export
-mkdir /export
-echo '/dev/vg0/export /export ext4 defaults 0 0' >>/etc/fstab
-mount /export
-printf '[nfsd]\nlease-time=%s\ngrace-time=%s\n' "$1" "$1" >/etc/nfs.conf.d/short.conf
-echo '/export 10.0.0.0/24(rw,sync,no_root_squash,no_subtree_check)' >/etc/exports
-systemctl enable --now rpcbind nfs-server
-SH
-        fail "no NFS server: $(<"$TMPDIR/serve.log")"
-}
-
-mounts() { # VERSION, on this host
-    on_host sh -es "$MOUNT" "$1" <<'SH' >"$HOST_DIR/mount.log" 2>&1 ||
-mkdir -p "$1"
-! mountpoint -q "$1" || umount "$1"
-systemctl enable --now rpcbind nfs-client.target
-sed -i "\\|$1|d" /etc/fstab
-echo "10.0.0.1:/export $1 nfs vers=$2,hard,_netdev 0 0" >>/etc/fstab
-mount "$1"
-SH
-        fail "it does not mount: $(<"$HOST_DIR/mount.log")"
-}
 
 warns() { # in what protect or the doctor said
     grep -q "$1" <<<"$OUT"
@@ -135,7 +101,7 @@ locks_stay() {
 
 pair_ready
 step "NFS 4"
-serve
+serve $LEASE
 on_both mounts 4.2
 step "protect a VM"
 protect_it

@@ -20,8 +20,9 @@ IQN=iqn.2026-11.org.example
 VAULT=iscsi://10.0.2.2/$IQN:web-vault/1
 VM=web
 VM_TYPE=kvm    # emulated, it often makes a Linux hang; or qemu
-VM_GUEST=linux # or small: guest.c, which starts at once; or busy: the same, dirtying memory
-VM_DISK=network
+VM_GUEST=linux # or small: guest.c, which starts at once; or its variants busy and pulse
+VM_DISK=network VM_FORMAT=raw
+VM_DEVICES='' # more of them, as XML
 VM_CACHE=${HOST_CACHE%/*}/guest
 
 vm_build() {
@@ -61,7 +62,7 @@ vm_disk() {
     local target="dev='vda' bus='virtio'"
     [[ $VM_GUEST == linux ]] || target="dev='hda' bus='ide'"
     cat <<XML
-<disk type='$VM_DISK' device='disk'><driver name='qemu' type='raw' cache='none'/>
+<disk type='$VM_DISK' device='disk'><driver name='qemu' type='$VM_FORMAT' cache='none'/>
 $(vm_source)<target $target/></disk>
 XML
 }
@@ -86,7 +87,7 @@ vm_xml() {
 <domain type='$VM_TYPE'><name>$VM</name><memory unit='MiB'>128</memory><vcpu>1</vcpu>
 $(vm_os)<features><acpi/></features>
 <devices>$(vm_disk)
-<serial type='file'><source path='$(vm_console)' append='on'/></serial>
+<serial type='file'><source path='$(vm_console)' append='on'/></serial>$VM_DEVICES
 <controller type='usb' model='none'/><memballoon model='none'/></devices></domain>
 XML
 }

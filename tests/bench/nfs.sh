@@ -1,0 +1,109 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+#
+# A KVM guest on qcow2, on two emulated hosts with Linux's NFS server and a lease of
+# 90 s, under quickmig and under ocf:heartbeat:VirtualDomain.  Prints a JSON object, in
+# ms: the downtime of live migrations, and the time from fencing to the guest's first
+# write.  Both are measured outside the hosts.  A round is one migration in each
+# direction by each method, and one failover for each agent.
+#
+#   nfs.sh [ROUNDS]
+export QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
+PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse
+[[ -n ${QM_ISOLATED:-} ]] || TMPDIR=$(mktemp -d)
+# shellcheck source=tests/host/pair-nfs.sh
+. "$QM_SRC/tests/host/pair-nfs.sh" || exit 1
+isolate "$@"
+cleanup_fn rm -rf "$TMPDIR"
+ROUNDS=${1:-3}
+
+create() { # VM PORT
+    VM=$1
+    VM_DEVICES="<serial type='udp'><source mode='connect' host='10.0.2.2' service='$2'/></serial>"
+    "$QM_SRC/tests/bench/pulses.py" "$2" >"$TMPDIR/$VM.pulses" &
+    nfs_vm n1
+}
+
+last() { # gap|write
+    sed -n "s/^$1 //p" "$TMPDIR/$VM.pulses" | tail -n 1
+}
+
+record() { # NAME MS
+    step "$1: $2 ms"
+    echo "{\"name\": \"$1\", \"ms\": $2}" >>"$TMPDIR/figures"
+}
+
+move_to() { # NODE METHOD
+    if [[ $2 == virtualdomain ]]; then
+        works n1 crm_resource --resource "$VM" --move --node "$1"
+        settled
+        works n1 crm_resource --resource "$VM" --clear
+    else
+        works n1 quickmig move "$VM" "$1" --mode "$2"
+        echo "$OUT"
+    fi
+    same_boot "$1"
+}
+
+migrations() { # METHOD
+    local node
+    for node in n2 n1; do
+        move_to $node "$1"
+        record "downtime_$1" "$(last gap)"
+    done
+}
+
+has_written_since() { # TIME
+    [[ $(last write) -gt $1 ]]
+}
+
+failover() { # METHOD NAME
+    local failed fenced
+    move_to n2 "$1"
+    settled
+    failed=$(date +%s%3N)
+    pair_off n2
+    wait_until 200 has_written_since "$failed" || fail "$VM does not fail over"
+    fenced=$(date +%s%3N -d "$(tail -n 1 "$TMPDIR/board.log" | cut -d ' ' -f 1)")
+    record "failover_$2" $(($(last write) - fenced))
+    other_boot n1
+    pair_on n2
+    works n1 crm_resource --cleanup
+    settled
+}
+
+# The peer's start fails while the disk is locked, so it may retry at once and forever.
+set_up() {
+    allow_ssh
+    create peer 7101
+    works n1 sh -c "virsh dumpxml --inactive peer >$MOUNT/peer.xml && virsh undefine peer"
+    works n1 crm configure load update - <<CRM
+primitive peer ocf:heartbeat:VirtualDomain params config=$MOUNT/peer.xml \
+hypervisor=qemu:///system migration_transport=ssh \
+meta allow-migrate=true resource-stickiness=100 op monitor interval=300s timeout=120s \
+op start timeout=180s op stop timeout=180s op migrate_to timeout=300s op migrate_from timeout=300s
+CRM
+    works n1 crm_attribute --name start-failure-is-fatal --update false
+    create web 7102
+    works n1 quickmig pool add vms $MOUNT/vaults
+    works n1 quickmig protect web --migration-uri 'qemu+ssh://%n/system'
+    settled
+}
+
+exec 3>&1 >&2
+nfs_ready
+set_up
+for ((round = 0; round < ROUNDS; round++)); do
+    VM=peer migrations virtualdomain
+    VM=web migrations live
+    VM=web migrations direct
+done
+for ((round = 0; round < ROUNDS; round++)); do
+    VM=web failover live quickmig
+    VM=peer failover virtualdomain virtualdomain
+done
+on n1 grep -E ' (nfs|owner|disks|boot): ' /var/log/quickmig/quickmig.log
+jq -sc 'group_by(.name) | map({key: .[0].name, value: (map(.ms) | sort |
+    {median: ((.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2), all: .})}) |
+    from_entries' "$TMPDIR/figures" >&3

@@ -1,0 +1,63 @@
+# shellcheck shell=bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+#
+# pair-vm.sh with the VMs' disks on Linux's NFS server, which runs on n1.
+#
+#   serve LEASE               exports a file system, with a lease of so many seconds
+#   mounts VERSION            mounts it at $MOUNT; use it with "at" or "on_both"
+#   nfs_ready                 pair_ready, and NFS 4.2 with the default lease on both
+#   nfs_vm NODE               creates $VM on a qcow2 file, and starts it with virsh
+
+# shellcheck source=tests/host/pair-vm.sh
+. "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
+
+MOUNT=/srv/quickmig
+# shellcheck disable=SC2034 # for vm.sh
+VM_DISK='file'
+
+vm_source() {
+    echo "<source file='$MOUNT/$VM.img'/>"
+}
+
+serve() { # LEASE
+    on n1 sh -es "$1" <<'SH' >"$TMPDIR/serve.log" 2>&1 ||
+lvcreate --name export --size 500M vg0
+mkfs.ext4 -q /dev/vg0/export
+mkdir /export
+echo '/dev/vg0/export /export ext4 defaults 0 0' >>/etc/fstab
+mount /export
+printf '[nfsd]\nlease-time=%s\ngrace-time=20\n' "$1" >/etc/nfs.conf.d/short.conf
+echo '/export 10.0.0.0/24(rw,sync,no_root_squash,no_subtree_check)' >/etc/exports
+systemctl enable --now rpcbind nfs-server
+SH
+        fail "no NFS server: $(<"$TMPDIR/serve.log")"
+}
+
+mounts() { # VERSION, on this host
+    on_host sh -es "$MOUNT" "$1" <<'SH' >"$HOST_DIR/mount.log" 2>&1 ||
+mkdir -p "$1"
+! mountpoint -q "$1" || umount "$1"
+systemctl enable --now rpcbind nfs-client.target
+sed -i "\\|$1|d" /etc/fstab
+echo "10.0.0.1:/export $1 nfs vers=$2,hard,_netdev 0 0" >>/etc/fstab
+mount "$1"
+SH
+        fail "it does not mount: $(<"$HOST_DIR/mount.log")"
+}
+
+# The pair's usual token would hide half of the lease behind the failure detection.
+nfs_ready() {
+    pair_ready
+    on_both on_host sed -i 's/token: .*/token: 4000/' /etc/corosync/corosync.conf
+    works n1 corosync-cfgtool -R
+    serve 90
+    on_both mounts 4.2 || fail "no mount"
+}
+
+nfs_vm() {
+    works "$1" qemu-img create -f qcow2 "$MOUNT/$VM.img" 64M
+    VM_FORMAT=qcow2 at "$1" vm_define
+    works "$1" virsh start "$VM"
+    remember "$1"
+}
