@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
+#include "engine-nfs.h"
 #include "engine-sources.h"
 #include "engine-private.h"
 #include "base/share.h"
@@ -76,18 +77,12 @@ await_file(qm_engine *e, const char *path, GError **error)
 }
 
 bool
-qm__engine_await_locks(qm_engine *e, const char *xml, GError **error)
+qm__engine_await_locks(qm_engine *e, GError **error)
 {
-    g_autoptr(GPtrArray) disks = NULL;
+    g_autoptr(GPtrArray) paths = qm__engine_disk_paths(e);
 
-    if (qm__disks_all_gated(e) ||
-        !qm__sources_read(xml != NULL ? xml : e->xml, &disks, NULL))
-        return true;
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
-
-        if (s->local && !await_file(e, s->source, error))
+    for (guint i = 0; i < paths->len; i++)
+        if (!await_file(e, paths->pdata[i], error))
             return false;
-    }
     return true;
 }

@@ -78,9 +78,9 @@ void qm__files_let_go(qm_engine *e, GArray *files);
 
 /* --- engine-locks.c ------------------------------------------------------- */
 
-/* Before QEMU opens the disks of @xml (NULL: the vault's): waits until no dead
- * node has a lock on those that are files.  BUSY: somebody still has. */
-bool qm__engine_await_locks(qm_engine *e, const char *xml, GError **error);
+/* Before QEMU opens the disks: waits until no failed node has a lock on those
+ * that are files.  BUSY: somebody still has. */
+bool qm__engine_await_locks(qm_engine *e, GError **error);
 
 /* --- engine-proof.c ------------------------------------------------------- */
 
