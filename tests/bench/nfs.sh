@@ -16,7 +16,7 @@ PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse
 . "$QM_SRC/tests/host/pair-nfs.sh" || exit 1
 isolate "$@"
 cleanup_fn rm -rf "$TMPDIR"
-ROUNDS=${1:-3}
+ROUNDS=${1:-3} HOST_ICOUNT=''
 
 create() { # VM PORT
     VM=$1
@@ -62,6 +62,7 @@ failover() { # METHOD NAME
     local failed fenced
     move_to n2 "$1"
     settled
+    works n2 sync
     failed=$(date +%s%3N)
     pair_off n2
     wait_until 200 has_written_since "$failed" || fail "$VM does not fail over"
@@ -73,8 +74,18 @@ failover() { # METHOD NAME
     settled
 }
 
+# An emulated CPU compiles a VM's AppArmor profile for half a minute, and the pair's usual
+# token would hide half of the lease behind the failure detection.
+tune_host() {
+    on_host sh -ec "echo 'security_driver = \"none\"' >>/etc/libvirt/qemu.conf
+        systemctl restart libvirtd
+        sed -i 's/token: .*/token: 4000/' /etc/corosync/corosync.conf"
+}
+
 # The peer's start fails while the disk is locked, so it may retry at once and forever.
 set_up() {
+    on_both tune_host
+    works n1 corosync-cfgtool -R
     allow_ssh
     create peer 7101
     works n1 sh -c "virsh dumpxml --inactive peer >$MOUNT/peer.xml && virsh undefine peer"

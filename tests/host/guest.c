@@ -26,7 +26,7 @@
 #define CHECKED   (64u * 1024) /* of it, each second */
 #define PIT_HZ    1193182
 #ifdef PULSE
-#define HZ 100
+#define HZ 50
 #else
 #define HZ 19
 #endif

@@ -46,11 +46,8 @@ SH
         fail "it does not mount: $(<"$HOST_DIR/mount.log")"
 }
 
-# The pair's usual token would hide half of the lease behind the failure detection.
 nfs_ready() {
     pair_ready
-    on_both on_host sed -i 's/token: .*/token: 4000/' /etc/corosync/corosync.conf
-    works n1 corosync-cfgtool -R
     serve 90
     on_both mounts 4.2 || fail "no mount"
 }

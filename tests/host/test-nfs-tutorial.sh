@@ -87,6 +87,7 @@ switch
 step "n2 loses its locks"
 lost_locks
 step "n2 fails"
+works n2 sync
 pair_off n2
 fails_over_at_once 1
 pair_on n2
