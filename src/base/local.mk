@@ -37,6 +37,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/patience.h \
 	src/base/plain.c \
 	src/base/plain.h \
+	src/base/poll-interval.h \
 	src/base/reason.c \
 	src/base/reason.h \
 	src/base/runtime.c \

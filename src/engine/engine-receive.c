@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <string.h>
 #include "base/crash.h"
+#include "base/poll-interval.h"
 #include "base/urgent.h"
 #include "engine-sources.h"
 #include "firmware.h"
@@ -31,6 +32,7 @@
 #define COMMIT_EVERY   QM_MS         /* when only the commit is awaited */
 #define BEGIN_AT_MOST  (20 * QM_S)
 #define COMMIT_AT_MOST (30 * QM_S)
+#define UNLOCK_AT_MOST QM_S
 #define CLEAR_EVERY    (500 * QM_MS)
 /* Each half of taking over: after a lost node a LUN alone may take seconds. */
 #define TAKE_AT_MOST   (10 * QM_S)
@@ -88,6 +90,17 @@ source_is_there(receiver *r, GError **error)
         return false;
     return member || r->e->record.state == QM_STATE_SAVED ||
            refuse(r, "its source has left the cluster", error);
+}
+
+static bool
+check_source(receiver *r, GError **error)
+{
+    int64_t began = qm__now();
+    bool begun,
+        ok = check_record(r, &begun, error) && source_is_there(r, error);
+
+    r->next_look = qm__deadline_in(qm__check_interval(began, LOOK_EVERY));
+    return ok;
 }
 
 /* From what the source has told last: what is there, and whether the guest may
@@ -154,7 +167,6 @@ keep_going(void *opaque, GError **error)
     receiver *r = opaque;
     qm_engine *e = r->e;
     qm_job *job = qm__hints_job(e->hints);
-    bool begun;
 
     qm__worker_alive(qm__engine_uuid(e));
     if (r->reader != NULL) {
@@ -167,10 +179,7 @@ keep_going(void *opaque, GError **error)
     if (!qm__hints_check(e->hints, error))
         return false;
     read_ahead(r);
-    if (!qm__passed(r->next_look))
-        return true;
-    r->next_look = qm__deadline_in(LOOK_EVERY);
-    return check_record(r, &begun, error) && source_is_there(r, error);
+    return !qm__passed(r->next_look) || check_source(r, error);
 }
 
 /* Looks at the record until it says what is awaited. */
@@ -259,6 +268,7 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
         !qm__disks_check_identity(e, qm__engine_call(e, e->t.end), error))
         return false;
     qm__engine_need_fencing(e);
+    qm__vault_prepare(e->vault);
     qm__hints_phase(e->hints, QM_PHASE_READY, NULL);
     QM_CRASH_POINT("ready");
     return true;
@@ -273,9 +283,17 @@ qm__receive_let_source_finish(qm_engine *e)
     int64_t until = qm__deadline_in(FINISH_AT_MOST);
     qm_history entry;
 
-    while (!qm__vault_history_at(e->vault, e->record.sequence, &entry) &&
+    while (!qm__vault_has_lock(e->vault) &&
+           !qm__vault_history_at(e->vault, e->record.sequence, &entry) &&
            !qm__passed(until))
         g_usleep(COMMIT_EVERY);
+}
+
+bool
+qm__receive_await_unlock(qm_engine *e, qm_right_fn right)
+{
+    return qm__vault_has_lock(e->vault) &&
+           qm__engine_acquire(e, right, qm__deadline_in(UNLOCK_AT_MOST), NULL);
 }
 
 static bool
@@ -291,7 +309,8 @@ follow(receiver *r, qm_load *load, GError **error)
         return false;
     qm__hints_soon(r->e->hints, QM_PHASE_LOADED);
     QM_CRASH_POINT("followed");
-    if (!await_record(r, QM_STATE_SAVED, COMMIT_EVERY, COMMIT_AT_MOST, error))
+    if (!qm__receive_await_unlock(r->e, right_to_receive) &&
+        !await_record(r, QM_STATE_SAVED, COMMIT_EVERY, COMMIT_AT_MOST, error))
         return false;
     qm__receive_let_source_finish(r->e);
     return true;
@@ -338,7 +357,8 @@ acquire(receiver *r, GError **error)
 
     qm__hints_soon(e->hints, QM_PHASE_TAKEOVER);
     qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
-    if (qm__engine_acquire(e, right_to_receive, e->t.work, error))
+    if (qm__vault_acquired(e->vault) ||
+        qm__engine_acquire(e, right_to_receive, e->t.work, error))
         return true;
     if (qm__receive_drop(e, *error))
         qm__engine_done(e);

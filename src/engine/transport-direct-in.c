@@ -9,6 +9,7 @@
  */
 #include "config.h"
 #include "base/crash.h"
+#include "base/poll-interval.h"
 #include "base/urgent.h"
 #include "engine-switchover.h"
 #include "guest/virt-migrate.h"
@@ -59,6 +60,13 @@ before_begin(const arrival *a, GError **error)
     return PENDING;
 }
 
+static bool
+is_for_us(const arrival *a)
+{
+    return a->e->record.image_id == a->offer->image_id &&
+           a->e->record.target.id == qm__cluster_self(a->e->cluster)->id;
+}
+
 static outcome
 look(const arrival *a, GError **error)
 {
@@ -74,8 +82,7 @@ look(const arrival *a, GError **error)
         return PENDING; /* the storage may be back in time */
     if (r->image_id + 1 == a->offer->image_id)
         return before_begin(a, error);
-    if (r->image_id != a->offer->image_id ||
-        r->target.id != qm__cluster_self(e->cluster)->id)
+    if (!is_for_us(a))
         return because(ABORTED, "the migration was aborted", error);
     if (qm__switchover_is_committed(r))
         return COMMITTED;
@@ -91,24 +98,41 @@ look(const arrival *a, GError **error)
     return PENDING;
 }
 
+static bool
+await_unlock(const arrival *a)
+{
+    qm_engine *e = a->e;
+
+    if (qm__receive_await_unlock(e, qm__right_own) &&
+        qm__switchover_is_committed(&e->record) && is_for_us(a))
+        return true;
+    qm__vault_yield(e->vault);
+    return false;
+}
+
 static outcome
 await_outcome(arrival *a, qm_virt_migration *incoming, GError **error)
 {
     qm_migrate_state state;
     outcome result;
 
-    while ((result = look(a, error)) == PENDING) {
+    for (int64_t began = qm__now(); (result = look(a, error)) == PENDING;
+         began = qm__now()) {
         bool soon =
             a->arrived_at != 0 && qm__now() - a->arrived_at < COMMIT_SOON;
 
         qm__virt_migration_wait(
-            incoming, qm__deadline_in(soon ? COMMIT_EVERY : LOOK_EVERY),
+            incoming,
+            qm__deadline_in(soon ? COMMIT_EVERY
+                                 : qm__check_interval(began, LOOK_EVERY)),
             &state);
         if (state.arrived && a->arrived_at == 0) {
             qm__urgent_begin();
             a->arrived_at = qm__now();
             qm__hints_soon(a->e->hints, QM_PHASE_LOADED);
             QM_CRASH_POINT("arrived");
+            if (await_unlock(a))
+                return COMMITTED;
         }
     }
     return result;

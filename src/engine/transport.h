@@ -74,6 +74,9 @@ bool qm__receive_drop(qm_engine *e, const GError *cause);
 /* The commit's history entry is written last; taking the vault would cut it
  * off. */
 void qm__receive_let_source_finish(qm_engine *e);
+/* The source unlocks a vault right after its commit, and polling the lock costs
+ * less than polling the record.  true: the vault is acquired. */
+bool qm__receive_await_unlock(qm_engine *e, qm_right_fn right);
 
 /* transport-direct-in.c */
 bool qm__receive_direct(qm_engine *e, const qm_message *offer, GError **error);

@@ -14,11 +14,10 @@
 #include <libvirt/virterror.h>
 #include <uuid/uuid.h>
 #include "base/bounded.h"
-#include "base/timeouts.h"
+#include "base/poll-interval.h"
 #include "virt-migrate.h"
 #include "vm-internal.h"
 
-#define EXIT_POLL     250 /* µs */
 #define ABORT_AT_MOST (2 * QM_S)
 
 struct qm_virt_migration {
@@ -269,7 +268,9 @@ qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
 
         (void) g_cond_wait_until(
             &m->changed, &m->mutex,
-            qm__vm_real_time(polling ? qm__deadline_in(EXIT_POLL) : deadline));
+            qm__vm_real_time(
+                polling ? qm__deadline_in(qm__poll_interval(m->state.paused_at))
+                        : deadline));
     }
     *ret = m->returned = m->state;
     g_mutex_unlock(&m->mutex);

@@ -129,13 +129,17 @@ next_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
 /* The writer has been caught up with: no more than the next header is looked at
  * until it is there, the writer needs the storage more. */
 static bool
-nap(qm_image_reader *r, const qm_ahead_patience *p, GError **error)
+nap(qm_image_reader *r, int64_t read_began, const qm_ahead_patience *p,
+    GError **error)
 {
     struct pollfd threads = {.fd = p->wake_fd, .events = POLLIN};
+    int64_t ms = 2 * (qm__now() - read_began) / QM_MS;
 
     r->ahead = 0;
     r->there = 0;
-    (void) poll(&threads, 1, FOLLOW_MS); /* a signal may shorten it */
+    (void) poll(&threads, 1,
+                (int) CLAMP(ms, FOLLOW_MS,
+                            10 * FOLLOW_MS)); /* a signal may shorten it */
     return qm__ahead_may_wait(p, error) && qm__ahead_forget(r->log, p, error);
 }
 
@@ -148,6 +152,7 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
 
     for (;;) {
         g_autoptr(GError) why = NULL;
+        int64_t began = qm__now();
 
         qm__ahead_reach(r->log, r->ahead, r->there);
         if (next_chunk(r, follow, p, ret_chunk, ret_payload, &why))
@@ -157,7 +162,7 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
             return false;
         }
         napped = true;
-        if (!nap(r, p, error))
+        if (!nap(r, began, p, error))
             return false;
     }
     /* Reading ahead of a writer that is waited for reads what is not there,

@@ -60,6 +60,9 @@ typedef struct {
     /* Needs acquire.  Durable when it returns.  CONFLICT, LOST, IO. */
     bool (*write)(qm_backend *b, qm_area area, unsigned copy, const void *buf,
                   size_t length, GError **error);
+    /* Speeds up a later acquire, without disturbing the holder.  May be NULL.
+     */
+    void (*prepare)(qm_backend *b);
     /* Steps 1 to 7 of doc/internals/protocol.md, "Acquire"; @check is step 3,
      * and the end of 7.  A lost race: CONFLICT or LOST; the caller tries again.
      */
@@ -123,6 +126,9 @@ qm__vault_history_at(qm_vault *vault, uint64_t sequence, qm_history *ret_entry);
 void qm__vault_set_deadline(qm_vault *vault, int64_t deadline);
 /* @fn is called every few seconds while an acquire waits for a file lock. */
 void qm__vault_on_busy(qm_vault *vault, void (*fn)(void *), void *opaque);
+void qm__vault_prepare(qm_vault *vault);
+/* Does an acquire wait for the holder, instead of preempting it? */
+bool qm__vault_has_lock(const qm_vault *vault);
 bool qm__vault_acquired(qm_vault *vault);
 /* After this node's last write: another node can acquire the vault at once. */
 void qm__vault_yield(qm_vault *vault);

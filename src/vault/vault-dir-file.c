@@ -55,7 +55,7 @@ qm__dir_open_file(const qm_dir *dir, const char *name, int flags)
 
     flags |= O_CLOEXEC | O_NOFOLLOW | (dir->nfs ? O_DIRECT : 0);
     fd = qm__share_openat(dir->io, dir->fd, name, flags, 0600);
-    if (fd < 0 && errno == EINVAL)
+    if (fd < 0 && errno == EINVAL && !dir->nfs)
         fd = qm__share_openat(dir->io, dir->fd, name, flags & ~O_DIRECT, 0600);
     return fd;
 }

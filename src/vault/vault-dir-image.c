@@ -34,6 +34,7 @@ typedef struct {
     qm_store store;
     char *name;
     int flags;
+    bool durable;         /* each completed write is: NFS with O_DIRECT */
     GAsyncQueue *lanes;   /* the idle ones; used in turn, so all open early */
     gint closed;          /* atomic: queued requests are dropped */
     GThreadPool *threads; /* NULL: requests run in the caller */
@@ -121,6 +122,12 @@ find_file(image_file *f, lane *l, GError **error)
 }
 
 static bool
+run_open(image_file *f, lane *l, const request *r, GError **error)
+{
+    return find_file(f, l, error);
+}
+
+static bool
 run_read(image_file *f, lane *l, const request *r, GError **error)
 {
     if (find_file(f, l, error))
@@ -182,7 +189,8 @@ run_in_thread(void *data, void *file)
 static void
 complete(request *r)
 {
-    r->cb(r->opaque, r->error);
+    if (r->cb != NULL)
+        r->cb(r->opaque, r->error);
     free_request(r);
 }
 
@@ -258,6 +266,8 @@ store_flush(qm_store *s, int64_t deadline, GError **error)
     image_file *f = (image_file *) s;
     struct pollfd p = {.fd = f->wake, .events = POLLIN};
 
+    if (f->durable)
+        return true;
     f->flushes++;
     (void) submit(s, (request){.run = run_flush, .cb = on_flushed, .opaque = f},
                   NULL);
@@ -373,6 +383,7 @@ qm__dir_image_open(const qm_dir *dir, uint64_t image_id, bool for_writing,
                           .max_transfer = MAX_TRANSFER};
     f->name = file_name(image_id);
     f->flags = (for_writing ? O_RDWR : O_RDONLY) | (dir->remote ? O_DIRECT : 0);
+    f->durable = dir->nfs;
     f->wake = -1;
     f->done = g_async_queue_new_full(free_request);
     f->lanes = g_async_queue_new_full(free_lane);
@@ -383,6 +394,10 @@ qm__dir_image_open(const qm_dir *dir, uint64_t image_id, bool for_writing,
         qm__dir_image_close(&f->store);
         return false;
     }
+    /* The last writes must not have to open a lane while the guest is paused.
+     */
+    for (int i = 0; for_writing && dir->remote && i < THREADS; i++)
+        (void) submit(&f->store, (request){.run = run_open}, NULL);
     *ret = &f->store;
     return true;
 }

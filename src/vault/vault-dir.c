@@ -20,12 +20,11 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/fs-cache.h"
-#include "base/timeouts.h"
+#include "base/poll-interval.h"
 #include "base/url.h"
 #include "vault-dir.h"
 
-#define LOCK_POLL_US (10 * 1000)
-#define BUSY_EVERY   (2 * QM_S)
+#define BUSY_EVERY (2 * QM_S)
 
 /* The files that the lock's holder keeps open on NFS. */
 enum { HELD_RECORD_0, HELD_RECORD_1, HELD_HISTORY, HELD_COUNT };
@@ -33,10 +32,12 @@ enum { HELD_RECORD_0, HELD_RECORD_1, HELD_HISTORY, HELD_COUNT };
 typedef struct {
     qm_backend base;
     qm_dir dir;
-    int lock;             /* OFD lock held while open; -1: not acquired */
-    int held[HELD_COUNT]; /* -1: not open */
-    qm_store *image;      /* NULL: none is open */
-    bool writer;          /* a reader does not wait for a server that hangs */
+    int lock; /* that file; -1: not open */
+    bool locked;
+    int held[HELD_COUNT]; /* -1: not open; used only while locked */
+    ino_t inodes[HELD_COUNT];
+    qm_store *image; /* NULL: none is open */
+    bool writer;     /* a reader does not wait for a server that hangs */
     int64_t deadline;
 } dir_backend;
 
@@ -84,6 +85,7 @@ dir_yield(qm_backend *base)
     qm__share_set_deadline(b->dir.io, b->deadline);
     (void) qm__share_close(b->dir.io, b->lock);
     b->lock = -1;
+    b->locked = false;
     for (int i = 0; i < HELD_COUNT; i++) {
         if (b->held[i] >= 0)
             (void) qm__share_close(b->dir.io, b->held[i]); /* flushed */
@@ -125,7 +127,7 @@ verify_lock(dir_backend *b, GError **error)
 {
     char byte;
 
-    if (!b->dir.remote || b->lock < 0 ||
+    if (!b->dir.remote || !b->locked ||
         qm__share_pread(b->dir.io, b->lock, &byte, 1, 0) >= 0)
         return true;
     g_clear_error(error);
@@ -149,6 +151,8 @@ failed(dir_backend *b, GError **error)
 static int
 held_file(const dir_backend *b, qm_area area, unsigned copy)
 {
+    if (!b->locked)
+        return -1;
     return area == QM_AREA_RECORD    ? b->held[HELD_RECORD_0 + copy]
            : area == QM_AREA_HISTORY ? b->held[HELD_HISTORY]
                                      : -1;
@@ -170,7 +174,7 @@ dir_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
     bool ok;
 
     area_file(area, copy, name, sizeof name);
-    if (b->dir.remote && b->lock < 0)
+    if (b->dir.remote && !b->locked)
         qm__fs_revalidate_dir(b->dir.io, b->dir.fd);
     fd = held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_RDONLY);
     if (fd < 0 && errno == ENOENT) {
@@ -231,7 +235,8 @@ write_in_place(dir_backend *b, qm_area area, unsigned copy, const void *buf,
     ok = (fd == held || verify_lock(b, error)) &&
          qm__dir_write_at(b->dir.io, fd, name, area_offset(area, copy), buf,
                           length, error);
-    if (ok && qm__share_fdatasync(b->dir.io, fd) < 0)
+    /* On NFS, a direct write is durable when it returns. */
+    if (ok && !b->dir.nfs && qm__share_fdatasync(b->dir.io, fd) < 0)
         ok = qm__share_failed(b->dir.io, "flushing", name, error);
     if (fd != held)
         (void) qm__share_close(b->dir.io, fd); /* flushed */
@@ -241,7 +246,7 @@ write_in_place(dir_backend *b, qm_area area, unsigned copy, const void *buf,
 static bool
 need_lock(dir_backend *b, GError **error)
 {
-    if (b->lock >= 0)
+    if (b->locked)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
                 "this node has not acquired it for writing");
@@ -274,7 +279,7 @@ static bool
 take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
 {
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    gulong pause = LOCK_POLL_US / 32; /* a migrating guest may be waiting */
+    int64_t began = qm__now();
     int64_t busy_at = qm__deadline_in(BUSY_EVERY);
 
     while (qm__share_lock(b->dir.io, fd, F_OFD_SETLK, &whole) < 0) {
@@ -289,31 +294,71 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
             b->base.on_busy(b->base.busy_opaque);
             busy_at = qm__deadline_in(BUSY_EVERY);
         }
-        g_usleep(pause);
-        pause = MIN(2 * pause, LOCK_POLL_US);
+        g_usleep((gulong) qm__poll_interval(began));
     }
     return true;
 }
 
-/* The locks are shared, so they never wait.  They belong to the same lease as
- * the vault's lock if that is still valid afterwards.  A file that cannot be
- * opened is reported when it is used. */
+/* 0: it does not exist. */
+static ino_t
+inode_of(dir_backend *b, int fd, const char *name)
+{
+    struct stat st;
+
+    return qm__share_fstatat(b->dir.io, fd, name, &st,
+                             AT_EMPTY_PATH | AT_STATX_DONT_SYNC) == 0
+               ? st.st_ino
+               : 0;
+}
+
+/* Opens those that are not open yet, or that an older release has replaced.  A
+ * file that cannot be opened is reported when it is used.
+ *
+ * The locks are shared, so they never wait.  None outlives the vault's lock: it
+ * is older, or the vault's lock is verified afterwards. */
 static bool
 hold_files(dir_backend *b, GError **error)
 {
     struct flock shared = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
+    bool opened = false;
     char name[32];
 
-    for (unsigned i = 0; i < HELD_COUNT; i++) {
+    for (unsigned i = 0; b->dir.nfs && i < HELD_COUNT; i++) {
         qm_area area = i == HELD_HISTORY ? QM_AREA_HISTORY : QM_AREA_RECORD;
 
         area_file(area, i, name, sizeof name);
+        if (b->held[i] >= 0 && b->inodes[i] != 0 &&
+            b->inodes[i] == inode_of(b, b->dir.fd, name))
+            continue;
+        if (b->held[i] >= 0)
+            (void) qm__share_close(b->dir.io, b->held[i]); /* not written */
+        opened = true;
         b->held[i] = qm__dir_open_file(&b->dir, name, O_RDWR);
+        b->inodes[i] = inode_of(b, b->held[i], "");
         if (area == QM_AREA_RECORD && b->held[i] >= 0 &&
             qm__share_lock(b->dir.io, b->held[i], F_OFD_SETLK, &shared) < 0)
             return qm__share_failed(b->dir.io, "locking", name, error);
     }
-    return verify_lock(b, error);
+    return !opened || verify_lock(b, error);
+}
+
+static bool
+open_lock(dir_backend *b, GError **error)
+{
+    if (b->lock < 0)
+        b->lock = qm__dir_open_file(&b->dir, "lock", O_RDWR | O_CREAT);
+    return b->lock >= 0 ||
+           qm__share_failed(b->dir.io, "opening", "lock", error);
+}
+
+static void
+dir_prepare(qm_backend *base)
+{
+    dir_backend *b = (dir_backend *) base;
+
+    if (b->dir.nfs && !b->locked &&
+        !(open_lock(b, NULL) && hold_files(b, NULL)))
+        dir_yield(base);
 }
 
 static bool
@@ -322,14 +367,12 @@ dir_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
 {
     dir_backend *b = (dir_backend *) base;
 
-    if (b->lock >= 0)
+    if (b->locked)
         return verify_lock(b, error) && check(opaque, error);
-    b->lock = qm__dir_open_file(&b->dir, "lock", O_RDWR | O_CREAT);
-    if (b->lock < 0)
-        return qm__share_failed(b->dir.io, "opening", "lock", error);
-    if (take_lock(b, b->lock, deadline, error)) {
+    b->locked = open_lock(b, error) && take_lock(b, b->lock, deadline, error);
+    if (b->locked) {
         qm__fs_revalidate_dir(b->dir.io, b->dir.fd);
-        if ((!b->dir.nfs || hold_files(b, error)) && check(opaque, error))
+        if (hold_files(b, error) && check(opaque, error))
             return true;
     }
     dir_yield(base);
@@ -339,7 +382,7 @@ dir_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
 static bool
 dir_acquired(qm_backend *base)
 {
-    return ((dir_backend *) base)->lock >= 0;
+    return ((dir_backend *) base)->locked;
 }
 
 static bool
@@ -442,6 +485,7 @@ const qm_backend_ops qm__vault_dir_ops = {
     .close = dir_close,
     .read = dir_read,
     .write = dir_write,
+    .prepare = dir_prepare,
     .acquire = dir_acquire,
     .acquired = dir_acquired,
     .yield = dir_yield,

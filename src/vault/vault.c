@@ -128,6 +128,19 @@ qm__vault_on_busy(qm_vault *v, void (*fn)(void *), void *opaque)
     v->backend->busy_opaque = opaque;
 }
 
+void
+qm__vault_prepare(qm_vault *v)
+{
+    if (v->ops->prepare != NULL)
+        v->ops->prepare(v->backend);
+}
+
+bool
+qm__vault_has_lock(const qm_vault *v)
+{
+    return v->ops->yield != NULL;
+}
+
 bool
 qm__vault_acquired(qm_vault *v)
 {

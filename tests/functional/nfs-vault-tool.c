@@ -7,6 +7,7 @@
  *   create A B       the vault, after B has found it missing
  *   records A B      records and parts, in both directions
  *   image A B        B reads each chunk before and after A writes it
+ *   replaced A B     B acquires it after A has renamed new records into place
  *   mtime FILE B     of a disk that the server changes
  *   read A           prints the generation
  *   write A          raises it
@@ -204,6 +205,23 @@ write_once(const char *a, const char *unused)
     printf("%" PRIu64 "\n", raise_generation(vault));
 }
 
+/* An older release replaces the files that B has opened in advance. */
+static void
+replaced(const char *a, const char *b)
+{
+    g_autoptr(qm_vault) source = open_vault(a), destination = open_vault(b);
+    g_autofree char *rename = g_strdup_printf(
+        "cd %s && for f in record.?; do cp $f new && mv new $f; done", a);
+    uint64_t next;
+
+    qm__vault_prepare(destination);
+    MUST(system(rename) == 0);
+    next = raise_generation(source) + 1;
+    qm__vault_yield(source);
+    MUST(raise_generation(destination) == next);
+    MUST(generation(source) == next);
+}
+
 static void
 late(const char *a, const char *command)
 {
@@ -226,10 +244,10 @@ main(int argc, char **argv)
     static const struct {
         const char *name;
         void (*run)(const char *, const char *);
-    } steps[] = {{"create", create},  {"records", records},
-                 {"image", image},    {"mtime", mtime},
-                 {"read", read_only}, {"write", write_once},
-                 {"late", late}};
+    } steps[] = {{"create", create},    {"records", records},
+                 {"image", image},      {"replaced", replaced},
+                 {"mtime", mtime},      {"read", read_only},
+                 {"write", write_once}, {"late", late}};
 
     for (size_t i = 0; argc >= 3 && i < G_N_ELEMENTS(steps); i++)
         if (strcmp(argv[1], steps[i].name) == 0) {
