@@ -65,7 +65,7 @@ lost_locks() {
     # shellcheck disable=SC2016 # for the host's shell
     works n1 sh -ec 'info=$(grep -l "name: .*n2" /proc/fs/nfsd/clients/*/info)
         echo expire >"${info%info}ctl"'
-    at n2 host_waits 400 "grep -q 'reopened' $LOG" || fail "the disk was not reopened"
+    at n2 host_waits 400 "grep -q 'locked again' $LOG" || fail "the locks were not renewed"
     same_boot n2
     is_false on n2 grep -a DISKERR "$(vm_console)" || fail "the guest saw an I/O error"
 }
