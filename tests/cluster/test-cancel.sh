@@ -204,8 +204,10 @@ this_time_quick() {
         "$QM_LAB_DIR/nodes/$HERE/log/quickmig/quickmig.log" |
         tail -n 1 | grep 'mode: quick: mode=quick' ||
         die "it was not quick"
-    ! on "$HERE" attrd_updater --query --name quickmig-mode-vm1 2>/dev/null |
-        grep -q 'value="quick"' || die "the mode is left"
+    local mode
+    mode=$(on "$HERE" attrd_updater --query --node "$HERE" --name quickmig-mode-vm1 2>&1) ||
+        [[ $mode == *"does not exist"* ]] || die "cannot query the mode: $mode"
+    [[ $mode != *'value="quick"'* ]] || die "the mode is left"
 }
 
 # The target's link is slow, the source's is not: from where the guest is paused

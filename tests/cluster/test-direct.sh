@@ -273,7 +273,7 @@ step_small_vault() {
     on n1 quickmig start vm2
     guest_wait_ticks vm2 5 60 || die "vm2 does not tick"
     move vm2 direct
-    is_false grep 'vault has space' <(on n1 quickmig doctor)
+    doctor_omits 'its vault has space'
     on n1 quickmig plan vm2 "$FROM" | grep 'mode: *direct'
     is_refused on "$TO" quickmig unprotect vm2 || die "its memory fits nowhere"
     vm_same_boot vm2
@@ -358,9 +358,16 @@ step_encrypted() {
     set_parameter vm1 migration_uri "$MIGRATION_URI"
 }
 
+doctor_omits() { # TEXT
+    local report code=0
+    report=$(on n1 quickmig doctor) || code=$?
+    [[ $code == [056] && -n $report ]] || die "doctor exits with $code: $report"
+    is_false grep -F "$1" <<<"$report" || die "doctor reports: $1"
+}
+
 step_doctor() {
     say "doctor tests the connections"
-    is_false grep 'direct migration' <(on n1 quickmig doctor)
+    doctor_omits 'direct migration'
     set_parameter vm1 migration_uri 'qemu+tcp://%n/system'
     grep 'direct migration to n2' <(on n1 quickmig doctor) || die "doctor is silent"
     set_parameter vm1 migration_uri "$MIGRATION_URI"

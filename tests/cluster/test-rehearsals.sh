@@ -64,7 +64,7 @@ in_proc() { # FILE-PATTERN: of the scratch domain's QEMU
 }
 
 never() {
-    local ticks rss tap
+    local ticks rss tap files
     everything >"$CONTROL/before"
     hold started vm2
     QEMU=$(on n2 pgrep -f '^/usr/bin/qemu-system.*guest=quickmig-rehearsal')
@@ -80,10 +80,10 @@ never() {
         die "it has sent packets"
     is_false grep -F "$(grep -o "52:54:00[0-9a-f:]*" "$QM_LAB_DIR/vm2.xml")" \
         "$CONTROL/xml" || die "it has the guest's MAC address"
-    is_false grep -F "$QM_LAB_DIR" <(on n2 ls -l "/proc/$QEMU/fd/") ||
-        die "it has the VM's files open"
-    is_false grep -F "$SHARED" <(on n2 ls -l "/proc/$QEMU/fd/") ||
-        die "it has the VM's disks open"
+    files=$(on n2 ls -l "/proc/$QEMU/fd/")
+    [[ $files == *socket:* ]] || die "its descriptors are not listed: $files"
+    is_false grep -F "$QM_LAB_DIR" <<<"$files" || die "it has the VM's files open"
+    is_false grep -F "$SHARED" <<<"$files" || die "it has the VM's disks open"
     is_false grep -E ":($(stat -c %i "$QM_LAB_DIR"/shared/*.* | paste -sd'|')) " \
         /proc/locks || die "a file of the VM is locked"
     unchanged "during the rehearsal"
