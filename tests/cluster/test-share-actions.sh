@@ -9,6 +9,8 @@
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/cluster/direct.sh
+. "$(dirname "$0")/direct.sh"
 # shellcheck source=tests/cluster/pools.sh
 . "$(dirname "$0")/pools.sh"
 # shellcheck source=tests/cluster/share-outage.sh
@@ -71,6 +73,14 @@ after_commit() {
     recovers
 }
 
+during_direct() {
+    direct_up
+    on n3 crm_resource -r web -p migration_uri -v "$MIGRATION_URI"
+    on n3 crm_resource -r web -p mode -v direct
+    cluster_idle
+    during_copy
+}
+
 during_stop() {
     outage_at "$here" "RUNNING -> SAVING" \
         crm_resource -r web --meta -p target-role -v Stopped
@@ -95,7 +105,7 @@ shared_cluster_up
 vm_create web file
 start_impatient web
 for step in ${QM_STEPS:-during_copy after_commit during_stop during_precopy \
-    standby_of_cut_node poweroff_is_obeyed}; do
+    standby_of_cut_node during_direct poweroff_is_obeyed}; do
     cluster_idle
     here=$(vm_node web)
     there=$(other_node web)
