@@ -263,6 +263,27 @@ is_due(const char *marker)
     return stat(marker, &st) == 0 && ABS(time(NULL) - st.st_mtime) > RECORDED_S;
 }
 
+/* The hold is removed at once: in standby, quickmigd stops after its last VM.
+ */
+static bool
+retry(const char *resource, const qm_node *self, int64_t deadline,
+      GError **error)
+{
+    GError *why = NULL;
+
+    if (!qm__resource_reprobe(resource, deadline, error))
+        return false;
+    while (!qm__stop_hold_remove(resource, self, deadline, &why)) {
+        if (why->code != QM_ERROR_CONFLICT) {
+            g_error_free(why);
+            break; /* the next poll removes it */
+        }
+        g_clear_error(&why);
+        g_usleep(POLL);
+    }
+    return true;
+}
+
 bool
 qm__postponed_stop_poll(const char *resource, int64_t deadline,
                         bool *ret_retried, GError **error)
@@ -287,5 +308,5 @@ qm__postponed_stop_poll(const char *resource, int64_t deadline,
         return false;
     }
     *ret_retried = true;
-    return qm__resource_reprobe(resource, deadline, error);
+    return retry(resource, qm__cluster_self(cluster), deadline, error);
 }

@@ -117,9 +117,10 @@ qm__stop_hold_remove(const char *resource, const qm_node *node,
         return false;
     last = qm__cib_action(cib, resource, node->name, "last");
     failure = qm__cib_action(cib, resource, node->name, "last_failure");
-    if (last != NULL && qm__walk_has(last, "op-status", STATUS_PENDING)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "an action of %s is pending", resource);
+    if (last != NULL && qm__walk_has(last, "operation", "stop") &&
+        qm__walk_has(last, "op-status", STATUS_PENDING)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "a stop of %s is pending",
+                    resource);
         return false;
     }
     if (failure != NULL && qm__walk_has(failure, "operation", "stop")) {

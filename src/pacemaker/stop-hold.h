@@ -14,7 +14,7 @@
 bool qm__stop_hold_set(const char *resource, const qm_node *node,
                        int64_t deadline, GError **error);
 /* CONFLICT: the failed stop is still recorded, so the node would be fenced.
- * BUSY: an action is pending. */
+ * BUSY: a stop is pending. */
 bool qm__stop_hold_remove(const char *resource, const qm_node *node,
                           int64_t deadline, GError **error);
 

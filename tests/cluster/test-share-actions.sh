@@ -102,7 +102,11 @@ poweroff_is_obeyed() {
 }
 
 shared_cluster_up
-vm_create web file
+vm_create web file -- --live-safe
+# As protect does: quickmigd stops after the VM.
+on n1 cibadmin --create --scope constraints --xml-text "<rsc_order id='web-node'
+    first='web' first-action='stop' then='node-clone' then-action='stop'
+    symmetrical='false'/>"
 start_impatient web
 for step in ${QM_STEPS:-during_copy after_commit during_stop during_precopy \
     standby_of_cut_node during_direct poweroff_is_obeyed}; do
