@@ -5,6 +5,7 @@
 #include "hardware.h"
 #include "vm-details.h"
 #include "vm-report.h"
+#include "engine/share-outage.h"
 
 static bool
 ask_libvirt(const qm_op_context *ctx, const qm_vm_ref *ref, qm_details *ret,
@@ -13,7 +14,11 @@ ask_libvirt(const qm_op_context *ctx, const qm_vm_ref *ref, qm_details *ret,
     int64_t deadline = qm__op_deadline(ctx);
     g_autoptr(qm_hardware) hardware = NULL;
     g_autoptr(qm_vm) vm = NULL;
+    g_autoptr(qm_mount) hung = qm__outage_of_guest(ret->info.uuid);
 
+    /* Each query would block one of libvirtd's threads. */
+    if (hung != NULL && !qm__path_responds(hung->dir, error))
+        return false;
     if (!qm__hardware_read(ret->xml, NULL, &hardware, error) ||
         !qm__vm_open(ref->hypervisor, ret->info.uuid, deadline, &vm, error) ||
         !qm__vm_usage(vm, deadline, &ret->usage, error))
