@@ -5,8 +5,7 @@
 # A KVM guest on qcow2, on two emulated hosts with Linux's NFS server and a lease of
 # 90 s, under quickmig and under ocf:heartbeat:VirtualDomain.  Prints a JSON object, in
 # ms: the downtime of live migrations, and the time from fencing to the guest's first
-# write.  Both are measured outside the hosts.  A round is one migration in each
-# direction by each method, and one failover for each agent.
+# write.  Both are measured outside the hosts.
 #
 #   nfs.sh [ROUNDS]
 export QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
@@ -16,7 +15,7 @@ PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse
 . "$QM_SRC/tests/host/pair-nfs.sh" || exit 1
 isolate "$@"
 cleanup_fn rm -rf "$TMPDIR"
-ROUNDS=${1:-3} HOST_ICOUNT=''
+ROUNDS=${1:-3}
 
 create() { # VM PORT
     VM=$1
@@ -46,12 +45,14 @@ move_to() { # NODE METHOD
     same_boot "$1"
 }
 
+# The first one is not counted: the emulator translates all of the code.
 migrations() { # METHOD
-    local node
-    for node in n2 n1; do
-        move_to $node "$1"
-        record "downtime_$1" "$(last gap)"
+    local i
+    for ((i = 0; i <= ROUNDS; i++)); do
+        move_to n$((2 - i % 2)) "$1"
+        [[ $i -eq 0 ]] || record "downtime_$1" "$(last gap)"
     done
+    [[ $((ROUNDS % 2)) -eq 1 ]] || move_to n1 "$1"
 }
 
 has_written_since() { # TIME
@@ -60,6 +61,7 @@ has_written_since() { # TIME
 
 failover() { # METHOD NAME
     local failed fenced
+    [[ ! -e $TMPDIR/board.log ]] || { pair_on n2 && settled; }
     move_to n2 "$1"
     settled
     works n2 sync
@@ -69,9 +71,6 @@ failover() { # METHOD NAME
     fenced=$(date +%s%3N -d "$(tail -n 1 "$TMPDIR/board.log" | cut -d ' ' -f 1)")
     record "failover_$2" $(($(last write) - fenced))
     other_boot n1
-    pair_on n2
-    works n1 crm_resource --cleanup
-    settled
 }
 
 # An emulated CPU compiles a VM's AppArmor profile for half a minute, and the pair's usual
@@ -82,7 +81,26 @@ tune_host() {
         sed -i 's/token: .*/token: 4000/' /etc/corosync/corosync.conf"
 }
 
-# The peer's start fails while the disk is locked, so it may retry at once and forever.
+# VirtualDomain's start fails while the disk is locked.  This hook gives it the earliest
+# start that any number of retries could.
+let_peer_wait() {
+    local hook=/etc/libvirt/hooks/qemu.d/wait
+    works n1 sh -c "cat >$hook && chmod +x $hook" <<HOOK
+#!/bin/sh
+cat >/dev/null
+[ "\$1 \$2" = "peer prepare" ] || exit 0
+exec python3 -Sc '
+import fcntl, time
+disk = open("$MOUNT/peer.img", "r+")
+while True:
+    try:
+        fcntl.lockf(disk, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        break
+    except OSError:
+        time.sleep(0.5)'
+HOOK
+}
+
 set_up() {
     on_both tune_host
     works n1 corosync-cfgtool -R
@@ -95,7 +113,6 @@ hypervisor=qemu:///system migration_transport=ssh \
 meta allow-migrate=true resource-stickiness=100 op monitor interval=300s timeout=120s \
 op start timeout=180s op stop timeout=180s op migrate_to timeout=300s op migrate_from timeout=300s
 CRM
-    works n1 crm_attribute --name start-failure-is-fatal --update false
     create web 7102
     works n1 quickmig pool add vms $MOUNT/vaults
     works n1 quickmig protect web --migration-uri 'qemu+ssh://%n/system'
@@ -105,11 +122,10 @@ CRM
 exec 3>&1 >&2
 nfs_ready
 set_up
-for ((round = 0; round < ROUNDS; round++)); do
-    VM=peer migrations virtualdomain
-    VM=web migrations live
-    VM=web migrations direct
-done
+VM=peer migrations virtualdomain
+VM=web migrations live
+VM=web migrations direct
+let_peer_wait
 for ((round = 0; round < ROUNDS; round++)); do
     VM=web failover live quickmig
     VM=peer failover virtualdomain virtualdomain

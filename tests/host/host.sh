@@ -32,7 +32,6 @@ HOST_CACHE=${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}/host${QM_RELEASE:+-$QM_RELE
 HOST_DIR=$TMPDIR # its logs
 HOST_PORT=2222
 HOST_NET='' # more of its first network, as -netdev user has it
-HOST_ICOUNT=shift=1,sleep=on # see host_start; empty: real time, for benchmarks
 HOST_PID='' HOST_MONITOR='' HOST_PACKAGE=''
 # A host that is reset does not say so: the next one answers for it.
 HOST_SSH=(-q -i "$HOST_CACHE/key" -o StrictHostKeyChecking=no
@@ -52,7 +51,7 @@ host_start() { # DISK [ARGUMENT...]
     mkfifo -m 600 "$HOST_DIR/monitor"
     exec {HOST_MONITOR}<>"$HOST_DIR/monitor"
     qemu-system-x86_64 -name host -machine q35 \
-        -accel tcg,thread=single,tb-size=512 ${HOST_ICOUNT:+-icount "$HOST_ICOUNT"} \
+        -accel tcg,thread=single,tb-size=512 -icount shift=1,sleep=on \
         -rtc clock=vm -cpu Opteron_G3,+npt -smp 1 -m 2048 \
         -kernel "$HOST_CACHE/vmlinuz" -initrd "$HOST_CACHE/initrd" \
         -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off \

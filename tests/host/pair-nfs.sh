@@ -48,6 +48,8 @@ SH
 
 nfs_ready() {
     pair_ready
+    # The same profiles, compiled in half the time.
+    on_both on_host sh -c 'echo Optimize=no-expr-simplify >>/etc/apparmor/parser.conf'
     serve 90
     on_both mounts 4.2 || fail "no mount"
 }
