@@ -33,14 +33,31 @@ qm__save_is_small(const qm_save *s)
     return s->touched <= SMALL;
 }
 
-bool
-qm__save_has_paused(const qm_save *s)
+static bool
+is_in_state(const qm_save *s, qm_vm_state wanted)
 {
     qm_vm_state state;
 
-    return qm__vm_get_state(s->e->vm, qm__engine_call(s->e, s->deadline),
+    return qm__vm_get_state(s->e->vm, qm__engine_call(s->e, s->e->t.end),
                             &state, NULL) &&
-           state == QM_VM_PAUSED;
+           state == wanted;
+}
+
+bool
+qm__save_has_paused(const qm_save *s)
+{
+    return is_in_state(s, QM_VM_PAUSED);
+}
+
+static void
+discard_stream(const qm_save *s)
+{
+    struct pollfd p = {.fd = qm__fifo_fd(s->fifo), .events = POLLIN};
+    char buffer[16 * 1024];
+    int64_t until = qm__engine_call(s->e, s->e->t.end);
+
+    while (!qm__passed(until) && read(p.fd, buffer, sizeof buffer) != 0)
+        (void) poll(&p, 1, POLL_MS);
 }
 
 void
@@ -50,6 +67,10 @@ qm__save_abort(qm_save *s, GError **why)
 
     if (s->job == NULL)
         return;
+    /* If the stream breaks in its last stage, QEMU 7.2 may resume the guest
+     * with inactive disks, and crashes later. */
+    if (s->e->paused_at == 0 && qm__save_has_paused(s))
+        discard_stream(s);
     /* A broken stream ends the save; an abort alone waits for a reader. */
     qm__fifo_close(s->fifo);
     qm__vm_job_abort(s->job);
@@ -100,29 +121,12 @@ begin(qm_save *s, bool live, GError **error)
                               error);
 }
 
-static void
-discard_stream(const qm_save *s)
-{
-    struct pollfd p = {.fd = qm__fifo_fd(s->fifo), .events = POLLIN};
-    char buffer[16 * 1024];
-
-    while (!qm__passed(s->deadline) && read(p.fd, buffer, sizeof buffer) != 0)
-        (void) poll(&p, 1, POLL_MS);
-}
-
-/* Ends the first save, and leaves the guest running.  One that is in its last
- * stage has to complete: if its stream breaks there, QEMU 7.2 resumes the guest
- * with inactive disks, and crashes later. */
+/* Ends the first save, and leaves the guest running. */
 static bool
 drop_save(qm_save *s, GError **error)
 {
     qm_engine *e = s->e;
 
-    if (qm__save_has_paused(s)) {
-        discard_stream(s);
-        if (!qm__vm_job_wait(s->job, s->deadline, error))
-            return false;
-    }
     qm__save_abort(s, NULL);
     qm__save_clear(s);
     return !qm__save_has_paused(s) ||
@@ -225,7 +229,8 @@ qm__save_start(qm_save *s, GError **error)
     g_autoptr(GByteArray) head = NULL;
 
     s->touched = UINT64_MAX;
-    if (destination_stage(e) != QM_QEMU_STARTING || qm__save_has_paused(s))
+    if (destination_stage(e) != QM_QEMU_STARTING ||
+        !is_in_state(s, QM_VM_RUNNING))
         return begin(s, live, error);
     if (!begin(s, true, error))
         return false;

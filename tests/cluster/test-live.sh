@@ -72,7 +72,7 @@ there_and_back() {
         die "the target did not follow: $(count 'receive: resume') of $MOVES"
 }
 
-# The worker is an optimisation: with it killed the move ends well.
+# Once the guest is paused, migrate_from stands in for the worker.
 worker_killed() { # PHASE LOG-LINE
     local to seen
     to=$(other_of vm1)
@@ -85,13 +85,24 @@ worker_killed() { # PHASE LOG-LINE
     arrive vm1 "$to"
 }
 
-daemon_frozen() {
-    local to
+# Before the pause, the migration fails instead, and the guest keeps running.
+not_ready() { # LOG-LINE PKILL-ARGUMENT...
+    local from to seen failed
+    from=$(vm_node vm1)
     to=$(other_of vm1)
-    say "the target's quickmigd is frozen"
-    on "$to" pkill -STOP -x quickmigd
-    move vm1 "$to"
+    say "the destination is not ready: pkill ${*:2}"
+    vm_remember vm1
+    seen=$(count "$1")
+    failed=$(count "$to is not ready")
+    lab slow-qemu "$to" 5
+    [[ -n $1 ]] || on "$to" pkill "${@:2}"
+    ask vm1 "$to"
+    lab_wait_until 30 _more "$1" "$seen" || die "never seen: $1"
+    on "$to" pkill "${@:2}"
+    lab_wait_until 90 _more "$to is not ready" "$failed" || die "it did not fail"
+    lab slow-qemu "$to" 0
     on "$to" pkill -CONT -x quickmigd
+    arrive vm1 "$from"
 }
 
 daemon_gone() {
@@ -225,10 +236,10 @@ VAULT_SIZE=1G vm_create vm1 lun mode=live -- --ip 10.77.0.101 --live-safe --fill
 vm_start vm1
 [[ $(vm_node vm1) != n3 ]] || vm_move vm1 n1
 there_and_back
-with_all worker_killed "it follows" 'target: .* is ready'
+with_all not_ready 'target: .* is ready' -KILL -f 'quickmigd --receive'
 worker_killed "the guest is paused" 'live: the copy converged'
 with_all worker_killed "it takes over" 'record: SAVED -> RESTORING'
-with_all daemon_frozen
+with_all not_ready '' -STOP -x quickmigd
 with_all daemon_gone
 with_all agent_killed 'RUNNING -> SAVING'
 agent_killed 'SAVING -> SAVED'
