@@ -16,6 +16,8 @@
 #include "doctor.h"
 #include "hints/peer.h"
 #include "hints/told.h"
+#include "pacemaker/deferred.h"
+#include "pacemaker/cluster.h"
 
 #define OPEN    (2 * QM_S)
 #define HEARD   (5 * QM_S)   /* to say that it looks */
@@ -209,6 +211,7 @@ look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
 {
     g_autofree char *text = NULL;
     g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(GHashTable) copies = NULL;
     int64_t waited = qm__now() - r->asked;
     guint left = 0;
 
@@ -216,16 +219,23 @@ look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
     if (!qm__cib_query(qm__deadline_in(HEARD), &text, NULL) ||
         !qm__walk_parse(text, "the cluster's state", &doc, NULL))
         return nodes->len; /* once more */
+    /* During a migration the answers do not reach the CIB. */
+    (void) qm__cluster_get_told(QM_TOLD_DOCTOR QM_PRIVATE_COPY,
+                                qm__deadline_in(HEARD), &copies, NULL);
     for (guint i = 0; i < nodes->len; i++) {
         cli_node *n = nodes->pdata[i];
+        const char *copy =
+            copies != NULL ? g_hash_table_lookup(copies, n->name) : NULL;
         g_autofree char *told = NULL;
 
         if (n->answered)
             continue;
         told = qm__cib_transient(xmlDocGetRootElement(doc), n->name,
                                  QM_TOLD_DOCTOR);
-        if (told != NULL &&
-            cli_round_take(told, r->question, n->name, findings, &n->error))
+        if ((told != NULL &&
+             cli_round_take(told, r->question, n->name, findings, &n->error)) ||
+            (copy != NULL &&
+             cli_round_take(copy, r->question, n->name, findings, &n->error)))
             n->answered = true;
         else if (!n->heard && waited > HEARD)
             fail(n, "its quickmigd does not answer, or is too old: run "

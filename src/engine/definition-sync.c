@@ -15,6 +15,7 @@
 #include "definition-sync.h"
 #include "hints/hints.h"
 #include "local.h"
+#include "pacemaker/deferred.h"
 
 #define PUBLISH_TIME (2 * QM_S)
 /* Hex digits: too few to confirm a guess at a password in the XML. */
@@ -79,7 +80,8 @@ qm__definition_publish(qm_vault *vault, const char *resource)
     value = g_strdup_printf("%" PRIi64 ":%.*s", g_get_real_time(), DIGEST_SHOWN,
                             digest);
     /* It only backs up the message. */
-    (void) qm__cluster_tell(name, value, qm__deadline_in(PUBLISH_TIME), NULL);
+    (void) qm__cluster_tell_private(name, value, qm__deadline_in(PUBLISH_TIME),
+                                    NULL);
     qm__hints_changed(d->uuid, d->name, resource);
 }
 

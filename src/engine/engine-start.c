@@ -18,6 +18,7 @@
 #include "engine-private.h"
 #include "engine-switchover.h"
 #include "disk-move.h"
+#include "worker.h"
 
 #define MAX_ROUNDS 8
 
@@ -392,10 +393,28 @@ end(qm_engine *e)
     qm__engine_set_clock(e);
 }
 
+/* After an aborted transition Pacemaker may call start instead of migrate_from.
+ * The worker is then about to resume the paused guest. */
+static bool
+is_arriving(qm_engine *e)
+{
+    g_autofree char *marker = qm__marker_get(qm__engine_uuid(e));
+    qm_record r;
+
+    if (!qm__worker_exists(qm__engine_uuid(e)))
+        return false;
+    return g_strcmp0(marker, "receive") == 0 ||
+           (qm_vault_read_record(e->vault, &r, NULL) &&
+            (r.state == QM_STATE_RESTORING ? r.owner.id : r.target.id) ==
+                qm__cluster_self(e->cluster)->id &&
+            r.state != QM_STATE_SAVING);
+}
+
 bool
 qm__engine_start(qm_engine *e, GError **error)
 {
-    if (!qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) ||
+    if (!qm__engine_lock(e, is_arriving(e) ? QM_WORKER_WAIT : QM_WORKER_REAP,
+                         e->t.work, error) ||
         !qm__engine_mark(e, error) || !start_locked(e, false, error))
         return false;
     end(e);

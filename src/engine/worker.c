@@ -140,6 +140,14 @@ qm__worker_asked(const uint8_t *uuid)
     return access(go, F_OK) == 0;
 }
 
+bool
+qm__worker_exists(const uint8_t *uuid)
+{
+    g_autofree char *path = qm__vm_path(uuid, NAME);
+
+    return access(path, F_OK) == 0;
+}
+
 /* How long nothing was heard, µs; below 0: it is busy. */
 static int64_t
 silence_of(const char *path)

@@ -30,6 +30,8 @@ void qm__worker_give_way(const uint8_t *uuid);
 /* It is none any more. */
 void qm__worker_unregister(const uint8_t *uuid);
 
+/* Has a worker registered?  It may have died since. */
+bool qm__worker_exists(const uint8_t *uuid);
 /* Kills the VM's worker if it has not been heard of for @silence µs (0: in
  * any case), and waits until it is gone, 2 s at most.  Its whole process group
  * is not touched: a worker has no children.  True: there was one. */

@@ -16,9 +16,12 @@
 #include "base/log.h"
 #include "engine/local.h"
 #include "node.h"
+#include "pacemaker/deferred.h"
 
-#define WORKERS_MAX  16
-#define ERRAND_EVERY (100 * QM_MS) /* at most */
+#define WORKERS_MAX   16
+#define ERRAND_EVERY  (100 * QM_MS) /* at most */
+#define CATCH_UP_S    2
+#define CATCH_UP_TIME (60 * QM_S)
 
 typedef struct {
     qm_moves *moves; /* NULL: the daemon has let go of it */
@@ -33,11 +36,43 @@ struct qm_moves {
     int64_t next_errand; /* not before */
 };
 
+static void
+errand_ended(GPid pid, gint status, gpointer data)
+{
+    g_spawn_close_pid(pid);
+}
+
+static gboolean
+start_survey(gpointer unused)
+{
+    GPid pid;
+
+    if (qm__node_spawn("--survey", NULL, -1, &pid, NULL)) /* or the next one */
+        (void) g_child_watch_add(pid, errand_ended, NULL);
+    return G_SOURCE_REMOVE;
+}
+
+/* Makes the attribute changes that had to wait for a migration. */
+static gpointer
+catch_up(gpointer unused)
+{
+    for (;;) {
+        g_usleep(CATCH_UP_S * QM_S);
+        if (qm__deferred_exist() &&
+            qm__deferred_catch_up(qm__deadline_in(CATCH_UP_TIME)))
+            (void) g_idle_add(start_survey, NULL);
+    }
+    return NULL;
+}
+
 qm_moves *
 qm__moves_new(uint32_t self)
 {
+    static GThread *catcher; /* it ends with the daemon */
     qm_moves *moves = g_new0(qm_moves, 1);
 
+    if (catcher == NULL)
+        catcher = g_thread_try_new("qm-deferred", catch_up, NULL, NULL);
     moves->self = self;
     moves->children = g_ptr_array_new();
     return moves;
@@ -150,12 +185,6 @@ start(qm_moves *moves, const qm_message *m, bool send)
     qm__info("%s: worker %d %s saved state %" G_GUINT64_FORMAT, m->job.name,
              (int) pid, send ? "copies memory ahead for" : "restores",
              m->job.image_id);
-}
-
-static void
-errand_ended(GPid pid, gint status, gpointer data)
-{
-    g_spawn_close_pid(pid);
 }
 
 /* A short job on the source, which is no migration of its own. */

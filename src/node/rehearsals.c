@@ -18,6 +18,7 @@
 #include "engine/engine-rehearse.h"
 #include "node.h"
 #include "rehearsals.h"
+#include "pacemaker/deferred.h"
 
 #define DUE_S        3   /* between checks for due rehearsals */
 #define GATHER_MS    100 /* for the other requests of one command */
@@ -177,7 +178,7 @@ qm__rehearsals_end(void)
         qm__node_kill(now.pid);
         (void) qm__rehearsal_sweep(NULL, qm__deadline_in(END_AT_MOST), NULL);
     }
-    if (!qm__cluster_tell(QM_TOLD_REHEARSALS, NULL,
-                          qm__deadline_in(END_AT_MOST), &why))
+    if (!qm__cluster_tell_now(QM_TOLD_REHEARSALS, NULL,
+                              qm__deadline_in(END_AT_MOST), &why))
         qm__info("%s", why->message); /* the cluster may be stopping, too */
 }

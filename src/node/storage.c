@@ -16,6 +16,7 @@
 #include "engine/gate-client.h"
 #include "hints/storage-word.h"
 #include "node.h"
+#include "pacemaker/deferred.h"
 
 #define LOOK_EVERY (5 * QM_S)
 #define TELL_EVERY (10 * QM_S)
@@ -129,6 +130,7 @@ qm__storage_end(void)
     if (now.told == NULL)
         return;
     (void) signal(SIGCHLD, SIG_DFL);
-    (void) qm__cluster_tell(QM_ATTRIBUTE_STORAGE, NULL, qm__deadline_in(END),
-                            NULL); /* it may be Pacemaker's end, too */
+    (void) qm__cluster_tell_now(QM_ATTRIBUTE_STORAGE, NULL,
+                                qm__deadline_in(END),
+                                NULL); /* it may be Pacemaker's end, too */
 }

@@ -9,6 +9,7 @@
 #include "rating/verdict.h"
 #include "rehearsals.h"
 #include "survey-publish.h"
+#include "pacemaker/deferred.h"
 
 #define CALL (10 * QM_S)
 
@@ -192,8 +193,10 @@ tell_vm(const survey *s, guint i)
     if (g_strcmp0(verdict, "no") == 0 && survey_vm_look(vm, &here)) {
         g_autofree char *name =
             g_strconcat(QM_TOLD_ELIGIBLE, vm->resource, NULL);
+        g_autoptr(GError) failed = NULL;
 
-        (void) publish(s, name, "last");
+        if (!qm__cluster_tell_now(name, "last", qm__deadline_in(CALL), &failed))
+            qm__warning("%s", failed->message);
     }
 }
 

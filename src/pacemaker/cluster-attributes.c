@@ -34,6 +34,7 @@
 #include <uuid/uuid.h>
 #include "change.h"
 #include "cib-read.h"
+#include "deferred.h"
 #include "internal.h"
 #include "base/timeouts.h"
 
@@ -326,8 +327,8 @@ ascii_value(const char *value)
 }
 
 bool
-qm__cluster_tell(const char *name, const char *value, int64_t deadline,
-                 GError **error)
+qm__cluster_tell_now(const char *name, const char *value, int64_t deadline,
+                     GError **error)
 {
     g_autofree char *ascii = ascii_value(value);
     const char *argv[] = {"attrd_updater",
@@ -336,6 +337,25 @@ qm__cluster_tell(const char *name, const char *value, int64_t deadline,
                           value != NULL ? "--update" : "--delete",
                           ascii,
                           NULL};
+
+    return run_tool(argv, "set a node attribute", deadline, NULL, error);
+}
+
+bool
+qm__cluster_tell(const char *name, const char *value, int64_t deadline,
+                 GError **error)
+{
+    return qm__deferred_add(name, value, deadline) ||
+           qm__cluster_tell_now(name, value, deadline, error);
+}
+
+bool
+qm__cluster_tell_private(const char *name, const char *value, int64_t deadline,
+                         GError **error)
+{
+    g_autofree char *ascii = ascii_value(value);
+    const char *argv[] = {"attrd_updater", "--private", "--name", name,
+                          "--update",      ascii,       NULL};
 
     return run_tool(argv, "set a node attribute", deadline, NULL, error);
 }

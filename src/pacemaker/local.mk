@@ -27,6 +27,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster-noted.c \
 	src/pacemaker/cluster.c \
 	src/pacemaker/cluster.h \
+	src/pacemaker/deferred.c \
+	src/pacemaker/deferred.h \
 	src/pacemaker/drain-record.c \
 	src/pacemaker/drain-record.h \
 	src/pacemaker/effect-cause.c \
