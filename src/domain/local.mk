@@ -9,12 +9,12 @@ src_libqmvault_la_SOURCES += \
 	src/domain/cpu.h \
 	src/domain/cpuset.c \
 	src/domain/cpuset.h \
-	src/domain/dac-label.c \
-	src/domain/dac-label.h \
 	src/domain/devices.c \
 	src/domain/devices.h \
 	src/domain/disk-edit.c \
 	src/domain/disk-edit.h \
+	src/domain/disk-label.c \
+	src/domain/disk-label.h \
 	src/domain/disk-storage.c \
 	src/domain/disk-storage.h \
 	src/domain/domxml-bound.c \

@@ -11,6 +11,7 @@
 #include "base/crash.h"
 #include "base/patience.h"
 #include "base/urgent.h"
+#include "engine-files.h"
 #include "engine-private.h"
 #include "guest/vm-states.h"
 #include "engine-switchover.h"
@@ -282,6 +283,8 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
     qm_figures figures = {.target = target};
     GError *why = NULL;
     qm_decision d;
+    bool resets = target != NULL && e->transport == &qm__transport_vault &&
+                  qm__files_get_reset(e);
 
     /* Without the key nothing is begun: never in the clear instead. */
     if (!qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error) ||
@@ -294,6 +297,10 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
         !transfer(e, target, deadline, &why) &&
         !save_failed(e, target, &d.next, why, error))
         return false;
+    /* The guest must not run while its files belong to root.  leave() reports a
+     * failure. */
+    if (resets)
+        (void) qm__engine_clear(e, e->t.end, NULL);
     /* The guest stays paused until the destination has the vault. */
     if (target != NULL)
         qm__vault_yield(e->vault);

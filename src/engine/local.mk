@@ -27,6 +27,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/engine-early.c \
 	src/engine/engine-edit.c \
 	src/engine/engine-files.c \
+	src/engine/engine-files.h \
 	src/engine/engine-fingerprint.c \
 	src/engine/engine-fingerprint.h \
 	src/engine/engine-firmware.c \

@@ -161,6 +161,8 @@ adapt_xml(qm_engine *e, const qm_node *target, GError **error)
         !qm__engine_add_gates(e, *xml, &next, error))
         return false;
     replace(xml, &next);
+    next = qm__files_claim(e, *xml);
+    replace(xml, &next);
     return true;
 }
 
@@ -169,17 +171,15 @@ is_configured(const qm_engine *e, GError **error)
 {
     const char *uri = e->params.migration_uri;
 
-    if (uri != NULL && !qm__migration_uri_check(uri, error))
-        return false;
     if (uri != NULL &&
         (e->params.image_secret == NULL || qm__migration_uri_is_encrypted(uri)))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s",
-                uri == NULL
-                    ? "set the resource's migration_uri, for example to "
-                      "qemu+ssh://%n/system"
-                    : "the VM has an image_secret: migration_uri must "
-                      "use TLS or SSH");
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                "%s; run: quickmig set %s migration_uri=qemu+ssh://%%n/system",
+                uri == NULL ? "it has no migration_uri"
+                            : "the VM has an image_secret: migration_uri must "
+                              "use TLS or SSH",
+                qm_vault_get_info(e->vault)->name);
     return false;
 }
 

@@ -59,6 +59,7 @@ src_libqmcore_la_SOURCES += \
 	src/guest/vm-devices.c \
 	src/guest/vm-devices.h \
 	src/guest/vm-host.c \
+	src/guest/vm-host.h \
 	src/guest/vm-internal.h \
 	src/guest/vm-job.c \
 	src/guest/vm-live.c \

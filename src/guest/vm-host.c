@@ -12,6 +12,7 @@
 #include <libxml/parser.h>
 #include <libxml/xpath.h>
 #include <uuid/uuid.h>
+#include "vm-host.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
 #include "base/url.h"
@@ -114,6 +115,19 @@ qm__vm_qemu_user(qm_vm *vm, int64_t deadline, uid_t *ret_uid, gid_t *ret_gid,
 
     return qm__vm_call(vm, &op, NULL, deadline, &text, NULL, error) &&
            qm__vm_qemu_user_in(text, ret_uid, ret_gid, error);
+}
+
+bool
+qm__vm_has_selinux(qm_vm *vm, int64_t deadline)
+{
+    static const qm__vm_op op = {"reading the host's capabilities",
+                                 run_capabilities, false};
+    g_autoptr(GError) ignored = NULL;
+    g_autofree char *text = NULL;
+
+    return g_file_test("/sys/fs/selinux/enforce", G_FILE_TEST_EXISTS) &&
+           qm__vm_call(vm, &op, NULL, deadline, &text, NULL, &ignored) &&
+           strstr(text, "<model>selinux</model>") != NULL;
 }
 
 /* --- secrets --- */

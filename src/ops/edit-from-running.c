@@ -8,6 +8,7 @@
 #include "disk-overrides.h"
 #include "domain/devices.h"
 #include "domain/disk-edit.h"
+#include "engine/engine-files.h"
 #include "engine/engine-sources.h"
 #include "guest/vm-busy.h"
 #include "local-vm.h"
@@ -84,8 +85,10 @@ read_running(qm_local_vm *node, char **ret_old, char **ret_new, GError **error)
          qm__devices_adopt(xml, live, ret_new, error) &&
          add_disks(sources, live, vm, ret_new, error) &&
          move_disks(sources, vm, ret_new, error);
-    if (ok)
+    if (ok) {
+        qm__files_strip_labels(e, ret_new);
         *ret_old = g_strdup(xml);
+    }
     g_clear_pointer(&node->engine, qm__engine_free);
     return ok;
 }

@@ -4,7 +4,7 @@
  * A label that the administrator has set is never replaced.
  */
 #include "config.h"
-#include "dac-label.h"
+#include "disk-label.h"
 #include "domxml-internal.h"
 
 static xmlNodePtr
@@ -23,40 +23,42 @@ find_disk(xmlDocPtr doc, const char *target)
     return NULL;
 }
 
-/* A dynamic label is the default; one without a model may mean DAC. */
+/* A dynamic label is the default; one without a model may mean any. */
 static bool
-has_label(xmlNodePtr parent)
+has_label(xmlNodePtr parent, const char *model)
 {
     for (xmlNodePtr n = parent != NULL ? parent->children : NULL; n != NULL;
          n = n->next)
         if (qm__walk_is(n, "seclabel") && !qm__walk_has(n, "type", "dynamic") &&
-            (qm__walk_has(n, "model", "dac") ||
+            (qm__walk_has(n, "model", model) ||
              xmlHasProp(n, BAD_CAST "model") == NULL))
             return true;
     return false;
 }
 
 bool
-qm__dac_is_default(const char *xml, const char *target)
+qm__label_is_default(const char *xml, const char *target, const char *model,
+                     bool chain)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNodePtr layer;
 
     if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL) ||
-        has_label(xmlDocGetRootElement(doc)))
+        has_label(xmlDocGetRootElement(doc), model))
         return false;
     layer = find_disk(doc, target);
     /* libvirt creates and labels the overlay of a transient disk. */
     if (layer == NULL || qm__walk_child(layer, "transient") != NULL)
         return false;
-    for (; layer != NULL; layer = qm__walk_child(layer, "backingStore"))
-        if (has_label(qm__walk_child(layer, "source")))
+    for (; layer != NULL;
+         layer = chain ? qm__walk_child(layer, "backingStore") : NULL)
+        if (has_label(qm__walk_child(layer, "source"), model))
             return false;
     return true;
 }
 
 char *
-qm__dac_no_relabel(const char *xml, const char *target)
+qm__label_keep(const char *xml, const char *target, const char *model)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNodePtr disk, source, label;
@@ -65,12 +67,33 @@ qm__dac_no_relabel(const char *xml, const char *target)
         return NULL;
     disk = find_disk(doc, target);
     source = disk != NULL ? qm__walk_child(disk, "source") : NULL;
-    if (source == NULL || has_label(source))
+    if (source == NULL || has_label(source, model))
         return NULL;
     label = xmlNewChild(source, NULL, BAD_CAST "seclabel", NULL);
     if (label == NULL ||
-        xmlSetProp(label, BAD_CAST "model", BAD_CAST "dac") == NULL ||
+        xmlSetProp(label, BAD_CAST "model", BAD_CAST model) == NULL ||
         xmlSetProp(label, BAD_CAST "relabel", BAD_CAST "no") == NULL)
         g_error("out of memory");
     return qm__domxml_text(doc);
+}
+
+char *
+qm__label_release(const char *xml, const char *target, const char *model)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNodePtr disk, source;
+
+    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
+        return NULL;
+    disk = find_disk(doc, target);
+    source = disk != NULL ? qm__walk_child(disk, "source") : NULL;
+    for (xmlNodePtr n = source != NULL ? source->children : NULL; n != NULL;
+         n = n->next) {
+        if (qm__walk_is(n, "seclabel") && qm__walk_has(n, "model", model) &&
+            qm__walk_has(n, "relabel", "no")) {
+            qm__walk_drop(n);
+            return qm__domxml_text(doc);
+        }
+    }
+    return NULL;
 }
