@@ -19,6 +19,7 @@ static const struct {
     [QM_CAUSE_OWNER_ALIVE] = {"may still run it", true},
     [QM_CAUSE_MIGRATED] = {"direct migration: ", false},
     [QM_CAUSE_UNPROTECTED] = {"unprotected", false},
+    [QM_CAUSE_BOOTED] = {"booted", false},
 };
 
 const char *

@@ -18,6 +18,7 @@ typedef enum {
     QM_CAUSE_OWNER_ALIVE,    /* a start was refused: a member owns the VM */
     QM_CAUSE_MIGRATED,       /* a direct migration's commit or takeover */
     QM_CAUSE_UNPROTECTED,    /* the VM was returned to libvirt */
+    QM_CAUSE_BOOTED,         /* a cold boot */
 } qm_cause;
 
 /* In the cause of a commit, before the percentage. */

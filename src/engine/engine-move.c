@@ -287,7 +287,7 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
     if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, true, error) ||
         (e->transport == NULL &&
          !use_transport(e,
-                        qm__transport_wants_direct(e) ? &qm__transport_direct
+                        qm__params_direct(&e->params) ? &qm__transport_direct
                                                       : &qm__transport_vault,
                         target, error)))
         return false;

@@ -13,20 +13,6 @@
 #define ONCE_SHARE 2 /* all of it may have to be copied again */
 
 bool
-qm__transport_wants_direct(const qm_engine *e)
-{
-    return e->params.mode == QM_MODE_DIRECT ||
-           (e->params.mode == QM_MODE_AUTO && e->params.migration_uri != NULL);
-}
-
-bool
-qm__transport_needs_image(const qm_engine *e)
-{
-    return e->params.stop_action == QM_STOP_SAVE ||
-           !qm__transport_wants_direct(e);
-}
-
-bool
 qm__transport_may_run(qm_engine *e, char **ret_why, GError **error)
 {
     qm_vm_state state;

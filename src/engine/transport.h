@@ -29,10 +29,6 @@ extern const qm_transport qm__transport_direct; /* transport-direct.c */
 
 /* --- transport.c: for the source ----------------------------------------- */
 
-/* Is direct migration to be tried? */
-bool qm__transport_wants_direct(const qm_engine *e);
-/* Do stops or migrations write the memory to the vault? */
-bool qm__transport_needs_image(const qm_engine *e);
 /* Can the guest run while its memory is copied, without any of it getting lost?
  * @ret_why: why not; NULL: it can. */
 bool qm__transport_may_run(qm_engine *e, char **ret_why, GError **error);

@@ -13,6 +13,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/blocker-resource.c \
 	src/ops/blocker.c \
 	src/ops/blocker.h \
+	src/ops/boot-watch.c \
+	src/ops/boot-watch.h \
 	src/ops/cancel.c \
 	src/ops/cancel.h \
 	src/ops/channel.c \

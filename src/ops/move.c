@@ -9,12 +9,15 @@
 #include <string.h>
 #include "arrival.h"
 #include "base/timeouts.h"
+#include "boot-watch.h"
 #include "cluster-retry.h"
 #include "disk-overrides.h"
 #include "explain.h"
 #include "move-guard.h"
+#include "move-plan.h"
 #include "move-with-storage.h"
 #include "move.h"
+#include "pacemaker/probe-history.h"
 #include "planning.h"
 #include "registry.h"
 #include "remote-vault.h"
@@ -29,8 +32,6 @@
 #define BEGIN        (20 * QM_S) /* for Pacemaker to act */
 #define WITHDRAWN    (5 * QM_S)  /* the same, once the constraint is removed */
 #define IDLE         (60 * QM_S) /* for all that Pacemaker does */
-#define RECONNECT_S  120         /* the agent's defaults */
-#define DOWNTIME_MS  300
 
 #define TOO_LONG "took longer than its --timeout"
 
@@ -40,6 +41,7 @@ typedef struct {
     qm_vm_ref *target; /* resource and vault */
     qm_cluster *cluster;
     qm_peer *peer;
+    qm_boot_watch boots;
     GArray *moves;
     GPtrArray *effects; /* as simulated */
     qm_job job;         /* identifies the migration in messages */
@@ -121,38 +123,27 @@ has_begun(const GArray *moves, void *opaque)
     return qm__op_cancelled(v->ctx) || (m != NULL && m->has_source);
 }
 
-static uint32_t
-number(const char *text, uint32_t otherwise)
-{
-    gint64 value;
-
-    if (text == NULL ||
-        !g_ascii_string_to_signed(text, 10, 1, INT32_MAX, &value, NULL))
-        return otherwise;
-    return (uint32_t) value;
-}
-
 /* By the request's mode, else the resource's.  libvirt cannot hold a direct
  * migration back until Pacemaker asks for it. */
 static bool
 may_precopy(const mover *v, const qm_resource *r)
 {
-    const char *mode = v->request->mode != NULL ? v->request->mode : r->mode;
+    qm_params params = *r->params;
 
-    return g_strcmp0(mode, "quick") != 0 &&
-           !qm__mode_is_direct(mode, r->migration_uri);
+    (void) qm__mode_parse(v->request->mode, &params.mode); /* if it has one */
+    return params.mode != QM_MODE_QUICK && !qm__params_direct(&params);
 }
 
 /* A source of the first release writes unencrypted unless it is sent the
  * secret. */
 static void
-set_offer_params(const qm_resource *r, qm_offer_params *to)
+set_offer_params(const qm_params *p, qm_offer_params *to)
 {
-    qm__offer_tell(to, r->vault, r->hypervisor, r->image_secret,
-                   r->network_map);
-    to->downtime_limit_ms = number(r->downtime_limit, DOWNTIME_MS);
-    to->reconnect_limit_s = number(r->reconnect_limit, RECONNECT_S);
-    to->allow_unfenced = g_strcmp0(r->allow_unfenced, "true") == 0;
+    qm__offer_tell(to, p->vault, p->hypervisor, p->image_secret,
+                   p->network_map);
+    to->downtime_limit_ms = p->downtime_limit_ms;
+    to->reconnect_limit_s = p->reconnect_limit_s;
+    to->allow_unfenced = p->allow_unfenced;
 }
 
 /* @ret_wanted: false: it is not pre-copied. */
@@ -171,7 +162,7 @@ make_offer(const mover *v, qm_offer *offer, bool *ret_wanted, GError **error)
         if (strcmp(r->id, v->target->resource) != 0)
             continue;
         *ret_wanted = may_precopy(v, r);
-        set_offer_params(r, &offer->params);
+        set_offer_params(r->params, &offer->params);
     }
     offer->timeout_ms = (uint32_t) (qm__remaining(v->deadline) / QM_MS);
     return true;
@@ -419,6 +410,12 @@ migrate(mover *v, qm_move_result *ret, GError **error)
     const qm_migration *last;
     bool moved;
 
+    if (qm__peer_has_daemon(v->peer, v->job.source) &&
+        !qm__peer_has_daemon(v->peer, v->job.target))
+        notify(v,
+               "quickmigd does not run on %s: %s will be paused until it is "
+               "restored there",
+               v->job.target_name, v->job.name);
     if (!precopy(v, error))
         return false;
     if (qm__op_cancelled(v->ctx)) {
@@ -515,13 +512,20 @@ move(mover *v, qm_move_result *ret, GError **error)
     if (carriers->len == 0)
         away = qm__remote_vault_find(v->ctx, NULL, v->target->vault);
     blind = carriers->len > 0 || away != NULL;
-    if ((!blind && !identify(v, error)) || !approve(v, ret, error))
+    if ((!blind && !identify(v, error)) ||
+        !qm__move_plan_require(v->ctx, v->job.resource, v->job.target_name,
+                               request->mode, error) ||
+        !approve(v, ret, error))
         return false;
+    qm__boot_watch_add(&v->boots, v->ctx, v->job.resource);
     if (blind)
         return qm__move_with_storage(v->ctx, request, v->target, &v->job,
                                      v->effects, carriers, ret, error);
     if (request->confirm != NULL &&
         !request->confirm(request->opaque, node, error))
+        return false;
+    /* Requests to other nodes cannot be made while this is open. */
+    if (!qm__peer_open(false, qm__op_deadline(v->ctx), &v->peer, error))
         return false;
     qm__op_begin_changes(v->ctx);
     ok = migrate(v, ret, error);
@@ -530,6 +534,8 @@ move(mover *v, qm_move_result *ret, GError **error)
                                    request->draining))
         remove_constraint(v);
     clear_mode(v);
+    if (ret->outcome == QM_MOVE_NOT_ARRIVED) /* or quickmigd does, later */
+        (void) qm__probe_duplicates_settle(qm__deadline_in(WITHDRAWN), NULL);
     return ok;
 }
 
@@ -541,20 +547,28 @@ qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
     g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(GArray) moves = qm__migrations_new();
-    g_autoptr(qm_peer) peer = NULL;
+    g_autoptr(GError) also = NULL;
     mover v = {.ctx = ctx, .request = request, .moves = moves};
     bool ok;
 
     v.began = qm__now();
     v.deadline = INT64_MAX; /* until the memory size is known */
     if (!qm__vm_ref_find(ctx, request->vm, &target, error) ||
-        !qm__cluster_open(qm__op_deadline(ctx), &cluster, error) ||
-        !qm__peer_open(false, qm__op_deadline(ctx), &peer, error))
+        !qm__cluster_open(qm__op_deadline(ctx), &cluster, error))
         return false;
     v.target = target;
     v.cluster = cluster;
-    v.peer = peer;
     ok = move(&v, ret, error);
+    qm__peer_close(v.peer);
+    if (ok && !qm__boot_watch_check(&v.boots, ctx, error)) {
+        g_prefix_error(error, "on %s, ", ret->node);
+        ret->outcome = QM_MOVE_NOT_ARRIVED;
+        ok = false;
+    } else if (ret->outcome == QM_MOVE_NOT_ARRIVED &&
+               !qm__boot_watch_check(&v.boots, ctx, &also)) {
+        qm__op_warn(ctx, "%s", also->message);
+    }
+    qm__boot_watch_clear(&v.boots);
     ret->effects = v.effects;
     return ok;
 }

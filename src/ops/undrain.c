@@ -16,6 +16,7 @@
 #include "registry.h"
 #include "resource-defaults.h"
 #include "resource-plan.h"
+#include "boot-watch.h"
 
 #define CALL (20 * QM_S)
 /* For Pacemaker's own migrations: a base time, and more for each VM. */
@@ -201,8 +202,13 @@ plan(undrain *u, qm_undrain_result *ret, GError **error)
 static bool
 carry_out(undrain *u, qm_undrain_result *ret, GError **error)
 {
-    if (!qm__effects_confirm(u->ctx, ret->plan.effects, error) ||
-        !qm__node_set_standby(u->node, false, error) ||
+    g_auto(qm_boot_watch) boots = {0};
+
+    if (!qm__effects_confirm(u->ctx, ret->plan.effects, error))
+        return false;
+    for (char **id = u->recorded; *id != NULL; id++)
+        qm__boot_watch_add(&boots, u->ctx, *id);
+    if (!qm__node_set_standby(u->node, false, error) ||
         !(u->recorded[0] != NULL ? bring_back(u, &ret->plan, error)
                                  : record(u, error)))
         return false;
@@ -211,7 +217,8 @@ carry_out(undrain *u, qm_undrain_result *ret, GError **error)
     ret->stayed = g_new0(char *, u->stayed->len + 1);
     for (guint i = 0; i < u->stayed->len; i++)
         ret->stayed[i] = g_strdup(u->stayed->pdata[i]);
-    return check_returned(u, error);
+    return qm__boot_watch_check(&boots, u->ctx, error) &&
+           check_returned(u, error);
 }
 
 bool
