@@ -21,6 +21,7 @@
 #include "image/stream.h"
 #include "engine-fingerprint.h"
 #include "engine-private.h"
+#include "fencing-file.h"
 #include "vault/switchover.h"
 
 #define DOMAIN_AGAIN_MS 5
@@ -152,6 +153,7 @@ adapt(qm_engine *e, const char *xml, char **ret_xml, GError **error)
     if (!qm__tpm_keep_text(now != NULL ? now : xml, &next, error))
         return false;
     replace(&now, next);
+    qm__files_pause_on_error(e, now != NULL ? now : xml, &now);
     *ret_xml = g_steal_pointer(&now);
     return true;
 }

@@ -20,6 +20,7 @@
 #include "engine-switchover.h"
 #include "firmware.h"
 #include "guest/virt-migrate.h"
+#include "fencing-file.h"
 #include "transport.h"
 #include "disk-move.h"
 
@@ -161,6 +162,7 @@ adapt_xml(qm_engine *e, const qm_node *target, GError **error)
         !qm__engine_add_gates(e, *xml, &next, error))
         return false;
     replace(xml, &next);
+    qm__files_pause_on_error(e, *xml, xml);
     next = qm__files_claim(e, *xml);
     replace(xml, &next);
     return true;
