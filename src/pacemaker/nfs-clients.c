@@ -5,6 +5,7 @@
 #include "base/node-state.h"
 #include "change.h"
 #include "cib-read.h"
+#include "deferred.h"
 #include "internal.h"
 #include "nfs-clients.h"
 
@@ -90,9 +91,14 @@ qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
     if (!qm__cib_load_nodes(deadline, &doc, error))
         return false;
     before = published(xmlDocGetRootElement(doc), node);
-    return strcmp(before, value) == 0 ||
-           qm__node_set_attribute(
-               node, ATTRIBUTE, *value != '\0' ? value : NULL, deadline, error);
+    if (strcmp(before, value) == 0)
+        return true;
+    if (qm__cluster_is_migrating(deadline)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "a VM is migrating");
+        return false;
+    }
+    return qm__node_set_attribute(
+        node, ATTRIBUTE, *value != '\0' ? value : NULL, deadline, error);
 }
 
 bool

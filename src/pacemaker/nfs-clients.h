@@ -23,7 +23,8 @@ typedef struct {
 /* GPtrArray of qm_nfs_client, one for each cluster node.  Pure. */
 GPtrArray *qm__nfs_clients(xmlNode *cib);
 bool qm__nfs_ending_enabled(xmlNode *cib);
-/* Writes this node's owners, unless they are there already. */
+/* Writes this node's owners, unless they are there already.  BUSY: see
+ * deferred.h. */
 bool qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
                      GError **error);
 /* When @client was last fenced, wall clock µs.  0: it is not down, it never was
