@@ -31,14 +31,6 @@ resource_new(const char *id, const qm_given *given)
     r->config = qm__given_config(given, id);
     r->params = qm__config_params(r->config);
     r->vault = r->params->vault;
-    r->hypervisor = qm__config_value(r->config, "hypervisor");
-    r->mode = qm__config_value(r->config, "mode");
-    r->downtime_limit = qm__config_value(r->config, "downtime_limit");
-    r->reconnect_limit = qm__config_value(r->config, "reconnect_limit");
-    r->image_secret = qm__config_value(r->config, "image_secret");
-    r->network_map = qm__config_value(r->config, "network_map");
-    r->allow_unfenced = qm__config_value(r->config, "allow_unfenced");
-    r->migration_uri = qm__config_value(r->config, "migration_uri");
     return r;
 }
 
@@ -123,12 +115,4 @@ qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
         return false;
     *ret = g_steal_pointer(&config);
     return true;
-}
-
-bool
-qm__mode_is_direct(const char *mode, const char *migration_uri)
-{
-    qm_params params = {.migration_uri = migration_uri};
-
-    return qm__mode_parse(mode, &params.mode) && qm__params_direct(&params);
 }

@@ -139,11 +139,7 @@ typedef struct {
     qm_config *config;
     const qm_params *params; /* of @config */
     const char *vault;       /* the same as in @params; NULL: not set */
-    const char *hypervisor, *mode, *downtime_limit, *reconnect_limit;
-    const char *image_secret, *network_map, *allow_unfenced, *migration_uri;
 } qm_resource;
-
-bool qm__mode_is_direct(const char *mode, const char *migration_uri);
 
 /* The parameters of one VM on this node.  NOT_FOUND; INVALID: its vault is. */
 bool qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
