@@ -61,7 +61,7 @@ waits_for_room(qm_engine *e)
     g_autoptr(GError) why = NULL;
 
     if (!qm__vm_no_room(e->vm, qm__engine_call(e, e->t.end), &disks, &why) ||
-        disks == NULL)
+        disks == NULL || qm__files_lost_locks(e))
         return false;
     text = g_strconcat("paused: no space for ", disks, NULL);
     report_pause(e, text);

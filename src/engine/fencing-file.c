@@ -79,7 +79,8 @@ renew(qm_engine *e, const GPtrArray *lost, int64_t deadline, GError **error)
     qm__engine_report(e, "disk",
                       "the file server had dropped this node's locks: the disk "
                       "files are locked again");
-    return state != QM_VM_RUNNING || qm__vm_resume(e->vm, deadline, error);
+    return (state != QM_VM_RUNNING && state != QM_VM_IO_ERROR) ||
+           qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error);
 }
 
 /* What is not repaired here is left to QEMU, which saves a guest only after a
@@ -107,12 +108,20 @@ files_repair(qm_engine *e, int64_t deadline, GError **error)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, CACHE_LOST);
         return false;
     }
-    if (disks.cached) {
+    if (disks.cached)
         qm__engine_report(e, "disk", CACHE_LOST);
-        return true;
-    }
-    return renew(e, lost, deadline, error) &&
-           (!disks.failed || qm__vm_resume(e->vm, deadline, error));
+    return disks.cached || renew(e, lost, deadline, error);
+}
+
+bool
+qm__files_lost_locks(qm_engine *e)
+{
+    g_autoptr(GPtrArray) lost = NULL;
+    g_autoptr(GError) why = NULL;
+
+    return qm__qemu_locks_find_lost(e->vm, &lost, &why)
+               ? lost->len > 0
+               : why->code == QM_ERROR_BUSY;
 }
 
 /* An error that persists on a working descriptor, such as an exceeded quota, is
@@ -128,8 +137,8 @@ qm__files_recover(qm_engine *e)
         return false;
     if (qm__qemu_locks_find_lost(e->vm, &lost, &why) &&
         (lost->len > 0 ? renew(e, lost, deadline, &why)
-                       : confirm_ownership(e, deadline, &why)) &&
-        qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why)) {
+                       : confirm_ownership(e, deadline, &why) &&
+                             qm__vm_resume(e->vm, deadline, &why))) {
         qm__engine_report(e, "disk",
                           "an I/O error on a disk file had paused the guest: "
                           "it retries the request");

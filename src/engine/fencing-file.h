@@ -12,6 +12,9 @@
  * which their errors pause the guest.  For QEMU only, never for the vault. */
 void qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed);
 
+/* Is QEMU known to have lost locks on its files? */
+bool qm__files_lost_locks(qm_engine *e);
+
 /* For a monitor that holds the VM's lock and finds the guest paused by an I/O
  * error.  True: it runs again, or waits for the next monitor. */
 bool qm__files_recover(qm_engine *e);

@@ -8,10 +8,10 @@
 #define DISKS_MAX 256
 
 static void
-add_disks(GString *text, virDomainDiskErrorPtr found, int n, int code)
+add_disks(GString *text, virDomainDiskErrorPtr found, int n, bool only_full)
 {
     for (int i = 0; i < n; i++) {
-        if (found[i].error == code)
+        if (!only_full || found[i].error == VIR_DOMAIN_DISK_ERROR_NO_SPACE)
             g_string_append_printf(text, "%s%s", text->len > 0 ? ", " : "",
                                    found[i].disk);
         free(found[i].disk);
@@ -19,7 +19,7 @@ add_disks(GString *text, virDomainDiskErrorPtr found, int n, int code)
 }
 
 static bool
-list_disks(qm_vm *vm, virConnectPtr conn, int code, qm__vm_args *args,
+list_disks(qm_vm *vm, virConnectPtr conn, bool only_full, qm__vm_args *args,
            GError **error)
 {
     static const char what[] = "querying its disk errors";
@@ -34,7 +34,7 @@ list_disks(qm_vm *vm, virConnectPtr conn, int code, qm__vm_args *args,
     n = virDomainGetDiskErrors(domain, found, DISKS_MAX, 0);
     if (n < 0)
         return qm__vm_failed(vm, what, error);
-    add_disks(text, found, n, code);
+    add_disks(text, found, n, only_full);
     if (text->len > 0)
         args->out = g_string_free(g_steal_pointer(&text), FALSE);
     return true;
@@ -43,13 +43,13 @@ list_disks(qm_vm *vm, virConnectPtr conn, int code, qm__vm_args *args,
 static bool
 run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    return list_disks(vm, conn, VIR_DOMAIN_DISK_ERROR_NO_SPACE, args, error);
+    return list_disks(vm, conn, true, args, error);
 }
 
 static bool
 run_failed(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    return list_disks(vm, conn, VIR_DOMAIN_DISK_ERROR_UNSPEC, args, error);
+    return list_disks(vm, conn, false, args, error);
 }
 
 bool

@@ -12,7 +12,8 @@
  * The caller frees. */
 bool
 qm__vm_no_room(qm_vm *vm, int64_t deadline, char **ret_disks, GError **error);
-/* The same for disks with any other error. */
+/* The same for disks with any error.  Both may be outdated: QEMU 7.2 keeps
+ * reporting a disk's first error after the guest has resumed. */
 bool qm__vm_failed_disks(qm_vm *vm, int64_t deadline, char **ret_disks,
                          GError **error);
 

@@ -39,8 +39,14 @@ set_driver() { # ATTRIBUTES
     begin_step
 }
 
+# After a full share, QEMU reports every later error as "no space", too.
 step_owner() {
     local pid
+    lab share fill
+    lab_wait_until 20 paused_by_disk "$HOST" vm || die "the guest is not paused"
+    lab share free
+    monitor || die "the monitor failed"
+    vm_same_boot vm
     pid=$(on "$HOST" cat /run/libvirt/qemu/vm.pid)
     lose_locks
     disk_is_free || die "the locks are not lost"
@@ -115,7 +121,7 @@ step_unprotect() {
 }
 
 has_no_quorum() {
-    [[ $(on "$HOST" corosync-quorumtool -s) == *'Quorate: '*' No'* ]]
+    [[ $(on "$HOST" corosync-quorumtool -s) =~ Quorate:\ +No ]]
 }
 
 # The old owner's Pacemaker is held up, so that it does not stop the guest first.
