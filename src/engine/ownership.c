@@ -204,7 +204,8 @@ read_domain(const search *s, peer *p)
 static void
 read_resource(const search *s, peer *p)
 {
-    qm_disk_host host = qm__disk_host(p->resource->hypervisor, s->deadline);
+    qm_disk_host host =
+        qm__disk_host(p->resource->params->hypervisor, s->deadline);
     g_autoptr(GString) lines = g_string_new(NULL);
     g_autoptr(qm_source_note) note = NULL;
     g_autoptr(GPtrArray) layers = NULL;
