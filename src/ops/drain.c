@@ -14,6 +14,7 @@
 #include "registry.h"
 #include "resource-defaults.h"
 #include "resource-plan.h"
+#include "boot-watch.h"
 #include "vm-report.h"
 #include "share-status.h"
 
@@ -370,6 +371,7 @@ enter_standby(drain *d, const qm_vm_report **ret_unknown, GError **error)
 static bool
 empty(drain *d, GError **error)
 {
+    g_auto(qm_boot_watch) boots = {0};
     const qm_vm_report *unknown;
 
     if (!find_vms(d, &unknown, error) || !check_vaults(d, error) ||
@@ -390,11 +392,14 @@ empty(drain *d, GError **error)
         remove_constraints(d);
         return false;
     }
+    for (guint i = 0; i < d->moved->len; i++)
+        qm__boot_watch_add(&boots, d->ctx, d->moved->pdata[i]);
     if (!enter_standby(d, &unknown, error))
         return false;
     if (d->here->len > 0 || unknown != NULL)
         return refuse_not_empty(d, unknown, error);
-    return check_moved(d, error) && check_outcome(d, error);
+    return check_moved(d, error) && check_outcome(d, error) &&
+           qm__boot_watch_check(&boots, d->ctx, error);
 }
 
 bool
