@@ -77,6 +77,11 @@ def discard(s):
 
 def move(s, how):
     to = s.other_node()
+    if how == "slow-qemu":
+        s.lab.lab("slow-qemu", to, "4")
+        moved = move(s, "live")
+        s.lab.lab("slow-qemu", to, "0")
+        return moved
     if how in ("crm", "pcs"):
         s.may_stop()
         s.run(how, "resource", "move" if how == "crm" else
@@ -173,6 +178,11 @@ def set_parameter(s, assignment):
     name, value = assignment.split("=")
     s.may_stop()
     return s.crm_resource("-p", name, "-v", value)
+
+
+def tune(s, assignment):
+    """Accepted or refused, it must not stop the VM."""
+    return s.quickmig("set", assignment)
 
 
 def unmanage(s, attribute):
@@ -572,6 +582,16 @@ def write_enable(s):
     s.lab.set_lun(s.vm.layers[0], "readonly=0")
     resume(s)
     reprobe(s, "cleanup")
+
+
+def share_fault(s, fault):
+    """The guest has to keep its memory, and status has to return."""
+    s.lab.lab("share", "fill" if fault == "full" else "hang")
+    if fault == "cut-off":
+        s.lab.lab("share", "expire", s.vm.node)
+    s.let_monitor_run()
+    s.quickmig("status")
+    s.lab.lab("share", "free" if fault == "full" else "resume")
 
 
 def restart_target(s):

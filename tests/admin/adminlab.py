@@ -249,6 +249,7 @@ class AdminLab(chaoslab.ChaosLab):
         # A long token timeout: a busy machine must not look like a dead node.
         self.bring_up("--token", str(min(benchlab.patient(3000), 10000)))
         os.chmod(self.dir / "shared", 0o777)
+        self.lab("share", "mount")
         shutil.copy(max(CACHE.glob("guest/kernel/boot/vmlinuz-*")),
                     self.dir / "guest/vmlinuz")
         for node in self.nodes:

@@ -42,7 +42,7 @@ ACTIONS = {
     "reboot": Action(2, "up? !plain? !unmanaged?", "=running"),
     "discard": Action(2, "!up?"),
     "move": Action(10, f"up? {MANAGED} !standby?", "",
-                   "live quick force crm pcs"),
+                   "live quick force crm pcs slow-qemu"),
     "checked-move": Action(3, f"running {MANAGED} !standby !busy"),
     "verify": Action(5, "!plain?", "", "whole interrupted"),
     "lose-uplink": Action(2, f"running {MANAGED} !standby !busy"),
@@ -53,7 +53,10 @@ ACTIONS = {
     # Cluster configuration
     "reprobe": Action(3, "!plain", "", "cleanup refresh"),
     "set-parameter": Action(3, "!plain", "", "mode=quick mode=live threads=1 "
-                            "stop_action=shutdown on_restore_failure=block"),
+                            "stop_action=shutdown on_restore_failure=block "
+                            "downtime_limit=500ms compress=zstd"),
+    "tune": Action(3, "!plain", "", "downtime_limit=0.5s max_throttle=80% "
+                   "threads= compress=lz4 stop_action=shutdwn"),
     "unmanage": Action(2, MANAGED, "+unmanaged", "is-managed maintenance"),
     "manage": Action(16, "unmanaged", "-unmanaged"),
     "unprotect": Action(3, f"up {MANAGED} !standby", "+plain"),
@@ -114,6 +117,8 @@ ACTIONS = {
                             "+io-error =paused"),
     "write-enable": Action(30, "io-error", "-io-error =running"),
     "restart-target": Action(1, "!io-error !no-disk !plain"),
+    "share-fault": Action(4, f"running {MANAGED} !no-vault !old-vault", "",
+                          "hang full cut-off"),
     # Vaults
     "back-up-vault": Action(6, "!no-vault !vault-copy", "+vault-copy"),
     "restore-vault": Action(6, "vault-copy !plain", "+old-vault -no-vault"),

@@ -27,7 +27,6 @@ META = ("allow-migrate=true", "migration-threshold=3", "failure-timeout=30s",
         "target-role=Stopped")
 RECORD = re.compile(r"(\S+ \S+) \S+ \S+ (\S+): .*record: \S+ -> (\w+),")
 LEADING = ("S_IDLE", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE")
-GATES = 1  # of a VM: it has one disk
 
 
 def operation(name, timeout, interval=0):
@@ -37,17 +36,20 @@ def operation(name, timeout, interval=0):
 
 
 class Machine:
-    def __init__(self, number):
+    def __init__(self, number, share=False):
         kind, self.vault_kind, self.mode, self.options = \
             KINDS[number % len(KINDS)]
         self.name = f"{kind}{number // len(KINDS) + 1}"
         self.ip = f"10.77.0.{101 + number}"
+        self.has_file = share and kind == "dir"  # instead of a LUN and a gate
+        self.disk = None     # where the test finds its content
         self.started = True  # what it was told to be
         self.where = None    # the node, when it was last at rest
 
 
 class ChaosLab(benchlab.Lab):
-    def __init__(self, vms, keep, parent=None, direct=False):
+    def __init__(self, vms, keep, parent=None, direct=False, share=False):
+        self.share = share
         self.direct = direct
         self.nodes = ["n1", "n2", "n3"]
         self.keep = keep or bool(os.environ.get("QM_LAB_KEEP"))
@@ -55,7 +57,7 @@ class ChaosLab(benchlab.Lab):
                                                  dir=parent))
         self.dir.chmod(0o755)
         self.env = dict(os.environ, QM_LAB_DIR=str(self.dir))
-        self.machines = [Machine(i) for i in range(vms)]
+        self.machines = [Machine(i, share) for i in range(vms)]
         self.state = ""  # why the cluster is not at rest
 
     def __enter__(self):
@@ -84,6 +86,8 @@ class ChaosLab(benchlab.Lab):
 
     def set_up(self):
         self.bring_up()
+        if self.share:
+            self.lab("share", "mount")
         self.start_ssh()
         self.configure("rsc_defaults resource-stickiness=100\n"
                        "primitive node ocf:quickmig:Node" +
@@ -123,12 +127,23 @@ class ChaosLab(benchlab.Lab):
         path.write_text(text + "\n")
         self.on("n1", "crm", "configure", "load", "update", str(path))
 
+    def create_disk(self, vm):
+        """Returns the option for vm-xml."""
+        name = f"{vm.name}-disk"
+        if vm.has_file:
+            self.on("n1", "truncate", "-s", "64M", f"{benchlab.SHARED}/{name}")
+            vm.disk = self.dir / "shared" / name
+            return "--disk-file", f"{benchlab.SHARED}/{name}"
+        url = self.lab("lun", "create", name, "64M")
+        vm.disk = self.lab("lun", "path", name)
+        return "--disk-url", url
+
     def create(self, vm):
         """Disk and vault; the configuration of the resource."""
-        disk = self.lab("lun", "create", f"{vm.name}-disk", "64M")
+        disk = self.create_disk(vm)
         xml = self.dir / f"{vm.name}.xml"
         xml.write_text(self.lab(
-            "vm-xml", vm.name, "--disk-url", disk, "--ip", vm.ip, "--memory",
+            "vm-xml", vm.name, *disk, "--ip", vm.ip, "--memory",
             "96", "--verify", "20", *vm.options))
         if vm.vault_kind == "dir":
             vault = f"{benchlab.SHARED}/{vm.name}"
@@ -317,8 +332,8 @@ class ChaosLab(benchlab.Lab):
 
     def gates_are_right(self):
         for node in self.nodes:
-            wanted = GATES * sum(vm.where == node and vm.started
-                                 for vm in self.machines)
+            wanted = sum(vm.where == node and vm.started and not vm.has_file
+                         for vm in self.machines)
             found = len(self.processes(node, rb"^\S*quickmig-gate"))
             if found != wanted:
                 self.state = f"{found} gates on {node} instead of {wanted}"
@@ -332,10 +347,9 @@ class ChaosLab(benchlab.Lab):
 
     def disk_log(self, vm, synced):
         """What is wrong with the disk log; the guest may be writing it."""
-        path = self.lab("lun", "path", f"{vm.name}-disk")
         for _ in range(3):
             done = subprocess.run(
-                [str(benchlab.SRC / "tests/lab/disklog"), path, "--min-seq",
+                [benchlab.SRC / "tests/lab/disklog", vm.disk, "--min-seq",
                  str(synced)], capture_output=True, text=True, check=False)
             if done.returncode == 0:
                 return None

@@ -340,6 +340,33 @@ class Events:
         time.sleep(for_ / 1000)
         self.lab.lab("target", "thaw")
 
+    def share_fault(self, actions, remedy, for_, nodes=()):
+        try:
+            for action in actions:
+                self.lab.lab("share", action, *nodes)
+            time.sleep(for_ / 1000)
+        finally:
+            self.lab.lab("share", remedy, *nodes)
+
+    def hang_share(self, for_):
+        self.share_fault(["hang"], "resume", for_)
+
+    def fill_share(self, for_):
+        self.share_fault(["fill"], "free", for_)
+
+    def cut_share(self, node, for_):
+        self.share_fault(["hang", "expire"], "resume", for_,
+                         () if node == "all" else [node])
+
+    def slow_qemu(self, seconds, for_):
+        self.delay_qemu(seconds)
+        time.sleep(for_ / 1000)
+        self.delay_qemu(0)
+
+    def delay_qemu(self, seconds):
+        for node in self.lab.nodes:
+            self.lab.lab("slow-qemu", node, str(seconds), check=False)
+
     def slow_fencing(self, seconds, for_):
         self.fencing("slow", str(seconds), for_=for_)
 

@@ -31,7 +31,7 @@ class Round:
     steps: list
 
     def disturbed(self):
-        return any(step.kind in DISTURBANCES for step in self.steps)
+        return any(step.kind not in ACTIONS for step in self.steps)
 
     def __str__(self):
         return f"round {self.number} ({self.vm}): " + "; ".join(
@@ -140,6 +140,19 @@ DISTURBANCES = {
         "for": ms(r, 2000, 15000)}),
 }
 
+# With --share, each round has one or two of these as well.
+SHARE_FAULTS = {
+    "hang-share": (1, "the file server hangs", lambda r: {
+        "for": ms(r, 500, 12000)}),
+    "fill-share": (1, "the share is full", lambda r: {
+        "for": ms(r, 500, 8000)}),
+    "cut-share": (1, "nodes are cut off from it, and lose their locks",
+                  lambda r: {"node": r.choice(("host", "x", "all", "all")),
+                             "for": ms(r, 500, 8000)}),
+    "slow-qemu": (1, "QEMU starts slowly on all nodes", lambda r: {
+        "seconds": r.choice((2, 5)), "for": 8000}),
+}
+
 # These take a node out of the cluster, or may: two at a time would leave one
 # node without quorum, and prove only that it then does nothing.
 LOSES_NODE = {"kill-corosync", "kill-node", "kill-others", "power-cut",
@@ -154,7 +167,7 @@ def choose(rng, table, without=()):
     return name, table[name][2](rng)
 
 
-def make_round(seed, number, vms):
+def make_round(seed, number, vms, share=False):
     """Of one round: it does not depend on those before it."""
     rng = random.Random(f"{seed}/{number}")
     vm = rng.choice(vms)
@@ -174,6 +187,10 @@ def make_round(seed, number, vms):
         if kind in LOSES_NODE and rng.random() < 0.3:
             kind = rng.choice(("slow-fencing", "no-fencing"))
             steps.append(Step(0, kind, DISTURBANCES[kind][2](rng)))
+    for _ in range(rng.choice((1, 2)) if share else 0):
+        kind, args = choose(rng, SHARE_FAULTS, [s.kind for s in steps])
+        at = 0 if kind == "slow-qemu" else ms(rng, 10, 5000)
+        steps.append(Step(at, kind, args))
     steps.sort(key=lambda s: s.at)
     return Round(number, vm, steps)
 

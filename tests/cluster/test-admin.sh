@@ -4,7 +4,7 @@
 # timeout: 1200
 #
 # A short form of tests/admin/run (doc/internals/admin-test.md): one written round of
-# each kind, then seeded rounds of actions on three other types of disk.
+# each kind, one with file server faults, then seeded rounds on three types of disk.
 # With --all, every pair of disk and vault, and seeded rounds of the other kinds.
 set -euo pipefail
 run=$(dirname "$0")/../admin/run
@@ -12,6 +12,8 @@ rounds=1-3
 if [[ ${QM_ALL:-no} == yes ]]; then
     rounds=1-14
     "$run" --do "qcow2/dir resize console remove:unconfirmed remove:confirmed show:history" \
+        --do "chain/lun share-fault:cut-off" --do "volume/dir share-fault:cut-off" \
+        --do "lun/dir share-fault:hang snapshot share-fault:cut-off" \
         --do "lun/lun attach edit-with-libvirt move-disk:qcow2 remove:confirmed move:live"
     "$run" --kind failover --only 12-16
     "$run" --kind placement --only 1-3
@@ -20,4 +22,5 @@ failover="failover verify n2 chap/dir@n3,disk-secret:missing@n3"
 failover+=" raw/dir@n1,edit:qemu-device@n1+n3"
 exec "$run" --seed 14 --steps 6 --only "$rounds" --do "$failover" \
     --do "placement a@n1 b@n3 apart:a:b ban:a:n2 ban:b:n2 drain:n3 move:a:n3" \
+    --do "qcow2/dir move:slow-qemu share-fault:full share-fault:cut-off" \
     --do "lun/lun clone:alias hang-agent stop:quickmig restore-disk:overwrite"

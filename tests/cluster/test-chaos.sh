@@ -5,14 +5,15 @@
 #
 # Fixed rounds of tests/chaos/run: a migration's destination is fenced and a
 # gate is killed; quickmigd and a gate are killed during a pre-copy; all VMs
-# move at once.
+# move at once; a node leaves.  Meanwhile the share hangs, fills up or drops
+# locks, and QEMU starts slowly.
 #
 # With --all, also two rounds in which a stop has to wait for its storage (the
 # iSCSI target restarts while two nodes are off; a gate dies twice), the first
 # rounds with direct migration, and two minutes of another seed.
 set -euo pipefail
 chaos=$(dirname "$0")/../chaos/run
-"$chaos" --seed 5 --only 3,5,6 --minutes 60
+"$chaos" --seed 5 --only 2,3,5,6 --minutes 60 --share
 [[ ${QM_ALL:-no} == yes ]] || exit 0
 "$chaos" --seed 20261218 --vms 4 --only 6
 "$chaos" --seed 90210 --vms 4 --only 12

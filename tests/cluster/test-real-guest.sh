@@ -73,11 +73,15 @@ restore() { # FILE
     cp --sparse=always "$1" "$DISK_FILE"
 }
 
-# These set DISK (virt-install's option), DISK_FILE and PROTECT_OPTIONS.
+# These set DISK (virt-install's option), DISK_FILE and PROTECT_OPTIONS, and may set
+# STORAGE_STEPS.
 storage_qcow2() {
-    DISK=$SHARED/db.qcow2 DISK_FILE=$QM_LAB_DIR/shared/db.qcow2
-    # The lab's shared directory looks like local storage.
+    share_up
+    DISK=$SHARED/db.qcow2,cache=none DISK_FILE=$QM_LAB_DIR/shared/db.qcow2
+    # quickmig cannot tell that a FUSE mount is shared.
     PROTECT_OPTIONS=(--vault "$SHARED/db-vault" --force)
+    STORAGE_STEPS=(share_full share_cut_off)
+    lab slow-qemu n2 3
     on n1 mkdir "$SHARED/db-vault"
     qemu-img convert -f raw -O qcow2 "$IMAGE" "$DISK_FILE"
 }
@@ -127,6 +131,26 @@ step_protect() {
     on n1 quickmig protect db "${PROTECT_OPTIONS[@]}"
     vm_wait_node db n1
     expect_guest resumed n1
+}
+
+# Writes until the image has to grow.
+step_share_full() {
+    local writer
+    lab share fill
+    sql "COPY (SELECT) TO PROGRAM 'yes | head -c 16M >/var/tmp/ballast; sync'" &
+    writer=$!
+    lab_wait_until 60 paused_by_disk n1 db || die "the guest is not paused"
+    lab share free
+    wait "$writer" || die "the write failed"
+    expect_guest resumed n1
+}
+
+step_share_cut_off() {
+    share_cut_off n1 n2
+    on n1 timeout "$(patient 10)" quickmig status || [[ $? -lt 124 ]] || die "status hangs"
+    lab share resume
+    expect_guest resumed n1
+    log_count_exceeds n1 'locked again' 0 || die "the locks were not renewed"
 }
 
 step_move() {
@@ -221,11 +245,11 @@ step_check_file_system() {
 }
 
 run_on() ( # STORAGE
-    local step
+    local step STORAGE_STEPS=()
     cluster_up 2
     "storage_$1"
-    for step in install protect move standby stop_back_up_start restore_backup \
-        $(with_all echo panics) node_failure check_database check_file_system; do
+    for step in install protect "${STORAGE_STEPS[@]}" move standby stop_back_up_start \
+        restore_backup $(with_all echo panics) node_failure check_database check_file_system; do
         say "--- $1: ${step//_/ }"
         "step_$step"
     done

@@ -56,9 +56,9 @@ share_follow_cable() { # NODE IN OUT
 
 cmd_share() {
     [[ $# -ge 1 ]] || die_usage "share needs an action"
-    local action=$1 node state
-    shift
-    for node in ${*:-$(node_names)}; do
+    local action=$1 nodes=("${@:2}") node state
+    [[ $# -gt 1 ]] || mapfile -t nodes < <(node_names)
+    for node in "${nodes[@]}"; do
         node_number "$node" >/dev/null
         state=$(node_dir "$node")/share
         [[ $action == mount || $action == off || -e $state/enabled ]] ||
