@@ -49,8 +49,9 @@ static bool
 allowed(qm_claim claim)
 {
     g_autofree char *xml = in_scratch(claim.xml), *dir = in_scratch("@/vault");
-    qm_resource web = {.id = (char *) "web", .vault = dir},
-                self = {.id = (char *) "new"};
+    const qm_params params = {0};
+    qm_resource web = {.id = (char *) "web", .params = &params, .vault = dir},
+                self = {.id = (char *) "new", .params = &params};
     g_autoptr(GPtrArray) resources = g_ptr_array_new();
     g_autofree char *unchecked = NULL;
     g_autoptr(GError) why = NULL;
