@@ -41,9 +41,16 @@ qm__error_policy_add(xmlNode *disk)
 }
 
 void
+qm__error_policy_bypass_cache(xmlNode *driver)
+{
+    set_default(driver, "cache", "none");
+}
+
+void
 qm__error_policy_remove(xmlNode *disk, const xmlNode *own)
 {
-    static const char *const names[] = {"error_policy", "rerror_policy"};
+    static const char *const names[] = {"error_policy", "rerror_policy",
+                                        "cache"};
     const xmlNode *wanted = qm__walk_child(own, "driver");
 
     /* libxml2 accepts a missing driver. */

@@ -11,7 +11,9 @@
 
 /* Changes a <disk> that has a source.  Returns its <driver>. */
 xmlNode *qm__error_policy_add(xmlNode *disk);
-/* Removes the policies that the user's <disk>, @own, does not have. */
+/* A write that fails in the host's page cache cannot be retried. */
+void qm__error_policy_bypass_cache(xmlNode *driver);
+/* Removes the settings that the user's <disk>, @own, does not have. */
 void qm__error_policy_remove(xmlNode *disk, const xmlNode *own);
 
 #endif

@@ -21,7 +21,7 @@ create() { # VM PORT
     VM=$1
     VM_DEVICES="<serial type='udp'><source mode='connect' host='10.0.2.2' service='$2'/></serial>"
     "$QM_SRC/tests/bench/pulses.py" "$2" >"$TMPDIR/$VM.pulses" &
-    nfs_vm n1
+    nfs_vm n1 none
 }
 
 last() { # gap|write

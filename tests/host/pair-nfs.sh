@@ -7,7 +7,7 @@
 #   serve LEASE               exports a file system, with a lease of so many seconds
 #   mounts VERSION            mounts it at $MOUNT; use it with "at" or "on_both"
 #   nfs_ready                 pair_ready, and NFS 4.2 with the default lease on both
-#   nfs_vm NODE               creates $VM on a qcow2 file, and starts it with virsh
+#   nfs_vm NODE [CACHE]       creates $VM on a qcow2 file, and starts it with virsh
 
 # shellcheck source=tests/host/pair-vm.sh
 . "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
@@ -56,7 +56,7 @@ nfs_ready() {
 
 nfs_vm() {
     works "$1" qemu-img create -f qcow2 "$MOUNT/$VM.img" 64M
-    VM_FORMAT=qcow2 at "$1" vm_define
+    VM_DRIVER="type='qcow2'${2:+ cache=\"$2\"}" at "$1" vm_define
     works "$1" virsh start "$VM"
     remember "$1"
 }

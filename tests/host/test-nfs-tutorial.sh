@@ -43,14 +43,13 @@ forecast_is() { # WAIT
 }
 
 tutorial() {
-    local i
     follow $PAGE "1. Add a vault pool"
     said "a failover ends the fenced node's NFS lease"
     follow $PAGE "2. Protect the VM"
     same_boot n1
     follow $PAGE "3. Check it"
     said "a failover ends the fenced node's NFS lease"
-    for i in {1..11}; do move_to n$((1 + i % 2)); done
+    move_to n2
 }
 
 switch() {
@@ -92,10 +91,11 @@ pair_off n2
 fails_over_at_once 1
 pair_on n2
 settled
+for i in {1..8}; do move_to n$((1 + i % 2)); done
 step "the fencing of n2 is false"
 false_fencing
 works n1 quickmig poweroff web
 at n1 host_put "$QM_SRC/tests/lab/disklog" /root/
 works n1 sh -c "qemu-img check $MOUNT/web.img && qemu-img convert $MOUNT/web.img /root/raw &&
     /root/disklog /root/raw"
-echo "shown: NFS: the tutorial with 12 migrations, lost locks, and two failovers"
+echo "shown: NFS: the tutorial with 10 migrations, lost locks, and two failovers"

@@ -21,7 +21,7 @@ VAULT=iscsi://10.0.2.2/$IQN:web-vault/1
 VM=web
 VM_TYPE=kvm    # emulated, it often makes a Linux hang; or qemu
 VM_GUEST=linux # or small: guest.c, which starts at once; or its variants busy and pulse
-VM_DISK=network VM_FORMAT=raw
+VM_DISK=network VM_DRIVER="type='raw' cache='none'"
 VM_DEVICES='' # more of them, as XML
 VM_CACHE=${HOST_CACHE%/*}/guest
 
@@ -62,7 +62,7 @@ vm_disk() {
     local target="dev='vda' bus='virtio'"
     [[ $VM_GUEST == linux ]] || target="dev='hda' bus='ide'"
     cat <<XML
-<disk type='$VM_DISK' device='disk'><driver name='qemu' type='$VM_FORMAT' cache='none'/>
+<disk type='$VM_DISK' device='disk'><driver name='qemu' $VM_DRIVER/>
 $(vm_source)<target $target/></disk>
 XML
 }
