@@ -5,9 +5,9 @@
  * the gate's configuration, the resource's parameters.
  */
 #include "config.h"
-#include "../../resource-agents/agent.h"
 #include "../../src/gate/settings.h"
 #include "guest/agent-reply.h"
+#include "config/params.h"
 #include "domain/cpu.h"
 #include "rating/eligible.h"
 #include "rating/facts.h"
@@ -163,16 +163,14 @@ fuzz_params(const uint8_t *data, size_t size)
 {
     g_autofree char *text = fuzz_text(data, size);
     g_auto(GStrv) environment = g_strsplit(text, "\n", 64);
-    qm_params strict, forgiving;
+    g_autoptr(qm_config) config = qm__config_new(environment, QM_RESKEY);
+    const qm_param_problem *problem;
     bool ok;
 
-    FUZZ_TRY(ok, qm__parameters_read(environment, false, &strict, &err));
-    if (ok) {
-        FUZZ_TRY(ok, qm__parameters_read(environment, true, &forgiving, &err));
-        FUZZ_CHECK(ok && strcmp(strict.vault, forgiving.vault) == 0);
-        return;
-    }
-    FUZZ_TRY(ok, qm__parameters_read(environment, true, &forgiving, &err));
+    FUZZ_TRY(ok, qm__config_check_vault(config, &err));
+    FUZZ_CHECK(!ok || qm__config_params(config)->vault != NULL);
+    for (unsigned i = 0; (problem = qm__config_problem(config, i)) != NULL; i++)
+        FUZZ_CHECK(problem->effect != NULL);
 }
 
 /* A guest's answers, and the command line that it is given. */
