@@ -13,6 +13,7 @@ grep -rlE --include='*.[ch]' --exclude-dir=cockpit \
 resource-agents/later.c
 resource-agents/node.c
 src/base/crash.c
+src/base/io-helper.c
 src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
