@@ -39,7 +39,7 @@ qm__mount_probe(const qm_mount *mount)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_len = g_get_monotonic_time()};
     int fd = qm__runtime_prepare(NULL, NULL)
-                 ? open_lock(mount, O_RDWR | O_CREAT)
+                 ? open_lock(mount, O_RDWR | O_CREAT | O_NOFOLLOW)
                  : -1;
 
     if (fd < 0)

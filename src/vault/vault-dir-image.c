@@ -335,7 +335,9 @@ void
 qm__dir_image_announce(const qm_dir *dir, uint64_t image_id)
 {
     g_autofree char *name = file_name(image_id);
-    int fd = dir->nfs ? qm__dir_open_file(dir, name, O_WRONLY | O_CREAT) : -1;
+    int fd = dir->nfs
+                 ? qm__dir_open_file(dir, name, O_WRONLY | O_CREAT | O_NOFOLLOW)
+                 : -1;
 
     if (fd >= 0)
         (void) qm__share_close(dir->io, fd); /* nothing was written */
@@ -348,7 +350,8 @@ create_file(const qm_dir *dir, image_file *f, GError **error)
     int fd;
 
     remove_images(dir, UINT64_MAX, f->name);
-    fd = qm__dir_open_file(dir, f->name, f->flags | O_CREAT | O_TRUNC);
+    fd = qm__dir_open_file(dir, f->name,
+                           f->flags | O_CREAT | O_NOFOLLOW | O_TRUNC);
     if (fd < 0 || qm__share_close(dir->io, fd) < 0)
         return qm__share_failed(dir->io, "creating", f->name, error);
     return qm__share_fsync(dir->io, dir->fd) == 0 ||

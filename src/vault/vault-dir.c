@@ -196,7 +196,8 @@ replace_file(dir_backend *b, const char *name, const void *buf, size_t length,
              GError **error)
 {
     g_autofree char *temp = g_strconcat(name, ".new", NULL);
-    int fd = qm__dir_open_file(&b->dir, temp, O_WRONLY | O_CREAT | O_TRUNC);
+    int fd = qm__dir_open_file(&b->dir, temp,
+                               O_WRONLY | O_CREAT | O_NOFOLLOW | O_TRUNC);
     bool ok;
 
     if (fd < 0)
@@ -228,8 +229,9 @@ write_in_place(dir_backend *b, qm_area area, unsigned copy, const void *buf,
     bool ok;
 
     area_file(area, copy, name, sizeof name);
-    fd =
-        held >= 0 ? held : qm__dir_open_file(&b->dir, name, O_WRONLY | O_CREAT);
+    fd = held >= 0 ? held
+                   : qm__dir_open_file(&b->dir, name,
+                                       O_WRONLY | O_CREAT | O_NOFOLLOW);
     if (fd < 0)
         return qm__share_failed(b->dir.io, "opening", name, error);
     ok = (fd == held || verify_lock(b, error)) &&
@@ -346,7 +348,8 @@ static bool
 open_lock(dir_backend *b, GError **error)
 {
     if (b->lock < 0)
-        b->lock = qm__dir_open_file(&b->dir, "lock", O_RDWR | O_CREAT);
+        b->lock =
+            qm__dir_open_file(&b->dir, "lock", O_RDWR | O_CREAT | O_NOFOLLOW);
     return b->lock >= 0 ||
            qm__share_failed(b->dir.io, "opening", "lock", error);
 }
