@@ -27,7 +27,6 @@ call_clear(void *data)
 {
     call *c = data;
 
-    g_atomic_rc_box_release_full(c->box, c->clear);
     g_clear_error(&c->error);
     g_mutex_clear(&c->mutex);
     g_cond_clear(&c->ended);
@@ -40,6 +39,8 @@ run(void *data)
     GError *error = NULL;
     bool ok = c->fn(c->box, &error);
 
+    /* First, or the box could be cleared here while the caller exits. */
+    g_atomic_rc_box_release_full(c->box, c->clear);
     g_mutex_lock(&c->mutex);
     c->done = true;
     c->ok = ok;
@@ -63,6 +64,7 @@ start(call *c)
         g_thread_try_new("qm-bounded", run, g_atomic_rc_box_acquire(c), NULL);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (thread == NULL) {
+        g_atomic_rc_box_release_full(c->box, c->clear);
         g_atomic_rc_box_release_full(c, call_clear);
         return false;
     }

@@ -179,10 +179,39 @@ program_that_prints_for_ever_is_cut(void **state)
         qm__spawn(argv, qm__deadline_in(20 * QM_S), &code, NULL, NULL, &error));
 }
 
+static GThread *cleared_by; /* atomic */
+
+static void
+record_thread(void *data)
+{
+    g_atomic_pointer_set(&cleared_by, g_thread_self());
+}
+
+static bool
+do_nothing(void *data, GError **error)
+{
+    return true;
+}
+
+static void
+a_finished_call_holds_no_reference(void **state)
+{
+    for (int i = 0; i < 300; i++) {
+        int *data = g_atomic_rc_box_new0(int);
+
+        g_atomic_pointer_set(&cleared_by, NULL);
+        assert_true(qm__bounded("call", do_nothing, data, record_thread,
+                                qm__deadline_in(30 * QM_S), NULL));
+        g_atomic_rc_box_release_full(data, record_thread);
+        assert_ptr_equal(g_atomic_pointer_get(&cleared_by), g_thread_self());
+    }
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_finished_call_holds_no_reference),
         cmocka_unit_test(call_gives_its_result),
         cmocka_unit_test(call_that_hangs_is_left_behind),
         cmocka_unit_test(program_gives_code_and_output),
