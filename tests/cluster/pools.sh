@@ -45,9 +45,10 @@ guide() {
     ends "$1" 0 sh -c "cd $QM_LAB_DIR && $command"
 }
 
+# The lab has no NFS; host/nfs-tutorial checks the line about leases.
 guide_shows() {
     guide "$@"
-    [[ ${OUT##*$'\n'} == "$(_guide_entry "$2" "$3" | tail -n 1)" ]] ||
+    [[ ${OUT##*$'\n'} == "$(_guide_entry "$2" "$3" | sed '/NFS lease/d' | tail -n 1)" ]] ||
         die "$2.md shows something else for \"$3\": $OUT"
 }
 
