@@ -73,12 +73,10 @@ failover() { # METHOD NAME
     other_boot n1
 }
 
-# An emulated CPU compiles a VM's AppArmor profile for half a minute, and the pair's usual
-# token would hide half of the lease behind the failure detection.
+# An emulated CPU compiles a VM's AppArmor profile for half a minute.
 tune_host() {
     on_host sh -ec "echo 'security_driver = \"none\"' >>/etc/libvirt/qemu.conf
-        systemctl restart libvirtd
-        sed -i 's/token: .*/token: 4000/' /etc/corosync/corosync.conf"
+        systemctl restart libvirtd"
 }
 
 # VirtualDomain's start fails while the disk is locked.  This hook gives it the earliest
@@ -103,7 +101,7 @@ HOOK
 
 set_up() {
     on_both tune_host
-    works n1 corosync-cfgtool -R
+    set_token 4000 # a long one would hide part of the lease
     allow_ssh
     create peer 7101
     works n1 sh -c "virsh dumpxml --inactive peer >$MOUNT/peer.xml && virsh undefine peer"

@@ -184,9 +184,12 @@ disk_ready(bool data)
 {
     uint8_t status;
 
-    while (((status = in8(0x1F7)) & 0x80) != 0)
+    /* Before QEMU retries a failed write, it shows neither busy nor an error.
+     */
+    while (((status = in8(0x1F7)) & 0x80) != 0 ||
+           (data && (status & 0x29) == 0))
         ;
-    return (status & 0x21) == 0 && (!data || (status & 8) != 0);
+    return (status & 0x21) == 0;
 }
 
 static bool

@@ -7,6 +7,7 @@
 #   serve LEASE               exports a file system, with a lease of so many seconds
 #   mounts VERSION            mounts it at $MOUNT; use it with "at" or "on_both"
 #   nfs_ready                 pair_ready, and NFS 4.2 with the default lease on both
+#   set_token MS              changes corosync's token timeout
 #   nfs_vm NODE [CACHE]       creates $VM on a qcow2 file, and starts it with virsh
 
 # shellcheck source=tests/host/pair-vm.sh
@@ -52,6 +53,11 @@ nfs_ready() {
     on_both on_host sh -c 'echo Optimize=no-expr-simplify >>/etc/apparmor/parser.conf'
     serve 90
     on_both mounts 4.2 || fail "no mount"
+}
+
+set_token() {
+    on_both on_host sed -i "s/token: .*/token: $1/" /etc/corosync/corosync.conf
+    works n1 corosync-cfgtool -R
 }
 
 nfs_vm() {

@@ -80,6 +80,7 @@ false_fencing() {
 }
 
 nfs_ready
+set_token 13000 # doctor warns of the pair's usual one
 nfs_vm n1
 tutorial
 switch
