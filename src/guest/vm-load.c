@@ -125,7 +125,7 @@ sum_guest_mappings(FILE *smaps)
 uint64_t
 qm__vm_touched_memory(qm_vm *vm)
 {
-    g_autofree char *path = NULL;
+    g_autofree char *path = NULL, *text = NULL;
     uint64_t bytes;
     FILE *smaps;
     pid_t pid;
@@ -133,7 +133,9 @@ qm__vm_touched_memory(qm_vm *vm)
     if (!qm__vm_is_near(vm) || !qm__vm_process(vm->uuid_text, &pid, NULL))
         return UINT64_MAX;
     path = g_strdup_printf("/proc/%d/smaps", (int) pid);
-    smaps = fopen(path, "re");
+    smaps = g_file_get_contents(path, &text, NULL, NULL)
+                ? fmemopen(text, strlen(text), "r")
+                : NULL;
     if (smaps == NULL)
         return UINT64_MAX;
     bytes = sum_guest_mappings(smaps);
