@@ -62,7 +62,7 @@ include src/vault/local.mk
 include src/disk/local.mk
 include src/config/local.mk
 include src/image/local.mk
-include src/guest/local.mk
+include src/virt/local.mk
 include src/hints/local.mk
 include src/pacemaker/local.mk
 include src/rating/local.mk

@@ -20,7 +20,7 @@
 #include "base/harden.h"
 #include "base/log.h"
 #include "pacemaker/cib.h"
-#include "engine/adopt.h"
+#include "engine/action/adopt.h"
 
 #define GATES_AT_MOST (15 * QM_S)
 

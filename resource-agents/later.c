@@ -17,8 +17,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "agent.h"
-#include "engine/engine-turn.h"
-#include "engine/worker.h"
+#include "engine/migrate/queue-wait.h"
+#include "engine/migrate/worker.h"
 
 #define LATER      "QM_START_LATER"
 #define BEGIN_TIME (10 * QM_S) /* until it has the VM's lock */

@@ -40,9 +40,9 @@ reuse_plain_objects() {
     make -C "$QM_BUILD" -j"$JOBS" src/libqmcore.la src/cli/libqmcli.la \
         src/gate/libqmgate.la
     # Objects depend on these stamps, so they must not be newer.
-    (cd "$QM_BUILD" && cp --update --preserve=timestamps --parents -t crash \
-        src/*/.dirstamp src/*/.deps/.dirstamp)
-    (cd "$QM_SRC" && grep -L QM_CRASH_POINT src/*/*.c) |
+    (cd "$QM_BUILD" && find src -name .dirstamp \
+        -exec cp --update --preserve=timestamps --parents -t crash {} +)
+    (cd "$QM_SRC" && grep -rL --include='*.c' QM_CRASH_POINT src) |
         while read -r source; do
             object=${source%.c}
             [[ ! -e $QM_BUILD/$object.lo ]] || printf '%s\n' "$object.lo" \

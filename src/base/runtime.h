@@ -15,18 +15,19 @@
  *   vm/UUID/reset      when the guest last rebooted inside its QEMU
  *   vm/UUID/reserved   disks of the host that are reserved; see reserved.h
  *   vm/UUID/firmware   UEFI variables and TPM, as the vault has them
- *   vm/UUID/permit     libvirt's hook admits the VM; see engine/permit.h
- *   vm/UUID/summary    the domain at the last look; see engine-sources.h
- *   vm/UUID/images     the generation in which its images were checked
- *   vm/UUID/disk-move  a disk is being moved; see engine/disk-journal.h
- *   hook               libvirt has run the hook
+ *   vm/UUID/permit     libvirt's hook admits the VM; see engine/guest/permit.h
+ *   vm/UUID/summary    the domain at the last look; see
+ * definition/disk-sources.h vm/UUID/images     the generation in which its
+ * images were checked vm/UUID/disk-move  a disk is being moved; see
+ * engine/hotplug/disk-journal.h hook               libvirt has run the hook
  *   gate/UUID-vda.sock      NBD, owned by QEMU's user, 0600
  *   gate/UUID-vda.vhost.sock  the same for vhost-user
  *   gate/UUID-vda.control   control socket, root, 0600
  *   lun/…              one login a node and LUN (lock files)
- *   turn/UUID          whose memory is copied, or waits for that; see turn.h
- *   storage-wait/, storage-retry/  see engine/storage-wait.h
- * All of it vanishes at a reboot, as do the processes it speaks of.
+ *   turn/UUID          whose memory is copied, or waits for that; see
+ * migrate/queue.h storage-wait/, storage-retry/  see
+ * engine/outage/storage-wait.h All of it vanishes at a reboot, as do the
+ * processes it speaks of.
  */
 #include <stdbool.h>
 #include <stdint.h>

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cli.h"
 #include "effects.h"
-#include "ops/rebalance.h"
+#include "ops/placement/rebalance.h"
 
 static uint64_t
 percent(double share)

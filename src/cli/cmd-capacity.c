@@ -7,8 +7,8 @@
 #include <inttypes.h>
 #include "cli.h"
 #include "effects.h"
-#include "ops/hosts.h"
-#include "ops/pool.h"
+#include "ops/placement/hosts.h"
+#include "ops/vault/pool.h"
 
 #define MIB UINT64_C(1048576)
 

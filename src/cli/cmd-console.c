@@ -10,7 +10,7 @@
 #include <termios.h>
 #include <unistd.h>
 #include "cmd-vm.h"
-#include "ops/console.h"
+#include "ops/vm/console.h"
 
 #define ESCAPE '\x1d' /* Ctrl-] */
 

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/discard.h"
+#include "ops/vault/discard.h"
 
 static void
 report(const cli_options *o, const qm_vault_info *info,

@@ -7,8 +7,8 @@
 #include <string.h>
 #include "cli.h"
 #include "cmd-vm.h"
-#include "ops/move-disk.h"
-#include "ops/release.h"
+#include "ops/vm/move-disk.h"
+#include "ops/unprotect/release-disks.h"
 
 static void
 report(const cli_options *o, const qm_disk_change *r, const char *disk,

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cli.h"
 #include "effects.h"
-#include "ops/drain.h"
+#include "ops/placement/drain.h"
 
 static void
 print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/history.h"
+#include "ops/status/history.h"
 #include "base/cause.h"
 #include "vault/switchover.h"
 

@@ -8,8 +8,8 @@
 #include "base/timeouts.h"
 #include "cli.h"
 #include "moves.h"
-#include "ops/cancel.h"
-#include "ops/jobs.h"
+#include "ops/move/cancel.h"
+#include "ops/status/jobs.h"
 #include "print.h"
 #include "cmd-vm.h"
 

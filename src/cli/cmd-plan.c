@@ -9,7 +9,7 @@
 #include "base/timeouts.h"
 #include "cli.h"
 #include "effects.h"
-#include "ops/move-plan.h"
+#include "ops/move/move-plan.h"
 
 static void
 print_script(const qm_move_plan *p, GString *out)

@@ -6,10 +6,10 @@
 #include "config.h"
 #include <string.h>
 #include "cli.h"
-#include "ops/nfs-failover.h"
-#include "ops/pool-add.h"
-#include "ops/protect-many.h"
-#include "ops/vault-move.h"
+#include "ops/check/nfs-failover.h"
+#include "ops/vault/pool-add.h"
+#include "ops/protect/protect-many.h"
+#include "ops/vault/vault-move.h"
 
 static void
 add_names(JsonBuilder *b, const char *key, const GPtrArray *names)

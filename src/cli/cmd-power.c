@@ -6,7 +6,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "cli.h"
-#include "ops/power.h"
+#include "ops/vm/power.h"
 
 static char *
 describe(qm_power_action action, const qm_power_result *r)

@@ -5,8 +5,8 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/protect-anywhere.h"
-#include "ops/protect-many.h"
+#include "ops/protect/protect-anywhere.h"
+#include "ops/protect/protect-many.h"
 
 /* There is no command of crmsh's or pcs's that does it in one. */
 static void

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cmd-vm.h"
-#include "ops/remove.h"
+#include "ops/unprotect/remove.h"
 
 bool
 cli_remove(const cli_options *o, GString *out, GError **error)

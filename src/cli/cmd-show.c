@@ -5,10 +5,10 @@
  */
 #include "config.h"
 #include "cmd-vm.h"
-#include "ops/hardware.h"
-#include "ops/policy.h"
-#include "ops/vm-details.h"
-#include "ops/share-status.h"
+#include "ops/check/hardware.h"
+#include "ops/resource/policy.h"
+#include "ops/status/vm-details.h"
+#include "ops/diagnose/share-status.h"
 
 void
 cli_json_list(JsonBuilder *b, const char *key, GStrv list)

@@ -7,10 +7,10 @@
 #include <inttypes.h>
 #include <string.h>
 #include "cli.h"
-#include "engine/engine-sources.h"
-#include "ops/cluster-status.h"
-#include "ops/disk-overrides.h"
-#include "ops/vm-problems.h"
+#include "engine/definition/disk-sources.h"
+#include "ops/status/cluster-status.h"
+#include "ops/definition/disk-overrides.h"
+#include "ops/diagnose/vm-problems.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/drain-record.h"
 #include "print.h"

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cli.h"
 #include "cmd-vm.h"
-#include "ops/unprotect-anywhere.h"
+#include "ops/unprotect/unprotect-anywhere.h"
 
 static const char *
 fate(const cli_options *o, const qm_unprotected *r)

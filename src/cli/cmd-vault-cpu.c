@@ -6,7 +6,7 @@
 #include "config.h"
 #include "cli.h"
 #include "domain/cpu.h"
-#include "ops/baseline-cpu.h"
+#include "ops/definition/baseline-cpu.h"
 
 static void
 report(const cli_options *o, const qm_set_cpu_result *r, GString *out)

@@ -5,8 +5,8 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/preflight.h"
-#include "ops/vault-create.h"
+#include "ops/check/preflight.h"
+#include "ops/vault/vault-create.h"
 
 static void
 print_text(const qm_vault_create_result *c, GString *out)

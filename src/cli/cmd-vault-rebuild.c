@@ -6,7 +6,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "cli.h"
-#include "ops/vault-rebuild.h"
+#include "ops/vault/vault-rebuild.h"
 
 static void
 print_json(const qm_vault_rebuild_result *r, GString *out)

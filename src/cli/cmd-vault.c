@@ -7,9 +7,9 @@
 #include <uuid/uuid.h>
 #include "cli.h"
 #include "editor.h"
-#include "ops/vault-contents.h"
-#include "ops/vault-edit.h"
-#include "ops/vm-report.h"
+#include "ops/vault/vault-contents.h"
+#include "ops/definition/vault-edit.h"
+#include "ops/status/vm-report.h"
 
 /* --- show --- */
 

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cli.h"
-#include "ops/verify.h"
+#include "ops/check/verify.h"
 
 static char *
 detail(const qm_rehearsal *r)

@@ -6,7 +6,7 @@
 /*
  * Migrations as text and JSON.
  */
-#include "ops/migrations.h"
+#include "ops/status/migrations.h"
 
 #include <json-glib/json-glib.h>
 

@@ -8,7 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include "config/param-value.h"
-#include "ops/preflight.h"
+#include "ops/check/preflight.h"
 #include "options.h"
 #include "terminal/output.h"
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "base/plain.h"
-#include "ops/disk-overrides.h"
+#include "ops/definition/disk-overrides.h"
 #include "print.h"
 
 static void

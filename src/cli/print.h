@@ -6,10 +6,10 @@
 /*
  * Output for results of src/ops that several commands show.
  */
-#include "ops/outage.h"
+#include "ops/diagnose/outage.h"
 #include "terminal/terminal.h"
 #include "vault/source-note.h"
-#include "ops/vm-report.h"
+#include "ops/status/vm-report.h"
 
 /* Adds "disks_now" and its siblings to the object that is open. */
 void cli_disks_now_json(JsonBuilder *b, const qm_source_note *note);

@@ -6,7 +6,7 @@
 /*
  * What there is to say of a VM: its vault's word, and Pacemaker's.
  */
-#include "ops/status.h"
+#include "ops/status/status.h"
 #include "options.h"
 #include "terminal/output.h"
 

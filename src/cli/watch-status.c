@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <unistd.h>
-#include "ops/status-watch.h"
+#include "ops/status/status-watch.h"
 #include "print.h"
 #include "status.h"
 

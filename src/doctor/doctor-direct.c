@@ -11,7 +11,7 @@
 #include <gio/gio.h>
 #include "base/bounded.h"
 #include "doctor.h"
-#include "guest/virt-remote.h"
+#include "virt/virt-remote.h"
 #include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"

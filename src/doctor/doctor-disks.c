@@ -4,7 +4,7 @@
  * Snapshots that somebody forgot, and disks that only the running guest has.
  */
 #include "config.h"
-#include "ops/disk-overrides.h"
+#include "ops/definition/disk-overrides.h"
 #include "doctor.h"
 
 static void

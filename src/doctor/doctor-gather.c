@@ -14,10 +14,10 @@
 #include "doctor.h"
 #include "pacemaker/fence-devices.h"
 #include "storage/lun.h"
-#include "ops/resource-wait.h"
+#include "ops/cluster/resource-wait.h"
 #include "storage/reservation.h"
 #include "base/timeouts.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 #include "vault/vault-address.h"
 #include "base/share.h"
 

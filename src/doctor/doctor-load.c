@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "ops/resource-defaults.h"
-#include "ops/resource-plan.h"
+#include "ops/resource/resource-defaults.h"
+#include "ops/resource/resource-plan.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "rating/facts.h"

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "doctor.h"
-#include "ops/nfs-failover.h"
+#include "ops/check/nfs-failover.h"
 #include "pacemaker/nfs-clients.h"
 
 void

@@ -6,14 +6,14 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/resource-defaults.h"
+#include "ops/resource/resource-defaults.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "domain/marks.h"
 #include "domain/tpm.h"
-#include "engine/permit.h"
-#include "engine/working-copy.h"
-#include "ops/vm-problems.h"
+#include "engine/guest/permit.h"
+#include "engine/definition/working-copy.h"
+#include "ops/diagnose/vm-problems.h"
 
 #define ATTRIBUTE      "quickmig-initiator" /* set by quickmigd */
 #define KNOWS_KEEP_TPM 8009000 /* virsh, as libvirt counts versions */

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include "doctor.h"
-#include "ops/old-nodes.h"
+#include "ops/cluster/old-nodes.h"
 
 #define EXCLUDE                                                                \
     "cibadmin --create --scope constraints --xml-text '<rsc_location "         \

@@ -6,8 +6,8 @@
 #include "config.h"
 #include <string.h>
 #include "doctor.h"
-#include "ops/hosts.h"
-#include "ops/vm-problems.h"
+#include "ops/placement/hosts.h"
+#include "ops/diagnose/vm-problems.h"
 #include "pacemaker/cib-read.h"
 #include "rating/uplinks.h"
 

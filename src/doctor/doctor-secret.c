@@ -8,7 +8,7 @@
 #include "doctor.h"
 #include "pacemaker/cluster.h"
 #include "image/image-crypt.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 
 static void
 free_secret(gpointer data)

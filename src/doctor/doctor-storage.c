@@ -4,7 +4,7 @@
  * VMs on storage that Pacemaker provides.
  */
 #include "config.h"
-#include "ops/storage-deps.h"
+#include "ops/resource/storage-deps.h"
 #include "doctor.h"
 
 bool

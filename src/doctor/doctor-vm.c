@@ -6,7 +6,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "ops/resource-defaults.h"
+#include "ops/resource/resource-defaults.h"
 #include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "image/room.h"

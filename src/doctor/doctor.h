@@ -10,11 +10,11 @@
  */
 #include "base/units.h"
 #include "domain/domxml.h"
-#include "guest/inventory.h"
-#include "ops/cluster-status.h"
-#include "ops/lvm.h"
-#include "ops/pool.h"
-#include "ops/weak-locks.h"
+#include "virt/inventory.h"
+#include "ops/status/cluster-status.h"
+#include "ops/check/lvm.h"
+#include "ops/vault/pool.h"
+#include "ops/check/weak-locks.h"
 #include "base/xml-walk.h"
 #include "storage/attached.h"
 

@@ -9,11 +9,11 @@
 #include <string.h>
 #include "base/log.h"
 #include "base/patience.h"
-#include "definition-sync.h"
-#include "engine-sources.h"
+#include "engine/definition/definition-sync.h"
+#include "engine/definition/disk-sources.h"
 #include "engine-private.h"
 #include "base/url.h"
-#include "transport.h"
+#include "engine/migrate/transport.h"
 
 #define MOUNT_AT_MOST (10 * QM_S) /* it is being mounted at this moment */
 

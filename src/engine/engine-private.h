@@ -9,18 +9,18 @@
  */
 #include "engine.h"
 #include "domain/domxml.h"
-#include "gate-client.h"
+#include "engine/fencing/iscsi/gate-client.h"
 #include "hints/hints.h"
 #include "image/image-crypt.h"
-#include "guest/live.h"
+#include "virt/live.h"
 #include "local.h"
-#include "turn.h"
+#include "engine/migrate/queue.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "vault/disk-note.h"
 #include "vault/source-note.h"
 #include "vault/vault-backend.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 
 /* How the guest's memory gets into the vault. */
 typedef enum {
@@ -157,7 +157,8 @@ bool qm__engine_transition(qm_engine *e, qm_event event,
                            const qm_figures *figures, int64_t deadline,
                            qm_decision *ret_decision, GError **error);
 
-/* --- engine-key.c --------------------------------------------------------- */
+/* --- vault/image-secret.c
+ * --------------------------------------------------------- */
 
 /* Published by a node that has nothing that can be a key. */
 #define QM_KEY_MARK_MISSING "none"
@@ -178,7 +179,8 @@ void qm__engine_tell_key(qm_engine *e);
 bool
 qm__engine_target_has_key(qm_engine *e, const qm_node *target, GError **error);
 
-/* --- engine-identity.c ---------------------------------------------------- */
+/* --- integrity/disk-identity.c
+ * ---------------------------------------------------- */
 
 /* Reads once which LUNs the vault notes. */
 bool qm__disks_need_notes(qm_engine *e, GError **error);
@@ -203,7 +205,8 @@ void qm__disks_note_identity(qm_engine *e);
 void qm__disks_bar(qm_engine *e);
 void qm__disks_unbar(qm_engine *e);
 
-/* --- engine-mount.c: storage that Pacemaker moves ------------------------- */
+/* --- integrity/vault-mount.c: storage that Pacemaker moves
+ * ------------------------- */
 
 /* Which file system has to be mounted for the vault, by the cluster's
  * configuration: e->mount. */
@@ -215,7 +218,8 @@ bool qm__engine_need_mount(qm_engine *e, int64_t until, GError **error);
 /* Does the VM go where its storage goes, stopped and started? */
 bool qm__engine_moves_along(qm_engine *e);
 
-/* --- engine-disks.c: all disks of the VM; see fencing.h ------------------ */
+/* --- fencing/methods.c: all disks of the VM; see fencing.h ------------------
+ */
 
 bool qm__disks_standby(qm_engine *e, int64_t deadline, GError **error);
 bool
@@ -243,11 +247,12 @@ void qm__disks_kill_stale(qm_engine *e);
 /* Can QEMU open all disks, and run, before this node owns them? */
 bool qm__disks_all_gated(const qm_engine *e);
 
-/* engine-responsive.c.  TIMEOUT: a disk without a gate does not answer, so QEMU
- * would hang when it pauses the guest. */
+/* migrate/hung-disks.c.  TIMEOUT: a disk without a gate does not answer, so
+ * QEMU would hang when it pauses the guest. */
 bool qm__disks_respond(qm_engine *e, GError **error);
 
-/* --- engine-early.c: a boot, prepared before it is known whether it comes - */
+/* --- action/early-boot.c: a boot, prepared before it is known whether it comes
+ * - */
 
 /* Begins, where that makes sense, with what needs no right.  From here on only
  * the functions below touch gates and domain, until one of the last two. */
@@ -274,7 +279,8 @@ bool qm__engine_end_copy(qm_engine *e, const qm_facts *facts, GError **error);
 bool qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
                        GError **error);
 
-/* --- engine-fit.c: what this node has, and lacks -------------------------- */
+/* --- guest/adapt-to-node.c: what this node has, and lacks
+ * -------------------------- */
 
 /* @xml with what the guest can do without as it is here; see domain/fit.h.
  * @ret_xml NULL: it will do as it is.  e->fitted says what was changed. */
@@ -293,7 +299,8 @@ qm_fault qm__engine_fault(const GError *error);
 /* Its message without what everybody knows; belongs to @error. */
 const char *qm__engine_reason(const GError *error);
 
-/* --- engine-guest.c: what is owed to a guest ------------------------------ */
+/* --- guest/pause-and-clock.c: what is owed to a guest
+ * ------------------------------ */
 
 /* A save is about to pause the guest, as the record has it.  Returns true if it
  * has not run since another one: QEMU does not save it before it has. */

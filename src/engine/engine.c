@@ -9,11 +9,11 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/crash.h"
-#include "engine-nfs.h"
+#include "engine/fencing/file/nfs-unblock.h"
 #include "engine-private.h"
-#include "firmware.h"
+#include "engine/firmware/firmware.h"
 #include "image/stream.h"
-#include "worker.h"
+#include "engine/migrate/worker.h"
 #include "vault/long-cause.h"
 #include "vault/switchover.h"
 

@@ -100,7 +100,7 @@ qm__offer_tell(qm_offer_params *to, const char *vault, const char *hypervisor,
 /* What a worker needs beside the job. */
 typedef struct {
     uint32_t timeout_ms; /* how long the move may take */
-    char key_mark[8];    /* of the source's secret; see engine-key.c */
+    char key_mark[8];    /* of the source's secret; see vault/image-secret.c */
     qm_offer_params params;
 } qm_offer;
 

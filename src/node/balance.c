@@ -14,7 +14,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "node.h"
-#include "ops/rebalance.h"
+#include "ops/placement/rebalance.h"
 #include "survey.h"
 #include "terminal/terminal.h"
 

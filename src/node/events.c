@@ -37,9 +37,9 @@
 #include "pacemaker/change.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
-#include "guest/health.h"
-#include "guest/remote-disks.h"
-#include "guest/vm-room.h"
+#include "virt/health.h"
+#include "virt/remote-disks.h"
+#include "virt/vm-room.h"
 #include "engine/engine.h"
 
 #define URI          "qemu:///system"

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/log.h"
-#include "engine/firmware.h"
+#include "engine/firmware/firmware.h"
 #include "node.h"
 
 #define LOOK_S     1

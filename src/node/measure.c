@@ -5,7 +5,7 @@
  * may talk to corosync can ask; it changes nothing.
  */
 #include "config.h"
-#include "guest/vm-load.h"
+#include "virt/vm-load.h"
 #include "node.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"

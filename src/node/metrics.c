@@ -18,10 +18,10 @@
 #include <glib/gstdio.h>
 #include <quickmig/error.h>
 #include <quickmig/lifecycle.h>
-#include "engine/gate-client.h"
-#include "guest/health.h"
+#include "engine/fencing/iscsi/gate-client.h"
+#include "virt/health.h"
 #include "metrics.h"
-#include "guest/stall.h"
+#include "virt/stall.h"
 
 #define GATE_CALL (2 * QM_S)
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "node.h"
-#include "ops/pool-add.h"
+#include "ops/vault/pool-add.h"
 #include "terminal/terminal.h"
 
 #define POOL      "QM_POOL"

@@ -9,10 +9,10 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "base/timeouts.h"
-#include "guest/health.h"
+#include "virt/health.h"
 #include "pacemaker/cluster.h"
 #include "publish-health.h"
-#include "guest/stall.h"
+#include "virt/stall.h"
 
 #define CALL (20 * QM_S)
 #define END  QM_S /* a stop waits for it */

@@ -4,7 +4,7 @@
 #define QM_NODE_PUBLISH_HEALTH_H
 
 /*
- * This node's health report; see guest/health-report.h.
+ * This node's health report; see virt/health-report.h.
  */
 #include "engine/local.h"
 

@@ -11,7 +11,7 @@
 #include "pacemaker/cluster.h"
 #include "base/log.h"
 #include "node.h"
-#include "ops/channel.h"
+#include "ops/remote/channel.h"
 #include "base/timeouts.h"
 
 #define AT_MOST (60 * QM_S)

@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include "base/log.h"
 #include "base/spawn.h"
-#include "engine/engine-rehearse.h"
+#include "engine/rehearsal/rehearse.h"
 #include "node.h"
 #include "rehearsals.h"
 #include "survey.h"

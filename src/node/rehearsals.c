@@ -15,7 +15,7 @@
 #include <glib-unix.h>
 #include <glib/gstdio.h>
 #include "base/log.h"
-#include "engine/engine-rehearse.h"
+#include "engine/rehearsal/rehearse.h"
 #include "node.h"
 #include "rehearsals.h"
 #include "pacemaker/deferred.h"

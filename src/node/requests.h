@@ -4,7 +4,7 @@
 #define QM_NODE_REQUESTS_H
 
 /*
- * Operations that other nodes ask for; see ops/remote.h.
+ * Operations that other nodes ask for; see ops/remote/remote.h.
  */
 #include "hints/job.h"
 

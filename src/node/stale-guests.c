@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "engine/rbd-note.h"
+#include "engine/fencing/rbd/rbd-note.h"
 #include "node.h"
 
 #define EVERY (5 * QM_S)

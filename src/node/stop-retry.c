@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "engine/postpone.h"
+#include "engine/action/postpone.h"
 #include "stop-retry.h"
 
 #define CALL (20 * QM_S)

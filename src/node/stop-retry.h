@@ -3,7 +3,8 @@
 #ifndef QM_NODE_STOP_RETRY_H
 #define QM_NODE_STOP_RETRY_H
 
-/* Polls this node's postponed stops (engine/postpone.h).  Does not wait. */
+/* Polls this node's postponed stops (engine/action/postpone.h).  Does not wait.
+ */
 void qm__stop_retry(void);
 
 #endif

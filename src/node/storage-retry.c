@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "base/log.h"
-#include "engine/engine-outage.h"
-#include "engine/storage-wait.h"
-#include "guest/health-report.h"
+#include "engine/outage/start-failure.h"
+#include "engine/outage/storage-wait.h"
+#include "virt/health-report.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"

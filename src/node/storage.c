@@ -13,7 +13,7 @@
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
-#include "engine/gate-client.h"
+#include "engine/fencing/iscsi/gate-client.h"
 #include "hints/storage-word.h"
 #include "node.h"
 #include "pacemaker/deferred.h"

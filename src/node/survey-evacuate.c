@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "node.h"
-#include "ops/move-batch.h"
+#include "ops/move/move-batch.h"
 #include "pacemaker/cib-read.h"
 #include "rating/uplinks.h"
 #include "survey.h"

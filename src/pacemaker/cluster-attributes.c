@@ -20,11 +20,11 @@
  *                           the next move from this node shall be made.  Who
  *                           sets it removes it.
  *   quickmig-secret-UUID    private to attrd: the mark of this node's secret
- *                           that encrypts saved states (engine-key.c).
+ *                           that encrypts saved states (vault/image-secret.c).
  *   quickmig-failure-RESOURCE  private to attrd: why its last action failed on
  *                           this node, where that is too long for Pacemaker.
  *   quickmig-watermark-UUID  private to attrd: the VM's newest record that the
- *                           node knows of (engine-watermark.c).
+ *                           node knows of (integrity/watermark.c).
  *   quickmig-moving-RESOURCE  transient, on the node that a VM is copied ahead
  *                           from: "to NODE", for people who look at crm_mon.
  */

@@ -15,7 +15,7 @@
 #include "base/url.h"
 #include "base/xml-walk.h"
 #include "catalog.h"
-#include "guest/virt-open.h"
+#include "virt/virt-open.h"
 
 #define SECRETS      "/etc/libvirt/secrets"
 #define FILTER_DEPTH 16

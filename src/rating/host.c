@@ -17,7 +17,7 @@
 #include "host.h"
 #include "link-state.h"
 #include "base/timeouts.h"
-#include "guest/virt-open.h"
+#include "virt/virt-open.h"
 #include "base/xml-walk.h"
 
 #define HOOKS       "/etc/libvirt/hooks"

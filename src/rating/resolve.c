@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include "base/share.h"
 #include "base/timeouts.h"
-#include "guest/disk-host.h"
+#include "virt/disk-host.h"
 #include "pacemaker/carrier.h"
 #include "resolve.h"
 

@@ -11,7 +11,7 @@
 #include <uuid/uuid.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "ops/vault-access.h"
+#include "ops/vault/vault-access.h"
 #include "send.h"
 
 #define LOOK  (100 * 1000) /* µs */

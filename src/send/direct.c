@@ -17,8 +17,8 @@
 #include <unistd.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
-#include "guest/live.h"
-#include "guest/virt-migrate.h"
+#include "virt/live.h"
+#include "virt/virt-migrate.h"
 #include "send.h"
 #include "ssh.h"
 #include "volume.h"

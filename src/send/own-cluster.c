@@ -6,9 +6,9 @@
  * answer is another matter than none.
  */
 #include "config.h"
-#include "ops/vm-report.h"
-#include "ops/resource-wait.h"
-#include "ops/virtual-domain.h"
+#include "ops/status/vm-report.h"
+#include "ops/cluster/resource-wait.h"
+#include "ops/resource/virtual-domain.h"
 #include "pacemaker/cluster.h"
 #include "send.h"
 

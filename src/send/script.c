@@ -8,7 +8,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "disk-users.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 #include "send.h"
 #include "travel-xml.h"
 

@@ -11,7 +11,7 @@
 #include <uuid/uuid.h>
 #include <glib/gstdio.h>
 #include "base/runtime.h"
-#include "guest/state-file.h"
+#include "virt/state-file.h"
 #include "send-note.h"
 
 #define GROUP  "send"

@@ -11,7 +11,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "ops/registry.h"
-#include "ops/vault-access.h"
+#include "ops/vault/vault-access.h"
 #include "send.h"
 
 static bool

@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 #include "ssh.h"
 
 #define OPEN    (30 * QM_S)     /* ssh has so long */

@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <libvirt/libvirt.h>
 #include <quickmig/error.h>
-#include "guest/virt-remote.h"
+#include "virt/virt-remote.h"
 
 typedef struct {
     char *uri;

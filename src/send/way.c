@@ -9,7 +9,7 @@
 #include <string.h>
 #include <gio/gio.h>
 #include "base/timeouts.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 #include "send.h"
 #include "ssh.h"
 

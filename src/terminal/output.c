@@ -8,7 +8,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include <quickmig/error.h>
-#include "ops/vault-access.h"
+#include "ops/vault/vault-access.h"
 #include "output.h"
 
 #define GAP 2 /* spaces between columns */

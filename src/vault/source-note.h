@@ -26,9 +26,9 @@ typedef struct {
                           generation only, as the next: */
     GStrv devices;     /* other changes, a line each; never NULL */
     GStrv direct;      /* the XML's iSCSI disks that have no gate in generation
-                          @looked (engine-direct.h); never NULL */
+                          @looked (hotplug/ungated-luns.h); never NULL */
     GStrv checkpoints; /* XML of each, parents first; never NULL */
-    char *snapshots;   /* see guest/vm-snapshots.h; NULL: none */
+    char *snapshots;   /* see virt/vm-snapshots.h; NULL: none */
     uint64_t restored; /* generation in which libvirt was given both lists */
     GStrv pending;     /* edits that wait for a reboot; never NULL */
     char *rejected;    /* why the last edit was not stored; NULL: it was */

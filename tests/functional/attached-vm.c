@@ -23,8 +23,8 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/boot.h"
-#include "engine/fencing.h"
-#include "engine/reserved.h"
+#include "engine/fencing/fencing.h"
+#include "engine/fencing/iscsi/reserved.h"
 
 #define LIMIT  (60 * QM_S)
 #define DOMAIN "6695eb01-f6a4-8304-79aa-97f2502e193f"

@@ -17,7 +17,7 @@
 #include "domain/domxml.h"
 #include "image/stream.h"
 #include "base/timeouts.h"
-#include "guest/vm.h"
+#include "virt/vm.h"
 
 #define CHUNK (1024 * 1024)
 

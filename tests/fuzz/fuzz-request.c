@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "fuzz.h"
-#include "ops/fields.h"
+#include "ops/remote/fields.h"
 
 typedef struct {
     char *text;

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include "../../src/gate/settings.h"
-#include "guest/agent-reply.h"
+#include "virt/agent-reply.h"
 #include "config/params.h"
 #include "domain/cpu.h"
 #include "rating/eligible.h"

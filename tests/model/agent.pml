@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A node's actions: src/engine/engine-*.c, and quickmigd's worker.  Each may be
+ * A node's actions: src/engine/action, and quickmigd's worker.  Each may be
  * killed before any of its steps (kill_agent, kill_worker); what it had
  * written stays, its sessions end.
  */
@@ -277,7 +277,7 @@ end_wait:
         fi
     }
 
-    /* --- start, migrate_from: engine-start.c ----------------------------- */
+    /* --- start, migrate_from: action/start.c ----------------------------- */
 start:
     atomic {
         kind = R_START;
@@ -326,7 +326,7 @@ run_here:
 boot_here:
     skip;
     d_step { /* made while nothing was owned, of raw disks only: QEMU reads nothing
-              * of them before its CPUs run; engine-early.c */
+              * of them before its CPUs run; action/early-boot.c */
         note[me] = rec_gen + 2;
         dom[me] = PAUSED;
         fresh[me] = 2
@@ -396,7 +396,7 @@ resume:
     }
     goto done;
 
-    /* --- stop: engine-stop.c --------------------------------------------- */
+    /* --- stop: action/stop.c --------------------------------------------- */
 stop:
     atomic {
         tomb[me] = rec_image;
@@ -445,7 +445,7 @@ power_off:
     :: else -> goto done
     fi;
 blind:
-    /* Without the vault: engine-blind.c. */
+    /* Without the vault: action/without-vault.c. */
     skip;
     d_step {
         unknown = 1;
@@ -470,7 +470,7 @@ blind:
     }
     goto done;
 
-    /* --- monitor: engine-monitor.c --------------------------------------- */
+    /* --- monitor: action/monitor.c --------------------------------------- */
 look:
     skip;
     d_step {
@@ -502,7 +502,7 @@ look:
     fi;
     goto done;
 
-    /* --- migrate_to: engine-move.c, engine-save.c, engine-stream.c -------- */
+    /* --- migrate_to: migrate/source.c, migrate/save.c, vault/save-stream.c -------- */
 move:
     atomic {
         kind = R_OWN;
@@ -745,7 +745,7 @@ done:
     goto end_wait
 }
 
-/* quickmigd's worker: engine-receive.c. */
+/* quickmigd's worker: migrate/destination.c. */
 #define ABOUT (rec_image == image && (rec_state == SAVING || rec_state == SAVED) && \
                rec_target == me)
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Fencing of an RBD disk (src/engine/fencing-rbd.c).  Node fencing is always
+ * Fencing of an RBD disk (src/engine/fencing/rbd/fencing-rbd.c).  Node fencing is always
  * false here: a node takes the VM over at any moment, and every former owner
  * continues from wherever it stood.  No former guest writes once a later one
  * runs, and the owner's own client is never blocklisted.

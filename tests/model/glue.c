@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <quickmig/lifecycle.h>
-#include "engine/firmware-choose.h"
+#include "engine/firmware/firmware-choose.h"
 #include "send/who-runs.h"
 #include "vault/switchover.h"
 #include "glue.h"

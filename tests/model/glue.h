@@ -22,9 +22,9 @@ typedef struct {
 const model_decision *model_decide(int state, int event, int owner, int domain,
                                    int image, int restore);
 
-/* qm__fw_choose() of src/engine/firmware-choose.c: its answer, + 4: in doubt.
- * Files and copies: 0: none.  @label: 0: none, or there are no @labels; @own:
- * by the record's owner. */
+/* qm__fw_choose() of src/engine/firmware/firmware-choose.c: its answer, + 4: in
+ * doubt. Files and copies: 0: none.  @label: 0: none, or there are no @labels;
+ * @own: by the record's owner. */
 int model_firmware(int file, int copy, int copy_gen, int outdated, int rec_gen,
                    int ran_here, int labels, int label, int own);
 

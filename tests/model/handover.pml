@@ -239,7 +239,7 @@ inline administrator()
     fi
 }
 
-/* --- the helper: engine-adopt.c ------------------------------------------- */
+/* --- the helper: action/adopt.c ------------------------------------------- */
 
 inline recover()
 {
@@ -447,7 +447,7 @@ again:
         fi
     }
 
-take_over: /* cmd-protect.c, takeover.c */
+take_over: /* cmd-protect.c, protect/protect-running.c */
     atomic {
         if
         :: resource == QUICKMIG && held -> goto finish
@@ -503,7 +503,7 @@ finish:
         goto done
     }
 
-hand_back: /* cmd-unprotect.c, hand-back.c */
+hand_back: /* cmd-unprotect.c, unprotect/unprotect-running.c */
     atomic {
         if
         :: resource == NONE || (resource == VIRTUAL_DOMAIN && !held) ->

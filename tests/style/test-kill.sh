@@ -17,12 +17,12 @@ src/base/io-helper.c
 src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
-src/engine/gate-start.c
-src/engine/worker.c
+src/engine/fencing/iscsi/gate-start.c
+src/engine/migrate/worker.c
 src/node/main.c
 src/node/moves.c
 src/node/process.c
-src/ops/move-batch.c
+src/ops/move/move-batch.c
 src/send/cancel-send.c
 src/send/import.c
 src/send/ssh.c

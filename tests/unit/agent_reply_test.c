@@ -4,7 +4,7 @@
 #include "config.h"
 #include <string.h>
 #include <glib.h>
-#include "guest/agent-reply.h"
+#include "virt/agent-reply.h"
 #include "unit.h"
 
 static void

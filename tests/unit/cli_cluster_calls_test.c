@@ -8,7 +8,7 @@
 #include <signal.h>
 #include <string.h>
 #include "base/timeouts.h"
-#include "ops/cluster-retry.h"
+#include "ops/cluster/cluster-retry.h"
 #include "terminal/terminal.h"
 #include "pacemaker/cib.h"
 #include "unit.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include "unit.h"
 #include "doctor/doctor.h"
-#include "ops/storage-deps.h"
+#include "ops/resource/storage-deps.h"
 
 #define LVM(mode)                                                              \
     "<primitive id='vg' class='ocf' provider='heartbeat' type='LVM-activate'>" \

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "ops/move-batch.h"
+#include "ops/move/move-batch.h"
 #include "terminal/terminal.h"
 #include "terminal/interrupt.h"
 #include "unit.h"

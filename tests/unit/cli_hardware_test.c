@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "ops/hardware.h"
+#include "ops/check/hardware.h"
 
 #define DISK                                                                   \
     "<disk type='network' device='disk'><source protocol='iscsi' "             \

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli/print.h"
-#include "ops/outage.h"
+#include "ops/diagnose/outage.h"
 #include "unit.h"
 
 /* --- the history --------------------------------------------------------- */

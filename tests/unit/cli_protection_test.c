@@ -16,10 +16,10 @@
 #include <cmocka.h>
 #include <quickmig/error.h>
 #include "pacemaker/cib-read.h"
-#include "ops/attached-disks.h"
-#include "ops/previous-params.h"
-#include "ops/resource-wait.h"
-#include "ops/resource-plan.h"
+#include "ops/check/attached-disks.h"
+#include "ops/protect/previous-params.h"
+#include "ops/cluster/resource-wait.h"
+#include "ops/resource/resource-plan.h"
 
 #define GIB (UINT64_C(1) << 30)
 #define BARE                                                                   \

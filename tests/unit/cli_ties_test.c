@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 #include "unit.h"
-#include "ops/remote-vault.h"
-#include "ops/resource-plan.h"
-#include "ops/storage-deps.h"
+#include "ops/remote/remote-vault.h"
+#include "ops/resource/resource-plan.h"
+#include "ops/resource/storage-deps.h"
 
 #define RESOURCES                                                              \
     "<resources><clone id='ms'><meta_attributes id='m'><nvpair id='p' "        \

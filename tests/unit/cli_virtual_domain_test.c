@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "ops/virtual-domain.h"
+#include "ops/resource/virtual-domain.h"
 
 #define VM                                                                     \
     "<primitive id=\"vm-web\" class=\"ocf\" provider=\"heartbeat\" "           \

@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "unit.h"
-#include "guest/converge.h"
+#include "virt/converge.h"
 #include "image/room.h"
 #include "base/timeouts.h"
 

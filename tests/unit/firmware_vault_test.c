@@ -9,7 +9,7 @@
 #include <fcntl.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "engine/firmware.h"
+#include "engine/firmware/firmware.h"
 #include "vault_fixture.h"
 
 #define SELF  1

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <glib.h>
 #include <glib/gstdio.h>
-#include "guest/health.h"
+#include "virt/health.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "unit.h"

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "ops/migration-params.h"
+#include "ops/resource/migration-params.h"
 
 /* @given: NAME=VALUE;…  Returns "URI ADDRESS TLS", or "refused". */
 static char *

@@ -7,7 +7,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
-#include "engine/nfs-takeover.h"
+#include "engine/fencing/file/nfs-takeover.h"
 #include "storage/nfs-lease.h"
 #include "scratch_dir.h"
 #include "unit.h"

@@ -4,7 +4,7 @@
  */
 #include "config.h"
 #include "hints/told.h"
-#include "ops/old-nodes.h"
+#include "ops/cluster/old-nodes.h"
 #include "rating/facts.h"
 #include "unit.h"
 

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
-#include "engine/ownership.h"
+#include "engine/integrity/ownership.h"
 #include "scratch_dir.h"
 
 #define DISK(type, inner)                                                      \

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/reason.h"
-#include "ops/history.h"
+#include "ops/status/history.h"
 #include "vault/long-cause.h"
 #include "vault_fixture.h"
 

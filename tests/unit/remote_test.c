@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "hints/seal.h"
-#include "ops/fields.h"
+#include "ops/remote/fields.h"
 #include "unit.h"
 
 static qm_seal *

@@ -3,7 +3,7 @@
 /* Which ids are free for a new resource, and which checks it gets. */
 #include "config.h"
 #include <string.h>
-#include "ops/resource-plan.h"
+#include "ops/resource/resource-plan.h"
 #include "unit.h"
 
 #define CIB(status)                                                            \

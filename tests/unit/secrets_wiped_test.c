@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "engine/gate-client.h"
-#include "guest/vm.h"
+#include "engine/fencing/iscsi/gate-client.h"
+#include "virt/vm.h"
 #include "settings.h"
 #include "unit.h"
 

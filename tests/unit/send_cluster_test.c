@@ -5,8 +5,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/vm-report.h"
-#include "ops/resource-wait.h"
+#include "ops/status/vm-report.h"
+#include "ops/cluster/resource-wait.h"
 #include "pacemaker/cluster.h"
 #include "send/send.h"
 #include "unit.h"

@@ -11,7 +11,7 @@
 #include "unit.h"
 #include "base/share.h"
 #include "base/timeouts.h"
-#include "guest/health-report.h"
+#include "virt/health-report.h"
 
 static char *lock_path, *fifo;
 

@@ -3,7 +3,7 @@
 /* Which failed starts are retried after a storage outage, and when. */
 #include "config.h"
 #include "base/timeouts.h"
-#include "engine/storage-wait.h"
+#include "engine/outage/storage-wait.h"
 #include "pacemaker/fail-count.h"
 #include "scratch_dir.h"
 #include "unit.h"

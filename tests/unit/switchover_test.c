@@ -6,7 +6,7 @@
 #include "config.h"
 #include "unit.h"
 #include "base/cause.h"
-#include "guest/virt-remote.h"
+#include "virt/virt-remote.h"
 #include "vault/switchover.h"
 
 static const qm_node a = {1, "a", {1}}, b = {2, "b", {2}}, c = {3, "c", {3}};

@@ -7,9 +7,9 @@
 #include "config.h"
 #include "unit.h"
 #include "base/timeouts.h"
-#include "guest/converge.h"
-#include "guest/throttle-plan.h"
-#include "guest/throttle.h"
+#include "virt/converge.h"
+#include "virt/throttle-plan.h"
+#include "virt/throttle.h"
 #include "image/room.h"
 
 #define MIB  (1024.0 * 1024)

@@ -14,7 +14,7 @@
 #include <glib/gstdio.h>
 #include "base/timeouts.h"
 #include "unit.h"
-#include "guest/vm-internal.h"
+#include "virt/vm-internal.h"
 
 #define TEST_URI    "test:///default"
 #define TEST_DOMAIN "6695eb01-f6a4-8304-79aa-97f2502e193f" /* always there */

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /* Which of QEMU's replies mean a crash.  The lines are from QEMU 7.2. */
 #include "config.h"
-#include "guest/vm-crash.h"
+#include "virt/vm-crash.h"
 #include "unit.h"
 
 #define LONG(flags, cpl, halted)                                               \

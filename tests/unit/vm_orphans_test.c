@@ -16,7 +16,7 @@
 #include <uuid/uuid.h>
 #include "base/timeouts.h"
 #include "unit.h"
-#include "guest/vm-internal.h"
+#include "virt/vm-internal.h"
 
 #define OURS   "aaaaaaaa-bbbb-4ccc-8ddd-e7e7e7e7e7e7"
 #define OTHERS "aaaaaaaa-bbbb-4ccc-8ddd-e8e8e8e8e8e8"

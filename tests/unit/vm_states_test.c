@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #define VIR_ENUM_SENTINELS
-#include "guest/vm-states.h"
+#include "virt/vm-states.h"
 #include "unit.h"
 
 static void

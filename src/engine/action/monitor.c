@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * monitor: running, surely not running, or an error.  It only looks; where
+ * the VM ended by itself it also writes that down, under the VM's lock, or
+ * not at all.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include "engine/definition/copy-edits.h"
+#include "engine/guest/health.h"
+#include "engine/definition/disk-sources.h"
+#include "engine/migrate/queue-wait.h"
+#include "engine/firmware/firmware.h"
+#include "virt/vm-crash.h"
+#include "virt/vm-room.h"
+#include "reclaim.h"
+#include "virt/vm-states.h"
+#include "engine/engine-private.h"
+#include "engine/fencing/file/fencing-file.h"
+#include "engine/hotplug/disk-move.h"
+#include "virt/stall.h"
+#include "engine/outage/share-outage.h"
+
+#define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
+#define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
+
+bool
+qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid)
+{
+    g_autofree char *path = NULL;
+    g_autoptr(GError) busy = NULL;
+
+    if (e->lock != NULL)
+        return true;
+    if (!qm__runtime_prepare(uuid, &busy))
+        return false;
+    path = qm__vm_path(uuid, "lock");
+    return qm__lock_take(path, e->action, 0, &e->lock, &busy);
+}
+
+bool
+qm__engine_try_lock(qm_engine *e)
+{
+    return qm__engine_try_lock_vm(e, qm__engine_uuid(e));
+}
+
+static void
+report_pause(qm_engine *e, const char *text)
+{
+    (void) qm__stall_set(qm__engine_uuid(e), e->record.generation,
+                         QM_GUEST_IO_ERROR, text);
+}
+
+/* Storage that is full is as full on every other node, and a restart costs the
+ * guest its memory: it waits here, and each look lets it try again. */
+static bool
+waits_for_room(qm_engine *e)
+{
+    g_autofree char *disks = NULL, *text = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__vm_no_room(e->vm, qm__engine_call(e, e->t.end), &disks, &why) ||
+        disks == NULL || qm__files_lost_locks(e))
+        return false;
+    text = g_strconcat("paused: no space for ", disks, NULL);
+    report_pause(e, text);
+    qm__engine_report(e, "disk",
+                      "no space left for %s: the guest is paused, and resumes "
+                      "when space is freed",
+                      disks);
+    if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why))
+        qm__engine_report(e, "disk", "%s", why->message);
+    return true;
+}
+
+static bool
+waits_for_files(qm_engine *e)
+{
+    if (!qm__files_recover(e))
+        return false;
+    report_pause(e, "paused: I/O error on a disk file");
+    return true;
+}
+
+static bool
+check_running(qm_engine *e, const qm_state_row *row, bool locked,
+              GError **error)
+{
+    if (e->record.state != QM_STATE_RUNNING) {
+        if (!locked)
+            return true; /* a save or restore is under way */
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_IO,
+            "VM %s: %s was interrupted; the next stop or start recovers it",
+            qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
+        return false;
+    }
+    if (row->monitor == QM_MONITOR_IO_ERROR && locked &&
+        (waits_for_room(e) || waits_for_files(e)))
+        return true;
+    if (row->monitor == QM_MONITOR_IO_ERROR) {
+        g_autofree char *why =
+            qm__disks_trouble(e, qm__engine_call(e, e->t.end));
+
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "VM %s is paused by an I/O error: %s",
+                    qm_vault_get_info(e->vault)->name,
+                    why != NULL ? why : "a disk failed");
+        return false;
+    }
+    if (row->monitor == QM_MONITOR_FAILED) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "VM %s is %s",
+                    qm_vault_get_info(e->vault)->name, row->name);
+        return false;
+    }
+    qm__stall_clear(qm__engine_uuid(e));
+    /* While an action works on the VM its gates may be in any state. */
+    return !locked || qm__disks_check(e, e->record.generation,
+                                      qm__engine_call(e, e->t.end), error);
+}
+
+/* By its watchdog or an internal error, and not by an administrator. */
+static bool
+paused_itself(qm_engine *e, const qm_state_row *row)
+{
+    return row->kind == QM_VM_PAUSED && !e->record.suspended &&
+           e->params.on_guest_crash != QM_ON_CRASH_IGNORE &&
+           qm__vm_looks_crashed(e->vm, e->t.work);
+}
+
+/* What the record says is not so: write down how it ended. */
+static bool
+settle(qm_engine *e, GError **error)
+{
+    qm_decision d;
+
+    qm__copy_commit_last(e);
+    return qm__engine_acquire(e, qm__right_own, e->t.work, error) &&
+           qm__engine_transition(e, QM_EVENT_PROBE, NULL, e->t.end, &d,
+                                 error) &&
+           (d.row->action != QM_ACTION_DESTROY ||
+            qm__engine_clear(e, e->t.end, error));
+}
+
+/* It runs here, and nobody knows why.  That Pacemaker gets an error makes it
+ * stop the VM everywhere: so only where it is not a copy that a probe may
+ * end. */
+static bool
+refuse(qm_engine *e, bool probe, const qm_facts *facts, const qm_decision *d,
+       GError **error)
+{
+    if (probe && qm__engine_end_copy(e, facts, NULL))
+        return true;
+    /* BUSY: the owner's own probe may be about to find the guest gone. */
+    g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "VM %s: %s (%s, owner %s)",
+                qm_vault_get_info(e->vault)->name, d->row->why,
+                qm_state_name(e->record.state), e->record.owner.name);
+    return false;
+}
+
+/* One look.  BUSY: record and domain contradict each other, and that is the
+ * business of an action that is under way. */
+static bool
+look(qm_engine *e, bool probe, bool *ret_running, GError **error)
+{
+    bool locked = qm__engine_try_lock(e);
+    g_autoptr(GError) why = NULL;
+    const qm_state_row *row;
+    qm_facts facts;
+    qm_decision d;
+
+    if (locked)
+        qm__disks_kill_stale(e);
+    if (!qm_vault_read_record(e->vault, &e->record, error)) {
+        /* It was there a moment ago. */
+        *ret_running = qm__engine_vouched(e, NULL);
+        if (*ret_running)
+            g_clear_error(error);
+        return *ret_running;
+    }
+    if (!locked && e->record.state == QM_STATE_SAVED &&
+        qm__engine_is_later(e)) {
+        *ret_running = true;
+        return true;
+    }
+    if (locked && !qm__disk_move_recover(e, &why))
+        qm__engine_report(e, "move-disk", "%s", why->message);
+    if ((locked && !qm__engine_reclaim(e, true, error)) ||
+        !qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error) ||
+        !qm__engine_facts(e, &e->record, QM_EVENT_PROBE, &facts, error))
+        return false;
+    qm_lifecycle_decide(&e->record, QM_EVENT_PROBE, &facts, &d);
+    if (d.row->action == QM_ACTION_REFUSE) {
+        *ret_running = false;
+        return refuse(e, probe, &facts, &d, error);
+    }
+    if (facts.owner == QM_OWNER_SELF && row->monitor != QM_MONITOR_STOPPED) {
+        *ret_running = true;
+        if (!check_running(e, row, locked, error))
+            return false;
+        if (locked) {
+            if (!paused_itself(e, row))
+                qm__engine_note_pause(e, row->kind);
+            qm__firmware_watch(e);
+            if (e->record.state == QM_STATE_RUNNING && !e->record.suspended)
+                qm__engine_seen(e);
+        }
+        return true;
+    }
+    if (!locked && d.write) {
+        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
+                    "VM %s is %s here but has no domain, and another action is "
+                    "in progress",
+                    qm_vault_get_info(e->vault)->name,
+                    qm_state_name(e->record.state));
+        return false;
+    }
+    if (d.write && !settle(e, error))
+        return false;
+    if (locked && d.row->action == QM_ACTION_DESTROY &&
+        !qm__engine_clear(e, e->t.end, error))
+        return false;
+    *ret_running = false;
+    return true;
+}
+
+bool
+qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
+{
+    int64_t until = qm__deadline_in(SETTLE_TIME);
+
+    if (probe && !qm__cluster_publish_boot(e->cluster,
+                                           qm__engine_call(e, e->t.end), error))
+        return false;
+    *ret_running = qm__engine_is_stalled(e, NULL);
+    while (!*ret_running) {
+        g_autoptr(GError) why = NULL;
+
+        if (look(e, probe, ret_running, &why)) {
+            if (*ret_running && !probe)
+                qm__sources_watch(e);
+            else if (!*ret_running && e->lock != NULL)
+                qm__copy_remove(e, qm__engine_uuid(e), e->t.end);
+            return true;
+        }
+        *ret_running = qm__engine_is_stalled(e, why);
+        if (!*ret_running && (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
+                              qm__passed(MIN(until, e->t.work)))) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+        g_usleep(LOOK_AGAIN);
+    }
+    return true;
+}

@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Without its file server a guest can be neither saved nor shut down, and its
+ * QEMU may be unable to exit.  Killing it loses the memory, and a failed stop
+ * gets the node fenced.  So the stop sets a hold (pacemaker/stop-hold.h) and
+ * fails.  Pacemaker then starts the VM nowhere else, and quickmigd clears the
+ * failure when the server is back.
+ *
+ * /var/lib/quickmig/postponed/RESOURCE holds "UUID MOUNT", and is written
+ * before the hold, so that not even a reboot leaves one behind.  The UUID is
+ * null if there was no QEMU.
+ */
+#include "config.h"
+#include <string.h>
+#include <unistd.h>
+#include <uuid/uuid.h>
+#include "engine/engine-private.h"
+#include "virt/stall.h"
+#include "pacemaker/change.h"
+#include "pacemaker/stop-hold.h"
+#include "postpone.h"
+#include "engine/outage/share-outage.h"
+#include "stop-request.h"
+
+#define PATIENCE   (30 * QM_S) /* failovers wait for a running stop */
+#define POLL       (500 * QM_MS)
+#define RECORDED_S 10 /* until Pacemaker has recorded the failure */
+
+/* @resource NULL: the directory. */
+static char *
+marker_path(const char *resource)
+{
+    return g_build_filename(qm__state_dir(), "postponed", resource, NULL);
+}
+
+static bool
+lock_hold(const char *resource, int64_t deadline, qm_lock **ret, GError **error)
+{
+    g_autofree char *path =
+        g_strdup_printf("%s/postponed-%s.lock", qm__run_dir(), resource);
+
+    return qm__lock_take(path, "a postponed stop", deadline, ret, error);
+}
+
+/* --- the stop ------------------------------------------------------------ */
+
+/* Only its UUID and generation.  False: this node has never seen the VM. */
+static bool
+identify(const qm_engine *e, qm_local *ret)
+{
+    qm_local note;
+
+    *ret = (qm_local){0};
+    if (!qm__local_read(e->params.vault, &note, NULL))
+        return qm__address_vm(e->params.vault, ret->uuid);
+    uuid_copy(ret->uuid, note.uuid);
+    ret->generation = note.generation;
+    qm__local_clear(&note);
+    return true;
+}
+
+static bool
+write_marker(const char *resource, const uint8_t *uuid, const qm_mount *hung,
+             GError **error)
+{
+    static const uuid_t none;
+    g_autofree char *dir = marker_path(NULL), *path = marker_path(resource);
+    g_autofree char *text = NULL;
+    char id[UUID_STR_LEN];
+
+    uuid_unparse_lower(qm__vm_started(uuid) != 0 ? uuid : none, id);
+    text = g_strconcat(id, " ", hung->dir, NULL);
+    (void) g_mkdir_with_parents(dir, 0700); /* else the write fails */
+    return g_file_set_contents(path, text, -1, error);
+}
+
+/* A blocked resource would keep its node from shutting down. */
+static bool
+set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
+         GError **error)
+{
+    int64_t deadline = qm__engine_call(e, e->began + e->t.action);
+    g_autoptr(qm_lock) lock = NULL;
+    g_autofree char *marker = marker_path(e->resource);
+    bool leaving;
+
+    if (!qm__cluster_shutting_down(e->cluster, deadline, &leaving, error))
+        return false;
+    if (leaving) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "this node is shutting down");
+        return false;
+    }
+    if (!lock_hold(e->resource, deadline, &lock, error) ||
+        !write_marker(e->resource, uuid, hung, error) ||
+        !qm__stop_hold_set(e->resource, qm__cluster_self(e->cluster), deadline,
+                           error))
+        return false;
+    (void) utimensat(AT_FDCWD, marker, NULL, 0); /* RECORDED_S begins */
+    return true;
+}
+
+/* True: it is postponed, and @error is replaced. */
+static bool
+postpone(qm_engine *e, const qm_local *vm, const qm_mount *hung, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    g_autofree char *outage = NULL, *text = NULL;
+
+    if (hung == NULL || e->resource == NULL || e->cluster == NULL)
+        return false;
+    outage = qm__mount_outage_text(hung);
+    if (!set_hold(e, vm->uuid, hung, &why)) {
+        qm__engine_report(e, "stop", "%s, and the stop cannot be postponed: %s",
+                          outage, why->message);
+        return false;
+    }
+    text = g_strconcat("its stop is postponed: ", outage, NULL);
+    (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE, text);
+    g_clear_error(error);
+    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "%s; quickmigd retries it",
+                text);
+    return true;
+}
+
+static bool
+is_libvirt_blocked(const qm_engine *e, const uint8_t *uuid)
+{
+    int64_t deadline = MIN(qm__deadline_in(5 * QM_S), e->t.fallback);
+    g_autoptr(GError) why = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    qm_vm_state state;
+
+    return !qm__passed(deadline) &&
+           !(qm__vm_open(e->params.hypervisor, uuid, deadline, &vm, &why) &&
+             qm__vm_get_state(vm, deadline, &state, &why)) &&
+           g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+}
+
+/* An outage that has just ended may have used up the action's time. */
+static qm_mount *
+find_cause(const qm_engine *e, const uint8_t *uuid)
+{
+    qm_mount *hung = qm__share_past_outage();
+
+    if (hung == NULL)
+        hung = qm__outage_of_vm(uuid, e->params.vault);
+    if (hung == NULL && is_libvirt_blocked(e, uuid))
+        hung = qm__outage_of_node();
+    return hung;
+}
+
+static bool
+is_patient(const qm_engine *e)
+{
+    return e->params.stop_action != QM_STOP_POWEROFF &&
+           !qm__passed(e->began + MIN(PATIENCE, e->t.call));
+}
+
+bool
+qm__engine_outage_lasts(qm_engine *e)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    qm_local vm;
+
+    if (!is_patient(e) && identify(e, &vm))
+        hung = qm__outage_of_vm(vm.uuid, e->params.vault);
+    return hung != NULL;
+}
+
+/* quickmig poweroff names the record's generation, which may be unreadable. */
+static bool
+is_poweroff(qm_engine *e, const qm_local *vm)
+{
+    if (e->record.generation == 0)
+        e->record.generation = vm->generation;
+    (void) qm__stop_request_apply(e); /* it sets stop_action */
+    return e->params.stop_action == QM_STOP_POWEROFF;
+}
+
+bool
+qm__stop_await_server(qm_engine *e, GError **error)
+{
+    for (;;) {
+        g_autoptr(qm_mount) hung = qm__outage_of_guest(qm__engine_uuid(e));
+
+        if (hung == NULL)
+            return true;
+        if (!is_patient(e))
+            return qm__stop_may_lose_memory(e, error);
+        g_usleep(POLL);
+    }
+}
+
+/* A guest with working disks can shut down without its vault. */
+bool
+qm__stop_may_lose_memory(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    qm_local vm;
+
+    if (!identify(e, &vm) || qm__vm_started(vm.uuid) == 0)
+        return true;
+    hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
+                                                 : qm__outage_of_guest(vm.uuid);
+    if (hung == NULL || !is_poweroff(e, &vm))
+        return !postpone(e, &vm, hung, error);
+    /* If QEMU cannot exit, there has to be time left to postpone. */
+    e->t.end = MIN(e->t.end, qm__deadline_in(MIN(PATIENCE, e->t.call)));
+    return true;
+}
+
+bool
+qm__stop_failed(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    qm_local vm;
+
+    if (!identify(e, &vm))
+        return false;
+    hung = find_cause(e, vm.uuid);
+    (void) postpone(e, &vm, hung, error); /* else the node is fenced */
+    return false;
+}
+
+/* --- afterwards ---------------------------------------------------------- */
+
+GStrv
+qm__postponed_stops(void)
+{
+    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
+    g_autofree char *path = marker_path(NULL);
+    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
+    const char *name;
+
+    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+        g_strv_builder_add(names, name);
+    return g_strv_builder_end(names);
+}
+
+/* Once QEMU has ended, the stop needs no server and the VM can fail over. */
+static bool
+can_succeed(const char *marker)
+{
+    g_autofree char *text = NULL;
+    uuid_t uuid;
+
+    if (!g_file_get_contents(marker, &text, NULL, NULL) ||
+        strlen(text) <= UUID_STR_LEN)
+        return true;
+    text[UUID_STR_LEN - 1] = '\0';
+    return qm__path_responds(text + UUID_STR_LEN, NULL) ||
+           (uuid_parse(text, uuid) == 0 && !uuid_is_null(uuid) &&
+            qm__vm_started(uuid) == 0);
+}
+
+static bool
+is_due(const char *marker)
+{
+    struct stat st;
+
+    return stat(marker, &st) == 0 && ABS(time(NULL) - st.st_mtime) > RECORDED_S;
+}
+
+/* The hold is removed at once: in standby, quickmigd stops after its last VM.
+ */
+static bool
+retry(const char *resource, const qm_node *self, int64_t deadline,
+      GError **error)
+{
+    GError *why = NULL;
+
+    if (!qm__resource_reprobe(resource, deadline, error))
+        return false;
+    while (!qm__stop_hold_remove(resource, self, deadline, &why)) {
+        if (why->code != QM_ERROR_CONFLICT) {
+            g_error_free(why);
+            break; /* the next poll removes it */
+        }
+        g_clear_error(&why);
+        g_usleep(POLL);
+    }
+    return true;
+}
+
+bool
+qm__postponed_stop_poll(const char *resource, int64_t deadline,
+                        bool *ret_retried, GError **error)
+{
+    g_autofree char *marker = marker_path(resource);
+    g_autoptr(qm_cluster) cluster = NULL;
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (!is_due(marker) || !can_succeed(marker) ||
+        !lock_hold(resource, 0, &lock, NULL) || !is_due(marker))
+        return true;
+    if (!qm__cluster_open(deadline, &cluster, error))
+        return false;
+    if (qm__stop_hold_remove(resource, qm__cluster_self(cluster), deadline,
+                             &why)) {
+        (void) unlink(marker); /* else it is removed again */
+        return true;
+    }
+    if (why->code != QM_ERROR_CONFLICT || ret_retried == NULL) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    *ret_retried = true;
+    return retry(resource, qm__cluster_self(cluster), deadline, error);
+}

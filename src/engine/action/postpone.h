@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_POSTPONE_H
+#define QM_POSTPONE_H
+
+/*
+ * A stop that cannot be completed while a file server is unreachable.
+ */
+#include "engine/engine.h"
+
+/* Has the action waited long enough for a server that still does not respond?
+ */
+bool qm__engine_outage_lasts(qm_engine *e);
+/* Waits that long.  False: the stop is postponed, and has to fail. */
+bool qm__stop_await_server(qm_engine *e, GError **error);
+/* Before a guest is ended without being saved.  False: as above. */
+bool qm__stop_may_lose_memory(qm_engine *e, GError **error);
+/* Postpones a stop that has failed with @error, if an outage explains that.
+ * Always false. */
+bool qm__stop_failed(qm_engine *e, GError **error);
+
+/* The resources whose stop was postponed on this node. */
+GStrv qm__postponed_stops(void);
+/* Lets Pacemaker try again once that can succeed, and later removes the hold.
+ * @ret_retried: it did the first; NULL: do only the second. */
+bool qm__postponed_stop_poll(const char *resource, int64_t deadline,
+                             bool *ret_retried, GError **error);
+
+#endif

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * What can be said and done of a VM while its vault is away.  The node's own
+ * note of what it started stands in for the record: no note, never started
+ * here in this boot.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include "engine/guest/shutdown.h"
+#include "engine/fencing/iscsi/reserved.h"
+#include "engine/engine-private.h"
+#include "virt/stall.h"
+#include "postpone.h"
+#include "engine/outage/share-outage.h"
+
+#define SEEN     "seen" /* note: when a monitor read the vault */
+#define SEEN_FOR (60 * QM_S)
+
+bool
+qm__engine_started_here(qm_engine *e)
+{
+    qm_local note;
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__local_read(e->params.vault, &note, &why))
+        return !g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND);
+    qm__local_clear(&note);
+    return true;
+}
+
+/* The engine's open may have ended anywhere. */
+static bool
+connect_blind(qm_engine *e, const qm_local *note, GError **error)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+
+    g_clear_pointer(&e->vm, qm__vm_close);
+    return (e->cluster != NULL ||
+            qm__cluster_open(deadline, &e->cluster, error)) &&
+           qm__vm_open(e->params.hypervisor, note->uuid, deadline, &e->vm,
+                       error);
+}
+
+bool
+qm__engine_ended_here(qm_engine *e)
+{
+    g_autoptr(GError) ignored = NULL;
+    qm_vm_state state;
+    qm_local note;
+    bool ended;
+
+    if (!qm__local_read(e->params.vault, &note, &ignored))
+        return false;
+    ended = connect_blind(e, &note, &ignored) &&
+            qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
+                             &ignored) &&
+            state == QM_VM_NONE;
+    qm__local_clear(&note);
+    return ended;
+}
+
+/* Running, or paused by an administrator.  After an interrupted action a paused
+ * domain may be the source of a committed save, which must never run again. */
+static bool
+is_live(const uint8_t *uuid, qm_vm_state state)
+{
+    g_autofree char *interrupted =
+        state == QM_VM_PAUSED ? qm__marker_get(uuid) : NULL;
+
+    return state == QM_VM_RUNNING ||
+           (state == QM_VM_PAUSED && interrupted == NULL &&
+            !qm__pause_is_ours(uuid));
+}
+
+/* The guest's memory is lost; its file systems need not be. */
+static void
+ask_guest(qm_engine *e, const uint8_t *uuid)
+{
+    g_autoptr(GError) why = NULL;
+    qm_vm_state state;
+
+    if (e->params.stop_action == QM_STOP_POWEROFF)
+        return;
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.fallback), &state,
+                          &why) ||
+        (is_live(uuid, state) && !qm__engine_ask_off(e, uuid, false, &why)))
+        qm__engine_report(e, "stop", "the guest did not shut down (%s)",
+                          why->message);
+}
+
+static bool
+end_blind(qm_engine *e, const qm_local *note, GError **error)
+{
+    qm_gate_status gate;
+
+    ask_guest(e, note->uuid);
+    if (!qm__engine_destroy(e, note->uuid,
+                            e->params.stop_action == QM_STOP_POWEROFF
+                                ? QM_KILL_REQUESTED
+                                : QM_KILL_NO_STOP,
+                            e->t.end, error))
+        return false;
+    for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++) {
+        if (qm__gate_poll(note->uuid, *disk, qm__engine_call(e, e->t.end),
+                          &gate, NULL) &&
+            gate.state == QM_GATE_FENCED)
+            qm__address_forget(e->params.vault);
+        if (!qm__gate_stop(note->uuid, *disk, qm__engine_call(e, e->t.end),
+                           error))
+            return false;
+    }
+    return true;
+}
+
+static bool
+stop_noted(qm_engine *e, const qm_local *note, GError **error)
+{
+    if (!qm__engine_lock_vm(e, note->uuid, QM_WORKER_REAP, e->t.fallback,
+                            error) ||
+        !connect_blind(e, note, error) || !end_blind(e, note, error))
+        return false;
+    if (note->generation == 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "VM %s does not run here, but a start was interrupted and "
+                    "its vault cannot be read: fix the storage first",
+                    note->name);
+        return false;
+    }
+    if (!qm__cluster_publish_released(e->cluster, note->uuid, note->generation,
+                                      qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__engine_report(e, "stop",
+                      "stopped without its vault; released generation %" PRIu64,
+                      note->generation);
+    qm__local_remove(e->params.vault);
+    return true;
+}
+
+bool
+qm__engine_stop_blind(qm_engine *e, GError **error)
+{
+    qm_local note;
+    g_autoptr(GError) why = NULL;
+    bool ok;
+
+    if (!qm__local_read(e->params.vault, &note, &why)) {
+        if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+            return true;
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    ok = qm__stop_may_lose_memory(e, error) &&
+         (stop_noted(e, &note, error) || qm__stop_failed(e, error));
+    qm__local_clear(&note);
+    return ok;
+}
+
+static bool
+gate_vouches(qm_engine *e, const qm_local *note, const char *disk,
+             GError **error)
+{
+    qm_gate_status s;
+
+    if (!qm__gate_get_status(note->uuid, disk, qm__engine_call(e, e->t.end), &s,
+                             error))
+        return false;
+    if (s.generation == note->generation &&
+        (s.state == QM_GATE_OPEN || s.state == QM_GATE_RECONNECTING))
+        return true;
+    if (s.generation == 0 && s.state == QM_GATE_STANDBY)
+        return true; /* of a read-only disk, which is never taken */
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "disk %s: its gate is %s", disk,
+                qm__gate_state_name(s.state));
+    return false;
+}
+
+static bool
+holds_disks(qm_engine *e, const qm_local *note, GError **error)
+{
+    for (char **disk = note->disks; disk != NULL && *disk != NULL; disk++)
+        if (!gate_vouches(e, note, *disk, error))
+            return false;
+    return qm__reserved_hold(note->uuid, qm__engine_call(e, e->t.end), error);
+}
+
+static bool
+vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
+{
+    qm_vm_state state;
+
+    if (!connect_blind(e, note, error) ||
+        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+        !holds_disks(e, note, error))
+        return false;
+    return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&
+           note->generation != 0;
+}
+
+static qm_mount *
+find_outage(const qm_local *note, const GError *why)
+{
+    qm_mount *hung = qm__share_past_outage();
+
+    if (hung != NULL)
+        return hung;
+    return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT)
+               ? qm__outage_of_node()
+               : qm__outage_of_guest(note->uuid);
+}
+
+/* libvirt is left alone: each call could occupy one of its threads until the
+ * server is back. */
+bool
+qm__engine_is_stalled(qm_engine *e, const GError *why)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    g_autofree char *text = NULL;
+    qm_local note;
+
+    if (!qm__local_read(e->params.vault, &note, NULL))
+        return false;
+    if (note.generation != 0 && (hung = find_outage(&note, why)) != NULL &&
+        qm__vm_started(note.uuid) != 0 && holds_disks(e, &note, NULL)) {
+        text = qm__mount_outage_text(hung);
+        if (qm__stall_set(note.uuid, note.generation, QM_GUEST_NO_STORAGE,
+                          text))
+            qm__engine_report(e, "storage", "%s: the VM waits here", text);
+    }
+    qm__local_clear(&note);
+    return text != NULL;
+}
+
+void
+qm__engine_seen(qm_engine *e)
+{
+    g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", qm__now());
+
+    /* Without it the next monitor reads the vault, too. */
+    (void) qm__note_write(qm__engine_uuid(e), SEEN, text, NULL);
+}
+
+int64_t
+qm__seen_ago(const uint8_t *uuid)
+{
+    g_autofree char *text = qm__note_read(uuid, SEEN);
+    int64_t then = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
+
+    return then > 0 && then <= qm__now() ? qm__now() - then : INT64_MAX;
+}
+
+bool
+qm__engine_seen_lately(qm_engine *e)
+{
+    qm_local note;
+    bool ok;
+
+    if (!qm__local_read(e->params.vault, &note, NULL))
+        return false;
+    ok = note.disks != NULL && note.disks[0] != NULL &&
+         qm__seen_ago(note.uuid) < SEEN_FOR &&
+         qm__stall_get(note.uuid, note.generation, NULL) == QM_GUEST_UNKNOWN &&
+         !qm__engine_is_stalled(e, NULL) && vouch(e, &note, false, NULL);
+    qm__local_clear(&note);
+    return ok;
+}
+
+bool
+qm__engine_is_live(qm_engine *e, GError **error)
+{
+    qm_local note;
+    bool ok;
+
+    if (!qm__local_read(e->params.vault, &note, error))
+        return false;
+    ok = vouch(e, &note, true, error);
+    qm__local_clear(&note);
+    return ok;
+}
+
+bool
+qm__engine_vouched(qm_engine *e, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (qm__engine_is_stalled(e, NULL) || qm__engine_is_live(e, &why) ||
+        qm__engine_is_stalled(e, why))
+        return true;
+    if (why != NULL)
+        g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}

@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Checkpoints and snapshots across moves and starts.  Their data is in the
+ * disks (qcow2); libvirt's lists of them end with the domain.  The vault has
+ * the lists, and the first look after a start puts back what the disks still
+ * contain.
+ *
+ * A node failure leaves bitmaps that are not whole.  They are removed, because
+ * even a full backup fails if it needs the name of one.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include "base/xml-walk.h"
+#include "disk-sources.h"
+#include "virt/vm-busy.h"
+#include "virt/vm-checkpoints.h"
+#include "virt/vm-snapshots.h"
+#include "engine/engine-private.h"
+
+/* Bytes of the vault's note.  Of a longer list the vault keeps an older one. */
+#define CHECKPOINTS_ROOM 24576
+#define SNAPSHOTS_ROOM   28672
+#define CHECKED          "images" /* note: generation of the last check */
+
+static char *
+name_of(const char *xml)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    char *name = NULL;
+
+    if (qm__walk_parse(xml, "a checkpoint or snapshot", &doc, NULL))
+        name =
+            qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
+    return name != NULL ? name : g_strdup("?");
+}
+
+static bool
+has(GStrv list, const char *name)
+{
+    for (; *list != NULL; list++) {
+        g_autofree char *other = name_of(*list);
+
+        if (strcmp(other, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* In the log and in the history.  Takes @text. */
+static void
+report_loss(qm_engine *e, char *text)
+{
+    qm__engine_report(e, "disks", "%s", text);
+    if (qm__vault_acquired(e->vault) ||
+        qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), NULL))
+        (void) qm__vault_amend(e->vault, qm__cluster_self(e->cluster),
+                               &e->record, text, NULL); /* the log has it */
+    g_free(text);
+}
+
+/* Has libvirt refused, rather than not answered? */
+static bool
+is_refusal(qm_engine *e, const GError *why)
+{
+    qm_vm_state state;
+
+    return why->code != QM_ERROR_TIMEOUT && why->code != QM_ERROR_BUSY &&
+           qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
+                            NULL) &&
+           state != QM_VM_NONE;
+}
+
+/* --- after a start ------------------------------------------------------- */
+
+static unsigned
+remove_broken(qm_engine *e, const qm_images *images)
+{
+    unsigned removed = 0;
+
+    for (guint i = 0; i < images->broken->len; i++) {
+        const qm_bitmap *bitmap = images->broken->pdata[i];
+        g_autoptr(GError) why = NULL;
+
+        if (qm__vm_remove_bitmap(e->vm, bitmap, qm__engine_call(e, e->t.end),
+                                 &why))
+            removed++;
+        else
+            qm__engine_report(e, "disks", "cannot remove broken bitmap %s: %s",
+                              bitmap->name, why->message);
+    }
+    return removed;
+}
+
+static bool
+restore_checkpoints(qm_engine *e, unsigned *lost, GError **error)
+{
+    g_auto(GStrv) there = NULL;
+
+    if (!qm__vm_checkpoints(e->vm, qm__engine_call(e, e->t.end), &there, error))
+        return false;
+    for (char **c = e->sources->checkpoints; *c != NULL; c++) {
+        g_autofree char *name = name_of(*c);
+        g_autoptr(GError) why = NULL;
+
+        if (has(there, name) ||
+            qm__vm_know_checkpoint(e->vm, *c, qm__engine_call(e, e->t.end),
+                                   &why))
+            continue;
+        if (!is_refusal(e, why)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+        qm__engine_report(e, "checkpoint", "%s is lost: %s", name,
+                          why->message);
+        (*lost)++;
+    }
+    return true;
+}
+
+/* libvirt would end the guest for a revert before it finds the snapshot gone.
+ */
+static bool
+restore_snapshots(qm_engine *e, const qm_images *images, GError **error)
+{
+    g_auto(GStrv) list = qm__snapshots_unpack(e->sources->snapshots);
+
+    for (char **s = list; *s != NULL; s++) {
+        g_autofree char *name = name_of(*s);
+        g_autoptr(GError) why = NULL;
+
+        if (strstr(*s, "<memory snapshot='internal'") != NULL &&
+            !g_ptr_array_find_with_equal_func(images->snapshots, name,
+                                              g_str_equal, NULL)) {
+            report_loss(e, g_strdup_printf(
+                               "snapshot %s is no longer in the disks", name));
+        } else if (!qm__vm_know_snapshot(e->vm, *s,
+                                         qm__engine_call(e, e->t.end), &why)) {
+            if (!is_refusal(e, why)) {
+                g_propagate_error(error, g_steal_pointer(&why));
+                return false;
+            }
+            report_loss(e, g_strdup_printf("libvirt rejects snapshot %s: %s",
+                                           name, qm__engine_reason(why)));
+        }
+    }
+    return true;
+}
+
+/* An empty note is not stored, so this node remembers that it has checked. */
+static bool
+restore(qm_engine *e, GError **error)
+{
+    g_autofree char *checked = qm__note_read(qm__engine_uuid(e), CHECKED);
+    g_autofree char *generation =
+        g_strdup_printf("%" PRIu64, e->record.generation);
+    g_auto(qm_images) images = {0};
+    unsigned broken, lost = 0;
+
+    if (e->sources->restored == e->record.generation ||
+        (g_strcmp0(checked, generation) == 0 && e->sources->snapshots == NULL &&
+         e->sources->checkpoints[0] == NULL))
+        return true;
+    if (!qm__vm_images(e->vm, qm__engine_call(e, e->t.end), &images, error))
+        return false;
+    broken = remove_broken(e, &images);
+    if (!restore_checkpoints(e, &lost, error) ||
+        !restore_snapshots(e, &images, error))
+        return false;
+    if (broken + lost > 0)
+        report_loss(e, g_strdup_printf(
+                           "the next backup must be a full one: checkpoints "
+                           "lost: %u, broken bitmaps removed: %u",
+                           lost, broken));
+    (void) qm__note_write(qm__engine_uuid(e), CHECKED, generation, NULL);
+    return true;
+}
+
+/* --- at every look ------------------------------------------------------- */
+
+/* Does it name bitmaps, and none of them exists? */
+static bool
+is_dangling(const char *checkpoint, const qm_images *images)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+    bool any = false;
+
+    if (!qm__walk_parse(checkpoint, "a checkpoint", &doc, NULL))
+        return false;
+    root = xmlDocGetRootElement(doc);
+    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
+        g_autofree char *bitmap =
+            qm__walk_is(n, "disk") ? qm__walk_get(n, "bitmap") : NULL;
+
+        if (bitmap != NULL && g_ptr_array_find_with_equal_func(
+                                  images->bitmaps, bitmap, g_str_equal, NULL))
+            return false;
+        any |= bitmap != NULL;
+    }
+    return any;
+}
+
+/* virtnbdbackup defines lost checkpoints again.  libvirt then cannot delete
+ * them, which fails even a full backup.  A backup job lists its checkpoint
+ * before it has the bitmap. */
+static bool
+list_checkpoints(qm_engine *e, GStrv *ret, GError **error)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autoptr(GStrvBuilder) sound = g_strv_builder_new();
+    g_auto(qm_images) images = {0};
+    g_auto(GStrv) all = NULL;
+    g_autofree char *job = NULL;
+
+    if (!qm__vm_checkpoints(e->vm, deadline, &all, error) ||
+        (all[0] != NULL &&
+         (!qm__vm_busy(e->vm, deadline, &job, error) ||
+          (job == NULL && !qm__vm_images(e->vm, deadline, &images, error)))))
+        return false;
+    for (char **c = all; *c != NULL; c++) {
+        g_autofree char *name = name_of(*c);
+
+        if (job != NULL || !is_dangling(*c, &images))
+            g_strv_builder_add(sound, *c);
+        else if (qm__vm_forget_checkpoint(e->vm, name, deadline, error))
+            qm__engine_report(e, "checkpoint", "%s has no bitmap: removed",
+                              name);
+        else
+            return false;
+    }
+    *ret = g_strv_builder_end(sound);
+    return true;
+}
+
+const char *
+qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots)
+{
+    size_t length = 0;
+
+    for (; *checkpoints != NULL; checkpoints++)
+        length += strlen(*checkpoints);
+    if (snapshots != NULL && strlen(snapshots) > SNAPSHOTS_ROOM)
+        return "snapshots";
+    return length > CHECKPOINTS_ROOM ? "checkpoints" : NULL;
+}
+
+static void
+set_lists(qm_source_note *now, GStrv checkpoints, const char *snapshots)
+{
+    g_strfreev(now->checkpoints);
+    now->checkpoints = g_strdupv(checkpoints);
+    now->snapshots = g_strdup(snapshots);
+}
+
+bool
+qm__checkpoints_look(qm_engine *e, qm_source_note *now)
+{
+    static char *none[] = {NULL};
+    const qm_source_note *was = e->sources;
+    g_autoptr(GError) why = NULL;
+    g_auto(GStrv) checkpoints = NULL;
+    g_autofree char *snapshots = NULL;
+
+    if (!restore(e, &why) || !list_checkpoints(e, &checkpoints, &why) ||
+        !qm__vm_snapshots(e->vm, qm__engine_call(e, e->t.end), &snapshots,
+                          &why)) {
+        qm__engine_report(e, "snapshots", "%s", why->message);
+        set_lists(now, was->checkpoints, was->snapshots);
+        now->restored = was->restored;
+        return false;
+    }
+    now->restored = e->record.generation;
+    now->unstored = g_strdup(qm__checkpoints_overflow(checkpoints, snapshots));
+    set_lists(now,
+              qm__checkpoints_overflow(checkpoints, NULL) ? was->checkpoints
+                                                          : checkpoints,
+              qm__checkpoints_overflow(none, snapshots) ? was->snapshots
+                                                        : snapshots);
+    return true;
+}

@@ -1,0 +1,579 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Snapshots send no event.  So every look at a running VM compares its disks
+ * with those that it was started with; a difference is written to the vault, in
+ * the same generation, before anything that depends on it is done.
+ *
+ * The note counts as long as its generation is not below the record's: each
+ * start lifts both, the note first.  A node of a version that does not know the
+ * note lifts the record's alone; what the note says is old then.
+ */
+#include "config.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "base/crash.h"
+#include "base/share.h"
+#include "definition-sync.h"
+#include "domain/devices.h"
+#include "engine/guest/libvirt-jobs.h"
+#include "copy-edits.h"
+#include "engine/hotplug/ungated-luns.h"
+#include "disk-sources.h"
+#include "virt/vm-busy.h"
+#include "virt/vm-copy.h"
+#include "virt/vm-snapshots.h"
+#include "engine/integrity/shared-paths.h"
+#include "engine/engine-private.h"
+#include "engine/firmware/firmware.h"
+#include "vault/vault-storage.h"
+#include "engine/hotplug/disk-move.h"
+
+/* --- the note ------------------------------------------------------------ */
+
+/* Disks that have left their gates. */
+static void
+count_ungated(qm_engine *e)
+{
+    for (guint i = 0; i < e->dom->disks->len; i++) {
+        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
+
+        if (qm__sources_find(e->sources->disks, disk->target) == NULL &&
+            !g_strv_contains((const char *const *) e->sources->direct,
+                             disk->target))
+            continue;
+        e->dom->n_disks++;
+        e->dom->plain_disks = false;
+    }
+}
+
+/* A damaged note must not fail the monitor of a VM that runs. */
+bool
+qm__sources_need(qm_engine *e, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    g_clear_pointer(&e->sources, qm__source_note_free);
+    if (!qm__source_note_read(e->vault, &e->sources, &why)) {
+        if (!g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) &&
+            !g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+        e->sources = qm__source_note_new();
+    }
+    count_ungated(e);
+    e->dom->memory = MAX(e->dom->memory, e->sources->memory);
+    return true;
+}
+
+bool
+qm__sources_reload(qm_engine *e, GError **error)
+{
+    g_clear_pointer(&e->dom, qm__domxml_free);
+    g_clear_pointer(&e->xml, g_free);
+    return qm__engine_need_xml(e, error);
+}
+
+static bool
+write_note(qm_engine *e, const qm_source_note *note, GError **error)
+{
+    if ((!qm__vault_acquired(e->vault) &&
+         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error)) ||
+        !qm__source_note_write(e->vault, note, error))
+        return false;
+    QM_CRASH_POINT("disks-noted");
+    return true;
+}
+
+/* --- looking ------------------------------------------------------------- */
+
+static void
+complete(qm_engine *e, qm_source *s)
+{
+    s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
+    s->proof = qm__proof_make(e, s);
+    s->sample = qm__proof_sample(e, s);
+}
+
+/* @now: empty so far. */
+static bool
+find_changed(qm_engine *e, const char *live, qm_source_note *now,
+             GError **error)
+{
+    g_autoptr(GPtrArray) started = NULL;
+    g_autoptr(GPtrArray) disks = NULL;
+    g_autofree char *gates = NULL, *next = NULL;
+
+    if (!qm__domxml_for_gates(e->xml, &gates, error) ||
+        !qm__sources_read(gates, &started, error) ||
+        !qm__direct_find(e, live, now, &next, error) ||
+        !qm__sources_read(next, &disks, error))
+        return false;
+    g_ptr_array_unref(now->disks);
+    now->disks = qm__sources_changed(started, disks);
+    for (guint i = 0; i < now->disks->len; i++)
+        complete(e, now->disks->pdata[i]);
+    g_ptr_array_unref(now->added);
+    now->added = qm__sources_added(started, disks);
+    for (guint i = 0; i < now->added->len; i++) {
+        qm_source *s = now->added->pdata[i];
+
+        s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
+    }
+    g_strfreev(now->devices);
+    now->devices = qm__devices_changed(e->xml, live);
+    now->looked = e->record.generation;
+    return true;
+}
+
+/* A difference that an edit explains is no hot-plug. */
+static void
+drop_pending_devices(qm_source_note *now)
+{
+    g_autoptr(GStrvBuilder) rest = g_strv_builder_new();
+
+    for (char **line = now->devices; *line != NULL; line++) {
+        const char *element = strstr(*line, "vCPUs") != NULL ? "vcpu" : *line;
+        size_t length = strcspn(element, " ");
+        bool pending = false;
+
+        for (char **edit = now->pending; *edit != NULL; edit++)
+            pending |= strncmp(*edit, element, length) == 0 &&
+                       strcspn(*edit, " :") == length;
+        if (!pending)
+            g_strv_builder_add(rest, *line);
+    }
+    g_strfreev(now->devices);
+    now->devices = g_strv_builder_end(rest);
+}
+
+/* False: some of it has to be tried again. */
+static bool
+follow_libvirt(qm_engine *e, const char *live, qm_source_note *now)
+{
+    bool done = qm__copy_refresh(e, live, now);
+
+    drop_pending_devices(now);
+    qm__size_look(e, live, now);
+    return (strstr(live, "qcow2") == NULL || qm__checkpoints_look(e, now)) &&
+           done;
+}
+
+static void
+sign(const qm_engine *e, qm_source_note *note)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+
+    note->node_id = self->id;
+    g_strlcpy(note->node, self->name, sizeof note->node);
+    note->generation = e->record.generation;
+    note->time_us =
+        e->sources->disks->len > 0 ? e->sources->time_us : g_get_real_time();
+}
+
+static void
+tell(qm_engine *e, const qm_source_note *note)
+{
+    if (note->disks->len == 0 && e->sources->disks->len > 0)
+        qm__engine_report(e, "disks", "they are what the vault's XML names");
+    for (guint i = 0; i < note->disks->len; i++) {
+        const qm_source *s = note->disks->pdata[i];
+
+        qm__engine_report(e, "disks", "%s is %s%s", s->target, s->source,
+                          s->kind == QM_SOURCE_HOST ? ", on this node only"
+                                                    : "");
+    }
+    for (guint i = 0; i < note->added->len; i++) {
+        const qm_source *s = note->added->pdata[i];
+
+        qm__engine_report(e, "disks", "%s, %s, was attached without quickmig",
+                          s->target, s->source);
+    }
+    for (char **line = note->devices; *line != NULL; line++)
+        qm__engine_report(e, "devices", "%s", *line);
+}
+
+static void
+touch(const uint8_t *uuid)
+{
+    g_autofree char *path = qm__vm_path(uuid, "looked");
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+
+    if (fd < 0)
+        return; /* then it is not known how old the look is */
+    (void) futimens(fd, NULL);
+    (void) close(fd);
+}
+
+int64_t
+qm__sources_age(const uint8_t *uuid)
+{
+    g_autofree char *path = qm__vm_path(uuid, "looked");
+    struct stat st;
+
+    if (stat(path, &st) != 0)
+        return -1;
+    return MAX(g_get_real_time() - (int64_t) st.st_mtim.tv_sec * QM_S -
+                   st.st_mtim.tv_nsec / 1000,
+               0);
+}
+
+/* @plugged: see qm__direct_follow(). */
+static bool
+compare(qm_engine *e, bool plugged, GError **error)
+{
+    g_autoptr(qm_source_note) now = qm__source_note_new();
+    uint64_t sequence = e->record.sequence;
+    g_autofree char *live = NULL, *summary = NULL;
+    bool done;
+
+    if (!qm__disk_move_recover(e, error) || !qm__engine_need_xml(e, error) ||
+        !qm__vm_summary(e->vm, qm__engine_call(e, e->t.end), &summary, error))
+        return false;
+    done = qm__copy_commit(e, true, now);
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
+        !qm__direct_follow(e, live, plugged, error) ||
+        !find_changed(e, live, now, error))
+        return false;
+    done &= follow_libvirt(e, live, now);
+    sign(e, now);
+    if (e->record.sequence != sequence ||
+        !qm__source_note_same(now, e->sources) ||
+        (!qm__source_note_empty(now) &&
+         e->sources->generation < now->generation)) {
+        if (!write_note(e, now, error))
+            return false;
+        tell(e, now);
+        qm__definition_publish(e->vault, e->resource);
+        if (!qm__sources_reload(e, error))
+            return false;
+        qm__disks_standby_direct(e);
+    }
+    touch(qm__engine_uuid(e));
+    if (done) /* without it, quickmigd runs another monitor */
+        (void) qm__note_write(qm__engine_uuid(e), QM_NOTE_SUMMARY, summary,
+                              NULL);
+    return true;
+}
+
+bool
+qm__sources_look(qm_engine *e, GError **error)
+{
+    return compare(e, false, error);
+}
+
+bool
+qm__sources_adopt(qm_engine *e, GError **error)
+{
+    return compare(e, true, error);
+}
+
+void
+qm__sources_watch(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (e->lock != NULL && e->record.state == QM_STATE_RUNNING &&
+        !qm__sources_look(e, &why))
+        qm__engine_report(e, "disks", "cannot compare them: %s", why->message);
+}
+
+/* --- moves and stops ----------------------------------------------------- */
+
+static bool
+may_leave(qm_engine *e, const GPtrArray *disks,
+          char *(*find_remedy)(const qm_source *, const char *), GError **error)
+{
+    for (guint i = 0; i < disks->len; i++) {
+        const qm_source *s = disks->pdata[i];
+        g_autofree char *remedy = NULL;
+
+        if (s->kind != QM_SOURCE_HOST)
+            continue;
+        remedy = find_remedy(s, qm_vault_get_info(e->vault)->name);
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "disk %s is on %s only, in %s. First, there: %s", s->target,
+                    e->sources->node, s->source, remedy);
+        return false;
+    }
+    return true;
+}
+
+bool
+qm__sources_may_move(qm_engine *e, GError **error)
+{
+    return qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
+           may_leave(e, e->sources->disks, qm__source_remedy, error) &&
+           may_leave(e, e->sources->added, qm__source_added_remedy, error);
+}
+
+bool
+qm__sources_shelve_snapshots(qm_engine *e, GError **error)
+{
+    if (e->sources->snapshots == NULL || e->sources->unstored != NULL)
+        return true;
+    e->sources->restored = 0;
+    return write_note(e, e->sources, error) &&
+           qm__vm_forget_snapshots(e->vm, qm__engine_call(e, e->t.end), error);
+}
+
+void
+qm__sources_settle(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+
+    qm__busy_end(e);
+    if (!qm__sources_adopt(e, &why))
+        qm__engine_report(e, "disks", "cannot compare them: %s", why->message);
+}
+
+static bool
+all_hold(qm_engine *e, bool *ret_hold, GError **error)
+{
+    *ret_hold = true;
+    for (guint i = 0; *ret_hold && i < e->sources->disks->len; i++)
+        if (!qm__proof_holds(e, e->sources->disks->pdata[i], ret_hold, error))
+            return false;
+    return true;
+}
+
+/* Reservations are forgotten when a target restarts; this is not. */
+void
+qm__sources_ended(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+    bool hold;
+
+    if (!qm__engine_need_xml(e, &why) || e->sources->disks->len == 0)
+        return;
+    if (all_hold(e, &hold, &why) && hold) {
+        e->sources->ended = e->record.generation;
+        (void) write_note(e, e->sources, &why);
+    }
+    if (why != NULL)
+        qm__engine_report(e, "disks", "%s", why->message);
+}
+
+/* --- starts -------------------------------------------------------------- */
+
+bool
+qm__sources_keep(qm_engine *e, GError **error)
+{
+    if (e->sources->disks->len == 0)
+        return true;
+    e->sources->generation = e->record.generation + 1;
+    return write_note(e, e->sources, error);
+}
+
+bool
+qm__sources_taken(qm_engine *e, GError **error)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+
+    if (!qm__engine_need_xml(e, error))
+        return false;
+    if (e->sources->disks->len == 0)
+        return true;
+    for (guint i = 0; i < e->sources->disks->len; i++) {
+        qm_source *s = e->sources->disks->pdata[i];
+        char *proof = qm__proof_make(e, s);
+
+        g_free(s->proof);
+        s->proof = proof;
+    }
+    e->sources->node_id = self->id;
+    g_strlcpy(e->sources->node, self->name, sizeof e->sources->node);
+    return write_note(e, e->sources, error);
+}
+
+/* From now on the disks are what the vault's XML names. */
+static bool
+forget(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_source_note) none = qm__source_note_new();
+
+    none->generation = e->record.generation;
+    none->snapshots = g_strdup(e->sources->snapshots);
+    none->sized = e->sources->sized;
+    return write_note(e, none, error) && qm__sources_reload(e, error);
+}
+
+/* A server that hangs has not lost the file. */
+static bool
+is_here(const qm_source *s)
+{
+    return !s->local || qm__path_access(s->source, R_OK) == 0 ||
+           errno == ETIMEDOUT;
+}
+
+/* See find_obstacle().  After a shutdown @s is known to be the newest, but its
+ * base may have been restored since. */
+static bool
+check_base(qm_engine *e, const qm_source *s, char **ret_why,
+           const char **ret_choice, GError **error)
+{
+    bool newest =
+        e->sources->ended != 0 && e->sources->ended == e->record.generation;
+    g_autofree char *base = NULL;
+
+    if (!qm__proof_changed_base(e, s, &base, error) ||
+        (!newest && !qm__proof_holds(e, s, &newest, error)))
+        return false;
+    if (base != NULL && (newest || e->record.state != QM_STATE_RUNNING)) {
+        *ret_why = g_strdup_printf("disk %s: the base image %s has changed "
+                                   "under the overlay %s",
+                                   s->target, base, s->source);
+        *ret_choice = "use --noted-disks if they still match, or boot without "
+                      "the overlays";
+    } else if (!newest) {
+        *ret_why =
+            g_strdup_printf("disk %s, last %s: perhaps that was merged "
+                            "%s",
+                            s->target, s->source,
+                            base != NULL ? "or its base was restored"
+                                         : "just before the VM was lost");
+        *ret_choice = "if not, --noted-disks instead of";
+    }
+    return true;
+}
+
+/* @ret_why: why this node cannot start on the newest data; NULL: it can.
+ * @ret_choice: what then: Pacemaker shows little more than that. */
+static bool
+find_obstacle(qm_engine *e, bool boot, char **ret_why, const char **ret_choice,
+              GError **error)
+{
+    const qm_source_note *note = e->sources;
+    const qm_source *s =
+        qm__source_note_bound(note, qm__cluster_self(e->cluster)->id);
+
+    *ret_why = NULL;
+    *ret_choice = "start it there, or accept older ones";
+    if (s != NULL) {
+        *ret_why = g_strdup_printf("disk %s, now %s: its newest data are on %s",
+                                   s->target, s->source, note->node);
+        return true;
+    }
+    for (guint i = 0; i < note->disks->len; i++) {
+        s = note->disks->pdata[i];
+        if (is_here(s))
+            continue;
+        *ret_why = g_strdup_printf("disk %s, now %s: that is not here",
+                                   s->target, s->source);
+        *ret_choice = "bring it back, or accept older data";
+        return true;
+    }
+    for (guint i = 0; boot && *ret_why == NULL && i < note->disks->len; i++)
+        if (!check_base(e, note->disks->pdata[i], ret_why, ret_choice, error))
+            return false;
+    return true;
+}
+
+/* Only of a VM that was lost: one that was stopped in order has its data on a
+ * node that will be back. */
+static bool
+may_go_without(const qm_engine *e, bool boot)
+{
+    return boot && e->params.on_lost_snapshot == QM_FAILURE_BOOT &&
+           e->record.state != QM_STATE_OFF && e->record.state != QM_STATE_SAVED;
+}
+
+static bool
+judge(qm_engine *e, bool boot, GError **error)
+{
+    const char *vm = qm_vault_get_info(e->vault)->name, *choice;
+    g_autofree char *why = NULL;
+
+    if (!find_obstacle(e, boot, &why, &choice, error))
+        return false;
+    if (why == NULL)
+        return qm__sources_keep(e, error);
+    if (may_go_without(e, boot)) {
+        qm__engine_report(e, "disks",
+                          "%s: on_lost_snapshot=boot: booting on older data",
+                          why);
+        return forget(e, error);
+    }
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "%s: %s: quickmig vault edit %s --old-disks", why, choice, vm);
+    return false;
+}
+
+bool
+qm__sources_would_start(qm_engine *e, GError **error)
+{
+    bool boot = e->record.state != QM_STATE_SAVED;
+    g_autofree char *why = NULL;
+    const char *choice;
+
+    if (e->sources->disks->len == 0)
+        return true;
+    if (e->sources->generation >= e->record.generation) {
+        if (!find_obstacle(e, boot, &why, &choice, error))
+            return false;
+        if (why == NULL)
+            return true;
+        if (!may_go_without(e, boot)) {
+            g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED, why);
+            return false;
+        }
+    }
+    g_ptr_array_set_size(e->sources->disks, 0);
+    return true;
+}
+
+bool
+qm__sources_may_start(qm_engine *e, bool boot, GError **error)
+{
+    g_autoptr(qm_source_note) now = NULL;
+
+    if (!qm__source_note_read(e->vault, &now, error)) {
+        g_prefix_error(error, "cannot determine which disks are the newest: ");
+        return false;
+    }
+    if (now->disks->len == 0 && now->added->len == 0 &&
+        (e->sources == NULL || e->sources->disks->len == 0))
+        return true;
+    /* What was prepared knows nothing of it. */
+    if (!qm__early_drop(e, error) || !qm__sources_reload(e, error) ||
+        (boot && !qm__direct_before_boot(e, now, error)))
+        return false;
+    if (now->disks->len == 0)
+        return true;
+    if (now->generation >= e->record.generation)
+        return judge(e, boot, error);
+    qm__engine_report(e, "disks",
+                      "a node with an older quickmig has run the VM since a "
+                      "snapshot was recorded: using the disks of its XML");
+    return forget(e, error);
+}
+
+bool
+qm__engine_definitions(qm_engine *e, const char **ret_stored,
+                       const qm_source_note **ret_sources, char **ret_live,
+                       GError **error)
+{
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), ret_live, error))
+        return false;
+    *ret_stored = e->xml;
+    *ret_sources = e->sources;
+    return true;
+}
+
+bool
+qm__engine_record_guest(qm_engine *e, GError **error)
+{
+    if (!qm__engine_read_record(e, error) || !qm__engine_need_xml(e, error))
+        return false;
+    qm__sources_watch(e);
+    qm__firmware_watch(e);
+    qm__definition_publish(e->vault, e->resource);
+    return true;
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Disk files on a shared file system are fenced by QEMU's locks: a node whose
+ * lease has ended cannot write.  Invariant: they are renewed only by the VM's
+ * owner, with quorum and the vault acquired, and only if no write that the
+ * guest saw completed can have been lost with them.
+ */
+#include "config.h"
+#include "engine/fencing/fencing.h"
+#include "fencing-file.h"
+#include "virt/qemu-locks.h"
+#include "virt/remote-disks.h"
+#include "virt/vm-states.h"
+
+#define QUORUM_TIME (10 * QM_S) /* it may return later than the server */
+#define QUORUM_POLL (200 * QM_MS)
+
+#define CACHE_LOST                                                             \
+    "a disk file failed, and writes in the host's page cache may be lost; "    \
+    "set cache='none' on disks in shared file systems"
+
+void
+qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed)
+{
+    char *next = qm__remote_disks_pause_on_error(e->params.hypervisor, xml,
+                                                 qm__engine_call(e, e->t.end));
+
+    if (next != NULL) {
+        g_free(*changed);
+        *changed = next;
+    }
+}
+
+static bool
+await_quorum(qm_engine *e, int64_t deadline, GError **error)
+{
+    int64_t until = MIN(deadline, qm__deadline_in(QUORUM_TIME));
+    bool quorate;
+
+    while (qm__cluster_quorate(e->cluster, &quorate, error)) {
+        if (quorate)
+            return true;
+        if (qm__passed(until)) {
+            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                        "cannot lock the disk files again without quorum");
+            return false;
+        }
+        g_usleep(QUORUM_POLL);
+    }
+    return false;
+}
+
+/* The record is not enough: a survivor ends a fenced node's lease before it
+ * writes the record. */
+static bool
+confirm_ownership(qm_engine *e, int64_t deadline, GError **error)
+{
+    return await_quorum(e, deadline, error) &&
+           (qm__vault_acquired(e->vault) ||
+            qm__engine_acquire(e, qm__right_own, deadline, error)) &&
+           qm__fencing_right(e, error);
+}
+
+/* A guest without I/O since the loss still runs.  It must not while its files
+ * are unlocked. */
+static bool
+renew(qm_engine *e, const GPtrArray *lost, int64_t deadline, GError **error)
+{
+    qm_vm_state state;
+
+    if (!confirm_ownership(e, deadline, error) ||
+        !qm__vm_get_state(e->vm, deadline, &state, error) ||
+        (state == QM_VM_RUNNING && (!qm__vm_wake(e->vm, deadline, error) ||
+                                    !qm__vm_suspend(e->vm, deadline, error))) ||
+        !qm__qemu_locks_renew(lost, error) ||
+        !confirm_ownership(e, deadline, error))
+        return false;
+    qm__engine_report(e, "disk",
+                      "the file server had dropped this node's locks: the disk "
+                      "files are locked again");
+    return (state != QM_VM_RUNNING && state != QM_VM_IO_ERROR) ||
+           qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error);
+}
+
+/* What is not repaired here is left to QEMU, which saves a guest only after a
+ * successful flush.  The restore then reopens the files. */
+static bool
+files_repair(qm_engine *e, int64_t deadline, GError **error)
+{
+    g_autoptr(GPtrArray) lost = NULL;
+    g_autoptr(GError) why = NULL;
+    qm_remote_disks disks;
+
+    if (qm__disks_all_gated(e) && e->sources->disks->len == 0)
+        return true;
+    if (!qm__qemu_locks_find_lost(e->vm, &lost, &why)) {
+        if (why->code != QM_ERROR_BUSY)
+            return true;
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    if (lost->len == 0)
+        return true;
+    if (!qm__vm_remote_disks(e->vm, deadline, &disks, error))
+        return false;
+    if (disks.unflushed) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, CACHE_LOST);
+        return false;
+    }
+    if (disks.cached)
+        qm__engine_report(e, "disk", CACHE_LOST);
+    return disks.cached || renew(e, lost, deadline, error);
+}
+
+bool
+qm__files_lost_locks(qm_engine *e)
+{
+    g_autoptr(GPtrArray) lost = NULL;
+    g_autoptr(GError) why = NULL;
+
+    return qm__qemu_locks_find_lost(e->vm, &lost, &why)
+               ? lost->len > 0
+               : why->code == QM_ERROR_BUSY;
+}
+
+/* An error that persists on a working descriptor, such as an exceeded quota, is
+ * the same on every node.  So the guest keeps its memory, and retries. */
+bool
+qm__files_recover(qm_engine *e)
+{
+    int64_t deadline = qm__engine_call(e, e->t.work);
+    g_autoptr(GPtrArray) lost = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__vm_waits_for_server(e->vm, deadline))
+        return false;
+    if (qm__qemu_locks_find_lost(e->vm, &lost, &why) &&
+        (lost->len > 0 ? renew(e, lost, deadline, &why)
+                       : confirm_ownership(e, deadline, &why) &&
+                             qm__vm_resume(e->vm, deadline, &why))) {
+        qm__engine_report(e, "disk",
+                          "an I/O error on a disk file had paused the guest: "
+                          "it retries the request");
+        return true;
+    }
+    qm__engine_report(e, "disk", "the guest stays paused: %s", why->message);
+    return why->code == QM_ERROR_TIMEOUT || why->code == QM_ERROR_BUSY ||
+           why->code == QM_ERROR_LOST;
+}
+
+static void
+files_describe_errors(qm_engine *e, int64_t deadline, GString *text)
+{
+    qm_remote_disks disks;
+
+    if (qm__vm_remote_disks(e->vm, deadline, &disks, NULL) && disks.failed &&
+        disks.cached)
+        g_string_append_printf(text, "%s" CACHE_LOST,
+                               text->len > 0 ? "; " : "");
+}
+
+const qm_fencing_ops qm__fencing_file = {
+    .repair = files_repair,
+    .describe_errors = files_describe_errors,
+};

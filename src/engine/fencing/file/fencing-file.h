@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_FENCING_FILE_H
+#define QM_FENCING_FILE_H
+
+/*
+ * I/O errors of disk files on a shared file system.
+ */
+#include "engine/engine.h"
+
+/* If the domain @xml has such disks, frees *@changed and stores there a copy in
+ * which their errors pause the guest.  For QEMU only, never for the vault. */
+void qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed);
+
+/* Is QEMU known to have lost locks on its files? */
+bool qm__files_lost_locks(qm_engine *e);
+
+/* For a monitor that holds the VM's lock and finds the guest paused by an I/O
+ * error.  True: it runs again, or waits for the next monitor. */
+bool qm__files_recover(qm_engine *e);
+
+#endif

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A node that died has left locks on disk images which are files.  A file
+ * server gives them back when the node's lease has run out, 90 s later with
+ * NFS as it is usually set up; until then QEMU does not start.
+ */
+#include "config.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <unistd.h>
+#include "nfs-unblock.h"
+#include "engine/definition/disk-sources.h"
+#include "engine/engine-private.h"
+#include "base/share.h"
+
+/* Bytes on which QEMU has a lock when it writes, and when it lets nobody else
+ * do so.  Disks that are read only, or shared on purpose, have one of them. */
+#define WRITES 101
+#define ALONE  201
+
+#define LOOK_AGAIN (500 * QM_MS)
+
+static bool
+has_lock(qm_share *s, int fd, off_t at)
+{
+    struct flock lock = {
+        .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_start = at, .l_len = 1};
+
+    return qm__share_lock(s, fd, F_OFD_GETLK, &lock) == 0 &&
+           lock.l_type != F_UNLCK;
+}
+
+/* QEMU reports any error but a server that hangs. */
+static bool
+is_locked(const char *path, int64_t deadline, bool *ret_locked, GError **error)
+{
+    g_autoptr(qm_share) s = qm__share_new_for_disk(path, deadline);
+    int fd = qm__share_openat(s, AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
+
+    *ret_locked = fd >= 0 && has_lock(s, fd, WRITES) && has_lock(s, fd, ALONE);
+    return (fd >= 0 && qm__share_close(s, fd) == 0) || errno != ETIMEDOUT ||
+           qm__share_failed(s, "checking the locks of", path, error);
+}
+
+static bool
+await_file(qm_engine *e, const char *path, GError **error)
+{
+    int64_t began = qm__now();
+    bool locked, waited = false;
+
+    while (is_locked(path, e->t.work, &locked, error)) {
+        if (!locked) {
+            if (waited)
+                qm__engine_report(e, "disks", "%s is free after %" PRIi64 " s",
+                                  path, (qm__now() - began) / QM_S);
+            return true;
+        }
+        if (qm__remaining(e->t.work) < LOOK_AGAIN) {
+            g_set_error(
+                error, QM_ERROR, QM_ERROR_BUSY,
+                "%s is still locked by a failed node or another process; "
+                "shorten the file server's lease, or stop that process",
+                path);
+            return false;
+        }
+        if (!waited)
+            qm__engine_report(e, "disks",
+                              "%s is locked: waiting until its file server "
+                              "releases a failed node's locks",
+                              path);
+        waited = true;
+        g_usleep(LOOK_AGAIN);
+    }
+    return false;
+}
+
+bool
+qm__engine_await_locks(qm_engine *e, GError **error)
+{
+    g_autoptr(GPtrArray) paths = qm__engine_disk_paths(e);
+
+    for (guint i = 0; i < paths->len; i++)
+        if (!await_file(e, paths->pdata[i], error))
+            return false;
+    return true;
+}

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "nfs-unblock.h"
+#include "engine/engine-private.h"
+#include "virt/disk-host.h"
+#include "nfs-takeover.h"
+#include "storage/nfs-mount.h"
+#include "engine/definition/vm-layers.h"
+
+static void
+report(void *engine, const char *step, const char *text)
+{
+    qm__engine_report(engine, step, "%s", text);
+}
+
+static void
+unblock(qm_engine *e, const GPtrArray *paths)
+{
+    g_autoptr(GPtrArray) mounts = qm__nfs_mounts(paths);
+    const qm_nfs_takeover t = {e->cluster, mounts,
+                               qm__engine_call(e, e->t.work), report, e};
+
+    qm__nfs_take_over(&t);
+}
+
+void
+qm__engine_unblock_vault(qm_engine *e)
+{
+    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
+
+    g_ptr_array_add(paths, g_strdup(qm__vault_directory(e->url)));
+    unblock(e, paths);
+}
+
+/* The start reports a definition or a volume that cannot be read. */
+GPtrArray *
+qm__engine_disk_paths(qm_engine *e)
+{
+    qm_disk_host host =
+        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.work));
+    GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
+    g_autoptr(GPtrArray) layers = NULL;
+
+    if (!qm__engine_need_xml(e, NULL) ||
+        !qm__vm_layers(e->xml, e->sources, true, &layers, NULL))
+        return paths;
+    for (guint i = 0; i < layers->len; i++) {
+        qm_layer *layer = layers->pdata[i];
+
+        if (layer->path == NULL && layer->volume != NULL)
+            (void) host.volume_path(&host, layer->pool, layer->volume,
+                                    &layer->path, NULL);
+        if (layer->path != NULL)
+            g_ptr_array_add(paths, g_steal_pointer(&layer->path));
+    }
+    return paths;
+}
+
+void
+qm__engine_unblock_disks(qm_engine *e)
+{
+    g_autoptr(GPtrArray) mounts = qm__nfs_mounts(NULL), paths = NULL;
+
+    if (mounts->len == 0)
+        return;
+    paths = qm__engine_disk_paths(e);
+    unblock(e, paths);
+}

@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The VM's domain on this node, as every action needs it: its XML, the note
+ * that it is here, and its end.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/crash.h"
+#include "domain/netmap.h"
+#include "engine/definition/copy-edits.h"
+#include "engine/definition/disk-sources.h"
+#include "engine/engine-private.h"
+#include "engine/fencing/file/fencing-file.h"
+#include "engine/action/postpone.h"
+
+#define PATIENCE (2 * QM_S) /* with libvirt's destroying */
+#define AGAIN    QM_S
+
+bool
+qm__engine_map_xml(qm_engine *e, const char *xml, char **ret_xml,
+                   GError **error)
+{
+    g_autoptr(qm_netmap) map = NULL;
+
+    return qm__netmap_parse(e->params.network_map, &map, error) &&
+           qm__netmap_apply(map, qm__cluster_self(e->cluster)->name, xml,
+                            ret_xml, error);
+}
+
+bool
+qm__engine_boot_xml(qm_engine *e, char **ret_xml, GError **error)
+{
+    g_autofree char *mapped = NULL, *fitted = NULL, *gates = NULL;
+
+    if (!qm__engine_map_xml(e, e->xml, &mapped, error) ||
+        !qm__engine_fit_xml(e, mapped, &fitted, error) ||
+        !qm__domxml_for_gates(fitted != NULL ? fitted : mapped, &gates, error))
+        return false;
+    if (e->sources->disks->len == 0)
+        *ret_xml = g_steal_pointer(&gates);
+    else if (!qm__sources_apply(gates, e->sources->disks, ret_xml, error))
+        return false;
+    qm__files_pause_on_error(e, *ret_xml, ret_xml);
+    return true;
+}
+
+bool
+qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
+{
+    qm_local note = {.generation = generation};
+    guint n = e->dom->disks->len;
+    bool ok;
+
+    memcpy(note.uuid, qm__engine_uuid(e), QM_UUID_LEN);
+    g_strlcpy(note.name, qm_vault_get_info(e->vault)->name, sizeof note.name);
+    note.resource = g_strdup(e->resource);
+    note.image_secret = g_strdup(e->params.image_secret);
+    note.mount = g_strdup(e->mount);
+    note.disks = g_new0(char *, n + 1);
+    for (guint i = 0; i < n; i++) {
+        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
+
+        note.disks[i] = g_strdup(disk->target);
+    }
+    ok = qm__local_write(qm_vault_get_url(e->vault), &note, error);
+    qm__local_clear(&note);
+    QM_CRASH_POINT(generation == 0 ? "noted-begin" : "noted");
+    return ok;
+}
+
+/* The kernel takes its time to free hundreds of GiB, for longer than libvirt
+ * waits. */
+static bool
+destroy_killed(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+               int64_t deadline, GError **error)
+{
+    GError *why = NULL;
+
+    while (!qm__engine_reconnect(e, uuid, &why) ||
+           !qm__vm_destroy(e->vm, reason, qm__engine_call(e, deadline), &why)) {
+        if (qm__remaining(deadline) < AGAIN || qm__engine_outage_lasts(e)) {
+            g_propagate_error(error, why);
+            return false;
+        }
+        g_clear_error(&why);
+        g_usleep(AGAIN);
+    }
+    return true;
+}
+
+/* libvirt waits 10 s for a QEMU that does not end by itself (it hangs, or its
+ * disks do), and a call that hangs blocks its connection: so not for longer
+ * than PATIENCE, then the process is killed and libvirt asked anew. */
+static bool
+destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+        int64_t deadline, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (reason != QM_KILL_LEFTOVER && qm__vm_started(uuid) != 0)
+        qm__engine_report(e, "destroy", "powering the guest off: %s",
+                          qm__kill_reason_text(reason));
+    if (qm__vm_destroy(e->vm, reason, MIN(deadline, qm__deadline_in(PATIENCE)),
+                       &why))
+        return true;
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT) ||
+        qm__passed(deadline)) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    if (qm__vm_kill(uuid, reason) > 0)
+        qm__engine_report(e, "destroy", "%s: QEMU killed", why->message);
+    return destroy_killed(e, uuid, reason, deadline, error);
+}
+
+bool
+qm__engine_destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
+                   int64_t deadline, GError **error)
+{
+    if (!destroy(e, uuid, reason, deadline, error))
+        return false;
+    qm__copy_remove(e, uuid, deadline);
+    return true;
+}
+
+bool
+qm__engine_clear(qm_engine *e, int64_t deadline, GError **error)
+{
+    GArray *files = qm__files_hold(e);
+    bool elsewhere = e->record.state == QM_STATE_RUNNING &&
+                     !qm__right_own(&e->record, e, NULL);
+    bool ok = destroy(e, qm__engine_uuid(e),
+                      elsewhere ? QM_KILL_NOT_OWNER : QM_KILL_LEFTOVER,
+                      deadline, error);
+
+    qm__files_let_go(e, files);
+    if (!ok)
+        return false;
+    QM_CRASH_POINT("destroyed");
+    qm__engine_pause_ended(e);
+    qm__disks_stop(e, qm__engine_call(e, deadline));
+    QM_CRASH_POINT("gates-ended");
+    qm__copy_remove(e, qm__engine_uuid(e), deadline);
+    return true;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_GUEST_LIBVIRT_JOBS_H
+#define QM_GUEST_LIBVIRT_JOBS_H
+
+/*
+ * Others at work on the VM, mostly a backup program: libvirt cannot save the
+ * guest meanwhile, and a guest whose file systems are frozen is not to be moved
+ * away from the program that will thaw them.
+ */
+#include "engine/engine-private.h"
+
+/* Before a planned move: waits a little for the end.  REFUSED: it goes on. */
+bool qm__busy_wait(qm_engine *e, GError **error);
+/* Before a stop: ends it after a little while. */
+void qm__busy_end(qm_engine *e);
+/* Are the guest's file systems frozen, as far as its agent says? */
+bool qm__busy_frozen(qm_engine *e);
+
+#endif

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * What a guest finds after a save that it had not asked for: it is paused if
+ * somebody had paused it, and its clock is right.
+ *
+ * A save pauses guests, too, and one that was cut off leaves them so.  So does
+ * a start whose domain waits until the record says that it runs.  The note
+ * "resume" of this node tells all that apart.  It is there from before a save,
+ * or such a start, until the guest runs again, or is gone:
+ *   yes     the guest ran, or is to run, and has to be resumed
+ *   paused  somebody had paused it
+ */
+#include "config.h"
+#include <string.h>
+#include "engine/engine-private.h"
+#include "virt/agent-reply.h"
+
+#define NOTE        "resume"
+#define CLOCK_TIME  (3 * QM_S) /* for the guest's agent to answer */
+#define CLOCK_AGAIN (100 * QM_MS)
+#define CLOCK_LATE  (300 * QM_MS) /* an answer: the time was old by then */
+
+/* --- pauses -------------------------------------------------------------- */
+
+static void
+write_note(qm_engine *e, const char *before, const char *now)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (g_strcmp0(before, now) != 0 &&
+        !qm__note_write(qm__engine_uuid(e), NOTE, now, &why))
+        qm__engine_report(e, "pause", "%s", why->message);
+}
+
+bool
+qm__engine_pause_begins(qm_engine *e)
+{
+    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+
+    write_note(e, note, e->record.suspended ? "paused" : "yes");
+    return note != NULL && strcmp(note, "no") != 0;
+}
+
+void
+qm__engine_pause_ours(qm_engine *e)
+{
+    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+
+    write_note(e, note, "yes");
+}
+
+void
+qm__engine_pause_ended(qm_engine *e)
+{
+    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+
+    if (note != NULL)
+        write_note(e, note, "no");
+}
+
+bool
+qm__pause_is_ours(const uint8_t *uuid)
+{
+    g_autofree char *note = qm__note_read(uuid, NOTE);
+
+    return note != NULL && strcmp(note, "no") != 0;
+}
+
+static bool
+is_suspended(qm_engine *e, qm_vm_state state)
+{
+    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+
+    return state == QM_VM_PAUSED && g_strcmp0(note, "yes") != 0;
+}
+
+bool
+qm__engine_see_pause(qm_engine *e, bool *ret_suspended, GError **error)
+{
+    qm_vm_state state;
+
+    if (e->record.state != QM_STATE_RUNNING) { /* that was seen before */
+        *ret_suspended = e->record.suspended;
+        return true;
+    }
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+        return false;
+    *ret_suspended = is_suspended(e, state);
+    return true;
+}
+
+bool
+qm__engine_pause_again(qm_engine *e, GError **error)
+{
+    if (!e->record.suspended)
+        return true;
+    qm__engine_report(e, "pause",
+                      "the guest was already paused: it stays paused");
+    return qm__vm_suspend(e->vm, qm__engine_call(e, e->t.end), error);
+}
+
+void
+qm__engine_changed(const qm_engine *e)
+{
+    qm__hints_changed(qm__engine_uuid(e), qm_vault_get_info(e->vault)->name,
+                      e->resource);
+}
+
+static bool
+write_pause(qm_engine *e, bool suspended, GError **error)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+    qm_history entry = {.time_us = g_get_real_time(),
+                        .from = QM_STATE_RUNNING,
+                        .to = QM_STATE_RUNNING,
+                        .node_id = self->id};
+
+    if (!qm__engine_acquire(e, qm__right_own, e->t.work, error))
+        return false;
+    if (e->record.state != QM_STATE_RUNNING)
+        return true;
+    e->record.suspended = suspended;
+    if (!qm_vault_write_record(e->vault, &e->record, error))
+        return false;
+    entry.sequence = e->record.sequence;
+    entry.generation = e->record.generation;
+    g_strlcpy(entry.node, self->name, sizeof entry.node);
+    g_strlcpy(entry.cause,
+              suspended ? "guest paused outside quickmig"
+                        : "guest resumed outside quickmig",
+              sizeof entry.cause);
+    qm__engine_changed(e);
+    return qm_vault_append_history(e->vault, &entry, error);
+}
+
+void
+qm__engine_note_pause(qm_engine *e, qm_vm_state state)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (e->record.state == QM_STATE_RUNNING &&
+        (state == QM_VM_RUNNING || state == QM_VM_PAUSED) &&
+        is_suspended(e, state) != e->record.suspended &&
+        !write_pause(e, !e->record.suspended, &why))
+        qm__engine_report(e, "pause", "not recorded: %s", why->message);
+}
+
+/* --- the clock ----------------------------------------------------------- */
+
+static bool
+set_clock(qm_engine *e, int64_t deadline, GError **error)
+{
+    g_autofree char *command = qm__agent_set_time(g_get_real_time());
+    g_autofree char *reply = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(e->params.hypervisor, qm__engine_uuid(e), deadline, &vm,
+                       error) &&
+           qm__vm_agent(vm, command, deadline, &reply, error) &&
+           qm__agent_read_done(reply, error);
+}
+
+/* libvirt notices a moment after the restore that the agent is there.  What
+ * took long to answer was told a time that is old by now: once more. */
+void
+qm__engine_set_clock(qm_engine *e)
+{
+    int64_t deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
+    bool late = false;
+
+    if (!e->restored || e->record.suspended || !e->dom->has_agent)
+        return;
+    for (;;) {
+        g_autoptr(GError) why = NULL;
+        int64_t began = qm__now();
+        bool done = set_clock(e, deadline, &why);
+
+        if (done && !late && qm__now() - began > CLOCK_LATE) {
+            late = true;
+            continue;
+        }
+        if (done || late) {
+            qm__engine_report(e, "clock", "set through the guest's agent");
+            return;
+        }
+        if (qm__remaining(deadline) < CLOCK_AGAIN) {
+            qm__engine_report(e, "clock", "the guest's clock is behind: %s",
+                              why->message);
+            return;
+        }
+        g_usleep(CLOCK_AGAIN);
+    }
+}

@@ -1,0 +1,360 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The end of a disk's move.  settle() asks libvirt which disk the guest has,
+ * and can be repeated after a failure at any step.
+ */
+#include "config.h"
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "disk-journal.h"
+#include "disk-move.h"
+#include "domain/disk-edit.h"
+#include "domain/domxml-direct.h"
+#include "attach.h"
+#include "ungated-luns.h"
+#include "engine/definition/disk-sources.h"
+#include "virt/vm-block.h"
+#include "virt/vm-busy.h"
+#include "virt/vm-resize.h"
+
+#define LOCK       "disk-move.lock"
+#define LOOK_AGAIN (10 * QM_MS)
+#define END_WITHIN (3 * QM_S) /* else the new LUN's gate holds up the job */
+
+bool
+qm__disk_move_lock(const uint8_t *uuid, qm_lock **ret, GError **error)
+{
+    g_autofree char *path = qm__vm_path(uuid, LOCK);
+
+    return qm__runtime_prepare(uuid, error) &&
+           qm__lock_take(path, "the move of a disk", 0, ret, error);
+}
+
+static bool
+is_link(const uint8_t *uuid, const char *alias)
+{
+    g_autofree char *socket = qm__gate_socket(uuid, alias);
+
+    return g_file_test(socket, G_FILE_TEST_IS_SYMLINK);
+}
+
+/* Does nothing if disk @target of @xml is no LUN. */
+static void
+release_lun(qm_engine *e, const char *xml, const char *target)
+{
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autoptr(GError) why = NULL;
+    const qm_disk *disk;
+
+    if (qm__domxml_parse(xml, &dom, NULL) &&
+        (disk = qm__gated_disk(dom, target)) != NULL &&
+        !qm__disk_release(e, disk, &why))
+        qm__engine_report(e, "move-disk", "LUN %d of %s is still reserved: %s",
+                          disk->url->lun, disk->url->iqn, why->message);
+}
+
+/* --- the guest stays on the old disk ------------------------------------- */
+
+static void
+discard_copy(qm_engine *e, const qm_disk_journal *j)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    qm_gate_status status;
+
+    if (j->created != NULL)
+        (void) unlink(j->created); /* libvirt may have done it */
+    if (j->alias == NULL)
+        return;
+    if (!qm__gate_get_status(qm__engine_uuid(e), j->alias, deadline, &status,
+                             NULL))
+        status.state = QM_GATE_FENCED;
+    (void) qm__gate_kill(qm__engine_uuid(e), j->alias, deadline, NULL);
+    if (status.state != QM_GATE_STANDBY) /* else it may be another's */
+        release_lun(e, j->after, j->target);
+}
+
+/* --- the guest has the new disk ------------------------------------------ */
+
+/* QEMU connects again when it has to read. */
+static bool
+await_qemu(qm_engine *e, const qm_disk_journal *j, GError **error)
+{
+    g_autofree char *socket = qm__gate_socket(qm__engine_uuid(e), j->alias);
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    qm_gate_status s;
+
+    while (qm__vm_touch_disk(e->vm, socket, deadline, error) &&
+           qm__gate_get_status(qm__engine_uuid(e), j->target, deadline, &s,
+                               error)) {
+        if (s.client_pid != 0)
+            return true;
+        g_usleep(LOOK_AGAIN);
+    }
+    return false;
+}
+
+/* QEMU keeps the socket's name, which becomes a link to the disk's own gate. */
+static bool
+swap_gates(qm_engine *e, const qm_disk_journal *j, GError **error)
+{
+    const uint8_t *uuid = qm__engine_uuid(e);
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autofree char *own = qm__gate_socket(uuid, j->target);
+    g_autofree char *link = qm__gate_socket(uuid, j->alias);
+    g_autoptr(GError) why = NULL;
+
+    if (is_link(uuid, j->alias))
+        return qm__disk_change_open(e, error);
+    if (!qm__gate_drain(uuid, j->alias, deadline, &why) &&
+        why->code != QM_ERROR_NOT_FOUND) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    if (!qm__gate_kill(uuid, j->alias, deadline, error) ||
+        !qm__gate_stop(uuid, j->target, deadline, error))
+        return false;
+    if (!qm__disk_change_open(e, error))
+        return false;
+    (void) unlink(link);
+    if (symlink(own, link) == 0)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: %s", link,
+                g_strerror(errno));
+    return false;
+}
+
+static bool
+adopt_copy(qm_engine *e, const qm_disk_journal *j, GError **error)
+{
+    g_autofree char *xml = NULL;
+
+    if (!qm__sources_reload(e, error))
+        return false;
+    xml = qm__disk_with_storage(e->xml, j->after, j->target);
+    if (!qm__disk_change_use(e, xml, error) ||
+        !qm__disk_change_store(e, "moved to other storage", j->target, error) ||
+        !qm__sources_reload(e, error))
+        return false;
+    if (j->alias != NULL)
+        return swap_gates(e, j, error) && await_qemu(e, j, error);
+    if (!qm__engine_note(e, e->record.generation, error) ||
+        !qm__gate_stop(qm__engine_uuid(e), j->target,
+                       qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__disk_change_fence(e);
+    return true;
+}
+
+/* --- either -------------------------------------------------------------- */
+
+/* Cancels the job, unless it is pivoting. */
+static bool
+end_job(qm_engine *e, const qm_disk_journal *j, bool *ret_moved, GError **error)
+{
+    int64_t patience = qm__deadline_in(END_WITHIN);
+
+    for (;;) {
+        g_autofree char *live = NULL, *disk = NULL;
+        g_autoptr(qm_storage) now = NULL;
+
+        if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.work), &live,
+                             error))
+            return false;
+        disk = qm__disk_text(live, j->target);
+        if (disk == NULL || strstr(disk, "<mirror") == NULL) {
+            *ret_moved = disk != NULL && qm__storage_parse(disk, &now, NULL) &&
+                         strcmp(now->source->source, j->source) == 0;
+            return true;
+        }
+        if (strstr(disk, "ready=\"pivot\"") == NULL) {
+            (void) qm__vm_end_copy(e->vm, j->target, false,
+                                   qm__engine_call(e, e->t.work), NULL);
+            if (j->alias != NULL && qm__passed(patience))
+                (void) qm__gate_kill(qm__engine_uuid(e), j->alias, e->t.work,
+                                     NULL);
+        }
+        g_usleep(LOOK_AGAIN);
+    }
+}
+
+static bool
+settle(qm_engine *e, const qm_disk_journal *j, bool *ret_moved, GError **error)
+{
+    if (!end_job(e, j, ret_moved, error))
+        return false;
+    if (*ret_moved && !adopt_copy(e, j, error))
+        return false;
+    if (j->resume) {
+        if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+            return false;
+        qm__engine_pause_ended(e);
+    }
+    if (!*ret_moved)
+        discard_copy(e, j);
+    qm__disk_journal_remove(qm__engine_uuid(e));
+    if (*ret_moved)
+        release_lun(e, j->before, j->target);
+    return true;
+}
+
+static bool
+pivot(qm_engine *e, qm_disk_journal *j, GError **error)
+{
+    qm_vm_state state;
+
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+        return false;
+    j->switching = true;
+    j->resume = state == QM_VM_RUNNING;
+    if (!qm__disk_journal_write(qm__engine_uuid(e), j, error))
+        return false;
+    if (j->resume) {
+        qm__engine_pause_ours(e);
+        if (!qm__vm_suspend(e->vm, qm__engine_call(e, e->t.end), error))
+            return false;
+    }
+    return qm__vm_end_copy(e->vm, j->target, true, qm__engine_call(e, e->t.end),
+                           error);
+}
+
+static bool
+take_vault(qm_engine *e, GError **error)
+{
+    qm__vault_set_deadline(e->vault, qm__engine_storage(e));
+    return qm__vault_acquired(e->vault) ||
+           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error);
+}
+
+bool
+qm__disk_move_end(qm_engine *e, bool complete, bool *ret_moved, GError **error)
+{
+    g_autoptr(qm_disk_journal) j = NULL;
+    g_autoptr(GError) why = NULL;
+
+    *ret_moved = false;
+    if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error))
+        return false;
+    j = qm__disk_journal_read(qm__engine_uuid(e));
+    if (j == NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                    "no disk is being moved");
+        return false;
+    }
+    if (!take_vault(e, error))
+        return false;
+    if (complete)
+        (void) pivot(e, j, &why); /* libvirt tells what has come of it */
+    if (!settle(e, j, ret_moved, error)) {
+        g_prefix_error(error,
+                       "%sthe next monitor completes or undoes the move: ",
+                       j->resume ? "the guest is paused, and " : "");
+        return false;
+    }
+    qm__sources_watch(e);
+    if (*ret_moved || why == NULL)
+        return true;
+    g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}
+
+/* --- for the rest of the engine ------------------------------------------ */
+
+bool
+qm__disk_move_recover(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_disk_journal) j = qm__disk_journal_read(qm__engine_uuid(e));
+    g_autoptr(qm_lock) lock = NULL;
+    qm_vm_state state;
+    bool moved;
+
+    if (j == NULL || e->record.state != QM_STATE_RUNNING ||
+        !qm__right_own(&e->record, e, NULL) ||
+        !qm__disk_move_lock(qm__engine_uuid(e), &lock, NULL))
+        return true;
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+        return false;
+    if (state == QM_VM_NONE)
+        return true;
+    if (!take_vault(e, error) || !settle(e, j, &moved, error)) {
+        g_prefix_error(error, "interrupted move of disk %s: ", j->target);
+        return false;
+    }
+    qm__engine_report(e, "move-disk", "the interrupted move of disk %s was %s",
+                      j->target, moved ? "completed" : "undone");
+    return true;
+}
+
+bool
+qm__disk_move_none(qm_engine *e, GError **error)
+{
+    g_autoptr(qm_disk_journal) j = qm__disk_journal_read(qm__engine_uuid(e));
+
+    if (j != NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "disk %s is being moved: wait, or run quickmig cancel",
+                    j->target);
+    return j == NULL;
+}
+
+bool
+qm__disk_move_may_resume(const uint8_t *uuid, GError **error)
+{
+    g_autoptr(qm_disk_journal) j = qm__disk_journal_read(uuid);
+
+    if (j == NULL || !j->switching)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "the move of disk %s is incomplete", j->target);
+    return false;
+}
+
+/* @remove: them too. */
+static bool
+find_links(qm_engine *e, bool remove)
+{
+    bool found = false;
+
+    for (guint i = 0;
+         e->dom != NULL && i < e->dom->disks->len * QM_GATE_ALIASES; i++) {
+        const qm_disk *disk = e->dom->disks->pdata[i / QM_GATE_ALIASES];
+        g_autofree char *alias =
+            qm__gate_alias(disk->target, i % QM_GATE_ALIASES);
+        g_autofree char *link = qm__gate_socket(qm__engine_uuid(e), alias);
+
+        if (!is_link(qm__engine_uuid(e), alias))
+            continue;
+        found = true;
+        if (remove)
+            (void) unlink(link);
+    }
+    return found;
+}
+
+bool
+qm__disk_move_has_links(qm_engine *e)
+{
+    return find_links(e, false);
+}
+
+/* Once the switch has begun, the copy may be the VM's disk. */
+void
+qm__disk_move_forget(qm_engine *e)
+{
+    g_autoptr(qm_disk_journal) j = qm__disk_journal_read(qm__engine_uuid(e));
+
+    (void) find_links(e, true);
+    if (j == NULL)
+        return;
+    if (j->alias != NULL && j->switching)
+        (void) qm__gate_kill(qm__engine_uuid(e), j->alias,
+                             qm__engine_call(e, e->t.end), NULL);
+    else if (j->alias != NULL)
+        discard_copy(e, j);
+    else if (j->created != NULL)
+        qm__engine_report(e, "move-disk",
+                          "the move of disk %s to %s was interrupted",
+                          j->target, j->created);
+    qm__disk_journal_remove(qm__engine_uuid(e));
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_INTEGRITY_DISK_FINGERPRINTS_H
+#define QM_INTEGRITY_DISK_FINGERPRINTS_H
+
+/*
+ * Saved memory is resumed only over the disks that it was saved with.  The
+ * record knows quickmig's own writes; a fingerprint detects those of others.
+ */
+#include "engine/engine-private.h"
+
+/* Before the gates of a saved guest end: keeps their lists of recent writes on
+ * this node, for the stop that may follow in another process. */
+void qm__fingerprint_collect(qm_engine *e, int64_t deadline);
+/* Before a migration, with the vault acquired: stores those lists for the next
+ * owner, whose gates start empty. */
+void qm__fingerprint_hand_over(qm_engine *e);
+/* At the end of a stop: if this node has left the VM saved, stores the
+ * fingerprint.  A failure is only logged; failing a stop fences the node. */
+void qm__fingerprint_store(qm_engine *e);
+/* Before a restore.  QM_FAULT_IMAGE: a disk has changed.  A saved state without
+ * a fingerprint passes. */
+bool qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error);
+
+#endif

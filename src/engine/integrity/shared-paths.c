@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Shared is what lies on a network or cluster file system, and what lies where
+ * the VM has something else that it takes along: on the same file system, or,
+ * where that is the host's root, below the same directory.
+ */
+#include "config.h"
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "base/share.h"
+#include "shared-paths.h"
+
+static bool
+is_below(const char *path, const char *dir)
+{
+    size_t length = strlen(dir);
+
+    return length > 1 && strncmp(path, dir, length) == 0 &&
+           (path[length] == '/' || dir[length - 1] == '/');
+}
+
+/* A file that is yet to be created will be on the file system of this. */
+static char *
+nearest_existing(const char *path)
+{
+    char *at = g_strdup(path);
+    struct stat st;
+
+    while (strlen(at) > 1 && qm__path_lstat(at, &st) != 0 && errno == ENOENT) {
+        g_autofree char *child = at;
+
+        at = g_path_get_dirname(child);
+    }
+    return at;
+}
+
+/* A local file system can move with the VM, as on DRBD. */
+static bool
+is_on_same_device(const char *path, const char *dir)
+{
+    g_autofree char *existing = nearest_existing(path);
+    struct stat root, there, here;
+
+    return stat("/", &root) == 0 && qm__path_stat(dir, &there) == 0 &&
+           qm__path_stat(existing, &here) == 0 && here.st_dev == there.st_dev &&
+           here.st_dev != root.st_dev;
+}
+
+/* @dir is shared.  No file server is contacted: it may hang. */
+static bool
+is_beside(const char *path, const char *dir)
+{
+    g_autoptr(qm_mount) here = qm__remote_mount(path);
+    g_autoptr(qm_mount) there = qm__remote_mount(dir);
+
+    if (is_below(path, dir))
+        return true;
+    if (here == NULL && there == NULL)
+        return is_on_same_device(path, dir);
+    return here != NULL && there != NULL &&
+           strcmp(here->device, there->device) == 0;
+}
+
+static bool
+is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
+{
+    g_autoptr(qm_mount) mount = qm__remote_mount(path);
+
+    if ((mount != NULL && mount->kind == QM_FS_SHARED) ||
+        (vault_dir != NULL && is_beside(path, vault_dir)))
+        return true;
+    for (guint i = 0; i < known->len; i++) {
+        const qm_source *s = known->pdata[i];
+
+        if (strcmp(s->source, path) == 0)
+            return true;
+    }
+    for (guint i = 0; i < known->len; i++) {
+        const qm_source *s = known->pdata[i];
+        g_autofree char *dir = s->local ? g_path_get_dirname(s->source) : NULL;
+
+        if (dir != NULL && !g_str_has_prefix(dir, "/dev") &&
+            is_beside(path, dir))
+            return true;
+    }
+    return false;
+}
+
+qm_source_kind
+qm__place_of(const qm_source *source, const char *vault_dir, const char *xml)
+{
+    g_auto(GStrv) below = qm__source_below(source);
+    g_autoptr(GPtrArray) known = NULL;
+    bool shared;
+
+    if (!qm__sources_read(xml, &known, NULL))
+        return QM_SOURCE_HOST;
+    /* A server on this host's own socket is its own. */
+    shared = source->local ? is_shared(source->source, vault_dir, known)
+                           : strstr(source->source, ":/") == NULL;
+    for (char **path = below; shared && *path != NULL; path++)
+        shared = is_shared(*path, vault_dir, known);
+    return shared ? QM_SOURCE_SHARED : QM_SOURCE_HOST;
+}

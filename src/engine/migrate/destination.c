@@ -1,0 +1,492 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The target's side of a move, ahead of migrate_from: log in to the storage,
+ * follow the image while the source writes it, and, when the record says that
+ * it is committed, take over.
+ *
+ * It acts under the VM's node lock, for one image only, and never for one that
+ * was tombstoned here.  Until the vault is its own it owns nothing: whatever
+ * goes wrong, what it loaded is destroyed, and migrate_from does the work.  It
+ * may be killed at any line.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include "base/crash.h"
+#include "base/poll-interval.h"
+#include "base/urgent.h"
+#include "engine/definition/disk-sources.h"
+#include "engine/firmware/firmware.h"
+#include "virt/vm-load.h"
+#include "hints/pace.h"
+#include "image/stream.h"
+#include "worker.h"
+#include "engine/engine-private.h"
+#include "transport.h"
+
+#define LOCK_AT_MOST   (5 * QM_S)
+#define LOOK_EVERY     (100 * QM_MS) /* at the record, while following */
+#define BEGIN_EVERY    (5 * QM_MS)   /* until the source begins to save */
+#define COMMIT_EVERY   QM_MS         /* when only the commit is awaited */
+#define BEGIN_AT_MOST  (20 * QM_S)
+#define COMMIT_AT_MOST (30 * QM_S)
+#define UNLOCK_AT_MOST QM_S
+#define CLEAR_EVERY    (500 * QM_MS)
+/* Each half of taking over: after a lost node a LUN alone may take seconds. */
+#define TAKE_AT_MOST   (10 * QM_S)
+#define FINISH_AT_MOST (20 * QM_MS) /* for the rest of what a commit writes */
+
+typedef struct {
+    qm_engine *e;
+    uint64_t image_id;
+    uint32_t source;
+    const qm_message *offer;
+    qm_image_reader *reader; /* while it reads */
+    qm_load *load;
+    int64_t next_look;
+} receiver;
+
+static bool
+refuse(const receiver *r, const char *why, GError **error)
+{
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "saved state %" PRIu64 " of VM %s is not restored here: %s",
+                r->image_id, qm_vault_get_info(r->e->vault)->name, why);
+    return false;
+}
+
+/* Is the record still about this image, on its way here?  @ret_begun: the
+ * source is saving it, or has. */
+static bool
+check_record(receiver *r, bool *ret_begun, GError **error)
+{
+    qm_record *record = &r->e->record;
+    bool about;
+
+    if (!qm_vault_read_record(r->e->vault, record, error))
+        return false;
+    *ret_begun = false;
+    if (record->image_id + 1 == r->image_id)
+        return record->owner.id == r->source ||
+               refuse(r, "another node owns it", error);
+    about =
+        record->image_id == r->image_id &&
+        (record->state == QM_STATE_SAVING || record->state == QM_STATE_SAVED) &&
+        record->target.id == qm__cluster_self(r->e->cluster)->id;
+    if (!about)
+        return refuse(r, "the migration was aborted", error);
+    *ret_begun = true;
+    return true;
+}
+
+static bool
+source_is_there(receiver *r, GError **error)
+{
+    bool member;
+
+    if (!qm__cluster_is_member(r->e->cluster, r->source, &member, error))
+        return false;
+    return member || r->e->record.state == QM_STATE_SAVED ||
+           refuse(r, "its source has left the cluster", error);
+}
+
+static bool
+check_source(receiver *r, GError **error)
+{
+    int64_t began = qm__now();
+    bool begun,
+        ok = check_record(r, &begun, error) && source_is_there(r, error);
+
+    r->next_look = qm__deadline_in(qm__check_interval(began, LOOK_EVERY));
+    return ok;
+}
+
+/* From what the source has told last: what is there, and whether the guest may
+ * be paused any moment. */
+static void
+read_ahead(const receiver *r)
+{
+    int64_t age;
+    const qm_job *source = qm__hints_other(r->e->hints, &age);
+    uint64_t here;
+
+    if (r->reader == NULL || source == NULL)
+        return;
+    qm__image_reader_is_there(r->reader, source->bytes);
+    here = qm__image_read_bytes(r->reader);
+    if (source->phase >= QM_PHASE_COPY && source->total <= here + QM_NEAR_END)
+        qm__urgent_begin();
+    else
+        qm__urgent_end();
+}
+
+static void
+close_fifo(void *fifo)
+{
+    qm__fifo_close(fifo);
+}
+
+/* The source sends no memory before it has heard that QEMU reads.  If libvirt
+ * compresses the stream, the reader is a program that it starts earlier. */
+static void
+report_qemu(const receiver *r)
+{
+    qm_engine *e = r->e;
+    qm_job *job = qm__hints_job(e->hints);
+
+    if (job->qemu == QM_QEMU_LOADING || !qm__fifo_is_read(r->load->fifo) ||
+        qm__vm_lacks_process(e->vm))
+        return;
+    job->qemu = QM_QEMU_LOADING;
+    qm__hints_tell(e->hints);
+    /* QEMU can finish loading before the commit.  Without gates it would then
+     * lock the disks, and the source could not roll back. */
+    if (qm__disks_all_gated(e))
+        qm__image_reader_on_end(r->reader, close_fifo, r->load->fifo);
+}
+
+/* With nothing to write, no broken pipe shows that QEMU failed to start. */
+static bool
+check_starting(const receiver *r, GError **error)
+{
+    struct pollfd p = {.fd = qm__fifo_fd(r->load->fifo)};
+
+    if (qm__hints_job(r->e->hints)->qemu == QM_QEMU_LOADING ||
+        poll(&p, 1, 0) <= 0)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                "libvirt has stopped reading the saved state");
+    return false;
+}
+
+static bool
+keep_going(void *opaque, GError **error)
+{
+    receiver *r = opaque;
+    qm_engine *e = r->e;
+    qm_job *job = qm__hints_job(e->hints);
+
+    qm__worker_alive(qm__engine_uuid(e));
+    if (r->reader != NULL) {
+        job->bytes = qm__image_read_bytes(r->reader);
+        if (!check_starting(r, error))
+            return false;
+        report_qemu(r);
+    }
+    qm__hints_progress(e->hints);
+    if (!qm__hints_check(e->hints, error))
+        return false;
+    read_ahead(r);
+    return !qm__passed(r->next_look) || check_source(r, error);
+}
+
+/* Looks at the record until it says what is awaited. */
+static bool
+await_record(receiver *r, qm_state state, int64_t every, int64_t at_most,
+             GError **error)
+{
+    int64_t until = MIN(qm__deadline_in(at_most), r->e->t.work);
+
+    for (;;) {
+        bool begun;
+
+        qm__worker_alive(qm__engine_uuid(r->e));
+        qm__vault_set_deadline(r->e->vault, qm__engine_call(r->e, until));
+        if (!check_record(r, &begun, error) ||
+            !qm__hints_check(r->e->hints, error))
+            return false;
+        if (begun && (r->e->record.state == state ||
+                      r->e->record.state == QM_STATE_SAVED))
+            return true;
+        if (qm__passed(until))
+            return refuse(r, "its source has stopped sending", error);
+        qm__hints_progress(r->e->hints);
+        g_usleep((gulong) every);
+    }
+}
+
+/* Asked when the vault is being acquired. */
+static bool
+right_to_receive(const qm_record *record, void *engine, GError **error)
+{
+    qm_engine *e = engine;
+
+    if (record->state == QM_STATE_SAVED &&
+        record->image_id == qm__hints_job(e->hints)->image_id &&
+        record->target.id == qm__cluster_self(e->cluster)->id &&
+        !qm__tombstone_is_set(qm__engine_uuid(e), record->image_id))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "VM %s is %s: its saved state is not meant for this node",
+                qm_vault_get_info(e->vault)->name,
+                qm_state_name(record->state));
+    return false;
+}
+
+/* What has to be so before anything is touched here: an offer may be late, or
+ * wrong.  An action that was cut off here is settled by start or stop. */
+static bool
+may_begin(receiver *r, GError **error)
+{
+    qm_engine *e = r->e;
+    g_autofree char *marker = qm__marker_get(qm__engine_uuid(e));
+    qm_vm_state state;
+    bool begun;
+
+    if (qm__tombstone_is_set(qm__engine_uuid(e), r->image_id))
+        return refuse(r, "a stop on this node has cancelled it", error);
+    if (marker != NULL)
+        return refuse(r,
+                      "an action was interrupted here: the next stop or start "
+                      "recovers it",
+                      error);
+    if (!check_record(r, &begun, error) ||
+        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+        return false;
+    return state == QM_VM_NONE ||
+           refuse(r, "a domain of this VM is active here", error);
+}
+
+static bool
+can_read(qm_engine *e, const qm_message *offer, GError **error)
+{
+    return qm__engine_need_xml(e, error) && qm__engine_need_key(e, error) &&
+           qm__engine_check_mark(e, offer->job.source_name,
+                                 offer->offer.key_mark, error);
+}
+
+bool
+qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
+{
+    qm__room_keep(qm__engine_uuid(e));
+    if (!can_read(e, offer, error) || !qm__engine_note(e, 0, error) ||
+        !qm__firmware_fetch(e, false, error) ||
+        !qm__disks_need_notes(e, error) ||
+        !qm__disks_standby(e, qm__engine_storage(e), error) ||
+        !qm__disks_check_identity(e, qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__engine_need_fencing(e);
+    qm__vault_prepare(e->vault);
+    qm__hints_phase(e->hints, QM_PHASE_READY, NULL);
+    QM_CRASH_POINT("ready");
+    return true;
+}
+
+/* The record says SAVED as soon as its first copy does. The entry in the
+ * history is what the source writes last: who takes the vault before cuts it
+ * off. One that died in between is not waited for. */
+void
+qm__receive_let_source_finish(qm_engine *e)
+{
+    int64_t until = qm__deadline_in(FINISH_AT_MOST);
+    qm_history entry;
+
+    while (!qm__vault_has_lock(e->vault) &&
+           !qm__vault_history_at(e->vault, e->record.sequence, &entry) &&
+           !qm__passed(until))
+        g_usleep(COMMIT_EVERY);
+}
+
+bool
+qm__receive_await_unlock(qm_engine *e, qm_right_fn right)
+{
+    return qm__vault_has_lock(e->vault) &&
+           qm__engine_acquire(e, right, qm__deadline_in(UNLOCK_AT_MOST), NULL);
+}
+
+static bool
+follow(receiver *r, qm_load *load, GError **error)
+{
+    const qm_following following = {keep_going, r, &r->reader};
+
+    r->load = load;
+    if (!await_record(r, QM_STATE_SAVING, BEGIN_EVERY, BEGIN_AT_MOST, error))
+        return false;
+    qm__hints_phase(r->e->hints, QM_PHASE_COPY, NULL);
+    if (!qm__engine_load(r->e, &following, load, error))
+        return false;
+    qm__hints_soon(r->e->hints, QM_PHASE_LOADED);
+    QM_CRASH_POINT("followed");
+    if (!qm__receive_await_unlock(r->e, right_to_receive) &&
+        !await_record(r, QM_STATE_SAVED, COMMIT_EVERY, COMMIT_AT_MOST, error))
+        return false;
+    qm__receive_let_source_finish(r->e);
+    return true;
+}
+
+/* A libvirtd that has just crashed will be back.  Meanwhile an action that
+ * waits for the lock ends this worker, and clears up itself. */
+static bool
+clear_later(qm_engine *e)
+{
+    qm__worker_give_way(qm__engine_uuid(e));
+    while (!qm__engine_clear(e, e->t.end, NULL)) {
+        if (qm__passed(e->t.end))
+            return false;
+        g_usleep(CLEAR_EVERY);
+    }
+    qm__engine_report(e, "receive", "the paused domain is gone");
+    return true;
+}
+
+bool
+qm__receive_drop(qm_engine *e, const GError *cause)
+{
+    g_autoptr(GError) why = NULL;
+
+    qm__worker_alive(qm__engine_uuid(e)); /* and busy no more */
+    if (!qm__engine_clear(e, e->t.end, &why)) {
+        qm__engine_report(e, "receive", "cleanup failed: %s", why->message);
+        qm__hints_phase(e->hints, QM_PHASE_FAILED, cause->message);
+        if (!clear_later(e))
+            return false;
+    }
+    qm__local_remove(qm_vault_get_url(e->vault));
+    return true;
+}
+
+/* While this worker waited for the vault the VM may have been started
+ * elsewhere: Pacemaker does not always stop it here then, so that what was
+ * loaded has to go by itself. */
+static bool
+acquire(receiver *r, GError **error)
+{
+    qm_engine *e = r->e;
+
+    qm__hints_soon(e->hints, QM_PHASE_TAKEOVER);
+    qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
+    if (qm__vault_acquired(e->vault) ||
+        qm__engine_acquire(e, right_to_receive, e->t.work, error))
+        return true;
+    if (qm__receive_drop(e, *error))
+        qm__engine_done(e);
+    return false;
+}
+
+static void
+open_hints(qm_engine *e, const qm_message *offer)
+{
+    qm_job job = offer->job;
+
+    job.side = QM_SIDE_TARGET;
+    job.phase = QM_PHASE_PREPARE;
+    job.qemu = QM_QEMU_STARTING;
+    job.bytes = job.rate = 0;
+    e->hints = qm__hints_new(&job);
+}
+
+void
+qm__engine_decline(qm_engine *e, const qm_message *offer, const GError *why)
+{
+    open_hints(e, offer);
+    qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
+}
+
+/* The source has barred it since its notes were read here. */
+static void
+unbar(qm_engine *e)
+{
+    if (!qm__engine_has_queues(e))
+        return;
+    g_clear_pointer(&e->disk_notes, g_array_unref);
+    if (qm__disks_need_notes(e, NULL))
+        qm__disks_unbar(e);
+}
+
+static bool
+receive_image(receiver *r, qm_load *load, GError **error)
+{
+    qm_engine *e = r->e;
+
+    /* From the mark on a stop or start has to find out how far it came. */
+    if (!qm__receive_prepare(e, r->offer, error) || !follow(r, load, error) ||
+        !qm__engine_mark(e, error)) {
+        qm__receive_drop(e, *error);
+        return false;
+    }
+    if (!acquire(r, error))
+        return false;
+    qm__worker_busy(qm__engine_uuid(e), TAKE_AT_MOST);
+    if (!qm__sources_keep(e, error) || !qm__engine_take_over(e, load, error))
+        return false;
+    (void) qm__engine_note(e, e->record.generation, NULL);
+    return true;
+}
+
+static receiver
+receiver_of(qm_engine *e, const qm_message *offer)
+{
+    return (receiver){.e = e,
+                      .image_id = offer->job.image_id,
+                      .source = offer->job.source,
+                      .offer = offer};
+}
+
+bool
+qm__receive_image(qm_engine *e, const qm_message *offer, GError **error)
+{
+    receiver r = receiver_of(e, offer);
+    qm_load load = {0};
+    bool ok = receive_image(&r, &load, error);
+
+    qm__urgent_end();
+    qm__engine_load_clear(&load);
+    return ok;
+}
+
+static bool
+receive_locked(qm_engine *e, const qm_message *offer, GError **error)
+{
+    const qm_transport *transport =
+        offer->job.direct ? &qm__transport_direct : &qm__transport_vault;
+    receiver r = receiver_of(e, offer);
+
+    if (!may_begin(&r, error) || !transport->receive(e, offer, error))
+        return false;
+    unbar(e);
+    qm__engine_done(e);
+    return true;
+}
+
+/* Where nodes share the TPM's directory, the source's guest has to be gone
+ * first.  That is no failure, which would end the move: migrate_from restores
+ * the VM. */
+static bool
+steps_aside(qm_engine *e, const qm_message *offer)
+{
+    if (!qm__firmware_is_taken(e) || !can_read(e, offer, NULL))
+        return false;
+    qm__hints_phase(e->hints, QM_PHASE_PREPARE,
+                    "its TPM is in use until the source node has stopped it");
+    qm__engine_report(e, "receive",
+                      "left to migrate_from: this node shares the directory of "
+                      "its TPM, which is in use");
+    return true;
+}
+
+bool
+qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    open_hints(e, offer);
+    if (steps_aside(e, offer))
+        return true;
+    if (qm__engine_lock(e, QM_WORKER_WAIT,
+                        MIN(e->t.work, qm__deadline_in(LOCK_AT_MOST)), &why) &&
+        qm__worker_register(qm__engine_uuid(e), NULL, NULL, &why) &&
+        receive_locked(e, offer, &why)) {
+        qm__worker_unregister(qm__engine_uuid(e));
+        qm__hints_phase(e->hints, QM_PHASE_DONE, NULL);
+        g_clear_pointer(&e->lock, qm__lock_release);
+        qm__engine_set_clock(e);
+        return true;
+    }
+    if (e->lock != NULL)
+        qm__worker_unregister(qm__engine_uuid(e));
+    qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
+    g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}

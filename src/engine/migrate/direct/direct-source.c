@@ -1,0 +1,413 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Direct migration on the source: libvirt sends the memory from QEMU to QEMU,
+ * and leaves the destination paused.  Once libvirt has ended the QEMU here, the
+ * commit lets the destination take over.
+ *
+ * Invariant: nothing is rolled back while libvirt may still complete the
+ * migration, and nothing is committed if it may have resumed the guest here.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <string.h>
+#include "base/bounded.h"
+#include "base/crash.h"
+#include "base/urgent.h"
+#include "domain/netmap.h"
+#include "domain/tpm.h"
+#include "engine/definition/disk-sources.h"
+#include "switchover.h"
+#include "engine/firmware/firmware.h"
+#include "virt/virt-migrate.h"
+#include "engine/fencing/file/fencing-file.h"
+#include "engine/migrate/transport.h"
+#include "engine/hotplug/disk-move.h"
+
+#define CONNECT_AT_MOST (10 * QM_S)
+#define LOOK_EVERY      (50 * QM_MS)
+#define AROUND_EVERY    (200 * QM_MS) /* at the membership and the firmware */
+#define ABORT_EVERY     (200 * QM_MS)
+#define STALLED         (30 * QM_S) /* no memory has gone out for so long */
+#define CALL_ENDS       (5 * QM_S)  /* after the commit */
+#define CHANNELS_MAX    8
+
+struct qm_link {
+    uint8_t uuid[QM_UUID_LEN];
+    virConnectPtr here, there;
+    virDomainPtr domain;
+    char *xml;    /* of the running domain */
+    bool watched; /* the close callback is registered */
+    qm_migrate_options options;
+    char *address, *xml_there; /* for options */
+    qm_virt_migration *call;
+};
+
+/* --- the connections ----------------------------------------------------- */
+
+static void
+clear_link(void *data)
+{
+    qm_link *link = data;
+
+    qm__virt_migration_free(link->call);
+    g_clear_pointer(&link->domain, virDomainFree);
+    g_clear_pointer(&link->here, virConnectClose);
+    g_clear_pointer(&link->there, virConnectClose);
+    qm__secret_free(link->xml);
+    qm__secret_free(link->xml_there);
+    g_free(link->address);
+}
+
+/* libvirt calls this before it reports the broken connection to the migration,
+ * which then resumes the guest here. */
+static void
+on_close(virConnectPtr conn, int reason, void *uuid)
+{
+    qm__switchover_doubt(uuid);
+}
+
+static bool
+close_link(void *data, GError **error)
+{
+    qm_link *link = data;
+
+    if (link->watched)
+        (void) virConnectUnregisterCloseCallback(link->there, on_close);
+    clear_link(link);
+    memset(link, 0, sizeof *link);
+    return true;
+}
+
+/* Closing waits for the other end. */
+void
+qm__link_free(qm_link *link)
+{
+    qm_migrate_state state = {0};
+    int64_t until = qm__deadline_in(CALL_ENDS);
+
+    if (link == NULL)
+        return;
+    while (link->call != NULL && !state.done && !qm__passed(until))
+        qm__virt_migration_wait(link->call, until, &state);
+    (void) qm__bounded("closing", close_link, link, clear_link,
+                       qm__deadline_in(QM_S), NULL);
+    g_atomic_rc_box_release_full(link, clear_link);
+}
+
+static bool
+read_domain(void *data, GError **error)
+{
+    qm_link *link = data;
+    char *xml = NULL;
+
+    link->domain = virDomainLookupByUUID(link->here, link->uuid);
+    if (link->domain != NULL)
+        xml = virDomainGetXMLDesc(link->domain, VIR_DOMAIN_XML_MIGRATABLE |
+                                                    VIR_DOMAIN_XML_SECURE);
+    if (xml == NULL)
+        return qm__virt_failed("reading the VM's XML", error);
+    link->xml = xml;
+    link->watched = virConnectRegisterCloseCallback(
+                        link->there, on_close,
+                        g_memdup2(link->uuid, QM_UUID_LEN), g_free) == 0;
+    return link->watched || qm__virt_failed("watching the connection", error);
+}
+
+static bool
+open_link(qm_engine *e, const qm_node *target, GError **error)
+{
+    g_autofree char *uri =
+        qm__migration_uri(e->params.migration_uri, target->name);
+    int64_t deadline = MIN(qm__deadline_in(CONNECT_AT_MOST), e->t.work);
+    qm_link *link = g_atomic_rc_box_new0(qm_link);
+
+    memcpy(link->uuid, qm__engine_uuid(e), QM_UUID_LEN);
+    if (qm__virt_connect(uri, false, deadline, &link->there, error) &&
+        qm__virt_connect(e->params.hypervisor, false,
+                         qm__engine_call(e, e->t.work), &link->here, error) &&
+        qm__bounded("reading the VM's XML", read_domain, link, clear_link,
+                    qm__engine_call(e, e->t.work), error)) {
+        e->link = link;
+        return true;
+    }
+    g_atomic_rc_box_release_full(link, clear_link);
+    return false;
+}
+
+/* --- choosing ------------------------------------------------------------ */
+
+static void
+replace(char **xml, char **next)
+{
+    if (*next == NULL)
+        return;
+    qm__secret_free(*xml);
+    *xml = g_steal_pointer(next);
+}
+
+/* What the destination lacks is not adapted: its libvirt refuses the domain. */
+static bool
+adapt_xml(qm_engine *e, const qm_node *target, GError **error)
+{
+    char **xml = &e->link->xml_there, *next = NULL;
+    g_autoptr(qm_netmap) map = NULL;
+
+    if (!qm__netmap_parse(e->params.network_map, &map, error) ||
+        !qm__netmap_apply(map, target->name, e->link->xml, xml, error) ||
+        !qm__tpm_keep_text(*xml, &next, error))
+        return false;
+    replace(xml, &next);
+    if ((e->sources->direct[0] != NULL || qm__disk_move_has_links(e)) &&
+        !qm__engine_add_gates(e, *xml, &next, error))
+        return false;
+    replace(xml, &next);
+    qm__files_pause_on_error(e, *xml, xml);
+    next = qm__files_claim(e, *xml);
+    replace(xml, &next);
+    return true;
+}
+
+static bool
+is_configured(const qm_engine *e, GError **error)
+{
+    const char *uri = e->params.migration_uri;
+
+    if (uri != NULL &&
+        (e->params.image_secret == NULL || qm__migration_uri_is_encrypted(uri)))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+                "%s; run: quickmig set %s migration_uri=qemu+ssh://%%n/system",
+                uri == NULL ? "it has no migration_uri"
+                            : "the VM has an image_secret: migration_uri must "
+                              "use TLS or SSH",
+                qm_vault_get_info(e->vault)->name);
+    return false;
+}
+
+/* Each channel is a thread on both nodes; 0: a single stream. */
+static unsigned
+channels(const qm_engine *e)
+{
+    unsigned n = e->params.migration_channels;
+
+    if (n == 0)
+        n = CLAMP(g_get_num_processors() / 4, 2, CHANNELS_MAX);
+    return n > 1 ? n : 0;
+}
+
+static bool
+choose(qm_engine *e, const qm_node *target, GError **error)
+{
+    g_autofree char *why = NULL;
+    qm_link *link;
+
+    if (!is_configured(e, error) || !qm__transport_may_run(e, &why, error) ||
+        (why != NULL && !qm__transport_may_pause(e, why, error)) ||
+        !open_link(e, target, error) || !adapt_xml(e, target, error))
+        return false;
+    link = e->link;
+    e->copy = why == NULL ? QM_COPY_LIVE : QM_COPY_PAUSED;
+    link->address =
+        qm__migration_address(e->params.migration_address, target->name);
+    link->options = (qm_migrate_options){
+        .xml = link->xml_there,
+        .uri = link->address,
+        .live = why == NULL,
+        .tls = e->params.migration_tls || e->params.image_secret != NULL,
+        .channels = channels(e),
+        .source_here = strstr(e->params.hypervisor, ":///") != NULL,
+    };
+    qm__engine_report(e, "mode", "direct%s%s%s",
+                      link->options.tls ? ", with TLS" : "",
+                      why != NULL ? ", paused: " : "", why != NULL ? why : "");
+    return true;
+}
+
+/* --- migrating ----------------------------------------------------------- */
+
+typedef struct {
+    qm_engine *e;
+    int64_t deadline;
+    qm_migrate_state state;
+    unsigned changes; /* of the live view, as logged */
+    uint64_t sent;    /* bytes */
+    int64_t sent_at;  /* when that last grew; 0: QEMU has not begun */
+    int64_t next_around, next_abort;
+    GError *abort; /* why it is to end; NULL: it is not */
+    bool lost;     /* the destination may be unreachable */
+} migration;
+
+static bool
+look_at_copy(migration *m, GError **error)
+{
+    qm_job *job = qm__hints_job(m->e->hints);
+    qm_live_view view;
+
+    if (!qm__transport_look(m->e, &m->changes, &view, error))
+        return false;
+    /* libvirt's job also covers the start of the destination's QEMU. */
+    if (view.progress.processed > m->sent ||
+        (m->sent_at == 0 && view.progress.total > 0))
+        m->sent_at = qm__now();
+    m->sent = MAX(m->sent, view.progress.processed);
+    job->bytes = m->sent;
+    job->rate = view.progress.rate;
+    if (view.progress.total > 0)
+        job->total = m->sent + view.progress.remaining;
+    qm__hints_progress(m->e->hints);
+    if (m->sent_at == 0 || qm__now() - m->sent_at < STALLED)
+        return true;
+    m->lost = true;
+    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+                "QEMU has sent nothing for %" PRIi64 " s: check the migration "
+                "network, and that ports 49152 to 49215 are open",
+                STALLED / QM_S);
+    return false;
+}
+
+static bool
+look(migration *m, GError **error)
+{
+    qm_engine *e = m->e;
+
+    if (!qm__hints_check(e->hints, error) || !look_at_copy(m, error))
+        return false;
+    if (qm__passed(m->deadline)) {
+        m->lost = true;
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_CANCELLED,
+            "the migration did not finish within the timeout of migrate_to");
+        return false;
+    }
+    if (!qm__passed(m->next_around))
+        return true;
+    m->next_around = qm__deadline_in(AROUND_EVERY);
+    if (m->state.paused_at == 0)
+        qm__firmware_watch(e);
+    m->lost = !qm__cluster_still_whole(e->cluster, error);
+    return !m->lost;
+}
+
+static void
+on_pause(migration *m)
+{
+    qm__urgent_begin();
+    if (m->e->paused_at == 0)
+        m->e->paused_at = m->state.paused_at;
+    qm__hints_soon(m->e->hints, QM_PHASE_PAUSED);
+}
+
+/* Until the guest has left, or libvirt's call has returned. */
+static void
+follow(migration *m)
+{
+    qm_virt_migration *call = m->e->link->call;
+
+    while (!m->state.left && !m->state.done && !qm__passed(m->e->t.end)) {
+        int64_t until = qm__deadline_in(LOOK_EVERY);
+
+        qm__virt_migration_wait(call, until, &m->state);
+        if (m->state.paused_at != 0)
+            on_pause(m);
+        if (m->state.arrived) {
+            qm__live_ended(m->e->live);
+            QM_CRASH_POINT("arrived");
+        }
+        if (!qm__passed(until) || m->state.arrived)
+            continue;
+        if ((m->abort != NULL || !look(m, &m->abort)) &&
+            qm__passed(m->next_abort)) {
+            qm__live_ended(m->e->live);
+            m->lost = m->lost || !qm__cluster_still_whole(m->e->cluster, NULL);
+            qm__virt_migration_abort(call, m->lost);
+            m->next_abort = qm__deadline_in(ABORT_EVERY);
+        }
+    }
+}
+
+/* A QEMU that has ended may have been resumed first, unless libvirt's reply can
+ * still arrive, or has. */
+static bool
+has_left(migration *m)
+{
+    qm_link *link = m->e->link;
+
+    if (m->state.left && !m->state.done && virConnectIsAlive(link->there) == 1)
+        return true;
+    while (!m->state.done && !qm__passed(m->e->t.end))
+        qm__virt_migration_wait(link->call, m->e->t.end, &m->state);
+    return m->state.left && m->state.done && m->state.error == NULL;
+}
+
+static bool
+fail(migration *m, GError **error)
+{
+    qm_engine *e = m->e;
+
+    if (m->state.error != NULL)
+        qm__switchover_doubt(qm__engine_uuid(e));
+    if (m->abort != NULL)
+        g_propagate_error(error, g_steal_pointer(&m->abort));
+    else if (m->state.error != NULL)
+        g_propagate_error(error, g_error_copy(m->state.error));
+    else
+        g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                    "libvirt has not completed the migration on this node; see "
+                    "its log");
+    return false;
+}
+
+static bool
+commit(migration *m, int64_t began, GError **error)
+{
+    qm_engine *e = m->e;
+    g_autofree char *to =
+        g_strconcat("memory sent to ", e->record.target.name, NULL);
+    g_autofree char *cause = qm__transport_cause(e, to);
+    qm_job *job = qm__hints_job(e->hints);
+    qm_figures figures = {.cause = cause, .duration_us = qm__now() - began};
+    qm_live_view view;
+
+    QM_CRASH_POINT("left");
+    /* libvirt forgets its final figures with the domain. */
+    qm__live_look(e->live, &view);
+    figures.bytes = MAX(m->sent, view.progress.processed);
+    if (!qm__switchover_commit(e, &figures, error))
+        return false;
+    job->bytes = figures.bytes;
+    job->pause_ms = (uint32_t) (figures.pause_us / QM_MS);
+    qm__hints_soon(e->hints, QM_PHASE_COMMITTED);
+    qm__engine_report(e, "sent", "%" PRIu64 " bytes in %" PRIi64 " ms",
+                      figures.bytes, figures.duration_us / QM_MS);
+    return true;
+}
+
+static bool
+transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
+{
+    migration m = {.e = e, .deadline = deadline};
+    qm_link *link = e->link;
+    int64_t began = qm__now();
+    bool ok;
+
+    if (!qm__sources_shelve_snapshots(e, error) ||
+        !qm__switchover_begin(e, QM_ROLE_SOURCE, e->record.image_id, error) ||
+        !qm__transport_limit_pause(e, deadline, error) ||
+        !qm__transport_steer(e, false, deadline, error) ||
+        !qm__virt_migrate(link->domain, link->there, &link->options,
+                          &link->call, error))
+        return false;
+    QM_CRASH_POINT("migrating");
+    follow(&m);
+    ok = has_left(&m) ? commit(&m, began, error) : fail(&m, error);
+    g_clear_error(&m.abort);
+    return ok;
+}
+
+const qm_transport qm__transport_direct = {
+    .direct = true,
+    .choose = choose,
+    .transfer = transfer,
+    .receive = qm__receive_direct,
+};

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Waiting until this VM's memory may be copied.  A guest that runs goes on
+ * running meanwhile.  A queue that cannot be used keeps nobody waiting.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <unistd.h>
+#include "queue-wait.h"
+#include "worker.h"
+#include "engine/engine-private.h"
+
+#define LOOK_FIRST (50 * QM_MS)
+#define LOOK_LAST  QM_S
+#define NEED_MAX   (86400 * QM_S)
+#define LATER      "later" /* note: the process that starts it */
+
+static int64_t
+need_of(qm_engine *e, uint64_t bytes)
+{
+    uint64_t rate = qm__engine_rate(e);
+
+    return rate > 0 ? MIN(qm__transfer_time(bytes, rate), NEED_MAX) : 0;
+}
+
+static bool
+await(qm_engine *e, qm_wish *wish, bool move, GError **error)
+{
+    int64_t nap = LOOK_FIRST;
+    qm_turn_verdict verdict;
+
+    for (;;) {
+        g_autoptr(GError) why = NULL;
+
+        if (!qm__turn_look(e->turn, wish, &verdict, &why)) {
+            if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY)) {
+                qm__engine_report(e, "turn", "%s", why->message);
+                return true;
+            }
+            verdict = QM_TURN_WAIT;
+        }
+        if (verdict == QM_TURN_GO)
+            return true;
+        if (verdict == QM_TURN_LATE) {
+            e->late = true;
+            g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
+                        "VM %s: timed out waiting for other saves and restores "
+                        "on this node",
+                        qm_vault_get_info(e->vault)->name);
+            return false;
+        }
+        if (move && !qm__cluster_still_whole(e->cluster, error))
+            return false;
+        qm__worker_alive(qm__engine_uuid(e)); /* if this is one */
+        g_usleep((gulong) nap);
+        nap = MIN(2 * nap, LOOK_LAST);
+    }
+}
+
+bool
+qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline, bool move,
+                     GError **error)
+{
+    qm_wish wish = {.deadline = deadline};
+    int64_t began = qm__now();
+    g_autoptr(GError) why = NULL;
+    qm_turn_verdict verdict;
+
+    if (e->turn != NULL)
+        return true;
+    if (!qm__turn_ask(qm__engine_uuid(e), &e->turn, &why) ||
+        !qm__turn_look(e->turn, &wish, &verdict, &why)) {
+        qm__engine_report(e, "turn", "%s", why->message);
+        return true;
+    }
+    if (verdict == QM_TURN_GO) /* mostly: what it needs is not asked then */
+        return true;
+    wish.need = need_of(e, bytes);
+    qm__engine_report(
+        e, "turn", "waiting: the memory of %d other VMs is being copied here",
+        QM_TURNS);
+    if (!await(e, &wish, move, error)) {
+        qm__engine_end_turn(e);
+        return false;
+    }
+    qm__engine_report(e, "turn", "it came after %" PRIi64 " s",
+                      (qm__now() - began) / QM_S);
+    return true;
+}
+
+void
+qm__engine_end_turn(qm_engine *e)
+{
+    g_clear_pointer(&e->turn, qm__turn_end);
+}
+
+/* --- a start that goes on by itself -------------------------------------- */
+
+bool
+qm__engine_say_later(qm_engine *e, GError **error)
+{
+    g_autofree char *text = g_strdup_printf("%d\n", (int) getpid());
+
+    return qm__note_write(qm__engine_uuid(e), LATER, text, error);
+}
+
+bool
+qm__engine_is_later(const qm_engine *e)
+{
+    g_autofree char *path = qm__vm_path(qm__engine_uuid(e), "lock");
+    g_autofree char *text = qm__note_read(qm__engine_uuid(e), LATER);
+    pid_t holder;
+
+    return text != NULL && qm__lock_holder(path, &holder, NULL) && holder > 0 &&
+           g_ascii_strtoll(text, NULL, 10) == holder;
+}

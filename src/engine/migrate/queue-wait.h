@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_MIGRATE_QUEUE_WAIT_H
+#define QM_MIGRATE_QUEUE_WAIT_H
+
+/*
+ * When this VM's memory may be copied; see migrate/queue.h.
+ */
+#include "engine/engine.h"
+
+/* Waits for it, for a copy of @bytes that has to be done by @deadline.
+ * BUSY, and e->late: it would come too late.  CANCELLED: a node was lost in a
+ * @move. */
+bool qm__engine_take_turn(qm_engine *e, uint64_t bytes, int64_t deadline,
+                          bool move, GError **error);
+/* The copy is over: somebody else's turn. */
+void qm__engine_end_turn(qm_engine *e);
+
+/* A start whose turn comes too late for Pacemaker's timeout goes on in a
+ * process of its own, which has the VM's lock and says so: to a monitor the VM
+ * is there. */
+bool qm__engine_say_later(qm_engine *e, GError **error);
+bool qm__engine_is_later(const qm_engine *e);
+
+#endif

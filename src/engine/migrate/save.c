@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Saving: RUNNING -> SAVING -> SAVED.  The guest stays here, paused, with its
+ * memory, until the commit is durable; whatever fails before it, the guest
+ * goes on.  After the commit it never resumes here.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <poll.h>
+#include "base/crash.h"
+#include "base/patience.h"
+#include "base/urgent.h"
+#include "engine/fencing/file/file-owners.h"
+#include "engine/engine-private.h"
+#include "virt/vm-states.h"
+#include "engine/migrate/direct/switchover.h"
+#include "transport.h"
+
+#define TARGET_FIRST QM_S /* how long a target that is taking over has */
+#define AGAIN_AFTER  (500 * QM_MS) /* a save that failed */
+#define TRIES_MAX    2             /* more, after errors that may not pass */
+
+/* The guest goes on from its memory, with its disks: a gate may have died
+ * meanwhile, which is perhaps why the save failed. */
+static bool
+resume_guest(qm_engine *e, GError **error)
+{
+    if (!qm__disks_mend(e, qm__engine_storage(e), error))
+        return false;
+    if (e->record.suspended) /* by somebody, before */
+        return true;
+    if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__engine_pause_ended(e);
+    QM_CRASH_POINT("resumed-back");
+    qm__engine_report(
+        e, "rollback", "the guest runs again after %" PRIi64 " ms",
+        e->paused_at != 0 ? (qm__now() - e->paused_at) / QM_MS : 0);
+    return true;
+}
+
+/* A libvirtd that was restarted is back soon. */
+static bool
+reconnect(qm_engine *e, GError **error)
+{
+    qm_patience patience = {.until = qm__engine_half(e)};
+    GError *why = NULL;
+
+    while (!qm__engine_reconnect(e, qm__engine_uuid(e), &why)) {
+        if (!qm__patience_again(&patience, why)) {
+            g_propagate_error(error, why);
+            return false;
+        }
+        g_clear_error(&why);
+    }
+    return true;
+}
+
+/* Before the commit nothing is lost.  @ret_committed: it turns out that it is
+ * after the commit.  A guest that cannot be resumed is the caller's business:
+ * what matters here is that the record is right. */
+static bool
+roll_back(qm_engine *e, const char *why, bool *ret_committed, GError **error)
+{
+    qm_figures figures = {.cause = why};
+    g_autoptr(GError) also = NULL;
+    qm_decision d;
+    bool settled;
+
+    *ret_committed = false;
+    /* It must not suspend a guest that goes on. */
+    g_clear_pointer(&e->live, qm__live_free);
+    if (!reconnect(e, error) || !qm__switchover_recover(e, true, error))
+        return false;
+    if (qm__switchover_is_committed(&e->record)) {
+        *ret_committed = true;
+        return true;
+    }
+    settled = qm__engine_transition(e, QM_EVENT_ROLLBACK, &figures,
+                                    qm__engine_storage(e), &d, error);
+    QM_CRASH_POINT("rolled-back");
+    if (e->record.state == QM_STATE_SAVED && qm__vault_acquired(e->vault)) {
+        g_clear_error(error);
+        *ret_committed = true;
+        return true;
+    }
+    if (settled && d.row->action == QM_ACTION_RESUME && !resume_guest(e, &also))
+        qm__engine_report(e, "rollback", "the guest cannot be resumed: %s",
+                          also->message);
+    return settled;
+}
+
+bool
+qm__engine_finish_switchover(qm_engine *e, GError **error)
+{
+    bool owner, committed;
+
+    if (!qm__engine_try_as_owner(e, &owner, error))
+        return false;
+    if (!owner || e->record.state != QM_STATE_SAVING ||
+        !qm__switchover_is_ours(qm__engine_uuid(e), e->record.generation))
+        return true;
+    return qm__engine_need_xml(e, error) &&
+           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error) &&
+           roll_back(e, "the migration was interrupted", &committed, error);
+}
+
+/* The commit was cut off in between its two copies by a target that had seen
+ * the first: it owns the VM, of this image, and has lifted the generation. */
+static bool
+taken_over(qm_engine *e, const qm_node *target, const qm_record *begun)
+{
+    g_autoptr(GError) ignored = NULL; /* then it is not known */
+    qm_record now;
+
+    return target != NULL && qm_vault_read_record(e->vault, &now, &ignored) &&
+           now.image_id == begun->image_id &&
+           now.generation > begun->generation && now.owner.id == target->id &&
+           (now.state == QM_STATE_RESTORING || now.state == QM_STATE_RUNNING);
+}
+
+/* @why is consumed.  true: it was committed after all. */
+static bool
+save_failed(qm_engine *e, const qm_node *target, const qm_record *begun,
+            GError *why, GError **error)
+{
+    g_autofree char *cause = g_strdup_printf("save: %s", why->message);
+    g_autoptr(GError) also = NULL;
+    bool committed;
+
+    qm__vault_set_deadline(e->vault, qm__engine_storage(e));
+    if (taken_over(e, target, begun)) {
+        qm__engine_report(
+            e, "save", "the state was saved, and the target has taken over: %s",
+            why->message);
+        g_error_free(why);
+        return true;
+    }
+    qm__engine_report(e, "save", "failed: %s", why->message);
+    /* The record says SAVING still.  Nobody promises that the guest stays
+     * paused: a libvirtd that is restarted resumes it. */
+    if (!roll_back(e, cause, &committed, &also)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_LOST,
+                    "save failed, and the vault cannot be updated: the next "
+                    "stop or start recovers it (%s; %s)",
+                    why->message, also->message);
+        g_error_free(why);
+        return false;
+    }
+    if (!committed) {
+        g_propagate_error(error, why);
+        return false;
+    }
+    qm__engine_report(e, "save", "the state was saved after all: continuing");
+    g_error_free(why);
+    return true;
+}
+
+static bool
+commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
+{
+    g_autofree char *cause = qm__transport_cause(e, "state saved");
+    qm_figures figures = {.cause = cause,
+                          .bytes = length,
+                          .duration_us = qm__now() - began,
+                          .pause_us = qm__now() - e->paused_at};
+    qm_decision d;
+
+    if (!qm__engine_transition(e, QM_EVENT_COMMIT, &figures,
+                               qm__engine_storage(e), &d, error)) {
+        e->ran_on = g_error_matches(*error, QM_ERROR, QM_ERROR_REFUSED);
+        return false;
+    }
+    if (e->hints != NULL) {
+        qm__hints_job(e->hints)->pause_ms =
+            (uint32_t) (figures.pause_us / QM_MS);
+        qm__hints_soon(e->hints, QM_PHASE_COMMITTED);
+    }
+    QM_CRASH_POINT("committed");
+    qm__engine_report(e, "saved",
+                      "%" PRIu64 " bytes in %" PRIi64 " ms, %.0f MB/s", length,
+                      figures.duration_us / QM_MS,
+                      (double) length / (double) MAX(figures.duration_us, 1));
+    return true;
+}
+
+/* The target takes over at this moment: freeing a guest's memory now, or
+ * telling of the commit, would take the time from it. */
+static void
+let_target_go_first(qm_engine *e)
+{
+    int64_t until = qm__deadline_in(TARGET_FIRST), age;
+    const qm_job *target;
+    g_autoptr(GError) ignored = NULL;
+
+    if (e->hints == NULL)
+        return;
+    while (!qm__passed(until)) {
+        struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+
+        if (!qm__hints_check(e->hints, &ignored))
+            g_clear_error(&ignored);
+        target = qm__hints_other(e->hints, &age);
+        if (target == NULL || age > TARGET_FIRST ||
+            qm__job_steps_aside(target) || qm__phase_ended(target->phase))
+            return;
+        (void) poll(&p, 1, qm__remaining_ms(until));
+    }
+}
+
+/* Committed: a leftover here costs memory and is cleared by the stop that
+ * follows; it is no reason to call the save a failure. */
+static void
+leave(qm_engine *e)
+{
+    g_autoptr(GError) why = NULL;
+
+    let_target_go_first(e);
+    if (e->hints != NULL)
+        qm__hints_tell(e->hints);
+    g_clear_pointer(&e->live, qm__live_free);
+    g_clear_pointer(&e->link, qm__link_free);
+    if (!qm__engine_clear(e, e->t.end, &why))
+        qm__engine_report(e, "save", "cleanup failed: %s", why->message);
+}
+
+/* What has to be put right before a guest can be saved.  Gates that died, or
+ * that hold writes back since a start was cut off, or have lost their target:
+ * QEMU does not suspend a guest before its writes are done.  A guest that was
+ * saved by an action that was cut off, or @again: QEMU does not do that again
+ * before the guest has run in between. That image does not count any more: the
+ * record says SAVING with a new id. */
+static bool
+wake(qm_engine *e, bool again, GError **error)
+{
+    qm_vm_state state;
+
+    return qm__disks_mend(e, qm__engine_storage(e), error) &&
+           qm__disks_await(e, qm__engine_storage(e), error) &&
+           qm__vm_wake(e->vm, qm__engine_call(e, e->t.end), error) &&
+           qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
+                            error) &&
+           (state != QM_VM_PAUSED || (e->record.suspended && !again) ||
+            qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error));
+}
+
+/* What had to be waited for before says nothing about how long the next save
+ * will take. */
+bool
+qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
+                      GError **error)
+{
+    uint64_t length;
+    int64_t began = qm__now();
+
+    return qm__engine_stream(e, target, deadline, &length, error) &&
+           commit(e, length, began, error);
+}
+
+/* From the entry to SAVING up to the commit.  @error: not NULL. */
+static bool
+transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
+{
+    bool again = qm__engine_pause_begins(e);
+    const qm_transport *t =
+        e->transport != NULL ? e->transport : &qm__transport_vault;
+    bool ok;
+
+    e->paused_at = 0; /* of a save that failed */
+    e->ran_on = false;
+    if (e->hints != NULL)
+        qm__hints_phase(e->hints, QM_PHASE_COPY, NULL);
+    ok = wake(e, again, error) && t->transfer(e, target, deadline, error);
+    qm__urgent_end();
+    return ok;
+}
+
+bool
+qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
+                GError **error)
+{
+    qm_figures figures = {.target = target};
+    GError *why = NULL;
+    qm_decision d;
+    bool resets = target != NULL && e->transport == &qm__transport_vault &&
+                  qm__files_get_reset(e);
+
+    /* Without the key nothing is begun: never in the clear instead. */
+    if (!qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error) ||
+        !qm__engine_see_pause(e, &figures.suspended, error) ||
+        !qm__engine_transition(e, QM_EVENT_MOVE, &figures, deadline, &d, error))
+        return false;
+    /* An earlier run, cut off, may have got as far as the commit: then its
+     * image must not be touched. */
+    if (d.row->action == QM_ACTION_SAVE &&
+        !transfer(e, target, deadline, &why) &&
+        !save_failed(e, target, &d.next, why, error))
+        return false;
+    /* The guest must not run while its files belong to root.  leave() reports a
+     * failure. */
+    if (resets)
+        (void) qm__engine_clear(e, e->t.end, NULL);
+    /* The guest stays paused until the destination has the vault. */
+    if (target != NULL)
+        qm__vault_yield(e->vault);
+    leave(e);
+    return true;
+}
+
+/* What was away may be back.  The storage gets as many tries as there is time
+ * for, and so does whoever resumes a guest that is being saved.  A libvirtd
+ * that is restarted, and a gate that dies under a guest that is being paused,
+ * look like errors that do not pass: those get a few. */
+bool
+qm__engine_save_again(qm_engine *e, const GError *why, int64_t until,
+                      unsigned *tries)
+{
+    bool away = e->ran_on || qm__is_lost(why) ||
+                g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND);
+    bool strange = g_error_matches(why, QM_ERROR, QM_ERROR_IO) ||
+                   g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+
+    if ((!away && !(strange && *tries < TRIES_MAX)) ||
+        e->record.state != QM_STATE_RUNNING ||
+        qm__remaining(until) < AGAIN_AFTER)
+        return false;
+    qm__engine_report(e, "save", "failed: %s; trying again", why->message);
+    *tries += strange;
+    g_usleep(AGAIN_AFTER);
+    return true;
+}
+
+/* --- what the last save cost --------------------------------------------- */
+
+static void
+find_last_save(qm_engine *e)
+{
+    g_autoptr(GArray) entries = NULL;
+    g_autoptr(GError) ignored = NULL;
+
+    if (e->last_save_known)
+        return;
+    e->last_save_known = true;
+    if (!qm_vault_read_history(e->vault, &entries, &ignored))
+        return; /* then it is not known */
+    for (guint i = 0; i < entries->len; i++) {
+        const qm_history *h = &g_array_index(entries, qm_history, i);
+
+        if (h->to == QM_STATE_SAVED && h->bytes > 0 && h->duration_us > 0)
+            e->last_save = *h;
+    }
+}
+
+uint64_t
+qm__engine_rate(qm_engine *e)
+{
+    find_last_save(e);
+    if (e->last_save.duration_us == 0)
+        return 0;
+    return (uint64_t) ((double) e->last_save.bytes * QM_S /
+                       (double) e->last_save.duration_us);
+}
+
+uint64_t
+qm__engine_last_bytes(qm_engine *e)
+{
+    find_last_save(e);
+    return e->last_save.bytes;
+}

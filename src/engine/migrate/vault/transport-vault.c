@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The memory is saved to the vault, and the destination reads it from there.
+ * This needs no set-up, and the image survives the failure of either node.
+ */
+#include "config.h"
+#include "image/room.h"
+#include "engine/migrate/transport.h"
+
+static bool
+fits(const qm_engine *e, GError **error)
+{
+    const qm_vault_info *info = qm_vault_get_info(e->vault);
+
+    if (info->image_capacity < e->dom->memory) {
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_NO_SPACE,
+            "make the vault larger: it has space for %" G_GUINT64_FORMAT
+            " MiB, the VM's memory needs %" G_GUINT64_FORMAT " MiB (%s)",
+            info->image_capacity >> 20, qm__room_to_save(e->dom->memory) >> 20,
+            qm_vault_get_url(e->vault));
+        return false;
+    }
+    return true;
+}
+
+/* A live save sends pages again that the guest has written meanwhile. */
+static bool
+has_room(const qm_engine *e, char **ret_why)
+{
+    uint64_t have = qm_vault_get_info(e->vault)->image_capacity;
+    uint64_t need = qm__room_to_move_live(e->dom->memory);
+
+    if (have >= need)
+        return true;
+    *ret_why =
+        g_strdup_printf("the vault has space for %" G_GUINT64_FORMAT
+                        " MiB, a live save needs %" G_GUINT64_FORMAT " MiB",
+                        have >> 20, need >> 20);
+    return false;
+}
+
+static bool
+choose(qm_engine *e, const qm_node *target, GError **error)
+{
+    g_autofree char *why = NULL;
+
+    e->copy = QM_COPY_PAUSED;
+    if (!fits(e, error) || !qm__transport_may_run(e, &why, error))
+        return false;
+    if (why == NULL) {
+        e->copy = QM_COPY_ONCE;
+        if (e->params.mode == QM_MODE_QUICK)
+            why = g_strdup("mode=quick");
+        else if (has_room(e, &why))
+            e->copy = QM_COPY_LIVE;
+    }
+    if (e->precopy && e->copy != QM_COPY_LIVE) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s", why);
+        return false;
+    }
+    if (why != NULL && !qm__transport_may_pause(e, why, error))
+        return false;
+    qm__engine_report(e, "mode", "%s%s%s",
+                      e->copy == QM_COPY_LIVE ? "live" : "quick",
+                      why != NULL ? ": " : "", why != NULL ? why : "");
+    return true;
+}
+
+const qm_transport qm__transport_vault = {
+    .choose = choose,
+    .transfer = qm__engine_save_image,
+    .receive = qm__receive_image,
+};

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Neither the vault nor libvirt is used: both may hang with the file server.
+ */
+#include "config.h"
+#include "domain/sources.h"
+#include "virt/stall.h"
+#include "share-outage.h"
+#include "vault/definition.h"
+
+static qm_mount *
+outage_at(const char *path)
+{
+    return path[0] != '/' || qm__path_responds(path, NULL)
+               ? NULL
+               : qm__remote_mount(path);
+}
+
+qm_mount *
+qm__outage_of_guest(const uint8_t *uuid)
+{
+    g_autoptr(GPtrArray) mounts = qm__mounts_read();
+    g_autoptr(GHashTable) checked = g_hash_table_new(NULL, NULL);
+    g_auto(GStrv) files = qm__vm_open_files(uuid);
+    qm_mount *hung = NULL;
+
+    for (char **f = files; f != NULL && *f != NULL && hung == NULL; f++) {
+        qm_mount *m = qm__mounts_find(mounts, *f);
+
+        if (m != NULL && g_hash_table_add(checked, m))
+            hung = outage_at(m->dir);
+    }
+    return hung;
+}
+
+/* A QEMU that is starting or exiting waits for files that it does not list. */
+static qm_mount *
+outage_of_definition(const char *vault)
+{
+    g_autoptr(qm_definition) d = qm__definition_find(vault, NULL);
+    g_autoptr(GPtrArray) disks = NULL;
+    qm_mount *hung = NULL;
+
+    if (d == NULL || !qm__sources_read(d->xml, &disks, NULL))
+        return NULL;
+    for (guint i = 0; i < disks->len && hung == NULL; i++)
+        hung = outage_at(((const qm_source *) disks->pdata[i])->source);
+    return hung;
+}
+
+qm_mount *
+qm__outage_of_vm(const uint8_t *uuid, const char *vault)
+{
+    qm_mount *hung = qm__outage_of_guest(uuid);
+
+    if (hung == NULL)
+        hung = outage_at(vault);
+    return hung != NULL ? hung : outage_of_definition(vault);
+}
+
+qm_mount *
+qm__outage_of_node(void)
+{
+    g_autoptr(GPtrArray) mounts = qm__mounts_read();
+    qm_mount *hung = NULL;
+
+    for (guint i = 0; i < mounts->len && hung == NULL; i++) {
+        const qm_mount *m = mounts->pdata[i];
+
+        if (m->kind != QM_FS_LOCAL)
+            hung = outage_at(m->dir);
+    }
+    return hung;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_SHARE_OUTAGE_H
+#define QM_SHARE_OUTAGE_H
+
+/*
+ * Finds a mount whose server does not respond; NULL: there is none.  Each mount
+ * costs one request, or a few seconds when an outage begins.  Caller unrefs.
+ */
+#include "base/share.h"
+#include "engine/engine.h"
+
+/* Among the files that the VM's QEMU has open. */
+qm_mount *qm__outage_of_guest(const uint8_t *uuid);
+/* Among those, its @vault, and the disks of its definition. */
+qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
+/* Among all mounts: any of them can block libvirtd. */
+qm_mount *qm__outage_of_node(void);
+
+/* action/without-vault.c.  Does the guest run here, as far as its note, its
+ * process and its gates show, while a file server keeps it waiting?  @why: what
+ * the monitor has failed with; NULL: nothing yet, and only the guest's files
+ * count. */
+bool qm__engine_is_stalled(qm_engine *e, const GError *why);
+/* Like qm__engine_vouched(), but only if libvirt confirms it. */
+bool qm__engine_is_live(qm_engine *e, GError **error);
+
+#endif

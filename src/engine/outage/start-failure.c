@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Finds out whether a start failed for its storage.  libvirt reports a disk
+ * that it cannot open like any other failure, so the storage itself is asked,
+ * or QEMU where nothing else can open it.
+ */
+#include "config.h"
+#include "start-failure.h"
+#include "engine/engine-private.h"
+#include "virt/disk-host.h"
+#include "virt/vm-scratch.h"
+#include "storage-wait.h"
+#include "vault/vault-storage.h"
+#include "engine/definition/vm-layers.h"
+
+#define ANSWER_TIME (10 * QM_S)
+#define PROBE_TIME  (20 * QM_S)
+
+static bool
+reach_layer(const qm_layer *layer, const qm_disk_host *host, uint64_t *version,
+            GError **error)
+{
+    g_autoptr(qm_open_disk) disk = NULL;
+    uint8_t block[QM_DISK_BLOCK];
+
+    if (!qm__disk_open(layer, host, false, &disk, error) ||
+        (disk->readable && !qm__disk_read(disk, 0, block, sizeof block, error)))
+        return false;
+    if (layer->use != QM_USE_SHARED)
+        *version += disk->size + (uint64_t) disk->mtime_us;
+    return true;
+}
+
+static qm_disk_host
+host_of(const qm_engine *e)
+{
+    return qm__disk_host(e->params.hypervisor,
+                         MIN(qm__deadline_in(ANSWER_TIME), e->t.end));
+}
+
+/* A snapshot records a gated LUN as the socket of a gate that does not run. */
+static bool
+is_gate(qm_engine *e, const qm_layer *layer)
+{
+    g_autofree char *socket =
+        qm__gate_socket(qm__engine_uuid(e), layer->target);
+
+    return g_strcmp0(layer->host, socket) == 0;
+}
+
+/* What a start opens. */
+static bool
+list_layers(qm_engine *e, GPtrArray **ret, GError **error)
+{
+    g_autoptr(GPtrArray) layers = NULL;
+
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__vm_layers(e->xml, e->sources, e->record.state == QM_STATE_SAVED,
+                       &layers, error) ||
+        !qm__layers_read_only(e->xml, layers, error))
+        return false;
+    for (guint i = layers->len; i-- > 0;)
+        if (is_gate(e, layers->pdata[i]))
+            g_ptr_array_remove_index(layers, i);
+    *ret = g_steal_pointer(&layers);
+    return true;
+}
+
+bool
+qm__engine_reach_storage(qm_engine *e, uint64_t *ret_version, GError **error)
+{
+    g_autoptr(GPtrArray) layers = NULL;
+    g_autoptr(GPtrArray) for_qemu = g_ptr_array_new();
+    qm_disk_host host = host_of(e);
+    uint64_t version = 0;
+
+    qm__vault_set_deadline(e->vault, host.deadline);
+    if (!qm_vault_read_record(e->vault, &e->record, error) ||
+        !list_layers(e, &layers, error))
+        return false;
+    qm__disk_complete_chains(layers, &host);
+    for (guint i = 0; i < layers->len; i++) {
+        qm_layer *layer = layers->pdata[i];
+        g_autoptr(GError) why = NULL;
+
+        host = host_of(e);
+        if (reach_layer(layer, &host, &version, &why))
+            continue;
+        if (layer->element == NULL ||
+            !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
+        }
+        g_ptr_array_add(for_qemu, layer);
+    }
+    if (for_qemu->len > 0 &&
+        !qm__probe_disks(host.uri, e->xml, for_qemu,
+                         MIN(qm__deadline_in(PROBE_TIME), e->t.end), error))
+        return false;
+    *ret_version = version;
+    return true;
+}
+
+/* QEMU has no deadline for opening a network disk, so it uses up the start's.
+ */
+static bool
+may_have_hung_in_qemu(qm_engine *e, const GError *failure)
+{
+    g_autoptr(GPtrArray) layers = NULL;
+
+    if (failure->code != QM_ERROR_TIMEOUT || e->xml == NULL ||
+        !list_layers(e, &layers, NULL))
+        return false;
+    for (guint i = 0; i < layers->len; i++)
+        if (((qm_layer *) layers->pdata[i])->element != NULL)
+            return true;
+    return false;
+}
+
+/* A target that is starting answers without its LUNs or access lists, and a
+ * file system that is not mounted is an empty directory. */
+static bool
+may_be_outage(const qm_engine *e, const GError *error)
+{
+    if (error->domain != QM_ERROR)
+        return false;
+    switch ((qm_error_code) error->code) {
+    case QM_ERROR_IO:
+    case QM_ERROR_TIMEOUT:
+    case QM_ERROR_LOST:
+    case QM_ERROR_NOT_FOUND:
+    case QM_ERROR_AUTH:
+        return true;
+    case QM_ERROR_UNFORMATTED:
+        return e->url != NULL && qm__vault_directory(e->url) != NULL;
+    default:
+        return false;
+    }
+}
+
+/* Storage that the start has waited for in vain may be back by now. */
+static bool
+is_outage(qm_engine *e, const GError *failure)
+{
+    g_autoptr(GError) why = NULL;
+    uint64_t version;
+
+    if (e->unmounted)
+        return true;
+    if (!may_be_outage(e, failure))
+        return false;
+    if (e->storage_failed || qm__is_lost(failure) ||
+        may_have_hung_in_qemu(e, failure))
+        return true;
+    return e->vault != NULL && e->vm != NULL &&
+           qm__remaining(e->t.end) > QM_S &&
+           !qm__engine_reach_storage(e, &version, &why) &&
+           (may_be_outage(e, why) ||
+            g_error_matches(why, QM_ERROR, QM_ERROR_BUSY));
+}
+
+static void
+record(qm_engine *e, int64_t failed_at, bool finished)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__storage_wait_add(e->resource, &e->params, failed_at, finished,
+                              &why))
+        qm__engine_report(e, "storage", "an outage would need a cleanup: %s",
+                          why->message);
+}
+
+/* Only a file system that hangs makes a start miss its deadlines. */
+void
+qm__engine_start_begins(qm_engine *e)
+{
+    record(e, e->began + e->t.action, false);
+}
+
+void
+qm__engine_start_ended(qm_engine *e, const GError *failure)
+{
+    if (failure == NULL || !is_outage(e, failure)) {
+        qm__storage_wait_remove(e->resource);
+        return;
+    }
+    record(e, qm__now(), true);
+    qm__engine_report(e, "storage",
+                      "the storage is unreachable; quickmigd allows a start on "
+                      "this node again when it is back");
+}

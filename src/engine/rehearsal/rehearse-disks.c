@@ -1,0 +1,487 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A rehearsal's storage.  Files, devices and gated LUNs reach QEMU through
+ * stand-ins (virt/disk-stand-in.h); it opens other network disks itself,
+ * read-only.
+ *
+ * Invariant: QEMU gets no image whose header could lead it to another file.  So
+ * every chain is spelled out to its end, and it parses only raw and qcow2.
+ */
+#include "config.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "domain/domxml-direct.h"
+#include "trial.h"
+#include "engine/fencing/fencing.h"
+#include "virt/disk-host.h"
+#include "virt/disk-stand-in.h"
+#include "storage/reservation.h"
+#include "base/url.h"
+#include "base/share.h"
+
+/* QEMU's docs/interop/qcow2.txt */
+#define QCOW2_VERSION_BYTE   7
+#define QCOW2_BACKING_OFFSET 8
+#define QCOW2_FEATURE_BYTE   79
+#define QCOW2_DATA_FILE      0x04
+
+typedef struct {
+    qm_trial *t;
+    qm_disk_host host;
+    xmlNode *element;
+    unsigned index;
+    const char *target;
+    bool writable;
+    GPtrArray *layers;
+    guint described; /* the first layers, which the XML names */
+} disk_job;
+
+static bool
+refuse(GError **error, const char *name, const char *problem)
+{
+    g_set_error(error, QM_ERROR, QM_ERROR_READ_ONLY, "%s: %s", name, problem);
+    return false;
+}
+
+/* --- what a read-only open does not show --------------------------------- */
+
+static bool
+check_writable(qm_lun *lun, const qm_url *url, bool allow_unfenced,
+               int64_t deadline, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    uint32_t keys;
+    bool held;
+
+    if (!qm__pr_check_usable(lun, deadline, &keys, &held, &why) &&
+        !(allow_unfenced &&
+          g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    return !qm__lun_info(lun)->read_only ||
+           refuse(error, url->text, "the LUN is write-protected");
+}
+
+static bool
+check_lun(qm_engine *e, const qm_disk *disk, GError **error)
+{
+    const qm_url *url = disk->url;
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
+    qm_disk_note is = {.where = qm__disk_where(url->iqn, url->lun)};
+    g_autoptr(qm_lun) lun = NULL;
+    char *secret = NULL;
+    bool ok;
+
+    if (url->user != NULL && !qm__vm_secret(e->vm, qm__url_secret_name(url),
+                                            deadline, &secret, error))
+        return false;
+    params.chap_secret = secret;
+    ok = qm__lun_open(&params, deadline, &lun, error);
+    qm__secret_free(secret);
+    if (!ok)
+        return false;
+    g_strlcpy(is.target, disk->target, sizeof is.target);
+    g_strlcpy(is.serial, qm__lun_info(lun)->serial, sizeof is.serial);
+    is.size = qm__lun_info(lun)->size;
+    return qm__disk_compare(e, &is, url->text, error) &&
+           (disk->read_only ||
+            check_writable(lun, url, e->params.allow_unfenced, deadline,
+                           error));
+}
+
+static bool
+is_write_protected(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), read_only = 0;
+
+    if (fd < 0)
+        return false;
+    (void) ioctl(fd, BLKROGET, &read_only); /* it fails for a file */
+    (void) close(fd);
+    return read_only != 0;
+}
+
+static bool
+check_vault(qm_engine *e, GError **error)
+{
+    qm_vault_params params = {.url = e->params.vault,
+                              .chap_secret = e->vault_secret};
+    const char *path = qm__vault_path(e->url);
+    qm_vault_space space;
+
+    if (!qm__vault_inspect(&params, qm__engine_call(e, e->t.end), &space,
+                           error) ||
+        (path != NULL && !qm__trial_check_creatable(path, error)))
+        return false;
+    return !(space.read_only || (path != NULL && is_write_protected(path))) ||
+           refuse(error, params.url, "the LUN is write-protected");
+}
+
+/* access() also accepts a directory or a device with an execute bit. */
+static bool
+check_program(const char *path, GError **error)
+{
+    if (access(path, X_OK) != 0)
+        return refuse(error, path, g_strerror(errno));
+    return g_file_test(path, G_FILE_TEST_IS_REGULAR) ||
+           refuse(error, path, "it is not a regular file");
+}
+
+bool
+qm__trial_check_storage(qm_trial *t, GError **error)
+{
+    qm_engine *e = t->e;
+
+    if (!check_vault(e, error)) {
+        g_prefix_error(error, "vault ");
+        return false;
+    }
+    if (!qm__disks_need_notes(e, error))
+        return false;
+    if (e->dom->disks->len > 0 && !check_program(QM_GATE_PROGRAM, error))
+        return false;
+    for (guint i = 0; i < e->dom->disks->len; i++) {
+        const qm_disk *disk = e->dom->disks->pdata[i];
+
+        if (!check_lun(e, disk, error)) {
+            g_prefix_error(error, "disk %s: ", disk->target);
+            return false;
+        }
+    }
+    return qm__fencing_attached.identify(e, qm__engine_call(e, e->t.end),
+                                         error);
+}
+
+static bool
+needs_direct_io(const xmlNode *disk)
+{
+    const xmlNode *driver = qm__walk_child(disk, "driver");
+
+    return driver != NULL && (qm__walk_has(driver, "cache", "none") ||
+                              qm__walk_has(driver, "cache", "directsync"));
+}
+
+static bool
+rejects_direct_io(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_DIRECT);
+
+    if (fd < 0)
+        return errno == EINVAL;
+    (void) close(fd);
+    return false;
+}
+
+/* A disk's label also applies to its backing files. */
+static bool
+may_relabel(const xmlNode *disk)
+{
+    const xmlNode *source = qm__walk_child(disk, "source");
+
+    for (const xmlNode *n = source != NULL ? source->children : NULL; n != NULL;
+         n = n->next)
+        if (qm__walk_is(n, "seclabel") && qm__walk_has(n, "model", "dac") &&
+            qm__walk_has(n, "relabel", "no"))
+            return false;
+    return true;
+}
+
+/* @node: NULL, or the element that names it. */
+static bool
+check_path(const disk_job *j, const qm_layer *l, const xmlNode *node,
+           bool relabel, GError **error)
+{
+    bool write = j->writable && l->use != QM_USE_BACKING;
+    struct stat st;
+
+    if (!qm__trial_check_access(j->t, l->path, write, relabel, error))
+        return false;
+    if (node != NULL && stat(l->path, &st) == 0 &&
+        (S_ISREG(st.st_mode)
+             ? qm__walk_has(node, "type", "block")
+             : j->writable && qm__walk_has(node, "type", "file")))
+        return refuse(error, l->path,
+                      S_ISREG(st.st_mode) ? "type='block' needs a block device"
+                                          : "type='file' needs a regular file");
+    if (write && is_write_protected(l->path))
+        return refuse(error, l->path, "the device is write-protected");
+    return !needs_direct_io(j->element) || !rejects_direct_io(l->path) ||
+           refuse(error, l->path,
+                  "its file system lacks the O_DIRECT that this cache mode "
+                  "needs");
+}
+
+/* --- layers -------------------------------------------------------------- */
+
+static void
+complete_chains(void *data)
+{
+    disk_job *j = data;
+
+    qm__disk_complete_chains(j->layers, &j->host);
+}
+
+/* Its source in the boot XML is the socket of a gate that does not run. */
+static bool
+bypass_gate(const disk_job *j, qm_layer *l, GError **error)
+{
+    const qm_disk *gated = qm__gated_disk(j->t->e->dom, j->target);
+    g_autofree char *socket =
+        qm__gate_socket(qm__engine_uuid(j->t->e), j->target);
+
+    if (gated == NULL || g_strcmp0(l->host, socket) != 0)
+        return true;
+    if (!qm_url_parse(gated->url->text, &l->lun, error))
+        return false;
+    g_free(l->lun->user);
+    g_free(l->lun->secret);
+    g_free(l->name);
+    g_clear_pointer(&l->protocol, g_free);
+    l->lun->user = g_strdup(gated->url->user);
+    l->lun->secret = g_strdup(gated->url->secret);
+    l->name = g_strdup(gated->url->text);
+    return true;
+}
+
+/* qm__layers_of_disk() skips read-only disks and drives. */
+static bool
+read_layers(disk_job *j, GError **error)
+{
+    xmlNode *copy = xmlCopyNode(j->element, 1);
+    g_autofree char *text = NULL;
+    bool squashed = false;
+
+    (void) xmlUnsetProp(copy, BAD_CAST "device");
+    qm__walk_drop(qm__walk_child(copy, "readonly"));
+    text = qm__walk_text(j->element->doc, copy);
+    xmlFreeNode(copy);
+    if (!qm__layers_of_disk(text, j->target, j->layers, error))
+        return false;
+    j->described = j->layers->len;
+    for (guint i = 0; i < j->described; i++) {
+        qm_layer *l = j->layers->pdata[i];
+
+        if (!bypass_gate(j, l, error) ||
+            (l->pool != NULL &&
+             !j->host.volume_path(&j->host, l->pool, l->volume, &l->path,
+                                  error)) ||
+            (l->path != NULL && !qm__path_responds(l->path, error)))
+            return false;
+        squashed |= l->path != NULL && access(l->path, R_OK) != 0;
+    }
+    if (squashed)
+        qm__trial_as_qemu(j->t, complete_chains, j);
+    else
+        complete_chains(j);
+    return true;
+}
+
+typedef struct {
+    const qm_layer *layer;
+    const qm_disk_host *host;
+    qm_open_disk *disk;
+    GError **error;
+} opening;
+
+static void
+open_layer(void *data)
+{
+    opening *o = data;
+
+    g_clear_pointer(&o->disk, qm__disk_close);
+    (void) qm__disk_open(o->layer, o->host, false, &o->disk, o->error);
+}
+
+/* @header: QM_DISK_BLOCK bytes.  NULL: @error. */
+static qm_open_disk *
+read_header(const disk_job *j, const qm_layer *l, uint8_t *header,
+            GError **error)
+{
+    opening o = {l, &j->host, NULL, error};
+
+    open_layer(&o);
+    if (o.disk != NULL && !o.disk->readable) /* root_squash */
+        qm__trial_as_qemu(j->t, open_layer, &o);
+    if (o.disk != NULL &&
+        !qm__disk_read(o.disk, 0, header, QM_DISK_BLOCK, error))
+        g_clear_pointer(&o.disk, qm__disk_close);
+    return o.disk;
+}
+
+static bool
+serve(disk_job *j, const qm_layer *l, qm_open_disk *disk, bool qcow2,
+      xmlNode *node, GError **error)
+{
+    qm_trial *t = j->t;
+    g_autofree char *number = g_strdup_printf("%u", t->stand_ins->len);
+    g_autofree char *socket = NULL;
+    uint8_t uuid[QM_UUID_LEN];
+    qm_stand_in *stand_in;
+
+    qm__scratch_uuid(QM_SCRATCH_REHEARSAL, uuid);
+    socket = qm__gate_socket(uuid, number);
+    disk->deadline = t->e->t.work;
+    if (!qm__stand_in_start(disk, qcow2, socket, t->uid, &stand_in, error))
+        return false;
+    g_ptr_array_add(t->stand_ins, stand_in);
+    qm__scratch_serve_layer(node, socket, l->format);
+    g_hash_table_insert(t->names, g_steal_pointer(&socket), g_strdup(l->name));
+    return true;
+}
+
+static bool
+is_layer(const disk_job *j, guint i)
+{
+    return i < j->layers->len &&
+           ((const qm_layer *) j->layers->pdata[i])->depth == i;
+}
+
+/* @node: in and out: the element of layer @i, and of the next; NULL: QEMU does
+ * not get that layer. */
+static bool
+open_and_serve(disk_job *j, guint i, xmlNode **node, GError **error)
+{
+    static const uint8_t no_backing[8];
+    const qm_layer *l = j->layers->pdata[i];
+    bool qcow2 = g_strcmp0(l->format, "qcow2") == 0, opaque;
+    uint8_t header[QM_DISK_BLOCK];
+    qm_open_disk *disk = read_header(j, l, header, error);
+    xmlNode *own = g_steal_pointer(node);
+
+    if (disk == NULL || own == NULL) {
+        qm__disk_close(disk);
+        return disk != NULL;
+    }
+    opaque = qcow2 ? header[QCOW2_VERSION_BYTE] >= 3 &&
+                         (header[QCOW2_FEATURE_BYTE] & QCOW2_DATA_FILE)
+                   : g_strcmp0(l->format, "raw") != 0 &&
+                         (l->format != NULL || i > 0);
+    if (!serve(j, l, disk, qcow2 && !opaque, own, error))
+        return false;
+    if (opaque) {
+        qm__scratch_note_inspected(j->t->scratch, "the format of %s", l->name);
+        qm__scratch_make_opaque(own);
+    } else if (qcow2 && is_layer(j, i + 1)) {
+        *node = qm__scratch_child(own, "backingStore");
+        return true;
+    } else if (qcow2 && !l->described && j->t->doubt == NULL &&
+               memcmp(header + QCOW2_BACKING_OFFSET, no_backing, 8) != 0) {
+        j->t->doubt = g_strdup_printf(
+            "cannot follow the backing file of %s: name it in <backingStore>",
+            l->name);
+    }
+    qm__scratch_end_chain(own);
+    return true;
+}
+
+static void
+leave_to_qemu(disk_job *j, guint i, xmlNode **node)
+{
+    const qm_layer *l = j->layers->pdata[i];
+    xmlNode *own = g_steal_pointer(node);
+
+    if (own == NULL)
+        return;
+    if (i == 0)
+        qm__scratch_make_read_only(own, j->index);
+    if (is_layer(j, i + 1)) {
+        *node = qm__scratch_child(own, "backingStore");
+        return;
+    }
+    if (!l->described && g_strcmp0(l->format, "qcow2") == 0)
+        qm__scratch_note_inspected(j->t->scratch, "the backing chain of %s",
+                                   l->name);
+    qm__scratch_end_chain(own);
+}
+
+static bool
+is_gated(const qm_layer *l)
+{
+    return l->lun != NULL && l->host != NULL;
+}
+
+static bool
+serve_chain(disk_job *j, GError **error)
+{
+    bool relabel = may_relabel(j->element);
+    xmlNode *node = j->element;
+
+    for (guint i = 0; i < j->layers->len; i++) {
+        const qm_layer *l = j->layers->pdata[i];
+        bool described = i < j->described;
+
+        if (described && l->path == NULL && !is_gated(l))
+            leave_to_qemu(j, i, &node);
+        else if ((l->path != NULL &&
+                  !check_path(j, l, described ? node : NULL, relabel, error)) ||
+                 !open_and_serve(j, i, &node, error))
+            return false;
+    }
+    return true;
+}
+
+/* libvirt would start without it. */
+static bool
+is_optional(const xmlNode *disk)
+{
+    const xmlNode *source = qm__walk_child(disk, "source");
+
+    return source != NULL && qm__walk_has(source, "startupPolicy", "optional");
+}
+
+static bool
+serve_disk(qm_trial *t, xmlNode *element, unsigned index, GError **error)
+{
+    g_autofree char *target =
+        qm__walk_get(qm__scratch_child(element, "target"), "dev");
+    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autoptr(GError) why = NULL;
+    disk_job j = {.t = t,
+                  .host = qm__disk_host(t->e->params.hypervisor,
+                                        qm__engine_call(t->e, t->e->t.end)),
+                  .element = element,
+                  .index = index,
+                  .target = target != NULL ? target : "?",
+                  .writable = qm__walk_child(element, "readonly") == NULL &&
+                              !qm__walk_has(element, "device", "cdrom"),
+                  .layers = layers};
+    bool optional = is_optional(element);
+
+    if (read_layers(&j, &why) && !is_layer(&j, 0)) { /* an empty drive */
+        qm__scratch_make_read_only(element, index);
+        qm__scratch_end_chain(element);
+        return true;
+    }
+    if (why == NULL && serve_chain(&j, &why))
+        return true;
+    if (optional && g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
+        qm__walk_drop(element);
+        return true;
+    }
+    g_propagate_prefixed_error(error, g_steal_pointer(&why),
+                               "disk %s: ", j.target);
+    return false;
+}
+
+bool
+qm__trial_serve_disks(qm_trial *t, GError **error)
+{
+    xmlNode *devices =
+        qm__scratch_child(xmlDocGetRootElement(t->scratch->doc), "devices");
+    unsigned index = 0;
+
+    for (xmlNode *n = devices->children, *next; n != NULL; n = next) {
+        next = n->next;
+        if (qm__walk_is(n, "disk") && !serve_disk(t, n, index++, error))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Between two actions Pacemaker appears idle and shows a VM where it was or
+ * will be.  The vault has its real location.
+ */
+#include "config.h"
+#include <string.h>
+#include "arrival.h"
+#include "base/timeouts.h"
+#include "ops/cluster/cluster-retry.h"
+#include "pacemaker/placement.h"
+#include "vault/long-cause.h"
+
+bool
+qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
+                    const char *node, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autofree char *cause = NULL;
+    qm_record r;
+
+    if (!qm__vm_ref_open(ctx, target, 0, &vault, error) ||
+        !qm_vault_read_record(vault, &r, error))
+        return false;
+    if (r.state == QM_STATE_RUNNING && strcmp(r.owner.name, node) == 0)
+        return true;
+    if (error == NULL)
+        return false;
+    cause = qm__vault_whole_cause(vault, r.sequence, r.cause);
+    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                "%s does not run on %s: its vault says %s%s%s: %s",
+                qm_vault_get_info(vault)->name, node, qm_state_name(r.state),
+                qm__has_owner(&r) ? " on " : "",
+                qm__has_owner(&r) ? r.owner.name : "", cause);
+    return false;
+}
+
+static bool
+judge(const qm_op_context *ctx, const qm_vm_ref *target, const qm_placement *at,
+      qm_arrival *ret, GError **error)
+{
+    guint n = at->nodes != NULL ? g_strv_length(at->nodes) : 0;
+
+    if (at->blocked) {
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "Pacemaker has blocked %s: crm_mon -1rf shows why",
+                    target->resource);
+        return false;
+    }
+    if (at->pending != NULL || at->failed)
+        return true;
+    ret->nowhere = n == 0;
+    if (n == 1 && qm__arrival_confirm(ctx, target, at->nodes[0], NULL))
+        ret->node = g_strdup(at->nodes[0]);
+    return true;
+}
+
+bool
+qm__arrival_poll(const qm_op_context *ctx, const qm_vm_ref *target,
+                 qm_arrival *ret, GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+    bool ok;
+
+    memset(ret, 0, sizeof *ret);
+    if (!qm__placement_poll(target->resource, "", &at, &place, error))
+        return false;
+    ok = judge(ctx, target, &at, ret, error);
+    qm__placement_clear_look(&at);
+    return ok;
+}
+
+void
+qm__arrival_clear(qm_arrival *arrival)
+{
+    g_clear_pointer(&arrival->node, g_free);
+    arrival->nowhere = false;
+}

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A move's constraint is added only if the scheduler would then move the VM
+ * and interrupt nothing else, and removed only if the VM would then stay.
+ */
+#include "config.h"
+#include <poll.h>
+#include "base/timeouts.h"
+#include "ops/cluster/cluster-retry.h"
+#include "ops/diagnose/explain.h"
+#include "move-guard.h"
+#include "ops/cluster/planning.h"
+#include "ops/diagnose/share-status.h"
+
+#define CALL     (20 * QM_S)
+#define TRIES    3
+#define RETRY_MS 700
+
+static bool
+check_place(const qm_place *place, const char *node, GError **error)
+{
+    if (!place->found) {
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                    "no node of this cluster has the name %s", node);
+        return false;
+    }
+    if (!place->online)
+        return qm__refuse(error, "%s is offline", node);
+    if (place->standby)
+        return qm__refuse(error, "%s is in standby: quickmig undrain %s", node,
+                          node);
+    return !place->unusable ||
+           qm__refuse(error, "%s is in maintenance, or not usable now", node);
+}
+
+bool
+qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
+               const char *resource, const char *node, qm_job *job,
+               GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+    qm_node from, to;
+    bool ok = false;
+
+    if (!qm__require_file_server(ctx, resource, error) ||
+        !qm__placement_look(resource, node, qm__deadline_in(CALL), &at, &place,
+                            error))
+        return false;
+    if (!at.found || !at.ours)
+        (void) qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
+                          resource);
+    else if (!at.managed)
+        (void) qm__refuse_unmanaged(ctx, resource, error);
+    else if (at.blocked)
+        (void) qm__refuse(error, "Pacemaker does not manage %s now", resource);
+    else if (at.nodes == NULL || at.nodes[0] == NULL)
+        (void) qm__refuse(error, "%s does not run", resource);
+    else if (at.nodes[1] != NULL || at.pending != NULL)
+        (void) qm__refuse(error, "%s cannot be moved now: %s", resource,
+                          at.pending != NULL ? at.pending
+                                             : "it runs on two nodes");
+    else
+        ok = check_place(&place, node, error) &&
+             qm__cluster_node(cluster, at.nodes[0], &from, error) &&
+             qm__cluster_node(cluster, node, &to, error);
+    qm__placement_clear_look(&at);
+    if (!ok)
+        return false;
+    g_strlcpy(job->resource, resource, sizeof job->resource);
+    job->source = from.id;
+    job->target = to.id;
+    g_strlcpy(job->source_name, from.name, sizeof job->source_name);
+    g_strlcpy(job->target_name, to.name, sizeof job->target_name);
+    return true;
+}
+
+bool
+qm__move_choose(const qm_op_context *ctx, const qm_move_request *request,
+                const char *resource, char **ret_node, GPtrArray **ret_effects,
+                GError **error)
+{
+    const qm_move_query query = {resource, request->node,
+                                 request->only_migrate};
+    g_autoptr(qm_planner) p = NULL;
+
+    return qm__planner_query(ctx, true, &p, error) &&
+           qm__plan_best_move(p, &query, ret_node, ret_effects, error) &&
+           (*ret_node != NULL ||
+            qm__refuse(error, "no other node can run %s: see quickmig hosts",
+                       request->vm));
+}
+
+static bool
+simulate(const qm_op_context *ctx, const qm_job *job, bool only_migrate,
+         GPtrArray **ret_effects, GError **error)
+{
+    const qm_move_query query = {job->resource, job->target_name, only_migrate};
+    g_autoptr(qm_planner) p = NULL;
+
+    return qm__planner_query(ctx, false, &p, error) &&
+           qm__plan_move(p, &query, ret_effects, error);
+}
+
+static char *
+refusal(const qm_job *job)
+{
+    return g_strdup_printf("%s runs on %s: it is not moved to %s", job->name,
+                           job->source_name, job->target_name);
+}
+
+bool
+qm__move_approve(const qm_op_context *ctx, const qm_move_request *request,
+                 const qm_job *job, GPtrArray **effects, GError **error)
+{
+    g_autofree char *what = refusal(job);
+    g_autofree char *harm = NULL;
+
+    if (*effects == NULL &&
+        !simulate(ctx, job, request->only_migrate, effects, error))
+        return false;
+    if (qm__effects_can_force(*effects, job->resource))
+        return qm__effects_accept(ctx, *effects, request->force, what, error);
+    harm = qm__effects_harm(*effects);
+    return qm__refuse(error, "%s: %s", what, harm);
+}
+
+bool
+qm__move_add_constraint(const qm_op_context *ctx,
+                        const qm_move_request *request, const qm_job *job,
+                        const GPtrArray *accepted, GError **error)
+{
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(GPtrArray) effects = NULL;
+    g_autoptr(GError) why = NULL;
+    g_autofree char *what = refusal(job);
+    bool ok = qm__placement_lock(&lock, &why) &&
+              simulate(ctx, job, request->only_migrate, &effects, &why) &&
+              qm__effects_recheck(effects, accepted, what, &why);
+
+    /* Ctrl-C also kills the scheduler. */
+    if (qm__op_cancelled(ctx)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
+                    "%s runs on %s: the move was interrupted", job->name,
+                    job->source_name);
+        return false;
+    }
+    if (ok)
+        return qm__placement_move(job->resource, job->target_name,
+                                  qm__deadline_in(CALL), error);
+    g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}
+
+/* False if unknown. */
+static bool
+needs_constraint(const qm_op_context *ctx, const char *resource)
+{
+    for (unsigned i = 0; i < TRIES; i++) {
+        g_autoptr(qm_planner) p = NULL;
+        bool needed;
+
+        if (qm__planner_query(ctx, false, &p, NULL) &&
+            qm__plan_needs_constraint(p, resource, &needed, NULL))
+            return needed;
+        (void) poll(NULL, 0, RETRY_MS); /* a sleep: no descriptors */
+    }
+    return false;
+}
+
+bool
+qm__move_keeps_constraint(const qm_op_context *ctx, const char *resource,
+                          const char *node, bool quiet)
+{
+    bool keeps = needs_constraint(ctx, resource);
+
+    if (keeps && !quiet)
+        qm__op_warn(ctx,
+                    "%s is kept on %s, which it would leave again by its other "
+                    "constraints, until: crm_resource --clear --resource %s",
+                    resource, node, resource);
+    return keeps;
+}
+
+void
+qm__move_remove_constraint(const qm_op_context *ctx, const char *resource,
+                           const char *from, const char *to)
+{
+    g_autoptr(GPtrArray) own = g_ptr_array_new();
+    g_autoptr(GError) why = NULL;
+
+    g_ptr_array_add(own, (gpointer) resource);
+    if (!qm__withdraw_moves(ctx, own, from, to, qm__deadline_in(CALL), &why))
+        qm__op_warn(ctx,
+                    "the move's constraint is left (%s): crm_resource --clear "
+                    "--resource %s",
+                    why->message, resource);
+}
+
+bool
+qm__move_refuse_unmoved(const qm_op_context *ctx, const qm_job *job,
+                        const char *node, GError **error)
+{
+    g_autoptr(GPtrArray) effects = NULL;
+    g_autofree char *harm = simulate(ctx, job, false, &effects, NULL)
+                                ? qm__effects_harm(effects)
+                                : NULL;
+
+    return qm__refuse(error, "%s runs on %s: %s", job->name, node,
+                      harm != NULL ? harm
+                                   : "Pacemaker did not move it; see its "
+                                     "failures and scores (crm_mon -1rf, "
+                                     "crm_simulate -sL)");
+}

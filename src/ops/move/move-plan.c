@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Checks a migration and predicts its cost.  Changes nothing.
+ */
+#include "config.h"
+#include "base/units.h"
+#include "boot-watch.h"
+#include "virt/virt-migrate.h"
+#include "ops/check/hardware.h"
+#include "image/room.h"
+#include "move-plan.h"
+#include "ops/diagnose/share-status.h"
+
+static void add_check(qm_move_plan *p, const char *what, bool ok,
+                      const char *format, ...) G_GNUC_PRINTF(4, 5);
+
+static void
+add_check(qm_move_plan *p, const char *what, bool ok, const char *format, ...)
+{
+    qm_plan_check c = {what, ok, NULL};
+    va_list ap;
+
+    va_start(ap, format);
+    c.text = g_strdup_vprintf(format, ap);
+    va_end(ap);
+    g_array_append_val(p->checks, c);
+}
+
+static void
+free_check(gpointer c)
+{
+    g_free(((qm_plan_check *) c)->text);
+}
+
+static guint
+failures(const qm_move_plan *p)
+{
+    guint n = 0;
+
+    for (guint i = 0; i < p->checks->len; i++)
+        n += !g_array_index(p->checks, qm_plan_check, i).ok;
+    return n;
+}
+
+static bool
+check_pacemaker(qm_move_plan *p, GError **error)
+{
+    const qm_move_survey *l = &p->survey;
+    const qm_move_query query = {.vm = l->target->resource, .node = p->target};
+    /* The effects include the destination's objection. */
+    bool unfit = qm__planner_unfit(l->planner, query.vm, p->target) != NULL;
+    guint failed = failures(p);
+    g_autofree char *harm = NULL;
+    const qm_effect *own;
+
+    if (l->next_effects != NULL)
+        p->effects = g_ptr_array_ref(l->next_effects);
+    else if (!qm__plan_move(l->planner, &query, &p->effects, error))
+        return false;
+    harm = qm__effects_harm(p->effects);
+    own = qm__effects_last(p->effects, query.vm);
+    p->can_force = harm != NULL && failed <= (unfit ? 1 : 0) &&
+                   qm__effects_can_force(p->effects, query.vm);
+    if (failed > 0 && (own == NULL || own->impact == QM_IMPACT_HARMFUL))
+        return true; /* another check has reported it */
+    add_check(p, "pacemaker", harm == NULL, "%s",
+              harm != NULL ? harm
+              : own != NULL && own->kind == QM_EFFECT_MOVE
+                  ? "would stop it, and start it there"
+                  : "would migrate it there");
+    return true;
+}
+
+static void
+check_direct(qm_move_plan *p, const qm_params *params)
+{
+    const char *vm = p->survey.target->resource;
+    const char *uri = params->migration_uri;
+    const char *facts =
+        qm__told_get(p->survey.told, p->target, QM_TOLD_FACTS, NULL);
+
+    if (uri == NULL ||
+        (params->image_secret != NULL && !qm__migration_uri_is_encrypted(uri)))
+        add_check(
+            p, "mode", false,
+            "%s; run: quickmig set %s migration_uri=qemu+ssh://%%n/system",
+            uri != NULL
+                ? "with an image_secret, migration_uri must use TLS or SSH"
+                : "direct migration needs a migration_uri",
+            vm);
+    else if (facts != NULL && !qm__facts_have(facts, QM_FEATURE_DIRECT))
+        add_check(p, "mode", false,
+                  "quickmig on %s is too old for direct migration", p->target);
+}
+
+/* Can its memory get there?  @mode NULL: the resource's. */
+static void
+check_transport(const qm_op_context *ctx, qm_move_plan *p, const char *mode)
+{
+    const qm_move_survey *l = &p->survey;
+    const char *vm = l->target->resource;
+    uint64_t room = l->info.image_capacity;
+    uint64_t wanted = qm__room_to_save(l->needs->memory);
+    g_autofree char *has = qm__bytes(room), *needs = qm__bytes(wanted);
+    qm_params params = *qm__vm_params(l->target);
+    bool direct;
+
+    if (mode != NULL)
+        (void) qm__mode_parse(mode,
+                              &params.mode); /* the caller has checked it */
+    direct = qm__params_direct(&params);
+    if (params.mode == QM_MODE_DIRECT)
+        check_direct(p, &params);
+    if (room >= wanted || direct ||
+        (vm != NULL && qm__moves_by_booting(ctx, vm)))
+        add_check(p, "vault", true, "%s for the saved state%s", has,
+                  room >= wanted ? ""
+                  : direct       ? ": not needed for direct migration"
+                                 : ": not needed, because it is rebooted");
+    else
+        add_check(p, "vault", false,
+                  "%s for the saved state: too little for its memory, which "
+                  "needs %s; free space, or make the vault larger",
+                  has, needs);
+}
+
+static void
+check_all(const qm_op_context *ctx, qm_move_plan *p)
+{
+    const qm_move_survey *l = &p->survey;
+    bool doubt;
+    const char *why = qm__move_survey_obstacle(l, p->target, &doubt);
+    bool runs = l->record.state == QM_STATE_RUNNING;
+    bool told = qm__told_get(l->told, p->target, QM_TOLD_FACTS, NULL) != NULL;
+    g_autoptr(GError) stalled = NULL;
+
+    add_check(p, "resource", l->target->resource != NULL, "%s",
+              l->target->resource != NULL ? l->target->resource
+                                          : "not a resource of this cluster");
+    add_check(p, "state", runs, "%s%s%s", qm_state_name(l->record.state),
+              l->where != NULL ? " on " : "", l->where != NULL ? l->where : "");
+    add_check(p, "target",
+              (why == NULL || doubt) && g_strcmp0(p->target, l->where) != 0,
+              "%s: %s%s", p->target, doubt ? "in doubt: " : "",
+              why != NULL                           ? why
+              : g_strcmp0(p->target, l->where) == 0 ? "it runs there already"
+              : told                                ? "it may run there"
+                     : "nothing is known of it: is quickmigd running there?");
+    check_transport(ctx, p, NULL);
+    if (l->target->resource != NULL &&
+        !qm__require_file_server(ctx, l->target->resource, &stalled))
+        add_check(p, "storage", false, "%s", stalled->message);
+    for (char **address = l->displays; *address != NULL; address++) {
+        g_autofree char *text = qm__display_text(*address);
+
+        add_check(p, "display", true, "%s", text);
+    }
+}
+
+static bool
+choose(qm_move_plan *p, const char *node, GError **error)
+{
+    if (node == NULL && !qm__move_survey_choose(&p->survey, error))
+        return false;
+    p->target = node != NULL ? node : p->survey.next;
+    if (p->target != NULL &&
+        g_strv_contains(qm__told_nodes(p->survey.told), p->target))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "%s",
+                p->target != NULL
+                    ? "no node of this cluster has that name"
+                    : "no other node can run it: see quickmig hosts");
+    return false;
+}
+
+/* NULL: its load is not measured. */
+static qm_peer *
+ask_for_load(const qm_move_survey *l)
+{
+    if (l->record.state != QM_STATE_RUNNING || l->target->resource == NULL ||
+        !qm__facts_have(qm__told_get(l->told, l->where, QM_TOLD_FACTS, NULL),
+                        QM_FEATURE_DIRECT))
+        return NULL;
+    return qm__guest_load_ask(l->record.owner.id, l->info.uuid,
+                              l->target->resource);
+}
+
+bool
+qm__op_plan(const qm_op_context *ctx, const char *vm, const char *node,
+            qm_move_plan *ret, GError **error)
+{
+    g_autoptr(qm_peer) asked = NULL;
+
+    ret->checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
+    g_array_set_clear_func(ret->checks, free_check);
+    if (!qm__move_survey_read(ctx, vm, &ret->survey, error) ||
+        !choose(ret, node, error))
+        return false;
+    asked = ask_for_load(&ret->survey);
+    check_all(ctx, ret);
+    if (ret->survey.record.state == QM_STATE_RUNNING &&
+        ret->survey.planner != NULL && !check_pacemaker(ret, error))
+        return false;
+    ret->survey.load = qm__guest_load_receive(asked, ret->survey.info.uuid);
+    qm__forecast_move(&ret->survey, ret->target, &ret->forecast);
+    ret->possible = failures(ret) == 0;
+    return true;
+}
+
+bool
+qm__move_plan_require(const qm_op_context *ctx, const char *vm,
+                      const char *node, const char *mode, GError **error)
+{
+    g_auto(qm_move_plan) p = {.target = node};
+    g_autoptr(GError) unreadable = NULL;
+
+    p.checks = g_array_new(FALSE, FALSE, sizeof(qm_plan_check));
+    g_array_set_clear_func(p.checks, free_check);
+    /* It may be mounted only on a node that has no quickmigd. */
+    if (!qm__move_survey_read(ctx, vm, &p.survey, &unreadable))
+        return true;
+    if (p.survey.record.state != QM_STATE_RUNNING)
+        return qm__refuse(error,
+                          "%s cannot be moved now: it is %s; see "
+                          "quickmig jobs",
+                          vm, qm_state_name(p.survey.record.state));
+    check_transport(ctx, &p, mode);
+    for (guint i = 0; i < p.checks->len; i++) {
+        const qm_plan_check *c = &g_array_index(p.checks, qm_plan_check, i);
+
+        if (!c->ok)
+            return qm__refuse(error, "%s stays on %s: %s: %s", vm,
+                              p.survey.where, c->what, c->text);
+    }
+    return true;
+}
+
+void
+qm__move_plan_clear(qm_move_plan *p)
+{
+    g_clear_pointer(&p->checks, g_array_unref);
+    g_clear_pointer(&p->effects, g_ptr_array_unref);
+    qm__move_survey_clear(&p->survey);
+}

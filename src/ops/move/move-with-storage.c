@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Moves a VM together with its storage.  There is no pre-copy: the destination
+ * can read the vault only once it has the storage.  Where this node cannot read
+ * the vault, Pacemaker's status counts: its start succeeds only if the guest
+ * runs.
+ */
+#include "config.h"
+#include <string.h>
+#include "arrival.h"
+#include "ops/cluster/cluster-retry.h"
+#include "ops/diagnose/explain.h"
+#include "move-guard.h"
+#include "move-with-storage.h"
+#include "pacemaker/cib.h"
+#include "ops/remote/remote-vault.h"
+#include "ops/resource/resource-defaults.h"
+#include "ops/resource/resource-plan.h"
+
+typedef struct {
+    const qm_op_context *ctx;
+    const qm_move_request *request;
+    const qm_vm_ref *target;
+    const qm_job *job;
+    const char *from, *to;
+    const GPtrArray *effects, *carriers;
+    int64_t began, deadline;
+} storage_move;
+
+/* "fs_web, vg_web" */
+static char *
+storage_names(const storage_move *a)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+
+    for (guint i = 0; i < a->carriers->len; i++)
+        g_string_append_printf(
+            text, "%s%s", i > 0 ? ", " : "",
+            ((const qm_carrier *) a->carriers->pdata[i])->id);
+    return g_string_free(g_steal_pointer(&text), FALSE);
+}
+
+/* There is no plan to show if this node cannot read the vault. */
+static bool
+confirm(const storage_move *a, GError **error)
+{
+    g_autoptr(qm_remote_vault) remote = NULL;
+    g_autofree char *question = NULL;
+
+    if (a->request->confirm == NULL)
+        return true;
+    remote =
+        qm__remote_vault_find(a->ctx, a->target->resource, a->target->vault);
+    if (remote == NULL)
+        return a->request->confirm(a->request->opaque, a->to, error);
+    question = g_strdup_printf("Move %s to %s?", a->request->vm, a->to);
+    return qm__op_confirm(a->ctx, question) == QM_ANSWER_YES ||
+           qm__refuse(error, "not confirmed");
+}
+
+static int
+time_limit(const storage_move *a)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    if (!qm__cib_load(qm__op_deadline(a->ctx), &doc, &cib, NULL))
+        return qm__move_time(a->ctx->move_timeout, 0, 0);
+    return qm__move_time(a->ctx->move_timeout,
+                         qm__cib_vm_memory(cib, a->target->resource),
+                         qm__slowest_rate(cib));
+}
+
+/* @ret_node NULL: it runs nowhere. */
+static bool
+poll_node(const storage_move *a, char **ret_node, GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+
+    if (!qm__placement_poll(a->target->resource, a->to, &at, &place, error))
+        return false;
+    *ret_node = at.nodes != NULL && !at.failed ? g_strdup(at.nodes[0]) : NULL;
+    qm__placement_clear_look(&at);
+    return true;
+}
+
+/* The constraint stays where the VM would leave again without it. */
+static bool
+move_and_wait(const storage_move *a, char **ret_node, GError **error)
+{
+    g_autofree char *node = NULL;
+    bool idle, known;
+
+    if (!qm__move_add_constraint(a->ctx, a->request, a->job, a->effects, error))
+        return false;
+    idle = qm__await_idle(a->ctx, a->deadline, NULL);
+    known = poll_node(a, &node, error);
+    if (!idle || g_strcmp0(node, a->to) != 0 ||
+        !qm__move_keeps_constraint(a->ctx, a->target->resource, a->to,
+                                   a->request->draining))
+        qm__move_remove_constraint(a->ctx, a->target->resource, a->from, a->to);
+    if (!known)
+        return false;
+    if (idle) {
+        *ret_node = g_steal_pointer(&node);
+        return true;
+    }
+    g_set_error(
+        error, QM_ERROR,
+        qm__op_cancelled(a->ctx) ? QM_ERROR_CANCELLED : QM_ERROR_TIMEOUT,
+        qm__op_cancelled(a->ctx) ? "%s: interrupted; Pacemaker finishes what "
+                                   "it has begun, see crm_mon"
+                                 : "%s has not arrived in time; see crm_mon",
+        a->request->vm);
+    return false;
+}
+
+/* Reads downtime and size from the vault, if this node can access it. */
+static void
+measure(const storage_move *a, qm_migration *ret)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GArray) entries = NULL;
+
+    memset(ret, 0, sizeof *ret);
+    if (!qm__vm_ref_open(a->ctx, a->target, 0, &vault, NULL) ||
+        !qm_vault_read_history(vault, &entries, NULL) || entries->len == 0)
+        return;
+    for (guint i = 0; i < entries->len; i++) {
+        const qm_history *h = &g_array_index(entries, qm_history, i);
+
+        if (h->from != QM_STATE_RESTORING || h->to != QM_STATE_RUNNING)
+            continue;
+        ret->has_source = ret->has_target = true;
+        ret->source.bytes = h->bytes;
+        ret->target.pause_ms = (uint32_t) (h->pause_us / QM_MS);
+    }
+}
+
+static bool
+set_result(const storage_move *a, const char *node, qm_move_result *ret,
+           GError **error)
+{
+    bool moved = g_strcmp0(node, a->to) == 0;
+    qm_migration m;
+
+    measure(a, &m);
+    *ret = (qm_move_result){.outcome =
+                                moved ? QM_MOVE_ARRIVED : QM_MOVE_NOT_ARRIVED,
+                            .vm = g_strdup(a->request->vm),
+                            .node = g_strdup(node),
+                            .total_us = qm__now() - a->began};
+    if (moved) {
+        ret->last = m;
+        return true;
+    }
+    if (node == NULL)
+        return qm__refuse_down(a->ctx, a->target, a->request->vm, error);
+    return qm__move_refuse_unmoved(a->ctx, a->job, node, error);
+}
+
+bool
+qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
+                      const qm_vm_ref *target, const qm_job *job,
+                      const GPtrArray *effects, const GPtrArray *carriers,
+                      qm_move_result *ret, GError **error)
+{
+    storage_move a = {.ctx = ctx,
+                      .request = request,
+                      .target = target,
+                      .job = job,
+                      .from = job->source_name,
+                      .to = job->target_name,
+                      .effects = effects,
+                      .carriers = carriers,
+                      .began = qm__now()};
+    g_autofree char *with = storage_names(&a);
+    g_autofree char *node = NULL;
+
+    if (!confirm(&a, error))
+        return false;
+    a.deadline = qm__deadline_in(time_limit(&a) * QM_S);
+    if (carriers->len > 0)
+        qm__op_progress(ctx, "%s is saved, moves with %s, and resumes there",
+                        request->vm, with);
+    qm__op_begin_changes(ctx);
+    return move_and_wait(&a, &node, error) && set_result(&a, node, ret, error);
+}

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_MOVE_H
+#define QM_OPS_MOVE_H
+
+/*
+ * Migrates a running VM to another node.
+ */
+#include "ops/status/migrations.h"
+#include "ops/op.h"
+
+typedef struct {
+    const char *vm;    /* resource id or VM name */
+    const char *node;  /* NULL: the one with most free capacity */
+    const char *mode;  /* quick, live, direct or auto; NULL: the resource's */
+    bool no_precopy;   /* do not copy memory before calling Pacemaker */
+    bool force;        /* accept harmful effects */
+    bool only_migrate; /* a stop and start of the VM itself is harmful */
+    /* Another node may replace @node, and the caller removes a constraint that
+     * has to stay. */
+    bool draining;
+    /* Each of these may be NULL, and gets @opaque. */
+    bool (*confirm)(void *opaque, const char *node, GError **error);
+    /* Several times a second; once with NULL at the end. */
+    void (*progress)(void *opaque, const qm_migration *m);
+    void (*notice)(void *opaque, const char *text);
+    void *opaque;
+} qm_move_request;
+
+typedef enum {
+    QM_MOVE_UNKNOWN,    /* the other fields are not set */
+    QM_MOVE_HARMFUL,    /* refused because of its effects; force overrides */
+    QM_MOVE_IMPOSSIBLE, /* the same, but Pacemaker would not move it */
+    QM_MOVE_UNNEEDED,   /* it was on the destination already */
+    QM_MOVE_ARRIVED,
+    QM_MOVE_NOT_ARRIVED,
+} qm_move_outcome;
+
+typedef struct {
+    qm_move_outcome outcome;
+    char *vm;
+    char *node;        /* where it runs now; NULL: nowhere */
+    qm_migration last; /* zero: nothing was reported */
+    int64_t total_us;
+    GPtrArray *effects; /* qm_effect, as simulated; may be NULL */
+} qm_move_result;
+
+/* Zero @ret before the call: it may be set on failure, too.  Cancelling aborts
+ * the migration unless it is committed. */
+bool qm__op_move(const qm_op_context *ctx, const qm_move_request *request,
+                 qm_move_result *ret, GError **error);
+void qm__move_result_clear(qm_move_result *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_move_result, qm__move_result_clear)
+
+#endif

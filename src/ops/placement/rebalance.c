@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Evens out the load of the nodes, with migrations that Pacemaker's scheduler
+ * has approved.
+ */
+#include "config.h"
+#include "ops/cluster/planning.h"
+#include "rebalance.h"
+#include "ops/registry.h"
+
+const char *
+qm__balance_node(const qm_balance_result *b, int node)
+{
+    return ((const qm_capacity_node *) b->spread->c->nodes->pdata[node])->name;
+}
+
+const char *
+qm__balance_resource(const qm_balance_result *b, guint user)
+{
+    return ((const qm_capacity_user *) b->spread->c->users->pdata[user])->id;
+}
+
+static bool
+make_plan(const qm_op_context *ctx, bool force, qm_balance_result *b,
+          GError **error)
+{
+    g_autoptr(qm_planner) p = NULL;
+
+    if (!qm__planner_query(ctx, true, &p, error))
+        return false;
+    if (p->spread->rules.policy == QM_POLICY_CONSOLIDATE)
+        return qm__refuse(error,
+                          "the policy is consolidate: one node is filled "
+                          "up after the other");
+    if (!qm__plan_balance(p, force, &b->plan, &b->effects, error))
+        return false;
+    b->spread = g_steal_pointer(&p->spread);
+    qm__effects_announce(ctx, b->effects);
+    return qm__effects_accept(ctx, b->effects, force, "nothing was moved",
+                              error);
+}
+
+static bool
+move_all(qm_balance_result *b, GError **error)
+{
+    for (guint i = 0; i < b->plan->shifts->len; i++) {
+        const qm_shift *s = &g_array_index(b->plan->shifts, qm_shift, i);
+
+        qm__batch_add(&b->batch, qm__balance_resource(b, s->user),
+                      qm__balance_node(b, s->to));
+    }
+    if (!qm__batch_run(&b->batch)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "interrupted");
+        return false;
+    }
+    return b->batch.failed == 0 ||
+           qm__refuse(error, "%u of %u VMs could not be moved", b->batch.failed,
+                      b->batch.moves->len);
+}
+
+bool
+qm__op_balance(const qm_op_context *ctx, const qm_balance_request *request,
+               qm_balance_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry = NULL;
+    qm_batch_options options = request->batch;
+
+    options.only_migrate = true;
+    if (!qm__batch_init(&ret->batch, ctx, &options, false, error) ||
+        !make_plan(ctx, options.force, ret, error))
+        return false;
+    if (request->dry_run || ret->plan->shifts->len == 0)
+        return true;
+    if (request->confirm != NULL && !request->confirm(ret, error))
+        return false;
+    entry = qm__op_register("balance", NULL);
+    ret->begun = true;
+    return move_all(ret, error);
+}
+
+void
+qm__balance_result_clear(qm_balance_result *result)
+{
+    qm__batch_clear(&result->batch);
+    g_clear_pointer(&result->effects, g_ptr_array_unref);
+    g_clear_pointer(&result->plan, qm__balance_free);
+    g_clear_pointer(&result->spread, qm__spread_free);
+}

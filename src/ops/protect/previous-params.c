@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Without its image_secret a VM cannot read its saved memory, and without its
+ * network_map it may find no node.  If no old CIB is left, it gets the
+ * defaults.
+ */
+#include "config.h"
+#include <string.h>
+#include <sys/stat.h>
+#include <quickmig/vault.h>
+#include "ops/resource/resource-defaults.h"
+#include "base/url.h"
+#include "pacemaker/cib-read.h"
+#include "previous-params.h"
+
+#define DIRECTORY "/var/lib/pacemaker/cib"
+#define LARGEST   (64 * 1024 * 1024)
+
+typedef struct {
+    char *path;
+    int64_t written; /* ns */
+} archive;
+
+static void
+free_archive(void *opaque)
+{
+    archive *a = opaque;
+
+    g_free(a->path);
+    g_free(a);
+}
+
+static gint
+newest_first(gconstpointer a, gconstpointer b)
+{
+    const archive *const *x = a, *const *y = b;
+
+    return ((*x)->written < (*y)->written) - ((*x)->written > (*y)->written);
+}
+
+/* The file numbers wrap around. */
+static GPtrArray *
+find_archives(const char *path)
+{
+    g_autoptr(GPtrArray) found = g_ptr_array_new_with_free_func(free_archive);
+    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
+    const char *name;
+
+    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+        g_autofree char *file = g_build_filename(path, name, NULL);
+        struct stat st;
+        archive *a;
+
+        if (!g_str_has_prefix(name, "cib-") ||
+            !g_str_has_suffix(name, ".raw") || stat(file, &st) != 0 ||
+            !S_ISREG(st.st_mode) || st.st_size > LARGEST)
+            continue;
+        a = g_new0(archive, 1);
+        a->path = g_steal_pointer(&file);
+        a->written =
+            st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec;
+        g_ptr_array_add(found, a);
+    }
+    g_ptr_array_sort(found, newest_first);
+    return g_steal_pointer(&found);
+}
+
+/* However it was written. */
+static bool
+same_vault(const char *a, const char *b)
+{
+    g_autoptr(qm_url) x = NULL;
+    g_autoptr(qm_url) y = NULL;
+    g_autofree char *plain_x = NULL, *plain_y = NULL;
+
+    if (a == NULL || !qm_url_parse(a, &x, NULL) || !qm_url_parse(b, &y, NULL))
+        return false;
+    if (x->dir != NULL || y->dir != NULL)
+        return g_strcmp0(x->dir, y->dir) == 0;
+    plain_x = qm__url_plain(x);
+    plain_y = qm__url_plain(y);
+    return strcmp(plain_x, plain_y) == 0;
+}
+
+static xmlNode *
+find_resource(xmlNode *cib, const char *vault)
+{
+    xmlNode *n = NULL;
+
+    while ((n = qm__cib_next(cib, n, "primitive")) != NULL) {
+        g_autofree char *its =
+            qm__cib_value(cib, n, "instance_attributes", "vault");
+
+        if (qm__cib_is_a(cib, n, "ocf", "quickmig", "VirtualMachine") &&
+            same_vault(its, vault))
+            return n;
+    }
+    return NULL;
+}
+
+static bool
+is_given(const qm_vm_config *p, const char *name)
+{
+    return strcmp(name, "vault") == 0 ||
+           (p->hypervisor != NULL && strcmp(name, "hypervisor") == 0) ||
+           (p->unfenced && strcmp(name, "allow_unfenced") == 0) ||
+           (p->reserve && strcmp(name, "reserve_disks") == 0) ||
+           (p->checks.health_chosen && strcmp(name, "health_check") == 0) ||
+           (p->bound && strcmp(name, "stop_action") == 0);
+}
+
+/* Values under a rule differ between nodes, and are not restored. */
+static GStrv
+read_params(const qm_vm_config *p, xmlNode *resource)
+{
+    g_autoptr(GStrvBuilder) all = g_strv_builder_new();
+
+    for (xmlNode *set = resource->children; set != NULL; set = set->next) {
+        if (!qm__walk_is(set, "instance_attributes") ||
+            qm__walk_child(set, "rule") != NULL)
+            continue;
+        for (xmlNode *n = set->children; n != NULL; n = n->next) {
+            g_autofree char *name = qm__walk_get(n, "name");
+            g_autofree char *value = qm__walk_get(n, "value");
+
+            if (!qm__walk_is(n, "nvpair") || name == NULL || value == NULL ||
+                is_given(p, name))
+                continue;
+            g_strv_builder_add(all, name);
+            g_strv_builder_add(all, value);
+        }
+    }
+    return g_strv_builder_end(all);
+}
+
+void
+qm__previous_params_find(qm_vm_config *p, const char *dir)
+{
+    g_autoptr(GPtrArray) archives =
+        find_archives(dir != NULL ? dir : DIRECTORY);
+
+    for (guint i = 0; i < archives->len && p->more == NULL; i++) {
+        const archive *a = archives->pdata[i];
+        g_autoptr(xmlDoc) doc = NULL;
+        g_autofree char *text = NULL;
+        xmlNode *root, *resource;
+
+        if (!g_file_get_contents(a->path, &text, NULL, NULL) ||
+            !qm__walk_parse(text, a->path, &doc, NULL))
+            continue;
+        root = xmlDocGetRootElement(doc);
+        resource = find_resource(root, p->vault);
+        if (resource != NULL)
+            p->more = read_params(p, resource);
+    }
+}

@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Checks whether a VM can be protected, and plans its resource.  Changes
+ * nothing.
+ */
+#include "config.h"
+#include <string.h>
+#include "ops/check/attached-disks.h"
+#include "ops/check/definition-check.h"
+#include "domain/fit.h"
+#include "domain/tpm.h"
+#include "pacemaker/cib.h"
+#include "protect.h"
+#include "reprotect.h"
+#include "ops/resource/storage-deps.h"
+#include "ops/cluster/storage-owner.h"
+#include "protect-running.h"
+#include "ops/check/weak-locks.h"
+#include "vault/vault-storage.h"
+
+typedef qm_protect_result protection;
+
+static bool
+read_libvirt_xml(protection *p, const char *name, GError **error)
+{
+    static const uint8_t no_vm[QM_UUID_LEN];
+    int64_t deadline = qm__op_deadline(p->ctx);
+    g_autoptr(qm_vm) vm = NULL;
+
+    return qm__vm_open(p->ctx->connect, no_vm, deadline, &vm, error) &&
+           qm__vm_find(vm, name, deadline, &p->xml, &p->defined, error);
+}
+
+/* A VM that can only be restarted gets a warning, not a refusal. */
+static bool
+is_warning(const protection *p, const qm_obstacle *o)
+{
+    return o->kind == QM_OBSTACLE_RESTART ||
+           (o->kind == QM_OBSTACLE_DOUBT && p->request->force);
+}
+
+static bool
+check_obstacles(const protection *p, GError **error)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    bool blocked = false;
+
+    for (guint i = 0; i < p->hardware->obstacles->len; i++) {
+        const qm_obstacle *o = p->hardware->obstacles->pdata[i];
+
+        if (o->kind == QM_OBSTACLE_NOTE)
+            continue;
+        if (is_warning(p, o)) {
+            qm__op_warn(p->ctx, "%s", o->text);
+            continue;
+        }
+        blocked = blocked || o->kind == QM_OBSTACLE_BLOCK;
+        g_string_append_printf(text, "%s%s", text->len > 0 ? "; " : "",
+                               o->text);
+    }
+    if (text->len == 0)
+        return true;
+    return qm__refuse(
+        error, "%s cannot be protected: %s%s", p->hardware->name, text->str,
+        blocked ? "" : "; --force if you have taken care of that");
+}
+
+/* Keeps the TPM's state also for someone who starts the vault's XML by hand. */
+static bool
+keep_tpm(protection *p, GError **error)
+{
+    char *kept;
+
+    if (!qm__tpm_keep_text(p->xml, &kept, error))
+        return false;
+    if (kept != NULL) {
+        qm__secret_free(p->xml);
+        p->xml = kept;
+    }
+    return true;
+}
+
+static bool
+find_xml(protection *p, const char *name, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (p->request->xml != NULL)
+        return qm__op_load_xml(p->ctx, p->request->xml, &p->xml, &p->dom,
+                               error);
+    if (read_libvirt_xml(p, name, &why))
+        return true;
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    if (p->before != NULL)
+        p->xml = qm__takeover_xml(p->ctx, p->before,
+                                  p->url != NULL ? p->url->text : "", name);
+    if (p->xml != NULL)
+        return true;
+    if (p->url == NULL) {
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    p->reprotect =
+        qm__reprotect_read_xml(p->ctx, p->url, name, why, &p->xml, error);
+    return p->reprotect;
+}
+
+/* Finds its VirtualDomain resource, if a cluster runs here. */
+static bool
+read_cluster(protection *p, const char *name, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__this_node(&p->self, error))
+        return false;
+    if (qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, NULL)) {
+        p->before = qm__vd_find(root, name, qm__vd_name_of);
+        p->carriers = qm__carriers(root);
+        if (p->pools == NULL)
+            p->pools = qm__pools_of(root);
+    }
+    return p->before == NULL ||
+           qm__takeover_check(p->ctx, p->before, p->self.name, error);
+}
+
+/* Warns of displays that listen on an address of this host. */
+static void
+warn_about_displays(const protection *p)
+{
+    g_auto(GStrv) bound = NULL;
+
+    if (!qm__fit_bound(p->xml, &bound, NULL))
+        return;
+    for (char **address = bound; *address != NULL; address++) {
+        g_autofree char *text = qm__display_text(*address);
+
+        qm__op_warn(p->ctx, "%s: %s", p->dom->name, text);
+    }
+}
+
+/* Reads the XML, from libvirt or a file, and the VM's state in this host's
+ * libvirt. */
+static bool
+inspect(protection *p, const char *name, GError **error)
+{
+    int64_t deadline = qm__op_deadline(p->ctx);
+
+    if (!read_cluster(p, name, error))
+        return false;
+    if (p->before != NULL)
+        name = p->before->vm;
+    if (!find_xml(p, name, error) ||
+        !qm__local_hardware(p->xml, p->carriers, &p->hardware, error))
+        return false;
+    qm__pools_accept(p->hardware, p->pools);
+    if (!check_obstacles(p, error) || !keep_tpm(p, error) ||
+        (p->dom == NULL && !qm__domxml_parse(p->xml, &p->dom, error)))
+        return false;
+    if (strcmp(p->dom->name, name) != 0)
+        return qm__refuse(error, "%s is the XML of %s, not of %s",
+                          p->request->xml, p->dom->name, name);
+    /* A VM that is protected again keeps its vault as it is. */
+    if (!p->reprotect &&
+        !qm__definition_check(p->ctx, p->request->preflight & QM_PREFLIGHT_SKIP,
+                              &p->xml, error))
+        return false;
+    warn_about_displays(p);
+    return qm__vm_open(p->ctx->connect, p->dom->uuid, deadline, &p->vm,
+                       error) &&
+           qm__vm_defined(p->vm, deadline, &p->defined, error);
+}
+
+static bool
+check_libvirt(const protection *p, GError **error)
+{
+    const char *name = p->dom->name;
+    g_autofree char *quoted = qm__shell_word(name);
+
+    if (p->defined & QM_DEFINED_MANAGED_SAVE)
+        return qm__refuse(
+            error,
+            "libvirt has a saved state of %s: start it and shut it "
+            "down first, or: virsh managedsave-remove %s",
+            name, quoted);
+    if (!(p->defined & QM_DEFINED_ACTIVE) || p->request->restart ||
+        p->dom->bound == NULL)
+        return true;
+    if (p->request->dry_run) {
+        qm__op_warn(p->ctx, "%s runs and has to be restarted once: --restart",
+                    name);
+        return true;
+    }
+    return qm__refuse(
+        error,
+        "%s runs, cannot be saved (%s), and has to be restarted once: "
+        "--restart shuts it down and lets the cluster start it",
+        name, p->dom->bound);
+}
+
+/* An existing vault of this VM is reused if the VM is off. */
+static bool
+check_vault(protection *p, GError **error)
+{
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GError) why = NULL;
+    uint64_t own_rate;
+
+    if (!qm__vm_ref_open(p->ctx, target, 0, &vault, &why)) {
+        if (g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
+            (p->pool != NULL &&
+             g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)))
+            return true;
+        g_propagate_error(error, g_steal_pointer(&why));
+        return false;
+    }
+    if (memcmp(qm_vault_get_info(vault)->uuid, p->dom->uuid, QM_UUID_LEN) != 0)
+        return (p->request->force && p->pool == NULL) ||
+               qm__refuse(error,
+                          "%s is the vault of VM \"%s\"; --force replaces it",
+                          p->url->text, qm_vault_get_info(vault)->name);
+    if (!qm_vault_read_record(vault, &p->record, error))
+        return false;
+    /* A takeover that was interrupted here. */
+    p->resuming = p->record.owner.id == p->self.id &&
+                  qm__takeover_begun(&p->record, p->dom->uuid);
+    if (p->record.state != QM_STATE_OFF && !p->resuming &&
+        !(p->reprotect && p->record.state == QM_STATE_SAVED))
+        return qm__refuse(error,
+                          "its vault says that %s is %s%s%s: it is in use, or "
+                          "was left so; see quickmig vault show",
+                          p->dom->name, qm_state_name(p->record.state),
+                          qm__has_owner(&p->record) ? " on " : "",
+                          qm__has_owner(&p->record) ? p->record.owner.name
+                                                    : "");
+    p->formatted = true;
+    own_rate = qm__vault_rate(vault);
+    if (own_rate > 0) /* its own measurement is better */
+        p->rate = own_rate;
+    return true;
+}
+
+static bool
+check_storage(protection *p, GError **error)
+{
+    g_autoptr(qm_url) pool = NULL;
+    char *warning = NULL;
+
+    if (!check_vault(p, error) ||
+        (p->pool != NULL && !qm_url_parse(p->pool->address, &pool, error)) ||
+        !qm__check_owner(p->ctx, p->xml, p->url->text, false, error) ||
+        !qm__preflight_size(p->ctx, p->request->preflight | p->size_flags,
+                            p->dom, pool != NULL ? pool : p->url, &warning,
+                            error))
+        return false;
+    if (warning != NULL)
+        qm__op_warn(p->ctx, "%s", warning);
+    g_free(warning);
+    qm__weak_warn(p->ctx, p->dom->name, p->xml, qm__vault_path(p->url));
+    return qm__preflight_disks(p->ctx, p->request->preflight, p->dom, p->url,
+                               &p->checks, error) &&
+           (p->record.state != QM_STATE_SAVED || p->resuming ||
+            qm__reprotect_check_disks(&p->record, p->xml, p->checks,
+                                      p->request->force, error));
+}
+
+static bool
+make_plan(protection *p, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, error))
+        return false;
+    p->rate = qm__slowest_rate(root);
+    if (!(p->before != NULL
+              ? qm__vm_config_plan_for(root, p->before->id, p->url->text,
+                                       p->ctx->connect, p->dom->vcpus,
+                                       p->dom->memory, p->request->stopped,
+                                       &p->plan, error)
+              : qm__vm_config_plan(root, p->dom->name, p->url->text,
+                                   p->ctx->connect, p->dom->vcpus,
+                                   p->dom->memory, p->request->stopped,
+                                   &p->plan, error)))
+        return false;
+    p->plan->bound = p->dom->bound != NULL;
+    p->plan->reserve = qm__attached_disks_reservable(root, p->dom);
+    p->plan->ties = qm__storage_deps_for(root, p->plan->id, p->hardware,
+                                         qm__vault_path(p->url));
+
+    return qm__vm_checks_plan(p->ctx, root, p->dom->has_agent,
+                              p->request->health_check, &p->plan->checks,
+                              error) &&
+           qm__protect_plan_migration(p, root, error);
+}
+
+/* The VM passed the other checks when it was protected.  Its agent sorts out
+ * the record's state, and checks the disks before it restores saved memory. */
+static bool
+check_recovery(protection *p, GError **error)
+{
+    g_autoptr(qm_vm_ref) ref =
+        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (!qm__vm_ref_open(p->ctx, ref, 0, &vault, error) ||
+        !qm_vault_read_record(vault, &p->record, error) ||
+        !qm_vault_read_xml(vault, &p->xml, error) ||
+        !qm__domxml_parse(p->xml, &p->dom, error) ||
+        !qm__hardware_read(p->xml, NULL, &p->hardware, error) ||
+        !make_plan(p, error))
+        return false;
+    p->reprotect = p->formatted = true;
+    p->rate = MAX(p->rate, qm__vault_rate(vault));
+    return qm__check_owner(p->ctx, p->xml, p->url->text, false, error) &&
+           qm__preflight_disks(p->ctx, QM_PREFLIGHT_UNFENCED, p->dom, p->url,
+                               &p->checks, error);
+}
+
+bool
+qm__protect_check(protection *p, GError **error)
+{
+    if (p->request->recover)
+        return check_recovery(p, error);
+    return inspect(p, p->request->vm, error) &&
+           qm__protect_choose_vault(p, error) && make_plan(p, error) &&
+           check_libvirt(p, error) && check_storage(p, error);
+}

@@ -1,0 +1,427 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Order: libvirt's definition is removed before the guest is saved, so that it
+ * cannot be booted beside its saved memory.  Pacemaker gets the resource once
+ * the guest runs or stays saved.  A VirtualDomain resource is in maintenance
+ * meanwhile.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/crash.h"
+#include "base/timeouts.h"
+#include "pacemaker/cib-read.h"
+#include "pacemaker/placement.h"
+#include "ops/check/preflight.h"
+#include "engine/action/adopt.h"
+#include "firmware-transfer.h"
+#include "handover.h"
+#include "ops/cluster/resource-wait.h"
+#include "protect-running.h"
+#include "snapshot-transfer.h"
+
+static int64_t
+deadline_of(const qm_op_context *ctx)
+{
+    return qm__deadline_in(ctx->move_timeout * QM_S);
+}
+
+static void
+say(const qm_takeover *t, const char *what)
+{
+    qm__op_progress(t->ctx, "%s", what);
+}
+
+/* --- before -------------------------------------------------------------- */
+
+bool
+qm__takeover_check(const qm_op_context *ctx, const qm_vd *before,
+                   const char *node, GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+    bool ok = true;
+
+    if (!qm__placement_look(before->id, node, qm__op_deadline(ctx), &at, &place,
+                            error))
+        return false;
+    if (at.pending != NULL)
+        ok = qm__refuse(error, "%s is busy: %s", before->id, at.pending);
+    for (char **n = at.nodes; ok && n != NULL && *n != NULL; n++)
+        if (strcmp(*n, node) != 0)
+            ok = qm__refuse(error,
+                            "%s runs on %s: run quickmig protect there, or "
+                            "move it here first",
+                            before->vm, *n);
+    qm__placement_clear_look(&at);
+    return ok;
+}
+
+/* For saved memory the node's marker decides: a stopped VM whose resource was
+ * deleted is a different case (reprotect.h). */
+bool
+qm__takeover_begun(const qm_record *record, const uint8_t *uuid)
+{
+    return record->state != QM_STATE_OFF &&
+           (record->state != QM_STATE_SAVED ||
+            qm__adopt_image(uuid) == record->image_id);
+}
+
+char *
+qm__takeover_xml(const qm_op_context *ctx, const qm_vd *before,
+                 const char *vault, const char *name)
+{
+    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, vault, ctx->connect);
+    g_autoptr(qm_vault) opened = NULL;
+    g_autoptr(qm_domxml) dom = NULL;
+    char *xml = NULL;
+    qm_record record;
+
+    if (qm__vm_ref_open(ctx, target, 0, &opened, NULL) &&
+        strcmp(qm_vault_get_info(opened)->name, name) == 0 &&
+        qm_vault_read_record(opened, &record, NULL) &&
+        record.state != QM_STATE_OFF && qm_vault_read_xml(opened, &xml, NULL))
+        return xml;
+    if (before != NULL && before->config != NULL)
+        (void) qm__domain_xml_load(before->config, &xml, &dom, NULL);
+    return xml;
+}
+
+/* --- libvirt's definition ------------------------------------------------ */
+
+/* libvirt removes the file of a definition, which may be VirtualDomain's. */
+bool
+qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
+                      GError **error)
+{
+    const char *config = before != NULL ? before->config : NULL;
+    g_autofree char *text = NULL;
+    g_autoptr(GError) why = NULL;
+    gsize length;
+
+    if (config != NULL)
+        (void) g_file_get_contents(config, &text, &length, NULL);
+    if (!qm__vm_undefine(vm, qm__op_deadline(ctx), error))
+        return false;
+    if (text != NULL && !g_file_test(config, G_FILE_TEST_EXISTS) &&
+        !g_file_set_contents_full(config, text, (gssize) length,
+                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+        qm__op_warn(ctx, "%s was deleted with libvirt's definition: %s", config,
+                    why->message);
+    QM_CRASH_POINT("undefined");
+    return true;
+}
+
+static void
+define_again(const qm_takeover *t)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (t->defined & QM_DEFINED_PERSISTENT &&
+        !qm__vm_define_again(t->vm, t->xml, t->defined, qm__op_deadline(t->ctx),
+                             &why))
+        qm__op_warn(t->ctx,
+                    "cannot define it in libvirt again (%s): its XML is in the "
+                    "vault, quickmig vault show %s --xml",
+                    why->message, t->plan->vault);
+    if (t->defined & QM_DEFINED_SNAPSHOTS)
+        qm__snapshots_export(t->ctx, t->plan->vault, NULL);
+}
+
+/* --- the guest ----------------------------------------------------------- */
+
+static bool
+hand_over(const qm_takeover *t, const char *action,
+          qm_handover_state *ret_guest, GError **error)
+{
+    const qm_vm_config *p = t->plan;
+    g_autofree char *vault = g_strconcat("vault=", p->vault, NULL);
+    g_autofree char *hypervisor =
+        p->hypervisor != NULL ? g_strconcat("hypervisor=", p->hypervisor, NULL)
+                              : NULL;
+    const char *params[5] = {vault};
+    size_t n = 1;
+
+    if (hypervisor != NULL)
+        params[n++] = hypervisor;
+    if (p->unfenced)
+        params[n++] = "allow_unfenced=true";
+    if (p->reserve)
+        params[n++] = "reserve_disks=true";
+    return qm__handover(t->ctx, action, p->id, params, ret_guest, error);
+}
+
+/* How it is after a failure, before the reason. */
+static bool
+tell(const qm_takeover *t, qm_handover_state guest, GError **error)
+{
+    const char *vm = t->before != NULL ? t->before->vm : t->plan->id;
+
+    if (guest == QM_HANDOVER_PLAIN) {
+        define_again(t);
+        g_prefix_error(
+            error, "%s was not protected, and keeps running as before: ", vm);
+    } else {
+        g_prefix_error(error, "%s %s; fix this, then repeat the command: ", vm,
+                       guest == QM_HANDOVER_SAVED ? "is saved in its vault"
+                       : guest == QM_HANDOVER_GATED
+                           ? "runs, and is not the cluster's yet"
+                           : "was not protected");
+    }
+    return false;
+}
+
+/* Rolls back: the guest returns to libvirt. */
+static bool
+undo(const qm_takeover *t, qm_handover_state *ret_guest, GError *why,
+     GError **error)
+{
+    g_autoptr(GError) also = NULL;
+
+    if (t->live && !hand_over(t, "let-go", ret_guest, &also))
+        qm__op_warn(t->ctx, "%s", also->message);
+    g_propagate_error(error, why);
+    return tell(t, *ret_guest, error);
+}
+
+static bool
+take_guest(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
+{
+    *ret_guest = QM_HANDOVER_PLAIN;
+    if (t->defined & QM_DEFINED_PERSISTENT &&
+        !qm__takeover_undefine(t->ctx, t->vm, t->before, error))
+        return false;
+    if (!t->live)
+        return true;
+    say(t, "Saving the guest, to resume it behind gates.  If this command is "
+           "interrupted, repeat it");
+    if (!hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error))
+        return tell(t, *ret_guest, error);
+    QM_CRASH_POINT("guest-taken");
+    return true;
+}
+
+/* Before the save, the definition was removed and VirtualDomain was put into
+ * maintenance.  Whoever has undone that may have booted the VM as well. */
+static bool
+check_not_booted(const qm_takeover *t, GError **error)
+{
+    bool defined = t->defined & QM_DEFINED_PERSISTENT;
+    g_autoptr(xmlDoc) doc = NULL;
+    qm_handover_state guest;
+    xmlNode *root;
+
+    if (!t->live || qm__adopt_image(t->dom->uuid) == 0)
+        return true;
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &root, error))
+        return false;
+    if (!defined &&
+        (t->before == NULL || qm__resource_is_held(root, t->before->id)))
+        return true;
+    if (!hand_over(t, "recover", &guest, error))
+        return false;
+    return guest != QM_HANDOVER_SAVED ||
+           qm__refuse(
+               error,
+               "an interrupted protect has saved the memory of %s, but "
+               "%s may have booted the VM since.  If it has, run "
+               "quickmig discard %s; if not, %s.  Then repeat this command",
+               t->dom->name, defined ? "libvirt" : "VirtualDomain",
+               t->plan->vault,
+               defined ? "undefine the VM in libvirt"
+                       : "put its resource into maintenance");
+}
+
+static bool
+shut_down(const qm_takeover *t, GError **error)
+{
+    if (t->live || !(t->defined & QM_DEFINED_ACTIVE))
+        return true;
+    say(t, "Asking the guest to shut down");
+    return qm__vm_shutdown(t->vm, deadline_of(t->ctx), error);
+}
+
+/* Those of a guest that is saved go into the vault with its memory. */
+static bool
+hand_in_firmware(const qm_takeover *t, GError **error)
+{
+    if (t->live)
+        return true;
+    if (!(t->defined & QM_DEFINED_ACTIVE) && qm__has_firmware_state(t->xml))
+        qm__op_warn(t->ctx,
+                    "%s is off: it gets the UEFI variables and the TPM that %s "
+                    "has.  If it ran on another node last, they may be old: "
+                    "unprotect it, and protect it there",
+                    t->before->vm, t->node);
+    return qm__firmware_import(t->ctx, t->plan->vault, t->dom, t->xml, error);
+}
+
+/* Where Pacemaker has to find it. */
+static const char *
+place(const qm_takeover *t)
+{
+    return t->live && !t->stopped ? t->node : NULL;
+}
+
+/* --- its resource -------------------------------------------------------- */
+
+bool
+qm__takeover_later(const char *id, GError **error)
+{
+    g_prefix_error(error,
+                   "resource %s exists, but Pacemaker does not manage it; fix "
+                   "this, then repeat the command: ",
+                   id);
+    return false;
+}
+
+static bool
+release(const char *id, bool maintenance, GError **error)
+{
+    QM_CRASH_POINT("resource-probed");
+    if (!(maintenance ? qm__resource_release(id, error)
+                      : qm__resource_unset(id, "is-managed", error)))
+        return false;
+    QM_CRASH_POINT("resource-managed");
+    return true;
+}
+
+/* Pacemaker must not act before all nodes have probed it. */
+static bool
+make_resource(const qm_takeover *t, GError **error)
+{
+    const char *id = t->plan->id;
+    const qm_expected_probe sight = {
+        .id = id, .provider = "quickmig", .node = place(t)};
+    g_autofree char *xml = qm__vm_config_xml(t->plan, true);
+    GError *why = NULL;
+    qm_handover_state guest;
+
+    if (!take_guest(t, &guest, error))
+        return false;
+    if (!qm__cib_apply(xml, &why))
+        return undo(t, &guest, why, error);
+    QM_CRASH_POINT("resource-created");
+    qm__adopt_forget(t->dom->uuid);
+    return (qm__await_expected(t->ctx, &sight, deadline_of(t->ctx), error) &&
+            release(id, false, error)) ||
+           qm__takeover_later(id, error);
+}
+
+static bool
+replace_resource(const qm_takeover *t, GError **error)
+{
+    g_autofree char *before = NULL, *after = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &root, error))
+        return false;
+    before = qm__walk_text(doc, root);
+    if (!qm__vd_replace(root, t->plan, error))
+        return false;
+    after = qm__walk_text(doc, root);
+    return qm__cib_patch(before, after, error);
+}
+
+/* VirtualDomain would boot a guest whose memory is in its vault. */
+static bool
+give_up(const qm_takeover *t, qm_handover_state guest)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (guest == QM_HANDOVER_PLAIN && !qm__resource_release(t->plan->id, &why))
+        qm__op_warn(t->ctx,
+                    "Pacemaker does not manage %s until you run: crm_resource "
+                    "--resource %s --meta --delete-parameter maintenance (%s)",
+                    t->plan->id, t->plan->id, why->message);
+    return false;
+}
+
+static bool
+take_in_place(const qm_takeover *t, GError **error)
+{
+    const char *id = t->plan->id;
+    qm_handover_state guest = QM_HANDOVER_PLAIN;
+    GError *why = NULL;
+
+    if (!qm__resource_hold(t->ctx, id, deadline_of(t->ctx), error))
+        return give_up(t, guest);
+    QM_CRASH_POINT("resource-held");
+    if (!shut_down(t, error) || !hand_in_firmware(t, error) ||
+        !take_guest(t, &guest, error))
+        return give_up(t, guest);
+    if (!replace_resource(t, &why)) {
+        (void) undo(t, &guest, why, error); /* it fails as this did */
+        return give_up(t, guest);
+    }
+    QM_CRASH_POINT("resource-replaced");
+    qm__adopt_forget(t->dom->uuid);
+    return (qm__reprobe(t->ctx, id, "quickmig", place(t), deadline_of(t->ctx),
+                        error) &&
+            release(id, true, error)) ||
+           qm__takeover_later(id, error);
+}
+
+bool
+qm__take_over(const qm_takeover *t, GError **error)
+{
+    QM_CRASH_POINT("vault-prepared");
+    if (!check_not_booted(t, error))
+        return false;
+    return t->before != NULL ? take_in_place(t, error)
+                             : make_resource(t, error);
+}
+
+/* --- finishing an interrupted takeover ------------------------------------ */
+
+static char *
+find_held(const qm_op_context *ctx, const char *vault, GError **error)
+{
+    g_autoptr(GPtrArray) targets = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__vm_refs_all(ctx, &targets, error) ||
+        !qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
+        return NULL;
+    for (guint i = 0; i < targets->len; i++) {
+        const qm_vm_ref *t = targets->pdata[i];
+        const xmlNode *resource = qm__walk_find(root, "primitive", t->resource);
+        g_autofree char *held = NULL, *managed = NULL;
+
+        if (resource == NULL || g_strcmp0(t->vault, vault) != 0)
+            continue;
+        held = qm__cib_value(root, resource, "meta_attributes", "maintenance");
+        managed =
+            qm__cib_value(root, resource, "meta_attributes", "is-managed");
+        if (qm__cib_bool(held, false) || !qm__cib_bool(managed, true))
+            return g_strdup(t->resource);
+    }
+    return NULL;
+}
+
+bool
+qm__takeover_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
+                    GError **error)
+{
+    g_autofree char *id = NULL;
+    g_autoptr(GError) why = NULL;
+    qm_handover_state guest;
+    qm_node self;
+
+    *ret_id = NULL;
+    id = find_held(ctx, vault, &why);
+    if (id == NULL)
+        return true; /* reported by the next step */
+    if (!qm__this_node(&self, error) ||
+        !qm__handover(ctx, "look", id, NULL, &guest, error) ||
+        !qm__reprobe(ctx, id, "quickmig",
+                     guest == QM_HANDOVER_GATED ? self.name : NULL,
+                     deadline_of(ctx), error) ||
+        !qm__resource_release(id, error) ||
+        !qm__resource_unset(id, "is-managed", error))
+        return false;
+    *ret_id = g_steal_pointer(&id);
+    return true;
+}

@@ -1,0 +1,387 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * There are never two copies: the VM is off before libvirt's definition is
+ * removed, and that is before the cluster learns of it.  A failure before the
+ * last step leaves the VM defined in libvirt.  A running guest has no gates: it
+ * is saved and resumed behind them (protect/protect-running.h), or restarted.
+ */
+#include "config.h"
+#include <string.h>
+#include "ops/move/arrival.h"
+#include "ops/check/attached-disks.h"
+#include "firmware-transfer.h"
+#include "handover.h"
+#include "ops/check/preflight.h"
+#include "previous-params.h"
+#include "protect.h"
+#include "ops/registry.h"
+#include "ops/resource/resource-defaults.h"
+#include "ops/cluster/resource-wait.h"
+#include "protect-running.h"
+#include "vault/vault-backend.h"
+#include "vault/vault-name.h"
+#include "vault/vault-pool.h"
+#include "hints/hints.h"
+#include "snapshot-transfer.h"
+
+typedef qm_protect_result protection;
+
+void
+qm__protect_result_clear(protection *p)
+{
+    if (p->checks != NULL)
+        g_ptr_array_unref(p->checks);
+    g_clear_pointer(&p->carriers, g_ptr_array_unref);
+    g_clear_pointer(&p->pools, g_ptr_array_unref);
+    qm_url_free(p->url);
+    qm__secret_free(p->xml);
+    qm__domxml_free(p->dom);
+    qm__hardware_free(p->hardware);
+    qm__vm_close(p->vm);
+    qm__vm_config_free(p->plan);
+    qm__vd_free(p->before);
+    g_free(p->node);
+    g_free(p->completed);
+}
+
+static bool
+check_cluster(const qm_op_context *ctx, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    return qm__cib_load(qm__op_deadline(ctx), &doc, &root, error) &&
+           qm__require_managed(root, error);
+}
+
+static bool
+is_off(const qm_record *record, void *opaque, GError **error)
+{
+    return record->state == QM_STATE_OFF ||
+           qm__refuse(error, "it was changed meanwhile: its vault says %s",
+                      qm_state_name(record->state));
+}
+
+static bool
+mark_protected(const protection *p, qm_vault *vault, qm_record *record,
+               GError **error)
+{
+    if (!qm__is_unprotected(record))
+        return true;
+    g_strlcpy(record->cause, "protected again", sizeof record->cause);
+    return qm__vault_amend(vault, &p->self, record, record->cause, error);
+}
+
+/* An existing vault keeps its generation: what nodes published about an older
+ * one must not match a newer one. */
+static bool
+update_vault(const protection *p, uint16_t node_id, GError **error)
+{
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    return qm__lock_vm(p->ctx, p->dom->uuid, &lock, error) &&
+           qm__vm_ref_open(p->ctx, target, node_id, &vault, error) &&
+           qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(p->ctx),
+                            &record, error) &&
+           qm_vault_write_xml(vault, p->xml, error) &&
+           qm__vault_rename(vault, p->dom->name, error) &&
+           mark_protected(p, vault, &record, error);
+}
+
+static bool
+format_vault(const protection *p, uint16_t node_id, GError **error)
+{
+    qm_vault_params params = {.url = p->url->text, .node_id = node_id};
+    char *secret = NULL;
+    bool ok;
+
+    if (!qm__chap_secret(p->ctx, p->url, p->ctx->connect, true, &secret, error))
+        return false;
+    params.chap_secret = secret;
+    ok = (p->pool == NULL ||
+          qm__vault_make(&params, qm__op_deadline(p->ctx), error)) &&
+         qm_vault_format(&params, p->dom->uuid, p->dom->name, p->xml,
+                         p->request->force, qm__op_deadline(p->ctx), error);
+    qm__secret_free(secret);
+    return ok;
+}
+
+/* Reads the XML back, because libvirt's definition is removed next. */
+static bool
+check_written(const protection *p, GError **error)
+{
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
+    g_autoptr(qm_vault) vault = NULL;
+    char *back = NULL;
+    bool ok;
+
+    if (!qm__vm_ref_open(p->ctx, target, 0, &vault, error) ||
+        !qm_vault_read_xml(vault, &back, error))
+        return false;
+    ok = strcmp(back, p->xml) == 0 ||
+         qm__refuse(
+             error,
+             "the XML read back from the vault differs from what was written");
+    qm__secret_free(back);
+    return ok;
+}
+
+static bool
+make_vault(const protection *p, GError **error)
+{
+    uint16_t node_id = (uint16_t) p->self.id;
+
+    if (p->reprotect || p->resuming)
+        return true; /* it is up to date */
+    return (p->formatted ? update_vault(p, node_id, error)
+                         : format_vault(p, node_id, error)) &&
+           check_written(p, error) &&
+           (p->defined == 0 ||
+            qm__snapshots_import(p->ctx, p->vm, p->url->text, error));
+}
+
+static bool
+shut_down(const protection *p, GError **error)
+{
+    unsigned defined;
+
+    if (!(p->defined & QM_DEFINED_ACTIVE))
+        return true;
+    qm__op_progress(p->ctx, "Asking the guest to shut down");
+    if (!qm__vm_shutdown(p->vm, qm__deadline_in(p->ctx->move_timeout * QM_S),
+                         error)) {
+        g_prefix_error(
+            error, "%s was not protected, it stays as it is: ", p->dom->name);
+        return false;
+    }
+    return qm__vm_defined(p->vm, qm__op_deadline(p->ctx), &defined, error) &&
+           (!(defined & QM_DEFINED_ACTIVE) ||
+            qm__refuse(error, "%s was started again meanwhile", p->dom->name));
+}
+
+/* Restores the definition in libvirt. */
+static void
+define_again(const protection *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!(p->defined & QM_DEFINED_PERSISTENT))
+        qm__op_warn(p->ctx,
+                    "%s was not defined persistently: virsh create it from "
+                    "quickmig vault show %s --xml",
+                    p->dom->name, p->url->text);
+    else if (!qm__vm_define_again(p->vm, p->xml, p->defined,
+                                  qm__op_deadline(p->ctx), &why))
+        qm__op_warn(
+            p->ctx,
+            "%s could not be returned to libvirt (%s): its XML is in the "
+            "vault, quickmig vault show %s --xml",
+            p->dom->name, why->message, p->url->text);
+    else if (p->defined & QM_DEFINED_SNAPSHOTS)
+        qm__snapshots_export(p->ctx, p->url->text, NULL);
+}
+
+/* Pacemaker may manage it only after its probes found it on no node.  Otherwise
+ * it would stop a copy under another host's libvirt. */
+static bool
+start_managing(const protection *p, int64_t deadline, GError **error)
+{
+    const char *id = p->plan->id;
+
+    if (qm__await_probes(p->ctx, id, deadline, error) &&
+        qm__resource_unset(id, "is-managed", error))
+        return true;
+    return qm__takeover_later(id, error);
+}
+
+/* Pacemaker's status is not enough: the vault must agree. */
+static bool
+confirm_start(const protection *p, GError **error)
+{
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(p->plan->id, p->url->text, p->ctx->connect);
+
+    return qm__arrival_confirm(p->ctx, target, p->node, error);
+}
+
+static bool
+is_live(const protection *p)
+{
+    return p->resuming ||
+           ((p->defined & QM_DEFINED_ACTIVE) && !p->request->restart);
+}
+
+static bool
+take_over(const protection *p, GError **error)
+{
+    const qm_takeover t = {.ctx = p->ctx,
+                           .plan = p->plan,
+                           .node = p->self.name,
+                           .vm = p->vm,
+                           .xml = p->xml,
+                           .dom = p->dom,
+                           .defined = p->defined,
+                           .before = p->before,
+                           .live = is_live(p),
+                           .stopped = p->request->stopped};
+
+    return qm__take_over(&t, error);
+}
+
+/* This host's firmware state is the newest if its libvirt had the VM last;
+ * otherwise the existing vault's is. */
+static bool
+import_firmware(const protection *p, GError **error)
+{
+    return (p->formatted && p->defined == 0) ||
+           qm__firmware_import(p->ctx, p->url->text, p->dom, p->xml, error);
+}
+
+/* Its guest may have outlived the resource, on the node that the record names.
+ * So may Pacemaker's history of it, which would take the place of a probe. */
+static bool
+recreate_resource(const protection *p, const char *xml, GError **error)
+{
+    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+    const char *id = p->plan->id;
+
+    if (!qm__cib_apply(xml, error))
+        return false;
+    if (((qm__has_owner(&p->record) &&
+          qm__reprobe(p->ctx, id, "quickmig", p->record.owner.name, deadline,
+                      NULL)) ||
+         qm__reprobe(p->ctx, id, "quickmig", NULL, deadline, error)) &&
+        qm__resource_unset(id, "is-managed", error))
+        return true;
+    g_prefix_error(error,
+                   "resource %s exists, but Pacemaker does not manage it; fix "
+                   "this, then run quickmig protect %s: ",
+                   id, p->dom->name);
+    return false;
+}
+
+static bool
+hand_over(const protection *p, GError **error)
+{
+    g_autofree char *xml = qm__vm_config_xml(p->plan, true);
+
+    if (p->request->recover)
+        return recreate_resource(p, xml, error);
+    if (is_live(p) || p->before != NULL)
+        return take_over(p, error);
+    if (!shut_down(p, error) || !import_firmware(p, error) ||
+        !qm__vm_undefine(p->vm, qm__op_deadline(p->ctx), error))
+        return false;
+    if (!qm__cib_apply(xml, error)) {
+        define_again(p);
+        return false;
+    }
+    return start_managing(p, qm__deadline_in(p->ctx->move_timeout * QM_S),
+                          error);
+}
+
+static bool
+await_start(protection *p, GError **error)
+{
+    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+
+    /* A VM that was stopped under VirtualDomain stays stopped. */
+    p->off = p->request->stopped || (p->before != NULL && !p->resuming &&
+                                     !(p->defined & QM_DEFINED_ACTIVE));
+    if (p->off)
+        return true;
+    qm__op_progress(p->ctx, "Waiting for the cluster to start it");
+    return qm__await_resource(p->plan->id, QM_AWAIT_STARTED, deadline, &p->node,
+                              error) &&
+           confirm_start(p, error);
+}
+
+/* Completes an interrupted run, which has already created the resource. */
+static bool
+finish(protection *p, GError **error)
+{
+    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(p->completed, p->url->text, p->ctx->connect);
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (!p->request->stopped &&
+        !qm__await_resource(p->completed, QM_AWAIT_STARTED, deadline, &p->node,
+                            error))
+        return false;
+    p->has_info = qm__vm_ref_open(p->ctx, target, 0, &vault, NULL);
+    if (p->has_info)
+        p->info = *qm_vault_get_info(vault);
+    return true;
+}
+
+/* Restores the parameters of its deleted resource. */
+static void
+restore_params(const protection *p)
+{
+    g_autofree char *text = NULL, *line = NULL;
+
+    qm__previous_params_find(p->plan, NULL);
+    text = qm__vm_config_extra(p->plan);
+    line = g_strconcat("It keeps what its deleted resource had:", text, NULL);
+    if (*text != '\0')
+        qm__op_progress(p->ctx, "%s", line);
+}
+
+/* @timed: p->ctx, whose time limit follows what is known of the VM. */
+static bool
+run(protection *p, qm_op_context *timed, GError **error)
+{
+    const qm_protect_request *request = p->request;
+    int asked = timed->move_timeout;
+
+    timed->move_timeout = qm__move_time(asked, 0, 0);
+    if (!qm__protect_find_vault(p, error) ||
+        (!request->dry_run && p->url != NULL &&
+         !qm__takeover_finish(timed, p->url->text, &p->completed, error)))
+        return false;
+    if (p->completed != NULL)
+        return finish(p, error);
+    if (!qm__protect_check(p, error))
+        return false;
+    p->checked = true;
+    qm__vm_config_set_rate(p->plan, p->rate);
+    timed->move_timeout = qm__move_time(asked, p->dom->memory, p->rate);
+    for (guint i = 0; i < p->checks->len; i++)
+        p->plan->unfenced |=
+            ((const qm_disk_check *) p->checks->pdata[i])->unfenced;
+    if (p->reprotect)
+        restore_params(p);
+    if ((!request->dry_run && !check_cluster(timed, error)) ||
+        !qm__attached_disks_plan(timed, p->dom, request->dry_run, p->plan,
+                                 error) ||
+        (!request->dry_run && (!make_vault(p, error) || !hand_over(p, error) ||
+                               !await_start(p, error))))
+        return false;
+    p->plan->daemon |= p->plan->daemon_made;
+    if (!request->dry_run) /* so that all nodes check it now */
+        qm__hints_changed(p->dom->uuid, p->dom->name, p->plan->id);
+    return true;
+}
+
+bool
+qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
+               qm_protect_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry =
+        request->dry_run ? NULL : qm__op_register("protect", request->vm);
+    qm_op_context timed = *ctx;
+    bool ok;
+
+    ret->ctx = &timed;
+    ret->request = request;
+    ok = run(ret, &timed, error);
+    ret->ctx = NULL;
+    return ok;
+}

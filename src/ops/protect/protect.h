@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_PROTECT_H
+#define QM_OPS_PROTECT_H
+
+/*
+ * Turns a libvirt VM into a cluster resource.
+ */
+#include "domain/domxml.h"
+#include "virt/vm.h"
+#include "ops/vault/pool.h"
+#include "ops/resource/virtual-domain.h"
+
+typedef struct {
+    const char *vm;    /* its name in libvirt */
+    const char *vault; /* address; NULL: in a pool */
+    const char *pool;  /* its name; NULL: the only one that suits */
+    const char *xml;   /* file with its domain XML; NULL: libvirt has it */
+    const char *health_check; /* that parameter; NULL: by the VM's XML */
+    const char *migration_uri, *stop_action; /* the same; NULL: not given */
+    unsigned preflight;                      /* qm_preflight_flag */
+    bool force;   /* ignore warnings, and overwrite data in the vault */
+    bool restart; /* shut a running guest down instead of saving it */
+    bool stopped; /* do not start it */
+    bool recover; /* only recreate the resource of @vault, in whatever state */
+    bool dry_run;
+} qm_protect_request;
+
+/* What the operation found and planned; also its working state. */
+typedef struct {
+    const qm_op_context *ctx; /* NULL afterwards */
+    const qm_protect_request *request;
+    qm_url *url;         /* of the vault; NULL until one is chosen */
+    GPtrArray *pools;    /* qm_pool, of the cluster; NULL: unknown */
+    const qm_pool *pool; /* in which the vault has to be created; or NULL */
+    bool checked;        /* all checks have passed */
+    char *node;          /* where it was started */
+    /* The resource of an interrupted run that was only completed; or NULL.  If
+     * set,
+     * @info is the only other result. */
+    char *completed;
+    bool has_info;
+    qm_vault_info info;
+    char *xml; /* with secrets */
+    qm_domxml *dom;
+    GPtrArray *carriers; /* qm_carrier, of the cluster; NULL: unknown */
+    qm_hardware *hardware;
+    qm_vm *vm;         /* in this host's libvirt */
+    unsigned defined;  /* qm_defined */
+    GPtrArray *checks; /* qm_disk_check */
+    bool formatted;    /* the vault was already this VM's */
+    bool reprotect;    /* its resource was deleted; only the vault is left */
+    bool resuming;     /* an interrupted takeover is resumed */
+    qm_record record;
+    bool off;      /* it is not started */
+    qm_vd *before; /* its VirtualDomain resource; NULL: none */
+    qm_node self;
+    uint64_t rate; /* of its last save, bytes a second; 0: unknown */
+    qm_vm_config *plan;
+    unsigned size_flags; /* qm_preflight_flag, for the size of the vault */
+} qm_protect_result;
+
+/* Zero @ret before the call, and clear it even on failure. */
+bool qm__op_protect(const qm_op_context *ctx, const qm_protect_request *request,
+                    qm_protect_result *ret, GError **error);
+void qm__protect_result_clear(qm_protect_result *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protect_result, qm__protect_result_clear)
+
+/* protect-migration.c: adds to @p->plan. */
+bool
+qm__protect_plan_migration(qm_protect_result *p, xmlNode *cib, GError **error);
+
+/* Its first part, in protect-checks.c. */
+bool qm__protect_check(qm_protect_result *p, GError **error);
+
+/* protect-pool.c.  Sets @p->url if the VM has a vault in a pool already. */
+bool qm__protect_find_vault(qm_protect_result *p, GError **error);
+/* Once its XML is known: sets it in any case. */
+bool qm__protect_choose_vault(qm_protect_result *p, GError **error);
+
+#endif

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include <string.h>
+#include "domain/disk-edit.h"
+#include "domain/domxml-direct.h"
+#include "domain/marks.h"
+#include "engine/definition/disk-sources.h"
+#include "virt/vm-checkpoints.h"
+#include "virt/vm-snapshots.h"
+#include "snapshot-transfer.h"
+
+static bool
+is_off(const qm_record *record, void *opaque, GError **error)
+{
+    return record->state == QM_STATE_OFF ||
+           qm__refuse(error, "it was changed meanwhile: its vault says %s",
+                      qm_state_name(record->state));
+}
+
+bool
+qm__snapshots_import(const qm_op_context *ctx, qm_vm *vm, const char *address,
+                     GError **error)
+{
+    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, address, ctx->connect);
+    g_autoptr(qm_source_note) note = NULL;
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    g_auto(GStrv) checkpoints = NULL;
+    g_autofree char *snapshots = NULL;
+    const char *overflow;
+    qm_record record;
+    qm_node self;
+
+    if (!qm__vm_checkpoints(vm, qm__op_deadline(ctx), &checkpoints, error) ||
+        !qm__vm_snapshots(vm, qm__op_deadline(ctx), &snapshots, error))
+        return false;
+    overflow = qm__checkpoints_overflow(checkpoints, snapshots);
+    if (overflow != NULL)
+        return qm__refuse(error,
+                          "it has more %s than a vault can list: delete old "
+                          "ones first",
+                          overflow);
+    if (!qm__this_node(&self, error) ||
+        !qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error) ||
+        !qm__source_note_read(vault, &note, error))
+        return false;
+    if (snapshots == NULL && checkpoints[0] == NULL &&
+        note->snapshots == NULL && note->checkpoints[0] == NULL)
+        return true;
+    g_strfreev(note->checkpoints);
+    g_free(note->snapshots);
+    note->checkpoints = g_steal_pointer(&checkpoints);
+    note->snapshots = g_steal_pointer(&snapshots);
+    note->restored = 0;
+    return qm__lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) &&
+           qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), &record,
+                            error) &&
+           qm__source_note_write(vault, note, error);
+}
+
+/* A revert starts this domain, and must find neither marks nor gates, nor the
+ * labels that leave files to quickmig. */
+static void
+release_domain(xmlDoc *doc, xmlNode *domain, const char *xml)
+{
+    g_autofree char *text = qm__walk_text(doc, domain), *gates = NULL;
+    g_autoptr(GPtrArray) disks = NULL, started = NULL;
+
+    (void) qm__marks_drop(domain); /* older snapshots have none */
+    if (!qm__sources_read(text, &disks, NULL) ||
+        !qm__domxml_for_gates(xml, &gates, NULL) ||
+        !qm__sources_read(gates, &started, NULL))
+        return;
+    for (guint i = 0; i < disks->len; i++) {
+        const qm_source *s = disks->pdata[i];
+        const qm_source *own = qm__sources_find(started, s->target);
+
+        if (own != NULL && strcmp(own->source, s->source) == 0)
+            qm__disk_take_storage(domain, xml, s->target);
+    }
+}
+
+static char *
+release_snapshot(const char *snapshot, const char *xml)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlChar *text = NULL;
+    char *copy;
+
+    if (!qm__walk_parse(snapshot, "a snapshot", &doc, NULL))
+        return g_strdup(snapshot);
+    for (xmlNode *n = xmlDocGetRootElement(doc)->children; n != NULL;
+         n = n->next)
+        if (qm__walk_is(n, "domain") || qm__walk_is(n, "inactiveDomain"))
+            release_domain(doc, n, xml);
+    xmlDocDumpMemoryEnc(doc, &text, &(int){0}, "UTF-8");
+    copy = g_strdup((const char *) text);
+    xmlFree(text);
+    return copy;
+}
+
+static void
+define_all(const qm_op_context *ctx, qm_vm *vm, const qm_source_note *note,
+           const char *xml)
+{
+    g_auto(GStrv) snapshots = qm__snapshots_unpack(note->snapshots);
+
+    for (char **s = snapshots; *s != NULL; s++) {
+        g_autofree char *released = release_snapshot(*s, xml);
+        g_autoptr(GError) why = NULL;
+
+        if (!qm__vm_know_snapshot(vm, released, qm__op_deadline(ctx), &why))
+            qm__op_warn(ctx, "libvirt no longer lists a snapshot: %s",
+                        why->message);
+    }
+    for (char **c = note->checkpoints; *c != NULL; c++) {
+        g_autoptr(GError) why = NULL;
+
+        if (!qm__vm_know_checkpoint(vm, *c, qm__op_deadline(ctx), &why))
+            qm__op_warn(ctx, "the next backup must be a full one: %s",
+                        why->message);
+    }
+}
+
+void
+qm__snapshots_export(const qm_op_context *ctx, const char *address,
+                     const char *hypervisor)
+{
+    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, address, hypervisor);
+    g_autoptr(qm_source_note) note = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    g_autoptr(GError) why = NULL;
+    g_autofree char *xml = NULL;
+
+    if (qm__vm_ref_open(ctx, target, 0, &vault, &why) &&
+        qm__source_note_read(vault, &note, &why) &&
+        (note->snapshots != NULL || note->checkpoints[0] != NULL) &&
+        qm_vault_read_xml(vault, &xml, &why) &&
+        qm__vm_open(ctx->connect != NULL ? ctx->connect : hypervisor,
+                    qm_vault_get_info(vault)->uuid, qm__op_deadline(ctx), &vm,
+                    &why))
+        define_all(ctx, vm, note, xml);
+    if (why != NULL)
+        qm__op_warn(ctx,
+                    "its snapshots and checkpoints were not returned to "
+                    "libvirt: %s",
+                    why->message);
+}

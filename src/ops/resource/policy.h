@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_POLICY_H
+#define QM_OPS_POLICY_H
+
+/*
+ * A VM's priority, home node and the VMs that it is kept apart from.  They are
+ * an ordinary meta attribute and ordinary constraints.
+ */
+#include "ops/op.h"
+
+#define QM_HOME_PREFIX  "quickmig-home-" /* constraint IDs */
+#define QM_APART_PREFIX "quickmig-apart-"
+
+typedef struct {
+    int priority;
+    char *home;  /* NULL: none */
+    GStrv apart; /* resources */
+} qm_policy;
+
+/* NULL leaves a setting as it is; empty removes it. */
+typedef struct {
+    const char *vm;
+    const char *priority;
+    const char *home;
+    const char *apart; /* VMs, separated by commas */
+    bool force;        /* even if resources would stop or restart */
+} qm_policy_request;
+
+bool qm__policy_read(const qm_op_context *ctx, const char *resource,
+                     qm_policy *ret, GError **error);
+/* Reports the migrations that Pacemaker will make because of it. */
+bool
+qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
+                  qm_policy *ret, GError **error);
+void qm__policy_clear(qm_policy *policy);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_policy, qm__policy_clear)
+
+#endif

@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The vault goes last, after it has shown that the VM is off and while no
+ * resource could start it.
+ */
+#include "config.h"
+#include <string.h>
+#include "ops/check/hardware.h"
+#include "ops/vm/power.h"
+#include "ops/registry.h"
+#include "release-disks.h"
+#include "remove.h"
+#include "ops/cluster/resource-wait.h"
+#include "base/url.h"
+#include "vault/vault-pool.h"
+#include "vault/vault-storage.h"
+#include "ops/status/vm-report.h"
+
+/* A vault that is named by its address may have a resource, too. */
+static bool
+find(const qm_op_context *ctx, const char *vm, qm_vm_ref **ret, GError **error)
+{
+    g_autoptr(GPtrArray) all = NULL;
+
+    if (!qm__vm_ref_find(ctx, vm, ret, error) ||
+        !qm__vm_refs_all(ctx, &all, error))
+        return false;
+    for (guint i = 0; (*ret)->resource == NULL && i < all->len; i++) {
+        const qm_vm_ref *other = all->pdata[i];
+        g_autoptr(qm_url) a = NULL, b = NULL;
+
+        if (other->vault != NULL && qm__parse_address(other->vault, &a, NULL) &&
+            qm__parse_address(vm, &b, NULL) &&
+            (strcmp(a->text, b->text) == 0 ||
+             (a->iqn != NULL && qm__url_same_lun(a, b))))
+            return qm__refuse(error,
+                              "this vault belongs to resource %s: name that",
+                              other->resource);
+    }
+    return true;
+}
+
+static bool
+find_constraints(const qm_op_context *ctx, const char *id, GStrv *ret,
+                 GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    g_auto(GStrv) foreign = NULL;
+    xmlNode *cib;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+        return false;
+    qm__resource_constraints(cib, id, ret, &foreign);
+    return foreign[0] == NULL ||
+           qm__refuse(error,
+                      "%s, which quickmig has not created, names resource %s: "
+                      "remove it first",
+                      foreign[0], id);
+}
+
+static bool
+confirm(const qm_op_context *ctx, const char *name, const qm_record *record,
+        GError **error)
+{
+    g_autofree char *question = g_strdup_printf(
+        "Remove %s, which is %s?  Its definition%s will be deleted; its disks "
+        "stay.",
+        name, qm_state_name(record->state),
+        record->state == QM_STATE_SAVED ? " and saved memory" : "");
+    qm_answer answer = qm__op_confirm(ctx, question);
+
+    return answer == QM_ANSWER_YES ||
+           qm__refuse(error, "%s was not removed%s", name,
+                      answer == QM_ANSWER_NOBODY ? ": confirm it with --yes"
+                                                 : "");
+}
+
+static bool
+remove_resource(const qm_op_context *ctx, const char *id, GStrv constraints,
+                qm_power_request power, GError **error)
+{
+    g_auto(qm_power_result) off = {0};
+
+    if (!qm__op_power(ctx, &power, &off, error))
+        return false;
+    for (; *constraints != NULL; constraints++)
+        if (!qm__cib_remove("constraints/*", *constraints, error))
+            return false;
+    return qm__cib_remove("primitive", id, error);
+}
+
+static GStrv
+list_disks(const char *xml)
+{
+    g_autoptr(GStrvBuilder) disks = g_strv_builder_new();
+    g_autoptr(qm_hardware) h = NULL;
+
+    for (guint i = 0; (h != NULL || qm__hardware_read(xml, NULL, &h, NULL)) &&
+                      i < h->disks->len;
+         i++) {
+        const qm_hw_disk *disk = h->disks->pdata[i];
+
+        if (!disk->drive && disk->source != NULL)
+            g_strv_builder_add(disks, disk->source);
+    }
+    return g_strv_builder_end(disks);
+}
+
+static bool
+remove_vault(const qm_op_context *ctx, const qm_vm_ref *ref,
+             qm_remove_result *ret, GError **error)
+{
+    g_auto(qm_vault_login) login = {0};
+    g_autofree char *xml = NULL;
+    qm_node self;
+
+    if (!qm__release_vm(ctx, ref, &ret->info, &xml, error) ||
+        !qm__this_node(&self, error) ||
+        !qm__vault_login(ctx, ref->vault, ref->hypervisor, (uint16_t) self.id,
+                         &login, error) ||
+        !qm__vault_release(&login.params, qm__op_deadline(ctx), error) ||
+        !qm__vault_remove(&login.params, qm__op_deadline(ctx), error)) {
+        g_prefix_error(
+            error,
+            "its vault is left (quickmig remove %s deletes it): ", ref->vault);
+        return false;
+    }
+    ret->vault = g_strdup(ref->vault);
+    ret->vault_is_lun =
+        g_str_has_prefix(ref->vault, "iscsi://") || qm__is_device(ref->vault);
+    ret->disks = list_disks(xml);
+    return true;
+}
+
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    const qm_remove_request *request = in;
+    g_autoptr(qm_op_entry) entry = qm__op_register("remove", request->vm);
+    qm_power_request power = {.vm = request->vm, .force = request->force};
+    g_autoptr(qm_vm_ref) ref = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    g_auto(GStrv) constraints = NULL;
+    qm_record record;
+
+    if (!find(ctx, request->vm, &ref, error) ||
+        !qm__vm_ref_open(ctx, ref, 0, &vault, error) ||
+        !qm_vault_read_record(vault, &record, error) ||
+        (ref->resource != NULL &&
+         !find_constraints(ctx, ref->resource, &constraints, error)) ||
+        !confirm(ctx, qm_vault_get_info(vault)->name, &record, error))
+        return false;
+    g_clear_pointer(&vault, qm_vault_close);
+    power.action = request->force || record.state == QM_STATE_SAVED
+                       ? QM_POWER_POWEROFF
+                       : QM_POWER_SHUTDOWN;
+    return (ref->resource == NULL ||
+            remove_resource(ctx, ref->resource, constraints, power, error)) &&
+           remove_vault(ctx, ref, out, error);
+}
+
+const qm_remote_op qm__remote_remove = {
+    .name = "remove",
+    .run = run_here,
+    .request = QM_FIELDS(QM_FIELD(TEXT, qm_remove_request, vm),
+                         QM_FIELD(PLAIN, qm_remove_request, force)),
+    .result = QM_FIELDS(QM_FIELDS_INFO(qm_remove_result),
+                        QM_FIELD(TEXT, qm_remove_result, vault),
+                        QM_FIELD(PLAIN, qm_remove_result, vault_is_lun),
+                        QM_FIELD(LIST, qm_remove_result, disks)),
+    .request_size = sizeof(qm_remove_request),
+    .result_size = sizeof(qm_remove_result),
+    .flags = QM_REMOTE_FOR_VAULT,
+};
+
+void
+qm__remove_result_clear(qm_remove_result *result)
+{
+    qm__fields_clear(qm__remote_remove.result, result);
+}

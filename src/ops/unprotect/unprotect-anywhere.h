@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_UNPROTECT_ANYWHERE_H
+#define QM_OPS_UNPROTECT_ANYWHERE_H
+
+/*
+ * unprotect.h from any node: a running VM stays on its node.
+ */
+#include "ops/remote/remote.h"
+#include "unprotect.h"
+
+typedef struct {
+    char *vm, *resource, *node;
+    char *vault; /* NULL: an interrupted run was only completed */
+    uint8_t uuid[QM_UUID_LEN];
+    char *config;      /* of its former VirtualDomain resource; NULL: none */
+    GStrv constraints; /* that are removed */
+    GStrv storage;     /* resources that its disks depend on */
+    bool running, started;
+} qm_unprotected;
+
+/* Clear @ret even on failure. */
+bool qm__op_unprotect_anywhere(const qm_op_context *ctx,
+                               const qm_unprotect_request *request,
+                               qm_unprotected *ret, GError **error);
+void qm__unprotected_clear(qm_unprotected *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_unprotected, qm__unprotected_clear)
+
+extern const qm_remote_op qm__remote_unprotect;
+
+#endif

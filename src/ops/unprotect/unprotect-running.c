@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Order: the resource enters maintenance, the guest is saved and resumed
+ * without gates, then the resource is deleted or becomes a VirtualDomain again.
+ * A deleted resource must not appear active, or Pacemaker would stop the guest
+ * that now belongs to libvirt.  So every node probes it while the guest is
+ * saved.  libvirt has no definition to boot until the record is OFF.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/crash.h"
+#include "base/timeouts.h"
+#include "engine/action/adopt.h"
+#include "pacemaker/cib-read.h"
+#include "unprotect-running.h"
+#include "ops/protect/handover.h"
+#include "ops/check/preflight.h"
+#include "ops/cluster/resource-wait.h"
+#include "ops/protect/protect-running.h"
+#include "ops/protect/snapshot-transfer.h"
+
+static int64_t
+deadline_of(const qm_hand_back *l)
+{
+    return qm__deadline_in(l->ctx->move_timeout * QM_S);
+}
+
+/* --- libvirt ------------------------------------------------------------- */
+
+static bool
+open_vm(const qm_hand_back *l, qm_vm **ret_vm, GError **error)
+{
+    const char *uri =
+        l->ctx->connect != NULL ? l->ctx->connect : l->target->hypervisor;
+
+    return qm__vm_open(uri, l->uuid, qm__op_deadline(l->ctx), ret_vm, error);
+}
+
+static bool
+undefine(const qm_hand_back *l, GError **error)
+{
+    g_autoptr(qm_vm) vm = NULL;
+
+    return open_vm(l, &vm, error) &&
+           qm__takeover_undefine(l->ctx, vm, l->before, error);
+}
+
+static bool
+define(const qm_hand_back *l, bool boot, GError **error)
+{
+    g_autoptr(qm_vm) vm = NULL;
+
+    if (!open_vm(l, &vm, error) ||
+        !qm__vm_define(vm, l->xml, qm__op_deadline(l->ctx), error))
+        return false;
+    QM_CRASH_POINT("defined");
+    qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
+    return !boot || qm__vm_start_defined(vm, deadline_of(l), error);
+}
+
+/* VirtualDomain starts the VM from this file, and finds it by the name
+ * there. */
+static void
+need_config(const qm_hand_back *l)
+{
+    const char *config = l->before->config;
+    g_autoptr(GError) why = NULL;
+
+    if (config == NULL || g_file_test(config, G_FILE_TEST_EXISTS))
+        return;
+    if (g_file_set_contents_full(config, l->xml, -1,
+                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+        qm__op_warn(
+            l->ctx,
+            "%s was missing and has been recreated: copy it to the other nodes",
+            config);
+    else
+        qm__op_warn(l->ctx, "VirtualDomain needs %s on every node: %s", config,
+                    why->message);
+}
+
+/* --- the resource -------------------------------------------------------- */
+
+static bool
+restore_resource(const qm_hand_back *l, GError **error)
+{
+    g_autofree char *before = NULL, *after = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, error))
+        return false;
+    before = qm__walk_text(doc, root);
+    if (!qm__vd_restore(root, l->target->resource, error))
+        return false;
+    after = qm__walk_text(doc, root);
+    return qm__cib_patch(before, after, error);
+}
+
+/* @node: where it runs; NULL: nowhere. */
+static bool
+return_resource(const qm_hand_back *l, const char *node, GError **error)
+{
+    need_config(l);
+    if (!restore_resource(l, error))
+        return false;
+    QM_CRASH_POINT("resource-replaced");
+    if (!qm__reprobe(l->ctx, l->target->resource, "heartbeat", node,
+                     deadline_of(l), error))
+        return false;
+    QM_CRASH_POINT("resource-probed");
+    if (!qm__resource_release(l->target->resource, error))
+        return false;
+    QM_CRASH_POINT("resource-managed");
+    return true;
+}
+
+static bool
+is_probed_stopped(const qm_hand_back *l)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+    bool done;
+
+    return qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, NULL) &&
+           qm__check_probes(root, l->target->resource, &done, NULL) && done;
+}
+
+/* --- the guest ----------------------------------------------------------- */
+
+static bool
+tell(const qm_hand_back *l, qm_handover_state guest, GError **error)
+{
+    const char *id = l->target->resource;
+
+    if (guest == QM_HANDOVER_GATED && qm__resource_release(id, NULL))
+        g_prefix_error(error, "%s stays as it is: ", l->name);
+    else
+        g_prefix_error(error,
+                       "%s %s, and Pacemaker does not manage it; fix this, "
+                       "then repeat the command: ",
+                       l->name,
+                       guest == QM_HANDOVER_SAVED   ? "is saved in its vault"
+                       : guest == QM_HANDOVER_PLAIN ? "runs under libvirt"
+                                                    : "is being handed over");
+    return false;
+}
+
+static bool
+step(const qm_hand_back *l, const char *action, qm_handover_state *ret_guest,
+     GError **error)
+{
+    return qm__handover(l->ctx, action, l->target->resource, NULL, ret_guest,
+                        error) ||
+           tell(l, *ret_guest, error);
+}
+
+/* A guest that an interrupted run has already handed back is not saved,
+ * unless a probe has found it since. */
+static bool
+put_by(const qm_hand_back *l, qm_handover_state *ret_guest, GError **error)
+{
+    if (!step(l, "look", ret_guest, error))
+        return false;
+    if (*ret_guest == QM_HANDOVER_PLAIN &&
+        (l->before != NULL || is_probed_stopped(l)))
+        return true;
+    if (!undefine(l, error))
+        return tell(l, *ret_guest, error);
+    if (!step(l, "put-by", ret_guest, error))
+        return false;
+    QM_CRASH_POINT("guest-saved");
+    if (l->before != NULL)
+        return true;
+    if (!qm__reprobe(l->ctx, l->target->resource, "quickmig", NULL,
+                     deadline_of(l), error))
+        return tell(l, *ret_guest, error);
+    QM_CRASH_POINT("resource-probed");
+    return true;
+}
+
+bool
+qm__hand_back(const qm_hand_back *l,
+              bool (*forget)(void *opaque, GError **error), void *opaque,
+              GError **error)
+{
+    qm_handover_state guest;
+    bool lost;
+
+    if (!qm__resource_hold(l->ctx, l->target->resource, deadline_of(l), error))
+        return false;
+    QM_CRASH_POINT("resource-held");
+    qm__op_progress(l->ctx, "Saving the guest, to resume it under libvirt.  If "
+                            "this command is interrupted, repeat it");
+    if (!put_by(l, &guest, error))
+        return false;
+    lost = guest == QM_HANDOVER_NOWHERE;
+    if (lost)
+        qm__op_warn(
+            l->ctx,
+            "%s is not running and has no saved memory: it will be booted",
+            l->name);
+    if (!step(l, lost ? "release" : "let-go", &guest, error))
+        return false;
+    QM_CRASH_POINT("guest-returned");
+    if (l->before != NULL && !lost)
+        qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
+    if (l->before != NULL)
+        return return_resource(l, lost ? NULL : l->node, error) ||
+               tell(l, guest, error);
+    if (!define(l, lost, error) || !forget(opaque, error))
+        return tell(l, guest, error);
+    QM_CRASH_POINT("resource-deleted");
+    return true;
+}
+
+bool
+qm__hand_back_off(const qm_hand_back *l, GError **error)
+{
+    return qm__resource_hold(l->ctx, l->target->resource, deadline_of(l),
+                             error) &&
+           return_resource(l, NULL, error);
+}
+
+/* An interrupted protect leaves a VirtualDomain in maintenance, too.  It would
+ * boot a guest whose memory is in the vault. */
+static bool
+check_no_takeover(const qm_vd *vd, GError **error)
+{
+    g_autoptr(qm_domxml) dom = NULL;
+    char *xml = NULL;
+
+    if (vd->config == NULL ||
+        !qm__domain_xml_load(vd->config, &xml, &dom, NULL))
+        return true;
+    qm__secret_free(xml);
+    return qm__adopt_image(dom->uuid) == 0 ||
+           qm__refuse(error,
+                      "quickmig protect was interrupted for %s: repeat it "
+                      "before you unprotect the VM",
+                      vd->vm);
+}
+
+bool
+qm__hand_back_finish(const qm_op_context *ctx, const char *name,
+                     qm_handed_back *ret, GError **error)
+{
+    static const uint8_t no_vm[QM_UUID_LEN];
+    int64_t deadline = qm__deadline_in(ctx->move_timeout * QM_S);
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_vd) vd = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    unsigned defined = 0;
+    char *xml = NULL;
+    xmlNode *root;
+    qm_node self;
+    bool runs;
+
+    *ret = (qm_handed_back){0};
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root,
+                      NULL)) /* reported by the next step */
+        return true;
+    vd = qm__vd_find(root, name, qm__vd_name_of);
+    if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(root, vd->id))
+        return true;
+    if (!check_no_takeover(vd, error) || !qm__this_node(&self, error) ||
+        !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))
+        return false;
+    if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))
+        qm__secret_free(xml);
+    runs = defined & QM_DEFINED_ACTIVE;
+    if (!qm__reprobe(ctx, vd->id, "heartbeat", runs ? self.name : NULL,
+                     deadline, error) ||
+        !qm__resource_release(vd->id, error))
+        return false;
+    *ret = (qm_handed_back){g_steal_pointer(&vd), self, runs};
+    return true;
+}

@@ -1,0 +1,472 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * There are never two copies.  Pacemaker stops the VM, and its record is OFF.
+ * The resource is removed.  Acquiring the vault proves that nobody has started
+ * the VM since.  Only then are its reservations released, and libvirt gets its
+ * definition. A running guest is saved and resumed without gates
+ * (unprotect/unprotect-running.h), or restarted.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/cause.h"
+#include "base/url.h"
+#include "ops/definition/disk-overrides.h"
+#include "domain/domxml-text.h"
+#include "ops/protect/firmware-transfer.h"
+#include "ops/protect/handover.h"
+#include "pacemaker/rest.h"
+#include "pacemaker/temporary.h"
+#include "ops/registry.h"
+#include "ops/resource/resource-defaults.h"
+#include "ops/cluster/resource-wait.h"
+#include "ops/resource/storage-deps.h"
+#include "release-disks.h"
+#include "unprotect.h"
+#include "ops/status/vm-report.h"
+#include "vault/vault-backend.h"
+#include "vault/vault-storage.h"
+#include "ops/vm/local-vm.h"
+#include "ops/protect/snapshot-transfer.h"
+
+typedef qm_unprotect_result removal;
+
+void
+qm__unprotect_result_clear(removal *r)
+{
+    qm__vm_ref_free(r->target);
+    qm__secret_free(r->xml);
+    qm__domxml_free(r->dom);
+    g_strfreev(r->own);
+    g_clear_pointer(&r->ties, g_ptr_array_unref);
+    qm__vd_free(r->before);
+    qm__vd_free(r->completed.vd);
+    qm__image_key_free(r->key);
+}
+
+/* --- checks -------------------------------------------------------------- */
+
+/* libvirt would start it on the disks of its XML. */
+static bool
+check_disks(const removal *r, qm_vault *vault, GError **error)
+{
+    g_autoptr(qm_source_note) note = NULL;
+    g_autofree char *text = NULL;
+
+    if (!qm__source_note_read(vault, &note, error))
+        return false;
+    if (note->disks->len == 0)
+        return true;
+    text = qm__disk_override_text(note, note->disks->pdata[0], r->info.name);
+    return qm__refuse(error, "%s: %s", r->info.name, text);
+}
+
+/* Earlier versions kept it in the encoding of its file. */
+static bool
+read_xml(removal *r, qm_vault *vault, GError **error)
+{
+    char *stored = NULL;
+    bool ok = qm_vault_read_xml(vault, &stored, error) &&
+              qm__domxml_decode(stored, strlen(stored), &r->xml, error) &&
+              qm__domxml_parse(r->xml, &r->dom, error);
+
+    qm__secret_free(stored);
+    return ok;
+}
+
+static bool
+read_vault(removal *r, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (!qm__vm_ref_open(r->ctx, r->target, 0, &vault, error) ||
+        !qm_vault_read_record(vault, &r->record, error))
+        return false;
+    if (r->xml == NULL && !read_xml(r, vault, error))
+        return false;
+    r->info = *qm_vault_get_info(vault);
+    r->time = qm__vault_move_time(r->ctx, vault);
+    return check_disks(r, vault, error);
+}
+
+/* Is its owner certain, and can this node hand it to libvirt? */
+static bool
+check_record(const removal *r, GError **error)
+{
+    const char *name = r->info.name;
+
+    if (r->held && r->record.owner.id == r->self.id)
+        return true;
+    switch (r->record.state) {
+    case QM_STATE_OFF:
+        return true;
+    case QM_STATE_RUNNING:
+        if (r->record.owner.id != r->self.id)
+            return qm__refuse(error, "%s runs on %s now: repeat the command",
+                              name, r->record.owner.name);
+        return r->request->restart || r->dom->bound == NULL ||
+               qm__refuse(error,
+                          "%s cannot be saved (%s), and has to be restarted "
+                          "once: --restart shuts it down and lets libvirt "
+                          "start it here",
+                          name, r->dom->bound);
+    case QM_STATE_SAVED:
+        return qm__refuse(error,
+                          "the memory of %s is in its vault: start the VM to "
+                          "continue it, or discard it with quickmig discard %s",
+                          name, r->target->resource);
+    default:
+        return qm__refuse(error,
+                          "%s is %s: an action is in progress or was "
+                          "interrupted; let the cluster finish it first",
+                          name, qm_state_name(r->record.state));
+    }
+}
+
+/* The storage resources of its disks; the vault no longer counts. */
+static GPtrArray *
+find_storage_deps(const removal *r, xmlNode *cib)
+{
+    g_autoptr(qm_hardware) hardware = NULL;
+
+    return qm__hardware_read(r->xml, qm__file_place_here, &hardware, NULL)
+               ? qm__storage_deps_for(cib, r->target->resource, hardware, NULL)
+               : NULL;
+}
+
+static bool
+check_cluster(removal *r, GError **error)
+{
+    const char *id = r->target->resource;
+    g_autoptr(xmlDoc) doc = NULL;
+    g_auto(GStrv) foreign = NULL;
+    g_autofree char *list = NULL;
+    xmlNode *root, *primitive;
+
+    if (!qm__cib_load(qm__op_deadline(r->ctx), &doc, &root, error))
+        return false;
+    r->held = qm__resource_is_held(root, id);
+    r->before = qm__vd_before(root, id);
+    if (r->before != NULL) { /* its constraints stay */
+        r->own = g_new0(char *, 1);
+        return true;
+    }
+    primitive = qm__walk_find(root, "primitive", id);
+    if (primitive == NULL || primitive->parent == NULL ||
+        !qm__walk_is(primitive->parent, "resources"))
+        return qm__refuse(
+            error,
+            "resource %s is in a group or clone: remove it from there first",
+            id);
+    r->ties = find_storage_deps(r, root);
+    qm__resource_constraints(root, id, &r->own, &foreign);
+    if (foreign[0] == NULL)
+        return true;
+    list = g_strjoinv(", ", foreign);
+    return qm__refuse(error,
+                      "other parts of the configuration name resource %s: %s; "
+                      "remove them first",
+                      id, list);
+}
+
+static bool
+check_placement(const removal *r, GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+    bool ok;
+
+    if (!qm__placement_look(r->target->resource, r->self.name,
+                            qm__op_deadline(r->ctx), &at, &place, error))
+        return false;
+    if (r->held) /* and a monitor may have missed the guest meanwhile */
+        ok = true;
+    else if (at.pending != NULL)
+        ok = qm__refuse(error, "%s is busy: %s", r->info.name, at.pending);
+    else if (at.blocked || at.failed)
+        ok = qm__refuse(error,
+                        "%s has failed, Pacemaker is not sure about it: "
+                        "crm_resource --cleanup --resource %s first",
+                        r->info.name, r->target->resource);
+    else if (!at.managed && at.nodes != NULL && at.nodes[0] != NULL)
+        ok =
+            qm__refuse(error, "Pacemaker does not manage %s now", r->info.name);
+    else if (r->record.state == QM_STATE_OFF && at.nodes != NULL &&
+             at.nodes[0] != NULL)
+        ok = qm__refuse(error,
+                        "its vault says that %s is off, Pacemaker that it runs "
+                        "on %s: nothing is changed",
+                        r->info.name, at.nodes[0]);
+    else
+        ok = true;
+    qm__placement_clear_look(&at);
+    return ok;
+}
+
+static bool
+inspect(removal *r, GError **error)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+
+    if (!qm__vm_ref_find(r->ctx, r->request->vm, &r->target, error))
+        return false;
+    if (r->target->resource == NULL)
+        return qm__refuse(error, "%s is not a resource of this cluster",
+                          r->request->vm);
+    if (!qm__cluster_open(qm__op_deadline(r->ctx), &cluster, error))
+        return false;
+    r->self = *qm__cluster_self(cluster);
+    if (!r->request->dry_run)
+        qm__local_vm_sync(r->ctx, r->target);
+    if (!read_vault(r, error) || !check_cluster(r, error) ||
+        !check_record(r, error) || !check_placement(r, error) ||
+        !qm__firmware_key(r->ctx, r->target, r->xml, &r->key, error))
+        return false;
+    r->running = r->held || r->record.state == QM_STATE_RUNNING;
+    return true;
+}
+
+/* --- changes ------------------------------------------------------------- */
+
+/* Overrides the resource's stop_action.  A stop uses the parameters of the last
+ * reload; the override is set twice to restart its expiry time. */
+static bool
+request_shutdown(const removal *r, int64_t deadline, GError **error)
+{
+    const char *id = r->target->resource;
+
+    if (!r->running)
+        return true;
+    qm__op_progress(r->ctx, "Asking the guest to shut down");
+    return qm__temporary_set(id, QM_TEMPORARY_SHUTDOWN, NULL,
+                             qm__op_deadline(r->ctx), error) &&
+           qm__cluster_await_rest(deadline, error) &&
+           qm__temporary_set(id, QM_TEMPORARY_SHUTDOWN, NULL,
+                             qm__op_deadline(r->ctx), error);
+}
+
+static bool
+await_stop(removal *r, int64_t deadline, GError **error)
+{
+    const char *id = r->target->resource;
+
+    if (!qm__await_resource(id, QM_AWAIT_STOPPED, deadline, NULL, error) ||
+        !read_vault(r, error)) {
+        g_prefix_error(error,
+                       "%s stays a resource of the cluster, which stops it; "
+                       "quickmig start %s starts it again: ",
+                       r->info.name, id);
+        return false;
+    }
+    return r->record.state == QM_STATE_OFF ||
+           qm__refuse(error,
+                      "%s is stopped, but its vault says %s: it stays a "
+                      "resource of the cluster",
+                      r->info.name, qm_state_name(r->record.state));
+}
+
+static bool
+stop(removal *r, GError **error)
+{
+    const char *id = r->target->resource;
+    int64_t deadline = qm__deadline_in(r->ctx->move_timeout * QM_S);
+
+    if (request_shutdown(r, deadline, error) &&
+        qm__resource_set(id, true, "target-role", "Stopped", error) &&
+        await_stop(r, deadline, error))
+        return true;
+    if (r->running) /* the override would also expire */
+        (void) qm__temporary_set(id, 0, NULL, qm__op_deadline(r->ctx), NULL);
+    return false;
+}
+
+static bool
+remove_resource(void *opaque, GError **error)
+{
+    const removal *r = opaque;
+
+    for (char **id = r->own; *id != NULL; id++)
+        if (!qm__cib_remove("constraints/*", *id, error))
+            return false;
+    return qm__cib_remove("primitive", r->target->resource, error);
+}
+
+static bool
+is_off(const qm_record *record, void *opaque, GError **error)
+{
+    return record->state == QM_STATE_OFF ||
+           qm__refuse(error,
+                      "it was changed meanwhile: its vault says %s on %s",
+                      qm_state_name(record->state), record->owner.name);
+}
+
+/* So that quickmig pool recover leaves the VM to libvirt. */
+static bool
+mark_unprotected(const removal *r, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
+                         error) ||
+        !qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(r->ctx), &record,
+                          error))
+        return false;
+    g_strlcpy(record.cause, qm__cause_text(QM_CAUSE_UNPROTECTED),
+              sizeof record.cause);
+    return qm__vault_amend(vault, &r->self, &record, record.cause, error);
+}
+
+/* Call this after the disks are released. */
+static bool
+release_vault(const removal *r, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    qm_vault_params params = {.url = r->target->vault,
+                              .node_id = (uint16_t) r->self.id};
+    g_autoptr(qm_url) url = NULL;
+    char *secret = NULL;
+    bool ok;
+
+    if (!mark_unprotected(r, &why))
+        qm__op_warn(r->ctx, "its vault does not record the unprotect: %s",
+                    why->message);
+    if (!qm_url_parse(params.url, &url, error) ||
+        !qm__chap_secret(r->ctx, url, r->target->hypervisor, true, &secret,
+                         error))
+        return false;
+    params.chap_secret = secret;
+    ok = qm__vault_release(&params, qm__op_deadline(r->ctx), error);
+    qm__secret_free(secret);
+    return ok;
+}
+
+/* Under the VM's lock, with the vault held until the disks are free. */
+static bool
+release_storage(const removal *r, GError **error)
+{
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!qm__lock_vm(r->ctx, r->info.uuid, &lock, error) ||
+        !qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
+                         error) ||
+        !qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(r->ctx), &record,
+                          error) ||
+        !qm__firmware_export(r->ctx, vault, &record, &r->self, r->xml, r->key,
+                             error))
+        return false;
+    if (!qm__release_disks(r->ctx, r->target, r->dom, (uint16_t) r->self.id,
+                           error))
+        return false;
+    g_clear_pointer(&vault, qm_vault_close);
+    return release_vault(r, error);
+}
+
+static bool
+define_in_libvirt(removal *r, GError **error)
+{
+    const char *uri =
+        r->ctx->connect != NULL ? r->ctx->connect : r->target->hypervisor;
+    int64_t deadline = qm__deadline_in(r->ctx->move_timeout * QM_S);
+    g_autoptr(qm_vm) vm = NULL;
+
+    if (!qm__vm_open(uri, r->info.uuid, deadline, &vm, error) ||
+        !qm__vm_define(vm, r->xml, deadline, error)) {
+        g_prefix_error(error,
+                       "%s is no longer a resource, and not yet defined in "
+                       "libvirt (quickmig vault show %s --xml has its XML): ",
+                       r->info.name, r->target->vault);
+        return false;
+    }
+    qm__snapshots_export(r->ctx, r->target->vault, r->target->hypervisor);
+    if (!r->running || r->request->stopped)
+        return true;
+    if (!qm__vm_start_defined(vm, deadline, error)) {
+        g_prefix_error(
+            error, "%s is libvirt's again, but does not start: ", r->info.name);
+        return false;
+    }
+    r->started = true;
+    return true;
+}
+
+static qm_hand_back
+hand_back_request(const removal *r)
+{
+    return (qm_hand_back){.ctx = r->ctx,
+                          .target = r->target,
+                          .node = r->self.name,
+                          .name = r->info.name,
+                          .uuid = r->info.uuid,
+                          .xml = r->xml,
+                          .before = r->before};
+}
+
+static bool
+hand_over_running(removal *r, GError **error)
+{
+    const qm_hand_back l = hand_back_request(r);
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__hand_back(&l, remove_resource, r, error))
+        return false;
+    r->started = true;
+    if (!release_vault(r, &why))
+        qm__op_warn(r->ctx, "its vault is still reserved: %s", why->message);
+    return true;
+}
+
+/* VirtualDomain starts it again, if it ran. */
+static bool
+return_stopped(removal *r, GError **error)
+{
+    const qm_hand_back l = hand_back_request(r);
+
+    return qm__hand_back_off(&l, error) &&
+           (!r->running || r->request->stopped ||
+            qm__resource_unset(r->target->resource, "target-role", error));
+}
+
+static bool
+hand_over(removal *r, GError **error)
+{
+    if (r->running && !r->request->restart && !r->request->stopped)
+        return hand_over_running(r, error);
+    if (!stop(r, error))
+        return false;
+    if ((r->before == NULL && !remove_resource(r, error)) ||
+        !release_storage(r, error)) {
+        g_prefix_error(error, "%s is stopped and was not given to libvirt: ",
+                       r->info.name);
+        return false;
+    }
+    return r->before != NULL ? return_stopped(r, error)
+                             : define_in_libvirt(r, error);
+}
+
+bool
+qm__op_unprotect(const qm_op_context *ctx, const qm_unprotect_request *request,
+                 qm_unprotect_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry =
+        request->dry_run ? NULL : qm__op_register("unprotect", request->vm);
+    qm_op_context timed = *ctx;
+    bool ok;
+
+    timed.move_timeout = qm__move_time(ctx->move_timeout, 0, 0);
+    if (!request->dry_run &&
+        !qm__hand_back_finish(&timed, request->vm, &ret->completed, error))
+        return false;
+    if (ret->completed.vd != NULL)
+        return true;
+    ret->ctx = &timed;
+    ret->request = request;
+    timed.move_timeout = ctx->move_timeout;
+    ok = inspect(ret, error);
+    timed.move_timeout = ret->time;
+    ok = ok && (request->dry_run || hand_over(ret, error));
+    ret->ctx = NULL;
+    return ok;
+}

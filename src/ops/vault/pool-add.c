@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The storage is tested, not judged by its type.  This node formats a trial
+ * vault, and every other node's quickmigd tries to write to it, twice:
+ *
+ * 1. while this node holds it.  Either they are locked out, or this node is
+ *    from then on.  Otherwise locking does not work between the nodes;
+ * 2. after this node has let it go.  Each must succeed, and this node must read
+ *    what each has written.  Otherwise the storage is not shared.
+ *
+ * The request is a message, so the trial vault's address is in the CIB.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include <poll.h>
+#include <string.h>
+#include <uuid/uuid.h>
+#include "ops/check/attached-disks.h"
+#include "hints/peer.h"
+#include "pacemaker/cib-read.h"
+#include "pool-add.h"
+#include "pool.h"
+#include "ops/registry.h"
+#include "ops/cluster/resource-wait.h"
+#include "vault/vault-backend.h"
+#include "vault/vault-pool.h"
+#include "vault/vault-storage.h"
+#include "ops/check/weak-locks.h"
+
+#define NAME_PATTERN "^[A-Za-z0-9][A-Za-z0-9_.-]{0,31}$"
+#define TRIAL        ".trial-"
+#define ATTRIBUTE    "quickmig-trial-"
+#define WRITTEN      "written"
+#define LOCKED_OUT   "locked out"
+#define LOCK_TIME    (300 * QM_MS)
+#define DAEMON_TIME  (60 * QM_S)
+#define ANSWER_TIME  (60 * QM_S)
+#define ASK_AGAIN    (5 * QM_S)
+#define POLL_MS      200
+
+/* --- on each node -------------------------------------------------------- */
+
+static bool
+anybody_may(const qm_record *record, void *opaque, GError **error)
+{
+    return true;
+}
+
+/* Each node has one entry of the history. */
+static bool
+sign(qm_vault *vault, uint32_t node_id, uint64_t question, GError **error)
+{
+    const qm_history entry = {
+        .sequence = node_id, .node_id = node_id, .bytes = question};
+
+    return qm_vault_append_history(vault, &entry, error);
+}
+
+static bool
+is_locked_out(const GError *why)
+{
+    return g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
+           g_error_matches(why, QM_ERROR, QM_ERROR_CONFLICT);
+}
+
+static bool
+write_trial(const qm_op_context *ctx, const char *name, uint32_t node_id,
+            uint64_t question, GError **error)
+{
+    g_autoptr(qm_vm_ref) ref = qm__vm_ref_new(NULL, NULL, NULL);
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    qm_record record;
+    xmlNode *cib;
+
+    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+        return false;
+    ref->vault = qm__pool_get(cib, QM_POOL_TRIAL, name);
+    if (ref->vault == NULL)
+        return qm__refuse(error, "its CIB has no such pool");
+    if (!qm__vm_ref_open(ctx, ref, (uint16_t) node_id, &vault, error))
+        return false;
+    /* A file lock is waited for; other storage needs the time to answer. */
+    if (!qm_vault_acquire(vault, anybody_may, NULL,
+                          g_path_is_absolute(ref->vault)
+                              ? qm__deadline_in(LOCK_TIME)
+                              : qm__op_deadline(ctx),
+                          &record, error))
+        return false;
+    return sign(vault, node_id, question, error);
+}
+
+bool
+qm__pool_try(const qm_op_context *ctx, const char *name, uint64_t question,
+             GError **error)
+{
+    g_autofree char *attribute = g_strconcat(ATTRIBUTE, name, NULL);
+    g_autoptr(qm_cluster) cluster = NULL;
+    g_autofree char *answer = NULL, *ascii = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (!g_regex_match_simple(NAME_PATTERN, name, 0, 0))
+        return qm__refuse(error, "that is no name of a pool");
+    if (!qm__cluster_open(qm__op_deadline(ctx), &cluster, error))
+        return false;
+    (void) write_trial(ctx, name, qm__cluster_self(cluster)->id, question,
+                       &why);
+    ascii = g_str_to_ascii(why == NULL          ? WRITTEN
+                           : is_locked_out(why) ? LOCKED_OUT
+                                                : why->message,
+                           "C");
+    answer = g_strdup_printf("%" PRIu64 ":%s", question, ascii);
+    return qm__cluster_share(cluster, attribute, answer, false,
+                             qm__op_deadline(ctx), error);
+}
+
+/* --- on the node that adds it -------------------------------------------- */
+
+typedef struct {
+    char *name;
+    uint32_t id;
+    uint64_t question; /* the last one that it was asked */
+    int64_t asked;
+    char *answer; /* to that; NULL: none yet */
+} witness;
+
+typedef struct {
+    const qm_op_context *ctx;
+    const qm_pool_add_request *request;
+    qm_pool_add_result *result;
+    qm_node self;
+    qm_peer *peer;
+    GArray *witnesses;
+    qm_vm_ref *ref; /* the trial vault */
+} trial;
+
+void
+qm__pool_add_result_clear(qm_pool_add_result *result)
+{
+    g_free(result->address);
+    g_clear_pointer(&result->checked, g_ptr_array_unref);
+    g_clear_pointer(&result->skipped, g_ptr_array_unref);
+}
+
+static void
+clear_witness(gpointer data)
+{
+    g_free(((witness *) data)->name);
+    g_free(((witness *) data)->answer);
+}
+
+static witness *
+witness_at(const trial *t, guint i)
+{
+    return &g_array_index(t->witnesses, witness, i);
+}
+
+static bool
+keep_waiting(const trial *t, GError **error)
+{
+    qm_message ignored;
+
+    (void) poll(NULL, 0, POLL_MS);
+    while (qm__peer_next(t->peer, &ignored))
+        continue;
+    if (!qm__op_cancelled(t->ctx))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
+    return false;
+}
+
+static bool
+check_request(trial *t, xmlNode *cib, GError **error)
+{
+    g_autoptr(GPtrArray) pools = qm__pools_of(cib);
+    const char *name = t->request->name, *address = t->result->address;
+
+    t->result->added = qm__pool_named(pools, name) == NULL;
+    for (guint i = 0; i < pools->len; i++) {
+        const qm_pool *p = pools->pdata[i];
+
+        if ((strcmp(p->name, name) == 0) != (strcmp(p->address, address) == 0))
+            return qm__refuse(error, "the cluster already has pool %s at %s",
+                              p->name, p->address);
+    }
+    return true;
+}
+
+/* What the first protect would add anyway. */
+static bool
+start_daemons(const trial *t, xmlNode *cib, GError **error)
+{
+    g_autofree char *name = g_strconcat(ATTRIBUTE, t->request->name, NULL);
+    g_autoptr(qm_vm_config) plan = NULL;
+    g_autofree char *xml = NULL;
+
+    if (!qm__require_managed(cib, error) ||
+        !qm__vm_config_plan(cib, name, name, NULL, 1, 0, true, &plan, error))
+        return false;
+    if (!plan->daemon)
+        return true;
+    qm__op_progress(t->ctx, "Starting quickmigd on all nodes");
+    xml = qm__daemon_clone_xml(plan, error);
+    return xml != NULL && qm__cib_apply(xml, error);
+}
+
+/* NULL: it can be asked. */
+static const char *
+await_daemon(const trial *t, const xmlNode *node, uint32_t id, int64_t until)
+{
+    if (!qm__walk_has(node, "online", "true"))
+        return "it is offline";
+    while (!qm__peer_has_daemon(t->peer, id)) {
+        if (qm__walk_has(node, "standby", "true"))
+            return "it is in standby";
+        if (qm__passed(until) || !keep_waiting(t, NULL))
+            return "quickmigd does not run there";
+    }
+    return NULL;
+}
+
+static bool
+find_witnesses(trial *t, GError **error)
+{
+    int64_t until = qm__deadline_in(DAEMON_TIME);
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *status, *node = NULL;
+
+    if (!qm__status_load(qm__op_deadline(t->ctx), &doc, &status, error))
+        return false;
+    while ((node = qm__cib_next_host(status, node)) != NULL) {
+        g_autofree char *name = qm__walk_get(node, "name");
+        g_autofree char *id = qm__walk_get(node, "id");
+        witness w = {.id = (uint32_t) g_ascii_strtoull(id, NULL, 10)};
+        const char *why =
+            w.id == t->self.id ? NULL : await_daemon(t, node, w.id, until);
+
+        if (why != NULL && !t->request->force)
+            return qm__refuse(error,
+                              "cannot check the pool on %s: %s; --force skips "
+                              "that node",
+                              name, why);
+        if (why != NULL)
+            qm__op_warn(t->ctx,
+                        "%s was not checked: %s; repeat this command later",
+                        name, why);
+        g_ptr_array_add(why != NULL ? t->result->skipped : t->result->checked,
+                        g_strdup(name));
+        if (why != NULL || w.id == t->self.id)
+            continue;
+        w.name = g_steal_pointer(&name);
+        g_array_append_val(t->witnesses, w);
+    }
+    return true;
+}
+
+static void
+ask(const trial *t, witness *w)
+{
+    qm_message m = {.kind = QM_MESSAGE_TRY_POOL,
+                    .job.target = w->id,
+                    .time.question = w->question};
+
+    if (w->answer != NULL ||
+        (w->asked != 0 && !qm__passed(w->asked + ASK_AGAIN)))
+        return;
+    w->asked = qm__now();
+    g_strlcpy(m.job.resource, t->request->name, sizeof m.job.resource);
+    qm__peer_send(t->peer, &m);
+}
+
+static void
+new_question(witness *w)
+{
+    w->question = MAX(w->question + 1, (uint64_t) g_get_real_time());
+    w->asked = 0;
+    g_clear_pointer(&w->answer, g_free);
+}
+
+static void
+take_answer(witness *w, const char *text)
+{
+    char *rest;
+
+    if (w->answer == NULL && text != NULL &&
+        g_ascii_strtoull(text, &rest, 10) == w->question && *rest == ':')
+        w->answer = g_strdup(rest + 1);
+}
+
+/* @insist: the nodes lock each other out, too, so those are asked again. */
+static bool
+run_round(const trial *t, bool insist, GError **error)
+{
+    g_autofree char *attribute = g_strconcat(ATTRIBUTE, t->request->name, NULL);
+    int64_t until = qm__deadline_in(ANSWER_TIME);
+    const witness *open = NULL;
+    bool locked = false;
+
+    for (guint i = 0; i < t->witnesses->len; i++)
+        new_question(witness_at(t, i));
+    do {
+        g_autoptr(GHashTable) answers = NULL;
+
+        for (guint i = 0; i < t->witnesses->len; i++)
+            ask(t, witness_at(t, i));
+        if (!keep_waiting(t, error) ||
+            !qm__cluster_get_told(attribute, qm__op_deadline(t->ctx), &answers,
+                                  error))
+            return false;
+        open = NULL;
+        for (guint i = 0; i < t->witnesses->len; i++) {
+            witness *w = witness_at(t, i);
+
+            take_answer(w, g_hash_table_lookup(answers, w->name));
+            if (insist && g_strcmp0(w->answer, LOCKED_OUT) == 0) {
+                locked = true;
+                new_question(w);
+            }
+            if (w->answer == NULL)
+                open = w;
+            else if (strcmp(w->answer, WRITTEN) != 0 &&
+                     strcmp(w->answer, LOCKED_OUT) != 0)
+                return qm__refuse(error,
+                                  "%s cannot use the test vault that %s has "
+                                  "created there: %s",
+                                  w->name, t->self.name, w->answer);
+        }
+    } while (open != NULL && !qm__passed(until));
+    return open == NULL ||
+           qm__refuse(error,
+                      locked ? "%s does not get a lock that was released"
+                             : "%s does not answer: its quickmigd is too old, "
+                               "or the storage hangs there",
+                      open->name);
+}
+
+static bool
+check_exclusion(const trial *t, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GError) why = NULL;
+    const char *writer = NULL;
+    qm_record record;
+
+    if (!qm__vm_ref_open(t->ctx, t->ref, (uint16_t) t->self.id, &vault,
+                         error) ||
+        !qm_vault_acquire(vault, anybody_may, NULL, qm__op_deadline(t->ctx),
+                          &record, error) ||
+        !run_round(t, false, error))
+        return false;
+    for (guint i = 0; i < t->witnesses->len; i++)
+        if (strcmp(witness_at(t, i)->answer, WRITTEN) == 0)
+            writer = witness_at(t, i)->name;
+    qm__vault_set_deadline(vault, qm__op_deadline(t->ctx));
+    if (sign(vault, t->self.id, 0, &why))
+        return writer == NULL ||
+               qm__refuse(error,
+                          "%s and %s could both lock the same file: mount it "
+                          "with locking (no nolock, local_lock or nobrl)",
+                          t->self.name, writer);
+    if (is_locked_out(why))
+        return true;
+    g_propagate_error(error, g_steal_pointer(&why));
+    return false;
+}
+
+static bool
+check_sharing(const trial *t, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+
+    if (!run_round(t, true, error) ||
+        !qm__vm_ref_open(t->ctx, t->ref, 0, &vault, error))
+        return false;
+    for (guint i = 0; i < t->witnesses->len; i++) {
+        const witness *w = witness_at(t, i);
+        qm_history entry;
+
+        if (!qm__vault_history_at(vault, w->id, &entry) ||
+            entry.bytes != w->question)
+            return qm__refuse(error,
+                              "%s does not see what %s has written there",
+                              t->self.name, w->name);
+    }
+    return true;
+}
+
+/* Also those that a killed command has left. */
+static bool
+remove_trials(const trial *t, const qm_vault_params *pool, GError **error)
+{
+    g_auto(GStrv) names = NULL;
+
+    if (!qm__pool_names(pool, qm__op_deadline(t->ctx), &names, error))
+        return false;
+    for (char **name = names; *name != NULL; name++) {
+        g_autofree char *address = qm__pool_address(pool->url, *name);
+        qm_vault_params params = *pool;
+
+        params.url = address;
+        if (g_str_has_prefix(*name, TRIAL) &&
+            !qm__vault_remove(&params, qm__op_deadline(t->ctx), error))
+            return false;
+    }
+    return true;
+}
+
+static bool
+create_trial(trial *t, const qm_vault_params *pool, GError **error)
+{
+    g_autofree char *name = g_strdup_printf(TRIAL "%08x", g_random_int());
+    g_autofree char *address = qm__pool_address(pool->url, name);
+    qm_vault_params params = *pool;
+    uuid_t uuid;
+
+    t->ref = qm__vm_ref_new(NULL, address, t->ctx->connect);
+    params.url = address;
+    uuid_generate(uuid);
+    return qm__vault_make(&params, qm__op_deadline(t->ctx), error) &&
+           qm_vault_format(&params, uuid, name, "<domain/>", false,
+                           qm__op_deadline(t->ctx), error) &&
+           qm__pool_set(QM_POOL_TRIAL, t->request->name, address, error);
+}
+
+static bool
+prove(trial *t, const qm_vault_params *pool, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+    bool ok;
+
+    qm__op_begin_changes(t->ctx);
+    qm__op_progress(t->ctx, "Testing the pool from every node");
+    ok = create_trial(t, pool, error) && check_exclusion(t, error) &&
+         check_sharing(t, error);
+    if (!qm__pool_set(QM_POOL_TRIAL, t->request->name, NULL, &why) ||
+        !remove_trials(t, pool, &why))
+        qm__op_warn(t->ctx, "cannot remove the test vault: %s", why->message);
+    return ok;
+}
+
+static bool
+parse_request(const qm_pool_add_request *request, char **ret_address,
+              GError **error)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    if (!g_regex_match_simple(NAME_PATTERN, request->name,
+                              G_REGEX_DOLLAR_ENDONLY, 0)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "a pool's name has up to 32 letters, digits and _.-");
+        return false;
+    }
+    if (!qm__parse_address(request->address, &url, error))
+        return false;
+    if (!qm__pool_is_possible(url)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "%s is a LUN, which holds only one vault", url->text);
+        return false;
+    }
+    *ret_address =
+        g_strdup(qm__vault_path(url) != NULL ? qm__vault_path(url) : url->text);
+    return true;
+}
+
+static bool
+add(trial *t, GError **error)
+{
+    const char *address = t->result->address;
+    g_auto(qm_vault_login) login = {0};
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &cib, error) ||
+        !check_request(t, cib, error) || !qm__this_node(&t->self, error) ||
+        !qm__vault_login(t->ctx, address, NULL, (uint16_t) t->self.id, &login,
+                         error) ||
+        !qm__pool_init(&login.params, qm__op_deadline(t->ctx), error) ||
+        !start_daemons(t, cib, error) ||
+        !qm__peer_open(false, qm__op_deadline(t->ctx), &t->peer, error) ||
+        !find_witnesses(t, error) || !prove(t, &login.params, error))
+        return false;
+    if (g_path_is_absolute(address))
+        qm__weak_warn(t->ctx, "a VM", "<domain/>", address);
+    return qm__pool_set(QM_POOL_ENTRY, t->request->name, address, error);
+}
+
+bool
+qm__op_pool_add(const qm_op_context *ctx, const qm_pool_add_request *request,
+                qm_pool_add_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry = qm__op_register("pool add", request->name);
+    g_autoptr(GArray) witnesses = g_array_new(FALSE, FALSE, sizeof(witness));
+    trial t = {
+        .ctx = ctx, .request = request, .result = ret, .witnesses = witnesses};
+    bool ok;
+
+    g_array_set_clear_func(witnesses, clear_witness);
+    ret->checked = g_ptr_array_new_with_free_func(g_free);
+    ret->skipped = g_ptr_array_new_with_free_func(g_free);
+    if (!parse_request(request, &ret->address, error))
+        return false;
+    ok = add(&t, error);
+    if (!ok)
+        g_prefix_error(error,
+                       "%s is not usable as a vault pool: ", ret->address);
+    g_clear_pointer(&t.peer, qm__peer_close);
+    qm__vm_ref_free(t.ref);
+    return ok;
+}

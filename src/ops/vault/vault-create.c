@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Creates a vault.  All checks come before the first write.
+ */
+#include "config.h"
+#include <string.h>
+#include <sys/stat.h>
+#include "ops/check/attached-disks.h"
+#include "base/url.h"
+#include "ops/cluster/cluster-retry.h"
+#include "ops/check/definition-check.h"
+#include "virt/vm.h"
+#include "pacemaker/cib.h"
+#include "ops/check/preflight.h"
+#include "ops/registry.h"
+#include "ops/remote/remote-vault.h"
+#include "ops/resource/resource-defaults.h"
+#include "ops/cluster/storage-owner.h"
+#include "vault-access.h"
+#include "vault-create.h"
+#include "ops/check/weak-locks.h"
+#include "ops/resource/resource-plan.h"
+#include "vault/vault-storage.h"
+#include "base/share.h"
+
+void
+qm__vault_create_result_clear(qm_vault_create_result *c)
+{
+    if (c->checks != NULL)
+        g_ptr_array_unref(c->checks);
+    g_clear_pointer(&c->warnings, g_ptr_array_unref);
+    qm__domxml_free(c->dom);
+    qm_url_free(c->url);
+    g_free(c->xml);
+    g_free(c->resource);
+    g_free(c->crm);
+    g_free(c->pcs);
+}
+
+/* Reserves only if all nodes support it: any other would start the VM and have
+ * its writes rejected. */
+static void
+plan_reservations(const qm_op_context *ctx, qm_vault_create_result *c,
+                  unsigned luns)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (luns == 0)
+        return;
+    c->reserve = qm__cib_load(qm__op_deadline(ctx), &doc, &root, NULL) &&
+                 qm__attached_disks_reservable(root, c->dom);
+    if (!c->reserve)
+        g_ptr_array_add(c->warnings, qm__attached_disks_warning(luns));
+}
+
+static void
+collect_warnings(const qm_op_context *ctx, qm_vault_create_result *c,
+                 char *size_warning)
+{
+    unsigned luns = qm__attached_disks_count(c->dom);
+    unsigned ungated =
+        c->dom->n_disks - MIN(c->dom->n_disks, c->dom->disks->len + luns);
+
+    if (c->dom->bound != NULL)
+        g_ptr_array_add(c->warnings, qm__restart_only_text(c->dom->bound));
+    if (size_warning != NULL)
+        g_ptr_array_add(c->warnings, size_warning);
+    for (guint i = 0; i < c->checks->len; i++) {
+        const qm_disk_check *check = c->checks->pdata[i];
+
+        if (check->result == QM_DISK_UNREACHABLE)
+            g_ptr_array_add(
+                c->warnings,
+                g_strdup_printf("disk %s was not checked, its LUN cannot be "
+                                "reached from here: %s",
+                                check->disk->target, check->why));
+    }
+    plan_reservations(ctx, c, luns);
+    g_ptr_array_extend_and_steal(
+        c->warnings,
+        qm__weak_texts(c->dom->name, c->xml, qm__vault_path(c->url)));
+    if (ungated > 0)
+        g_ptr_array_add(
+            c->warnings,
+            g_strdup_printf("%u of %u disks are no LUNs: only cluster fencing "
+                            "protects them",
+                            ungated, c->dom->n_disks));
+    for (guint i = 0; i < c->warnings->len; i++)
+        qm__op_warn(ctx, "%s", (const char *) c->warnings->pdata[i]);
+}
+
+/* Also through another portal, or a symbolic link. */
+static bool
+is_same_storage(const qm_url *a, const qm_url *b)
+{
+    struct stat x, y;
+
+    if (a->dir == NULL || b->dir == NULL)
+        return qm__url_same_lun(a, b) || strcmp(a->text, b->text) == 0;
+    return strcmp(a->text, b->text) == 0 ||
+           (qm__path_stat(a->dir, &x) == 0 && qm__path_stat(b->dir, &y) == 0 &&
+            x.st_dev == y.st_dev && x.st_ino == y.st_ino);
+}
+
+static bool
+check_stopped(const char *resource, GError **error)
+{
+    qm_placement at = {0};
+    qm_place place = {0};
+    bool ok = qm__placement_poll(resource, "", &at, &place, error);
+
+    if (ok && at.nodes != NULL && at.nodes[0] != NULL)
+        ok = qm__refuse(error,
+                        "this is the vault of %s, which is active on %s; if it "
+                        "was lost, run quickmig vault rebuild %s",
+                        resource, at.nodes[0], resource);
+    qm__placement_clear_look(&at);
+    return ok;
+}
+
+/* A new record is OFF, which must not happen under a running guest. */
+static bool
+check_unused(const qm_op_context *ctx, const qm_url *vault, GError **error)
+{
+    g_autoptr(GPtrArray) targets = NULL;
+
+    if (!qm__vm_refs_all(ctx, &targets, NULL))
+        return true; /* no cluster runs here */
+    for (guint i = 0; i < targets->len; i++) {
+        const qm_vm_ref *t = targets->pdata[i];
+        g_autoptr(qm_url) url = NULL;
+
+        if (t->vault != NULL && qm__parse_address(t->vault, &url, NULL) &&
+            is_same_storage(url, vault) && !check_stopped(t->resource, error))
+            return false;
+    }
+    return true;
+}
+
+/* Reads and checks; changes nothing. */
+static bool
+prepare(const qm_op_context *ctx, const qm_vault_create_request *request,
+        qm_vault_create_result *c, GError **error)
+{
+    char *size_warning = NULL;
+
+    if (!qm__require_local_vault(ctx, qm__vault_path(c->url), error) ||
+        !check_unused(ctx, c->url, error) ||
+        !qm__op_load_xml(ctx, request->xml, &c->xml, &c->dom, error) ||
+        !qm__definition_check(ctx, request->preflight & QM_PREFLIGHT_SKIP,
+                              &c->xml, error) ||
+        !qm__check_owner(ctx, c->xml, c->url->text, true, error) ||
+        !qm__preflight_size(ctx, request->preflight, c->dom, c->url,
+                            &size_warning, error))
+        return false;
+    if (!qm__preflight_disks(ctx, request->preflight, c->dom, c->url,
+                             &c->checks, error)) {
+        g_free(size_warning);
+        return false;
+    }
+    collect_warnings(ctx, c, size_warning);
+    return true;
+}
+
+static bool
+format(const qm_op_context *ctx, const qm_vault_create_request *request,
+       qm_vault_create_result *c, GError **error)
+{
+    g_autoptr(qm_vm_ref) target =
+        qm__vm_ref_new(NULL, c->url->text, ctx->connect);
+    qm_vault_params params = {.url = c->url->text};
+    g_autoptr(qm_vault) vault = NULL;
+    char *secret = NULL;
+    qm_node self;
+    bool ok;
+
+    if (!qm__this_node(&self, error) ||
+        !qm__chap_secret(ctx, c->url, NULL, true, &secret, error))
+        return false;
+    params.node_id = (uint16_t) self.id;
+    params.chap_secret = secret;
+    ok = qm_vault_format(&params, c->dom->uuid, c->dom->name, c->xml,
+                         request->force, qm__op_deadline(ctx), error);
+    qm__secret_free(secret);
+    /* Reading it back proves that it is usable. */
+    if (!ok || !qm__vm_ref_open(ctx, target, 0, &vault, error))
+        return false;
+    c->info = *qm_vault_get_info(vault);
+    return true;
+}
+
+static bool
+has_unfenced_disk(const qm_vault_create_result *c)
+{
+    for (guint i = 0; i < c->checks->len; i++)
+        if (((const qm_disk_check *) c->checks->pdata[i])->unfenced)
+            return true;
+    return false;
+}
+
+static void
+make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
+{
+    char *id = qm__resource_id(c->dom->name);
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib = NULL;
+    qm_new_resource r = {.id = id,
+                         .vault = c->url->text,
+                         .hypervisor = ctx->connect,
+                         .memory = c->dom->memory,
+                         .bound = c->dom->bound != NULL,
+                         .reserve = c->reserve,
+                         .unfenced = has_unfenced_disk(c)};
+
+    /* There may be no cluster yet, and no choice was made to be refused. */
+    (void) qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL);
+    (void) qm__vm_checks_plan(ctx, cib, c->dom->has_agent, NULL, &r.checks,
+                              NULL);
+    c->resource = id;
+    c->crm = qm__crm_command(&r);
+    c->pcs = qm__pcs_command(&r);
+}
+
+bool
+qm__op_vault_create(const qm_op_context *ctx,
+                    const qm_vault_create_request *request,
+                    qm_vault_create_result *ret, GError **error)
+{
+    g_autoptr(qm_op_entry) entry =
+        qm__op_register("vault create", request->vault);
+
+    ret->warnings = g_ptr_array_new_with_free_func(g_free);
+    if (!qm__parse_address(request->vault, &ret->url, error) ||
+        !prepare(ctx, request, ret, error) || !format(ctx, request, ret, error))
+        return false;
+    make_commands(ctx, ret);
+    return true;
+}

@@ -1,0 +1,513 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The vault itself moves in one commit (vault/vault-relocate.h).  Pacemaker
+ * would restart a VM whose address changes, so its resource is in maintenance
+ * meanwhile, and is probed again afterwards.  A meta attribute keeps the old
+ * address until the end: with it, a repeated command finds how far this came.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/crash.h"
+#include "base/url.h"
+#include "engine/action/reclaim.h"
+#include "ops/protect/handover.h"
+#include "ops/vm/local-vm.h"
+#include "ops/cluster/old-nodes.h"
+#include "pacemaker/cib-read.h"
+#include "pool.h"
+#include "ops/check/preflight.h"
+#include "ops/registry.h"
+#include "ops/cluster/resource-wait.h"
+#include "ops/resource/storage-deps.h"
+#include "ops/cluster/storage-owner.h"
+#include "vault-move.h"
+#include "vault/vault-backend.h"
+#include "vault/vault-pool.h"
+#include "vault/vault-relocate.h"
+#include "vault/vault-storage.h"
+#include "ops/check/weak-locks.h"
+
+#define MARKER       "quickmig-vault-from"
+#define CLUSTER_TIME (600 * QM_S)
+
+typedef struct {
+    const qm_op_context *ctx;
+    const qm_vault_move_request *request;
+    qm_vm_ref *target; /* as the CIB has it */
+    qm_node self;
+    bool marked;    /* its resource is in maintenance for a move */
+    bool committed; /* or may be: the move can only be finished */
+    bool resumed;   /* an earlier command has committed it */
+    char *from, *to;
+    qm_vault_info info;
+    qm_lock *lock;
+} relocation;
+
+void
+qm__vault_move_result_clear(qm_vault_move_result *result)
+{
+    g_free(result->resource);
+    g_free(result->from);
+    g_free(result->to);
+}
+
+static bool
+log_in(const relocation *r, const char *address, qm_vault_login *ret,
+       GError **error)
+{
+    return qm__vault_login(r->ctx, address, r->target->hypervisor,
+                           (uint16_t) r->self.id, ret, error);
+}
+
+static bool
+open_at(const relocation *r, const char *address, qm_vault **ret,
+        GError **error)
+{
+    g_auto(qm_vault_login) login = {0};
+
+    return log_in(r, address, &login, error) &&
+           qm_vault_open(&login.params, qm__op_deadline(r->ctx), ret, error);
+}
+
+/* @ret_to NULL: it was not forwarded. */
+static bool
+read_forward(const relocation *r, char **ret_to, qm_vault_info *ret_info,
+             GError **error)
+{
+    g_auto(qm_vault_login) login = {0};
+
+    return log_in(r, r->from, &login, error) &&
+           qm__vault_forwarded(&login.params, qm__op_deadline(r->ctx), ret_to,
+                               ret_info, error);
+}
+
+/* --- how far did an earlier command come? -------------------------------- */
+
+static bool
+find_state(relocation *r, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    const xmlNode *resource;
+    xmlNode *cib;
+
+    if (!qm__vm_ref_find(r->ctx, r->request->vm, &r->target, error) ||
+        !qm__this_node(&r->self, error) ||
+        !qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error))
+        return false;
+    resource = r->target->resource != NULL && r->target->vault != NULL
+                   ? qm__walk_find(cib, "primitive", r->target->resource)
+                   : NULL;
+    if (resource == NULL)
+        return qm__refuse(error,
+                          "%s is not a resource of this cluster that names a "
+                          "vault",
+                          r->request->vm);
+    r->from = qm__cib_value(cib, resource, "meta_attributes", MARKER);
+    r->marked = r->from != NULL;
+    if (!r->marked && qm__resource_is_held(cib, r->target->resource))
+        return qm__refuse(error, "%s is in maintenance: end that first",
+                          r->target->resource);
+    if (!r->marked)
+        r->from = g_strdup(r->target->vault);
+    if (strcmp(r->from, r->target->vault) != 0) {
+        r->to = g_strdup(r->target->vault);
+    } else if (!read_forward(r, &r->to, &r->info, error)) {
+        r->committed = true; /* it is not known */
+        return false;
+    }
+    r->committed = r->resumed = r->to != NULL;
+    return true;
+}
+
+static bool
+hold(relocation *r, GError **error)
+{
+    const char *id = r->target->resource;
+
+    qm__op_begin_changes(r->ctx);
+    if (!qm__resource_set(id, true, MARKER, r->from, error))
+        return false;
+    r->marked = true;
+    return qm__resource_hold(r->ctx, id, qm__deadline_in(CLUSTER_TIME), error);
+}
+
+static bool
+release(relocation *r, GError **error)
+{
+    if (!qm__resource_release(r->target->resource, error) ||
+        !qm__resource_unset(r->target->resource, MARKER, error))
+        return false;
+    r->marked = false;
+    return true;
+}
+
+/* --- up to the commit ---------------------------------------------------- */
+
+static bool
+may_move(const qm_record *record, void *opaque, GError **error)
+{
+    const relocation *r = opaque;
+    const char *id = r->target->resource;
+
+    if (record->state == QM_STATE_OFF)
+        return true;
+    if (record->state == QM_STATE_RUNNING)
+        return record->owner.id == r->self.id ||
+               qm__refuse(error, "%s runs on %s now: repeat the command", id,
+                          record->owner.name);
+    return qm__refuse(error,
+                      record->state == QM_STATE_SAVED
+                          ? "%s is %s: start it first, or discard its memory"
+                          : "%s is %s: wait until that has ended",
+                      id, qm_state_name(record->state));
+}
+
+/* Only the owner can give its gates the new address. */
+static bool
+check_node(const relocation *r, const qm_record *record, GError **error)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+    bool member;
+
+    if (!qm__has_owner(record) || record->owner.id == r->self.id)
+        return true;
+    if (!qm__cluster_open(qm__op_deadline(r->ctx), &cluster, error) ||
+        !qm__cluster_is_member(cluster, record->owner.id, &member, error))
+        return false;
+    return !member || qm__refuse(error, "run the command on %s, which owns %s",
+                                 record->owner.name, r->target->resource);
+}
+
+/* @ret_space: whose size counts, the new vault or its pool. */
+static bool
+choose_address(relocation *r, const char *xml, qm_url **ret_space,
+               GError **error)
+{
+    g_autoptr(GPtrArray) pools = NULL;
+    g_auto(GStrv) vaults = NULL;
+    const qm_pool *pool;
+
+    if (r->request->vault != NULL) {
+        if (!qm__parse_address(r->request->vault, ret_space, error))
+            return false;
+        r->to = g_strdup((*ret_space)->text);
+        /* A node that cannot parse the address would stop the VM everywhere. */
+        return !qm__url_is_ceph(*ret_space) ||
+               qm__refuse(error, "add the Ceph pool with quickmig pool add, "
+                                 "which tests every node, and use --pool");
+    }
+    if (!qm__pools_load(r->ctx, &pools, error))
+        return false;
+    pool = qm__pool_choose(pools, r->request->pool, xml, error);
+    if (pool == NULL || !qm__pool_vaults(r->ctx, pool, NULL, &vaults, error))
+        return false;
+    r->to = qm__pool_contains(pool->address, r->from)
+                ? g_strdup(r->from)
+                : qm__pool_new_address(pool, r->info.name, r->info.uuid);
+    return qm_url_parse(pool->address, ret_space, error);
+}
+
+/* Another address may lead to the same storage, or to another VM's. */
+static bool
+check_destination(const relocation *r, const char *xml, const qm_url *space,
+                  const qm_record *record, GError **error)
+{
+    g_autoptr(qm_vault) there = NULL;
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autoptr(GPtrArray) checks = NULL;
+    g_autoptr(qm_url) url = NULL;
+    g_autofree char *warning = NULL;
+    unsigned flags = qm__preflight_flags(qm__vm_params(r->target),
+                                         record->state == QM_STATE_SAVED);
+    qm_record its;
+
+    if (open_at(r, r->to, &there, NULL) &&
+        qm_vault_read_record(there, &its, NULL) &&
+        memcmp(qm_vault_get_info(there)->uuid, r->info.uuid, QM_UUID_LEN) ==
+            0 &&
+        !qm__record_is_later(record, &its))
+        return qm__refuse(error, "%s is the same vault as %s, or a newer one",
+                          r->to, r->from);
+    if (!qm__domxml_parse(xml, &dom, error) ||
+        !qm_url_parse(r->to, &url, error) ||
+        !qm__preflight_disks(r->ctx, QM_PREFLIGHT_SKIP, dom, url, &checks,
+                             error) ||
+        !qm__check_owner(r->ctx, xml, r->to, false, error) ||
+        !qm__preflight_size(r->ctx, flags, dom, space, &warning, error))
+        return false;
+    if (warning != NULL)
+        qm__op_warn(r->ctx, "%s", warning);
+    qm__weak_warn(r->ctx, dom->name, "<domain/>", qm__vault_path(url));
+    return true;
+}
+
+static bool
+check_old_nodes(const relocation *r, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    return qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error) &&
+           qm__old_nodes_accept(cib, r->target->resource, "vault", r->to,
+                                error);
+}
+
+static bool
+plan(relocation *r, GError **error)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(qm_url) space = NULL;
+    g_autofree char *xml = NULL;
+    qm_record record;
+
+    if (!open_at(r, r->from, &vault, error) ||
+        !qm_vault_read_record(vault, &record, error) ||
+        !qm_vault_read_xml(vault, &xml, error))
+        return false;
+    r->info = *qm_vault_get_info(vault);
+    /* The owner may be in the middle of it: leave the resource as it is. */
+    if (r->marked && !check_node(r, &record, error)) {
+        r->committed = true;
+        return false;
+    }
+    return choose_address(r, xml, &space, error) &&
+           (strcmp(r->from, r->to) == 0 ||
+            (may_move(&record, r, error) && check_old_nodes(r, error) &&
+             check_destination(r, xml, space, &record, error)));
+}
+
+static bool
+commit(relocation *r, GError **error)
+{
+    g_auto(qm_vault_login) to = {0};
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!hold(r, error))
+        return false;
+    QM_CRASH_POINT("vault-held");
+    qm__op_progress(r->ctx, "Copying the vault.  If this command is "
+                            "interrupted, repeat it");
+    if (!qm__lock_vm(r->ctx, r->info.uuid, &r->lock, error) ||
+        !log_in(r, r->to, &to, error) || !open_at(r, r->from, &vault, error) ||
+        !qm_vault_acquire(vault, may_move, r, qm__op_deadline(r->ctx), &record,
+                          error) ||
+        (r->request->vault == NULL &&
+         !qm__vault_make(&to.params, qm__op_deadline(r->ctx), error)) ||
+        !qm__vault_copy(vault, &record, &to.params, r->request->force,
+                        qm__op_deadline(r->ctx), error))
+        return false;
+    QM_CRASH_POINT("vault-copied");
+    r->committed = true;
+    qm__vault_set_deadline(vault, qm__op_deadline(r->ctx));
+    return qm__vault_forward(vault, r->to, error);
+}
+
+/* --- after the commit ---------------------------------------------------- */
+
+static bool
+activate(relocation *r, GError **error)
+{
+    g_autofree char *cause = g_strconcat("vault moved from ", r->from, NULL);
+    g_auto(qm_vault_login) to = {0};
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!log_in(r, r->to, &to, error) ||
+        (!open_at(r, r->to, &vault, NULL) &&
+         (!qm__vault_activate(&to.params, &r->info, qm__op_deadline(r->ctx),
+                              error) ||
+          !open_at(r, r->to, &vault, error))))
+        return false;
+    QM_CRASH_POINT("vault-activated");
+    if (memcmp(qm_vault_get_info(vault)->uuid, r->info.uuid, QM_UUID_LEN) != 0)
+        return qm__refuse(error, "%s is the vault of VM \"%s\" by now", r->to,
+                          qm_vault_get_info(vault)->name);
+    if (!qm_vault_read_record(vault, &record, error) ||
+        !check_node(r, &record, error))
+        return false;
+    /* The history does without the entry. */
+    if (qm_vault_acquire(vault, may_move, r, qm__op_deadline(r->ctx), &record,
+                         NULL))
+        (void) qm__vault_amend(vault, &r->self, &record, cause, NULL);
+    return true;
+}
+
+static bool
+update_node(relocation *r, GError **error)
+{
+    qm_local_vm node = {.ctx = r->ctx, .target = qm__vm_ref_copy(r->target)};
+    bool ok;
+
+    g_free(node.target->vault);
+    node.target->vault = g_strdup(r->to);
+    ok = (r->lock != NULL ||
+          qm__lock_vm(r->ctx, r->info.uuid, &r->lock, error)) &&
+         qm__local_vm_engine(&node, "vault move", error);
+    if (ok) {
+        qm__engine_set_lock(node.engine, g_steal_pointer(&r->lock));
+        ok = qm__engine_follow_vault(node.engine, r->from, error);
+    }
+    qm__local_vm_clear(&node);
+    QM_CRASH_POINT("vault-followed");
+    return ok;
+}
+
+/* The new vault may be on storage that Pacemaker mounts. */
+static bool
+update_resource(const relocation *r, GError **error)
+{
+    const char *const paths[] = {r->to, NULL}, *id = r->target->resource;
+    g_autoptr(GString) xml = g_string_new("<configuration><constraints>");
+    g_autoptr(GPtrArray) ties = NULL;
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *cib;
+
+    if (!qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error))
+        return false;
+    ties = qm__storage_deps_find(cib, id, paths);
+    qm__storage_deps_xml(ties, id, xml);
+    g_string_append(xml, "</constraints></configuration>");
+    if ((ties->len > 0 && !qm__cib_apply(xml->str, error)) ||
+        !qm__resource_set(id, false, "vault", r->to, error))
+        return false;
+    QM_CRASH_POINT("vault-configured");
+    return true;
+}
+
+/* With its history, Pacemaker forgets the old address.  The VM may be found
+ * where it ran, or nowhere if its node has failed meanwhile. */
+static bool
+probe(const relocation *r, GError **error)
+{
+    const char *id = r->target->resource;
+    int64_t deadline = qm__deadline_in(CLUSTER_TIME);
+    g_autoptr(qm_vault) vault = NULL;
+    qm_record record;
+
+    if (!open_at(r, r->to, &vault, error) ||
+        !qm_vault_read_record(vault, &record, error))
+        return false;
+    g_clear_pointer(&vault, qm_vault_close);
+    if (qm__has_owner(&record) &&
+        qm__reprobe(r->ctx, id, "quickmig", record.owner.name, deadline, NULL))
+        return true;
+    return qm__reprobe(r->ctx, id, "quickmig", NULL, deadline, error);
+}
+
+/* Only if it still says that it moved here: its storage may be in use again. */
+static void
+remove_old(const relocation *r)
+{
+    g_auto(qm_vault_login) from = {0};
+    g_autoptr(GError) why = NULL;
+    g_autofree char *to = NULL;
+    qm_vault_info info;
+
+    if (!read_forward(r, &to, &info, NULL) || g_strcmp0(to, r->to) != 0)
+        return;
+    if (!log_in(r, r->from, &from, &why) ||
+        !qm__vault_remove(&from.params, qm__op_deadline(r->ctx), &why) ||
+        !qm__vault_release(&from.params, qm__op_deadline(r->ctx), &why))
+        qm__op_warn(r->ctx, "cannot clean up the old vault: %s", why->message);
+}
+
+static bool
+finish(relocation *r, GError **error)
+{
+    if (strcmp(r->target->vault, r->to) != 0 &&
+        (!activate(r, error) || !update_node(r, error) ||
+         !update_resource(r, error)))
+        return false;
+    if (!probe(r, error))
+        return false;
+    QM_CRASH_POINT("vault-probed");
+    remove_old(r);
+    return release(r, error);
+}
+
+/* --- the operation ------------------------------------------------------- */
+
+static bool
+run(relocation *r, GError **error)
+{
+    if (!find_state(r, error))
+        return false;
+    if (r->committed)
+        return hold(r, error) && finish(r, error);
+    if (!plan(r, error))
+        return false;
+    if (strcmp(r->from, r->to) == 0)
+        return !r->marked || release(r, error);
+    return commit(r, error) && finish(r, error);
+}
+
+static void
+explain_failure(relocation *r, GError **error)
+{
+    g_clear_pointer(&r->lock, qm__lock_release);
+    if (r->marked && (r->committed || !release(r, NULL)))
+        g_prefix_error(error,
+                       "Pacemaker does not manage %s until you repeat this "
+                       "command: ",
+                       r->target->resource);
+}
+
+/* @ret_resumed: it only finished an earlier move, wherever that went. */
+static bool
+move_once(const qm_op_context *ctx, const qm_vault_move_request *request,
+          qm_vault_move_result *ret, bool *ret_resumed, GError **error)
+{
+    relocation r = {.ctx = ctx, .request = request};
+    bool ok = run(&r, error);
+
+    if (!ok)
+        explain_failure(&r, error);
+    *ret_resumed = r.resumed;
+    if (ok && ret->from == NULL) {
+        ret->resource = g_strdup(r.target->resource);
+        ret->from = g_steal_pointer(&r.from);
+    }
+    g_free(ret->to);
+    ret->to = r.to;
+    g_clear_pointer(&r.lock, qm__lock_release);
+    qm__vm_ref_free(r.target);
+    g_free(r.from);
+    return ok;
+}
+
+static bool
+run_here(const qm_op_context *ctx, const void *in, void *ret, GError **error)
+{
+    const qm_vault_move_request *request = in;
+    g_autoptr(qm_op_entry) entry = qm__op_register("vault move", request->vm);
+    bool resumed;
+
+    return move_once(ctx, request, ret, &resumed, error) &&
+           (!resumed || (request->vault == NULL && request->pool == NULL) ||
+            move_once(ctx, request, ret, &resumed, error));
+}
+
+const qm_remote_op qm__remote_vault_move = {
+    .name = "vault move",
+    .run = run_here,
+    .request = QM_FIELDS(QM_FIELD(TEXT, qm_vault_move_request, vm),
+                         QM_FIELD(TEXT, qm_vault_move_request, vault),
+                         QM_FIELD(TEXT, qm_vault_move_request, pool),
+                         QM_FIELD(PLAIN, qm_vault_move_request, force)),
+    .result = QM_FIELDS(QM_FIELD(TEXT, qm_vault_move_result, resource),
+                        QM_FIELD(TEXT, qm_vault_move_result, from),
+                        QM_FIELD(TEXT, qm_vault_move_result, to)),
+    .request_size = sizeof(qm_vault_move_request),
+    .result_size = sizeof(qm_vault_move_result),
+};
+
+bool
+qm__op_vault_move(const qm_op_context *ctx,
+                  const qm_vault_move_request *request,
+                  qm_vault_move_result *ret, GError **error)
+{
+    return qm__remote_run(ctx, &qm__remote_vault_move, request->vm, request,
+                          ret, error);
+}

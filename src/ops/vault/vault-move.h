@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_VAULT_MOVE_H
+#define QM_OPS_VAULT_MOVE_H
+
+/*
+ * Moves the vault of a VM that runs or is off.
+ */
+#include "ops/remote/remote.h"
+
+typedef struct {
+    const char *vm;
+    const char *vault; /* the new address; NULL: in a pool */
+    const char *pool;  /* its name; NULL: the only one that suits */
+    bool force;        /* overwrite other data at the new address */
+} qm_vault_move_request;
+
+typedef struct {
+    char *resource;
+    char *from, *to; /* addresses; the same if there was nothing to do */
+} qm_vault_move_result;
+
+/* Zero @ret before the call, and clear it even on failure. */
+bool qm__op_vault_move(const qm_op_context *ctx,
+                       const qm_vault_move_request *request,
+                       qm_vault_move_result *ret, GError **error);
+void qm__vault_move_result_clear(qm_vault_move_result *result);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_move_result,
+                                 qm__vault_move_result_clear)
+
+extern const qm_remote_op qm__remote_vault_move;
+
+#endif

@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A disk that the guest gets is in the vault's XML, and a LUN is behind a gate.
+ */
+#include "config.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+#include "base/spawn.h"
+#include "disks.h"
+#include "domain/disk-edit.h"
+#include "engine/hotplug/attach.h"
+#include "local-vm.h"
+#include "ops/check/preflight.h"
+#include "ops/registry.h"
+#include "ops/cluster/storage-owner.h"
+#include "ops/definition/xml-change.h"
+#include "engine/integrity/shared-paths.h"
+#include "vault/vault-address.h"
+
+static bool
+may_take(const qm_disk_request *request, const qm_disk_check *check,
+         GError **error)
+{
+    if (check->result == QM_DISK_UNREACHABLE)
+        return qm__refuse(error, "disk %s: its LUN cannot be reached: %s",
+                          check->disk->target, check->why);
+    return check->keys == 0 || request->force ||
+           qm__refuse(error,
+                      "this LUN is or was in use: %u hosts are registered "
+                      "there. If it is free: --force",
+                      check->keys);
+}
+
+/* Checks that the LUN is usable and unused, before anything is changed. */
+static bool
+check_lun(const qm_disk_request *request, const qm_local_vm *j, const char *xml,
+          const char *target, GError **error)
+{
+    g_autoptr(qm_domxml) dom = NULL;
+    g_autoptr(qm_url) vault = NULL;
+    g_autoptr(GPtrArray) checks = NULL;
+
+    if (!qm__domxml_parse(xml, &dom, error) ||
+        !qm_url_parse(j->target->vault, &vault, error) ||
+        !qm__check_owner(j->ctx, xml, NULL, false, error) ||
+        !qm__preflight_disks(j->ctx, request->preflight, dom, vault, &checks,
+                             error))
+        return false;
+    for (guint i = 0; i < checks->len; i++) {
+        const qm_disk_check *check = checks->pdata[i];
+
+        if (strcmp(check->disk->target, target) == 0)
+            return may_take(request, check, error);
+    }
+    return true;
+}
+
+bool
+qm__disk_check_storage(const qm_disk_request *request, const qm_local_vm *j,
+                       const qm_storage *storage, const char *xml,
+                       const char *target, GError **error)
+{
+    const char *vault = j->target->vault;
+
+    if (storage->lun != NULL)
+        return check_lun(request, j, xml, target, error);
+    if (storage->file && !request->force &&
+        qm__place_of(storage->source,
+                     qm__vault_in_file_system(vault) ? vault : NULL,
+                     j->xml) == QM_SOURCE_HOST)
+        return qm__refuse(error,
+                          "%s does not seem to be on shared storage. If every "
+                          "node has it: --force",
+                          storage->source->source);
+    return qm__check_owner(j->ctx, xml, NULL, false, error);
+}
+
+bool
+qm__disk_request_storage(const qm_disk_request *request, qm_storage **ret,
+                         GError **error)
+{
+    const char *address = request->address, *format = request->format;
+    g_autofree char *element = NULL;
+    g_autoptr(qm_url) url = NULL;
+
+    if (address == NULL)
+        return qm__storage_parse(request->element, ret, error);
+    if (address[0] != '/' && !g_str_has_prefix(address, "iscsi://")) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "%s is neither iscsi://host/iqn/lun nor an absolute path; "
+                    "describe other storage with --xml",
+                    address);
+        return false;
+    }
+    if (address[0] != '/' && !qm__parse_address(address, &url, error))
+        return false;
+    if (format == NULL)
+        format = g_str_has_suffix(address, ".qcow2") ? "qcow2" : "raw";
+    element = qm__disk_at(url, address, format);
+    return qm__storage_parse(element, ret, error);
+}
+
+/* --- image files --------------------------------------------------------- */
+
+static bool
+run_qemu_img(const qm_local_vm *j, const char *command, const qm_storage *file,
+             uint64_t size, GError **error)
+{
+    g_autofree char *bytes = g_strdup_printf("%" G_GUINT64_FORMAT, size),
+                    *said = NULL;
+    const char *const argv[] = {"qemu-img", command,      "-q",
+                                "-f",       file->format, file->source->source,
+                                bytes,      NULL};
+    int code;
+
+    return qm__spawn(argv, qm__op_deadline(j->ctx), &code, NULL, &said,
+                     error) &&
+           (code == 0 ||
+            qm__spawn_failed("qemu-img", command, code, said, error));
+}
+
+static bool
+create_file(const qm_local_vm *j, const qm_storage *storage, uint64_t size,
+            GError **error)
+{
+    int fd;
+
+    if (!storage->file)
+        return qm__refuse(error, "--size creates only files");
+    fd = open(storage->source->source, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+              0600);
+    if (fd < 0)
+        return qm__refuse(error, "cannot create %s: %s",
+                          storage->source->source, g_strerror(errno));
+    (void) close(fd);
+    if (run_qemu_img(j, "create", storage, size, error))
+        return true;
+    (void) unlink(storage->source->source);
+    return false;
+}
+
+/* The format is never guessed from the contents, which a guest may have
+ * written. But a guest would destroy a qcow2 image that it gets as raw. */
+static bool
+check_file(const qm_disk_request *request, const qm_storage *storage,
+           GError **error)
+{
+    const char *path = storage->source->source;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    char magic[4];
+    bool qcow2;
+
+    if (fd < 0)
+        return qm__refuse(error, "cannot open %s: %s%s", path,
+                          g_strerror(errno),
+                          storage->file ? "; --size creates a file" : "");
+    qcow2 = read(fd, magic, 4) == 4 && memcmp(magic, "QFI\xfb", 4) == 0;
+    (void) close(fd);
+    return !qcow2 || request->address == NULL || request->format != NULL ||
+           strcmp(storage->format, "qcow2") == 0 ||
+           qm__refuse(error, "%s looks like a qcow2 image: give its --format",
+                      path);
+}
+
+/* --- the operations ------------------------------------------------------ */
+
+static bool
+attach(const qm_disk_request *request, qm_local_vm *j,
+       const qm_storage *storage, char **ret_target, GError **error)
+{
+    g_autofree char *xml = NULL, *target = qm__storage_user(storage, j->xml);
+
+    if (target != NULL && j->record.state == QM_STATE_OFF)
+        return qm__refuse(error, "it has this disk already, as %s", target);
+    if (target == NULL &&
+        (!qm__disk_add(j->xml, storage->element, &xml, &target, error) ||
+         !qm__disk_check_storage(request, j, storage, xml, target, error) ||
+         (request->size > 0 &&
+          !create_file(j, storage, request->size, error)) ||
+         (storage->source->local && !check_file(request, storage, error))))
+        return false;
+    if (j->record.state != QM_STATE_OFF)
+        return qm__local_vm_engine(j, "attach", error) &&
+               qm__engine_attach(j->engine, storage, ret_target, error);
+    *ret_target = g_steal_pointer(&target);
+    return qm__xml_change(j->ctx, 0, j->vault, j->xml, xml, error);
+}
+
+static bool
+detach(qm_local_vm *j, const char *target, GError **error)
+{
+    g_autofree char *xml = NULL;
+
+    if (!qm__disk_remove(j->xml, target, &xml, error))
+        return false;
+    if (j->record.state == QM_STATE_OFF)
+        return qm__xml_change(j->ctx, 0, j->vault, j->xml, xml, error);
+    return qm__local_vm_engine(j, "detach", error) &&
+           qm__engine_detach(j->engine, target, error);
+}
+
+/* QEMU's image lock keeps a start and qemu-img apart. */
+static bool
+resize_stopped(qm_local_vm *j, const char *target, uint64_t size,
+               GError **error)
+{
+    g_autofree char *element = qm__disk_text(j->xml, target);
+    g_autoptr(qm_source_note) note = NULL;
+    g_autoptr(qm_storage) storage = NULL;
+
+    if (element == NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
+                    target);
+        return false;
+    }
+    if (!qm__storage_parse(element, &storage, error) ||
+        !qm__source_note_read(j->vault, &note, error))
+        return false;
+    if (!storage->file || qm__sources_find(note->disks, target) != NULL)
+        return qm__refuse(error,
+                          "%s is off: its next start sees the disk as "
+                          "large as its storage is then",
+                          j->info.name);
+    return size > 0 ? run_qemu_img(j, "resize", storage, size, error)
+                    : qm__refuse(error, "disk %s is a file: give its new SIZE",
+                                 target);
+}
+
+static bool
+resize(qm_local_vm *j, const char *target, uint64_t size, uint64_t *ret_size,
+       GError **error)
+{
+    *ret_size = size;
+    if (j->record.state == QM_STATE_OFF)
+        return resize_stopped(j, target, size, error);
+    return qm__local_vm_engine(j, "resize", error) &&
+           qm__engine_resize(j->engine, target, size, ret_size, error);
+}
+
+/* Clears @j, and returns @ok. */
+static bool
+finish(qm_local_vm *j, bool ok, qm_disk_change *ret)
+{
+    ret->info = j->info;
+    ret->off = j->record.state == QM_STATE_OFF;
+    qm__local_vm_clear(j);
+    return ok;
+}
+
+static bool
+run_attach(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    const qm_disk_request *request = in;
+    g_autoptr(qm_op_entry) entry = qm__op_register("attach", request->vm);
+    g_autoptr(qm_storage) storage = NULL;
+    qm_local_vm j = {.ctx = ctx};
+    qm_disk_change *ret = out;
+    bool ok = qm__disk_request_storage(request, &storage, error) &&
+              qm__local_vm_open(&j, request->vm, error) &&
+              attach(request, &j, storage, &ret->attached, error);
+
+    if (!ok && request->size > 0 && j.engine != NULL)
+        g_prefix_error(error,
+                       "%s is created, but not attached: ", request->address);
+    return finish(&j, ok, ret);
+}
+
+static bool
+run_detach(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    const qm_disk_request *request = in;
+    g_autoptr(qm_op_entry) entry = qm__op_register("detach", request->vm);
+    qm_local_vm j = {.ctx = ctx};
+    bool ok = qm__local_vm_open(&j, request->vm, error) &&
+              detach(&j, request->disk, error);
+
+    return finish(&j, ok, out);
+}
+
+static bool
+run_resize(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    const qm_disk_request *request = in;
+    g_autoptr(qm_op_entry) entry = qm__op_register("resize", request->vm);
+    qm_local_vm j = {.ctx = ctx};
+    qm_disk_change *ret = out;
+    bool ok = qm__local_vm_open(&j, request->vm, error) &&
+              resize(&j, request->disk, request->size, &ret->size, error);
+
+    return finish(&j, ok, ret);
+}
+
+const qm_remote_op qm__remote_attach = QM_DISK_OP("attach", run_attach);
+const qm_remote_op qm__remote_detach = QM_DISK_OP("detach", run_detach);
+const qm_remote_op qm__remote_resize = QM_DISK_OP("resize", run_resize);
+
+void
+qm__disk_change_clear(qm_disk_change *change)
+{
+    qm__fields_clear(qm__remote_attach.result, change);
+}
