@@ -79,6 +79,7 @@ include resource-agents/local.mk
 include tests/local.mk
 include tests/unit/local.mk
 include tests/fuzz/local.mk
+include tests/sim/local.mk
 include doc/local.mk
 include examples/local.mk
 include contrib/local.mk
