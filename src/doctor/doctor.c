@@ -129,40 +129,6 @@ const cli_check cli_checks[] = {
 };
 const size_t cli_n_checks = G_N_ELEMENTS(cli_checks);
 
-const char *
-cli_severity_name(cli_severity severity)
-{
-    static const char *const names[] = {"fine", "info", "warning", "error"};
-
-    return names[severity];
-}
-
-void
-cli_finding_free(gpointer p)
-{
-    cli_finding *f = p;
-
-    g_free(f->subject);
-    g_free(f->text);
-    g_free(f->mend);
-    g_clear_pointer(&f->nodes, g_ptr_array_unref);
-    g_free(f);
-}
-
-void
-cli_find(cli_examination *x, cli_severity severity, const char *subject,
-         char *text, char *mend)
-{
-    cli_finding *f = g_new0(cli_finding, 1);
-
-    f->check = x->check;
-    f->severity = severity;
-    f->subject = g_strdup(subject);
-    f->text = text;
-    f->mend = mend;
-    g_ptr_array_add(x->findings, f);
-}
-
 bool
 cli_check_possible(const cli_patient *p, const cli_check *check)
 {

@@ -1,16 +1,12 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * What an engine works with: its time, the connections to cluster, vault and
- * libvirt, and what is read once and kept.
+ * Opens and closes the connections to cluster, vault and libvirt.
  */
 #include "config.h"
-#include <stdarg.h>
-#include <string.h>
 #include "base/log.h"
 #include "base/patience.h"
 #include "engine/definition/definition-sync.h"
-#include "engine/definition/disk-sources.h"
 #include "engine-private.h"
 #include "base/url.h"
 #include "engine/migrate/transport.h"
@@ -41,116 +37,6 @@ qm__engine_free(qm_engine *e)
         return;
     qm__engine_close(e);
     g_free(e);
-}
-
-bool
-qm__engine_has(const qm_engine *e, qm_engine_flag flag)
-{
-    return (flag == QM_ENGINE_HAS_CLUSTER && e->cluster != NULL) ||
-           (flag == QM_ENGINE_UNMOUNTED && e->unmounted) ||
-           (flag == QM_ENGINE_TOO_LATE && e->late) ||
-           (flag == QM_ENGINE_WAS_RUNNING && e->found);
-}
-
-bool
-qm__engine_node(qm_engine *e, const char *name, qm_node *ret, GError **error)
-{
-    return qm__cluster_node(e->cluster, name, ret, error);
-}
-
-bool
-qm__engine_read_record(qm_engine *e, GError **error)
-{
-    return qm_vault_read_record(e->vault, &e->record, error);
-}
-
-const qm_record *
-qm__engine_record(const qm_engine *e)
-{
-    return &e->record;
-}
-
-const qm_timeouts *
-qm__engine_timeouts(const qm_engine *e)
-{
-    return &e->t;
-}
-
-void
-qm__engine_wait_for_storage(qm_engine *e, int64_t deadline)
-{
-    e->t.storage = deadline;
-}
-
-void
-qm__engine_restart_timeout(qm_engine *e, int64_t timeout_ms)
-{
-    e->began = qm__now();
-    qm__timeouts_for(timeout_ms, e->began, &e->t);
-}
-
-void
-qm__engine_set_mode(qm_engine *e, qm_mode mode)
-{
-    e->params.mode = mode;
-}
-
-bool
-qm__engine_try_as_owner(qm_engine *e, bool *ret_owner, GError **error)
-{
-    bool locked = qm__engine_try_lock(e);
-
-    if (locked && !qm__engine_read_record(e, error))
-        return false;
-    *ret_owner =
-        locked && qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster),
-                                     false) == QM_OWNER_SELF;
-    return true;
-}
-
-void
-qm__engine_set_lock(qm_engine *e, qm_lock *lock)
-{
-    g_clear_pointer(&e->lock, qm__lock_release);
-    e->lock = lock;
-}
-
-const uint8_t *
-qm__engine_uuid(const qm_engine *e)
-{
-    return qm_vault_get_info(e->vault)->uuid;
-}
-
-int64_t
-qm__engine_call(const qm_engine *e, int64_t limit)
-{
-    return MIN(limit, qm__deadline_in(e->t.call));
-}
-
-int64_t
-qm__engine_half(const qm_engine *e)
-{
-    return qm__deadline_in(qm__remaining(e->t.end) / 2);
-}
-
-int64_t
-qm__engine_storage(const qm_engine *e)
-{
-    return MAX(e->t.storage, qm__engine_call(e, qm__engine_half(e)));
-}
-
-void
-qm__engine_report(qm_engine *e, const char *step, const char *format, ...)
-{
-    g_autofree char *text = NULL;
-    va_list args;
-
-    if (e->report == NULL)
-        return;
-    va_start(args, format);
-    text = g_strdup_vprintf(format, args);
-    va_end(args);
-    e->report(e->report_opaque, step, text);
 }
 
 /* The vault's CHAP secret, out of libvirt's secrets. */
@@ -266,19 +152,6 @@ qm__engine_open_patiently(qm_engine *e, GError **error)
            patiently(e, false, open_libvirt, error);
 }
 
-bool
-qm__engine_reconnect(qm_engine *e, const uint8_t *uuid, GError **error)
-{
-    g_autoptr(qm_vm) vm = NULL;
-
-    if (!qm__vm_open(e->params.hypervisor, uuid, qm__engine_call(e, e->t.end),
-                     &vm, error))
-        return false;
-    qm__vm_close(e->vm);
-    e->vm = g_steal_pointer(&vm);
-    return true;
-}
-
 void
 qm__engine_close(qm_engine *e)
 {
@@ -303,30 +176,4 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->fitted, g_free);
     g_clear_pointer(&e->gone_why, g_free);
     g_clear_pointer(&e->firmware_doubt, g_free);
-}
-
-bool
-qm__engine_need_xml(qm_engine *e, GError **error)
-{
-    g_autofree char *xml = NULL;
-    g_autoptr(qm_domxml) dom = NULL;
-
-    if (e->dom != NULL)
-        return true;
-    if (!qm_vault_read_xml(e->vault, &xml, error) ||
-        !qm__domxml_parse(xml, &dom, error))
-        return false;
-    if (memcmp(dom->uuid, qm__engine_uuid(e), QM_UUID_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "vault %s: its domain XML belongs to another VM",
-                    qm_vault_get_url(e->vault));
-        return false;
-    }
-    e->xml = g_steal_pointer(&xml);
-    e->dom = g_steal_pointer(&dom);
-    if (qm__sources_need(e, error))
-        return true;
-    g_clear_pointer(&e->dom, qm__domxml_free);
-    g_clear_pointer(&e->xml, g_free);
-    return false;
 }

@@ -105,6 +105,7 @@ bool qm__engine_lock_vm(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
                         int64_t deadline, GError **error);
 /* Takes it if it is free: an action under way must not hold up a look. */
 bool qm__engine_try_lock(qm_engine *e);
+bool qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid);
 /* Reads this node's own fencing once, for a record that it will own. */
 void qm__engine_need_fencing(qm_engine *e);
 /* Sets the marker of an action under way; done: it came to its end. */
@@ -157,8 +158,7 @@ bool qm__engine_transition(qm_engine *e, qm_event event,
                            const qm_figures *figures, int64_t deadline,
                            qm_decision *ret_decision, GError **error);
 
-/* --- vault/image-secret.c
- * --------------------------------------------------------- */
+/* --- vault/image-secret.c ------------------------------------------------- */
 
 /* Published by a node that has nothing that can be a key. */
 #define QM_KEY_MARK_MISSING "none"
@@ -179,8 +179,7 @@ void qm__engine_tell_key(qm_engine *e);
 bool
 qm__engine_target_has_key(qm_engine *e, const qm_node *target, GError **error);
 
-/* --- integrity/disk-identity.c
- * ---------------------------------------------------- */
+/* --- integrity/disk-identity.c -------------------------------------------- */
 
 /* Reads once which LUNs the vault notes. */
 bool qm__disks_need_notes(qm_engine *e, GError **error);
@@ -205,8 +204,7 @@ void qm__disks_note_identity(qm_engine *e);
 void qm__disks_bar(qm_engine *e);
 void qm__disks_unbar(qm_engine *e);
 
-/* --- integrity/vault-mount.c: storage that Pacemaker moves
- * ------------------------- */
+/* --- integrity/vault-mount.c: storage that Pacemaker moves ---------------- */
 
 /* Which file system has to be mounted for the vault, by the cluster's
  * configuration: e->mount. */
@@ -218,8 +216,7 @@ bool qm__engine_need_mount(qm_engine *e, int64_t until, GError **error);
 /* Does the VM go where its storage goes, stopped and started? */
 bool qm__engine_moves_along(qm_engine *e);
 
-/* --- fencing/methods.c: all disks of the VM; see fencing.h ------------------
- */
+/* --- fencing/methods.c: all disks of the VM; see fencing.h ---------------- */
 
 bool qm__disks_standby(qm_engine *e, int64_t deadline, GError **error);
 bool
@@ -279,8 +276,7 @@ bool qm__engine_end_copy(qm_engine *e, const qm_facts *facts, GError **error);
 bool qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
                        GError **error);
 
-/* --- guest/adapt-to-node.c: what this node has, and lacks
- * -------------------------- */
+/* --- guest/adapt-to-node.c: what this node has, and lacks ----------------- */
 
 /* @xml with what the guest can do without as it is here; see domain/fit.h.
  * @ret_xml NULL: it will do as it is.  e->fitted says what was changed. */
@@ -299,8 +295,7 @@ qm_fault qm__engine_fault(const GError *error);
 /* Its message without what everybody knows; belongs to @error. */
 const char *qm__engine_reason(const GError *error);
 
-/* --- guest/pause-and-clock.c: what is owed to a guest
- * ------------------------------ */
+/* --- guest/pause-and-clock.c: what is owed to a guest --------------------- */
 
 /* A save is about to pause the guest, as the record has it.  Returns true if it
  * has not run since another one: QEMU does not save it before it has. */

@@ -83,6 +83,39 @@ qm__engine_lock(qm_engine *e, qm_worker_rule rule, int64_t deadline,
 }
 
 bool
+qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid)
+{
+    g_autofree char *path = NULL;
+    g_autoptr(GError) busy = NULL;
+
+    if (e->lock != NULL)
+        return true;
+    if (!qm__runtime_prepare(uuid, &busy))
+        return false;
+    path = qm__vm_path(uuid, "lock");
+    return qm__lock_take(path, e->action, 0, &e->lock, &busy);
+}
+
+bool
+qm__engine_try_lock(qm_engine *e)
+{
+    return qm__engine_try_lock_vm(e, qm__engine_uuid(e));
+}
+
+bool
+qm__engine_try_as_owner(qm_engine *e, bool *ret_owner, GError **error)
+{
+    bool locked = qm__engine_try_lock(e);
+
+    if (locked && !qm__engine_read_record(e, error))
+        return false;
+    *ret_owner =
+        locked && qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster),
+                                     false) == QM_OWNER_SELF;
+    return true;
+}
+
+bool
 qm__engine_mark(qm_engine *e, GError **error)
 {
     if (!qm__marker_set(qm__engine_uuid(e), e->action, error))

@@ -19,6 +19,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/action/stop.c \
 	src/engine/action/validate.c \
 	src/engine/action/without-vault.c \
+	src/engine/context.c \
 	src/engine/definition/allowed-edits.c \
 	src/engine/definition/checkpoints.c \
 	src/engine/definition/copy-edits.c \
@@ -53,6 +54,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/fencing/iscsi/gate-client.c \
 	src/engine/fencing/iscsi/gate-client.h \
 	src/engine/fencing/iscsi/gate-start.c \
+	src/engine/fencing/iscsi/lun-release.c \
 	src/engine/fencing/iscsi/reserved.c \
 	src/engine/fencing/iscsi/reserved.h \
 	src/engine/fencing/iscsi/vhost-queues.c \

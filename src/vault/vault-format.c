@@ -5,6 +5,7 @@
  * checked: magic, version, length, checksum, texts that must end.
  */
 #include "config.h"
+#include <uuid/uuid.h>
 #include <string.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
@@ -235,4 +236,39 @@ qm__xml_in(const uint8_t *buf, size_t length, char **ret_xml, GError **error)
         return corrupt("domain XML: checksum is wrong", error);
     *ret_xml = g_strndup((const char *) buf + QM_XML_HEADER, text);
     return true;
+}
+
+/* --- the superblock of a vault that has moved ---------------------------- */
+
+#define FORWARD "quickmig vault moved"
+
+enum { LINE_MAGIC, LINE_UUID, LINE_ADDRESS, LINE_NAME, LINE_END, LINES };
+
+char *
+qm__forward_in(const uint8_t *superblock, qm_vault_info *ret_info)
+{
+    g_autofree char *text =
+        g_strndup((const char *) superblock, QM_SUPERBLOCK_SIZE);
+    g_auto(GStrv) line = g_strsplit(text, "\n", LINES);
+    qm_vault_info info = {0};
+
+    if (g_strv_length(line) != LINES ||
+        strcmp(line[LINE_MAGIC], FORWARD) != 0 ||
+        uuid_parse(line[LINE_UUID], info.uuid) != 0)
+        return NULL;
+    g_strlcpy(info.name, line[LINE_NAME], sizeof info.name);
+    *ret_info = info;
+    return g_strcompress(line[LINE_ADDRESS]);
+}
+
+bool
+qm__forward_out(const qm_vault_info *info, const char *address,
+                char *superblock)
+{
+    g_autofree char *escaped = g_strescape(address, NULL);
+    char uuid[UUID_STR_LEN];
+
+    uuid_unparse_lower(info->uuid, uuid);
+    return g_snprintf(superblock, QM_SUPERBLOCK_SIZE, FORWARD "\n%s\n%s\n%s\n",
+                      uuid, escaped, info->name) < QM_SUPERBLOCK_SIZE;
 }

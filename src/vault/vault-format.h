@@ -35,4 +35,11 @@ size_t qm__xml_length(const uint8_t *header, uint64_t *ret_sequence);
 bool
 qm__xml_in(const uint8_t *buf, size_t length, char **ret_xml, GError **error);
 
+/* Pure.  The address in a forwarded @superblock, and the VM's UUID and name;
+ * NULL: it is none. */
+char *qm__forward_in(const uint8_t *superblock, qm_vault_info *ret_info);
+/* False: @address does not fit. */
+bool qm__forward_out(const qm_vault_info *info, const char *address,
+                     char *superblock);
+
 #endif

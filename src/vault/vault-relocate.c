@@ -7,34 +7,13 @@
  */
 #include "config.h"
 #include <string.h>
-#include <uuid/uuid.h>
 #include "base/crash.h"
 #include "part.h"
 #include "vault-format.h"
 #include "vault-internal.h"
 #include "vault-relocate.h"
 
-#define FORWARD        "quickmig vault moved"
 #define HISTORY_LENGTH (QM_HISTORY_SLOTS * QM_HISTORY_SIZE)
-
-enum { LINE_MAGIC, LINE_UUID, LINE_ADDRESS, LINE_NAME, LINE_END, LINES };
-
-char *
-qm__forward_in(const uint8_t *superblock, qm_vault_info *ret_info)
-{
-    g_autofree char *text =
-        g_strndup((const char *) superblock, QM_SUPERBLOCK_SIZE);
-    g_auto(GStrv) line = g_strsplit(text, "\n", LINES);
-    qm_vault_info info = {0};
-
-    if (g_strv_length(line) != LINES ||
-        strcmp(line[LINE_MAGIC], FORWARD) != 0 ||
-        uuid_parse(line[LINE_UUID], info.uuid) != 0)
-        return NULL;
-    g_strlcpy(info.name, line[LINE_NAME], sizeof info.name);
-    *ret_info = info;
-    return g_strcompress(line[LINE_ADDRESS]);
-}
 
 static bool
 read_superblock(qm_vault *v, uint8_t *buf, GError **error)
@@ -131,12 +110,9 @@ bool
 qm__vault_forward(qm_vault *from, const char *address, GError **error)
 {
     static const uint8_t nothing[QM_RECORD_SIZE];
-    g_autofree char *escaped = g_strescape(address, NULL);
-    char text[QM_SUPERBLOCK_SIZE] = {0}, uuid[UUID_STR_LEN];
+    char text[QM_SUPERBLOCK_SIZE] = {0};
 
-    uuid_unparse_lower(from->info.uuid, uuid);
-    if (g_snprintf(text, sizeof text, FORWARD "\n%s\n%s\n%s\n", uuid, escaped,
-                   from->info.name) >= (int) sizeof text) {
+    if (!qm__forward_out(&from->info, address, text)) {
         g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
                     "the address %s is too long", address);
         return false;

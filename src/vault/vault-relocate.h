@@ -27,8 +27,4 @@ bool
 qm__vault_activate(const qm_vault_params *params, const qm_vault_info *info,
                    int64_t deadline, GError **error);
 
-/* Pure.  The address in a forwarded @superblock, and the VM's UUID and name;
- * NULL: it is none. */
-char *qm__forward_in(const uint8_t *superblock, qm_vault_info *ret_info);
-
 #endif

@@ -25,26 +25,6 @@
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
 
-bool
-qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid)
-{
-    g_autofree char *path = NULL;
-    g_autoptr(GError) busy = NULL;
-
-    if (e->lock != NULL)
-        return true;
-    if (!qm__runtime_prepare(uuid, &busy))
-        return false;
-    path = qm__vm_path(uuid, "lock");
-    return qm__lock_take(path, e->action, 0, &e->lock, &busy);
-}
-
-bool
-qm__engine_try_lock(qm_engine *e)
-{
-    return qm__engine_try_lock_vm(e, qm__engine_uuid(e));
-}
-
 static void
 report_pause(qm_engine *e, const char *text)
 {

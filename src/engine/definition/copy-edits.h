@@ -22,8 +22,7 @@ bool qm__copy_refresh(qm_engine *e, const char *live, qm_source_note *now);
 /* The domain is gone.  An edit that is not in the vault is kept in a file. */
 void qm__copy_remove(qm_engine *e, const uint8_t *uuid, int64_t deadline);
 
-/* --- definition/allowed-edits.c
- * -------------------------------------------------------- */
+/* --- definition/allowed-edits.c ------------------------------------------- */
 
 /* Makes the vault's XML from the edited copy @xml.  @before: the copy as it
  * was.  @live: NULL if the guest has ended.  @ret_xml NULL: only libvirt has
@@ -34,8 +33,7 @@ bool qm__edit_translate(qm_engine *e, const char *before, const char *xml,
 bool
 qm__edit_check(qm_engine *e, const char *xml, const char *live, GError **error);
 
-/* --- definition/resource-size.c
- * -------------------------------------------------------- */
+/* --- definition/resource-size.c ------------------------------------------- */
 
 /* Adapts the resource's utilization and timeouts to the larger of the
  * definition and the running domain, and records both sizes in @now. */

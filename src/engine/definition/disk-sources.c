@@ -35,50 +35,6 @@
 
 /* --- the note ------------------------------------------------------------ */
 
-/* Disks that have left their gates. */
-static void
-count_ungated(qm_engine *e)
-{
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
-
-        if (qm__sources_find(e->sources->disks, disk->target) == NULL &&
-            !g_strv_contains((const char *const *) e->sources->direct,
-                             disk->target))
-            continue;
-        e->dom->n_disks++;
-        e->dom->plain_disks = false;
-    }
-}
-
-/* A damaged note must not fail the monitor of a VM that runs. */
-bool
-qm__sources_need(qm_engine *e, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-
-    g_clear_pointer(&e->sources, qm__source_note_free);
-    if (!qm__source_note_read(e->vault, &e->sources, &why)) {
-        if (!g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) &&
-            !g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
-        e->sources = qm__source_note_new();
-    }
-    count_ungated(e);
-    e->dom->memory = MAX(e->dom->memory, e->sources->memory);
-    return true;
-}
-
-bool
-qm__sources_reload(qm_engine *e, GError **error)
-{
-    g_clear_pointer(&e->dom, qm__domxml_free);
-    g_clear_pointer(&e->xml, g_free);
-    return qm__engine_need_xml(e, error);
-}
-
 static bool
 write_note(qm_engine *e, const qm_source_note *note, GError **error)
 {

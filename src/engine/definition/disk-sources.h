@@ -12,9 +12,6 @@
 #include "engine/engine.h"
 #include "vault/source-note.h"
 
-/* Reads the vault's note along with its XML, and tells qm_engine.dom of disks
- * that have no gate any more. */
-bool qm__sources_need(qm_engine *e, GError **error);
 /* Reads XML and note again, as the vault has them now. */
 bool qm__sources_reload(qm_engine *e, GError **error);
 
@@ -54,8 +51,7 @@ bool qm__sources_keep(qm_engine *e, GError **error);
 /* The disks are taken, and the guest does not run yet. */
 bool qm__sources_taken(qm_engine *e, GError **error);
 
-/* --- definition/checkpoints.c
- * ------------------------------------------------- */
+/* --- definition/checkpoints.c --------------------------------------------- */
 
 /* @now gets the checkpoints and snapshots of a domain with disks that can have
  * some.  Those that were lost in a start come back first.  False: libvirt has
@@ -64,8 +60,7 @@ bool qm__checkpoints_look(qm_engine *e, qm_source_note *now);
 /* Which list is too long for a vault: "snapshots", "checkpoints" or NULL. */
 const char *qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots);
 
-/* --- file/file-owners.c
- * ------------------------------------------------------- */
+/* --- file/file-owners.c --------------------------------------------------- */
 
 /* Does libvirt give a domain's files to QEMU's user? */
 bool qm__libvirt_changes_owners(const qm_engine *e);
@@ -78,15 +73,13 @@ char *qm__files_claim(qm_engine *e, const char *xml);
 GArray *qm__files_hold(qm_engine *e);
 void qm__files_let_go(qm_engine *e, GArray *files);
 
-/* --- file/lock-wait.c -------------------------------------------------------
- */
+/* --- file/lock-wait.c ----------------------------------------------------- */
 
 /* Before QEMU opens the disks: waits until no failed node has a lock on those
  * that are files.  BUSY: somebody still has. */
 bool qm__engine_await_locks(qm_engine *e, GError **error);
 
-/* --- definition/overlay-check.c
- * ------------------------------------------------------- */
+/* --- definition/overlay-check.c ------------------------------------------- */
 
 /* What proves later that the guest wrote to @source last, and not to what lies
  * below it, or to the disk of the vault's XML.  NULL: nothing does. */

@@ -15,8 +15,7 @@
 #include "virt/state-file.h"
 #include "vault/part.h"
 
-/* --- the node's files and the vault's copy ---------------------------------
- */
+/* --- the node's files and the vault's copy -------------------------------- */
 
 /* Did @self have it last, and its guest run? */
 bool qm__fw_ran_here(const qm_record *record, uint32_t self);

@@ -45,30 +45,6 @@ qm__engine_boot_xml(qm_engine *e, char **ret_xml, GError **error)
     return true;
 }
 
-bool
-qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
-{
-    qm_local note = {.generation = generation};
-    guint n = e->dom->disks->len;
-    bool ok;
-
-    memcpy(note.uuid, qm__engine_uuid(e), QM_UUID_LEN);
-    g_strlcpy(note.name, qm_vault_get_info(e->vault)->name, sizeof note.name);
-    note.resource = g_strdup(e->resource);
-    note.image_secret = g_strdup(e->params.image_secret);
-    note.mount = g_strdup(e->mount);
-    note.disks = g_new0(char *, n + 1);
-    for (guint i = 0; i < n; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
-
-        note.disks[i] = g_strdup(disk->target);
-    }
-    ok = qm__local_write(qm_vault_get_url(e->vault), &note, error);
-    qm__local_clear(&note);
-    QM_CRASH_POINT(generation == 0 ? "noted-begin" : "noted");
-    return ok;
-}
-
 /* The kernel takes its time to free hundreds of GiB, for longer than libvirt
  * waits. */
 static bool

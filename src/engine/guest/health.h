@@ -16,6 +16,5 @@ qm_guest_health qm__engine_find_crash(qm_engine *e);
 char *qm__engine_power_off_cause(const qm_engine *e);
 
 /* action/monitor.c: qm__engine_try_lock() without the vault. */
-bool qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid);
 
 #endif

@@ -16,13 +16,6 @@
 #include "engine/integrity/ownership.h"
 #include "engine/engine-private.h"
 
-bool
-qm__disk_is_direct(const qm_engine *e, const char *target)
-{
-    return e->sources != NULL && e->sources->looked == e->record.generation &&
-           g_strv_contains((const char *const *) e->sources->direct, target);
-}
-
 /* --- changing the definition --------------------------------------------- */
 
 static bool

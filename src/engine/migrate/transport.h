@@ -55,13 +55,11 @@ bool qm__transport_look(qm_engine *e, unsigned *changes, qm_live_view *ret_view,
  */
 char *qm__transport_cause(const qm_engine *e, const char *text);
 
-/* --- direct/direct-source.c --------------------------------------------------
- */
+/* --- direct/direct-source.c ----------------------------------------------- */
 
 void qm__link_free(qm_link *link);
 
-/* --- migrate/destination.c: for the destination
- * ------------------------------- */
+/* --- migrate/destination.c: for the destination --------------------------- */
 
 bool qm__receive_image(qm_engine *e, const qm_message *offer, GError **error);
 /* Everything that can be done before the first byte arrives. */

@@ -21,8 +21,7 @@ typedef struct {
     char *doubt;          /* why a success proves too little; NULL: none */
 } qm_trial;
 
-/* --- rehearsal/rehearse-host.c ----------------------------------------------
- */
+/* --- rehearsal/rehearse-host.c -------------------------------------------- */
 
 /* Calls @fn(@data) on a thread that has the file permissions of QEMU's user. */
 void qm__trial_as_qemu(const qm_trial *t, void (*fn)(void *), void *data);
@@ -38,8 +37,7 @@ bool qm__trial_copy(const qm_trial *t, const char *path, const char *stand_in,
 /* The scratch domain's checks, and the memory that @xml needs. */
 bool qm__trial_check_host(qm_trial *t, const char *xml, GError **error);
 
-/* --- rehearsal/rehearse-disks.c ---------------------------------------------
- */
+/* --- rehearsal/rehearse-disks.c ------------------------------------------- */
 
 /* Could this node write to the vault, and take over its LUNs? */
 bool qm__trial_check_storage(qm_trial *t, GError **error);

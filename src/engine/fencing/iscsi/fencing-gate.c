@@ -476,12 +476,6 @@ gates_identify(qm_engine *e, int64_t deadline, GError **error)
     return true;
 }
 
-bool
-qm__disks_all_gated(const qm_engine *e)
-{
-    return e->dom->n_disks == e->dom->disks->len;
-}
-
 const qm_fencing_ops qm__fencing_gate = {
     .prepare = gates_prepare,
     .identify = gates_identify,
