@@ -20,7 +20,6 @@
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 
 #define DAEMON     QM_SBINDIR "/quickmigd"
 #define LOOK_MS    50

@@ -31,8 +31,6 @@ src_libqmvault_la_SOURCES += \
 	src/base/mount-probe.h \
 	src/base/mounts.c \
 	src/base/mounts.h \
-	src/base/node-state.c \
-	src/base/node-state.h \
 	src/base/patience.c \
 	src/base/patience.h \
 	src/base/plain.c \
@@ -40,6 +38,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/poll-interval.h \
 	src/base/reason.c \
 	src/base/reason.h \
+	src/base/refuse.c \
+	src/base/refuse.h \
 	src/base/runtime.c \
 	src/base/runtime.h \
 	src/base/share-calls.c \

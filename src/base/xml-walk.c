@@ -116,3 +116,13 @@ qm__walk_find(xmlNode *root, const char *name, const char *id)
             return n;
     return NULL;
 }
+
+xmlNode *
+qm__walk_element(xmlNode *root, xmlNode *after, const char *name)
+{
+    xmlNode *n = after != NULL ? qm__walk_next(root, after) : root;
+
+    while (n != NULL && !qm__walk_is(n, name))
+        n = qm__walk_next(root, n);
+    return n;
+}

@@ -34,4 +34,9 @@ xmlNode *qm__walk_next(const xmlNode *root, xmlNode *node);
 /* The first element of that name and id, @root included; NULL: none. */
 xmlNode *qm__walk_find(xmlNode *root, const char *name, const char *id);
 
+/* The next element called @name in @root; @after NULL: the first. */
+xmlNode *qm__walk_element(xmlNode *root, xmlNode *after, const char *name);
+#define QM_EACH_ELEMENT(n, root, name)                                         \
+    for (xmlNode *n = NULL; (n = qm__walk_element(root, n, name)) != NULL;)
+
 #endif

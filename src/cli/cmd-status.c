@@ -11,7 +11,6 @@
 #include "ops/status/cluster-status.h"
 #include "ops/definition/disk-overrides.h"
 #include "ops/diagnose/vm-problems.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/drain-record.h"
 #include "print.h"
 #include "status.h"
@@ -365,25 +364,18 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
     json_builder_end_object(b);
 }
 
-static bool
-is_so(const xmlNode *n, const char *attribute)
-{
-    return qm__walk_has(n, attribute, "true");
-}
-
 static void
-add_node(JsonBuilder *b, const qm_snapshot *scene, const xmlNode *n)
+add_node(JsonBuilder *b, const qm_snapshot *scene, const qm_status_node *n)
 {
-    g_autofree char *name = qm__walk_get(n, "name");
-    g_auto(GStrv) returns = qm__drain_record_read(scene->cib, name);
-    bool online = is_so(n, "online");
+    g_auto(GStrv) returns = qm__drain_record_read(scene->cib, n->name);
+    bool online = n->online;
 
     json_builder_begin_object(b);
-    cli_json_string(b, "node", name);
+    cli_json_string(b, "node", n->name);
     cli_json_bool(b, "online", online);
-    cli_json_bool(b, "standby", is_so(n, "standby"));
-    cli_json_bool(b, "maintenance", is_so(n, "maintenance"));
-    cli_json_bool(b, "lost", !online && is_so(n, "unclean"));
+    cli_json_bool(b, "standby", n->standby);
+    cli_json_bool(b, "maintenance", n->maintenance);
+    cli_json_bool(b, "lost", !online && n->unclean);
     json_builder_set_member_name(b, "returns");
     json_builder_begin_array(b);
     for (char **id = returns; *id != NULL; id++)
@@ -397,11 +389,10 @@ cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
 {
     g_autoptr(qm_blocker) blocker =
         qm__blocker_of_cluster(scene->cib, scene->monitor);
-    xmlNode *n = NULL;
 
     json_builder_set_member_name(b, "nodes");
     json_builder_begin_array(b);
-    while ((n = qm__cib_next_host(scene->monitor, n)) != NULL)
+    QM_EACH (n, scene->monitor->hosts)
         add_node(b, scene, n);
     json_builder_end_array(b);
     json_builder_set_member_name(b, "blocked");

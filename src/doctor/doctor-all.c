@@ -11,11 +11,10 @@
 #include <string.h>
 #include <json-glib/json-glib.h>
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "doctor.h"
 #include "hints/peer.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "pacemaker/deferred.h"
 #include "pacemaker/cluster.h"
 
@@ -171,19 +170,16 @@ static GPtrArray *
 list_nodes(const cli_round *r, const cli_patient *p)
 {
     GPtrArray *nodes = g_ptr_array_new_with_free_func(free_node);
-    xmlNode *at = NULL;
 
-    while (p->monitor != NULL &&
-           (at = qm__cib_next_host(p->monitor, at)) != NULL) {
-        g_autofree char *id = qm__walk_get(at, "id");
+    QM_EACH (at, p->monitor != NULL ? p->monitor->hosts : NULL) {
         cli_node *n = g_new0(cli_node, 1);
 
-        n->name = qm__walk_get(at, "name");
-        n->id = id != NULL ? (uint32_t) g_ascii_strtoull(id, NULL, 10) : 0;
+        n->name = g_strdup(at->name);
+        n->id = at->id;
         g_ptr_array_add(nodes, n);
         if (g_strcmp0(n->name, p->self) == 0)
             n->answered = true;
-        else if (!qm__walk_has(at, "online", "true"))
+        else if (!at->online)
             fail(n, "it is offline");
         else if (r->peer == NULL || !qm__peer_has_daemon(r->peer, n->id))
             fail(n, "quickmigd does not run there: run quickmig doctor on it");
@@ -209,15 +205,13 @@ hear(cli_round *r, GPtrArray *nodes)
 static guint
 look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
 {
-    g_autofree char *text = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GHashTable) copies = NULL;
     int64_t waited = qm__now() - r->asked;
     guint left = 0;
 
     hear(r, nodes);
-    if (!qm__cib_query(qm__deadline_in(HEARD), &text, NULL) ||
-        !qm__walk_parse(text, "the cluster's state", &doc, NULL))
+    if (!qm__cib_load(qm__deadline_in(HEARD), &cib, NULL))
         return nodes->len; /* once more */
     /* During a migration the answers do not reach the CIB. */
     (void) qm__cluster_get_told(QM_TOLD_DOCTOR QM_PRIVATE_COPY,
@@ -226,12 +220,11 @@ look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
         cli_node *n = nodes->pdata[i];
         const char *copy =
             copies != NULL ? g_hash_table_lookup(copies, n->name) : NULL;
-        g_autofree char *told = NULL;
+        const char *told;
 
         if (n->answered)
             continue;
-        told = qm__cib_transient(xmlDocGetRootElement(doc), n->name,
-                                 QM_TOLD_DOCTOR);
+        told = qm__cib_transient(cib, n->name, QM_TOLD_DOCTOR);
         if ((told != NULL &&
              cli_round_take(told, r->question, n->name, findings, &n->error)) ||
             (copy != NULL &&

@@ -6,24 +6,16 @@
 #include "config.h"
 #include <string.h>
 #include "rating/capacity.h"
-#include "pacemaker/cib-read.h"
 #include "doctor.h"
 
 #define CLUSTER     "cluster"
 #define SLOW_TO_SEE 30000 /* ms: a dead node should be noticed sooner */
 #define TOO_FAST    1000  /* ms: a busy node is taken for dead */
 
-static bool
-is_true(const xmlNode *n, const char *name)
-{
-    return qm__walk_has(n, name, "true");
-}
-
 void
 cli_check_cluster(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *dc;
 
     if (p->cib == NULL) {
         cli_find(
@@ -36,13 +28,12 @@ cli_check_cluster(cli_examination *x)
                          : "systemctl start pacemaker"));
         return;
     }
-    dc = qm__cib_next(p->monitor, NULL, "current_dc");
-    if (dc == NULL || !is_true(dc, "present"))
+    if (!p->monitor->dc)
         cli_find(x, CLI_ERROR, CLUSTER,
                  g_strdup("the cluster has no DC: nothing is started, migrated "
                           "or recovered"),
                  g_strdup("crm_mon -1   # is a DC election in progress?"));
-    else if (!is_true(dc, "with_quorum"))
+    else if (!p->monitor->quorum)
         cli_find(
             x, CLI_ERROR, CLUSTER,
             g_strdup(
@@ -62,7 +53,7 @@ void
 cli_check_stonith_enabled(cli_examination *x)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(enabled); i++) {
-        g_autofree char *value = qm__cib_property(x->patient->cib, enabled[i]);
+        const char *value = qm__cib_property(x->patient->cib, enabled[i]);
 
         if (!qm__cib_bool(value, true))
             cli_find(
@@ -80,7 +71,7 @@ bool
 cli_has_watchdog(const cli_patient *p)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(watchdogs); i++) {
-        g_autofree char *value = qm__cib_property(p->cib, watchdogs[i]);
+        const char *value = qm__cib_property(p->cib, watchdogs[i]);
 
         if (value != NULL && qm__cib_time(value) != 0)
             return true;
@@ -92,14 +83,13 @@ cli_has_watchdog(const cli_patient *p)
 static bool
 is_active(const cli_patient *p, const char *id, bool *ret_failed)
 {
-    xmlNode *n = NULL;
     bool active = false;
 
     *ret_failed = false;
-    while ((n = qm__cib_next(p->monitor, n, "resource")) != NULL)
-        if (qm__walk_has(n, "id", id)) {
-            active = active || is_true(n, "active");
-            *ret_failed = *ret_failed || is_true(n, "failed");
+    QM_EACH (n, p->monitor->resources)
+        if (qm__same(n->id, id)) {
+            active = active || n->active;
+            *ret_failed = *ret_failed || n->failed;
         }
     return active;
 }
@@ -108,24 +98,22 @@ void
 cli_check_stonith_devices(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
     unsigned devices = 0;
 
-    while ((n = qm__cib_next(p->cib, n, "primitive")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
+    QM_EACH (n, p->cib->primitives) {
         bool failed;
 
-        if (!qm__cib_is_a(p->cib, n, "stonith", NULL, NULL))
+        if (!n->fence)
             continue;
         devices++;
-        if (!is_active(p, id, &failed) || failed)
+        if (!is_active(p, n->id, &failed) || failed)
             cli_find(
-                x, CLI_WARNING, id,
+                x, CLI_WARNING, n->id,
                 g_strdup_printf("the fence device %s",
                                 failed ? "has failed: nodes that have no other "
                                          "device cannot be fenced"
                                        : "is not started: it is not monitored"),
-                g_strdup_printf("crm_resource --cleanup --resource %s", id));
+                g_strdup_printf("crm_resource --cleanup --resource %s", n->id));
     }
     if (devices == 0 && !cli_has_watchdog(p))
         cli_find(x, CLI_ERROR, CLUSTER,
@@ -155,8 +143,7 @@ cli_check_stonith_nodes(cli_examination *x)
 void
 cli_check_quorum(cli_examination *x)
 {
-    g_autofree char *value =
-        qm__cib_property(x->patient->cib, "no-quorum-policy");
+    const char *value = qm__cib_property(x->patient->cib, "no-quorum-policy");
 
     if (g_strcmp0(value, "ignore") == 0)
         cli_find(x, CLI_ERROR, CLUSTER,
@@ -174,8 +161,7 @@ cli_check_quorum(cli_examination *x)
 void
 cli_check_maintenance(cli_examination *x)
 {
-    g_autofree char *value =
-        qm__cib_property(x->patient->cib, "maintenance-mode");
+    const char *value = qm__cib_property(x->patient->cib, "maintenance-mode");
 
     if (qm__cib_bool(value, false))
         cli_find(
@@ -226,43 +212,39 @@ cli_check_nodes(cli_examination *x)
 {
     g_autoptr(qm_blocker) blocker =
         qm__blocker_of_cluster(x->patient->cib, x->patient->monitor);
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next_host(x->patient->monitor, n)) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
-
-        if (is_true(n, "unclean") && qm__blocker_is_partition(blocker))
-            cli_find(x, CLI_ERROR, name,
+    QM_EACH (n, x->patient->monitor->hosts) {
+        if (n->unclean && qm__blocker_is_partition(blocker))
+            cli_find(x, CLI_ERROR, n->name,
                      g_strdup("it is unreachable from here, and may be running "
                               "in another partition"),
                      g_strdup(blocker->fix));
-        else if (is_true(n, "unclean") &&
-                 qm__cannot_fence(x->patient->monitor, name))
-            cli_find(x, CLI_ERROR, name,
+        else if (n->unclean && qm__cannot_fence(x->patient->monitor, n->name))
+            cli_find(x, CLI_ERROR, n->name,
                      g_strdup("it is lost, and fencing it fails (has its BMC "
                               "lost power, too?): its VMs stay down"),
-                     qm__fencing_fix(name, true));
-        else if (is_true(n, "unclean"))
-            cli_find(x, CLI_ERROR, name,
+                     qm__fencing_fix(n->name, true));
+        else if (n->unclean)
+            cli_find(x, CLI_ERROR, n->name,
                      g_strdup("it is unclean: the cluster recovers its VMs "
                               "only after it was fenced"),
-                     qm__fencing_fix(name, false));
-        else if (!is_true(n, "online"))
-            cli_find(x, CLI_WARNING, name,
+                     qm__fencing_fix(n->name, false));
+        else if (!n->online)
+            cli_find(x, CLI_WARNING, n->name,
                      g_strdup("it is offline: fewer nodes to move VMs to"),
                      g_strdup("systemctl start pacemaker   # on that node"));
-        else if (is_true(n, "standby") || is_true(n, "standby_onfail"))
+        else if (n->standby || n->standby_onfail)
             cli_find(
-                x, CLI_WARNING, name,
+                x, CLI_WARNING, n->name,
                 g_strdup("it is in standby: no VM may run there"),
-                g_strdup_printf("crm_standby --node %s --update off", name));
-        else if (is_true(n, "maintenance"))
+                g_strdup_printf("crm_standby --node %s --update off", n->name));
+        else if (n->maintenance)
             cli_find(
-                x, CLI_WARNING, name,
+                x, CLI_WARNING, n->name,
                 g_strdup("it is in maintenance: its VMs are not monitored"),
                 g_strdup_printf("crm_attribute --node %s --name maintenance "
                                 "--delete",
-                                name));
+                                n->name));
     }
 }
 
@@ -280,19 +262,14 @@ void
 cli_check_attributes(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
     if (p->managers == NULL || p->managers->len == 0)
         return;
-    while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
-        g_autofree char *id = qm__walk_get(n, "id");
-
-        if (id == NULL || !is_true(n, "online") || is_true(n, "pending") ||
-            has_manager(p, g_ascii_strtoull(id, NULL, 10)))
+    QM_EACH (n, p->monitor->hosts) {
+        if (!n->online || n->pending || has_manager(p, n->id))
             continue;
         cli_find(
-            x, CLI_ERROR, name,
+            x, CLI_ERROR, n->name,
             g_strdup("pacemaker-attrd does not run there, and Pacemaker "
                      "does not start it again: VMs cannot be started on "
                      "this node, and it cannot leave the cluster"),
@@ -302,35 +279,22 @@ cli_check_attributes(cli_examination *x)
     }
 }
 
-static bool
-runs_on(const xmlNode *resource, const char *node)
-{
-    for (const xmlNode *at = resource->children; at != NULL; at = at->next)
-        if (qm__walk_is(at, "node") && qm__walk_has(at, "name", node))
-            return true;
-    return false;
-}
-
 /* Does any instance of the node daemon run on @node? */
 static bool
 daemon_runs(const cli_patient *p, const char *node)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(p->monitor, n, "resource")) != NULL)
-        if (qm__walk_has(n, "resource_agent", "ocf:quickmig:Node") &&
-            is_true(n, "active") && !is_true(n, "failed") && runs_on(n, node))
+    QM_EACH (n, p->monitor->resources)
+        if (qm__same(n->agent, "ocf:quickmig:Node") && n->active &&
+            !n->failed && qm__status_runs_on(n, node))
             return true;
     return false;
 }
 
-static xmlNode *
+static const qm_cib_rsc *
 find_daemon(const cli_patient *p)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(p->cib, n, "primitive")) != NULL)
-        if (qm__cib_is_a(p->cib, n, "ocf", "quickmig", "Node"))
+    QM_EACH (n, p->cib->primitives)
+        if (n->daemon)
             return n;
     return NULL;
 }
@@ -339,12 +303,10 @@ void
 cli_check_node_daemon(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    const xmlNode *daemon = find_daemon(p);
-    g_autofree char *id = NULL;
-    xmlNode *n = NULL;
+    const qm_cib_rsc *daemon = find_daemon(p);
 
     if (daemon == NULL || daemon->parent == NULL ||
-        !qm__walk_is(daemon->parent, "clone")) {
+        daemon->parent->kind != QM_RSC_CLONE) {
         cli_find(
             x, CLI_WARNING, CLUSTER,
             g_strdup_printf(
@@ -358,17 +320,14 @@ cli_check_node_daemon(cli_examination *x)
                      "interleave=true"));
         return;
     }
-    id = qm__walk_get(daemon, "id");
-    while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
-
-        if (is_true(n, "online") && !is_true(n, "standby") &&
-            !daemon_runs(p, name))
+    QM_EACH (n, p->monitor->hosts) {
+        if (n->online && !n->standby && !daemon_runs(p, n->name))
             cli_find(
-                x, CLI_WARNING, name,
+                x, CLI_WARNING, n->name,
                 g_strdup("quickmigd does not run here: migrations from and to "
                          "this node have more downtime"),
-                g_strdup_printf("crm_resource --cleanup --resource %s", id));
+                g_strdup_printf("crm_resource --cleanup --resource %s",
+                                daemon->id));
     }
 }
 
@@ -377,26 +336,21 @@ cli_check_node_daemon(cli_examination *x)
 void
 cli_check_leftovers(cli_examination *x)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(x->patient->cib, n, "rsc_location")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        g_autofree char *resource = qm__walk_get(n, "rsc");
+    QM_EACH (n, x->patient->cib->constraints) {
         bool ban;
 
-        if (id == NULL || resource == NULL)
+        if (n->type != QM_LOCATION || n->id == NULL || n->rsc == NULL)
             continue;
-        ban = g_str_has_prefix(id, "cli-ban-");
-        if (!ban && !g_str_has_prefix(id, "cli-prefer-"))
+        ban = g_str_has_prefix(n->id, "cli-ban-");
+        if (!ban && !g_str_has_prefix(n->id, "cli-prefer-"))
             continue;
-        cli_find(
-            x, CLI_WARNING, resource,
-            g_strdup_printf("constraint %s is left from a %s: it %s", id,
-                            ban ? "ban" : "move",
-                            ban ? "keeps the VM off a node permanently"
-                                : "sends the VM back to that node, and "
-                                  "outweighs all ratings"),
-            g_strdup_printf("crm_resource --clear --resource %s", resource));
+        cli_find(x, CLI_WARNING, n->rsc,
+                 g_strdup_printf("constraint %s is left from a %s: it %s",
+                                 n->id, ban ? "ban" : "move",
+                                 ban ? "keeps the VM off a node permanently"
+                                     : "sends the VM back to that node, and "
+                                       "outweighs all ratings"),
+                 g_strdup_printf("crm_resource --clear --resource %s", n->rsc));
     }
 }
 
@@ -404,30 +358,21 @@ void
 cli_check_ordering(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    const xmlNode *daemon = find_daemon(p);
-    g_autofree char *id = NULL, *clone = NULL;
-    xmlNode *n = NULL;
+    const qm_cib_rsc *daemon = find_daemon(p);
 
     if (daemon == NULL)
         return;
-    id = qm__walk_get(daemon, "id");
-    clone = qm__walk_get(daemon->parent, "id");
-    while ((n = qm__cib_next(p->cib, n, "rsc_order")) != NULL) {
-        g_autofree char *order = qm__walk_get(n, "id");
-        g_autofree char *kind = qm__walk_get(n, "kind");
-        g_autofree char *first = qm__walk_get(n, "first");
-
-        if (first == NULL ||
-            (g_strcmp0(first, id) != 0 && g_strcmp0(first, clone) != 0))
+    QM_EACH (n, p->cib->constraints) {
+        if (!qm__rsc_within(daemon, n->first))
             continue;
-        if (kind == NULL || strcmp(kind, "Mandatory") == 0)
-            cli_find(x, CLI_WARNING, order,
+        if (n->kind == NULL || strcmp(n->kind, "Mandatory") == 0)
+            cli_find(x, CLI_WARNING, n->id,
                      g_strdup("a mandatory order after quickmigd: when it "
                               "fails on a node, that node's VMs are stopped"),
                      g_strdup_printf("cibadmin --modify --xml-text '<rsc_order "
                                      "id=\"%s\" kind=\"Optional\" "
                                      "symmetrical=\"false\"/>'",
-                                     order));
+                                     n->id));
     }
 }
 

@@ -12,7 +12,6 @@
 #include "base/bounded.h"
 #include "doctor.h"
 #include "virt/virt-remote.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"
 
@@ -134,18 +133,17 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
 {
     g_autoptr(GPtrArray) routes = g_ptr_array_new(),
                          threads = g_ptr_array_new();
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "name");
+    QM_EACH (n, p->monitor->hosts) {
         route *to;
 
-        if (!qm__walk_has(n, "online", "true") || g_strcmp0(node, p->self) == 0)
+        if (!n->online || g_strcmp0(n->name, p->self) == 0)
             continue;
         to = g_atomic_rc_box_new0(route);
         *to = (route){
-            g_strdup(node), qm__migration_uri(r->params->migration_uri, node),
-            qm__migration_address(r->params->migration_address, node)};
+            g_strdup(n->name),
+            qm__migration_uri(r->params->migration_uri, n->name),
+            qm__migration_address(r->params->migration_address, n->name)};
         g_ptr_array_add(routes, to);
         g_ptr_array_add(threads, g_thread_new("route", test_route,
                                               g_atomic_rc_box_acquire(to)));

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/timex.h>
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "doctor.h"
 #include "pacemaker/fence-devices.h"
@@ -29,15 +28,11 @@
 static bool
 ask_cluster(const qm_op_context *ctx, cli_patient *p, GError **error)
 {
-    xmlNode *cib, *monitor;
-
-    if (!qm__cib_load(qm__op_deadline(ctx), &p->cib_doc, &cib, error) ||
-        !qm__status_load(qm__op_deadline(ctx), &p->monitor_doc, &monitor,
-                         error))
-        return false;
-    p->cib = cib;
-    p->monitor = monitor;
-    return true;
+    if (qm__cib_load(qm__op_deadline(ctx), &p->cib, error) &&
+        qm__status_load(qm__op_deadline(ctx), &p->monitor, error))
+        return true;
+    g_clear_pointer(&p->cib, qm__cib_unref);
+    return false;
 }
 
 static void
@@ -57,14 +52,10 @@ ask_corosync(cli_patient *p)
 static void
 ask_fencing(cli_patient *p)
 {
-    xmlNode *n = NULL;
-
     p->unfenced = g_ptr_array_new_with_free_func(g_free);
-    while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
-
-        if (name != NULL && qm__lacks_fence_device(name, qm__deadline_in(CALL)))
-            g_ptr_array_add(p->unfenced, g_steal_pointer(&name));
+    QM_EACH (n, p->monitor->hosts) {
+        if (qm__lacks_fence_device(n->name, qm__deadline_in(CALL)))
+            g_ptr_array_add(p->unfenced, g_strdup(n->name));
     }
 }
 
@@ -336,10 +327,8 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
 void
 cli_patient_clear(cli_patient *p)
 {
-    if (p->cib_doc != NULL)
-        xmlFreeDoc(p->cib_doc);
-    if (p->monitor_doc != NULL)
-        xmlFreeDoc(p->monitor_doc);
+    qm__cib_unref(p->cib);
+    qm__status_free(p->monitor);
     g_clear_error(&p->cluster_error);
     g_free(p->self);
     g_clear_pointer(&p->managers, g_array_unref);

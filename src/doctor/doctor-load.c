@@ -12,7 +12,6 @@
 #include "base/timeouts.h"
 #include "ops/resource/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
-#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "rating/facts.h"
 
@@ -69,9 +68,9 @@ is_saved(const qm_vm_report *look)
 
 /* How long such an action copies before it gives up. */
 static int64_t
-work_of(const cli_patient *p, xmlNode *vm, const char *operation)
+work_of(const cli_patient *p, const qm_cib_rsc *vm, const char *operation)
 {
-    xmlNode *op = qm__cib_op(p->cib, vm, operation);
+    const qm_cib_op *op = qm__rsc_op(vm, operation);
     int64_t ms = op != NULL ? qm__cib_op_timeout(p->cib, op) : -1;
     qm_timeouts t;
 
@@ -84,7 +83,7 @@ work_of(const cli_patient *p, xmlNode *vm, const char *operation)
 static void
 add_vm(const cli_patient *p, const qm_vm_report *look, load *l)
 {
-    xmlNode *vm = qm__walk_find(p->cib, "primitive", look->target->resource);
+    const qm_cib_rsc *vm = qm__cib_primitive(p->cib, look->target->resource);
 
     if (vm == NULL || !is_saved(look))
         return;
@@ -97,7 +96,7 @@ add_vm(const cli_patient *p, const qm_vm_report *look, load *l)
 static void
 read_load(const cli_patient *p, const char *node, load *l)
 {
-    g_autofree char *text = qm__cib_transient(p->cib, node, FACTS);
+    const char *text = qm__cib_transient(p->cib, node, FACTS);
     g_autoptr(qm_node_facts) facts = NULL;
 
     *l = (load){.name = g_strdup(node), .work = {INT64_MAX, INT64_MAX}};
@@ -122,7 +121,7 @@ read_load(const cli_patient *p, const char *node, load *l)
 static unsigned
 limit_of(const cli_patient *p, const char *property)
 {
-    g_autofree char *text = qm__cib_property(p->cib, property);
+    const char *text = qm__cib_property(p->cib, property);
     gint64 value = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
 
     return (unsigned) CLAMP(value, 0, G_MAXINT);
@@ -182,8 +181,7 @@ check_way(cli_examination *x, const load *l, size_t way)
 static void
 check_escalation(cli_examination *x, const load *l)
 {
-    g_autofree char *text =
-        qm__cib_property(x->patient->cib, "shutdown-escalation");
+    const char *text = qm__cib_property(x->patient->cib, "shutdown-escalation");
     int64_t ms = qm__cib_time(text != NULL ? text : ESCALATION);
     int64_t need = time_for(l, l->memory->len);
     g_autofree char *bytes = qm__bytes(l->all);
@@ -225,15 +223,10 @@ check_threshold(cli_examination *x, const load *l)
 void
 cli_check_load(cli_examination *x)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next_host(x->patient->monitor, n)) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
+    QM_EACH (n, x->patient->monitor->hosts) {
         load l;
 
-        if (name == NULL)
-            continue;
-        read_load(x->patient, name, &l);
+        read_load(x->patient, n->name, &l);
         check_threshold(x, &l);
         if (l.rate > 0 && l.memory->len > 0) {
             for (size_t i = 0; i < G_N_ELEMENTS(ways); i++)

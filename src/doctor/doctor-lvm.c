@@ -10,7 +10,6 @@
 #include "base/timeouts.h"
 #include "doctor.h"
 #include "ops/check/lvm.h"
-#include "pacemaker/cib-read.h"
 
 #define CALL (20 * QM_S)
 
@@ -103,25 +102,22 @@ check_volume(cli_examination *x, const cli_volume *v, const qm_carrier *c)
 /* --- fencing ------------------------------------------------------------- */
 
 static bool
-is_storage_fence(xmlNode *cib, const xmlNode *primitive)
+is_storage_fence(const qm_cib_rsc *primitive)
 {
-    return qm__cib_is_a(cib, primitive, "stonith", NULL, "fence_scsi") ||
-           qm__cib_is_a(cib, primitive, "stonith", NULL, "fence_mpath");
+    return qm__rsc_is_a(primitive, "stonith", NULL, "fence_scsi") ||
+           qm__rsc_is_a(primitive, "stonith", NULL, "fence_mpath");
 }
 
 /* Does a fencing level use @device together with another one? */
 static bool
-is_combined(xmlNode *cib, const xmlNode *device)
+is_combined(const qm_cib *cib, const qm_cib_rsc *device)
 {
-    g_autofree char *id = qm__walk_get(device, "id");
-    xmlNode *level = NULL;
-
-    while ((level = qm__cib_next(cib, level, "fencing-level")) != NULL) {
-        g_autofree char *list = qm__walk_get(level, "devices");
-        g_auto(GStrv) devices = g_strsplit(list != NULL ? list : "", ",", -1);
+    QM_EACH (level, cib->levels) {
+        g_auto(GStrv) devices =
+            g_strsplit(level->devices != NULL ? level->devices : "", ",", -1);
 
         if (g_strv_length(devices) > 1 &&
-            g_strv_contains((const char *const *) devices, id))
+            g_strv_contains((const char *const *) devices, device->id))
             return true;
     }
     return false;
@@ -130,11 +126,11 @@ is_combined(xmlNode *cib, const xmlNode *device)
 static void
 check_fencing(cli_examination *x)
 {
-    xmlNode *cib = x->patient->cib, *n = NULL;
+    const qm_cib *cib = x->patient->cib;
     bool found = false, combined = false;
 
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL)
-        if (is_storage_fence(cib, n)) {
+    QM_EACH (n, cib->primitives)
+        if (is_storage_fence(n)) {
             found = true;
             combined = combined || is_combined(cib, n);
         }

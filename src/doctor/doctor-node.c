@@ -7,7 +7,6 @@
 #include "config.h"
 #include <string.h>
 #include "ops/resource/resource-defaults.h"
-#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "domain/marks.h"
 #include "domain/tpm.h"
@@ -65,7 +64,6 @@ cli_check_initiator(cli_examination *x)
     const cli_patient *p = x->patient;
     g_autoptr(GHashTable) seen =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    xmlNode *n = NULL;
 
     if (p->initiator == NULL)
         cli_find(x, CLI_ERROR, cli_self_name(p),
@@ -74,17 +72,15 @@ cli_check_initiator(cli_examination *x)
                           ">/etc/iscsi/initiatorname.iscsi"));
     else
         compare_names(x, seen, cli_self_name(p), p->initiator);
-    while (p->monitor != NULL &&
-           (n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *node = NULL, *name = NULL;
+    QM_EACH (n, p->monitor != NULL ? p->monitor->hosts : NULL) {
+        const char *node = n->name, *name;
 
-        node = qm__walk_get(n, "name");
-        if (node == NULL || g_strcmp0(node, p->self) == 0)
+        if (g_strcmp0(node, p->self) == 0)
             continue;
         name = qm__cib_transient(p->cib, node, ATTRIBUTE);
         if (name != NULL)
             compare_names(x, seen, node, name);
-        else if (qm__walk_has(n, "online", "true"))
+        else if (n->online)
             cli_find(x, CLI_INFO, node,
                      g_strdup("its initiator name is not known here: "
                               "quickmigd does not run there; run quickmig "

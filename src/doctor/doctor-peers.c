@@ -8,7 +8,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "hints/clocks.h"
 #include "rating/facts.h"
@@ -30,14 +29,9 @@ cli_patient_clocks(cli_patient *p)
 static char *
 name_of(const cli_patient *p, uint32_t id)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *text = qm__walk_get(n, "id");
-
-        if (text != NULL && g_ascii_strtoull(text, NULL, 10) == id)
-            return qm__walk_get(n, "name");
-    }
+    QM_EACH (n, p->monitor->hosts)
+        if (n->id == id)
+            return g_strdup(n->name);
     return NULL;
 }
 
@@ -70,7 +64,7 @@ cli_check_clocks(cli_examination *x)
 static qm_node_facts *
 facts_of(const cli_patient *p, const char *node)
 {
-    g_autofree char *text = qm__cib_transient(p->cib, node, FACTS);
+    const char *text = qm__cib_transient(p->cib, node, FACTS);
     qm_node_facts *facts = NULL;
 
     if (text != NULL)
@@ -116,21 +110,19 @@ cli_check_versions(cli_examination *x)
     const cli_patient *p = x->patient;
     g_autoptr(qm_node_facts) ours =
         p->self != NULL ? facts_of(p, p->self) : NULL;
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next_host(p->monitor, n)) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "name");
+    QM_EACH (n, p->monitor->hosts) {
         g_autoptr(qm_node_facts) theirs = NULL;
 
-        if (node == NULL || g_strcmp0(node, p->self) == 0)
+        if (g_strcmp0(n->name, p->self) == 0)
             continue;
-        theirs = facts_of(p, node);
+        theirs = facts_of(p, n->name);
         if (theirs == NULL)
             continue; /* its quickmigd does not run */
-        compare_quickmig(x, node, theirs->quickmig);
+        compare_quickmig(x, n->name, theirs->quickmig);
         if (ours == NULL)
             continue;
-        compare_program(x, node, "libvirt", theirs->libvirt, ours->libvirt);
-        compare_program(x, node, "QEMU", theirs->qemu, ours->qemu);
+        compare_program(x, n->name, "libvirt", theirs->libvirt, ours->libvirt);
+        compare_program(x, n->name, "QEMU", theirs->qemu, ours->qemu);
     }
 }

@@ -8,7 +8,6 @@
 #include "doctor.h"
 #include "ops/placement/hosts.h"
 #include "ops/diagnose/vm-problems.h"
-#include "pacemaker/cib-read.h"
 #include "rating/uplinks.h"
 
 #define LISTED_MAX 10 /* with more VMs, good results are summarized */
@@ -194,7 +193,7 @@ cli_check_guest_health(cli_examination *x)
 static void
 check_node_uplinks(cli_examination *x, const char *node)
 {
-    g_autofree char *text =
+    const char *text =
         qm__cib_transient(x->patient->cib, node, QM_TOLD_UPLINKS);
     g_autoptr(GPtrArray) uplinks = qm__uplinks_parse(text);
 
@@ -215,14 +214,10 @@ check_node_uplinks(cli_examination *x, const char *node)
 void
 cli_check_uplinks(cli_examination *x)
 {
-    xmlNode *n = NULL;
-
     for (guint i = 0; i < count_vms(x->patient); i++)
         (void) report_problems(x, i, QM_PROBLEM_NETWORK); /* only a count */
-    while ((n = qm__cib_next_host(x->patient->monitor, n)) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "name");
-
-        if (node != NULL && qm__walk_has(n, "online", "true"))
-            check_node_uplinks(x, node);
+    QM_EACH (n, x->patient->monitor->hosts) {
+        if (n->online)
+            check_node_uplinks(x, n->name);
     }
 }

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "pacemaker/fence-devices.h"
 
@@ -120,10 +119,10 @@ cli_sbd_clear(cli_sbd *s)
 /* --- is it used ---------------------------------------------------------- */
 
 static bool
-is_agent(const cli_patient *p, xmlNode *device, const char *const *types)
+is_agent(const qm_cib_rsc *device, const char *const *types)
 {
     for (; *types != NULL; types++)
-        if (qm__cib_is_a(p->cib, device, "stonith", NULL, *types))
+        if (qm__rsc_is_a(device, "stonith", NULL, *types))
             return true;
     return false;
 }
@@ -133,10 +132,9 @@ is_used(const cli_patient *p)
 {
     static const char *const types[] = {"fence_sbd", "external/sbd",
                                         "fence_watchdog", NULL};
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(p->cib, n, "primitive")) != NULL)
-        if (is_agent(p, n, types))
+    QM_EACH (n, p->cib->primitives)
+        if (is_agent(n, types))
             return true;
     return cli_has_watchdog(p);
 }
@@ -158,10 +156,9 @@ seconds(const char *header, const char *name)
 static void
 check_stonith_timeout(cli_examination *x, const char *disk, unsigned wait)
 {
-    g_autofree char *renamed =
-        qm__cib_property(x->patient->cib, "fencing-timeout");
+    const char *renamed = qm__cib_property(x->patient->cib, "fencing-timeout");
     const char *name = renamed != NULL ? "fencing-timeout" : "stonith-timeout";
-    g_autofree char *text = qm__cib_property(x->patient->cib, name);
+    const char *text = qm__cib_property(x->patient->cib, name);
     int64_t ms = text != NULL ? qm__cib_time(text) : STONITH;
     unsigned need = wait + wait / 5 + 1;
 
@@ -240,7 +237,7 @@ cli_check_sbd(cli_examination *x)
 
 /* Does it speak to a board in the very host that it switches off? */
 static bool
-is_board(const cli_patient *p, xmlNode *device)
+is_board(const qm_cib_rsc *device)
 {
     static const char *const types[] = {"fence_ipmilan",
                                         "fence_ipmilanplus",
@@ -268,7 +265,7 @@ is_board(const cli_patient *p, xmlNode *device)
                                         "external/ibmrsa",
                                         NULL};
 
-    return is_agent(p, device, types);
+    return is_agent(device, types);
 }
 
 void
@@ -276,12 +273,11 @@ cli_check_boards(cli_examination *x)
 {
     const cli_patient *p = x->patient;
     unsigned boards = 0, others = 0;
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(p->cib, n, "primitive")) != NULL) {
-        if (!qm__cib_is_a(p->cib, n, "stonith", NULL, NULL))
+    QM_EACH (n, p->cib->primitives) {
+        if (!n->fence)
             continue;
-        if (is_board(p, n))
+        if (is_board(n))
             boards++;
         else
             others++;

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include "ops/resource/resource-defaults.h"
-#include "pacemaker/cib-read.h"
 #include "doctor.h"
 #include "image/room.h"
 #include "storage/reservation.h"
@@ -28,16 +27,13 @@ static const struct {
     {"migrate_from", "0", 180, true},
 };
 
-/* The next VM of the configuration. */
-static xmlNode *
-next_vm(const cli_patient *p, xmlNode *after)
+/* The first VM from @r on. */
+static const qm_cib_rsc *
+next_vm(const qm_cib_rsc *r)
 {
-    xmlNode *n = after;
-
-    while ((n = qm__cib_next(p->cib, n, "primitive")) != NULL)
-        if (qm__cib_is_a(p->cib, n, "ocf", "quickmig", "VirtualMachine"))
-            return n;
-    return NULL;
+    while (r != NULL && !r->vm)
+        r = r->next;
+    return r;
 }
 
 /* Its vault, if it was read. */
@@ -60,53 +56,41 @@ static bool
 is_rated(const cli_patient *p, const char *id)
 {
     g_autofree char *attribute = g_strconcat("quickmig-rating-", id, NULL);
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(p->cib, n, "rule")) != NULL)
-        if (qm__walk_has(n, "score-attribute", attribute))
-            return true;
+    QM_EACH (c, p->cib->constraints)
+        QM_EACH (n, c->rules)
+            if (qm__same(n->score_attribute, attribute))
+                return true;
     return false;
-}
-
-static gint64
-score(const char *text)
-{
-    if (text == NULL)
-        return 0;
-    if (g_ascii_strcasecmp(text, "INFINITY") == 0 ||
-        g_ascii_strcasecmp(text, "+INFINITY") == 0)
-        return 1000000;
-    return g_ascii_strtoll(text, NULL, 10);
 }
 
 void
 cli_check_stickiness(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
-    while ((n = next_vm(p, n)) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        g_autofree char *value = qm__cib_meta(p->cib, n, "resource-stickiness");
-        gint64 stickiness = score(value);
+    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
+         n = next_vm(n->next)) {
+        const char *value = qm__cib_meta(p->cib, n, "resource-stickiness");
+        gint64 stickiness = qm__cib_score(value);
         char *text = NULL;
 
         if (stickiness <= 0)
             text =
                 g_strdup("its resource-stickiness is 0: it is moved back each "
                          "time a node returns or a constraint is removed");
-        else if (stickiness <= RATING_MAX && is_rated(p, id))
+        else if (stickiness <= RATING_MAX && is_rated(p, n->id))
             text = g_strdup_printf(
                 "its resource-stickiness is %" G_GINT64_FORMAT
                 ", and ratings of an earlier quickmigd go up to %d: in an "
                 "upgrade they can move the running VM",
                 stickiness, RATING_MAX);
         if (text != NULL)
-            cli_find(x, CLI_WARNING, id, text,
+            cli_find(x, CLI_WARNING, n->id, text,
                      g_strdup_printf("crm_resource --resource %s --meta "
                                      "--set-parameter resource-stickiness "
                                      "--parameter-value %d",
-                                     id, STICKINESS));
+                                     n->id, STICKINESS));
     }
 }
 
@@ -129,25 +113,24 @@ void
 cli_check_allow_migrate(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
-    while ((n = next_vm(p, n)) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        g_autofree char *value = qm__cib_meta(p->cib, n, "allow-migrate");
-        const qm_vm_report *look = look_of(p, id);
+    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
+         n = next_vm(n->next)) {
+        const char *value = qm__cib_meta(p->cib, n, "allow-migrate");
+        const qm_vm_report *look = look_of(p, n->id);
         const char *bound = look != NULL ? look->dom->bound : NULL;
         bool allowed = qm__cib_bool(value, false);
 
         if (allowed && bound != NULL)
-            warn_not_migratable(x, id, bound);
-        if (!allowed && bound == NULL && !cli_moves_along(p, id))
-            cli_find(x, CLI_ERROR, id,
+            warn_not_migratable(x, n->id, bound);
+        if (!allowed && bound == NULL && !cli_moves_along(p, n->id))
+            cli_find(x, CLI_ERROR, n->id,
                      g_strdup("allow-migrate is not true: it is stopped and "
                               "started instead of moved"),
                      g_strdup_printf("crm_resource --resource %s --meta "
                                      "--set-parameter allow-migrate "
                                      "--parameter-value true",
-                                     id));
+                                     n->id));
     }
 }
 
@@ -166,67 +149,55 @@ void
 cli_check_operations(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
-    while ((n = next_vm(p, n)) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        const qm_vm_report *look = look_of(p, id);
+    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
+         n = next_vm(n->next)) {
+        const qm_vm_report *look = look_of(p, n->id);
 
         for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
             unsigned timeout = operations[i].advised;
 
-            if (qm__cib_op(p->cib, n, operations[i].name) != NULL)
+            if (qm__rsc_op(n, operations[i].name) != NULL)
                 continue;
             if (look != NULL && operations[i].memory)
                 timeout = qm__transfer_timeout(look->dom->memory, timeout);
             cli_find(
-                x, operations[i].memory ? CLI_WARNING : CLI_ERROR, id,
+                x, operations[i].memory ? CLI_WARNING : CLI_ERROR, n->id,
                 operations[i].memory
                     ? g_strdup_printf(
                           "it has no operation %s: the default timeout applies",
                           operations[i].name)
                     : g_strdup(
                           "it has no monitor: a VM failure is not detected"),
-                set_operation(id, operations[i].name, operations[i].interval,
+                set_operation(n->id, operations[i].name, operations[i].interval,
                               timeout));
         }
     }
 }
 
 static bool
-asks_guest(xmlNode *op)
+asks_guest(const qm_cib_op *op)
 {
-    xmlNode *pair = NULL;
-
-    while ((pair = qm__cib_next(op, pair, "nvpair")) != NULL) {
-        g_autofree char *value = qm__walk_get(pair, "value");
-
-        if (qm__walk_has(pair, "name", "OCF_CHECK_LEVEL") && value != NULL &&
-            g_ascii_strtoull(value, NULL, 10) >= 10)
-            return true;
-    }
-    return false;
+    return qm__cib_score(qm__attr(op->params, "OCF_CHECK_LEVEL")) >= 10 ||
+           qm__cib_score(qm__attr(op->meta, "OCF_CHECK_LEVEL")) >= 10;
 }
 
 void
 cli_check_guest_agent(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
-    while ((n = next_vm(p, n)) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        const qm_vm_report *look = look_of(p, id);
-        xmlNode *op = NULL;
+    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
+         n = next_vm(n->next)) {
+        const qm_vm_report *look = look_of(p, n->id);
 
-        while (look != NULL && !look->dom->has_agent &&
-               (op = qm__cib_next(n, op, "op")) != NULL)
-            if (asks_guest(op)) {
-                cli_find(x, CLI_ERROR, id,
+        QM_EACH (op, n->ops)
+            if (look != NULL && !look->dom->has_agent && asks_guest(op)) {
+                cli_find(x, CLI_ERROR, n->id,
                          g_strdup("a monitor queries its guest agent, but its "
                                   "domain XML has no guest agent channel: "
                                   "its health is never checked"),
-                         g_strdup_printf("quickmig vault edit %s", id));
+                         g_strdup_printf("quickmig vault edit %s", n->id));
                 break;
             }
     }
@@ -234,13 +205,12 @@ cli_check_guest_agent(cli_examination *x)
 
 static void
 check_timeout(cli_examination *x, const char *id, const qm_vm_report *look,
-              xmlNode *op, size_t i)
+              const qm_cib_op *op, size_t i)
 {
     /* Less than that is too little at the speed that is counted on. */
     unsigned least = qm__transfer_timeout(look->dom->memory, 0);
     int64_t have = qm__cib_op_timeout(x->patient->cib, op);
     g_autofree char *memory = qm__bytes(look->dom->memory);
-    g_autofree char *op_id = qm__walk_get(op, "id");
 
     if (have < 0 || have >= (int64_t) least * 1000)
         return;
@@ -250,7 +220,7 @@ check_timeout(cli_examination *x, const char *id, const qm_vm_report *look,
                              operations[i].name, have / 1000, memory, least),
              g_strdup_printf("cibadmin --modify --xml-text '<op id=\"%s\" "
                              "timeout=\"%us\"/>'",
-                             op_id,
+                             op->id,
                              qm__transfer_timeout(look->dom->memory,
                                                   operations[i].advised)));
 }
@@ -259,17 +229,16 @@ void
 cli_check_timeouts(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
-    while ((n = next_vm(p, n)) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        const qm_vm_report *look = look_of(p, id);
+    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
+         n = next_vm(n->next)) {
+        const qm_vm_report *look = look_of(p, n->id);
 
         for (size_t i = 0; look != NULL && i < G_N_ELEMENTS(operations); i++) {
-            xmlNode *op = qm__cib_op(p->cib, n, operations[i].name);
+            const qm_cib_op *op = qm__rsc_op(n, operations[i].name);
 
             if (op != NULL && operations[i].memory)
-                check_timeout(x, id, look, op, i);
+                check_timeout(x, n->id, look, op, i);
         }
     }
 }
@@ -278,21 +247,17 @@ void
 cli_check_on_fail(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    xmlNode *n = NULL;
 
-    while ((n = next_vm(p, n)) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-
+    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
+         n = next_vm(n->next)) {
         for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
-            xmlNode *op = qm__cib_op(p->cib, n, operations[i].name);
-            g_autofree char *value =
-                op != NULL ? qm__walk_get(op, "on-fail") : NULL;
-            g_autofree char *op_id = op != NULL ? qm__walk_get(op, "id") : NULL;
+            const qm_cib_op *op = qm__rsc_op(n, operations[i].name);
+            const char *value = op != NULL ? op->on_fail : NULL;
             bool ignore = g_strcmp0(value, "ignore") == 0;
 
             if (!ignore && g_strcmp0(value, "block") != 0)
                 continue;
-            cli_find(x, ignore ? CLI_ERROR : CLI_WARNING, id,
+            cli_find(x, ignore ? CLI_ERROR : CLI_WARNING, n->id,
                      g_strdup_printf(
                          "%s has on-fail=%s: %s", operations[i].name, value,
                          ignore ? "a failure counts as success, and the "
@@ -301,7 +266,7 @@ cli_check_on_fail(cli_examination *x)
                                   "until the resource is cleaned up"),
                      g_strdup_printf("cibadmin --modify --xml-text '<op "
                                      "id=\"%s\" on-fail=\"%s\"/>'",
-                                     op_id,
+                                     op->id,
                                      strcmp(operations[i].name, "stop") == 0
                                          ? "fence"
                                          : "restart"));
@@ -326,40 +291,39 @@ void
 cli_check_failures(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    g_autofree char *value = qm__cib_property(p->cib, "maintenance-mode");
+    const char *value = qm__cib_property(p->cib, "maintenance-mode");
     bool maintenance = qm__cib_bool(value, false); /* then none is managed */
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(p->monitor, n, "resource")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        const qm_outage *down = down_of(p, id);
+    QM_EACH (n, p->monitor->resources) {
+        const qm_outage *down = down_of(p, n->id);
 
-        if (!qm__walk_has(n, "resource_agent", "ocf:quickmig:VirtualMachine"))
+        if (!n->vm)
             continue;
         if (down != NULL && !maintenance) {
             g_autofree char *why = qm__outage_text(down);
 
-            cli_find(x, CLI_ERROR, id, g_strconcat("it is down: ", why, NULL),
+            cli_find(x, CLI_ERROR, n->id,
+                     g_strconcat("it is down: ", why, NULL),
                      qm__outage_fix(down));
-        } else if (qm__walk_has(n, "blocked", "true"))
-            cli_find(x, CLI_ERROR, id,
+        } else if (n->blocked)
+            cli_find(x, CLI_ERROR, n->id,
                      g_strdup("it is blocked: Pacemaker does nothing until it "
                               "is cleaned up"),
                      g_strdup_printf("crm_resource --cleanup --resource %s "
                                      "  # after reading quickmig history %s",
-                                     id, id));
-        else if (qm__walk_has(n, "failed", "true"))
-            cli_find(x, CLI_ERROR, id, g_strdup("its last action failed"),
+                                     n->id, n->id));
+        else if (n->failed)
+            cli_find(x, CLI_ERROR, n->id, g_strdup("its last action failed"),
                      g_strdup_printf("crm_resource --cleanup --resource %s "
                                      "  # after reading the agent's log",
-                                     id));
-        else if (!maintenance && qm__walk_has(n, "managed", "false"))
-            cli_find(x, CLI_WARNING, id,
+                                     n->id));
+        else if (!maintenance && !n->managed)
+            cli_find(x, CLI_WARNING, n->id,
                      g_strdup("it is not managed: it is neither recovered nor "
                               "moved"),
                      g_strdup_printf("crm_resource --resource %s --meta "
                                      "--delete-parameter is-managed",
-                                     id));
+                                     n->id));
     }
 }
 

@@ -15,8 +15,9 @@
 #include "ops/check/lvm.h"
 #include "ops/vault/pool.h"
 #include "ops/check/weak-locks.h"
-#include "base/xml-walk.h"
 #include "storage/attached.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 typedef enum {
     CLI_FINE, /* of a check without a finding */
@@ -114,8 +115,8 @@ typedef struct {
 
 /* All that was seen.  What could not be asked is NULL, with an error. */
 typedef struct {
-    xmlDoc *cib_doc, *monitor_doc;
-    xmlNode *cib, *monitor; /* NULL: @cluster_error */
+    qm_cib *cib;
+    qm_status *monitor; /* NULL: @cluster_error */
     GError *cluster_error;
     char *self;                      /* this node's name; NULL */
     uint32_t token_ms, consensus_ms; /* 0: not known */

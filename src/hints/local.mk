@@ -17,6 +17,4 @@ src_libqmcore_la_SOURCES += \
 	src/hints/seal.h \
 	src/hints/storage-word.c \
 	src/hints/storage-word.h \
-	src/hints/told.c \
-	src/hints/told.h \
 	$(NULL)

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "doctor/finding-json.h"
 #include "node.h"
 #include "terminal/terminal.h"

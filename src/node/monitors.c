@@ -21,7 +21,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <libvirt/libvirt.h>
-#include <libxml/parser.h>
 #include "base/log.h"
 #include "node.h"
 #include "resource-agents/agent.h"
@@ -180,7 +179,6 @@ qm__monitors_main(void)
         return EXIT_FAILURE;
     }
     /* What every child would have to do first. */
-    xmlInitParser();
     (void) virInitialize();
     /* Standard input is a pipe whose other end quickmigd has, as long as it
      * lives. */

@@ -16,7 +16,6 @@
 #include <glib/gstdio.h>
 #include "base/log.h"
 #include "base/runtime.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "rehearsals.h"
 #include "survey.h"

@@ -53,10 +53,9 @@ static bool
 find_failure(const qm_storage_wait *wait, const char *node,
              qm_start_result *ret, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__deadline_in(CALL), &doc, &cib, error))
+    if (!qm__cib_load(qm__deadline_in(CALL), &cib, error))
         return false;
     *ret = qm__failed_start_find(cib, wait->resource, node, !wait->finished);
     return true;

@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "pacemaker/carrier.h"
-#include "pacemaker/cib-read.h"
 #include "rating/resolve.h"
 #include "survey.h"
 
@@ -84,16 +83,13 @@ is_carrier(const GPtrArray *carriers, const char *id)
 static bool
 has_provider(const checker *c, const char *resource)
 {
-    xmlNode *cib = c->host->cib, *n = NULL;
+    const qm_cib *cib = c->host->cib;
 
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        const qm_carrier other = {.own = id};
+    QM_EACH (n, cib->primitives) {
+        const qm_carrier other = {.own = (char *) n->id};
         bool with, after;
 
-        if (id == NULL || is_carrier(c->resolver.carriers, id) ||
-            qm__cib_is_a(cib, n, "ocf", "quickmig", "VirtualMachine") ||
-            qm__cib_is_a(cib, n, "ocf", "quickmig", "Node"))
+        if (is_carrier(c->resolver.carriers, n->id) || n->vm || n->daemon)
             continue;
         qm__carrier_ties(cib, &other, resource, &with, &after);
         if (with && after)

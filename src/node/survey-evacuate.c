@@ -17,7 +17,6 @@
 #include "base/runtime.h"
 #include "node.h"
 #include "ops/move/move-batch.h"
-#include "pacemaker/cib-read.h"
 #include "rating/uplinks.h"
 #include "survey.h"
 #include "terminal/terminal.h"

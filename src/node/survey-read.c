@@ -518,21 +518,16 @@ take_problem(const char *problem, const char *dir, const char *self,
         vm->problem = read_bound(dir, vm->resource, self);
 }
 
-bool
-survey_vms_read(const char *cib, const qm_given *given, const char *dir,
-                const qm_node *self, int64_t deadline, GPtrArray **ret,
-                GError **error)
+GPtrArray *
+survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
+                const qm_node *self, int64_t deadline)
 {
-    g_autoptr(GPtrArray) resources = NULL, carriers = NULL;
+    g_autoptr(GPtrArray) resources = qm__cib_vms(cib, given);
+    g_autoptr(GPtrArray) carriers = qm__carriers(cib);
     g_autoptr(GArray) list = NULL;
     g_autoptr(GHashTable) problems = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
     GPtrArray *vms;
 
-    if (!qm__cib_parse(cib, given, &resources, error) ||
-        !qm__walk_parse(cib, "the cluster's configuration", &doc, error))
-        return false;
-    carriers = qm__carriers(xmlDocGetRootElement(doc));
     forget_others(resources, dir);
     qm__definitions_prune(resources, dir);
     vms = g_ptr_array_new_with_free_func(free_vm);
@@ -554,8 +549,7 @@ survey_vms_read(const char *cib, const qm_given *given, const char *dir,
         take_problem(g_hash_table_lookup(problems, r->id), dir, self->name, vm);
         g_ptr_array_add(vms, vm);
     }
-    *ret = vms;
-    return true;
+    return vms;
 }
 
 /* A start leaves its note before it does anything else. */

@@ -8,7 +8,6 @@
 #include "config.h"
 #include <stdlib.h>
 #include "base/log.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/placement.h"
 #include "node.h"
@@ -62,24 +61,19 @@ check_rules(const qm_given *given)
 }
 
 bool
-survey_spread(const char *cib, const qm_told *told, const qm_given *given,
+survey_spread(const qm_cib *cib, const qm_told *told, const qm_given *given,
               const char *self, qm_attr_rate *pace, int64_t deadline,
               qm_spread **ret_plan, GError **error)
 {
-    g_autofree char *state = NULL;
-    g_autoptr(xmlDoc) cib_doc = NULL;
-    g_autoptr(xmlDoc) state_doc = NULL;
+    g_autoptr(qm_status) state = NULL;
     qm_spread *s;
     int node;
 
     if (!qm__placement_query(MIN(qm__deadline_in(AT_MOST), deadline), &state,
-                             error) ||
-        !qm__walk_parse(cib, "the cluster's configuration", &cib_doc, error) ||
-        !qm__walk_parse(state, "the cluster's state", &state_doc, error))
+                             error))
         return false;
     check_rules(given);
-    s = qm__spread_read(xmlDocGetRootElement(cib_doc),
-                        xmlDocGetRootElement(state_doc), told, given);
+    s = qm__spread_read(cib, state, told, given);
     *ret_plan = s;
     node = qm__spread_node(s, self);
     if (node < 0)
@@ -94,15 +88,14 @@ qm__spread_main(void)
     int64_t deadline = qm__deadline_in(AT_MOST);
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(qm_given) given = NULL;
-    g_autoptr(qm_told) told = NULL;
     g_autoptr(qm_spread) plan = NULL;
     g_autoptr(GError) error = NULL;
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (qm__cluster_open(deadline, &cluster, &error) &&
         qm__cluster_given(qm__cluster_self(cluster)->name, deadline, &cib,
-                          &given, &error) &&
-        qm__told_parse(cib, &told, &error)) {
+                          &given, &error)) {
+        g_autoptr(qm_told) told = qm__told_read(cib);
         qm_attr_rate pace = survey_pace(told);
 
         if (survey_spread(cib, told, given, qm__cluster_self(cluster)->name,

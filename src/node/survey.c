@@ -29,7 +29,7 @@
 #include "rehearsals.h"
 #include "storage/lun.h"
 #include "survey-publish.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "metrics.h"
 
 #define AT_MOST     (40 * QM_S)
@@ -40,7 +40,7 @@
 
 /* First of all: it is quick, and the VMs of a starting cluster wait for it. */
 static void
-spread(survey *s, const char *cib)
+spread(survey *s, const qm_cib *cib)
 {
     g_autoptr(GError) why = NULL;
 
@@ -51,14 +51,13 @@ spread(survey *s, const char *cib)
 
 /* What everybody has told. */
 static bool
-listen(survey *s, qm_cluster **ret_cluster, char **ret_cib, GError **error)
+listen(survey *s, qm_cluster **ret_cluster, qm_cib **ret_cib, GError **error)
 {
     if (!qm__cluster_open(MIN(qm__deadline_in(CALL), s->deadline), ret_cluster,
                           error) ||
-        !qm__cib_query(MIN(qm__deadline_in(CALL), s->deadline), ret_cib,
-                       error) ||
-        !qm__told_parse(*ret_cib, &s->told, error))
+        !qm__cib_load(MIN(qm__deadline_in(CALL), s->deadline), ret_cib, error))
         return false;
+    s->told = qm__told_read(*ret_cib);
     s->self = g_strdup(qm__cluster_self(*ret_cluster)->name);
     s->pace = g_new(qm_attr_rate, 1);
     *s->pace = survey_pace(s->told);
@@ -131,7 +130,7 @@ expire_changed(const survey *s)
 
 /* Only while the cluster is idle, so that no transition is aborted. */
 static void
-remove_probe_duplicates(const survey *s, xmlNode *cib)
+remove_probe_duplicates(const survey *s, const qm_cib *cib)
 {
     int64_t deadline = MIN(qm__deadline_in(CALL), s->deadline);
     bool idle = false;
@@ -153,15 +152,11 @@ remove_probe_duplicates(const survey *s, xmlNode *cib)
 }
 
 static bool
-check(survey *s, const char *cib, GError **error)
+check(survey *s, const qm_cib *cib, GError **error)
 {
-    survey_host host = {s->dir, NULL, s->given, s->view, s->deadline};
+    survey_host host = {s->dir, cib, s->given, s->view, s->deadline};
     g_autoptr(GHashTable) catalog = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
 
-    if (!qm__walk_parse(cib, "the cluster's configuration", &doc, error))
-        return false;
-    host.cib = xmlDocGetRootElement(doc);
     if (!survey_check(&host, s->vms, &catalog, error))
         return false;
     s->uplinks = survey_uplinks(s->vms, catalog, s->deadline);
@@ -175,7 +170,7 @@ look(survey *s, GError **error)
     g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(GArray) vms = g_array_new(FALSE, FALSE, sizeof(qm_host_vm));
     g_autoptr(GPtrArray) running = g_ptr_array_new_with_free_func(g_free);
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (!listen(s, &cluster, &cib, error))
         return false;
@@ -183,14 +178,14 @@ look(survey *s, GError **error)
      * nodes have gone does not wait for that. */
     survey_reconsider(s);
     tell_initiator(s);
-    if (!qm__cib_given(cib, s->self, MIN(qm__deadline_in(CALL), s->deadline),
-                       &s->given, error))
+    if (!qm__cib_given(cib->text, s->self,
+                       MIN(qm__deadline_in(CALL), s->deadline), &s->given,
+                       error))
         return false;
     spread(s, cib);
     expire_changed(s);
-    if (!survey_vms_read(cib, s->given, s->dir, qm__cluster_self(cluster),
-                         s->deadline, &s->vms, error))
-        return false;
+    s->vms = survey_vms_read(cib, s->given, s->dir, qm__cluster_self(cluster),
+                             s->deadline);
     for (guint i = 0; i < s->vms->len; i++) {
         const survey_vm *vm = s->vms->pdata[i];
         char *cpu = running_cpu(s, vm);
@@ -325,7 +320,7 @@ qm__survey_end(void)
 {
     survey s = {.deadline = qm__deadline_in(END_AT_MOST)};
     g_autoptr(qm_cluster) cluster = NULL;
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GStrvBuilder) refused = g_strv_builder_new();
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) all = NULL, names = NULL;

@@ -14,11 +14,12 @@
 #include "engine/local.h"
 #include "domain/needs.h"
 #include "base/timeouts.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "rating/spread.h"
 #include "domain/netmap.h"
 #include "rating/catalog.h"
 #include "rating/host.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
     char *resource;
@@ -58,9 +59,9 @@ void survey_vm_expire(const char *dir, const char *resource);
 
 /* Every VM of the cluster, as GPtrArray with a free function set; reads the
  * vaults whose copies are oldest, some at a time. */
-bool survey_vms_read(const char *cib, const qm_given *given, const char *dir,
-                     const qm_node *self, int64_t deadline, GPtrArray **ret,
-                     GError **error);
+GPtrArray *
+survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
+                const qm_node *self, int64_t deadline);
 /* Looks anew: has this node something of it?  @ret_here: it runs here; else it
  * is being started. */
 bool survey_vm_look(const survey_vm *vm, bool *ret_here);
@@ -78,7 +79,7 @@ void survey_facts_told(const char *dir);
 
 typedef struct {
     const char *dir;
-    xmlNode *cib;
+    const qm_cib *cib;
     const qm_given *given;
     const qm_host_view *view;
     int64_t deadline;
@@ -103,9 +104,9 @@ void survey_evacuate_end(void);
 qm_attr_rate survey_pace(const qm_told *told);
 /* Tells which VMs would come to this node; @told, @given: of the same @cib.
  * @ret_plan may be set on failure, too. */
-bool survey_spread(const char *cib, const qm_told *told, const qm_given *given,
-                   const char *self, qm_attr_rate *pace, int64_t deadline,
-                   qm_spread **ret_plan, GError **error);
+bool survey_spread(const qm_cib *cib, const qm_told *told,
+                   const qm_given *given, const char *self, qm_attr_rate *pace,
+                   int64_t deadline, qm_spread **ret_plan, GError **error);
 
 /* Evens out the nodes' load, if it is to and this node's turn. */
 void survey_balance(const qm_spread *spread, const qm_told *told,

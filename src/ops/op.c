@@ -94,15 +94,3 @@ qm__op_abandoned(const qm_op_context *ctx)
 {
     return is_set(ctx, ctx->abandon);
 }
-
-bool
-qm__refuse(GError **error, const char *format, ...)
-{
-    va_list ap;
-
-    va_start(ap, format);
-    if (error != NULL)
-        *error = g_error_new_valist(QM_ERROR, QM_ERROR_REFUSED, format, ap);
-    va_end(ap);
-    return false;
-}

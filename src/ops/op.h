@@ -16,6 +16,7 @@
 #include <stdint.h>
 #include <gio/gio.h>
 #include <quickmig/error.h>
+#include "base/refuse.h"
 
 /* The request itself is wrong: the CLI exits with 2. */
 #define QM_USAGE_ERROR (qm__usage_quark())
@@ -78,8 +79,5 @@ qm_answer qm__op_confirm(const qm_op_context *ctx, const char *question);
 void qm__op_begin_changes(const qm_op_context *ctx);
 bool qm__op_cancelled(const qm_op_context *ctx);
 bool qm__op_abandoned(const qm_op_context *ctx);
-
-/* Sets a REFUSED error and returns false. */
-bool qm__refuse(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
 #endif

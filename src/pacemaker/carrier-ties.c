@@ -8,117 +8,65 @@
 #include "config.h"
 #include <string.h>
 #include "carrier.h"
-#include "cib-read.h"
 
-/* @id and the groups and clones that it is in. */
-static GStrv
-names_of(xmlNode *cib, const char *id)
+/* The first reference to @r in the constraint's sets; NULL: none. */
+static const qm_cib_ref *
+in_sets(const qm_cib_constraint *c, const qm_cib_rsc *r)
 {
-    g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    const xmlNode *n = qm__walk_find(cib, "primitive", id);
-
-    g_strv_builder_add(names, id);
-    for (n = n != NULL ? n->parent : NULL; n != NULL; n = n->parent) {
-        g_autofree char *name = NULL;
-
-        if (!qm__walk_is(n, "group") && !qm__walk_is(n, "clone") &&
-            !qm__walk_is(n, "master"))
-            break;
-        name = qm__walk_get(n, "id");
-        if (name != NULL)
-            g_strv_builder_add(names, name);
-    }
-    return g_strv_builder_end(names);
-}
-
-static bool
-is_one_of(const xmlNode *n, const char *attribute, GStrv names)
-{
-    g_autofree char *value = qm__walk_get(n, attribute);
-
-    return value != NULL && g_strv_contains((const char *const *) names, value);
-}
-
-/* The first of @names in one of the constraint's sets; NULL: none. */
-static xmlNode *
-in_sets(xmlNode *constraint, GStrv names)
-{
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(constraint, n, "resource_ref")) != NULL)
-        if (is_one_of(n, "id", names))
-            return n;
+    QM_EACH (ref, c->refs)
+        if (qm__rsc_within(r, ref->id))
+            return ref;
     return NULL;
 }
 
 /* --- ties ---------------------------------------------------------------- */
 
-/* "-INFINITY" keeps apart. */
 static bool
-is_apart(const xmlNode *colocation)
+is_with(const qm_cib_constraint *c, const qm_cib_rsc *vm,
+        const qm_cib_rsc *carrier)
 {
-    g_autofree char *score = qm__walk_get(colocation, "score");
-
-    return score != NULL && score[0] == '-';
-}
-
-static bool
-is_with(xmlNode *colocation, GStrv vm, GStrv carrier)
-{
-    return !is_apart(colocation) &&
-           ((is_one_of(colocation, "rsc", vm) &&
-             is_one_of(colocation, "with-rsc", carrier)) ||
-            (is_one_of(colocation, "rsc", carrier) &&
-             is_one_of(colocation, "with-rsc", vm)) ||
-            (in_sets(colocation, vm) != NULL &&
-             in_sets(colocation, carrier) != NULL));
+    return c->type == QM_COLOCATION && qm__cib_score(c->score) >= 0 &&
+           ((qm__rsc_within(vm, c->rsc) &&
+             qm__rsc_within(carrier, c->with_rsc)) ||
+            (qm__rsc_within(carrier, c->rsc) &&
+             qm__rsc_within(vm, c->with_rsc)) ||
+            (in_sets(c, vm) != NULL && in_sets(c, carrier) != NULL));
 }
 
 /* An optional one counts only when both happen to start. */
 static bool
-is_binding(const xmlNode *order)
+is_binding(const qm_cib_constraint *c)
 {
-    g_autofree char *kind = qm__walk_get(order, "kind");
-    g_autofree char *score =
-        qm__walk_get(order, "score"); /* before Pacemaker 2 */
-
-    return kind != NULL ? g_ascii_strcasecmp(kind, "Optional") != 0
-                        : g_strcmp0(score, "0") != 0;
+    return c->type == QM_ORDER &&
+           (c->kind != NULL ? g_ascii_strcasecmp(c->kind, "Optional") != 0
+                            : !qm__same(c->score, "0"));
 }
 
 static bool
-is_after(xmlNode *order, GStrv vm, GStrv carrier)
+is_after(const qm_cib_constraint *c, const qm_cib_rsc *vm,
+         const qm_cib_rsc *carrier)
 {
-    return is_binding(order) &&
-           ((is_one_of(order, "first", carrier) &&
-             is_one_of(order, "then", vm)) ||
-            (in_sets(order, vm) != NULL && in_sets(order, carrier) != NULL));
-}
-
-static bool
-share_group(xmlNode *cib, const char *a, const char *b)
-{
-    const xmlNode *x = qm__walk_find(cib, "primitive", a);
-    const xmlNode *y = qm__walk_find(cib, "primitive", b);
-
-    return x != NULL && y != NULL && x->parent == y->parent &&
-           qm__walk_is(x->parent, "group");
+    return is_binding(c) &&
+           ((qm__rsc_within(carrier, c->first) &&
+             qm__rsc_within(vm, c->then)) ||
+            (in_sets(c, vm) != NULL && in_sets(c, carrier) != NULL));
 }
 
 void
-qm__carrier_ties(xmlNode *cib, const qm_carrier *carrier, const char *resource,
-                 bool *ret_with, bool *ret_after)
+qm__carrier_ties(const qm_cib *cib, const qm_carrier *carrier,
+                 const char *resource, bool *ret_with, bool *ret_after)
 {
-    g_auto(GStrv) vm = names_of(cib, resource);
-    g_auto(GStrv) other = names_of(cib, carrier->own);
-    xmlNode *n = NULL;
+    const qm_cib_rsc *vm = qm__cib_primitive(cib, resource);
+    const qm_cib_rsc *other = qm__cib_primitive(cib, carrier->own);
+    const qm_cib_rsc planned = {.id = resource}, gone = {.id = carrier->own};
 
-    *ret_with = *ret_after = share_group(cib, resource, carrier->own);
-    while (!*ret_with && (n = qm__cib_next(cib, n, "rsc_colocation")) != NULL)
-        *ret_with = is_with(n, vm, other);
-    n = NULL;
-    while (!*ret_after && (n = qm__cib_next(cib, n, "rsc_order")) != NULL)
-        *ret_after = is_after(n, vm, other);
+    vm = vm != NULL ? vm : &planned;
+    other = other != NULL ? other : &gone;
+    *ret_with = *ret_after = vm->group != NULL && vm->parent == other->parent;
+    QM_EACH (c, cib->constraints) {
+        *ret_with |= is_with(c, vm, other);
+        *ret_after |= is_after(c, vm, other);
+    }
 }
 
 /* Of the same group: constraints name it once. */
@@ -134,7 +82,7 @@ is_named_before(const GPtrArray *carriers, guint i)
 }
 
 GPtrArray *
-qm__carriers_of(xmlNode *cib, const char *resource)
+qm__carriers_of(const qm_cib *cib, const char *resource)
 {
     GPtrArray *list = qm__carriers(cib);
 
@@ -164,46 +112,25 @@ free_step(gpointer p)
 
 /* How long its last action of this name took, on whatever node, µs. */
 static int64_t
-took(xmlNode *cib, const char *id, const char *action)
+took(const qm_cib *cib, const char *id, const char *action)
 {
-    xmlNode *state = NULL;
-
-    while ((state = qm__cib_next(cib, state, "node_state")) != NULL) {
-        xmlNode *history = qm__walk_find(state, "lrm_resource", id);
-        xmlNode *op = NULL;
-
-        while (history != NULL &&
-               (op = qm__cib_next(history, op, "lrm_rsc_op")) != NULL) {
-            g_autofree char *ms = qm__walk_get(op, "exec-time");
-
-            if (ms != NULL && qm__walk_has(op, "operation", action) &&
-                qm__walk_has(op, "rc-code", "0"))
-                return g_ascii_strtoll(ms, NULL, 10) * 1000;
-        }
-    }
+    QM_EACH (state, cib->states)
+        QM_EACH (a, state->history)
+            if (qm__same(a->resource, id) && qm__same(a->operation, action) &&
+                a->rc == 0 && a->duration_ms >= 0)
+                return a->duration_ms * 1000;
     return 0;
-}
-
-/* The clone that it is in, or NULL. */
-static const xmlNode *
-clone_of(const xmlNode *primitive)
-{
-    const xmlNode *n = primitive->parent;
-
-    while (n != NULL && !qm__walk_is(n, "clone") && !qm__walk_is(n, "master"))
-        n = n->parent;
-    return n;
 }
 
 /* Not what runs everywhere: that stays where it is. */
 static bool
-add_step(xmlNode *cib, const xmlNode *primitive, const char *id,
+add_step(const qm_cib *cib, const qm_cib_rsc *primitive, const char *id,
          GPtrArray *steps)
 {
-    const xmlNode *clone = clone_of(primitive);
+    const qm_cib_rsc *clone = primitive->clone;
     qm_carrier_step *step;
 
-    if (clone != NULL && qm__promoted_max(cib, clone) == 0)
+    if (clone != NULL && qm__promoted_max(clone) == 0)
         return false;
     for (guint i = 0; i < steps->len; i++)
         if (strcmp(((qm_carrier_step *) steps->pdata[i])->id, id) == 0)
@@ -216,65 +143,46 @@ add_step(xmlNode *cib, const xmlNode *primitive, const char *id,
     return true;
 }
 
-static void add_all(xmlNode *cib, const char *id, GPtrArray *steps);
+static void add_all(const qm_cib *cib, const char *id, GPtrArray *steps);
 
-/* What @order lets go before one of @names. */
+/* What @order lets go before @r. */
 static void
-add_earlier(xmlNode *cib, xmlNode *order, GStrv names, GPtrArray *steps)
+add_earlier(const qm_cib *cib, const qm_cib_constraint *order,
+            const qm_cib_rsc *r, GPtrArray *steps)
 {
-    g_autofree char *first =
-        is_one_of(order, "then", names) ? qm__walk_get(order, "first") : NULL;
-    const xmlNode *self = in_sets(order, names);
-    xmlNode *n = NULL;
+    const qm_cib_ref *self = in_sets(order, r);
 
-    if (first != NULL)
-        add_all(cib, first, steps);
-    while (self != NULL &&
-           (n = qm__cib_next(order, n, "resource_ref")) != self) {
-        g_autofree char *id = qm__walk_get(n, "id");
-
-        if (id != NULL)
-            add_all(cib, id, steps);
-    }
+    if (qm__rsc_within(r, order->then))
+        add_all(cib, order->first, steps);
+    for (const qm_cib_ref *ref = order->refs; self != NULL && ref != self;
+         ref = ref->next)
+        add_all(cib, ref->id, steps);
 }
 
 /* A resource, after all that it needs. */
 static void
-add_one(xmlNode *cib, const xmlNode *primitive, GPtrArray *steps)
+add_one(const qm_cib *cib, const qm_cib_rsc *primitive, GPtrArray *steps)
 {
-    g_autofree char *id = qm__walk_get(primitive, "id");
-    g_auto(GStrv) names = NULL;
-    xmlNode *n = NULL;
-
-    if (id == NULL || !add_step(cib, primitive, id, steps))
+    if (!add_step(cib, primitive, primitive->id, steps))
         return;
-    if (qm__walk_is(primitive->parent, "group"))
-        for (const xmlNode *p = primitive->prev; p != NULL; p = p->prev)
-            if (qm__walk_is(p, "primitive"))
-                add_one(cib, p, steps);
-    names = names_of(cib, id);
-    while ((n = qm__cib_next(cib, n, "rsc_order")) != NULL)
-        if (is_binding(n))
-            add_earlier(cib, n, names, steps);
+    for (const qm_cib_rsc *r = primitive->earlier; r != NULL; r = r->earlier)
+        add_one(cib, r, steps);
+    QM_EACH (c, cib->constraints)
+        if (is_binding(c))
+            add_earlier(cib, c, primitive, steps);
 }
 
 /* @id may be a group, or a clone. */
 static void
-add_all(xmlNode *cib, const char *id, GPtrArray *steps)
+add_all(const qm_cib *cib, const char *id, GPtrArray *steps)
 {
-    static const char *const kinds[] = {"primitive", "group", "clone",
-                                        "master"};
-    xmlNode *named = NULL, *n;
-
-    for (size_t i = 0; named == NULL && i < G_N_ELEMENTS(kinds); i++)
-        named = qm__walk_find(cib, kinds[i], id);
-    for (n = named; n != NULL; n = qm__walk_next(named, n))
-        if (qm__walk_is(n, "primitive"))
-            add_one(cib, n, steps);
+    QM_EACH (r, cib->primitives)
+        if (qm__rsc_within(r, id))
+            add_one(cib, r, steps);
 }
 
 GPtrArray *
-qm__carrier_steps(xmlNode *cib, const GPtrArray *carriers)
+qm__carrier_steps(const qm_cib *cib, const GPtrArray *carriers)
 {
     GPtrArray *steps = g_ptr_array_new_with_free_func(free_step);
 

@@ -13,7 +13,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "carrier.h"
-#include "cib-read.h"
 #include "base/share.h"
 
 #define DEV "/dev/"
@@ -32,59 +31,31 @@ free_carrier(gpointer p)
 
 /* --- the configuration --------------------------------------------------- */
 
-static char *
-parameter(xmlNode *cib, const xmlNode *primitive, const char *name)
-{
-    char *value = qm__cib_value(cib, primitive, "instance_attributes", name);
-    const xmlNode *template = qm__cib_template(cib, primitive);
-
-    return value != NULL || template == NULL
-               ? value
-               : qm__cib_value(cib, template, "instance_attributes", name);
-}
-
 unsigned
-qm__promoted_max(xmlNode *cib, const xmlNode *clone)
+qm__promoted_max(const qm_cib_rsc *clone)
 {
-    static const char *const names[] = {"promoted-max", "master-max"};
-    g_autofree char *promotable =
-        qm__cib_value(cib, clone, "meta_attributes", "promotable");
+    const char *max = qm__attr(clone->meta, "promoted-max");
 
-    if (!qm__walk_is(clone, "master") && !qm__cib_bool(promotable, false))
+    if (clone->kind != QM_RSC_MASTER &&
+        !qm__cib_bool(qm__attr(clone->meta, "promotable"), false))
         return 0;
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        g_autofree char *value =
-            qm__cib_value(cib, clone, "meta_attributes", names[i]);
-
-        if (value != NULL)
-            return (unsigned) g_ascii_strtoull(value, NULL, 10);
-    }
-    return 1;
-}
-
-static bool
-is_clone(const xmlNode *n)
-{
-    return qm__walk_is(n, "clone") || qm__walk_is(n, "master");
+    if (max == NULL)
+        max = qm__attr(clone->meta, "master-max");
+    return max != NULL ? (unsigned) g_ascii_strtoull(max, NULL, 10) : 1;
 }
 
 /* By what constraints should name it, and on how many nodes it is. */
 static void
-place(xmlNode *cib, const xmlNode *primitive, qm_carrier *c)
+place(const qm_cib_rsc *r, qm_carrier *c)
 {
-    const xmlNode *named = primitive;
-
-    for (const xmlNode *up = primitive->parent; up != NULL; up = up->parent) {
-        if (qm__walk_is(up, "group"))
-            named = up;
-        if (!is_clone(up))
-            continue;
-        named = up;
+    if (r->clone != NULL) {
         c->promoted =
-            c->kind == QM_CARRIER_DRBD && qm__promoted_max(cib, up) == 1;
+            c->kind == QM_CARRIER_DRBD && qm__promoted_max(r->clone) == 1;
         c->everywhere = !c->promoted;
     }
-    c->id = qm__walk_get(named, "id");
+    c->id = g_strdup(r->clone != NULL   ? r->clone->id
+                     : r->group != NULL ? r->group
+                                        : r->id);
 }
 
 static const struct {
@@ -99,61 +70,42 @@ static const struct {
     {"linbit", "drbd", QM_CARRIER_DRBD, "drbd_resource", NULL},
 };
 
-static bool
-has_parameter(xmlNode *cib, const xmlNode *primitive, const char *name,
-              const char *value)
-{
-    g_autofree char *is = parameter(cib, primitive, name);
-
-    return g_strcmp0(is, value) == 0;
-}
-
 /* NULL: it brings no storage. */
 static qm_carrier *
-read_carrier(xmlNode *cib, const xmlNode *primitive)
+read_carrier(const qm_cib_rsc *r)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(agents); i++) {
-        char *what;
+        const char *what = qm__rsc_param(r, agents[i].what);
         qm_carrier *c;
 
-        if (!qm__cib_is_a(cib, primitive, "ocf", agents[i].provider,
-                          agents[i].type))
+        if (what == NULL ||
+            !qm__rsc_is_a(r, "ocf", agents[i].provider, agents[i].type))
             continue;
-        what = parameter(cib, primitive, agents[i].what);
-        if (what == NULL)
-            return NULL;
         c = g_new0(qm_carrier, 1);
-        c->own = qm__walk_get(primitive, "id");
+        c->own = g_strdup(r->id);
         c->kind = agents[i].kind;
-        c->what = what;
-        if (c->kind == QM_CARRIER_MOUNT) {
-            c->what = g_canonicalize_filename(what, "/");
-            g_free(what);
-        }
-        if (agents[i].volume != NULL)
-            c->volume = parameter(cib, primitive, agents[i].volume);
-        c->shared =
-            has_parameter(cib, primitive, "vg_access_mode", "lvmlockd") &&
-            has_parameter(cib, primitive, "activation_mode", "shared");
-        place(cib, primitive, c);
+        c->what = c->kind == QM_CARRIER_MOUNT
+                      ? g_canonicalize_filename(what, "/")
+                      : g_strdup(what);
+        c->volume = g_strdup(qm__rsc_param(r, agents[i].volume));
+        c->shared = qm__same(qm__rsc_param(r, "vg_access_mode"), "lvmlockd") &&
+                    qm__same(qm__rsc_param(r, "activation_mode"), "shared");
+        place(r, c);
         return c;
     }
     return NULL;
 }
 
 GPtrArray *
-qm__carriers(xmlNode *cib)
+qm__carriers(const qm_cib *cib)
 {
     GPtrArray *list = g_ptr_array_new_with_free_func(free_carrier);
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL) {
-        qm_carrier *c = read_carrier(cib, n);
+    QM_EACH (n, cib->primitives) {
+        qm_carrier *c = read_carrier(n);
 
-        if (c != NULL && c->id != NULL && c->own != NULL)
+        if (c != NULL)
             g_ptr_array_add(list, c);
-        else if (c != NULL)
-            free_carrier(c);
     }
     return list;
 }

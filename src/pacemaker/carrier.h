@@ -11,7 +11,7 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
 
 #define QM_DRBD_LINKS "/dev/drbd/by-res" /* udev's */
 
@@ -33,7 +33,7 @@ typedef struct {
 } qm_carrier;
 
 /* All of the configuration; GPtrArray of qm_carrier. */
-GPtrArray *qm__carriers(xmlNode *cib);
+GPtrArray *qm__carriers(const qm_cib *cib);
 /* The one that moves this file, directory or block device, or NULL.
  * @drbd_links: QM_DRBD_LINKS, but for tests. */
 const qm_carrier *qm__carrier_of_path(const GPtrArray *carriers,
@@ -51,17 +51,17 @@ bool qm__volume_names(const char *path, char **ret_group, char **ret_volume);
 const qm_carrier *qm__carrier_of_mount(const GPtrArray *carriers,
                                        const char *directory, bool links);
 /* On how many nodes a clone is promoted; 0: it knows no such thing. */
-unsigned qm__promoted_max(xmlNode *cib, const xmlNode *clone);
+unsigned qm__promoted_max(const qm_cib_rsc *clone);
 /* "file system /vm"; the caller frees. */
 char *qm__carrier_text(const qm_carrier *carrier);
 
 /* Does @resource go where @carrier goes (@ret_with), and start after it
  * (@ret_after)?  By a group, or by constraints between the two. */
-void qm__carrier_ties(xmlNode *cib, const qm_carrier *carrier,
+void qm__carrier_ties(const qm_cib *cib, const qm_carrier *carrier,
                       const char *resource, bool *ret_with, bool *ret_after);
 /* Those that @resource goes with; each id once.  Empty: its moves do not depend
  * on any. */
-GPtrArray *qm__carriers_of(xmlNode *cib, const char *resource);
+GPtrArray *qm__carriers_of(const qm_cib *cib, const char *resource);
 
 /* One resource that has to move before a VM can go on. */
 typedef struct {
@@ -70,7 +70,7 @@ typedef struct {
 } qm_carrier_step;
 
 /* @carriers, and what they themselves need; GPtrArray of qm_carrier_step. */
-GPtrArray *qm__carrier_steps(xmlNode *cib, const GPtrArray *carriers);
+GPtrArray *qm__carrier_steps(const qm_cib *cib, const GPtrArray *carriers);
 
 /* Is anything mounted there, on this node?  @table: as /proc/self/mounts, which
  * it is if NULL. */

@@ -16,8 +16,8 @@
 #include "config.h"
 #include <string.h>
 #include "cib-given.h"
-#include "cib-read.h"
 #include "internal.h"
+#include "pacemaker/edit/elements.h"
 
 #define CIB_TEXT   "the cluster's configuration"
 #define GRAPH_TEXT "crm_simulate's transition graph"
@@ -144,7 +144,7 @@ static bool
 ask_of(xmlNode *cib, const char *node, GError **error)
 {
     xmlNode *configuration = qm__walk_child(cib, "configuration");
-    xmlNode *configured = qm__cib_node(cib, node), *cut;
+    xmlNode *configured = qm__edit_node(cib, node), *cut;
     g_autofree char *uname = NULL;
 
     if (configuration == NULL || configured == NULL) {
@@ -265,7 +265,7 @@ qm__cib_given(const char *cib, const char *node, int64_t deadline,
     if (!qm__walk_parse(cib, CIB_TEXT, &doc, error))
         return false;
     root = xmlDocGetRootElement(doc);
-    if (qm__cib_next(root, NULL, "primitive") == NULL) {
+    if (qm__walk_element(root, NULL, "primitive") == NULL) {
         *ret = given_new();
         return true;
     }

@@ -1,35 +1,31 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The CIB and the cluster's status as XML trees.
+ * The CIB and the cluster's status as models.
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
 #include "internal.h"
+#include "base/xml-walk.h"
 
 bool
-qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
-             GError **error)
+qm__cib_load(int64_t deadline, qm_cib **ret, GError **error)
 {
     g_autofree char *text = NULL;
 
-    if (!qm__cib_query(deadline, &text, error) ||
-        !qm__walk_parse(text, "the cluster's configuration", ret_doc, error))
-        return false;
-    *ret_root = xmlDocGetRootElement(*ret_doc);
-    return true;
+    return qm__cib_query(deadline, &text, error) &&
+           qm__cib_parse(text, ret, error);
 }
 
 bool
-qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error)
+qm__cib_load_nodes(int64_t deadline, qm_cib **ret, GError **error)
 {
     static const char *const request[] = {"query", "nodes", NULL};
     g_autofree char *text = NULL;
 
     return qm__library_call(request, NULL, "read the cluster's nodes", deadline,
                             &text, error) &&
-           qm__walk_parse(text, "the cluster's nodes", ret_doc, error);
+           qm__cib_parse(text, ret, error);
 }
 
 /* Once its output is set up, crm_mon reports errors there, not on stderr. */
@@ -39,7 +35,7 @@ failure_cause(const char *xml, char *err)
     g_autoptr(xmlDoc) doc = NULL;
     const xmlNode *first =
         qm__walk_parse(xml, "crm_mon's output", &doc, NULL)
-            ? qm__cib_next(xmlDocGetRootElement(doc), NULL, "error")
+            ? qm__walk_element(xmlDocGetRootElement(doc), NULL, "error")
             : NULL;
 
     if (first != NULL)
@@ -77,15 +73,10 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
 }
 
 bool
-qm__status_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
-                GError **error)
+qm__status_load(int64_t deadline, qm_status **ret, GError **error)
 {
     g_autofree char *text = NULL;
 
-    if (!qm__status_query(false, deadline, &text, error))
-        return false;
-    if (!qm__walk_parse(text, "the cluster's state", ret_doc, error))
-        return false;
-    *ret_root = xmlDocGetRootElement(*ret_doc);
-    return true;
+    return qm__status_query(false, deadline, &text, error) &&
+           qm__status_parse(text, ret, error);
 }

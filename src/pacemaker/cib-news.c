@@ -16,6 +16,8 @@
 #include "base/timeouts.h"
 #include "cib-news.h"
 #include "cluster.h"
+#include "internal.h"
+#include "base/xml-walk.h"
 
 #define CHANGED "cib_diff_notify" /* T_CIB_DIFF_NOTIFY */
 #define MOVE_ID "cli-prefer-"     /* of crm_resource --move */

@@ -8,7 +8,7 @@
  * has to ask again and again.
  */
 #include <stdbool.h>
-#include "base/xml-walk.h"
+#include <quickmig/error.h>
 
 typedef struct {
     bool any;          /* something that is worth a look at the state */
@@ -26,10 +26,5 @@ void qm__cib_news_clear(qm_cib_news *news);
 int qm__cib_news_listen(GError **error);
 /* What has come since the last call; clear it afterwards. */
 void qm__cib_news_take(qm_cib_news *ret);
-
-/* The pure part: adds what a notification of Pacemaker's tells.  Node
- * attributes that status does not show, constraints of moves, and probes and
- * monitors with expected results are ignored. */
-void qm__cib_news_read(xmlNode *notification, qm_cib_news *news);
 
 #endif

@@ -6,11 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
 #include "internal.h"
-#include "base/xml-walk.h"
-
-#define CIB_TEXT "the cluster's configuration"
 
 static void
 resource_free(void *data)
@@ -34,26 +30,15 @@ resource_new(const char *id, const qm_given *given)
     return r;
 }
 
-bool
-qm__cib_parse(const char *xml, const qm_given *given, GPtrArray **ret,
-              GError **error)
+GPtrArray *
+qm__cib_vms(const qm_cib *cib, const qm_given *given)
 {
-    g_autoptr(GPtrArray) list = g_ptr_array_new_with_free_func(resource_free);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *n = NULL;
+    GPtrArray *list = g_ptr_array_new_with_free_func(resource_free);
 
-    if (!qm__walk_parse(xml, CIB_TEXT, &doc, error))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    while ((n = qm__cib_next(root, n, "primitive")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-
-        if (id != NULL &&
-            qm__cib_is_a(root, n, "ocf", "quickmig", "VirtualMachine"))
-            g_ptr_array_add(list, resource_new(id, given));
-    }
-    *ret = g_steal_pointer(&list);
-    return true;
+    QM_EACH (r, cib->primitives)
+        if (r->vm)
+            g_ptr_array_add(list, resource_new(r->id, given));
+    return list;
 }
 
 bool
@@ -66,22 +51,22 @@ qm__cib_query(int64_t deadline, char **ret_xml, GError **error)
 }
 
 bool
-qm__cluster_given(const char *node, int64_t deadline, char **ret_xml,
+qm__cluster_given(const char *node, int64_t deadline, qm_cib **ret_cib,
                   qm_given **ret, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
-    g_autofree char *xml = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (node == NULL) {
         if (!qm__cluster_open(deadline, &cluster, error))
             return false;
         node = qm__cluster_self(cluster)->name;
     }
-    if (!qm__cib_query(deadline, &xml, error) ||
-        !qm__cib_given(xml, node, deadline, ret, error))
+    if (!qm__cib_load(deadline, &cib, error) ||
+        !qm__cib_given(cib->text, node, deadline, ret, error))
         return false;
-    if (ret_xml != NULL)
-        *ret_xml = g_steal_pointer(&xml);
+    if (ret_cib != NULL)
+        *ret_cib = g_steal_pointer(&cib);
     return true;
 }
 
@@ -90,10 +75,12 @@ qm__cluster_resources(const char *node, int64_t deadline, GPtrArray **ret,
                       GError **error)
 {
     g_autoptr(qm_given) given = NULL;
-    g_autofree char *xml = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cluster_given(node, deadline, &xml, &given, error) &&
-           qm__cib_parse(xml, given, ret, error);
+    if (!qm__cluster_given(node, deadline, &cib, &given, error))
+        return false;
+    *ret = qm__cib_vms(cib, given);
+    return true;
 }
 
 bool

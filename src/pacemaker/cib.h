@@ -4,27 +4,25 @@
 #define QM_PACEMAKER_CIB_H
 
 /*
- * Reading the CIB and the cluster's status.  cib-read.h evaluates the result.
+ * Reading the CIB and the cluster's status.
  */
 #include "base/timeouts.h"
-#include "base/xml-walk.h"
 #include "cib-given.h"
 #include "cluster.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 /* The whole CIB, as this node has it. */
 bool qm__cib_query(int64_t deadline, char **ret_xml, GError **error);
-/* The same, parsed.  @ret_doc owns @ret_root. */
-bool qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
-                  GError **error);
+/* The same, parsed. */
+bool qm__cib_load(int64_t deadline, qm_cib **ret, GError **error);
 /* The status as crm_mon reports it, including inactive resources. */
-bool qm__status_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
-                     GError **error);
+bool qm__status_load(int64_t deadline, qm_status **ret, GError **error);
 /* The CIB, and the parameters that agents get on @node (NULL: this one).
- * @ret_xml may be NULL. */
-bool qm__cluster_given(const char *node, int64_t deadline, char **ret_xml,
+ * @ret_cib may be NULL. */
+bool qm__cluster_given(const char *node, int64_t deadline, qm_cib **ret_cib,
                        qm_given **ret, GError **error);
 /* The VMs in it.  Pure. */
-bool qm__cib_parse(const char *xml, const qm_given *given, GPtrArray **ret,
-                   GError **error);
+GPtrArray *qm__cib_vms(const qm_cib *cib, const qm_given *given);
 
 #endif

@@ -33,10 +33,10 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "change.h"
-#include "cib-read.h"
 #include "deferred.h"
 #include "internal.h"
 #include "base/timeouts.h"
+#include "base/xml-walk.h"
 
 #define ATTRIBUTE_BOOT     "quickmig-boot"
 #define ATTRIBUTE_RELEASED "quickmig-released-"
@@ -81,7 +81,7 @@ run_tool(const char *const *argv, const char *what, int64_t deadline,
 static xmlNode *
 next_attribute(xmlDoc *doc, xmlNode *after)
 {
-    return qm__cib_next(xmlDocGetRootElement(doc), after, "attribute");
+    return qm__walk_element(xmlDocGetRootElement(doc), after, "attribute");
 }
 
 bool
@@ -266,14 +266,11 @@ qm__cluster_publish_released(qm_cluster *c, const uint8_t *vm_uuid,
 }
 
 uint64_t
-qm__attribute_released(xmlNode *nodes, const char *node, const uint8_t *vm_uuid)
+qm__attribute_released(const qm_cib *nodes, const char *node,
+                       const uint8_t *vm_uuid)
 {
-    const xmlNode *configured = qm__cib_node(nodes, node);
     g_autofree char *name = released_name(vm_uuid);
-    g_autofree char *value =
-        configured != NULL
-            ? qm__cib_value(nodes, configured, "instance_attributes", name)
-            : NULL;
+    const char *value = qm__cib_permanent(nodes, node, name);
     uint64_t generation;
 
     return value != NULL && g_ascii_string_to_unsigned(value, 10, 1, UINT64_MAX,

@@ -12,7 +12,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include "change.h"
-#include "cib-read.h"
 #include "internal.h"
 
 #define ATTRIBUTE_CAPACITY "quickmig-capacity"
@@ -50,21 +49,17 @@ qm__cluster_publish_capacity(const char *node, int64_t cpu, int64_t memory,
     g_autofree char *value = qm__capacity_value(cpu, memory);
     g_autofree char *cpu_text = g_strdup_printf("%" PRIi64, cpu);
     g_autofree char *memory_text = g_strdup_printf("%" PRIi64, memory);
-    g_autofree char *text = NULL, *now_cpu = NULL, *now_memory = NULL;
-    g_autofree char *ours = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *configured;
+    const char *now_cpu = NULL, *now_memory = NULL, *ours = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_node *configured;
 
-    if (!qm__cib_query(deadline, &text, error) ||
-        !qm__walk_parse(text, "the cluster's configuration", &doc, error))
+    if (!qm__cib_load(deadline, &cib, error))
         return false;
-    root = xmlDocGetRootElement(doc);
-    configured = qm__cib_node(root, node);
+    configured = qm__cib_node(cib, node);
     if (configured != NULL) {
-        now_cpu = qm__cib_value(root, configured, "utilization", "cpu");
-        now_memory = qm__cib_value(root, configured, "utilization", "memory");
-        ours = qm__cib_value(root, configured, "instance_attributes",
-                             ATTRIBUTE_CAPACITY);
+        now_cpu = qm__attr(configured->utilization, "cpu");
+        now_memory = qm__attr(configured->utilization, "memory");
+        ours = qm__attr(configured->attributes, ATTRIBUTE_CAPACITY);
     }
     if (!qm__capacity_is_ours(now_cpu, now_memory, ours, value) ||
         (now_cpu != NULL && g_strcmp0(ours, value) == 0))

@@ -38,7 +38,6 @@
 #include "config.h"
 #include <string.h>
 #include "base/cause.h"
-#include "cib-read.h"
 #include "internal.h"
 #include "placement.h"
 #include "base/timeouts.h"
@@ -116,7 +115,7 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
      int64_t deadline, qm_seen *seen, GError **error)
 {
     const char *name = record->owner.name;
-    g_autoptr(xmlDoc) nodes = NULL;
+    g_autoptr(qm_cib) nodes = NULL;
 
     if (!qm__fencing_history(name, deadline, &seen->fenced_us, &seen->fencing,
                              error) ||
@@ -128,9 +127,8 @@ look(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
         return true;
     if (!qm__cib_load_nodes(deadline, &nodes, error))
         return false;
-    seen->removed = qm__cib_node(xmlDocGetRootElement(nodes), name) == NULL;
-    seen->released =
-        qm__attribute_released(xmlDocGetRootElement(nodes), name, vm_uuid);
+    seen->removed = qm__cib_node(nodes, name) == NULL;
+    seen->released = qm__attribute_released(nodes, name, vm_uuid);
     return !seen->member ||
            qm__attribute_boot(name, deadline, &seen->boot_known, seen->boot,
                               &seen->boot_time_us, error);

@@ -11,7 +11,6 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/runtime.h"
-#include "cib-read.h"
 #include "internal.h"
 
 #define BOOTS_KEPT 32
@@ -56,23 +55,17 @@ record_boot(const uint8_t *boot)
 
 bool
 qm__identity_is_former(const qm_node *owner, const qm_node *self,
-                       xmlNode *nodes)
+                       const qm_cib *nodes)
 {
     bool this_boot = memcmp(owner->boot, self->boot, QM_UUID_LEN) == 0;
     bool known = false, taken = false;
 
-    for (xmlNode *n = NULL; (n = qm__cib_next(nodes, n, "node")) != NULL;) {
-        g_autofree char *id_text = qm__walk_get(n, "id");
-        g_autofree char *name = qm__walk_get(n, "uname");
-        uint64_t id = id_text != NULL ? g_ascii_strtoull(id_text, NULL, 10) : 0;
-
-        if (name == NULL)
-            continue;
-        if (g_ascii_strcasecmp(name, self->name) == 0)
-            known |= id == self->id;
+    QM_EACH (n, nodes->nodes) {
+        if (g_ascii_strcasecmp(n->name, self->name) == 0)
+            known |= n->id == self->id;
         else
-            taken |=
-                id == owner->id || g_ascii_strcasecmp(name, owner->name) == 0;
+            taken |= n->id == owner->id ||
+                     g_ascii_strcasecmp(n->name, owner->name) == 0;
     }
     /* corosync may have the new name before Pacemaker, which still fences by
      * the old one.  A host that was cloned from another node has that node's
@@ -86,7 +79,7 @@ qm__cluster_is_former_self(qm_cluster *c, const qm_node *owner,
 {
     const qm_node *self = qm__cluster_self(c);
     g_autofree char *boots = record_boot(self->boot);
-    g_autoptr(xmlDoc) nodes = NULL;
+    g_autoptr(qm_cib) nodes = NULL;
 
     if ((owner->id == self->id &&
          g_ascii_strcasecmp(owner->name, self->name) == 0) ||
@@ -96,7 +89,6 @@ qm__cluster_is_former_self(qm_cluster *c, const qm_node *owner,
     }
     if (!qm__cib_load_nodes(deadline, &nodes, error))
         return false;
-    *ret_former =
-        qm__identity_is_former(owner, self, xmlDocGetRootElement(nodes));
+    *ret_former = qm__identity_is_former(owner, self, nodes);
     return true;
 }

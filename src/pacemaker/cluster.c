@@ -15,7 +15,6 @@
 #include <corosync/quorum.h>
 #include "base/boot.h"
 #include "base/bounded.h"
-#include "cib-read.h"
 #include "internal.h"
 #include "base/timeouts.h"
 
@@ -244,27 +243,17 @@ find_node(const qm_cluster *c, uint32_t id, const char *name)
 static void
 ask_pacemaker(qm_cluster *c, int64_t deadline)
 {
-    g_autofree char *xml = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *n = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (find_node(c, 0, "") == NULL || !qm__cib_query(deadline, &xml, NULL) ||
-        !qm__walk_parse(xml, "the cluster's configuration", &doc, NULL))
+    if (find_node(c, 0, "") == NULL || !qm__cib_load(deadline, &cib, NULL))
         return;
-    root = xmlDocGetRootElement(doc);
-    while ((n = qm__cib_next(root, n, "node")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        g_autofree char *name = qm__walk_get(n, "uname");
-
-        for (guint i = 0; id != NULL && name != NULL && i < c->list->nodes->len;
-             i++) {
+    QM_EACH (n, cib->nodes)
+        for (guint i = 0; i < c->list->nodes->len; i++) {
             qm_node *node = &g_array_index(c->list->nodes, qm_node, i);
 
-            if (node->name[0] == '\0' &&
-                g_ascii_strtoull(id, NULL, 10) == node->id)
-                g_strlcpy(node->name, name, sizeof node->name);
+            if (node->name[0] == '\0' && n->id == node->id)
+                g_strlcpy(node->name, n->name, sizeof node->name);
         }
-    }
 }
 
 static bool

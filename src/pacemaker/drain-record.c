@@ -8,23 +8,12 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "change.h"
-#include "cib-read.h"
 #include "placement.h"
 #include "drain-record.h"
 
 #define ATTRIBUTE "quickmig-drained"
 #define LATELY    86400 /* seconds */
 #define CALL      (20 * QM_S)
-
-static char *
-text_of(xmlNode *cib, const char *node)
-{
-    const xmlNode *configured = qm__cib_node(cib, node);
-
-    return configured != NULL ? qm__cib_value(cib, configured,
-                                              "instance_attributes", ATTRIBUTE)
-                              : NULL;
-}
 
 /* @ret_since: 0: no record. */
 static GStrv
@@ -37,9 +26,9 @@ parse(const char *text, int64_t *ret_since)
 }
 
 GStrv
-qm__drain_record_read(xmlNode *cib, const char *node)
+qm__drain_record_read(const qm_cib *cib, const char *node)
 {
-    g_autofree char *text = text_of(cib, node);
+    const char *text = qm__cib_permanent(cib, node, ATTRIBUTE);
     int64_t since;
 
     return parse(text, &since);
@@ -69,10 +58,10 @@ qm__drain_record_text(const char *before, const GPtrArray *resources,
 }
 
 bool
-qm__drain_record_write(xmlNode *cib, const char *node,
+qm__drain_record_write(const qm_cib *cib, const char *node,
                        const GPtrArray *resources, bool anew, GError **error)
 {
-    g_autofree char *before = text_of(cib, node);
+    const char *before = qm__cib_permanent(cib, node, ATTRIBUTE);
     g_autofree char *text = qm__drain_record_text(
         anew ? NULL : before, resources, g_get_real_time() / QM_S);
 
@@ -85,22 +74,19 @@ qm__drain_record_write(xmlNode *cib, const char *node,
 /* --- coming back --------------------------------------------------------- */
 
 qm_location
-qm__resource_location(const char *state, const char *resource, const char *node)
+qm__resource_location(const qm_status *state, const char *resource,
+                      const char *node)
 {
-    qm_location where = QM_IS_NOWHERE;
-    qm_placement at = {0};
-    qm_place place = {0};
+    const qm_status_rsc *r = qm__status_primitive(state, resource);
 
-    if (qm__placement_parse_status(state, resource, node, &at, &place, NULL) &&
-        at.nodes != NULL && at.nodes[0] != NULL)
-        where = strcmp(at.nodes[0], node) == 0 ? QM_IS_THERE : QM_IS_ELSEWHERE;
-    qm__placement_clear_look(&at);
-    return where;
+    if (r == NULL || r->nodes == NULL)
+        return QM_IS_NOWHERE;
+    return qm__same(r->nodes->name, node) ? QM_IS_THERE : QM_IS_ELSEWHERE;
 }
 
 unsigned
 qm__drain_count_returned(const GStrv noted, const char *node,
-                         const char *before, const char *after,
+                         const qm_status *before, const qm_status *after,
                          GPtrArray *stayed)
 {
     unsigned back = 0;

@@ -7,14 +7,15 @@
  * The resources that ran on a node before it was drained.  They are a permanent
  * node attribute, so every node can read them, also after a restart.
  */
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 /* Resource ids; empty: none are recorded. */
-GStrv qm__drain_record_read(xmlNode *cib, const char *node);
+GStrv qm__drain_record_read(const qm_cib *cib, const char *node);
 /* Records @resources (ids), together with those of a recent unfinished drain
  * unless @anew.  An empty list removes the record. */
 bool
-qm__drain_record_write(xmlNode *cib, const char *node,
+qm__drain_record_write(const qm_cib *cib, const char *node,
                        const GPtrArray *resources, bool anew, GError **error);
 
 /* The pure part: the new value; NULL: remove it.  @before may be NULL. */
@@ -27,13 +28,13 @@ typedef enum {
     QM_IS_THERE, /* on the given node */
     QM_IS_ELSEWHERE
 } qm_location;
-qm_location qm__resource_location(const char *state, const char *resource,
+qm_location qm__resource_location(const qm_status *state, const char *resource,
                                   const char *node);
 
 /* How many of @noted have returned to @node between two status reports?
  * @stayed gets those that run elsewhere or have stopped. */
 unsigned qm__drain_count_returned(const GStrv noted, const char *node,
-                                  const char *before, const char *after,
-                                  GPtrArray *stayed);
+                                  const qm_status *before,
+                                  const qm_status *after, GPtrArray *stayed);
 
 #endif

@@ -4,16 +4,13 @@
 #include <poll.h>
 #include <string.h>
 #include "base/timeouts.h"
-#include "cib-read.h"
 #include "internal.h"
 #include "fail-count.h"
 
 #define COUNTED (3 * QM_S) /* for Pacemaker to count it */
 #define LOOK_MS 200
 
-#define STATUS_PENDING   "-1" /* PCMK_EXEC_PENDING */
-#define STATUS_TIMED_OUT "2"  /* PCMK_EXEC_TIMEOUT */
-#define CODE_GENERIC     "1"  /* OCF_ERR_GENERIC */
+#define CODE_GENERIC 1 /* OCF_ERR_GENERIC */
 
 static char *
 name_of(const char *resource)
@@ -100,33 +97,33 @@ qm__fail_count_end(const char *resource, const char *node, bool told,
 /* --- failed starts ------------------------------------------------------- */
 
 static bool
-restarts_on_failure(xmlNode *cib, const xmlNode *primitive)
+restarts_on_failure(const qm_cib *cib, const qm_cib_rsc *primitive)
 {
-    xmlNode *op = qm__cib_op(cib, primitive, "start");
-    g_autofree char *policy = op != NULL ? qm__walk_get(op, "on-fail") : NULL;
+    const qm_cib_op *op = qm__rsc_op(primitive, "start");
+    const char *policy = op != NULL ? op->on_fail : NULL;
 
     if (policy == NULL)
-        policy = qm__cib_default(cib, "op_defaults", "on-fail");
+        policy = qm__attr_unconditional(cib->op_defaults, "on-fail");
     return policy == NULL || strcmp(policy, "restart") == 0;
 }
 
 qm_start_result
-qm__failed_start_find(xmlNode *cib, const char *resource, const char *node,
+qm__failed_start_find(const qm_cib *cib, const char *resource, const char *node,
                       bool timed_out)
 {
-    xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
-    xmlNode *last = qm__cib_action(cib, resource, node, "last");
-    xmlNode *failure = qm__cib_action(cib, resource, node, "last_failure");
+    const qm_cib_rsc *primitive = qm__cib_primitive(cib, resource);
+    const qm_cib_action *last = qm__cib_action(cib, resource, node, "last");
+    const qm_cib_action *failure =
+        qm__cib_action(cib, resource, node, "last_failure");
 
     if (primitive == NULL || !restarts_on_failure(cib, primitive))
         return QM_START_NOT_FAILED;
-    if (last == NULL || qm__walk_has(last, "op-status", STATUS_PENDING))
+    if (last == NULL || last->status == QM_EXEC_PENDING)
         return QM_START_UNDECIDED;
-    if (failure == NULL || !qm__walk_has(failure, "operation", "start"))
+    if (failure == NULL || !qm__same(failure->operation, "start"))
         return QM_START_NOT_FAILED;
-    return qm__walk_has(failure, "op-status", STATUS_TIMED_OUT) ||
-                   (!timed_out &&
-                    qm__walk_has(failure, "rc-code", CODE_GENERIC))
+    return failure->status == QM_EXEC_TIMEOUT ||
+                   (!timed_out && failure->rc == CODE_GENERIC)
                ? QM_START_FAILED
                : QM_START_NOT_FAILED;
 }

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/error.h>
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
 
 /* Before it is told.  @ret_before: the count until now. */
 bool qm__fail_count_begin(const char *resource, const char *node,
@@ -32,7 +32,7 @@ typedef enum {
 /* Does a failed start keep @resource off @node?  It does not count if it failed
  * for its configuration, or if its on-fail asks for more than a restart.
  * @timed_out: only a start that timed out counts.  Pure. */
-qm_start_result qm__failed_start_find(xmlNode *cib, const char *resource,
+qm_start_result qm__failed_start_find(const qm_cib *cib, const char *resource,
                                       const char *node, bool timed_out);
 /* Clears that failure.  Other fail counts stay, also those of its group. */
 bool qm__failed_start_clear(const char *resource, const char *node,

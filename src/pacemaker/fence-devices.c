@@ -7,7 +7,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include "cib-read.h"
 #include "fence-devices.h"
 #include "internal.h"
 
@@ -53,26 +52,18 @@ names_node(const char *hosts, const char *node)
 static bool
 lacks_running_device(const char *node, int64_t deadline)
 {
-    g_autoptr(xmlDoc) cib_doc = NULL, status_doc = NULL;
-    xmlNode *cib, *status, *n = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_status) status = NULL;
 
-    if (!qm__cib_load(deadline, &cib_doc, &cib, NULL) ||
-        !qm__status_load(deadline, &status_doc, &status, NULL))
+    if (!qm__cib_load(deadline, &cib, NULL) ||
+        !qm__status_load(deadline, &status, NULL))
         return false;
-    while ((n = qm__cib_next(status, n, "resource")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
-        g_autofree char *list = NULL, *map = NULL;
-        const xmlNode *device = id != NULL && qm__walk_has(n, "role", "Started")
-                                    ? qm__walk_find(cib, "primitive", id)
-                                    : NULL;
+    QM_EACH (r, status->resources) {
+        const qm_cib_rsc *device = qm__cib_primitive(cib, r->id);
 
-        if (device == NULL)
-            continue;
-        list =
-            qm__cib_value(cib, device, "instance_attributes", "pcmk_host_list");
-        map =
-            qm__cib_value(cib, device, "instance_attributes", "pcmk_host_map");
-        if (names_node(list, node) || names_node(map, node))
+        if (device != NULL && qm__same(r->role, "Started") &&
+            (names_node(qm__attr(device->params, "pcmk_host_list"), node) ||
+             names_node(qm__attr(device->params, "pcmk_host_map"), node)))
             return false;
     }
     return true;

@@ -8,6 +8,10 @@
  */
 #include "base/spawn.h"
 #include "cib.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
+#include "base/xml-walk.h"
+#include "cib-news.h"
 
 #define CLOCK_SKEW (5 * QM_S) /* what clocks of two nodes may be apart */
 
@@ -40,13 +44,15 @@ qm_gone qm__gone_decide(const qm_record *record, const qm_seen *seen);
 /* cluster-identity.c, pure.  @owner has one of this host's boot IDs: may @self
  * replace its name and ID?  @nodes: that section of the CIB. */
 bool qm__identity_is_former(const qm_node *owner, const qm_node *self,
-                            xmlNode *nodes);
+                            const qm_cib *nodes);
 
 /* cib-load.c.  crm_mon's XML; @brief: only nodes and resources. */
 bool
 qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error);
 /* The CIB's nodes section. */
-bool qm__cib_load_nodes(int64_t deadline, xmlDoc **ret_doc, GError **error);
+bool qm__cib_load_nodes(int64_t deadline, qm_cib **ret, GError **error);
+/* model/status-model.c: of a part of another document. */
+qm_status *qm__status_of_element(xmlNode *root);
 
 /* cluster.c */
 bool qm__cluster_member_until(qm_cluster *c, uint32_t node_id, int64_t deadline,
@@ -76,7 +82,7 @@ qm__attribute_boot(const char *node, int64_t deadline, bool *ret_known,
                    uint8_t *ret_boot, int64_t *ret_time_us, GError **error);
 /* The generation that @node has released; 0: none.  @nodes: that section of the
  * CIB. */
-uint64_t qm__attribute_released(xmlNode *nodes, const char *node,
+uint64_t qm__attribute_released(const qm_cib *nodes, const char *node,
                                 const uint8_t *vm_uuid);
 /* Pure parts of it, for tests. */
 /* An extended regular expression for these attributes and no others. */
@@ -107,5 +113,10 @@ qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
 /* The same for a tool that must exit with 0.  @what: "set a fail count". */
 bool qm__tool_check(const char *const *argv, const char *input,
                     const char *what, int64_t deadline, GError **error);
+
+/* cib-news.c, pure: adds what a notification of Pacemaker's says.  It ignores
+ * node attributes that status does not show, constraints of moves, and probes
+ * and monitors with expected results. */
+void qm__cib_news_read(xmlNode *notification, qm_cib_news *news);
 
 #endif

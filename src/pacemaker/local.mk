@@ -15,8 +15,6 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cib-load.c \
 	src/pacemaker/cib-news.c \
 	src/pacemaker/cib-news.h \
-	src/pacemaker/cib-read.c \
-	src/pacemaker/cib-read.h \
 	src/pacemaker/cib.c \
 	src/pacemaker/cib.h \
 	src/pacemaker/cluster-attributes.c \
@@ -31,10 +29,20 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/deferred.h \
 	src/pacemaker/drain-record.c \
 	src/pacemaker/drain-record.h \
-	src/pacemaker/effect-cause.c \
-	src/pacemaker/effect-cause.h \
-	src/pacemaker/effect.c \
-	src/pacemaker/effect.h \
+	src/pacemaker/edit/agent-swap.c \
+	src/pacemaker/edit/agent-swap.h \
+	src/pacemaker/edit/draft.c \
+	src/pacemaker/edit/draft.h \
+	src/pacemaker/edit/elements.c \
+	src/pacemaker/edit/elements.h \
+	src/pacemaker/edit/stop-hold.c \
+	src/pacemaker/edit/stop-hold.h \
+	src/pacemaker/edit/temporary.c \
+	src/pacemaker/edit/temporary.h \
+	src/pacemaker/edit/vm-config.c \
+	src/pacemaker/edit/vm-config.h \
+	src/pacemaker/edit/vm-size.c \
+	src/pacemaker/edit/vm-size.h \
 	src/pacemaker/fail-count.c \
 	src/pacemaker/fail-count.h \
 	src/pacemaker/failover.c \
@@ -44,12 +52,18 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/fence-watch.c \
 	src/pacemaker/fence-watch.h \
 	src/pacemaker/internal.h \
-	src/pacemaker/param-edit.c \
-	src/pacemaker/param-edit.h \
+	src/pacemaker/model/arena.c \
+	src/pacemaker/model/arena.h \
+	src/pacemaker/model/cib-lookup.c \
+	src/pacemaker/model/cib-model.h \
+	src/pacemaker/model/cib-parse.c \
+	src/pacemaker/model/list.h \
+	src/pacemaker/model/published.c \
+	src/pacemaker/model/published.h \
+	src/pacemaker/model/status-model.c \
+	src/pacemaker/model/status-model.h \
 	src/pacemaker/nfs-clients.c \
 	src/pacemaker/nfs-clients.h \
-	src/pacemaker/placement-edit.c \
-	src/pacemaker/placement-edit.h \
 	src/pacemaker/placement.c \
 	src/pacemaker/placement.h \
 	src/pacemaker/pool-config.c \
@@ -58,36 +72,32 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/probe-history.h \
 	src/pacemaker/quorum.c \
 	src/pacemaker/quorum.h \
-	src/pacemaker/related.c \
-	src/pacemaker/related.h \
 	src/pacemaker/rest.c \
 	src/pacemaker/rest.h \
-	src/pacemaker/schedule-apply.c \
-	src/pacemaker/schedule.c \
-	src/pacemaker/schedule.h \
 	src/pacemaker/settle.c \
 	src/pacemaker/settle.h \
-	src/pacemaker/simulation.c \
-	src/pacemaker/simulation.h \
-	src/pacemaker/stop-hold.c \
-	src/pacemaker/stop-hold.h \
-	src/pacemaker/temporary.c \
-	src/pacemaker/temporary.h \
+	src/pacemaker/simulate/effect-cause.c \
+	src/pacemaker/simulate/effect-cause.h \
+	src/pacemaker/simulate/effect.c \
+	src/pacemaker/simulate/effect.h \
+	src/pacemaker/simulate/related.c \
+	src/pacemaker/simulate/related.h \
+	src/pacemaker/simulate/schedule-apply.c \
+	src/pacemaker/simulate/schedule.c \
+	src/pacemaker/simulate/schedule.h \
+	src/pacemaker/simulate/simulation.c \
+	src/pacemaker/simulate/simulation.h \
 	src/pacemaker/tool.c \
-	src/pacemaker/vm-config.c \
-	src/pacemaker/vm-config.h \
-	src/pacemaker/vm-size.c \
-	src/pacemaker/vm-size.h \
 	$(NULL)
 
 # Makes the calls of Pacemaker's libraries, and links nothing else.
 helper_PROGRAMS += src/pacemaker/quickmig-pcmk
 src_pacemaker_quickmig_pcmk_SOURCES = \
-	src/pacemaker/client-cib.c \
-	src/pacemaker/client-controller.c \
-	src/pacemaker/client-fencer.c \
-	src/pacemaker/client-main.c \
-	src/pacemaker/client.h \
+	src/pacemaker/client/client-cib.c \
+	src/pacemaker/client/client-controller.c \
+	src/pacemaker/client/client-fencer.c \
+	src/pacemaker/client/client-main.c \
+	src/pacemaker/client/client.h \
 	$(NULL)
 src_pacemaker_quickmig_pcmk_CFLAGS = $(AM_CFLAGS) $(PIE_CFLAGS)
 src_pacemaker_quickmig_pcmk_LDFLAGS = $(AM_LDFLAGS) $(PIE_LDFLAGS)

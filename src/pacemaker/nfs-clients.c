@@ -2,9 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "base/node-state.h"
 #include "change.h"
-#include "cib-read.h"
 #include "deferred.h"
 #include "internal.h"
 #include "nfs-clients.h"
@@ -23,15 +21,12 @@ free_client(void *data)
     g_free(c);
 }
 
-static char *
-published(xmlNode *root, const char *name)
+static const char *
+published(const qm_cib *cib, const char *name)
 {
-    const xmlNode *node = qm__cib_node(root, name);
-    char *value = node != NULL ? qm__cib_value(root, node,
-                                               "instance_attributes", ATTRIBUTE)
-                               : NULL;
+    const char *value = qm__cib_permanent(cib, name, ATTRIBUTE);
 
-    return value != NULL ? value : g_strdup("");
+    return value != NULL ? value : "";
 }
 
 static void
@@ -49,23 +44,20 @@ find_twin(const GPtrArray *clients, qm_nfs_client *c)
 }
 
 GPtrArray *
-qm__nfs_clients(xmlNode *cib)
+qm__nfs_clients(const qm_cib *cib)
 {
     GPtrArray *clients = g_ptr_array_new_with_free_func(free_client);
-    xmlNode *state = NULL;
 
-    while ((state = qm__cib_next(cib, state, "node_state")) != NULL) {
-        g_autofree char *name = qm__walk_get(state, "uname"), *owners = NULL;
+    QM_EACH (state, cib->states) {
         qm_nfs_client *c;
 
-        if (name == NULL || qm__walk_has(state, "remote_node", "true"))
+        if (state->remote)
             continue;
-        owners = published(cib, name);
         c = g_new0(qm_nfs_client, 1);
-        c->node = g_steal_pointer(&name);
-        c->owners = g_strsplit(owners, SEPARATOR, -1);
-        c->online = qm__node_state_is_online(state);
-        c->down = !c->online && qm__walk_has(state, "expected", "down");
+        c->node = g_strdup(state->name);
+        c->owners = g_strsplit(published(cib, state->name), SEPARATOR, -1);
+        c->online = state->online;
+        c->down = !c->online && state->expected_down;
         g_ptr_array_add(clients, c);
     }
     for (guint i = 0; i < clients->len; i++)
@@ -74,24 +66,21 @@ qm__nfs_clients(xmlNode *cib)
 }
 
 bool
-qm__nfs_ending_enabled(xmlNode *cib)
+qm__nfs_ending_enabled(const qm_cib *cib)
 {
-    g_autofree char *value = qm__cib_property(cib, QM_NFS_SWITCH);
-
-    return qm__cib_bool(value, true);
+    return qm__cib_flag(cib, QM_NFS_SWITCH, true);
 }
 
 bool
 qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
                 GError **error)
 {
-    g_autofree char *value = g_strjoinv(SEPARATOR, owners), *before = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *value = g_strjoinv(SEPARATOR, owners);
+    g_autoptr(qm_cib) nodes = NULL;
 
-    if (!qm__cib_load_nodes(deadline, &doc, error))
+    if (!qm__cib_load_nodes(deadline, &nodes, error))
         return false;
-    before = published(xmlDocGetRootElement(doc), node);
-    if (strcmp(before, value) == 0)
+    if (strcmp(published(nodes, node), value) == 0)
         return true;
     if (qm__cluster_is_migrating(deadline)) {
         g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "a VM is migrating");

@@ -7,8 +7,8 @@
  * The nodes as NFS clients.  Each publishes its client owners in a permanent
  * node attribute, which outlives the node and which Pacemaker's ACLs protect.
  */
-#include "base/xml-walk.h"
 #include "cluster.h"
+#include "pacemaker/model/cib-model.h"
 
 #define QM_NFS_SWITCH "quickmig-end-nfs-leases" /* a cluster property */
 
@@ -21,8 +21,8 @@ typedef struct {
 } qm_nfs_client;
 
 /* GPtrArray of qm_nfs_client, one for each cluster node.  Pure. */
-GPtrArray *qm__nfs_clients(xmlNode *cib);
-bool qm__nfs_ending_enabled(xmlNode *cib);
+GPtrArray *qm__nfs_clients(const qm_cib *cib);
+bool qm__nfs_ending_enabled(const qm_cib *cib);
 /* Writes this node's owners, unless they are there already.  BUSY: see
  * deferred.h. */
 bool qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,

@@ -11,8 +11,6 @@
 #include "base/cause.h"
 #include "internal.h"
 #include "placement.h"
-#include "base/node-state.h"
-#include "base/xml-walk.h"
 
 #define EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH */
 
@@ -31,88 +29,67 @@ constraint_free(void *data)
 
 /* With a lifetime the node is in a rule. */
 static char *
-node_in_rule(xmlNode *location)
+node_in_rule(const qm_cib_constraint *location)
 {
-    for (xmlNode *n = qm__walk_next(location, location); n != NULL;
-         n = qm__walk_next(location, n))
-        if (qm__walk_is(n, "expression") &&
-            qm__walk_has(n, "attribute", "#uname") &&
-            qm__walk_has(n, "operation", "eq"))
-            return qm__walk_get(n, "value");
+    QM_EACH (rule, location->rules)
+        QM_EACH (e, rule->expressions)
+            if (qm__same(e->attribute, "#uname") &&
+                qm__same(e->operation, "eq"))
+                return g_strdup(e->value);
     return NULL;
 }
 
 /* Is it one that a tool made for @resource?  Takes nothing over. */
 static void
-consider(GPtrArray *list, xmlNode *location, const char *resource,
-         const char *self)
+consider(GPtrArray *list, const qm_cib_constraint *location,
+         const char *resource, const char *self)
 {
     g_autofree char *prefer = g_strconcat("cli-prefer-", resource, NULL);
     g_autofree char *ban =
         g_strconcat("cli-ban-", resource, "-on-", self, NULL);
-    bool is_ban = qm__walk_has(location, "id", ban);
+    bool is_ban = qm__same(location->id, ban);
     g_autofree char *node = NULL;
     qm_constraint *c;
 
-    if (!is_ban && !qm__walk_has(location, "id", prefer))
+    if (!is_ban && !qm__same(location->id, prefer))
         return;
-    node = qm__walk_get(location, "node");
+    node = g_strdup(location->node);
     if (node == NULL)
         node = node_in_rule(location);
     if (node == NULL || (!is_ban && strcmp(node, self) == 0))
         return;
     c = g_new0(qm_constraint, 1);
-    c->id = qm__walk_get(location, "id");
+    c->id = g_strdup(location->id);
     c->resource = g_strdup(resource);
     c->node = g_steal_pointer(&node);
     c->ban = is_ban;
     g_ptr_array_add(list, c);
 }
 
-/* The group that @resource is in moves as a whole. */
-static char *
-group_of(xmlNode *root, const char *resource)
+GPtrArray *
+qm__placement_of_cib(const qm_cib *cib, const char *resource, const char *self)
 {
-    xmlNode *primitive = qm__walk_find(root, "primitive", resource);
+    GPtrArray *list = g_ptr_array_new_with_free_func(constraint_free);
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
 
-    if (primitive == NULL || primitive->parent == NULL ||
-        !qm__walk_is(primitive->parent, "group"))
-        return NULL;
-    return qm__walk_get(primitive->parent, "id");
-}
-
-bool
-qm__placement_parse_cib(const char *xml, const char *resource, const char *self,
-                        GPtrArray **ret, GError **error)
-{
-    g_autoptr(GPtrArray) list = g_ptr_array_new_with_free_func(constraint_free);
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *group = NULL;
-    xmlNode *root;
-
-    if (!qm__walk_parse(xml, "the cluster's configuration", &doc, error))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    group = group_of(root, resource);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        if (!qm__walk_is(n, "rsc_location"))
-            continue;
-        consider(list, n, resource, self);
-        if (group != NULL)
-            consider(list, n, group, self);
+    QM_EACH (c, cib->constraints) {
+        consider(list, c, resource, self);
+        if (r != NULL && r->group != NULL) /* it moves as a whole */
+            consider(list, c, r->group, self);
     }
-    *ret = g_steal_pointer(&list);
-    return true;
+    return list;
 }
 
 bool
 qm__placement_constraints(const char *resource, const char *self,
                           int64_t deadline, GPtrArray **ret, GError **error)
 {
-    g_autofree char *xml = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_query(deadline, &xml, error) &&
-           qm__placement_parse_cib(xml, resource, self, ret, error);
+    if (!qm__cib_load(deadline, &cib, error))
+        return false;
+    *ret = qm__placement_of_cib(cib, resource, self);
+    return true;
 }
 
 static bool
@@ -173,48 +150,34 @@ qm__placement_stop(const char *resource, int64_t deadline, GError **error)
 
 /* --- history ------------------------------------------------------------- */
 
-static bool
-has_moved(xmlNode *state, const char *resource, const char *self)
-{
-    xmlNode *history = qm__walk_find(state, "lrm_resource", resource);
-
-    for (xmlNode *op = history != NULL ? history->children : NULL; op != NULL;
-         op = op->next)
-        if (qm__walk_is(op, "lrm_rsc_op") &&
-            qm__walk_has(op, "operation", "migrate_to") &&
-            qm__walk_has(op, "migrate_target", self))
-            return true;
-    return false;
-}
-
 /* Could it have come from there? */
 static bool
-is_origin(xmlNode *state, const char *resource, const char *self)
+is_origin(const qm_node_state *state, const qm_cib_action *a, const char *self)
 {
-    return !qm__walk_has(state, "uname", self) &&
-           qm__node_state_is_online(state) && has_moved(state, resource, self);
+    return !qm__same(state->name, self) && state->online &&
+           qm__same(a->operation, "migrate_to") &&
+           qm__same(a->migrate_target, self);
 }
 
 /* Names of the nodes whose state is like that. */
 static bool
-nodes_where(const char *xml, bool (*is)(xmlNode *, const char *, const char *),
+nodes_where(const char *xml,
+            bool (*is)(const qm_node_state *, const qm_cib_action *,
+                       const char *),
             const char *resource, const char *self, GStrv *ret_nodes,
             GError **error)
 {
     g_autoptr(GStrvBuilder) nodes = g_strv_builder_new();
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__walk_parse(xml, "the cluster's state", &doc, error))
+    if (!qm__cib_parse(xml, &cib, error))
         return false;
-    root = xmlDocGetRootElement(doc);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        g_autofree char *name =
-            qm__walk_is(n, "node_state") ? qm__walk_get(n, "uname") : NULL;
-
-        if (name != NULL && is(n, resource, self))
-            g_strv_builder_add(nodes, name);
-    }
+    QM_EACH (state, cib->states)
+        QM_EACH (a, state->history)
+            if (qm__same(a->resource, resource) && is(state, a, self)) {
+                g_strv_builder_add(nodes, state->name);
+                break;
+            }
     *ret_nodes = g_strv_builder_end(nodes);
     return true;
 }
@@ -238,22 +201,11 @@ qm__placement_arrivals(const char *resource, const char *self, int64_t deadline,
 
 /* Was its last start on that node refused, because another one has it? */
 static bool
-was_refused(xmlNode *state, const char *resource,
-            const char *self G_GNUC_UNUSED)
+was_refused(const qm_node_state *state, const qm_cib_action *a,
+            const char *self)
 {
-    xmlNode *history = qm__walk_find(state, "lrm_resource", resource);
-
-    for (xmlNode *op = history != NULL ? history->children : NULL; op != NULL;
-         op = op->next) {
-        g_autofree char *why = qm__walk_is(op, "lrm_rsc_op")
-                                   ? qm__walk_get(op, "exit-reason")
-                                   : NULL;
-
-        if (why != NULL && qm__walk_has(op, "operation", "start") &&
-            qm__cause_of_exit(why) == QM_CAUSE_OWNER_ALIVE)
-            return true;
-    }
-    return false;
+    return a->exit_reason != NULL && qm__same(a->operation, "start") &&
+           qm__cause_of_exit(a->exit_reason) == QM_CAUSE_OWNER_ALIVE;
 }
 
 bool
@@ -285,93 +237,43 @@ qm__placement_forgive(const char *resource, int64_t deadline, GError **error)
 
 /* --- where things are ---------------------------------------------------- */
 
-static bool
-is_true(const xmlNode *node, const char *name)
+void
+qm__placement_of_status(const qm_status *status, const char *resource,
+                        const char *node, qm_placement *ret_placement,
+                        qm_place *ret_place)
 {
-    return qm__walk_has(node, name, "true");
-}
-
-static void
-read_place(const xmlNode *n, qm_place *place)
-{
-    place->found = true;
-    place->online = is_true(n, "online");
-    place->standby = is_true(n, "standby") || is_true(n, "standby_onfail") ||
-                     is_true(n, "shutdown");
-    place->unusable = is_true(n, "maintenance") || is_true(n, "pending") ||
-                      is_true(n, "unclean");
-}
-
-/* "Migrating": of an action under way crm_mon tells that as a role, and not
- * always as what is pending. */
-char *
-qm__placement_under_way(const xmlNode *resource)
-{
-    char *pending = qm__walk_get(resource, "pending");
-    g_autofree char *role = NULL;
-
-    if (pending != NULL)
-        return pending;
-    role = qm__walk_get(resource, "role");
-    return role != NULL && g_str_has_suffix(role, "ing")
-               ? g_steal_pointer(&role)
-               : NULL;
-}
-
-static void
-read_placement(const xmlNode *n, qm_placement *p)
-{
+    const qm_status_node *n = qm__status_host(status, node);
+    const qm_status_rsc *r = qm__status_primitive(status, resource);
     g_autoptr(GStrvBuilder) nodes = g_strv_builder_new();
 
-    p->found = true;
-    p->ours = qm__walk_has(n, "resource_agent", "ocf:quickmig:VirtualMachine");
-    p->managed = is_true(n, "managed");
-    p->failed = is_true(n, "failed");
-    p->blocked = is_true(n, "blocked");
-    p->pending = qm__placement_under_way(n);
-    for (xmlNode *child = n->children; child != NULL; child = child->next) {
-        g_autofree char *name = NULL;
-
-        if (!qm__walk_is(child, "node"))
-            continue;
-        name = qm__walk_get(child, "name");
-        if (name != NULL)
-            g_strv_builder_add(nodes, name);
-    }
-    p->nodes = g_strv_builder_end(nodes);
+    *ret_place = (qm_place){0};
+    *ret_placement = (qm_placement){0};
+    if (n != NULL)
+        *ret_place = (qm_place){
+            .found = true,
+            .online = n->online,
+            .standby = n->standby || n->standby_onfail || n->shutdown,
+            .unusable = n->maintenance || n->pending || n->unclean};
+    if (r == NULL)
+        return;
+    QM_EACH (at, r->nodes)
+        g_strv_builder_add(nodes, at->name);
+    *ret_placement = (qm_placement){.found = true,
+                                    .ours = r->vm,
+                                    .managed = r->managed,
+                                    .failed = r->failed,
+                                    .blocked = r->blocked,
+                                    .pending = g_strdup(r->doing),
+                                    .nodes = g_strv_builder_end(nodes)};
 }
 
 bool
-qm__placement_parse_status(const char *xml, const char *resource,
-                           const char *node, qm_placement *ret_placement,
-                           qm_place *ret_place, GError **error)
+qm__placement_query(int64_t deadline, qm_status **ret, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    qm_placement placement = {0};
-    qm_place place = {0};
-    xmlNode *root;
+    g_autofree char *xml = NULL;
 
-    if (!qm__walk_parse(xml, "the cluster's state as printed by crm_mon", &doc,
-                        error))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        if (qm__walk_is(n, "node") && qm__walk_is(n->parent, "nodes") &&
-            qm__walk_has(n, "name", node) && !qm__walk_has(n, "type", "remote"))
-            read_place(n, &place);
-        if (qm__walk_is(n, "resource") && qm__walk_has(n, "id", resource) &&
-            !placement.found)
-            read_placement(n, &placement);
-    }
-    *ret_placement = placement;
-    *ret_place = place;
-    return true;
-}
-
-bool
-qm__placement_query(int64_t deadline, char **ret_xml, GError **error)
-{
-    return qm__status_query(true, deadline, ret_xml, error);
+    return qm__status_query(true, deadline, &xml, error) &&
+           qm__status_parse(xml, ret, error);
 }
 
 bool
@@ -379,11 +281,12 @@ qm__placement_look(const char *resource, const char *node, int64_t deadline,
                    qm_placement *ret_placement, qm_place *ret_place,
                    GError **error)
 {
-    g_autofree char *xml = NULL;
+    g_autoptr(qm_status) status = NULL;
 
-    return qm__placement_query(deadline, &xml, error) &&
-           qm__placement_parse_status(xml, resource, node, ret_placement,
-                                      ret_place, error);
+    if (!qm__placement_query(deadline, &status, error))
+        return false;
+    qm__placement_of_status(status, resource, node, ret_placement, ret_place);
+    return true;
 }
 
 void

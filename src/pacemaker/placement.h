@@ -9,7 +9,8 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 /* --- constraints --- */
 
@@ -27,8 +28,8 @@ bool
 qm__placement_constraints(const char *resource, const char *self,
                           int64_t deadline, GPtrArray **ret, GError **error);
 /* The pure part of it. */
-bool qm__placement_parse_cib(const char *xml, const char *resource,
-                             const char *self, GPtrArray **ret, GError **error);
+GPtrArray *
+qm__placement_of_cib(const qm_cib *cib, const char *resource, const char *self);
 /* Has Pacemaker stop @resource, and leave it so until somebody starts it. */
 bool qm__placement_stop(const char *resource, int64_t deadline, GError **error);
 /* Removes it.  It is gone already: success. */
@@ -76,19 +77,16 @@ typedef struct {
     bool unusable; /* maintenance, unclean, or joining */
 } qm_place;
 
-/* Nodes and resources, as crm_mon prints them in XML. */
-bool qm__placement_query(int64_t deadline, char **ret_xml, GError **error);
+/* The status of nodes and resources only. */
+bool qm__placement_query(int64_t deadline, qm_status **ret, GError **error);
 /* One look at the cluster's state, as Pacemaker knows it. */
 bool qm__placement_look(const char *resource, const char *node,
                         int64_t deadline, qm_placement *ret_placement,
                         qm_place *ret_place, GError **error);
 /* The pure part of it. */
-bool qm__placement_parse_status(const char *xml, const char *resource,
-                                const char *node, qm_placement *ret_placement,
-                                qm_place *ret_place, GError **error);
-/* What goes on with a resource as crm_mon lists it: "Migrating"; NULL: nothing.
- * The caller frees. */
-char *qm__placement_under_way(const xmlNode *resource);
+void qm__placement_of_status(const qm_status *status, const char *resource,
+                             const char *node, qm_placement *ret_placement,
+                             qm_place *ret_place);
 void qm__placement_clear_look(qm_placement *placement);
 
 #endif

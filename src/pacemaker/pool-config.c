@@ -3,7 +3,6 @@
 #include "config.h"
 #include <string.h>
 #include "change.h"
-#include "cib-read.h"
 #include "pool-config.h"
 #include "vault/vault-pool.h"
 
@@ -25,23 +24,19 @@ free_pool(gpointer data)
 }
 
 GPtrArray *
-qm__pools_of(xmlNode *cib)
+qm__pools_of(const qm_cib *cib)
 {
     GPtrArray *pools = g_ptr_array_new_with_free_func(free_pool);
-    xmlNode *properties = qm__cib_next(cib, NULL, "crm_config"), *n = NULL;
     const char *prefix = prefixes[QM_POOL_ENTRY];
 
-    while (properties != NULL &&
-           (n = qm__cib_next(properties, n, "nvpair")) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
-        g_autofree char *value = qm__walk_get(n, "value");
+    QM_EACH (a, cib->properties) {
         qm_pool *pool;
 
-        if (name == NULL || value == NULL || !g_str_has_prefix(name, prefix))
+        if (!g_str_has_prefix(a->name, prefix))
             continue;
         pool = g_new(qm_pool, 1);
-        pool->name = g_strdup(name + strlen(prefix));
-        pool->address = g_steal_pointer(&value);
+        pool->name = g_strdup(a->name + strlen(prefix));
+        pool->address = g_strdup(a->value);
         g_ptr_array_add(pools, pool);
     }
     return pools;
@@ -67,11 +62,11 @@ qm__pool_of_vault(const GPtrArray *pools, const char *address)
 }
 
 char *
-qm__pool_get(xmlNode *cib, qm_pool_property which, const char *name)
+qm__pool_get(const qm_cib *cib, qm_pool_property which, const char *name)
 {
     g_autofree char *property = g_strconcat(prefixes[which], name, NULL);
 
-    return qm__cib_property(cib, property);
+    return g_strdup(qm__cib_property(cib, property));
 }
 
 bool

@@ -7,7 +7,7 @@
  * The vault pools in the CIB: cluster properties in a set of their own, which
  * Pacemaker ignores.
  */
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
     char *name;
@@ -20,14 +20,14 @@ typedef enum {
 } qm_pool_property;
 
 /* GPtrArray of qm_pool, in the order in which they were added. */
-GPtrArray *qm__pools_of(xmlNode *cib);
+GPtrArray *qm__pools_of(const qm_cib *cib);
 /* NULL: there is none of this name. */
 const qm_pool *qm__pool_named(const GPtrArray *pools, const char *name);
 /* The pool of the vault at @address; NULL: it is in none. */
 const qm_pool *qm__pool_of_vault(const GPtrArray *pools, const char *address);
 
 /* The caller frees.  NULL: it is not set. */
-char *qm__pool_get(xmlNode *cib, qm_pool_property which, const char *name);
+char *qm__pool_get(const qm_cib *cib, qm_pool_property which, const char *name);
 /* @address NULL removes it. */
 bool qm__pool_set(qm_pool_property which, const char *name, const char *address,
                   GError **error);

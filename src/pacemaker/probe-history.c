@@ -3,40 +3,36 @@
 #include "config.h"
 #include <glib/gstdio.h>
 #include "base/runtime.h"
-#include "cib-read.h"
 #include "cib.h"
 #include "internal.h"
-#include "placement-edit.h"
+#include "pacemaker/edit/elements.h"
 #include "probe-history.h"
 #include "rest.h"
 
 static bool
-found_running(const xmlNode *op)
+found_running(const qm_cib_action *a)
 {
-    return op != NULL && qm__walk_has(op, "operation", "monitor") &&
-           qm__walk_has(op, "interval", "0") &&
-           qm__walk_has(op, "op-status", "0") &&
-           qm__walk_has(op, "rc-code", "0");
+    return a != NULL && qm__same(a->operation, "monitor") &&
+           a->interval_ms == 0 && a->status == QM_EXEC_DONE && a->rc == 0;
 }
 
 static char *
-path_of(const xmlNode *duplicate)
+path_of(const qm_cib_action *duplicate)
 {
-    g_autofree char *id = qm__walk_get(duplicate, "id");
-    g_autofree char *magic = qm__walk_get(duplicate, "transition-magic");
-
-    if (magic == NULL)
+    if (duplicate->magic == NULL)
         return NULL;
     return g_strdup_printf(
-        "/cib/status//lrm_rsc_op[@id='%s' and @transition-magic='%s']", id,
-        magic);
+        "/cib/status//lrm_rsc_op[@id='%s' and @transition-magic='%s']",
+        duplicate->id, duplicate->magic);
 }
 
 char *
-qm__probe_duplicate_find(xmlNode *cib, const char *resource, const char *node)
+qm__probe_duplicate_find(const qm_cib *cib, const char *resource,
+                         const char *node)
 {
-    xmlNode *last = qm__cib_action(cib, resource, node, "last");
-    xmlNode *failure = qm__cib_action(cib, resource, node, "last_failure");
+    const qm_cib_action *last = qm__cib_action(cib, resource, node, "last");
+    const qm_cib_action *failure =
+        qm__cib_action(cib, resource, node, "last_failure");
 
     return found_running(last) && found_running(failure) ? path_of(failure)
                                                          : NULL;
@@ -51,59 +47,48 @@ qm__probe_duplicate_remove(const char *xpath, int64_t deadline, GError **error)
                             deadline, NULL, error);
 }
 
-/* @history: an <lrm_resource>. */
-static xmlNode *
-entry_of(const xmlNode *history, const char *which)
+/* Of a VM. */
+static bool
+is_duplicate(const qm_cib *cib, const char *node, const qm_cib_action *a)
 {
-    g_autofree char *resource = qm__walk_get(history, "id");
-    g_autofree char *id = g_strdup_printf("%s_%s_0", resource, which);
-
-    return qm__edit_child(history, "lrm_rsc_op", "id", id);
-}
-
-/* xmlNode */
-static GPtrArray *
-list_duplicates(xmlNode *cib)
-{
-    GPtrArray *list = g_ptr_array_new();
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(cib, n, "lrm_resource")) != NULL) {
-        xmlNode *failure = entry_of(n, "last_failure");
-
-        if (qm__walk_has(n, "provider", "quickmig") &&
-            qm__walk_has(n, "type", "VirtualMachine") &&
-            found_running(failure) && found_running(entry_of(n, "last")))
-            g_ptr_array_add(list, failure);
-    }
-    return list;
+    return qm__same(a->provider, "quickmig") &&
+           qm__same(a->type, "VirtualMachine") && found_running(a) &&
+           a == qm__cib_action(cib, a->resource, node, "last_failure") &&
+           found_running(qm__cib_action(cib, a->resource, node, "last"));
 }
 
 void
-qm__probe_duplicates_drop(xmlNode *cib)
+qm__probe_duplicates_drop(qm_draft *d)
 {
-    g_autoptr(GPtrArray) list = list_duplicates(cib);
+    g_autoptr(qm_cib) model = qm__draft_model(d);
+    const xmlNode *status = qm__walk_child(qm__draft_root(d), "status");
 
-    for (guint i = 0; i < list->len; i++)
-        qm__walk_drop(list->pdata[i]);
+    QM_EACH (s, model->states) {
+        xmlNode *element =
+            qm__edit_child(status, "node_state", "uname", s->name);
+
+        QM_EACH (a, s->history)
+            if (is_duplicate(model, s->name, a))
+                qm__walk_drop(qm__walk_find(element, "lrm_rsc_op", a->id));
+    }
 }
 
 bool
 qm__probe_duplicates_remove(int64_t deadline, GError **error)
 {
-    g_autoptr(GPtrArray) list = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(deadline, &doc, &cib, error))
+    if (!qm__cib_load(deadline, &cib, error))
         return false;
-    list = list_duplicates(cib);
-    for (guint i = 0; i < list->len; i++) {
-        g_autofree char *path = path_of(list->pdata[i]);
+    QM_EACH (s, cib->states)
+        QM_EACH (a, s->history) {
+            g_autofree char *path =
+                is_duplicate(cib, s->name, a) ? path_of(a) : NULL;
 
-        if (path != NULL && !qm__probe_duplicate_remove(path, deadline, error))
-            return false;
-    }
+            if (path != NULL &&
+                !qm__probe_duplicate_remove(path, deadline, error))
+                return false;
+        }
     return true;
 }
 

@@ -60,3 +60,11 @@ qm__quorum_needs(int64_t deadline, GStrv *ret_ids, GError **error)
            (qm__quorum_parse(out, ret_ids, NULL) ||
             qm__spawn_failed(argv[0], "read the votes", code, err, error));
 }
+
+bool
+qm__quorum_depends_on(GStrv ids, uint32_t id)
+{
+    g_autofree char *text = g_strdup_printf("%u", id);
+
+    return ids != NULL && g_strv_contains((const char *const *) ids, text);
+}

@@ -14,7 +14,6 @@
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
 #include "cib-given.h"
-#include "cib-read.h"
 #include "internal.h"
 #include "rest.h"
 
@@ -22,18 +21,10 @@
 
 /* Under way, and not over and over again. */
 static bool
-is_pending(const xmlNode *op)
+is_pending(const qm_cib_action *a)
 {
-    return qm__walk_has(op, "op-status", "-1") &&
-           (qm__walk_has(op, "interval", "0") ||
-            !qm__walk_has(op, "operation", "monitor"));
-}
-
-static bool
-is_of(const xmlNode *op, const char *resource)
-{
-    return resource == NULL ||
-           (op->parent != NULL && qm__walk_has(op->parent, "id", resource));
+    return a->status == QM_EXEC_PENDING &&
+           (a->interval_ms == 0 || !qm__same(a->operation, "monitor"));
 }
 
 /* Pseudo-actions do not count: with a placement-strategy, every graph has one
@@ -42,8 +33,8 @@ static bool
 is_wanted(xmlNode *graph, const char *resource)
 {
     return resource == NULL
-               ? qm__cib_next(graph, NULL, "rsc_op") != NULL ||
-                     qm__cib_next(graph, NULL, "crm_event") != NULL
+               ? qm__walk_element(graph, NULL, "rsc_op") != NULL ||
+                     qm__walk_element(graph, NULL, "crm_event") != NULL
                : qm__walk_find(graph, "primitive", resource) != NULL;
 }
 
@@ -51,18 +42,19 @@ bool
 qm__rest_judge(const char *cib, const char *graph, const char *resource,
                bool *ret_rest, GError **error)
 {
-    g_autoptr(xmlDoc) state = NULL;
+    g_autoptr(qm_cib) model = NULL;
     g_autoptr(xmlDoc) wanted = NULL;
-    xmlNode *root, *op = NULL;
     bool rest;
 
-    if (!qm__walk_parse(cib, "the cluster's state", &state, error) ||
+    if (!qm__cib_parse(cib, &model, error) ||
         !qm__walk_parse(graph, "Pacemaker's transition graph", &wanted, error))
         return false;
     rest = !is_wanted(xmlDocGetRootElement(wanted), resource);
-    root = xmlDocGetRootElement(state);
-    while (rest && (op = qm__cib_next(root, op, "lrm_rsc_op")) != NULL)
-        rest = !is_pending(op) || !is_of(op, resource);
+    QM_EACH (state, model->states)
+        QM_EACH (a, state->history)
+            if (is_pending(a) &&
+                (resource == NULL || qm__same(a->resource, resource)))
+                rest = false;
     *ret_rest = rest;
     return true;
 }

@@ -11,7 +11,6 @@
 #include "config.h"
 #include <string.h>
 #include "capacity.h"
-#include "pacemaker/cib-read.h"
 
 #define MIB          UINT64_C(1048576)
 #define VCPUS_A_CPU  4 /* guests seldom all compute at the same time */
@@ -48,45 +47,32 @@ qm__capacity_free(qm_capacity *c)
 /* --- reading ------------------------------------------------------------- */
 
 static int64_t
-number(char *text, int64_t otherwise)
+number(const char *text, int64_t otherwise)
 {
     gint64 value = otherwise;
 
     if (text == NULL ||
         !g_ascii_string_to_signed(text, 10, 0, G_MAXINT32, &value, NULL))
         value = otherwise;
-    g_free(text);
     return value;
 }
 
-static bool
-is_true(const xmlNode *n, const char *name)
-{
-    return qm__walk_has(n, name, "true");
-}
-
 static void
-read_nodes(qm_capacity *c, xmlNode *cib, xmlNode *monitor)
+read_nodes(qm_capacity *c, const qm_cib *cib, const qm_status *monitor)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next_host(monitor, n)) != NULL) {
+    QM_EACH (n, monitor->hosts) {
         qm_capacity_node *node = g_new0(qm_capacity_node, 1);
-        xmlNode *configured;
+        const qm_cib_node *configured = qm__cib_node(cib, n->name);
 
-        node->name = qm__walk_get(n, "name");
-        node->usable = is_true(n, "online") && !is_true(n, "standby") &&
-                       !is_true(n, "maintenance") && !is_true(n, "pending") &&
-                       !is_true(n, "unclean") && !is_true(n, "shutdown");
+        node->name = g_strdup(n->name);
+        node->usable = n->online && !n->standby && !n->maintenance &&
+                       !n->pending && !n->unclean && !n->shutdown;
         node->cpu = node->memory = QM_CAPACITY_UNKNOWN;
-        configured = node->name != NULL ? qm__cib_node(cib, node->name) : NULL;
         if (configured != NULL) {
-            node->cpu =
-                number(qm__cib_value(cib, configured, "utilization", "cpu"),
-                       QM_CAPACITY_UNKNOWN);
-            node->memory =
-                number(qm__cib_value(cib, configured, "utilization", "memory"),
-                       QM_CAPACITY_UNKNOWN);
+            node->cpu = number(qm__attr(configured->utilization, "cpu"),
+                               QM_CAPACITY_UNKNOWN);
+            node->memory = number(qm__attr(configured->utilization, "memory"),
+                                  QM_CAPACITY_UNKNOWN);
         }
         g_ptr_array_add(c->nodes, node);
     }
@@ -106,77 +92,46 @@ node_index(const qm_capacity *c, const char *name)
 
 /* Where crm_mon says that it is active. */
 static int
-find_place(const qm_capacity *c, xmlNode *monitor, const char *id)
+find_place(const qm_capacity *c, const qm_status *monitor, const char *id)
 {
-    xmlNode *n = NULL;
+    const qm_status_rsc *r = qm__status_primitive(monitor, id);
 
-    while ((n = qm__cib_next(monitor, n, "resource")) != NULL) {
-        if (!qm__walk_has(n, "id", id))
-            continue;
-        for (xmlNode *at = n->children; at != NULL; at = at->next)
-            if (qm__walk_is(at, "node")) {
-                g_autofree char *name = qm__walk_get(at, "name");
-
-                return node_index(c, name);
-            }
-        return -1;
-    }
-    return -1;
-}
-
-/* Clones are everywhere anyway, and in no way in the balance. */
-static bool
-in_clone(const xmlNode *primitive)
-{
-    for (const xmlNode *up = primitive->parent; up != NULL; up = up->parent)
-        if (up->type == XML_ELEMENT_NODE && qm__walk_is(up, "clone"))
-            return true;
-    return false;
-}
-
-/* A group moves as a whole. */
-static char *
-group_of(const xmlNode *primitive)
-{
-    return primitive->parent != NULL && qm__walk_is(primitive->parent, "group")
-               ? qm__walk_get(primitive->parent, "id")
-               : NULL;
+    return r != NULL && r->nodes != NULL ? node_index(c, r->nodes->name) : -1;
 }
 
 static qm_capacity_user *
-read_user(const qm_capacity *c, xmlNode *cib, xmlNode *monitor, xmlNode *n)
+read_user(const qm_capacity *c, const qm_cib *cib, const qm_status *monitor,
+          const qm_cib_rsc *n)
 {
     qm_capacity_user *user = g_new0(qm_capacity_user, 1);
-    g_autofree char *role = qm__cib_meta(cib, n, "target-role");
-    g_autofree char *priority = qm__cib_meta(cib, n, "priority");
+    const char *priority = qm__cib_meta(cib, n, "priority");
 
-    user->id = qm__walk_get(n, "id");
-    user->group = group_of(n);
-    user->cpu = number(qm__cib_utilization(cib, n, "cpu"), 0);
-    user->memory = number(qm__cib_utilization(cib, n, "memory"), 0);
+    user->id = g_strdup(n->id);
+    user->group = g_strdup(n->group);
+    user->cpu = number(qm__rsc_utilization(n, "cpu"), 0);
+    user->memory = number(qm__rsc_utilization(n, "memory"), 0);
     user->priority = qm__cib_score(priority);
-    user->vm = qm__cib_is_a(cib, n, "ocf", "quickmig", "VirtualMachine");
-    user->wanted = role == NULL || g_ascii_strcasecmp(role, "Stopped") != 0;
+    user->vm = n->vm;
+    user->wanted = !qm__cib_is_stopped(cib, n);
     user->node = find_place(c, monitor, user->id);
     return user;
 }
 
 qm_capacity *
-qm__capacity_read(xmlNode *cib, xmlNode *monitor)
+qm__capacity_read(const qm_cib *cib, const qm_status *monitor)
 {
     qm_capacity *c = g_new0(qm_capacity, 1);
-    xmlNode *n = NULL;
 
     c->nodes = g_ptr_array_new_with_free_func(free_node);
     c->users = g_ptr_array_new_with_free_func(free_user);
-    c->strategy = qm__cib_property(cib, "placement-strategy");
+    c->strategy = g_strdup(qm__cib_property(cib, "placement-strategy"));
     if (c->strategy == NULL)
         c->strategy = g_strdup("default");
     read_nodes(c, cib, monitor);
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL) {
+    QM_EACH (n, cib->primitives) {
         qm_capacity_user *user;
 
-        if (in_clone(n))
+        if (n->clone != NULL) /* it runs everywhere anyway */
             continue;
         user = read_user(c, cib, monitor, n);
         g_ptr_array_add(c->users, user);

@@ -8,7 +8,8 @@
  * become of a node's resources if it died.  Pure.
  */
 #include <stdint.h>
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 #define QM_CAPACITY_UNKNOWN (-1)
 
@@ -36,7 +37,7 @@ typedef struct {
 } qm_capacity;
 
 /* @cib: with its status; @monitor: crm_mon's XML. */
-qm_capacity *qm__capacity_read(xmlNode *cib, xmlNode *monitor);
+qm_capacity *qm__capacity_read(const qm_cib *cib, const qm_status *monitor);
 void qm__capacity_free(qm_capacity *c);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_capacity, qm__capacity_free)
 

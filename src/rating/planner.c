@@ -6,25 +6,25 @@
  */
 #include "config.h"
 #include <string.h>
-#include "pacemaker/cib-read.h"
-#include "pacemaker/effect-cause.h"
-#include "pacemaker/placement-edit.h"
+#include "pacemaker/simulate/effect-cause.h"
+#include "pacemaker/edit/draft.h"
 #include "planner-internal.h"
+#include "pacemaker/quorum.h"
 
 /* Further nodes to try once a move without harm, but with side effects, is
  * found. */
 #define ALTERNATIVES 2
 
 bool
-qm__planner_new(const char *cib, qm_planner **ret, GError **error)
+qm__planner_new(const qm_cib *cib, qm_planner **ret, GError **error)
 {
     g_autoptr(qm_planner) p = g_new0(qm_planner, 1);
 
-    if (!qm__told_parse(cib, &p->told, error) ||
-        !qm__simulation_new(cib, &p->base, error))
+    if (!qm__simulation_new(cib, &p->base, error))
         return false;
-    p->cib = g_strdup(cib);
-    p->related = qm__related_read(qm__simulation_cib(p->base));
+    p->cib = qm__cib_ref(cib);
+    p->told = qm__told_read(cib);
+    p->related = qm__related_read(p->cib);
     p->readiness = qm__readiness_read(p->told, g_get_real_time());
     *ret = g_steal_pointer(&p);
     return true;
@@ -35,7 +35,7 @@ qm__planner_free(qm_planner *p)
 {
     if (p == NULL)
         return;
-    g_free(p->cib);
+    qm__cib_unref(p->cib);
     qm__simulation_free(p->base);
     qm__related_free(p->related);
     g_clear_pointer(&p->readiness, qm__readiness_free);
@@ -74,8 +74,8 @@ qm__planner_rate(qm_planner *p, const qm_given *given)
 {
     const qm_capacity *c;
 
-    p->spread = qm__spread_read(qm__simulation_cib(p->base),
-                                qm__simulation_status(p->base), p->told, given);
+    p->spread =
+        qm__spread_read(p->cib, qm__simulation_status(p->base), p->told, given);
     c = p->spread->c;
     for (guint u = 0; u < c->users->len; u++)
         for (guint n = 0; n < c->nodes->len; n++) {
@@ -334,14 +334,10 @@ qm__plan_power(const qm_planner *p, const char *vm, bool start, bool stop,
 static void
 fail_node(const qm_planner *p, qm_simulation *s, const char *node)
 {
-    const xmlNode *n =
-        qm__edit_child(qm__walk_child(qm__simulation_status(s), "nodes"),
-                       "node", "name", node);
-    g_autofree char *id = n != NULL ? qm__walk_get(n, "id") : NULL;
+    const qm_status_node *n = qm__status_host(qm__simulation_status(s), node);
 
     qm__simulation_fail(s, node,
-                        id == NULL || p->quorum == NULL ||
-                            !g_strv_contains((const char **) p->quorum, id));
+                        n == NULL || !qm__quorum_depends_on(p->quorum, n->id));
 }
 
 /* Why @resource is down; NULL: it runs, and not on @failed. */
@@ -398,14 +394,13 @@ qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
 static void
 confine(qm_simulation *s, const char *vm, const char *node)
 {
-    xmlNode *nodes = qm__walk_child(qm__simulation_status(s), "nodes");
+    const qm_status *status = qm__simulation_status(s);
+    const qm_status_node *const lists[] = {status->hosts, status->remotes};
 
-    for (xmlNode *n = NULL; (n = qm__cib_next(nodes, n, "node")) != NULL;) {
-        g_autofree char *other = qm__walk_get(n, "name");
-
-        if (other != NULL && strcmp(other, node) != 0)
-            qm__simulation_score(s, vm, other, QM_SCORE_BAN);
-    }
+    for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
+        QM_EACH (n, lists[i])
+            if (!qm__same(n->name, node))
+                qm__simulation_score(s, vm, n->name, QM_SCORE_BAN);
 }
 
 bool

@@ -6,17 +6,19 @@
 /*
  * Plans migrations, drains and failovers by simulating them with Pacemaker's
  * scheduler.  Nothing here contacts or changes the cluster.  A result is a list
- * of effects (pacemaker/effect.h); it is acceptable if none is harmful.
+ * of effects (pacemaker/simulate/effect.h); it is acceptable if none is
+ * harmful.
  *
  * Functions with a const planner may be called from several threads.
  */
 #include "balance.h"
-#include "pacemaker/related.h"
-#include "pacemaker/simulation.h"
+#include "pacemaker/simulate/related.h"
+#include "pacemaker/simulate/simulation.h"
 #include "readiness.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
-    char *cib;           /* as it was read */
+    qm_cib *cib;         /* as it was read */
     qm_simulation *base; /* after its pending transition */
     qm_related *related;
     qm_told *told;
@@ -25,7 +27,7 @@ typedef struct {
     GStrv quorum;      /* see qm__quorum_needs(); NULL: no node is needed */
 } qm_planner;
 
-bool qm__planner_new(const char *cib, qm_planner **ret, GError **error);
+bool qm__planner_new(const qm_cib *cib, qm_planner **ret, GError **error);
 /* Needed before the planner chooses destinations.  @given may be NULL. */
 void qm__planner_rate(qm_planner *p, const qm_given *given);
 void qm__planner_free(qm_planner *p);

@@ -10,7 +10,7 @@
  * its results in one attribute, in batches.  Earlier releases publish none.
  */
 #include <stdint.h>
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 
 #define QM_TOLD_REHEARSALS "quickmig-rehearsals"
 

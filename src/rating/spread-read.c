@@ -8,19 +8,9 @@
  */
 #include "config.h"
 #include <string.h>
-#include "pacemaker/cib-read.h"
 #include "spread.h"
 
 #define INFINITE (-(int64_t) QM_SPREAD_NEVER)
-
-static int64_t
-parse_score(char *text)
-{
-    int64_t value = qm__cib_score(text);
-
-    g_free(text);
-    return value;
-}
 
 /* As Pacemaker adds scores: minus infinity wins. */
 static void
@@ -47,46 +37,29 @@ add_for(qm_spread *s, guint user, const char *node, bool equal, int64_t score)
 
 /* "#uname eq n1"; others say nothing that is known here. */
 static void
-add_rule(qm_spread *s, guint user, const xmlNode *rule)
+add_rule(qm_spread *s, guint user, const qm_cib_rule *rule)
 {
-    const xmlNode *only = NULL;
-    g_autofree char *node = NULL;
+    const qm_cib_expression *e = rule->expressions;
 
-    for (const xmlNode *n = rule->children; n != NULL; n = n->next) {
-        if (n->type != XML_ELEMENT_NODE)
-            continue;
-        if (only != NULL)
-            return;
-        only = n;
-    }
-    if (only == NULL || !qm__walk_is(only, "expression") ||
-        !qm__walk_has(only, "attribute", "#uname"))
-        return;
-    node = qm__walk_get(only, "value");
-    if (qm__walk_has(only, "operation", "eq") ||
-        qm__walk_has(only, "operation", "ne"))
-        add_for(s, user, node, qm__walk_has(only, "operation", "eq"),
-                parse_score(qm__walk_get(rule, "score")));
+    if (rule->simple && qm__same(e->attribute, "#uname") &&
+        (qm__same(e->operation, "eq") || qm__same(e->operation, "ne")))
+        add_for(s, user, e->value, qm__same(e->operation, "eq"),
+                qm__cib_score(rule->score));
 }
 
 static void
-add_location(qm_spread *s, const xmlNode *location)
+add_location(qm_spread *s, const qm_cib_constraint *location)
 {
-    g_autofree char *resource = qm__walk_get(location, "rsc");
-    g_autofree char *node = qm__walk_get(location, "node");
-
-    for (guint u = 0; resource != NULL && u < s->c->users->len; u++) {
+    for (guint u = 0; location->rsc != NULL && u < s->c->users->len; u++) {
         const qm_capacity_user *user = s->c->users->pdata[u];
 
-        if (g_strcmp0(user->id, resource) != 0 &&
-            g_strcmp0(user->group, resource) != 0)
+        if (g_strcmp0(user->id, location->rsc) != 0 &&
+            g_strcmp0(user->group, location->rsc) != 0)
             continue;
-        if (node != NULL)
-            add_for(s, u, node, true,
-                    parse_score(qm__walk_get(location, "score")));
-        for (const xmlNode *n = location->children; n != NULL; n = n->next)
-            if (qm__walk_is(n, "rule"))
-                add_rule(s, u, n);
+        if (location->node != NULL)
+            add_for(s, u, location->node, true, qm__cib_score(location->score));
+        QM_EACH (n, location->rules)
+            add_rule(s, u, n);
     }
 }
 
@@ -155,12 +128,11 @@ rate_all(qm_spread *s, const qm_told *told)
 }
 
 qm_spread *
-qm__spread_read(xmlNode *cib, xmlNode *monitor, const qm_told *told,
-                const qm_given *given)
+qm__spread_read(const qm_cib *cib, const qm_status *monitor,
+                const qm_told *told, const qm_given *given)
 {
     qm_spread *s = g_new0(qm_spread, 1);
     gsize cells;
-    xmlNode *n = NULL;
 
     s->c = qm__capacity_read(cib, monitor);
     if (!qm__rating_rules_parse(qm__given_setting(given, "policy"),
@@ -172,8 +144,9 @@ qm__spread_read(xmlNode *cib, xmlNode *monitor, const qm_told *told,
     s->told = g_new0(unsigned, cells + 1);
     s->next = g_new0(int, s->c->users->len + 1);
     rate_all(s, told);
-    while ((n = qm__cib_next(cib, n, "rsc_location")) != NULL)
-        add_location(s, n);
+    QM_EACH (n, cib->constraints)
+        if (n->type == QM_LOCATION)
+            add_location(s, n);
     for (guint u = 0; u < s->c->users->len; u++)
         read_told(s, told, u);
     qm__spread_plan(s);

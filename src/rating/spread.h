@@ -9,8 +9,10 @@
  */
 #include "capacity.h"
 #include "pacemaker/cib-given.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "rating.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 #define QM_SPREAD_NEVER (-1000000) /* Pacemaker's -INFINITY */
 /* Added for a node that says that it cannot: the last to be tried; and for one
@@ -30,8 +32,8 @@ typedef struct {
 
 /* @cib, @monitor: as qm__capacity_read(); @told, @given: of the same CIB.
  * @given may be NULL.  Settings that are missing or wrong: the default. */
-qm_spread *qm__spread_read(xmlNode *cib, xmlNode *monitor, const qm_told *told,
-                           const qm_given *given);
+qm_spread *qm__spread_read(const qm_cib *cib, const qm_status *monitor,
+                           const qm_told *told, const qm_given *given);
 void qm__spread_free(qm_spread *spread);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_spread, qm__spread_free)
 

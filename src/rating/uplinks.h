@@ -9,7 +9,7 @@
  * A network without an uplink (NAT, or a bridge with only guests on it) is not
  * listed.  Earlier releases publish nothing.
  */
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 
 #define QM_TOLD_UPLINKS "quickmig-uplinks"
 

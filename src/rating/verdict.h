@@ -17,7 +17,7 @@
  *           left
  *   no      not a destination, and another node is left
  */
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 
 /* What was found out of a VM on this host. */
 typedef enum {

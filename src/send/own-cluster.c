@@ -23,19 +23,18 @@ is_member(const qm_op_context *ctx)
 bool
 send_check_cluster(const qm_op_context *ctx, const char *name, GError **error)
 {
-    g_autoptr(xmlDoc) cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_vd) other = NULL;
     g_autoptr(qm_vm_ref) own = NULL;
     g_autoptr(GError) why = NULL;
-    xmlNode *root;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &cib, &root, &why))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, &why))
         return !is_member(ctx) ||
                qm__refuse(error,
                           "this host belongs to a cluster, but cannot check "
                           "whether that runs %s: %s",
                           name, why->message);
-    other = qm__vd_find(root, name, qm__vd_name_of);
+    other = qm__vd_find(cib, name, qm__vd_name_of);
     if (other != NULL)
         return qm__refuse(error,
                           "Pacemaker runs %s here (resource %s), and would "

@@ -21,6 +21,7 @@
  * "-" as BOOT: unknown.  QM_TOOL_SECONDS: deadline, 10 without.
  */
 #include "config.h"
+#include <libxml/parser.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -214,11 +215,10 @@ static gpointer
 read_cib(gpointer data)
 {
     const tool *t = data;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     GError *error = NULL;
-    xmlNode *root;
 
-    (void) qm__cib_load(t->deadline, &doc, &root, &error);
+    (void) qm__cib_load(t->deadline, &cib, &error);
     return error;
 }
 

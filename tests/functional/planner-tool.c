@@ -109,6 +109,7 @@ main(int argc, char **argv)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
     g_autoptr(GString) out = g_string_new(NULL);
+    g_autoptr(qm_cib) model = NULL;
     g_autoptr(qm_planner) p = NULL;
     g_autoptr(GError) error = NULL;
     g_autofree char *cib = NULL;
@@ -117,7 +118,8 @@ main(int argc, char **argv)
         return 2;
     json_builder_begin_object(b);
     if (g_file_get_contents("/dev/stdin", &cib, NULL, &error) &&
-        qm__planner_new(cib, &p, &error)) {
+        qm__cib_parse(cib, &model, &error) &&
+        qm__planner_new(model, &p, &error)) {
         qm__planner_rate(p, NULL);
         (void) plan(p, argv + 1, b, &error);
     }

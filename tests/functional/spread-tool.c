@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "pacemaker/cib-read.h"
 #include "rating/spread.h"
+#include "base/xml-walk.h"
 
 static xmlDoc *
 load(const char *path, char **ret_text)
@@ -53,7 +53,7 @@ attributes(xmlNode *cib, const char *node)
     xmlNode *state = NULL;
 
     do
-        state = qm__cib_next(cib, state, "node_state");
+        state = qm__walk_element(cib, state, "node_state");
     while (state != NULL && !qm__walk_has(state, "uname", node));
     if (state == NULL) {
         (void) fprintf(stderr, "no node %s\n", node);
@@ -93,6 +93,9 @@ main(int argc, char **argv)
     g_autoptr(GError) error = NULL;
     g_autoptr(xmlDoc) cib = NULL;
     g_autoptr(xmlDoc) monitor = NULL;
+    g_autofree char *state = NULL;
+    g_autoptr(qm_cib) model = NULL;
+    g_autoptr(qm_status) status = NULL;
     g_autoptr(qm_told) told = NULL;
     g_autoptr(qm_spread) s = NULL;
     xmlNode *to;
@@ -100,13 +103,14 @@ main(int argc, char **argv)
     if (argc < 4)
         return EXIT_FAILURE;
     cib = load(argv[1], &text);
-    monitor = load(argv[2], NULL);
-    if (!qm__told_parse(text, &told, &error)) {
+    monitor = load(argv[2], &state);
+    if (!qm__cib_parse(text, &model, &error) ||
+        !qm__status_parse(state, &status, &error)) {
         (void) fprintf(stderr, "%s\n", error->message);
         return EXIT_FAILURE;
     }
-    s = qm__spread_read(xmlDocGetRootElement(cib),
-                        xmlDocGetRootElement(monitor), told, NULL);
+    told = qm__told_read(model);
+    s = qm__spread_read(model, status, told, NULL);
     scores = g_new0(unsigned, s->c->users->len + 1);
     qm__spread_tell(s, qm__spread_node(s, argv[3]), scores);
     to = attributes(xmlDocGetRootElement(cib), argv[3]);

@@ -15,7 +15,7 @@
 #include "rating/spread.h"
 #include "fuzz.h"
 #include "hints/job.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "rating/uplinks.h"
 #include "base/url.h"
 #include "disk/rbd.h"
@@ -107,18 +107,17 @@ look_at_node(const qm_told *told, const char *node)
 
 /* The same text as what crm_mon prints: both have nodes and resources. */
 static void
-spread(const char *text, const qm_told *told)
+spread(const qm_cib *cib, const qm_told *told)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_status) status = NULL;
     g_autoptr(qm_spread) s = NULL;
     g_autofree unsigned *scores = NULL;
     bool ok;
 
-    FUZZ_TRY(ok, qm__walk_parse(text, "text", &doc, &err));
+    FUZZ_TRY(ok, qm__status_parse(cib->text, &status, &err));
     if (!ok)
         return;
-    s = qm__spread_read(xmlDocGetRootElement(doc), xmlDocGetRootElement(doc),
-                        told, NULL);
+    s = qm__spread_read(cib, status, told, NULL);
     scores = g_new0(unsigned, s->c->users->len + 1);
     for (guint n = 0; n < s->c->nodes->len; n++)
         qm__spread_tell(s, (int) n, scores);
@@ -128,17 +127,19 @@ void
 fuzz_told(const uint8_t *data, size_t size)
 {
     g_autofree char *text = fuzz_text(data, size);
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_told) told = NULL;
     g_autoptr(qm_node_facts) facts = NULL;
     bool ok;
 
     FUZZ_TRY(ok, qm__facts_from_json(text, &facts, &err));
-    FUZZ_TRY(ok, qm__told_parse(text, &told, &err));
+    FUZZ_TRY(ok, qm__cib_parse(text, &cib, &err));
     if (!ok)
         return;
+    told = qm__told_read(cib);
     for (const char *const *n = qm__told_nodes(told); *n != NULL; n++)
         look_at_node(told, *n);
-    spread(text, told);
+    spread(cib, told);
 }
 
 void

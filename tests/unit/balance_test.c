@@ -8,6 +8,7 @@
 #include <string.h>
 #include "rating/balance.h"
 #include "unit.h"
+#include "models.h"
 
 #define NODES 3
 #define VMS   6
@@ -24,8 +25,6 @@ spread_of(const cluster *c, const char *constraints)
 {
     g_autoptr(GString) cib = g_string_new("<cib><configuration><nodes>");
     g_autoptr(GString) monitor = g_string_new("<m><nodes>");
-    g_autoptr(xmlDoc) cib_doc = NULL;
-    g_autoptr(xmlDoc) monitor_doc = NULL;
     g_autoptr(qm_told) told = NULL;
 
     for (int n = 1; n <= NODES; n++) {
@@ -53,11 +52,9 @@ spread_of(const cluster *c, const char *constraints)
         cib, "</resources><constraints>%s</constraints></configuration></cib>",
         constraints);
     g_string_append(monitor, "</resources></m>");
-    CHECK_OK(qm__told_parse(cib->str, &told, &err));
-    CHECK_OK(qm__walk_parse(cib->str, "cib", &cib_doc, &err));
-    CHECK_OK(qm__walk_parse(monitor->str, "monitor", &monitor_doc, &err));
-    return qm__spread_read(xmlDocGetRootElement(cib_doc),
-                           xmlDocGetRootElement(monitor_doc), told, NULL);
+    told = qm__told_read(cib_of(cib->str));
+    return qm__spread_read(cib_of(cib->str), status_of(monitor->str), told,
+                           NULL);
 }
 
 /* Between the fullest and the emptiest, in shares of memory as rated: it counts

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <cmocka.h>
 #include "rating/capacity.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/internal.h"
+#include "models.h"
 
 typedef struct {
     int64_t memory; /* of nodes; of VMs what they need */
@@ -165,14 +165,12 @@ static const char cib[] =
 static void
 values_of_a_cib(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *v, *w;
-    g_autofree char *x = NULL, *sv = NULL, *sw = NULL, *am = NULL;
+    const qm_cib *root = cib_of(cib);
+    const qm_cib_rsc *v, *w;
+    const char *x, *sv, *sw, *am;
 
-    assert_true(qm__walk_parse(cib, "cib", &doc, NULL));
-    root = xmlDocGetRootElement(doc);
-    v = qm__walk_find(root, "primitive", "v");
-    w = qm__walk_find(root, "primitive", "w");
+    v = qm__cib_primitive(root, "v");
+    w = qm__cib_primitive(root, "w");
     x = qm__cib_property(root, "x");
     assert_string_equal(x, "1");
     assert_null(qm__cib_property(root, "y"));
@@ -182,13 +180,11 @@ values_of_a_cib(void **state)
     assert_string_equal(sw, "60");
     am = qm__cib_meta(root, v, "allow-migrate");
     assert_string_equal(am, "true");
-    assert_true(qm__cib_is_a(root, v, "ocf", "quickmig", "VirtualMachine"));
-    assert_false(qm__cib_is_a(root, v, "ocf", "quickmig", "Node"));
-    assert_int_equal(qm__cib_op_timeout(root, qm__cib_op(root, v, "stop")),
-                     90000);
-    assert_int_equal(qm__cib_op_timeout(root, qm__cib_op(root, w, "stop")),
-                     120000);
-    assert_null(qm__cib_op(root, v, "start"));
+    assert_true(qm__rsc_is_a(v, "ocf", "quickmig", "VirtualMachine"));
+    assert_false(qm__rsc_is_a(v, "ocf", "quickmig", "Node"));
+    assert_int_equal(qm__cib_op_timeout(root, qm__rsc_op(v, "stop")), 90000);
+    assert_int_equal(qm__cib_op_timeout(root, qm__rsc_op(w, "stop")), 120000);
+    assert_null(qm__rsc_op(v, "start"));
     assert_int_equal(qm__cib_op_timeout(root, NULL), 20000);
 }
 

@@ -11,6 +11,7 @@
 #include "unit.h"
 #include <glib/gstdio.h>
 #include "pacemaker/carrier.h"
+#include "models.h"
 
 #define PAIR(name, value)                                                      \
     "<nvpair id='" name value "' name='" name "' value='" value "'/>"
@@ -64,20 +65,12 @@ static const char by_pcs[] = CIB(
     "<resource_ref id='drbd_web-clone'/><resource_ref id='fs_web'/>"
     "<resource_ref id='web'/></resource_set></rsc_order>");
 
-static xmlNode *
-parse(const char *text, xmlDoc **doc)
-{
-    CHECK_OK(qm__walk_parse(text, "cib", doc, &err));
-    return xmlDocGetRootElement(*doc);
-}
-
 /* What constraints should name; "": nothing. */
 static void
 brought_by(const char *cib, const char *path, const char *links,
            const char *expected)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autoptr(GPtrArray) all = qm__carriers(parse(cib, &doc));
+    g_autoptr(GPtrArray) all = qm__carriers(cib_of(cib));
     const qm_carrier *c = qm__carrier_of_path(all, path, links);
 
     assert_string_equal(c != NULL ? c->id : "", expected);
@@ -168,8 +161,7 @@ shared_storage(void **state)
                                                                  ">" VM("web"),
         "<rsc_colocation id='c' score='INFINITY' rsc='web' "
         "with-rsc='gfs-clone'/>");
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autoptr(GPtrArray) of = qm__carriers_of(parse(cib, &doc), "web");
+    g_autoptr(GPtrArray) of = qm__carriers_of(cib_of(cib), "web");
 
     brought_by(cib, "/srv/shared/web.img", QM_DRBD_LINKS, "");
     brought_by(cib, "/srv/web.img", QM_DRBD_LINKS, "outer");
@@ -201,8 +193,7 @@ tied(const char *constraints, bool with, bool after)
 {
     g_autofree char *text = g_strdup_printf(
         CIB(MOUNT("fs", "/vm") VM("web") VM("db"), "%s"), constraints);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib = parse(text, &doc);
+    qm_cib *cib = cib_of(text);
     g_autoptr(GPtrArray) all = qm__carriers(cib);
     bool is_with, is_after;
 
@@ -236,8 +227,7 @@ in_one_group(void **state)
 {
     static const char cib[] =
         CIB("<group id='g'>" MOUNT("fs", "/vm") VM("web") "</group>", "");
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autoptr(GPtrArray) of = qm__carriers_of(parse(cib, &doc), "web");
+    g_autoptr(GPtrArray) of = qm__carriers_of(cib_of(cib), "web");
 
     assert_int_equal(of->len, 1);
 }
@@ -247,8 +237,7 @@ in_one_group(void **state)
 static void
 steps(const char *cib, const char *expected)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root = parse(cib, &doc);
+    qm_cib *root = cib_of(cib);
     g_autoptr(GPtrArray) of = qm__carriers_of(root, "web");
     g_autoptr(GPtrArray) list = qm__carrier_steps(root, of);
     g_autoptr(GString) text = g_string_new(NULL);

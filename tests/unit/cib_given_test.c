@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "pacemaker/cib.h"
+#include "models.h"
 
 #define SECRET "5ca1ab1e-0000-4000-8000-00000000beef"
 
@@ -151,7 +152,7 @@ resources_on(const char *node, const char *attribute)
 
     CHECK_OK(
         qm__cib_given(cib, node, qm__deadline_in(20 * QM_S), &given, &err));
-    CHECK_OK(qm__cib_parse(cib, given, &list, &err));
+    list = qm__cib_vms(cib_of(cib), given);
     return list;
 }
 
@@ -267,10 +268,10 @@ what_is_no_configuration(void **state)
                 QM_ERROR_CORRUPT);
     CHECK_FAILS(qm__cib_given(cib, "n3", deadline, &given, &err),
                 QM_ERROR_NOT_FOUND);
-    CHECK_FAILS(qm__cib_parse("<cib><prim", NULL, &list, &err),
+    CHECK_FAILS(qm__cib_parse("<cib><prim", &(qm_cib *){NULL}, &err),
                 QM_ERROR_CORRUPT);
     CHECK_OK(qm__cib_given("<cib/>", "n1", deadline, &given, &err));
-    CHECK_OK(qm__cib_parse("<cib/>", given, &list, &err));
+    list = qm__cib_vms(cib_of("<cib/>"), given);
     assert_int_equal(list->len, 0);
     qm__given_free(given);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 #include "pacemaker/cib-news.h"
 #include "unit.h"
+#include "pacemaker/internal.h"
 
 #define PATH(path) "/cib/status/node_state[@id=&apos;1&apos;]" path
 #define RES(id)                                                                \

@@ -4,8 +4,8 @@
  * Which of several sets in a CIB gives a value.
  */
 #include "config.h"
-#include "pacemaker/cib-read.h"
 #include "unit.h"
+#include "models.h"
 
 #define PAIR(value) "<nvpair id='" value "' name='x' value='" value "'/>"
 #define PROPERTIES(attributes, body)                                           \
@@ -13,25 +13,23 @@
 #define META(attributes, body)                                                 \
     "<meta_attributes " attributes ">" body "</meta_attributes>"
 
-static xmlDoc *
+static qm_cib *
 parse(const char *section, const char *first, const char *second)
 {
     g_autofree char *text = g_strdup_printf(
         "<cib><%s>%s%s</%s>" META("id='shared' score='9'", PAIR("c")) "</cib>",
         section, first, second, section);
-    xmlDoc *doc = NULL;
 
-    CHECK_OK(qm__walk_parse(text, "the CIB", &doc, &err));
-    return doc;
+    return cib_of(text);
 }
 
 static void
 bootstrap_options_beat_any_score(void **state)
 {
-    g_autoptr(xmlDoc) doc =
+    const qm_cib *cib =
         parse("crm_config", PROPERTIES("score='INFINITY'", PAIR("a")),
               PROPERTIES("id='cib-bootstrap-options'", PAIR("b")));
-    g_autofree char *value = qm__cib_property(xmlDocGetRootElement(doc), "x");
+    const char *value = qm__cib_property(cib, "x");
 
     assert_string_equal(value, "b");
 }
@@ -49,11 +47,9 @@ sets_are_ordered_by_score(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        g_autoptr(xmlDoc) doc = parse("rsc_defaults", cases[i][0], cases[i][1]);
-        xmlNode *root = xmlDocGetRootElement(doc);
-        g_autofree char *fallback = qm__cib_default(root, "rsc_defaults", "x");
-        g_autofree char *own =
-            qm__cib_value(root, root->children, "meta_attributes", "x");
+        const qm_cib *cib = parse("rsc_defaults", cases[i][0], cases[i][1]);
+        const char *fallback = qm__attr_unconditional(cib->rsc_defaults, "x");
+        const char *own = qm__attr(cib->rsc_defaults, "x");
 
         assert_string_equal(fallback, cases[i][2]);
         assert_string_equal(own, cases[i][2]);

@@ -8,6 +8,7 @@
 #include "unit.h"
 #include "doctor/doctor.h"
 #include "ops/resource/storage-deps.h"
+#include "models.h"
 
 #define LVM(mode)                                                              \
     "<primitive id='vg' class='ocf' provider='heartbeat' type='LVM-activate'>" \
@@ -20,16 +21,15 @@
 #define SCSI            "<primitive id='scsi' class='stonith' type='fence_scsi'/>"
 #define LEVEL(devices)  "<fencing-level id='l' index='1' devices='" devices "'/>"
 
-static xmlNode *
-parse(const char *resources, const char *levels, xmlDoc **doc)
+static qm_cib *
+parse(const char *resources, const char *levels)
 {
     g_autofree char *text = g_strdup_printf(
         "<cib><configuration><resources>%s</resources><fencing-topology>%s"
         "</fencing-topology></configuration></cib>",
         resources, levels);
 
-    CHECK_OK(qm__walk_parse(text, "cib", doc, &err));
-    return xmlDocGetRootElement(*doc);
+    return cib_of(text);
 }
 
 static void
@@ -67,9 +67,7 @@ findings(void **state)
         g_autoptr(GPtrArray) volumes = g_ptr_array_new();
         g_autoptr(GPtrArray) found =
             g_ptr_array_new_with_free_func(cli_finding_free);
-        g_autoptr(xmlDoc) doc = NULL;
-        cli_patient p = {.cib =
-                             parse(cases[i].resources, cases[i].levels, &doc),
+        cli_patient p = {.cib = parse(cases[i].resources, cases[i].levels),
                          .volumes = volumes};
         cli_examination x = {.patient = &p, .findings = found};
         const cli_finding *f;
@@ -106,9 +104,8 @@ static void
 expect_plan(const char *resources, const char *tie, const char *migrate)
 {
     static const char *const paths[] = {"/dev/vms/web", NULL};
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GPtrArray) ties =
-        qm__storage_deps_find(parse(resources, "", &doc), "web", paths);
+        qm__storage_deps_find(parse(resources, ""), "web", paths);
     const qm_vm_config config = {.id = (char *) "web",
                                  .vault = (char *) "/v",
                                  .clone = (char *) "c",

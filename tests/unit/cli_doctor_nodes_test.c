@@ -55,10 +55,8 @@ found(cli_patient *p, const char *cib, void (*run)(cli_examination *x))
     cli_examination x = {.patient = p, .check = &check};
     GString *text = g_string_new(NULL);
 
-    assert_true(qm__walk_parse(cib, "cib", &p->cib_doc, NULL));
-    assert_true(qm__walk_parse(monitor, "monitor", &p->monitor_doc, NULL));
-    p->cib = xmlDocGetRootElement(p->cib_doc);
-    p->monitor = xmlDocGetRootElement(p->monitor_doc);
+    assert_true(qm__cib_parse(cib, &p->cib, NULL));
+    assert_true(qm__status_parse(monitor, &p->monitor, NULL));
     x.findings = g_ptr_array_new();
     run(&x);
     for (guint i = 0; i < x.findings->len; i++) {
@@ -73,8 +71,8 @@ found(cli_patient *p, const char *cib, void (*run)(cli_examination *x))
         g_free(f);
     }
     g_ptr_array_unref(x.findings);
-    xmlFreeDoc(p->cib_doc);
-    xmlFreeDoc(p->monitor_doc);
+    qm__cib_unref(p->cib);
+    qm__status_free(p->monitor);
     return g_string_free(text, FALSE);
 }
 

@@ -75,10 +75,8 @@ admit(cli_patient *p, const char *cib_text, const char *monitor_text)
         qm__vm_report_new(qm__vm_ref_new("web", "iscsi://h/iqn.x:v/1", NULL));
 
     memset(p, 0, sizeof *p);
-    assert_true(qm__walk_parse(cib_text, "cib", &p->cib_doc, NULL));
-    assert_true(qm__walk_parse(monitor_text, "m", &p->monitor_doc, NULL));
-    p->cib = xmlDocGetRootElement(p->cib_doc);
-    p->monitor = xmlDocGetRootElement(p->monitor_doc);
+    assert_true(qm__cib_parse(cib_text, &p->cib, NULL));
+    assert_true(qm__status_parse(monitor_text, &p->monitor, NULL));
     p->self = g_strdup("n1");
     p->token_ms = 1000;
     p->consensus_ms = 1200;

@@ -9,8 +9,9 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "pacemaker/drain-record.h"
-#include "pacemaker/temporary.h"
+#include "pacemaker/edit/temporary.h"
 #include "unit.h"
+#include "models.h"
 
 #define END "2026-12-23T20:00:00Z"
 #define CIB                                                                    \
@@ -20,20 +21,19 @@
     "<constraints/></configuration></cib>"
 
 static char *
-edit(xmlDoc *doc, unsigned what, const char *node)
+edit(qm_draft *doc, unsigned what, const char *node)
 {
-    CHECK_OK(qm__temporary_edit(xmlDocGetRootElement(doc), "vm1", what, node,
-                                END, &err));
-    return qm__walk_text(doc, xmlDocGetRootElement(doc));
+    CHECK_OK(qm__temporary_edit(doc, "vm1", what, node, END, &err));
+    return qm__draft_text(doc);
 }
 
 static void
 they_come_and_go(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_draft) doc = NULL;
     g_autofree char *all = NULL, *here = NULL, *none = NULL;
 
-    CHECK_OK(qm__walk_parse(CIB, "it", &doc, &err));
+    doc = qm__draft_new(cib_of(CIB));
     all = edit(doc,
                QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_STOPPED | QM_TEMPORARY_HERE,
                "n&2");
@@ -80,10 +80,10 @@ they_end(void **state)
         "</configuration><status><node_state id=\"1\" uname=\"n1\" "
         "in_ccm=\"true\" crmd=\"online\" join=\"member\" expected=\"member\">"
         "<lrm id=\"1\"><lrm_resources/></lrm></node_state></status></cib>";
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_draft) doc = NULL;
     g_autofree char *text = NULL, *before = NULL, *after = NULL;
 
-    CHECK_OK(qm__walk_parse(cib, "it", &doc, &err));
+    doc = qm__draft_new(cib_of(cib));
     text = edit(doc, QM_TEMPORARY_STOPPED | QM_TEMPORARY_HERE, "n1");
     before = ask_pacemaker(text, "2026-12-23 19:59:00Z");
     after = ask_pacemaker(text, "2026-12-23 20:01:00Z");
@@ -94,11 +94,10 @@ they_end(void **state)
 static void
 its_resource_is_gone(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_draft) doc = NULL;
 
-    CHECK_OK(qm__walk_parse(CIB, "it", &doc, &err));
-    CHECK_FAILS(qm__temporary_edit(xmlDocGetRootElement(doc), "vm2", 0, NULL,
-                                   END, &err),
+    doc = qm__draft_new(cib_of(CIB));
+    CHECK_FAILS(qm__temporary_edit(doc, "vm2", 0, NULL, END, &err),
                 QM_ERROR_NOT_FOUND);
 }
 
@@ -160,9 +159,9 @@ who_came_back(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++) {
         g_autoptr(GPtrArray) stayed = g_ptr_array_new();
 
-        assert_int_equal(qm__drain_count_returned((GStrv) ids, "n2",
-                                                  table[i].before,
-                                                  table[i].after, stayed),
+        assert_int_equal(qm__drain_count_returned(
+                             (GStrv) ids, "n2", status_of(table[i].before),
+                             status_of(table[i].after), stayed),
                          table[i].back);
         assert_int_equal(stayed->len, *table[i].stayed != '\0');
         if (stayed->len > 0)

@@ -8,6 +8,7 @@
 #include "cli/print.h"
 #include "ops/diagnose/outage.h"
 #include "unit.h"
+#include "models.h"
 
 /* --- the history --------------------------------------------------------- */
 
@@ -105,12 +106,7 @@ static const line past[] = {SAVED_THERE, FAILED("n2", "an older one"),
 static qm_outage *
 ask(const char *monitor, const GPtrArray *failures)
 {
-    g_autoptr(xmlDoc) cib_doc = NULL, monitor_doc = NULL;
-
-    assert_true(qm__walk_parse(CIB, "cib", &cib_doc, NULL));
-    assert_true(qm__walk_parse(monitor, "m", &monitor_doc, NULL));
-    return qm__outage_new(xmlDocGetRootElement(cib_doc),
-                          xmlDocGetRootElement(monitor_doc), "web", failures);
+    return qm__outage_new(cib_of(CIB), status_of(monitor), "web", failures);
 }
 
 static void

@@ -15,18 +15,19 @@
 #include <unistd.h>
 #include <cmocka.h>
 #include <quickmig/error.h>
-#include "pacemaker/cib-read.h"
 #include "ops/check/attached-disks.h"
 #include "ops/protect/previous-params.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/resource/resource-plan.h"
+#include "base/xml-walk.h"
+#include "models.h"
 
 #define GIB (UINT64_C(1) << 30)
 #define BARE                                                                   \
     "<cib><configuration><resources/><constraints/></configuration></cib>"
 
 static xmlNode *
-parse(const char *text, xmlDoc **doc)
+element(const char *text, xmlDoc **doc)
 {
     assert_true(qm__walk_parse(text, "cib", doc, NULL));
     return xmlDocGetRootElement(*doc);
@@ -36,12 +37,11 @@ parse(const char *text, xmlDoc **doc)
 static qm_vm_config *
 plan(const char *cib, const char *name)
 {
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GError) error = NULL;
     qm_vm_config *p = NULL;
 
-    if (!qm__vm_config_plan(parse(cib, &doc), name, "/srv/v&1", NULL, 2,
-                            4 * GIB, false, &p, &error))
+    if (!qm__vm_config_plan(cib_of(cib), name, "/srv/v&1", NULL, 2, 4 * GIB,
+                            false, &p, &error))
         assert_true(g_error_matches(error, QM_ERROR, QM_ERROR_REFUSED));
     return p;
 }
@@ -62,7 +62,7 @@ into_an_empty_cluster(void **state)
     g_autoptr(xmlDoc) doc = NULL;
 
     assert_true(p->daemon && p->stickiness);
-    (void) parse(xml, &doc); /* is XML, whatever the address has in it */
+    (void) element(xml, &doc); /* is XML, whatever the address has in it */
     assert_true(has(xml, "value=\"/srv/v&amp;1\""));
     assert_true(has(xml, "score-attribute=\"quickmig-rating-web\""));
     assert_true(has(xml, "name=\"memory\" value=\"4096\""));
@@ -78,10 +78,9 @@ into_an_empty_cluster(void **state)
 static void
 quickmigd_ahead_of_the_vm(void **state)
 {
-    g_autoptr(qm_vm_config) p = plan(BARE, "web");
-    g_autofree char *xml = qm__daemon_clone_xml(p, NULL);
+    g_autofree char *xml = qm__daemon_clone_xml();
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root = parse(xml, &doc);
+    xmlNode *root = element(xml, &doc);
 
     assert_non_null(qm__walk_find(root, "clone", "quickmigd-clone"));
     assert_non_null(qm__walk_find(root, "primitive", "quickmigd"));
@@ -97,10 +96,10 @@ one_rule_a_constraint(void **state)
     g_autofree char *crm = qm__vm_config_crm(p);
     g_autofree char *pcs = qm__vm_config_pcs(p);
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root = parse(xml, &doc), *n = NULL;
+    xmlNode *root = element(xml, &doc), *n = NULL;
     unsigned locations = 0;
 
-    while ((n = qm__cib_next(root, n, "rsc_location")) != NULL) {
+    while ((n = qm__walk_element(root, n, "rsc_location")) != NULL) {
         assert_int_equal(xmlChildElementCount(n), 1);
         locations++;
     }
@@ -266,11 +265,10 @@ constraints_that_go_with_it(void **state)
         "<rsc_location id='pcmk__3_10_upgrade-other-1' rsc='web'/>"
         "<rsc_location id='other' rsc='db'/></constraints>"
         "<tags><tag id='t'><obj_ref id='web'/></tag></tags></cib>";
-    g_autoptr(xmlDoc) doc = NULL;
     g_auto(GStrv) own = NULL, foreign = NULL;
     g_autofree char *a = NULL, *b = NULL;
 
-    qm__resource_constraints(parse(cib, &doc), "web", &own, &foreign);
+    qm__resource_constraints(cib_of(cib), "web", &own, &foreign);
     a = g_strjoinv(" ", own);
     b = g_strjoinv(" ", foreign);
     assert_string_equal(
@@ -325,10 +323,9 @@ nobody_has_it(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text =
             g_strdup_printf("<cib><status>%s</status></cib>", cases[i].states);
-        g_autoptr(xmlDoc) doc = NULL;
         g_autoptr(GError) error = NULL;
         bool done;
-        bool ok = qm__check_probes(parse(text, &doc), "web", &done, &error);
+        bool ok = qm__check_probes(cib_of(text), "web", &done, &error);
 
         assert_int_equal(ok ? done : -1, cases[i].result);
         assert_true(ok || strstr(error->message, "n2 already: a domain runs") ||
@@ -360,10 +357,9 @@ seen_where_it_runs(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text =
             g_strdup_printf("<cib><status>%s</status></cib>", cases[i].states);
-        g_autoptr(xmlDoc) doc = NULL;
         g_autoptr(GError) error = NULL;
         bool done;
-        bool ok = qm__check_expected(parse(text, &doc), &sight, &done, &error);
+        bool ok = qm__check_expected(cib_of(text), &sight, &done, &error);
 
         assert_int_equal(ok ? done : -1, cases[i].result);
     }
@@ -378,10 +374,9 @@ the_slowest_node_counts(void **state)
         "value='%s'/></instance_attributes></transient_attributes>"
         "</node_state></status></cib>";
     g_autofree char *broken = g_strdup_printf(cib, "nonsense");
-    g_autoptr(xmlDoc) none = NULL, bad = NULL;
 
-    assert_int_equal(qm__slowest_rate(parse(BARE, &none)), 0);
-    assert_int_equal(qm__slowest_rate(parse(broken, &bad)), 0);
+    assert_int_equal(qm__slowest_rate(cib_of(BARE)), 0);
+    assert_int_equal(qm__slowest_rate(cib_of(broken)), 0);
 }
 
 /* A configuration of @seconds, with a resource whose vault is @vault. */
@@ -466,9 +461,8 @@ without_fencing_nothing_is_managed(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
-        g_autoptr(xmlDoc) doc = NULL;
         g_autoptr(GError) error = NULL;
-        bool managed = qm__require_managed(parse(rows[i].cib, &doc), &error);
+        bool managed = qm__require_managed(cib_of(rows[i].cib), &error);
 
         assert_int_equal(managed, rows[i].managed);
         assert_int_equal(g_error_matches(error, QM_ERROR, QM_ERROR_REFUSED),

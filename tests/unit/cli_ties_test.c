@@ -10,6 +10,8 @@
 #include "ops/remote/remote-vault.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/resource/storage-deps.h"
+#include "models.h"
+#include "base/xml-walk.h"
 
 #define RESOURCES                                                              \
     "<resources><clone id='ms'><meta_attributes id='m'><nvpair id='p' "        \
@@ -31,10 +33,7 @@ has(const char *text, const char *what)
 static GPtrArray *
 find(const char *cib, const char *const *paths)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-
-    CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
-    return qm__storage_deps_find(xmlDocGetRootElement(doc), "web", paths);
+    return qm__storage_deps_find(cib_of(cib), "web", paths);
 }
 
 static void
@@ -138,14 +137,11 @@ it_is_stopped_and_started(void **state)
     static const char *const paths[] = {"/no/vm/web.img", NULL};
     static const char cib[] =
         "<cib><configuration>" RESOURCES "</configuration></cib>";
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(qm_vm_config) p = NULL;
     g_autofree char *xml = NULL, *crm = NULL, *pcs = NULL;
 
-    CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
-    CHECK_OK(qm__vm_config_plan(xmlDocGetRootElement(doc), "web",
-                                "/no/vm/vault", NULL, 1, 1 << 30, false, &p,
-                                &err));
+    CHECK_OK(qm__vm_config_plan(cib_of(cib), "web", "/no/vm/vault", NULL, 1,
+                                1 << 30, false, &p, &err));
     p->ties = find(cib, paths);
     xml = qm__vm_config_xml(p, false);
     crm = qm__vm_config_crm(p);
@@ -171,13 +167,11 @@ static qm_obstacle_kind
 worst(const char *file, const char *cib)
 {
     g_autofree char *xml = g_strdup_printf(DOMAIN, file);
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GPtrArray) carriers = NULL;
     g_autoptr(qm_hardware) h = NULL;
 
     if (cib != NULL) {
-        CHECK_OK(qm__walk_parse(cib, "cib", &doc, &err));
-        carriers = qm__carriers(xmlDocGetRootElement(doc));
+        carriers = qm__carriers(cib_of(cib));
     }
     CHECK_OK(qm__local_hardware(xml, carriers, &h, &err));
     return qm__hardware_worst(h);
@@ -221,7 +215,7 @@ where_it_is(void **state)
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autoptr(qm_remote_vault) a =
-            qm__remote_vault_read(&c, "web", cases[i].monitor);
+            qm__remote_vault_read(&c, "web", status_of(cases[i].monitor));
 
         assert_int_equal(g_strcmp0(a->node, cases[i].node), 0);
         assert_int_equal(g_strcmp0(a->runs_on, cases[i].runs_on), 0);

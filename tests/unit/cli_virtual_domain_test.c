@@ -12,6 +12,9 @@
 #include <string.h>
 #include <cmocka.h>
 #include "ops/resource/virtual-domain.h"
+#include "pacemaker/edit/elements.h"
+#include "models.h"
+#include "base/xml-walk.h"
 
 #define VM                                                                     \
     "<primitive id=\"vm-web\" class=\"ocf\" provider=\"heartbeat\" "           \
@@ -35,10 +38,10 @@
     "</constraints></configuration></cib>"
 
 static xmlNode *
-parse(const char *text, xmlDoc **doc)
+tree(qm_draft **d)
 {
-    assert_true(qm__walk_parse(text, "cib", doc, NULL));
-    return xmlDocGetRootElement(*doc);
+    *d = qm__draft_new(cib_of(CIB));
+    return qm__draft_root(*d);
 }
 
 static char *
@@ -51,8 +54,7 @@ name_of(const char *config)
 static void
 found_by_both_names(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib = parse(CIB, &doc);
+    const qm_cib *cib = cib_of(CIB);
     g_autoptr(qm_vd) by_id = qm__vd_find(cib, "vm-web", name_of);
     g_autoptr(qm_vd) by_vm = qm__vd_find(cib, "shop", name_of);
     g_autoptr(qm_vd) by_file = qm__vd_find(cib, "web", NULL);
@@ -64,13 +66,13 @@ found_by_both_names(void **state)
 }
 
 static void
-replace(xmlNode *cib)
+replace(qm_draft *d)
 {
     g_autoptr(qm_vm_config) plan = NULL;
 
-    assert_true(qm__vm_config_plan_for(cib, "vm-web", "/srv/v", NULL, 2,
+    assert_true(qm__vm_config_plan_for(cib_of(CIB), "vm-web", "/srv/v", NULL, 2,
                                        UINT64_C(1) << 30, false, &plan, NULL));
-    assert_true(qm__vd_replace(cib, plan, NULL));
+    assert_true(qm__vd_replace(d, plan, NULL));
 }
 
 /* No id twice: the CIB would be refused. */
@@ -91,15 +93,15 @@ ids_are_unique(xmlNode *cib)
 static void
 there(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib = parse(CIB, &doc), *resource;
+    g_autoptr(qm_draft) doc = NULL;
+    xmlNode *cib = tree(&doc), *resource;
     g_autoptr(qm_vd) before = NULL;
     g_autofree char *text = NULL;
 
-    replace(cib);
+    replace(doc);
     ids_are_unique(cib);
     resource = qm__walk_find(cib, "primitive", "vm-web");
-    text = qm__walk_text(doc, resource);
+    text = qm__walk_text(cib->doc, resource);
     assert_true(qm__walk_has(resource->parent, "id", "g"));
     assert_true(qm__walk_has(resource->next, "id", "after"));
     assert_true(qm__walk_has(resource, "provider", "quickmig"));
@@ -114,20 +116,20 @@ there(void **state)
     assert_non_null(qm__walk_find(cib, "clone", "quickmigd-clone"));
     assert_non_null(qm__walk_find(cib, "nvpair", "o-load-threshold"));
     assert_non_null(qm__walk_find(cib, "nvpair", "o-x"));
-    before = qm__vd_before(cib, "vm-web");
+    before = qm__vd_before(keep_reachable(qm__draft_model(doc)), "vm-web");
     assert_string_equal(before->config, "/etc/libvirt/qemu/web.xml");
 }
 
 static void
 and_back(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL, old_doc = NULL;
-    xmlNode *cib = parse(CIB, &doc), *old = parse(CIB, &old_doc);
+    g_autoptr(qm_draft) doc = NULL, old_doc = NULL;
+    xmlNode *cib = tree(&doc), *old = tree(&old_doc);
     static const char *const same[] = {"constraints", "group"};
 
-    assert_false(qm__vd_restore(cib, "vm-web", NULL));
-    replace(cib);
-    assert_true(qm__vd_restore(cib, "vm-web", NULL));
+    assert_false(qm__vd_restore(doc, "vm-web", NULL));
+    replace(doc);
+    assert_true(qm__vd_restore(doc, "vm-web", NULL));
     /* What was added for quickmig alone, and does no harm, may stay. */
     qm__walk_drop(qm__walk_child(qm__walk_find(cib, "primitive", "vm-web"),
                                  "utilization"));
@@ -139,8 +141,8 @@ and_back(void **state)
             a = qm__walk_next(cib, a);
         while (!qm__walk_is(b, same[i]))
             b = qm__walk_next(old, b);
-        now = qm__walk_text(doc, a);
-        was = qm__walk_text(old_doc, b);
+        now = qm__walk_text(cib->doc, a);
+        was = qm__walk_text(old->doc, b);
         assert_string_equal(now, was);
     }
 }

@@ -9,6 +9,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 #include "pacemaker/internal.h"
+#include "models.h"
 
 #define NODE(id, name) "<node id='" #id "' uname='" name "'/>"
 
@@ -47,11 +48,8 @@ former_identities(void **state)
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         g_autofree char *xml =
             g_strconcat("<nodes>", rows[i].nodes, "</nodes>", NULL);
-        g_autoptr(xmlDoc) doc = NULL;
 
-        assert_true(qm__walk_parse(xml, "nodes", &doc, NULL));
-        if (qm__identity_is_former(&rows[i].owner, &self,
-                                   xmlDocGetRootElement(doc)) !=
+        if (qm__identity_is_former(&rows[i].owner, &self, cib_of(xml)) !=
             rows[i].expected)
             fail_msg("%s", rows[i].what);
     }

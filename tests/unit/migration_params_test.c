@@ -11,6 +11,7 @@
 #include <string.h>
 #include <cmocka.h>
 #include "ops/resource/migration-params.h"
+#include "models.h"
 
 /* @given: NAME=VALUE;…  Returns "URI ADDRESS TLS", or "refused". */
 static char *
@@ -19,7 +20,6 @@ translated(const char *node, const char *allow, const char *given)
     g_auto(GStrv) pairs = g_strsplit(given, ";", -1);
     g_autoptr(GString) xml = g_string_new(NULL);
     g_auto(qm_migration_params) p = {0};
-    g_autoptr(xmlDoc) doc = NULL;
 
     g_string_printf(xml,
                     "<cib><configuration><nodes><node uname='%s'/></nodes>"
@@ -35,8 +35,7 @@ translated(const char *node, const char *allow, const char *given)
     }
     g_string_append(xml, "</instance_attributes></primitive></resources>"
                          "</configuration></cib>");
-    assert_true(qm__walk_parse(xml->str, "cib", &doc, NULL));
-    if (!qm__migration_params_of_vd(xmlDocGetRootElement(doc), "vm", &p, NULL))
+    if (!qm__migration_params_of_vd(cib_of(xml->str), "vm", &p, NULL))
         return g_strdup(p.uri == NULL ? "refused" : "refused, with a URI");
     return g_strdup_printf("%s %s %d", p.uri != NULL ? p.uri : "-",
                            p.address != NULL ? p.address : "-", p.tls);

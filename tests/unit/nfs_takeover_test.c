@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include "base/timeouts.h"
-#include "base/xml-walk.h"
+#include "pacemaker/cib.h"
 #include "engine/fencing/file/nfs-takeover.h"
 #include "storage/nfs-lease.h"
 #include "scratch_dir.h"
@@ -31,8 +31,7 @@ static scenario now;
 static int64_t fenced_us;
 static unsigned ended;
 
-MOCK(bool, qm__cib_load, int64_t deadline, xmlDoc **doc, xmlNode **root,
-     GError **error)
+MOCK(bool, qm__cib_load, int64_t deadline, qm_cib **ret, GError **error)
 {
     g_autofree char *xml = g_strdup_printf(
         "<cib><configuration><crm_config><cluster_property_set><nvpair "
@@ -46,9 +45,7 @@ MOCK(bool, qm__cib_load, int64_t deadline, xmlDoc **doc, xmlNode **root,
         now.off ? "false" : "true", now.twin ? "one;two" : "one", "two",
         now.returned ? "member" : "down");
 
-    assert_true(qm__walk_parse(xml, "CIB", doc, error));
-    *root = xmlDocGetRootElement(*doc);
-    return true;
+    return qm__cib_parse(xml, ret, error);
 }
 
 MOCK(bool, qm__fencing_history, const char *name, int64_t deadline, int64_t *us,

@@ -5,8 +5,7 @@
  */
 #include "config.h"
 #include "unit.h"
-#include "base/node-state.h"
-#include "base/xml-walk.h"
+#include "models.h"
 
 static void
 both_spellings(void **state)
@@ -30,7 +29,7 @@ both_spellings(void **state)
         {"in_ccm='1766435841' crmd='online'", true},
         {"in_ccm='1766435841' crmd='offline'", false},
         /* only attributes of it are known yet */
-        {"uname='n1'", false},
+        {"", false},
         {"in_ccm='true'", false},
         {"crmd='online'", false},
         {"in_ccm='-1' crmd='1766435842'", false},
@@ -40,12 +39,9 @@ both_spellings(void **state)
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
         g_autofree char *text =
-            g_strdup_printf("<node_state %s/>", cases[i].attributes);
-        g_autoptr(xmlDoc) doc = NULL;
+            g_strdup_printf("<node_state uname='n1' %s/>", cases[i].attributes);
 
-        CHECK_OK(qm__walk_parse(text, "a state", &doc, &err));
-        if (qm__node_state_is_online(xmlDocGetRootElement(doc)) !=
-            cases[i].online)
+        if (cib_of(text)->states->online != cases[i].online)
             fail_msg("%s", cases[i].attributes);
     }
 }

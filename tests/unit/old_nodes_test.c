@@ -3,10 +3,11 @@
 /* Values are refused while a node's published facts show that it rejects them.
  */
 #include "config.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "ops/cluster/old-nodes.h"
 #include "rating/facts.h"
 #include "unit.h"
+#include "models.h"
 
 #define CEPH "ceph://u@m/pool/web"
 #define BAN(discovery)                                                         \
@@ -27,12 +28,9 @@ accepts(unsigned features, const char *constraint, const char *name,
         "cib>",
         constraint, QM_TOLD_FACTS, facts);
     g_autoptr(qm_config) config = qm__config_with(NULL, name, value);
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GError) why = NULL;
 
-    CHECK_OK(qm__walk_parse(text, "a CIB", &doc, &err));
-    return qm__old_nodes_accept_all(xmlDocGetRootElement(doc), "web", config,
-                                    &why);
+    return qm__old_nodes_accept_all(cib_of(text), "web", config, &why);
 }
 
 static void

@@ -13,6 +13,7 @@
 #include "pacemaker/placement.h"
 #include "pacemaker/settle.h"
 #include "base/timeouts.h"
+#include "models.h"
 
 static const char cib[] =
     "<cib><configuration><resources>"
@@ -39,7 +40,7 @@ wishes(const char *resource, const char *self)
     g_autoptr(GPtrArray) list = NULL;
     GString *text = g_string_new(NULL);
 
-    assert_true(qm__placement_parse_cib(cib, resource, self, &list, NULL));
+    list = qm__placement_of_cib(cib_of(cib), resource, self);
     for (guint i = 0; i < list->len; i++) {
         const qm_constraint *c = list->pdata[i];
 
@@ -73,14 +74,12 @@ static void
 no_xml_is_an_error(void **state)
 {
     g_autoptr(GError) error = NULL;
-    GPtrArray *list = NULL;
-    qm_placement p;
-    qm_place place;
+    qm_cib *model = NULL;
 
-    assert_false(qm__placement_parse_cib("<cib", "vm1", "n1", &list, &error));
+    assert_false(qm__cib_parse("<cib", &model, &error));
     assert_true(g_error_matches(error, QM_ERROR, QM_ERROR_CORRUPT));
-    assert_null(list);
-    assert_false(qm__placement_parse_status("", "vm1", "n1", &p, &place, NULL));
+    assert_null(model);
+    assert_false(qm__status_parse("", &(qm_status *){NULL}, NULL));
 }
 
 #define NODE(name, flags) "<node name='" name "' id='1' " flags "/>"
@@ -110,8 +109,7 @@ sees_a_resource(void **state)
     qm_placement p;
     qm_place place;
 
-    assert_true(
-        qm__placement_parse_status(status, "vm1", "n1", &p, &place, NULL));
+    qm__placement_of_status(status_of(status), "vm1", "n1", &p, &place);
     assert_true(p.found && p.ours && p.managed && !p.failed && !p.blocked);
     assert_string_equal(p.pending, "Migrating");
     assert_int_equal(g_strv_length(p.nodes), 2);
@@ -134,8 +132,7 @@ sees_what_goes_on_by_the_role(void **state)
         qm_placement p;
         qm_place place;
 
-        assert_true(
-            qm__placement_parse_status(xml, "vm1", "n1", &p, &place, NULL));
+        qm__placement_of_status(status_of(xml), "vm1", "n1", &p, &place);
         if (i < 3)
             assert_string_equal(p.pending, roles[i]);
         else
@@ -150,8 +147,7 @@ sees_one_that_is_off(void **state)
     qm_placement p;
     qm_place place;
 
-    assert_true(
-        qm__placement_parse_status(status, "ip", "n2", &p, &place, NULL));
+    qm__placement_of_status(status_of(status), "ip", "n2", &p, &place);
     assert_true(p.found && !p.ours && p.failed);
     assert_null(p.pending);
     assert_int_equal(g_strv_length(p.nodes), 0);
@@ -165,12 +161,10 @@ sees_what_is_not_there(void **state)
     qm_placement p;
     qm_place place;
 
-    assert_true(
-        qm__placement_parse_status(status, "vm9", "n9", &p, &place, NULL));
+    qm__placement_of_status(status_of(status), "vm9", "n9", &p, &place);
     assert_false(p.found || place.found);
     qm__placement_clear_look(&p);
-    assert_true(
-        qm__placement_parse_status(status, "vm1", "n3", &p, &place, NULL));
+    qm__placement_of_status(status_of(status), "vm1", "n3", &p, &place);
     assert_true(place.found && !place.online && place.unusable);
     qm__placement_clear_look(&p);
 }

@@ -5,6 +5,8 @@
 #include <libxml/xpath.h>
 #include "pacemaker/probe-history.h"
 #include "unit.h"
+#include "base/xml-walk.h"
+#include "models.h"
 
 #define OP(id, operation, status, code, magic)                                 \
     "<lrm_rsc_op id='web_" id "_0' operation='" operation                      \
@@ -14,24 +16,22 @@
 #define PROBED(magic)      RUNNING("last", magic) RUNNING("last_failure", magic)
 
 /* @history is n2's; n1 has a duplicate of its own. */
-static xmlDoc *
+static qm_cib *
 cib_with(const char *history)
 {
     g_autofree char *text =
         g_strdup_printf("<cib><status><node_state uname='n1'>%s</node_state>"
                         "<node_state uname='n2'>%s</node_state></status></cib>",
                         PROBED("1"), history);
-    xmlDoc *doc = NULL;
 
-    CHECK_OK(qm__walk_parse(text, "cib", &doc, &err));
-    return doc;
+    return cib_of(text);
 }
 
 static int
 count_matches(const char *xpath, const char *history)
 {
-    g_autoptr(xmlDoc) doc = cib_with(history);
-    xmlXPathContext *context = xmlXPathNewContext(doc);
+    g_autoptr(xmlDoc) tree = xmlParseDoc(BAD_CAST cib_with(history)->text);
+    xmlXPathContext *context = xmlXPathNewContext(tree);
     xmlXPathObject *found = xmlXPathEvalExpression(BAD_CAST xpath, context);
     int count = xmlXPathNodeSetGetLength(found->nodesetval);
 
@@ -43,9 +43,8 @@ count_matches(const char *xpath, const char *history)
 static void
 a_later_failure_is_not_matched(void **state)
 {
-    g_autoptr(xmlDoc) doc = cib_with(PROBED("2"));
-    g_autofree char *xpath =
-        qm__probe_duplicate_find(xmlDocGetRootElement(doc), "web", "n2");
+    const qm_cib *cib = cib_with(PROBED("2"));
+    g_autofree char *xpath = qm__probe_duplicate_find(cib, "web", "n2");
 
     assert_non_null(xpath);
     assert_int_equal(count_matches(xpath, PROBED("2")), 1);
@@ -69,10 +68,9 @@ other_entries_stay(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(histories); i++) {
-        g_autoptr(xmlDoc) doc = cib_with(histories[i]);
+        const qm_cib *cib = cib_with(histories[i]);
 
-        assert_null(
-            qm__probe_duplicate_find(xmlDocGetRootElement(doc), "web", "n2"));
+        assert_null(qm__probe_duplicate_find(cib, "web", "n2"));
     }
 }
 

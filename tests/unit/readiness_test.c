@@ -8,6 +8,7 @@
 #include "base/timeouts.h"
 #include "rating/readiness.h"
 #include "unit.h"
+#include "models.h"
 
 #define NOW    (INT64_C(1790000000) * QM_S)
 #define MINUTE (60 * QM_S)
@@ -43,8 +44,7 @@ expect(const char *n2, const char *n3, const char *more, int64_t now,
     add_node(cib, "n1", PASSED, "");
     add_node(cib, "n2", n2, "");
     add_node(cib, "n3", n3, more);
-    CHECK_OK(qm__told_parse(g_string_append(cib, "</status></cib>")->str, &told,
-                            &err));
+    told = qm__told_read(cib_of(g_string_append(cib, "</status></cib>")->str));
     r = qm__readiness_read(told, now);
     text = qm__readiness_summary(r, "vm", "n1");
     assert_string_equal(text, summary);

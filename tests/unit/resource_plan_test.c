@@ -5,6 +5,7 @@
 #include <string.h>
 #include "ops/resource/resource-plan.h"
 #include "unit.h"
+#include "models.h"
 
 #define CIB(status)                                                            \
     "<cib><configuration><resources/></configuration><status><node_state "     \
@@ -16,22 +17,13 @@
 
 static const qm_op_context ctx;
 
-static xmlNode *
-parse(const char *text, xmlDoc **doc)
-{
-    CHECK_OK(qm__walk_parse(text, "cib", doc, &err));
-    return xmlDocGetRootElement(*doc);
-}
-
 static void
 history_of_a_deleted_resource_is_no_conflict(void **state)
 {
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(qm_vm_config) p = NULL;
-    xmlNode *cib = parse(CIB("<lrm id='1'><lrm_resources><lrm_resource "
+    qm_cib *cib = cib_of(CIB("<lrm id='1'><lrm_resources><lrm_resource "
                              "id='web'/><lrm_resource id='quickmigd'/>"
-                             "</lrm_resources></lrm>"),
-                         &doc);
+                             "</lrm_resources></lrm>"));
 
     CHECK_OK(qm__vm_config_plan(cib, "web", "/v", NULL, 1, 1, false, &p, &err));
     assert_string_equal(p->id, "web");
@@ -41,14 +33,13 @@ history_of_a_deleted_resource_is_no_conflict(void **state)
 static char *
 planned(const char *cib, bool has_agent, const char *choice, GStrv more)
 {
-    g_autoptr(xmlDoc) doc = NULL;
     qm_vm_config p = {
         .id = (char *) "web", .vault = (char *) "/v", .more = more};
     g_autofree char *command = NULL;
     const char *begin;
 
-    if (!qm__vm_checks_plan(&ctx, cib != NULL ? parse(cib, &doc) : NULL,
-                            has_agent, choice, &p.checks, NULL))
+    if (!qm__vm_checks_plan(&ctx, cib != NULL ? cib_of(cib) : NULL, has_agent,
+                            choice, &p.checks, NULL))
         return NULL;
     command = qm__primitive_crm(&p);
     begin = strstr(command, "vault=/v ") + strlen("vault=/v ");

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "unit.h"
 #include "pacemaker/quorum.h"
-#include "pacemaker/schedule.h"
+#include "pacemaker/simulate/schedule.h"
 
 /* The transition names the same resource again, and is not what is asked for.
  */

@@ -11,8 +11,7 @@
 #include "send/send.h"
 #include "unit.h"
 
-bool __wrap_qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
-                         GError **error);
+bool __wrap_qm__cib_load(int64_t deadline, qm_cib **ret, GError **error);
 bool
 __wrap_qm__cluster_open(int64_t deadline, qm_cluster **ret, GError **error);
 bool __wrap_qm__vm_ref_find(const qm_op_context *ctx, const char *what,
@@ -30,14 +29,11 @@ fails(qm_error_code code, GError **error)
 }
 
 bool
-__wrap_qm__cib_load(int64_t deadline, xmlDoc **ret_doc, xmlNode **ret_root,
-                    GError **error)
+__wrap_qm__cib_load(int64_t deadline, qm_cib **ret, GError **error)
 {
     if (cib == NULL)
         return fails(QM_ERROR_IO, error);
-    assert_true(qm__walk_parse(cib, "it", ret_doc, NULL));
-    *ret_root = xmlDocGetRootElement(*ret_doc);
-    return true;
+    return qm__cib_parse(cib, ret, error);
 }
 
 bool

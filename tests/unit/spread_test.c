@@ -9,6 +9,7 @@
 #include "base/timeouts.h"
 #include "rating/spread.h"
 #include "unit.h"
+#include "models.h"
 
 typedef struct {
     const char *what;
@@ -144,8 +145,6 @@ spread(const row *r)
 {
     g_autoptr(GString) cib = g_string_new(NULL);
     g_autoptr(GString) monitor = g_string_new(NULL);
-    g_autoptr(xmlDoc) cib_doc = NULL;
-    g_autoptr(xmlDoc) monitor_doc = NULL;
     g_autoptr(qm_given) given = NULL;
     g_autoptr(qm_told) told = NULL;
 
@@ -165,11 +164,9 @@ spread(const row *r)
     if (r->setting[0] != '\0')
         CHECK_OK(qm__cib_given(cib->str, "n1", qm__deadline_in(20 * QM_S),
                                &given, &err));
-    CHECK_OK(qm__told_parse(cib->str, &told, &err));
-    CHECK_OK(qm__walk_parse(cib->str, "cib", &cib_doc, &err));
-    CHECK_OK(qm__walk_parse(monitor->str, "monitor", &monitor_doc, &err));
-    return qm__spread_read(xmlDocGetRootElement(cib_doc),
-                           xmlDocGetRootElement(monitor_doc), told, given);
+    told = qm__told_read(cib_of(cib->str));
+    return qm__spread_read(cib_of(cib->str), status_of(monitor->str), told,
+                           given);
 }
 
 /* --- tests --- */

@@ -6,6 +6,7 @@
 #include "config.h"
 #include "engine/action/stop-request.h"
 #include "unit.h"
+#include "models.h"
 
 #define NOW 1000000
 
@@ -20,12 +21,9 @@ action_for(const char *request, const char *role, uint64_t generation,
         "value='%s'/>"
         "</meta_attributes></primitive></resources></configuration></cib>",
         role, request);
-    g_autoptr(xmlDoc) doc = NULL;
     qm_stop action;
 
-    CHECK_OK(qm__walk_parse(cib, "the CIB", &doc, &err));
-    return qm__stop_request_find(xmlDocGetRootElement(doc), "web", generation,
-                                 now_s, &action)
+    return qm__stop_request_find(cib_of(cib), "web", generation, now_s, &action)
                ? action
                : QM_STOP_SAVE;
 }

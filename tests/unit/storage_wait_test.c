@@ -7,6 +7,7 @@
 #include "pacemaker/fail-count.h"
 #include "scratch_dir.h"
 #include "unit.h"
+#include "models.h"
 
 #define T0 (5000 * QM_S)
 
@@ -109,11 +110,9 @@ failures_that_count(void **state)
             "</operations></primitive><node_state uname='n1'>%s</node_state>"
             "<node_state uname='n2'>%s</node_state></cib>",
             rows[i].on_fail, FAILURE("start", "2", "1"), rows[i].history);
-        g_autoptr(xmlDoc) doc = NULL;
 
-        CHECK_OK(qm__walk_parse(text, "cib", &doc, &err));
-        if (qm__failed_start_find(xmlDocGetRootElement(doc), "a", "n2",
-                                  rows[i].timed_out) != rows[i].expected)
+        if (qm__failed_start_find(cib_of(text), "a", "n2", rows[i].timed_out) !=
+            rows[i].expected)
             fail_msg("row %zu", i);
     }
 }

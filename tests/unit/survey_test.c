@@ -11,6 +11,7 @@
 #include "node/survey.h"
 #include "unit.h"
 #include "vault_fixture.h"
+#include "models.h"
 
 #define VM(id)                                                                 \
     "<primitive id='" id                                                       \
@@ -43,8 +44,8 @@ read_vms(const char *dir)
 {
     GPtrArray *vms = NULL;
 
-    CHECK_OK(survey_vms_read(cib, NULL, dir, &self, qm__deadline_in(30 * QM_S),
-                             &vms, &err));
+    vms = survey_vms_read(cib_of(cib), NULL, dir, &self,
+                          qm__deadline_in(30 * QM_S));
     assert_int_equal(vms->len, 2);
     return vms;
 }
@@ -114,8 +115,8 @@ all_new_ones_are_read_at_once(void **state)
         give(given, id, f->dir);
     }
     g_string_append(text, "</cib>");
-    CHECK_OK(survey_vms_read(text->str, given, dir, &self,
-                             qm__deadline_in(30 * QM_S), &vms, &err));
+    vms = survey_vms_read(cib_of(text->str), given, dir, &self,
+                          qm__deadline_in(30 * QM_S));
     assert_int_equal(vms->len, 40);
     for (int i = 0; i < 40; i++) {
         g_autofree char *copy = g_strdup_printf("%s/v%d.xml", dir, i);
@@ -153,8 +154,8 @@ a_disk_that_is_back_is_soon_known(void **state)
         make_older(dir, name, 600);
     }
     g_string_append(text, "</cib>");
-    CHECK_OK(survey_vms_read(text->str, given, dir, &self,
-                             qm__deadline_in(30 * QM_S), &vms, &err));
+    vms = survey_vms_read(cib_of(text->str), given, dir, &self,
+                          qm__deadline_in(30 * QM_S));
     assert_null(((survey_vm *) vms->pdata[0])->problem);
     assert_false(g_file_test(disks, G_FILE_TEST_EXISTS));
     forget(dir);
@@ -188,8 +189,8 @@ others_do_not_wait_for_what_fails(void **state)
     for (int survey = 0; survey < 2; survey++) {
         g_autoptr(GPtrArray) vms = NULL;
 
-        CHECK_OK(survey_vms_read(text->str, given, dir, &self,
-                                 qm__deadline_in(30 * QM_S), &vms, &err));
+        vms = survey_vms_read(cib_of(text->str), given, dir, &self,
+                              qm__deadline_in(30 * QM_S));
         for (guint i = 0; i < vms->len; i++) {
             const survey_vm *vm = vms->pdata[i];
 

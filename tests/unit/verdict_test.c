@@ -8,6 +8,7 @@
 #include <string.h>
 #include "rating/verdict.h"
 #include "unit.h"
+#include "models.h"
 
 #define NODES 3
 
@@ -44,7 +45,7 @@ everybody(const node *nodes)
             n->old ? "" : ",&quot;yields&quot;:1");
     }
     g_string_append(cib, "</status></cib>");
-    CHECK_OK(qm__told_parse(cib->str, &told, &err));
+    told = qm__told_read(cib_of(cib->str));
     return told;
 }
 
@@ -216,7 +217,7 @@ beside(const char *says, const char *name, const char *value)
         says, name, value);
     qm_told *told = NULL;
 
-    CHECK_OK(qm__told_parse(cib, &told, &err));
+    told = qm__told_read(cib_of(cib));
     return told;
 }
 
@@ -268,7 +269,7 @@ takes_vms(const char *configured, const char *until_reboot)
         configured, until_reboot);
     g_autoptr(qm_told) told = NULL;
 
-    CHECK_OK(qm__told_parse(cib, &told, &err));
+    told = qm__told_read(cib_of(cib));
     return qm__told_is_online(told, "n1");
 }
 

@@ -3,9 +3,9 @@
 /*
  * Without its file server a guest can be neither saved nor shut down, and its
  * QEMU may be unable to exit.  Killing it loses the memory, and a failed stop
- * gets the node fenced.  So the stop sets a hold (pacemaker/stop-hold.h) and
- * fails.  Pacemaker then starts the VM nowhere else, and quickmigd clears the
- * failure when the server is back.
+ * gets the node fenced.  So the stop sets a hold (pacemaker/edit/stop-hold.h)
+ * and fails.  Pacemaker then starts the VM nowhere else, and quickmigd clears
+ * the failure when the server is back.
  *
  * /var/lib/quickmig/postponed/RESOURCE holds "UUID MOUNT", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
@@ -18,7 +18,7 @@
 #include "engine/engine-private.h"
 #include "virt/stall.h"
 #include "pacemaker/change.h"
-#include "pacemaker/stop-hold.h"
+#include "pacemaker/edit/stop-hold.h"
 #include "postpone.h"
 #include "engine/outage/share-outage.h"
 #include "stop-request.h"

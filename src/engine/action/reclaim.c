@@ -16,7 +16,6 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "engine/definition/definition-sync.h"
 #include "engine/hotplug/ungated-luns.h"
@@ -206,21 +205,14 @@ is_behind(const qm_engine *e, uint64_t generation)
 static bool
 is_managed(const qm_engine *e)
 {
-    g_autofree char *text = NULL, *managed = NULL, *maintenance = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib, *resource;
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *r;
 
-    if (e->resource == NULL ||
-        !qm__cib_query(qm__engine_call(e, e->t.work), &text, NULL) ||
-        !qm__walk_parse(text, "the CIB", &doc, NULL))
-        return false;
-    cib = xmlDocGetRootElement(doc);
-    resource = qm__walk_find(cib, "primitive", e->resource);
-    if (resource == NULL)
-        return false;
-    managed = qm__cib_meta(cib, resource, "is-managed");
-    maintenance = qm__cib_meta(cib, resource, "maintenance");
-    return qm__cib_bool(managed, true) && !qm__cib_bool(maintenance, false);
+    return e->resource != NULL &&
+           qm__cib_load(qm__engine_call(e, e->t.work), &cib, NULL) &&
+           (r = qm__cib_primitive(cib, e->resource)) != NULL &&
+           qm__cib_bool(qm__cib_meta(cib, r, "is-managed"), true) &&
+           !qm__cib_bool(qm__cib_meta(cib, r, "maintenance"), false);
 }
 
 /* The LUNs that an earlier run has left reserved; they refuse this guest. */

@@ -8,7 +8,6 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "stop-request.h"
 #include "engine/engine-private.h"
@@ -49,18 +48,13 @@ parse(const char *text, uint64_t generation, int64_t now_s, qm_stop *ret_action)
 }
 
 bool
-qm__stop_request_find(xmlNode *cib, const char *resource, uint64_t generation,
-                      int64_t now_s, qm_stop *ret_action)
+qm__stop_request_find(const qm_cib *cib, const char *resource,
+                      uint64_t generation, int64_t now_s, qm_stop *ret_action)
 {
-    xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
-    g_autofree char *role = NULL, *request = NULL;
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
+    const char *request = r != NULL ? qm__attr(r->meta, QM_STOP_REQUEST) : NULL;
 
-    if (primitive == NULL)
-        return false;
-    role = qm__cib_meta(cib, primitive, "target-role");
-    request = qm__cib_value(cib, primitive, "meta_attributes", QM_STOP_REQUEST);
-    return request != NULL && role != NULL &&
-           g_ascii_strcasecmp(role, "Stopped") == 0 &&
+    return request != NULL && qm__cib_is_stopped(cib, r) &&
            parse(request, generation, now_s, ret_action);
 }
 
@@ -69,15 +63,15 @@ qm__stop_request_apply(qm_engine *e)
 {
     int64_t deadline = qm__engine_call(e, qm__deadline_in(QUERY_TIME));
     qm_stop before = e->params.stop_action;
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autofree char *text = NULL;
 
     /* Without an answer stop_action applies; the command checks the result. */
-    if (e->resource == NULL || !qm__cib_query(deadline, &cib, NULL) ||
-        strstr(cib, QM_STOP_REQUEST) == NULL ||
-        !qm__walk_parse(cib, "the CIB", &doc, NULL) ||
-        !qm__stop_request_find(xmlDocGetRootElement(doc), e->resource,
-                               e->record.generation, g_get_real_time() / QM_S,
+    if (e->resource == NULL || !qm__cib_query(deadline, &text, NULL) ||
+        strstr(text, QM_STOP_REQUEST) == NULL ||
+        !qm__cib_parse(text, &cib, NULL) ||
+        !qm__stop_request_find(cib, e->resource, e->record.generation,
+                               g_get_real_time() / QM_S,
                                &e->params.stop_action))
         return false;
     if (e->params.stop_action != before)

@@ -8,8 +8,8 @@
  * stop_action for one stop.  It is a meta attribute of the resource:
  * "ACTION:GENERATION:EXPIRY", the last in seconds since 1970.
  */
-#include "base/xml-walk.h"
 #include "engine/engine.h"
+#include "pacemaker/model/cib-model.h"
 
 #define QM_STOP_REQUEST "quickmig-stop"
 
@@ -17,8 +17,8 @@
 char *qm__stop_request_new(qm_stop action, uint64_t generation, int64_t now_s);
 /* false: @cib has no valid request for this run of @resource.  Pure. */
 bool
-qm__stop_request_find(xmlNode *cib, const char *resource, uint64_t generation,
-                      int64_t now_s, qm_stop *ret_action);
+qm__stop_request_find(const qm_cib *cib, const char *resource,
+                      uint64_t generation, int64_t now_s, qm_stop *ret_action);
 /* Reads the CIB.  true: there is a request for e->record's generation, and
  * e->params.stop_action is set to it. */
 bool qm__stop_request_apply(qm_engine *e);

@@ -9,7 +9,7 @@
 #include <string.h>
 #include "copy-edits.h"
 #include "engine/engine-private.h"
-#include "pacemaker/vm-size.h"
+#include "pacemaker/edit/vm-size.h"
 
 /* Zero if @xml does not parse. */
 static qm_vm_size

@@ -21,15 +21,6 @@
 #define LOOK_AGAIN (100 * QM_MS)
 
 static bool
-read_cib(qm_engine *e, xmlDoc **ret, GError **error)
-{
-    g_autofree char *text = NULL;
-
-    return qm__cib_query(qm__engine_call(e, e->t.end), &text, error) &&
-           qm__walk_parse(text, "the cluster's configuration", ret, error);
-}
-
-static bool
 may_be_below(const qm_engine *e)
 {
     const char *dir = qm__vault_directory(e->url);
@@ -41,14 +32,14 @@ bool
 qm__engine_find_mount(qm_engine *e, GError **error)
 {
     g_autoptr(GPtrArray) carriers = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     const qm_carrier *c;
 
     if (!may_be_below(e))
         return true;
-    if (!read_cib(e, &doc, error))
+    if (!qm__cib_load(qm__engine_call(e, e->t.end), &cib, error))
         return false;
-    carriers = qm__carriers(xmlDocGetRootElement(doc));
+    carriers = qm__carriers(cib);
     c = qm__carrier_of_mount(carriers, qm__vault_path(e->url), true);
     if (c == NULL)
         return true;
@@ -99,12 +90,12 @@ bool
 qm__engine_moves_along(qm_engine *e)
 {
     g_autoptr(GPtrArray) carriers = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (e->resource == NULL || !qm__engine_need_xml(e, NULL) ||
         (!may_be_below(e) && e->dom->n_disks == e->dom->disks->len) ||
-        !read_cib(e, &doc, NULL))
+        !qm__cib_load(qm__engine_call(e, e->t.end), &cib, NULL))
         return false;
-    carriers = qm__carriers_of(xmlDocGetRootElement(doc), e->resource);
+    carriers = qm__carriers_of(cib, e->resource);
     return carriers->len > 0;
 }

@@ -4,9 +4,7 @@
 #include <poll.h>
 #include <string.h>
 #include "attached-disks.h"
-#include "base/node-state.h"
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 #include "ops/cluster/resource-wait.h"
 #include "rating/facts.h"
 #include "storage/attached.h"
@@ -53,25 +51,21 @@ qm__attached_disks_count(const qm_domxml *dom)
 
 /* A node that is off or has no quickmigd publishes nothing. */
 static bool
-knows(xmlNode *cib, const char *node)
+knows(const qm_cib *cib, const char *node)
 {
-    g_autofree char *text =
+    const char *text =
         node != NULL ? qm__cib_transient(cib, node, ATTRIBUTE) : NULL;
 
     return qm__facts_have(text, QM_FEATURE_RESERVES);
 }
 
 bool
-qm__attached_disks_reservable(xmlNode *cib, const qm_domxml *dom)
+qm__attached_disks_reservable(const qm_cib *cib, const qm_domxml *dom)
 {
-    xmlNode *n = NULL;
-
     if (qm__attached_disks_count(dom) == 0)
         return false;
-    while ((n = qm__cib_next(cib, n, "node")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "uname");
-
-        if (!knows(cib, node))
+    QM_EACH (n, cib->nodes) {
+        if (!knows(cib, n->name))
             return false;
     }
     return true;
@@ -90,47 +84,28 @@ qm__attached_disks_warning(unsigned luns)
 /* Waiting is useless for a node that is off, or that runs an earlier release
  * and has already published its facts. */
 static bool
-more_will_tell(xmlNode *cib)
+more_will_tell(const qm_cib *cib)
 {
     unsigned nodes = 0, up = 0, told = 0;
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(cib, n, "node")) != NULL)
+    QM_EACH (n, cib->nodes)
         nodes++;
-    while ((n = qm__cib_next(cib, n, "node_state")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "uname");
-        g_autofree char *text =
-            node != NULL ? qm__cib_transient(cib, node, ATTRIBUTE) : NULL;
+    QM_EACH (n, cib->states) {
+        const char *text = qm__cib_transient(cib, n->name, ATTRIBUTE);
 
-        up += qm__node_state_is_online(n);
+        up += n->online;
         told += text != NULL;
     }
     return up >= nodes && told < nodes;
 }
 
-/* Of what the first VM of a cluster brings, nothing but quickmigd. */
-char *
-qm__daemon_clone_xml(const qm_vm_config *plan, GError **error)
-{
-    g_autofree char *all = qm__vm_config_xml(plan, true), *clone = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-
-    if (!qm__walk_parse(all, "the new resources", &doc, error))
-        return NULL;
-    clone = qm__walk_text(
-        doc, qm__cib_next(xmlDocGetRootElement(doc), NULL, "clone"));
-    return g_strdup_printf("<configuration><resources>%s</resources>"
-                           "</configuration>",
-                           clone);
-}
-
 static bool
 bring_daemon(const qm_op_context *ctx, qm_vm_config *plan, GError **error)
 {
-    g_autofree char *xml = qm__daemon_clone_xml(plan, error);
+    g_autofree char *xml = qm__daemon_clone_xml();
 
     qm__op_progress(ctx, "Asking the nodes whether they can reserve its disks");
-    if (xml == NULL || !qm__cib_apply(xml, error))
+    if (!qm__cib_apply(xml, error))
         return false;
     plan->daemon = false;
     plan->daemon_made = true;
@@ -149,14 +124,13 @@ qm__attached_disks_plan(const qm_op_context *ctx, const qm_domxml *dom,
     if (brings && !bring_daemon(ctx, plan, error))
         return false;
     while (brings && !plan->reserve && !qm__passed(deadline)) {
-        g_autoptr(xmlDoc) doc = NULL;
-        xmlNode *root;
+        g_autoptr(qm_cib) cib = NULL;
 
         (void) poll(NULL, 0, LOOK_MS);
-        if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
+        if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
             return false;
-        plan->reserve = qm__attached_disks_reservable(root, dom);
-        brings = more_will_tell(root);
+        plan->reserve = qm__attached_disks_reservable(cib, dom);
+        brings = more_will_tell(cib);
     }
     if (luns == 0 || plan->reserve)
         return true;

@@ -51,8 +51,8 @@ check_node(qm_nfs_server *server, const qm_nfs_client *c, qm_nfs_forecast *f,
 }
 
 static bool
-can_end(xmlNode *cib, const qm_nfs_mount *mount, bool nodes, qm_nfs_forecast *f,
-        GError **error)
+can_end(const qm_cib *cib, const qm_nfs_mount *mount, bool nodes,
+        qm_nfs_forecast *f, GError **error)
 {
     g_autoptr(GPtrArray) clients = qm__nfs_clients(cib);
     int64_t deadline = qm__deadline_in(AT_MOST);
@@ -73,7 +73,7 @@ can_end(xmlNode *cib, const qm_nfs_mount *mount, bool nodes, qm_nfs_forecast *f,
 }
 
 GPtrArray *
-qm__nfs_forecasts(xmlNode *cib, const GPtrArray *paths, bool nodes)
+qm__nfs_forecasts(const qm_cib *cib, const GPtrArray *paths, bool nodes)
 {
     GPtrArray *list = g_ptr_array_new_with_free_func(free_forecast);
     g_autoptr(GPtrArray) mounts = qm__nfs_mounts(paths);
@@ -101,10 +101,9 @@ qm__op_nfs_forecasts(const qm_op_context *ctx, const char *address,
                      GPtrArray **ret, GError **error)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new(), pools = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     pools = qm__pools_of(cib);
     for (guint i = 0; i < pools->len; i++) {

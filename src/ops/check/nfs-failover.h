@@ -7,8 +7,8 @@
  * How long a failover will wait for a failed node's locks on an NFS mount.  The
  * server is tested, not judged by its type.
  */
-#include "base/xml-walk.h"
 #include "ops/op.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef enum {
     QM_NFS_WAIT_NONE,    /* a survivor ends the lease */
@@ -27,7 +27,8 @@ typedef struct {
 
 /* GPtrArray of qm_nfs_forecast for the NFS mounts of @paths.  Takes at most a
  * few seconds.  @nodes: also check that the server knows each online node. */
-GPtrArray *qm__nfs_forecasts(xmlNode *cib, const GPtrArray *paths, bool nodes);
+GPtrArray *
+qm__nfs_forecasts(const qm_cib *cib, const GPtrArray *paths, bool nodes);
 /* The same for the cluster's pools, or only for the one at @address. */
 bool qm__op_nfs_forecasts(const qm_op_context *ctx, const char *address,
                           GPtrArray **ret, GError **error);

@@ -9,7 +9,6 @@
 #include <poll.h>
 #include <string.h>
 #include "hints/peer.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "rating/capacity.h"
 #include "ops/registry.h"
@@ -44,7 +43,7 @@ typedef struct {
     /* The cluster at the last poll. */
     qm_told *told;
     qm_readiness *readiness;
-    xmlDoc *status;
+    qm_status *status;
 } verification;
 
 static void
@@ -79,7 +78,7 @@ qm__verify_result_clear(qm_verify_result *result)
 /* --- the cluster --------------------------------------------------------- */
 
 static void
-read_owners(verification *v, xmlNode *cib, xmlNode *status)
+read_owners(verification *v, const qm_cib *cib, const qm_status *status)
 {
     g_autoptr(qm_capacity) placed = qm__capacity_read(cib, status);
 
@@ -103,24 +102,21 @@ forget_cluster(verification *v)
 {
     g_clear_pointer(&v->readiness, qm__readiness_free);
     g_clear_pointer(&v->told, qm__told_free);
-    g_clear_pointer(&v->status, xmlFreeDoc);
+    g_clear_pointer(&v->status, qm__status_free);
 }
 
 static bool
 read_cluster(verification *v, GError **error)
 {
-    g_autofree char *text = NULL;
-    g_autoptr(xmlDoc) cib = NULL;
-    xmlNode *status;
+    g_autoptr(qm_cib) cib = NULL;
 
     forget_cluster(v);
-    if (!qm__cib_query(qm__op_deadline(v->ctx), &text, error) ||
-        !qm__walk_parse(text, "the CIB", &cib, error) ||
-        !qm__status_load(qm__op_deadline(v->ctx), &v->status, &status, error))
+    if (!qm__cib_load(qm__op_deadline(v->ctx), &cib, error) ||
+        !qm__status_load(qm__op_deadline(v->ctx), &v->status, error))
         return false;
-    v->told = qm__told_read(xmlDocGetRootElement(cib));
+    v->told = qm__told_read(cib);
     v->readiness = qm__readiness_read(v->told, g_get_real_time());
-    read_owners(v, xmlDocGetRootElement(cib), status);
+    read_owners(v, cib, v->status);
     return true;
 }
 
@@ -128,16 +124,9 @@ read_cluster(verification *v, GError **error)
 static uint32_t
 online_id(const verification *v, const char *node)
 {
-    xmlNode *root = xmlDocGetRootElement(v->status), *at = NULL;
+    const qm_status_node *n = qm__status_host(v->status, node);
 
-    while ((at = qm__cib_next_host(root, at)) != NULL) {
-        g_autofree char *id = qm__walk_get(at, "id");
-
-        if (id != NULL && qm__walk_has(at, "name", node) &&
-            qm__walk_has(at, "online", "true"))
-            return (uint32_t) g_ascii_strtoull(id, NULL, 10);
-    }
-    return 0;
+    return n != NULL && n->online ? n->id : 0;
 }
 
 /* --- what to ask --------------------------------------------------------- */

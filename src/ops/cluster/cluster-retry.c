@@ -95,13 +95,11 @@ qm__await_idle(const qm_op_context *ctx, int64_t deadline, GError **error)
 /* --- constraints --------------------------------------------------------- */
 
 static bool
-withdraw(const char *cib, const char *resource, const char *from,
+withdraw(const qm_cib *cib, const char *resource, const char *from,
          const char *to, int64_t deadline, GError **error)
 {
-    g_autoptr(GPtrArray) found = NULL;
+    g_autoptr(GPtrArray) found = qm__placement_of_cib(cib, resource, from);
 
-    if (!qm__placement_parse_cib(cib, resource, from, &found, error))
-        return false;
     for (guint i = 0; i < found->len; i++) {
         const qm_constraint *c = found->pdata[i];
 
@@ -116,9 +114,9 @@ static bool
 withdraw_all(const GPtrArray *resources, const char *from, const char *to,
              int64_t deadline, GError **error)
 {
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_query(deadline, &cib, error))
+    if (!qm__cib_load(deadline, &cib, error))
         return false;
     for (guint i = 0; i < resources->len; i++)
         if (!withdraw(cib, resources->pdata[i], from, to, deadline, error))

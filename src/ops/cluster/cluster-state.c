@@ -2,7 +2,6 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "virt/health-report.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/quorum.h"
 #include "cluster-state.h"
@@ -11,9 +10,8 @@ bool
 qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error)
 {
     *ret = (qm_snapshot){0};
-    if (qm__cib_load(qm__op_deadline(ctx), &ret->cib_doc, &ret->cib, error) &&
-        qm__status_load(qm__op_deadline(ctx), &ret->monitor_doc, &ret->monitor,
-                        error))
+    if (qm__cib_load(qm__op_deadline(ctx), &ret->cib, error) &&
+        qm__status_load(qm__op_deadline(ctx), &ret->monitor, error))
         return true;
     qm__snapshot_clear(ret);
     return false;
@@ -21,13 +19,14 @@ qm__snapshot_read(const qm_op_context *ctx, qm_snapshot *ret, GError **error)
 
 /* Three or more nodes that are all online can lose any one. */
 static bool
-may_lose_quorum(xmlNode *monitor)
+may_lose_quorum(const qm_status *monitor)
 {
     unsigned online = 0, all = 0;
-    xmlNode *n = NULL;
 
-    for (; (n = qm__cib_next_host(monitor, n)) != NULL; all++)
-        online += qm__walk_has(n, "online", "true");
+    QM_EACH (n, monitor->hosts) {
+        all++;
+        online += n->online;
+    }
     return online < MAX(all, 3);
 }
 
@@ -50,12 +49,11 @@ qm__snapshot_add_reports(const qm_op_context *ctx, qm_snapshot *s)
 void
 qm__snapshot_clear(qm_snapshot *s)
 {
-    g_clear_pointer(&s->cib_doc, xmlFreeDoc);
-    g_clear_pointer(&s->monitor_doc, xmlFreeDoc);
+    g_clear_pointer(&s->cib, qm__cib_unref);
+    g_clear_pointer(&s->monitor, qm__status_free);
     g_clear_pointer(&s->readiness, qm__readiness_free);
     g_clear_pointer(&s->told, qm__told_free);
     g_clear_pointer(&s->health, g_hash_table_unref);
     g_clear_pointer(&s->quorum_needs, g_strfreev);
     g_clear_pointer(&s->capacities, g_hash_table_unref);
-    s->cib = s->monitor = NULL;
 }

@@ -6,13 +6,14 @@
 /*
  * The cluster at one moment.
  */
-#include "base/xml-walk.h"
 #include "ops/op.h"
 #include "rating/readiness.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 typedef struct {
-    xmlDoc *cib_doc, *monitor_doc;
-    xmlNode *cib, *monitor; /* both NULL: it does not answer */
+    qm_cib *cib;
+    qm_status *monitor; /* both NULL: it does not answer */
     /* The nodes' reports; NULL until qm__snapshot_add_reports(). */
     qm_told *told;
     qm_readiness *readiness;

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "dependencies.h"
-#include "pacemaker/cib-read.h"
+#include "pacemaker/simulate/related.h"
 
 typedef struct {
     const char *id, *group; /* @group NULL: none */
@@ -10,12 +10,9 @@ typedef struct {
 } reader;
 
 static bool
-names_it(const reader *s, const xmlNode *n, const char *attribute)
+names_it(const reader *s, const char *name)
 {
-    g_autofree char *name = qm__walk_get(n, attribute);
-
-    return name != NULL &&
-           (g_strcmp0(name, s->id) == 0 || g_strcmp0(name, s->group) == 0);
+    return name != NULL && (qm__same(name, s->id) || qm__same(name, s->group));
 }
 
 static void
@@ -25,98 +22,72 @@ clear_dependency(gpointer data)
     g_free(((qm_dependency *) data)->source);
 }
 
-bool
-qm__names_promoted(const xmlNode *n, const char *attribute)
-{
-    return qm__walk_has(n, attribute, "Promoted") ||
-           qm__walk_has(n, attribute, "Master") ||
-           qm__walk_has(n, attribute, "promote");
-}
-
-/* Takes @other. */
+/* @c NULL: an earlier member of its group; those are found backwards. */
 static void
-depend(reader *s, qm_relation how, char *other, const xmlNode *source,
-       bool promoted)
+depend(reader *s, qm_relation how, const char *other,
+       const qm_cib_constraint *c, const char *role)
 {
-    g_autofree char *id = qm__walk_get(source, "id");
-    qm_dependency d = {how, other, NULL, promoted};
+    qm_dependency d = {how, g_strdup(other), NULL, qm__names_promoted(role)};
 
     if (other == NULL)
         return;
-    d.source = g_strdup_printf(
-        "%s %s", qm__walk_is(source, "group") ? "group" : "constraint", id);
-    g_array_append_val(s->dependencies, d);
+    d.source = c != NULL ? g_strconcat("constraint ", c->id, NULL)
+                         : g_strconcat("group ", s->group, NULL);
+    g_array_insert_val(s->dependencies, c != NULL ? s->dependencies->len : 0,
+                       d);
 }
 
 /* A member depends on the earlier ones of its set.  Between sets, orders point
  * backwards and colocations forwards. */
 static void
-read_sets(reader *s, xmlNode *constraint, qm_relation how)
+read_sets(reader *s, const qm_cib_constraint *c, qm_relation how)
 {
-    xmlNode *own = NULL, *n = NULL;
+    const qm_cib_ref *own = c->refs;
     bool earlier = true;
 
-    while ((own = qm__cib_next(constraint, own, "resource_ref")) != NULL &&
-           !names_it(s, own, "id"))
-        continue;
-    while (own != NULL &&
-           (n = qm__cib_next(constraint, n, "resource_ref")) != NULL) {
-        const xmlNode *set = n->parent;
-
+    while (own != NULL && !names_it(s, own->id))
+        own = own->next;
+    if (own == NULL)
+        return;
+    QM_EACH (n, c->refs) {
         earlier = earlier && n != own;
-        if (set == own->parent
-                ? earlier && !qm__walk_has(set, "sequential", "false")
-                : earlier == (how == QM_AFTER) &&
-                      !qm__walk_has(set, "require-all", "false"))
-            depend(
-                s, how, qm__walk_get(n, "id"), constraint,
-                qm__names_promoted(set, how == QM_AFTER ? "action" : "role"));
+        if (n->set == own->set ? earlier && n->sequential
+                               : earlier == (how == QM_AFTER) && n->require_all)
+            depend(s, how, n->id, c, how == QM_AFTER ? n->action : n->role);
     }
 }
 
 static void
-read_constraint(reader *s, xmlNode *c)
+read_constraint(reader *s, const qm_cib_constraint *c)
 {
-    g_autofree char *text = qm__walk_get(c, "score");
-    int64_t score = qm__cib_score(text);
+    int64_t score = qm__cib_score(c->score);
+    qm_relation how = score > 0 ? QM_WITH : QM_APART;
 
-    if (qm__walk_is(c, "rsc_order")) {
-        if (qm__walk_has(c, "kind", "Optional") ||
-            qm__walk_has(c, "kind", "Serialize") ||
-            qm__walk_has(c, "score", "0") ||
-            qm__walk_has(c, "first-action", "stop") ||
-            qm__walk_has(c, "then-action", "stop"))
+    if (c->type == QM_ORDER) {
+        if (qm__order_is_optional(c) || qm__same(c->score, "0") ||
+            qm__same(c->first_action, "stop") ||
+            qm__same(c->then_action, "stop"))
             return;
-        if (names_it(s, c, "then"))
-            depend(s, QM_AFTER, qm__walk_get(c, "first"), c,
-                   qm__names_promoted(c, "first-action"));
+        if (names_it(s, c->then))
+            depend(s, QM_AFTER, c->first, c, c->first_action);
         read_sets(s, c, QM_AFTER);
-    } else if (qm__walk_is(c, "rsc_colocation") &&
-               ABS(score) == QM_SCORE_INFINITY) {
-        if (names_it(s, c, "rsc"))
-            depend(s, score > 0 ? QM_WITH : QM_APART,
-                   qm__walk_get(c, "with-rsc"), c,
-                   qm__names_promoted(c, "with-rsc-role"));
-        read_sets(s, c, score > 0 ? QM_WITH : QM_APART);
+    } else if (c->type == QM_COLOCATION && ABS(score) == QM_SCORE_INFINITY) {
+        if (names_it(s, c->rsc))
+            depend(s, how, c->with_rsc, c, c->with_rsc_role);
+        read_sets(s, c, how);
     }
 }
 
 GArray *
-qm__dependencies_read(xmlNode *constraints, const xmlNode *primitive)
+qm__dependencies_read(const qm_cib *cib, const qm_cib_rsc *primitive)
 {
-    const xmlNode *parent = primitive->parent;
-    g_autofree char *id = qm__walk_get(primitive, "id");
-    g_autofree char *group =
-        qm__walk_is(parent, "group") ? qm__walk_get(parent, "id") : NULL;
-    reader s = {id, group, g_array_new(FALSE, FALSE, sizeof(qm_dependency))};
+    reader s = {primitive->id, primitive->group,
+                g_array_new(FALSE, FALSE, sizeof(qm_dependency))};
 
     g_array_set_clear_func(s.dependencies, clear_dependency);
-    for (xmlNode *n = parent->children; group != NULL && n != primitive;
-         n = n->next)
-        if (qm__walk_is(n, "primitive"))
-            depend(&s, QM_WITH, qm__walk_get(n, "id"), parent, false);
-    for (xmlNode *c = constraints->children; c != NULL; c = c->next)
-        if (qm__walk_is(c, "rsc_order") || qm__walk_is(c, "rsc_colocation"))
-            read_constraint(&s, c);
+    for (const qm_cib_rsc *r = primitive->earlier; r != NULL; r = r->earlier)
+        depend(&s, QM_WITH, r->id, NULL, NULL);
+    QM_EACH (c, cib->constraints)
+        read_constraint(&s, c);
     return s.dependencies;
 }

@@ -6,9 +6,7 @@
 /*
  * The mandatory orders and colocations on which a primitive depends.  Pure.
  */
-#include "base/xml-walk.h"
-
-#define QM_SCORE_INFINITY 1000000
+#include "pacemaker/model/cib-model.h"
 
 typedef enum { QM_AFTER, QM_WITH, QM_APART } qm_relation;
 
@@ -20,8 +18,6 @@ typedef struct {
 } qm_dependency;
 
 /* GArray of qm_dependency, those of @primitive's group included. */
-GArray *qm__dependencies_read(xmlNode *constraints, const xmlNode *primitive);
-/* Does @n's @attribute name the promoted role, or its action? */
-bool qm__names_promoted(const xmlNode *n, const char *attribute);
+GArray *qm__dependencies_read(const qm_cib *cib, const qm_cib_rsc *primitive);
 
 #endif

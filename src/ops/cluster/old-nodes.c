@@ -2,18 +2,17 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "config/param-value.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "old-nodes.h"
 #include "ops/op.h"
-#include "pacemaker/cib-read.h"
 #include "rating/facts.h"
 
-#define NOT_CONFIGURED "6"
+#define NOT_CONFIGURED 6
 
 static qm_release
-release_of(xmlNode *cib, const char *node)
+release_of(const qm_cib *cib, const char *node)
 {
-    g_autofree char *facts = qm__cib_transient(cib, node, QM_TOLD_FACTS);
+    const char *facts = qm__cib_transient(cib, node, QM_TOLD_FACTS);
 
     if (facts == NULL || qm__facts_have(facts, QM_FEATURE_LENIENT))
         return QM_RELEASE_LENIENT;
@@ -24,56 +23,44 @@ release_of(xmlNode *cib, const char *node)
 }
 
 static bool
-is_excluded(xmlNode *cib, const char *resource, const char *node)
+is_excluded(const qm_cib *cib, const char *resource, const char *node)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(cib, n, "rsc_location")) != NULL)
-        if (qm__walk_has(n, "rsc", resource) && qm__walk_has(n, "node", node) &&
-            qm__walk_has(n, "score", "-INFINITY") &&
-            qm__walk_has(n, "resource-discovery", "never"))
+    QM_EACH (n, cib->constraints)
+        if (qm__same(n->rsc, resource) && qm__same(n->node, node) &&
+            qm__same(n->score, "-INFINITY") &&
+            qm__same(n->resource_discovery, "never"))
             return true;
     return false;
 }
 
 bool
-qm__old_nodes_accept(xmlNode *cib, const char *resource, const char *name,
+qm__old_nodes_accept(const qm_cib *cib, const char *resource, const char *name,
                      const char *value, GError **error)
 {
-    xmlNode *n = NULL;
-
-    while (value != NULL && cib != NULL &&
-           (n = qm__cib_next(cib, n, "node_state")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "uname");
-
-        if (node != NULL &&
-            !qm__parameter_suits(name, value, release_of(cib, node)) &&
-            !is_excluded(cib, resource, node))
+    QM_EACH (n, value != NULL && cib != NULL ? cib->states : NULL) {
+        if (!qm__parameter_suits(name, value, release_of(cib, n->name)) &&
+            !is_excluded(cib, resource, n->name))
             return qm__refuse(
                 error,
                 "the older quickmig on node %s rejects this value of %s, which "
                 "makes Pacemaker stop %s on all nodes: upgrade %s",
-                node, name, resource, node);
+                n->name, name, resource, n->name);
     }
     return true;
 }
 
 static bool
-has_old_node(xmlNode *cib)
+has_old_node(const qm_cib *cib)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(cib, n, "node_state")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "uname");
-
-        if (node != NULL && release_of(cib, node) != QM_RELEASE_LENIENT)
+    QM_EACH (n, cib->states) {
+        if (release_of(cib, n->name) != QM_RELEASE_LENIENT)
             return true;
     }
     return false;
 }
 
 bool
-qm__old_nodes_accept_all(xmlNode *cib, const char *resource,
+qm__old_nodes_accept_all(const qm_cib *cib, const char *resource,
                          const qm_config *config, GError **error)
 {
     size_t count;
@@ -90,13 +77,11 @@ qm__old_nodes_accept_all(xmlNode *cib, const char *resource,
 }
 
 char *
-qm__old_node_vetoing(xmlNode *cib, const char *resource)
+qm__old_node_vetoing(const qm_cib *cib, const char *resource)
 {
-    xmlNode *op = NULL;
-
-    while ((op = qm__cib_next(cib, op, "lrm_rsc_op")) != NULL)
-        if (qm__walk_has(op->parent, "id", resource) &&
-            qm__walk_has(op, "rc-code", NOT_CONFIGURED))
-            return qm__walk_get(op, "on_node");
+    QM_EACH (state, cib->states)
+        QM_EACH (a, state->history)
+            if (qm__same(a->resource, resource) && a->rc == NOT_CONFIGURED)
+                return g_strdup(a->on_node);
     return NULL;
 }

@@ -9,7 +9,7 @@
 #include <string.h>
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
-#include "pacemaker/placement-edit.h"
+#include "pacemaker/edit/draft.h"
 #include "pacemaker/quorum.h"
 #include "planning.h"
 
@@ -22,10 +22,10 @@ qm__planner_query(const qm_op_context *ctx, bool rated, qm_planner **ret,
 {
     int64_t deadline = MAX(qm__op_deadline(ctx), qm__deadline_in(CALL));
     g_autoptr(qm_given) given = NULL;
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (!(rated ? qm__cluster_given(NULL, deadline, &cib, &given, error)
-                : qm__cib_query(deadline, &cib, error)) ||
+                : qm__cib_load(deadline, &cib, error)) ||
         !qm__planner_new(cib, ret, error))
         return false;
     if (rated)
@@ -156,26 +156,20 @@ bool
 qm__plan_apply(const qm_planner *p, const qm_node_plan *plan,
                const char *standby, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *after = NULL;
+    g_autoptr(qm_draft) d = qm__draft_new(p->cib);
     bool pinned = false;
-    xmlNode *cib;
 
-    if (!qm__walk_parse(p->cib, "the cluster's configuration", &doc, error))
-        return false;
-    cib = xmlDocGetRootElement(doc);
     for (guint i = 0; i < plan->moves->len; i++) {
         const qm_planned_move *m =
             &g_array_index(plan->moves, qm_planned_move, i);
 
         if (m->pinned)
-            qm__edit_move(cib, QM_MOVE_PREFIX, m->resource, m->to);
+            qm__draft_move(d, QM_MOVE_PREFIX, m->resource, m->to);
         pinned = pinned || m->pinned;
     }
     if (!pinned)
         return standby == NULL || qm__node_set_standby(standby, true, error);
     if (standby != NULL)
-        qm__edit_standby(cib, standby, true);
-    after = qm__walk_text(doc, cib);
-    return qm__cib_patch(p->cib, after, error);
+        qm__draft_standby(d, standby, true);
+    return qm__draft_commit(d, error);
 }

@@ -6,12 +6,10 @@
 #include "config.h"
 #include <poll.h>
 #include <string.h>
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
 #include "pacemaker/probe-history.h"
 #include "resource-wait.h"
-#include "base/node-state.h"
 #include "base/timeouts.h"
 
 #define LOOK_MS 300
@@ -23,68 +21,58 @@
 /* --- probes -------------------------------------------------------------- */
 
 /* The node's probe of the resource that has ended; NULL: none yet. */
-static xmlNode *
-find_probe(xmlNode *state, const qm_expected_probe *sight)
+static const qm_cib_action *
+find_probe(const qm_node_state *state, const qm_expected_probe *sight)
 {
-    xmlNode *history = qm__walk_find(state, "lrm_resource", sight->id);
-
-    if (history != NULL && sight->provider != NULL &&
-        !qm__walk_has(history, "provider", sight->provider))
-        return NULL; /* of the agent that it had before */
-    for (xmlNode *op = history != NULL ? history->children : NULL; op != NULL;
-         op = op->next)
-        if (qm__walk_is(op, "lrm_rsc_op") &&
-            qm__walk_has(op, "operation", "monitor") &&
-            qm__walk_has(op, "interval", "0") &&
-            !qm__walk_has(op, "op-status", "-1"))
-            return op;
+    QM_EACH (a, state->history)
+        if (qm__same(a->resource, sight->id) &&
+            qm__same(a->operation, "monitor") && a->interval_ms == 0 &&
+            a->status != QM_EXEC_PENDING &&
+            (sight->provider == NULL || qm__same(a->provider, sight->provider)))
+            return a;
     return NULL;
 }
 
 /* Not there, or nothing there that could run it. */
 static bool
-is_nowhere(const xmlNode *probe)
+is_nowhere(const qm_cib_action *probe)
 {
-    return qm__walk_has(probe, "rc-code", G_STRINGIFY(OCF_NOT_RUNNING)) ||
-           qm__walk_has(probe, "rc-code", G_STRINGIFY(OCF_ERR_INSTALLED));
+    return probe->rc == OCF_NOT_RUNNING || probe->rc == OCF_ERR_INSTALLED;
 }
 
 static bool
-judge_probe(const xmlNode *probe, const char *node, bool expected,
+judge_probe(const qm_cib_action *probe, const char *node, bool expected,
             GError **error)
 {
-    g_autofree char *why = qm__walk_get(probe, "exit-reason");
-
-    if (expected ? qm__walk_has(probe, "rc-code", "0") : is_nowhere(probe))
+    if (expected ? probe->rc == 0 : is_nowhere(probe))
         return true;
     return qm__refuse(error,
                       expected ? "its agent does not find it on %s: %s"
                                : "it may run on %s already: %s",
                       node,
-                      why != NULL && *why != '\0' ? why : "its probe failed");
+                      probe->exit_reason != NULL && *probe->exit_reason != '\0'
+                          ? probe->exit_reason
+                          : "its probe failed");
 }
 
 bool
-qm__check_expected(xmlNode *cib, const qm_expected_probe *sight, bool *ret_done,
-                   GError **error)
+qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
+                   bool *ret_done, GError **error)
 {
-    xmlNode *state = NULL;
     bool seen = false;
 
     *ret_done = true;
-    while ((state = qm__cib_next(cib, state, "node_state")) != NULL) {
-        g_autofree char *node = qm__walk_get(state, "uname");
-        xmlNode *probe;
+    QM_EACH (state, cib->states) {
+        const qm_cib_action *probe;
 
-        if (!qm__node_state_is_online(state) ||
-            !qm__walk_has(state, "join", "member"))
+        if (!state->online || !state->joined)
             continue;
         seen = true;
         probe = find_probe(state, sight);
         if (probe == NULL)
             *ret_done = false;
-        else if (!judge_probe(probe, node, g_strcmp0(node, sight->node) == 0,
-                              error))
+        else if (!judge_probe(probe, state->name,
+                              g_strcmp0(state->name, sight->node) == 0, error))
             return false;
     }
     /* This node is online, so a status without any is incomplete. */
@@ -93,7 +81,8 @@ qm__check_expected(xmlNode *cib, const qm_expected_probe *sight, bool *ret_done,
 }
 
 bool
-qm__check_probes(xmlNode *cib, const char *id, bool *ret_done, GError **error)
+qm__check_probes(const qm_cib *cib, const char *id, bool *ret_done,
+                 GError **error)
 {
     const qm_expected_probe sight = {.id = id};
 
@@ -107,11 +96,10 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
     bool done = false;
 
     do {
-        g_autoptr(xmlDoc) doc = NULL;
-        xmlNode *root;
+        g_autoptr(qm_cib) cib = NULL;
 
-        if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root, error) ||
-            !qm__check_expected(root, sight, &done, error))
+        if (!qm__cib_load(qm__op_deadline(ctx), &cib, error) ||
+            !qm__check_expected(cib, sight, &done, error))
             return false;
     } while (!done && !qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);
     if (!done)

@@ -12,6 +12,7 @@
 #include "pacemaker/placement.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/vault/vault-access.h"
+#include "pacemaker/model/cib-model.h"
 
 /* What nodes have to see of a resource. */
 typedef struct {
@@ -26,13 +27,13 @@ bool
 qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
                    int64_t deadline, GError **error);
 /* The pure part.  @ret_done: all have probed it. */
-bool qm__check_expected(xmlNode *cib, const qm_expected_probe *sight,
+bool qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
                         bool *ret_done, GError **error);
 /* The same, of one that must be nowhere. */
 bool qm__await_probes(const qm_op_context *ctx, const char *id,
                       int64_t deadline, GError **error);
-bool
-qm__check_probes(xmlNode *cib, const char *id, bool *ret_done, GError **error);
+bool qm__check_probes(const qm_cib *cib, const char *id, bool *ret_done,
+                      GError **error);
 
 typedef enum {
     QM_AWAIT_STARTED,

@@ -11,9 +11,9 @@
 bool
 qm__role_start(const qm_op_context *ctx, const char *resource, GError **error);
 /* One CIB update sets the role and @request (engine/action/stop-request.h;
- * NULL: none), and ends all temporary settings (pacemaker/temporary.h).  The
- * stop still gets those: Pacemaker passes it the parameters of the last start
- * or reload. */
+ * NULL: none), and ends all temporary settings (pacemaker/edit/temporary.h).
+ * The stop still gets those: Pacemaker passes it the parameters of the last
+ * start or reload. */
 bool qm__role_stop(const qm_op_context *ctx, const char *resource,
                    const char *request, GError **error);
 /* Removes the request and temporary settings of an earlier command, and waits

@@ -8,7 +8,7 @@
 #include <string.h>
 #include "baseline-cpu.h"
 #include "domain/cpu.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "pacemaker/cib.h"
 #include "ops/registry.h"
 #include "xml-change.h"
@@ -143,14 +143,17 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         qm__op_register("vault set-cpu", request->vm);
     g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_told) told = NULL;
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     baseline b = {.cpus = g_ptr_array_new_with_free_func(free_cpu),
                   .nodes = g_ptr_array_new(),
                   .missing = g_ptr_array_new()};
     bool ok = qm__vm_ref_find(ctx, request->vm, &target, error) &&
-              qm__cib_query(qm__op_deadline(ctx), &cib, error) &&
-              qm__told_parse(cib, &told, error) &&
-              set_cpu(ctx, request->force, target, told, &b, ret, error);
+              qm__cib_load(qm__op_deadline(ctx), &cib, error);
+
+    if (ok) {
+        told = qm__told_read(cib);
+        ok = set_cpu(ctx, request->force, target, told, &b, ret, error);
+    }
 
     clear(&b);
     return ok;

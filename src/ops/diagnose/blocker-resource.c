@@ -9,83 +9,57 @@
 #include <string.h>
 #include "blocker.h"
 #include "ops/cluster/dependencies.h"
-#include "hints/told.h"
-#include "pacemaker/cib-read.h"
+#include "pacemaker/model/published.h"
 
 typedef struct {
-    xmlNode *cib, *monitor, *constraints, *primitive;
+    const qm_cib *cib;
+    const qm_status *monitor;
+    const qm_cib_rsc *primitive;
     const char *id;
-    char *group;            /* NULL: none */
+    const char *group;      /* NULL: none */
     GArray *dependencies;   /* qm_dependency */
     GHashTable *capacities; /* "ATTRIBUTE NODE" to what is free; may be NULL */
     bool failover; /* it runs, and what it is colocated with moves along */
 } subject;
 
+/* Is @name the resource or its group? */
 static bool
-is_true(const xmlNode *n, const char *name)
+names_it(const subject *s, const char *name)
 {
-    return qm__walk_has(n, name, "true");
-}
-
-/* Does @n's @attribute name the resource or its group? */
-static bool
-names_it(const subject *s, const xmlNode *n, const char *attribute)
-{
-    return qm__walk_has(n, attribute, s->id) ||
-           (s->group != NULL && qm__walk_has(n, attribute, s->group));
-}
-
-static int64_t
-score_of(const xmlNode *n, const char *attribute)
-{
-    g_autofree char *text = qm__walk_get(n, attribute);
-
-    return qm__cib_score(text);
+    return name != NULL && (qm__same(name, s->id) || qm__same(name, s->group));
 }
 
 /* --- dependencies -------------------------------------------------------- */
 
-/* On @node; NULL: anywhere. */
-static bool
-runs_on(xmlNode *resource, const char *node)
-{
-    xmlNode *at = NULL;
-
-    while ((at = qm__cib_next(resource, at, "node")) != NULL)
-        if (node == NULL || qm__walk_has(at, "name", node))
-            return true;
-    return false;
-}
-
 /* A primitive, group, clone or bundle in the status; NULL: a tag or template.
  */
-static xmlNode *
+static const qm_status_rsc *
 status_of(const subject *s, const char *id)
 {
-    xmlNode *all = qm__walk_child(s->monitor, "resources");
-
-    for (xmlNode *n = all; n != NULL; n = qm__walk_next(all, n))
-        if (!qm__walk_is(n, "node") && n->type == XML_ELEMENT_NODE &&
-            qm__walk_has(n, "id", id))
-            return n;
-    return NULL;
+    return g_hash_table_lookup(s->monitor->by_id, id);
 }
 
 /* All members of a group, or any instance of something else. */
 static bool
-is_active(xmlNode *status, bool promoted, const char *node)
+is_active(const subject *s, const qm_status_rsc *status, bool promoted,
+          const char *node)
 {
     bool any = false, all = true;
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(status, n, "resource")) != NULL) {
-        bool active =
-            runs_on(n, node) && (!promoted || qm__names_promoted(n, "role"));
+    QM_EACH (n, s->monitor->resources) {
+        const qm_status_rsc *up = n;
+        bool active;
 
+        while (up != NULL && up != status)
+            up = up->parent;
+        if (up == NULL)
+            continue;
+        active = qm__status_runs_on(n, node) &&
+                 (!promoted || qm__names_promoted(n->role));
         any = any || active;
         all = all && active;
     }
-    return qm__walk_is(status, "group") ? all : any;
+    return status->group ? all : any;
 }
 
 static qm_blocker *
@@ -94,10 +68,10 @@ missing_dependency(const subject *s)
     for (guint i = 0; i < s->dependencies->len; i++) {
         const qm_dependency *d =
             &g_array_index(s->dependencies, qm_dependency, i);
-        xmlNode *other = status_of(s, d->other);
+        const qm_status_rsc *other = status_of(s, d->other);
 
         if (d->how != QM_APART && other != NULL &&
-            !is_active(other, d->promoted, NULL))
+            !is_active(s, other, d->promoted, NULL))
             return qm__blocker_new(
                 QM_BLOCKER_DEPENDENCY,
                 g_strdup_printf("it depends on %s (%s), which is not %s",
@@ -111,21 +85,19 @@ missing_dependency(const subject *s)
 static qm_blocker *
 missing_ticket(const subject *s)
 {
-    xmlNode *c = NULL;
+    QM_EACH (c, s->cib->constraints) {
+        bool granted = false;
 
-    while ((c = qm__cib_next(s->constraints, c, "rsc_ticket")) != NULL) {
-        g_autofree char *id = qm__walk_get(c, "ticket");
-        const xmlNode *ticket;
-
-        if (id == NULL || !names_it(s, c, "rsc"))
+        if (c->ticket == NULL || !names_it(s, c->rsc))
             continue;
-        ticket = qm__walk_find(s->monitor, "ticket", id);
-        if (ticket == NULL || !qm__walk_has(ticket, "status", "granted") ||
-            is_true(ticket, "standby"))
+        QM_EACH (f, s->monitor->facts)
+            granted |=
+                f->kind == QM_STATUS_TICKET && qm__same(f->id, c->ticket);
+        if (!granted)
             return qm__blocker_new(
                 QM_BLOCKER_DEPENDENCY,
                 g_strdup_printf("it depends on ticket %s, which is not granted",
-                                id),
+                                c->ticket),
                 g_strdup("crm_ticket --info"));
     }
     return NULL;
@@ -134,28 +106,26 @@ missing_ticket(const subject *s)
 /* --- one node ------------------------------------------------------------ */
 
 static qm_blocker *
-node_state(const subject *s, const xmlNode *n, const char *node)
+node_state(const subject *s, const qm_status_node *n, const char *node)
 {
-    g_autofree char *health = qm__cib_property(s->cib, "node-health-strategy");
+    const char *health = qm__cib_property(s->cib, "node-health-strategy");
 
-    if (!is_true(n, "online") || is_true(n, "pending") ||
-        is_true(n, "shutdown"))
+    if (!n->online || n->pending || n->shutdown)
         return qm__blocker_new(
             QM_BLOCKER_OFFLINE,
-            g_strdup(is_true(n, "pending")  ? "still joining the cluster"
-                     : is_true(n, "online") ? "shutting down"
-                                            : "offline"),
+            g_strdup(n->pending  ? "still joining the cluster"
+                     : n->online ? "shutting down"
+                                 : "offline"),
             g_strdup_printf("systemctl start pacemaker   # on %s", node));
-    if (is_true(n, "standby") || is_true(n, "standby_onfail"))
+    if (n->standby || n->standby_onfail)
         return qm__blocker_new(QM_BLOCKER_STANDBY, g_strdup("in standby"),
                                g_strdup_printf("quickmig undrain %s", node));
-    if (is_true(n, "maintenance"))
+    if (n->maintenance)
         return qm__blocker_new(
             QM_BLOCKER_MAINTENANCE, g_strdup("in maintenance mode"),
             g_strdup_printf(
                 "crm_attribute --node %s --name maintenance --delete", node));
-    if (qm__walk_has(n, "health", "red") && health != NULL &&
-        strcmp(health, "none") != 0)
+    if (n->red && health != NULL && strcmp(health, "none") != 0)
         return qm__blocker_new(QM_BLOCKER_INELIGIBLE,
                                g_strdup("node health is red"),
                                g_strdup("crm_mon -1A"));
@@ -164,38 +134,34 @@ node_state(const subject *s, const xmlNode *n, const char *node)
 
 /* The rule that keeps a VM off the nodes whose quickmigd objects. */
 static qm_blocker *
-ineligible(const subject *s, xmlNode *location, const char *node)
+ineligible(const subject *s, const qm_cib_rule *rule, const char *node)
 {
     g_autofree char *verdict = g_strconcat(QM_TOLD_ELIGIBLE, s->id, NULL);
     g_autofree char *name = g_strconcat(QM_TOLD_REASON, s->id, NULL);
-    xmlNode *n = NULL;
-    char *reason;
+    const char *reason = qm__cib_transient(s->cib, node, name);
 
-    while ((n = qm__cib_next(location, n, "expression")) != NULL &&
-           !qm__walk_has(n, "attribute", verdict))
-        continue;
-    if (n == NULL || (reason = qm__cib_transient(s->cib, node, name)) == NULL)
-        return NULL;
-    return qm__blocker_new(QM_BLOCKER_INELIGIBLE, reason,
-                           g_strdup_printf("quickmig hosts %s", s->id));
+    QM_EACH (e, rule->expressions)
+        if (reason != NULL && qm__same(e->attribute, verdict))
+            return qm__blocker_new(QM_BLOCKER_INELIGIBLE, g_strdup(reason),
+                                   g_strdup_printf("quickmig hosts %s", s->id));
+    return NULL;
 }
 
 /* crm_mon names a ban by its constraint or by its rule. */
 static qm_blocker *
-explain_ban(const subject *s, const xmlNode *ban, const char *node)
+explain_ban(const subject *s, const char *ban, const char *node)
 {
-    g_autofree char *id = qm__walk_get(ban, "id");
-    xmlNode *rule = qm__walk_find(s->constraints, "rule", id);
-    xmlNode *location =
-        rule != NULL ? rule : qm__walk_find(s->constraints, "rsc_location", id);
-    qm_blocker *own = location != NULL ? ineligible(s, location, node) : NULL;
+    const char *id = ban;
+    qm_blocker *own;
 
-    if (own != NULL)
-        return own;
-    if (rule != NULL) {
-        g_free(id);
-        id = qm__walk_get(rule->parent, "id");
-    }
+    QM_EACH (c, s->cib->constraints)
+        QM_EACH (rule, c->rules) {
+            if (!qm__same(rule->id, ban) && !qm__same(c->id, ban))
+                continue;
+            if ((own = ineligible(s, rule, node)) != NULL)
+                return own;
+            id = c->id;
+        }
     return qm__blocker_new(
         QM_BLOCKER_CONSTRAINT, g_strdup_printf("banned by constraint %s", id),
         g_str_has_prefix(id, "cli-ban-")
@@ -209,12 +175,10 @@ explain_ban(const subject *s, const xmlNode *ban, const char *node)
 static qm_blocker *
 banned(const subject *s, const char *node)
 {
-    xmlNode *bans = qm__walk_child(s->monitor, "bans"), *n = NULL;
-
-    while (bans != NULL && (n = qm__cib_next(bans, n, "ban")) != NULL)
-        if (names_it(s, n, "resource") && qm__walk_has(n, "node", node) &&
-            score_of(n, "weight") == -QM_SCORE_INFINITY)
-            return explain_ban(s, n, node);
+    QM_EACH (f, s->monitor->facts)
+        if (f->kind == QM_STATUS_BAN && names_it(s, f->resource) &&
+            qm__same(f->node, node))
+            return explain_ban(s, f->id, node);
     return NULL;
 }
 
@@ -222,14 +186,9 @@ banned(const subject *s, const char *node)
 static qm_blocker *
 failed_before(const subject *s, const char *node)
 {
-    xmlNode *all = qm__walk_child(s->monitor, "node_history"), *n = NULL;
-
-    while (all != NULL &&
-           (n = qm__cib_next(all, n, "resource_history")) != NULL)
-        if (qm__walk_has(n, "id", s->id) &&
-            qm__walk_has(n->parent, "name", node) &&
-            score_of(n, "migration-threshold") > 0 &&
-            score_of(n, "fail-count") >= score_of(n, "migration-threshold"))
+    QM_EACH (f, s->monitor->facts)
+        if (f->kind == QM_STATUS_THRESHOLD && qm__same(f->resource, s->id) &&
+            qm__same(f->node, node))
             return qm__blocker_new(
                 QM_BLOCKER_INELIGIBLE,
                 g_strdup(
@@ -250,18 +209,12 @@ constraint_blocker(const subject *s, char *text)
 static qm_blocker *
 not_enabled(const subject *s, const char *node)
 {
-    const xmlNode *options = qm__cib_next(s->monitor, NULL, "cluster_options");
-    xmlNode *n = NULL;
-
-    if (!qm__walk_has(options, "symmetric-cluster", "false"))
+    if (!s->monitor->opt_in)
         return NULL;
-    while ((n = qm__cib_next(s->constraints, n, "rsc_location")) != NULL) {
-        g_autofree char *resource = qm__walk_get(n, "rsc");
-
-        if ((resource == NULL || names_it(s, n, "rsc")) &&
-            (qm__walk_has(n, "node", node) || qm__walk_child(n, "rule")))
+    QM_EACH (c, s->cib->constraints)
+        if ((c->rsc == NULL || names_it(s, c->rsc)) &&
+            (qm__same(c->node, node) || c->rules != NULL))
             return NULL;
-    }
     return constraint_blocker(s, g_strdup("symmetric-cluster is false, and no "
                                           "location constraint allows it"));
 }
@@ -272,13 +225,13 @@ colocation(const subject *s, const char *node)
     for (guint i = 0; i < s->dependencies->len; i++) {
         const qm_dependency *d =
             &g_array_index(s->dependencies, qm_dependency, i);
-        xmlNode *other =
+        const qm_status_rsc *other =
             d->how == QM_APART || (d->how == QM_WITH && !s->failover)
                 ? status_of(s, d->other)
                 : NULL;
 
-        if (other != NULL && is_active(other, d->promoted, NULL) &&
-            is_active(other, d->promoted, node) == (d->how == QM_APART))
+        if (other != NULL && is_active(s, other, d->promoted, NULL) &&
+            is_active(s, other, d->promoted, node) == (d->how == QM_APART))
             return constraint_blocker(
                 s, g_strdup_printf("%s %s %s", d->source,
                                    d->how == QM_APART ? "keeps it apart from"
@@ -289,11 +242,10 @@ colocation(const subject *s, const char *node)
 }
 
 static int64_t
-number(char *text)
+number(const char *text)
 {
     int64_t value = text != NULL ? g_ascii_strtoll(text, NULL, 10) : 0;
 
-    g_free(text);
     return CLAMP(value, 0, G_MAXINT32);
 }
 
@@ -301,20 +253,14 @@ number(char *text)
 static int64_t
 count_free(const subject *s, const char *node, const char *name)
 {
-    g_autoptr(GHashTable) there =
-        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, NULL);
-    xmlNode *resources = qm__cib_next(s->cib, NULL, "resources"), *n = NULL;
-    int64_t left = number(
-        qm__cib_value(s->cib, qm__cib_node(s->cib, node), "utilization", name));
+    const qm_cib_node *n = qm__cib_node(s->cib, node);
+    int64_t left = n != NULL ? number(qm__attr(n->utilization, name)) : 0;
 
-    while ((n = qm__cib_next(s->monitor, n, "resource")) != NULL)
-        if (runs_on(n, node))
-            (void) g_hash_table_add(there, qm__walk_get(n, "id"));
-    while ((n = qm__cib_next(resources, n, "primitive")) != NULL) {
-        g_autofree char *id = qm__walk_get(n, "id");
+    QM_EACH (r, s->monitor->resources) {
+        const qm_cib_rsc *configured = qm__cib_primitive(s->cib, r->id);
 
-        if (id != NULL && g_hash_table_contains(there, id))
-            left -= number(qm__cib_utilization(s->cib, n, name));
+        if (configured != NULL && qm__status_runs_on(r, node))
+            left -= number(qm__rsc_utilization(configured, name));
     }
     return MAX(left, 0);
 }
@@ -339,15 +285,13 @@ free_capacity(const subject *s, const char *node, const char *name)
 static qm_blocker *
 lacks_capacity(const subject *s, const char *node)
 {
-    g_autofree char *strategy = qm__cib_property(s->cib, "placement-strategy");
-    xmlNode *needs = qm__walk_child(s->primitive, "utilization"), *n = NULL;
+    const char *strategy = qm__cib_property(s->cib, "placement-strategy");
 
-    if (strategy == NULL || strcmp(strategy, "default") == 0 || needs == NULL)
+    if (strategy == NULL || strcmp(strategy, "default") == 0)
         return NULL;
-    while ((n = qm__cib_next(needs, n, "nvpair")) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "name");
-        int64_t needed = number(qm__walk_get(n, "value"));
-        int64_t left = name != NULL ? free_capacity(s, node, name) : needed;
+    QM_EACH (a, s->primitive->utilization) {
+        const char *name = a->name;
+        int64_t needed = number(a->value), left = free_capacity(s, node, name);
 
         if (left < needed)
             return qm__blocker_new(
@@ -362,7 +306,7 @@ lacks_capacity(const subject *s, const char *node)
 }
 
 static qm_blocker *
-blocker_of_node(const subject *s, const xmlNode *n, const char *node)
+blocker_of_node(const subject *s, const qm_status_node *n, const char *node)
 {
     static qm_blocker *(*const tests[])(const subject *, const char *) = {
         banned, failed_before, not_enabled, colocation, lacks_capacity};
@@ -411,19 +355,16 @@ explain(const subject *s, const char *const *failed)
     g_autoptr(GPtrArray) blockers =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__blocker_free);
     qm_blocker *found;
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next_host(s->monitor, n)) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "name");
-
-        if (node == NULL || g_strv_contains(failed, node))
+    QM_EACH (n, s->monitor->hosts) {
+        if (g_strv_contains(failed, n->name))
             continue;
-        found = blocker_of_node(s, n, node);
+        found = blocker_of_node(s, n, n->name);
         if (found == NULL) {
             found = missing_dependency(s);
             return found != NULL ? found : missing_ticket(s);
         }
-        found->node = g_steal_pointer(&node);
+        found->node = g_strdup(n->name);
         g_ptr_array_add(blockers, found);
     }
     if (blockers->len == 0)
@@ -435,7 +376,7 @@ explain(const subject *s, const char *const *failed)
 static qm_blocker *
 unmanaged(const subject *s)
 {
-    g_autofree char *value = qm__cib_meta(s->cib, s->primitive, "maintenance");
+    const char *value = qm__cib_meta(s->cib, s->primitive, "maintenance");
     bool maintenance = qm__cib_bool(value, false);
     const char *name = maintenance ? "maintenance" : "is-managed";
 
@@ -450,18 +391,17 @@ unmanaged(const subject *s)
 
 /* False: there is no such resource.  Clear @s in any case. */
 static bool
-subject_init(subject *s, xmlNode *cib, xmlNode *monitor, const char *id)
+subject_init(subject *s, const qm_cib *cib, const qm_status *monitor,
+             const char *id)
 {
     *s = (subject){.cib = cib,
                    .monitor = monitor,
                    .id = id,
-                   .constraints = qm__cib_next(cib, NULL, "constraints"),
-                   .primitive = qm__walk_find(cib, "primitive", id)};
-    if (s->primitive == NULL || s->constraints == NULL)
+                   .primitive = qm__cib_primitive(cib, id)};
+    if (s->primitive == NULL)
         return false;
-    if (qm__walk_is(s->primitive->parent, "group"))
-        s->group = qm__walk_get(s->primitive->parent, "id");
-    s->dependencies = qm__dependencies_read(s->constraints, s->primitive);
+    s->group = s->primitive->group;
+    s->dependencies = qm__dependencies_read(cib, s->primitive);
     return true;
 }
 
@@ -469,45 +409,42 @@ static void
 subject_clear(subject *s)
 {
     g_clear_pointer(&s->dependencies, g_array_unref);
-    g_free(s->group);
 }
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(subject, subject_clear)
 
 qm_blocker *
-qm__blocker_of_resource(xmlNode *cib, xmlNode *monitor, const char *resource,
-                        const char *const *failed)
+qm__blocker_of_resource(const qm_cib *cib, const qm_status *monitor,
+                        const char *resource, const char *const *failed)
 {
     g_auto(subject) s = {0};
-    const xmlNode *status;
+    const qm_status_rsc *status;
 
     if (!subject_init(&s, cib, monitor, resource) ||
         (status = status_of(&s, resource)) == NULL)
         return NULL;
-    if (qm__walk_has(status, "managed", "false") && !is_true(status, "blocked"))
+    if (!status->managed && !status->blocked)
         return unmanaged(&s);
     return explain(&s, failed);
 }
 
 GPtrArray *
-qm__blockers_of_failover(xmlNode *cib, xmlNode *monitor, const char *resource,
-                         GHashTable *capacities)
+qm__blockers_of_failover(const qm_cib *cib, const qm_status *monitor,
+                         const char *resource, GHashTable *capacities)
 {
     GPtrArray *blockers =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__blocker_free);
     g_auto(subject) s = {0};
-    xmlNode *n = NULL;
 
     if (!subject_init(&s, cib, monitor, resource))
         return blockers;
     s.failover = true;
     s.capacities = capacities;
-    while ((n = qm__cib_next_host(monitor, n)) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "name");
-        qm_blocker *found = node != NULL ? blocker_of_node(&s, n, node) : NULL;
+    QM_EACH (n, monitor->hosts) {
+        qm_blocker *found = blocker_of_node(&s, n, n->name);
 
         if (found == NULL)
             continue;
-        found->node = g_steal_pointer(&node);
+        found->node = g_strdup(n->name);
         g_ptr_array_add(blockers, found);
     }
     return blockers;

@@ -5,7 +5,6 @@
  */
 #include "config.h"
 #include "blocker.h"
-#include "pacemaker/cib-read.h"
 
 qm_blocker *
 qm__blocker_new(qm_blocker_kind kind, char *text, char *fix)
@@ -64,26 +63,7 @@ qm__blocker_is_partition(const qm_blocker *blocker)
                                blocker->kind == QM_BLOCKER_NO_QUORUM);
 }
 
-static bool
-is_true(const xmlNode *n, const char *name)
-{
-    return qm__walk_has(n, name, "true");
-}
-
 /* --- fencing ------------------------------------------------------------- */
-
-/* The newest event comes first. */
-bool
-qm__cannot_fence(xmlNode *monitor, const char *node)
-{
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(monitor, n, "fence_event")) != NULL)
-        if (qm__walk_has(n, "target", node) &&
-            !qm__walk_has(n, "status", "pending"))
-            return qm__walk_has(n, "status", "failed");
-    return false;
-}
 
 char *
 qm__fencing_fix(const char *node, bool failed)
@@ -95,36 +75,27 @@ qm__fencing_fix(const char *node, bool failed)
 }
 
 static bool
-has_fence_device(xmlNode *cib, xmlNode *monitor)
+has_fence_device(const qm_cib *cib, const qm_status *monitor)
 {
-    g_autofree char *watchdog = qm__cib_property(cib, "have-watchdog");
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(monitor, n, "resource")) != NULL) {
-        g_autofree char *agent = qm__walk_get(n, "resource_agent");
-
-        if (agent != NULL && g_str_has_prefix(agent, "stonith:"))
+    QM_EACH (r, monitor->resources)
+        if (r->fence)
             return true;
-    }
-    return qm__cib_bool(watchdog, false);
+    return qm__cib_flag(cib, "have-watchdog", false);
 }
 
 /* Every start waits until all lost nodes are fenced. */
 static qm_blocker *
-unfenced_node(xmlNode *monitor)
+unfenced_node(const qm_status *monitor)
 {
-    g_autofree char *node = NULL;
+    const char *node = NULL;
     bool failed = false;
     qm_blocker *blocker;
-    xmlNode *n = NULL;
 
-    while (!failed && (n = qm__cib_next_host(monitor, n)) != NULL) {
-        if (!is_true(n, "unclean"))
-            continue;
-        g_free(node);
-        node = qm__walk_get(n, "name");
-        failed = node != NULL && qm__cannot_fence(monitor, node);
-    }
+    QM_EACH (n, monitor->hosts)
+        if (n->unclean && !failed) {
+            node = n->name;
+            failed = qm__cannot_fence(monitor, node);
+        }
     if (node == NULL)
         return NULL;
     blocker = qm__blocker_new(
@@ -133,20 +104,21 @@ unfenced_node(xmlNode *monitor)
                         "it succeeds",
                         node, failed ? "has failed" : "is pending"),
         qm__fencing_fix(node, failed));
-    blocker->node = g_steal_pointer(&node);
+    blocker->node = g_strdup(node);
     return blocker;
 }
 
 /* --- the cluster --------------------------------------------------------- */
 
 static qm_blocker *
-no_quorum(xmlNode *monitor)
+no_quorum(const qm_status *monitor)
 {
     unsigned online = 0, all = 0;
-    xmlNode *n = NULL;
 
-    for (; (n = qm__cib_next_host(monitor, n)) != NULL; all++)
-        online += is_true(n, "online");
+    QM_EACH (n, monitor->hosts) {
+        all++;
+        online += n->online;
+    }
     return qm__blocker_new(
         QM_BLOCKER_NO_QUORUM,
         g_strdup_printf("this partition has no quorum (%u of %u nodes online)",
@@ -166,31 +138,26 @@ property_is_set(qm_blocker_kind kind, const char *text, const char *property)
 }
 
 qm_blocker *
-qm__blocker_of_cluster(xmlNode *cib, xmlNode *monitor)
+qm__blocker_of_cluster(const qm_cib *cib, const qm_status *monitor)
 {
-    const xmlNode *dc = qm__cib_next(monitor, NULL, "current_dc");
-    const xmlNode *options = qm__cib_next(monitor, NULL, "cluster_options");
-
-    if (dc == NULL || options == NULL)
+    if (!monitor->summary)
         return NULL;
-    if (!is_true(dc, "present"))
+    if (!monitor->dc)
         return qm__blocker_new(
             QM_BLOCKER_NO_DC, g_strdup("the cluster has not elected a DC yet"),
             g_strdup("crm_mon -1   # the election takes about 20 s"));
-    if (!is_true(dc, "with_quorum") &&
-        !qm__walk_has(options, "no-quorum-policy", "ignore"))
+    if (!monitor->quorum && !monitor->ignores_quorum)
         return no_quorum(monitor);
-    if (is_true(options, "maintenance-mode"))
+    if (monitor->maintenance)
         return property_is_set(QM_BLOCKER_MAINTENANCE,
                                "the cluster is in maintenance mode",
                                "maintenance-mode");
-    if (is_true(options, "stop-all-resources"))
+    if (monitor->stop_all)
         return property_is_set(
             QM_BLOCKER_STOP_ALL,
             "the cluster property stop-all-resources is true",
             "stop-all-resources");
-    if (!is_true(options, "stonith-enabled") &&
-        !is_true(options, "fencing-enabled"))
+    if (!monitor->fencing)
         return NULL;
     if (!has_fence_device(cib, monitor))
         return qm__blocker_new(

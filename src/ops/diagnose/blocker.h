@@ -9,7 +9,8 @@
  * Cluster options and location rules are taken from crm_mon's XML (@monitor),
  * where Pacemaker has already evaluated them.
  */
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 typedef enum {
     /* of the whole cluster */
@@ -51,23 +52,21 @@ bool qm__blocker_is_transient(const qm_blocker *blocker);
 bool qm__blocker_is_partition(const qm_blocker *blocker);
 
 /* Why nothing at all is started; NULL: no such reason. */
-qm_blocker *qm__blocker_of_cluster(xmlNode *cib, xmlNode *monitor);
-/* Has the last attempt to fence @node failed? */
-bool qm__cannot_fence(xmlNode *monitor, const char *node);
+qm_blocker *qm__blocker_of_cluster(const qm_cib *cib, const qm_status *monitor);
 /* The command for a node that is lost and not fenced; the caller frees. */
 char *qm__fencing_fix(const char *node, bool failed);
 
 /* Why the stopped @resource is not started in a working cluster; NULL: unknown,
  * or only because of the nodes in @failed, where its start has failed. */
 qm_blocker *
-qm__blocker_of_resource(xmlNode *cib, xmlNode *monitor, const char *resource,
-                        const char *const *failed);
+qm__blocker_of_resource(const qm_cib *cib, const qm_status *monitor,
+                        const char *resource, const char *const *failed);
 
 /* The nodes on which the running @resource could not be started after a
  * node failure: qm_blocker, each with its node.  @capacities: a cache for one
  * snapshot, from g_hash_table_new_full() with g_free for keys and values. */
 GPtrArray *
-qm__blockers_of_failover(xmlNode *cib, xmlNode *monitor, const char *resource,
-                         GHashTable *capacities);
+qm__blockers_of_failover(const qm_cib *cib, const qm_status *monitor,
+                         const char *resource, GHashTable *capacities);
 
 #endif

@@ -5,7 +5,6 @@
 #include "base/cause.h"
 #include "base/plain.h"
 #include "base/reason.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cluster.h"
 #include "outage.h"
 
@@ -86,50 +85,25 @@ qm__outage_free(qm_outage *down)
     g_free(down);
 }
 
-static bool
-is_true(const xmlNode *n, const char *name)
-{
-    return qm__walk_has(n, name, "true");
-}
-
-static bool
-is_online(xmlNode *monitor, const char *node)
-{
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next_host(monitor, n)) != NULL)
-        if (qm__walk_has(n, "name", node))
-            return is_true(n, "online");
-    return false;
-}
-
 /* An action is in progress, or it is meant to be stopped. */
 static bool
-is_at_rest(const xmlNode *resource)
+is_at_rest(const qm_status_rsc *resource)
 {
-    static const char *const changing[] = {"Starting", "Migrating", "Stopping"};
-    g_autofree char *pending = qm__walk_get(resource, "pending");
-
-    for (size_t i = 0; i < G_N_ELEMENTS(changing); i++)
-        if (qm__walk_has(resource, "role", changing[i]))
-            return false;
-    return pending == NULL && !qm__walk_has(resource, "target_role", "Stopped");
+    return resource->doing == NULL &&
+           !qm__same(resource->target_role, "Stopped");
 }
 
 /* @ret_lost: where it was, on a node that is not there. */
 static bool
-runs(xmlNode *monitor, const xmlNode *resource, char **ret_lost)
+runs(const qm_status *monitor, const qm_status_rsc *resource, char **ret_lost)
 {
-    for (xmlNode *at = resource->children; at != NULL; at = at->next) {
-        g_autofree char *node = NULL;
+    QM_EACH (at, resource->nodes) {
+        const qm_status_node *n = qm__status_host(monitor, at->name);
 
-        if (!qm__walk_is(at, "node"))
-            continue;
-        node = qm__walk_get(at, "name");
-        if (node != NULL && is_online(monitor, node))
+        if (n != NULL && n->online)
             return true;
         if (*ret_lost == NULL)
-            *ret_lost = g_steal_pointer(&node);
+            *ret_lost = g_strdup(at->name);
     }
     return false;
 }
@@ -143,27 +117,16 @@ by_node(gconstpointer a, gconstpointer b)
 
 /* Pacemaker remembers the last failure of an action beside its last result. */
 static void
-add_failures(qm_outage *down, xmlNode *cib)
+add_failures(qm_outage *down, const qm_cib *cib)
 {
-    xmlNode *state = NULL;
-
-    while ((state = qm__cib_next(cib, state, "node_state")) != NULL) {
-        xmlNode *history = qm__walk_find(state, "lrm_resource", down->resource);
-
-        for (xmlNode *op = history != NULL ? history->children : NULL;
-             op != NULL; op = op->next) {
-            g_autofree char *id = qm__walk_get(op, "id");
-            g_autofree char *node = NULL, *action = NULL, *reason = NULL;
-
-            if (id == NULL || strstr(id, "_last_failure_") == NULL ||
-                qm__walk_has(op, "rc-code", "0")) /* a probe found it running */
-                continue;
-            node = qm__walk_get(state, "uname");
-            action = qm__walk_get(op, "operation");
-            reason = qm__walk_get(op, "exit-reason");
-            g_ptr_array_add(down->failures, failure_new(node, action, reason));
-        }
-    }
+    QM_EACH (state, cib->states)
+        QM_EACH (a, state->history)
+            if (qm__same(a->resource, down->resource) && a->id != NULL &&
+                strstr(a->id, "_last_failure_") != NULL &&
+                a->rc != 0) /* 0: a probe found it running */
+                g_ptr_array_add(
+                    down->failures,
+                    failure_new(state->name, a->operation, a->exit_reason));
     g_ptr_array_sort(down->failures, by_node);
 }
 
@@ -183,20 +146,9 @@ add_past(qm_outage *down, const GPtrArray *past)
     }
 }
 
-static const xmlNode *
-find_resource(xmlNode *monitor, const char *id)
-{
-    xmlNode *n = NULL;
-
-    while (id != NULL && (n = qm__cib_next(monitor, n, "resource")) != NULL)
-        if (qm__walk_has(n, "id", id))
-            return n;
-    return NULL;
-}
-
 /* Called before the vault's failures are added: those exclude no node. */
 static qm_blocker *
-find_blocker(const qm_outage *down, xmlNode *cib, xmlNode *monitor)
+find_blocker(const qm_outage *down, const qm_cib *cib, const qm_status *monitor)
 {
     g_autoptr(GPtrArray) failed = g_ptr_array_new();
     qm_blocker *blocker = qm__blocker_of_cluster(cib, monitor);
@@ -215,11 +167,10 @@ find_blocker(const qm_outage *down, xmlNode *cib, xmlNode *monitor)
 }
 
 qm_outage *
-qm__outage_new(xmlNode *cib, xmlNode *monitor, const char *resource,
-               const GPtrArray *past)
+qm__outage_new(const qm_cib *cib, const qm_status *monitor,
+               const char *resource, const GPtrArray *past)
 {
-    const xmlNode *n =
-        monitor != NULL ? find_resource(monitor, resource) : NULL;
+    const qm_status_rsc *n = qm__status_primitive(monitor, resource);
     g_autofree char *lost = NULL;
     qm_outage *down;
 

@@ -10,6 +10,8 @@
  */
 #include <quickmig/vault.h>
 #include "blocker.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
 
 typedef struct {
     char *node;
@@ -34,8 +36,8 @@ GPtrArray *qm__failures_read(const GArray *entries);
 
 /* Pure.  NULL: it runs, is being started, or shall not run.  @cib, @monitor
  * NULL: no cluster answers; @past: of the above, may be NULL. */
-qm_outage *qm__outage_new(xmlNode *cib, xmlNode *monitor, const char *resource,
-                          const GPtrArray *past);
+qm_outage *qm__outage_new(const qm_cib *cib, const qm_status *monitor,
+                          const char *resource, const GPtrArray *past);
 /* Gets the whole of reasons that were cut, and tidies them (base/reason.h).
  * @vm may be NULL. */
 void

@@ -7,7 +7,6 @@
 #include "config.h"
 #include "base/cause.h"
 #include "boot-watch.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "ops/status/vm-report.h"
 #include "ops/vault/vault-contents.h"
@@ -66,19 +65,16 @@ bool
 qm__moves_by_booting(const qm_op_context *ctx, const char *resource)
 {
     g_autoptr(qm_vm_ref) ref = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *migrates = NULL;
-    xmlNode *cib, *primitive;
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *primitive;
 
     if (!qm__vm_ref_find(ctx, resource, &ref, NULL) ||
         qm__vm_params(ref)->stop_action == QM_STOP_SAVE ||
-        !qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL))
+        !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
         return false;
-    primitive = qm__walk_find(cib, "primitive", resource);
-    if (primitive == NULL)
-        return false;
-    migrates = qm__cib_meta(cib, primitive, "allow-migrate");
-    return !qm__cib_bool(migrates, false);
+    primitive = qm__cib_primitive(cib, resource);
+    return primitive != NULL &&
+           !qm__cib_bool(qm__cib_meta(cib, primitive, "allow-migrate"), false);
 }
 
 bool

@@ -62,10 +62,9 @@ confirm(const storage_move *a, GError **error)
 static int
 time_limit(const storage_move *a)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(a->ctx), &doc, &cib, NULL))
+    if (!qm__cib_load(qm__op_deadline(a->ctx), &cib, NULL))
         return qm__move_time(a->ctx->move_timeout, 0, 0);
     return qm__move_time(a->ctx->move_timeout,
                          qm__cib_vm_memory(cib, a->target->resource),

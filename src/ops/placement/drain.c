@@ -95,7 +95,7 @@ target_of(const qm_batch *batch, const qm_batch_move *next)
 static void
 add_unknown(const drain *d, GPtrArray *resources)
 {
-    g_autofree char *state = NULL;
+    g_autoptr(qm_status) state = NULL;
 
     if (!qm__placement_query(qm__op_deadline(d->ctx), &state, NULL))
         return; /* then undrain leaves them where they are */
@@ -116,11 +116,10 @@ static bool
 move_all(drain *d, GError **error)
 {
     g_autoptr(GPtrArray) resources = g_ptr_array_new();
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
     bool done;
 
-    if (!qm__cib_load(qm__op_deadline(d->ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(d->ctx), &cib, error))
         return false;
     for (guint i = 0; i < d->here->len; i++) {
         const char *id =
@@ -158,7 +157,7 @@ move_all(drain *d, GError **error)
 static bool
 check_vaults(const drain *d, GError **error)
 {
-    g_autofree char *state = NULL;
+    g_autoptr(qm_status) state = NULL;
 
     for (guint i = 0; i < d->vms->len; i++) {
         const qm_vm_report *vm = d->vms->pdata[i];

@@ -63,20 +63,13 @@ take_disks(qm_move_survey *l, const qm_vault_contents *c)
                                c->bound_disk, c->bound_node);
 }
 
-static bool
-take_storage(qm_move_survey *l, const char *cib, GError **error)
+static void
+take_storage(qm_move_survey *l, const qm_cib *cib)
 {
-    g_autoptr(GPtrArray) carriers = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(GPtrArray) carriers = qm__carriers_of(cib, l->target->resource);
 
-    if (!qm__walk_parse(cib, "the cluster's configuration", &doc, error))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    carriers = qm__carriers_of(root, l->target->resource);
     if (carriers->len > 0)
-        l->steps = qm__carrier_steps(root, carriers);
-    return true;
+        l->steps = qm__carrier_steps(cib, carriers);
 }
 
 /* --- where to ------------------------------------------------------------ */
@@ -99,7 +92,7 @@ qm__move_survey_choose(qm_move_survey *l, GError **error)
 /* --- reading -------------------------------------------------------------- */
 
 static bool
-read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
+read_vm(const qm_op_context *ctx, const char *vm, const qm_cib *cib,
         const qm_given *given, qm_move_survey *l, GError **error)
 {
     unsigned parts = QM_CONTENTS_XML | QM_CONTENTS_RECORD |
@@ -120,8 +113,8 @@ read_vm(const qm_op_context *ctx, const char *vm, const char *cib,
         l->where = l->record.owner.name;
     if (l->target->resource == NULL)
         return true;
-    if (!take_storage(l, cib, error) ||
-        !qm__planner_new(cib, &l->planner, error))
+    take_storage(l, cib);
+    if (!qm__planner_new(cib, &l->planner, error))
         return false;
     qm__planner_rate(l->planner, given);
     return true;
@@ -132,12 +125,12 @@ qm__move_survey_read(const qm_op_context *ctx, const char *vm,
                      qm_move_survey *ret, GError **error)
 {
     g_autoptr(qm_given) given = NULL;
-    g_autofree char *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     memset(ret, 0, sizeof *ret);
-    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error) ||
-        !qm__told_parse(cib, &ret->told, error))
+    if (!qm__cluster_given(NULL, qm__op_deadline(ctx), &cib, &given, error))
         return false;
+    ret->told = qm__told_read(cib);
     if (!qm__rating_rules_parse(qm__given_setting(given, "policy"),
                                 qm__given_setting(given, "weights"),
                                 &ret->rules, NULL))

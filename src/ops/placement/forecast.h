@@ -4,8 +4,8 @@
 #define QM_OPS_FORECAST_H
 
 /*
- * Predicts a VM's migrations from the nodes' published facts (hints/told.h),
- * its vault and its earlier migrations.
+ * Predicts a VM's migrations from the nodes' published facts
+ * (pacemaker/model/published.h), its vault and its earlier migrations.
  */
 #include "ops/op.h"
 #include "pacemaker/carrier.h"
@@ -13,7 +13,7 @@
 #include "ops/move/guest-load.h"
 #include "ops/cluster/planning.h"
 #include "ops/status/vm-report.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 
 typedef struct {
     qm_told *told;

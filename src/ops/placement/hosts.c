@@ -238,8 +238,7 @@ qm__op_capacity(const qm_op_context *ctx, qm_capacity_result *ret,
     if (!qm__planner_query(ctx, false, &p, error))
         return false;
     qm__planner_query_quorum(ctx, p);
-    ret->capacity = qm__capacity_read(qm__simulation_cib(p->base),
-                                      qm__simulation_status(p->base));
+    ret->capacity = qm__capacity_read(p->cib, qm__simulation_status(p->base));
     ret->nodes = g_array_new(FALSE, FALSE, sizeof(qm_node_failure_plan));
     g_array_set_clear_func(ret->nodes, clear_failure);
     for (guint i = 0; i < ret->capacity->nodes->len; i++) {

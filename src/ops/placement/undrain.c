@@ -38,17 +38,17 @@ typedef struct {
 } undrain;
 
 static bool
-is_up(const undrain *u, const char *state)
+is_up(const undrain *u, const qm_status *state)
 {
     qm_placement at = {0};
     qm_place place = {0};
 
-    return qm__placement_parse_status(state, "", u->node, &at, &place, NULL) &&
-           place.found && place.online && !place.standby && !place.unusable;
+    qm__placement_of_status(state, NULL, u->node, &at, &place);
+    return place.found && place.online && !place.standby && !place.unusable;
 }
 
 static bool
-is_elsewhere(const undrain *u, const char *state, const char *resource)
+is_elsewhere(const undrain *u, const qm_status *state, const char *resource)
 {
     return qm__resource_location(state, resource, u->node) == QM_IS_ELSEWHERE;
 }
@@ -80,7 +80,7 @@ move_together(const undrain *u, GStrv vms)
 
     if (pin(u, vms, &plan, &p, &why)) {
         for (char **vm = vms; *vm != NULL; vm++)
-            memory += qm__cib_vm_memory(qm__simulation_cib(p->base), *vm);
+            memory += qm__cib_vm_memory(p->cib, *vm);
         idle = qm__await_idle(
             u->ctx,
             qm__deadline_in(qm__move_time(u->ctx->move_timeout, memory, 0) *
@@ -103,7 +103,7 @@ move_together(const undrain *u, GStrv vms)
 
 /* False: cancelled. */
 static bool
-move_all(undrain *u, const qm_node_plan *plan, const char *state)
+move_all(undrain *u, const qm_node_plan *plan, const qm_status *state)
 {
     g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_auto(GStrv) together = NULL;
@@ -127,15 +127,15 @@ move_all(undrain *u, const qm_node_plan *plan, const char *state)
 static bool
 record(const undrain *u, GError **error)
 {
-    return qm__drain_record_write(qm__simulation_cib(u->before->base), u->node,
-                                  u->stayed, true, error);
+    return qm__drain_record_write(u->before->cib, u->node, u->stayed, true,
+                                  error);
 }
 
 /* VMs that did not return stay recorded, for another attempt. */
 static bool
 bring_back(undrain *u, const qm_node_plan *plan, GError **error)
 {
-    g_autofree char *before = NULL, *state = NULL, *after = NULL;
+    g_autoptr(qm_status) before = NULL, state = NULL, after = NULL;
     bool done;
 
     if (!qm__placement_query(qm__deadline_in(CALL), &before, error))
@@ -188,8 +188,7 @@ plan(undrain *u, qm_undrain_result *ret, GError **error)
         return false;
     u->recorded = u->request->stay
                       ? g_new0(char *, 1)
-                      : qm__drain_record_read(
-                            qm__simulation_cib(u->before->base), u->node);
+                      : qm__drain_record_read(u->before->cib, u->node);
     if (!qm__plan_undrain(u->before, u->node, u->recorded, false, &ret->plan,
                           error))
         return false;

@@ -4,7 +4,6 @@
 #include <string.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
 #include "handover.h"
 #include "ops/cluster/resource-wait.h"
@@ -62,15 +61,11 @@ qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
 /* --- its resource -------------------------------------------------------- */
 
 bool
-qm__resource_is_held(xmlNode *cib, const char *id)
+qm__resource_is_held(const qm_cib *cib, const char *id)
 {
-    const xmlNode *resource = qm__walk_find(cib, "primitive", id);
-    g_autofree char *held =
-        resource != NULL
-            ? qm__cib_value(cib, resource, "meta_attributes", "maintenance")
-            : NULL;
+    const qm_cib_rsc *r = qm__cib_primitive(cib, id);
 
-    return qm__cib_bool(held, false);
+    return r != NULL && qm__cib_bool(qm__attr(r->meta, "maintenance"), false);
 }
 
 /* Pacemaker never becomes idle while it misses a guest that it may not start,
@@ -80,12 +75,11 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
                   GError **error)
 {
     g_autoptr(GError) why = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
-    if (qm__resource_is_held(root, id))
+    if (qm__resource_is_held(cib, id))
         return true;
     if (!qm__resource_set(id, true, "maintenance", "true", error))
         return false;

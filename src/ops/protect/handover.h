@@ -8,8 +8,8 @@
  * quickmig-handover does the work and finishes even if this command dies; a
  * repeated command continues from its result.
  */
-#include "base/xml-walk.h"
 #include "ops/op.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef enum {
     QM_HANDOVER_UNKNOWN, /* the query failed */
@@ -28,7 +28,7 @@ bool qm__handover(const qm_op_context *ctx, const char *action,
 /* --- its resource meanwhile ---------------------------------------------- */
 
 /* Is it in maintenance, as an interrupted command leaves it? */
-bool qm__resource_is_held(xmlNode *cib, const char *id);
+bool qm__resource_is_held(const qm_cib *cib, const char *id);
 /* Puts it into maintenance until qm__resource_release(), and waits for pending
  * actions.  On failure nothing is changed. */
 bool qm__resource_hold(const qm_op_context *ctx, const char *id,

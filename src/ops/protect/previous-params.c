@@ -11,7 +11,6 @@
 #include <quickmig/vault.h>
 #include "ops/resource/resource-defaults.h"
 #include "base/url.h"
-#include "pacemaker/cib-read.h"
 #include "previous-params.h"
 
 #define DIRECTORY "/var/lib/pacemaker/cib"
@@ -83,17 +82,13 @@ same_vault(const char *a, const char *b)
     return strcmp(plain_x, plain_y) == 0;
 }
 
-static xmlNode *
-find_resource(xmlNode *cib, const char *vault)
+static const qm_cib_rsc *
+find_resource(const qm_cib *cib, const char *vault)
 {
-    xmlNode *n = NULL;
+    QM_EACH (n, cib->primitives) {
+        const char *its = qm__attr(n->params, "vault");
 
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL) {
-        g_autofree char *its =
-            qm__cib_value(cib, n, "instance_attributes", "vault");
-
-        if (qm__cib_is_a(cib, n, "ocf", "quickmig", "VirtualMachine") &&
-            same_vault(its, vault))
+        if (n->vm && same_vault(its, vault))
             return n;
     }
     return NULL;
@@ -112,25 +107,14 @@ is_given(const qm_vm_config *p, const char *name)
 
 /* Values under a rule differ between nodes, and are not restored. */
 static GStrv
-read_params(const qm_vm_config *p, xmlNode *resource)
+read_params(const qm_vm_config *p, const qm_cib_rsc *resource)
 {
     g_autoptr(GStrvBuilder) all = g_strv_builder_new();
 
-    for (xmlNode *set = resource->children; set != NULL; set = set->next) {
-        if (!qm__walk_is(set, "instance_attributes") ||
-            qm__walk_child(set, "rule") != NULL)
-            continue;
-        for (xmlNode *n = set->children; n != NULL; n = n->next) {
-            g_autofree char *name = qm__walk_get(n, "name");
-            g_autofree char *value = qm__walk_get(n, "value");
-
-            if (!qm__walk_is(n, "nvpair") || name == NULL || value == NULL ||
-                is_given(p, name))
-                continue;
-            g_strv_builder_add(all, name);
-            g_strv_builder_add(all, value);
-        }
-    }
+    QM_EACH (a, resource->params)
+        if (a->priority != QM_CONDITIONAL && !a->referenced &&
+            !is_given(p, a->name))
+            g_strv_builder_add_many(all, a->name, a->value, NULL);
     return g_strv_builder_end(all);
 }
 
@@ -142,15 +126,14 @@ qm__previous_params_find(qm_vm_config *p, const char *dir)
 
     for (guint i = 0; i < archives->len && p->more == NULL; i++) {
         const archive *a = archives->pdata[i];
-        g_autoptr(xmlDoc) doc = NULL;
+        g_autoptr(qm_cib) cib = NULL;
         g_autofree char *text = NULL;
-        xmlNode *root, *resource;
+        const qm_cib_rsc *resource;
 
         if (!g_file_get_contents(a->path, &text, NULL, NULL) ||
-            !qm__walk_parse(text, a->path, &doc, NULL))
+            !qm__cib_parse(text, &cib, NULL))
             continue;
-        root = xmlDocGetRootElement(doc);
-        resource = find_resource(root, p->vault);
+        resource = find_resource(cib, p->vault);
         if (resource != NULL)
             p->more = read_params(p, resource);
     }

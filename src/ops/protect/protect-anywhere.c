@@ -157,12 +157,11 @@ find_node(const qm_op_context *ctx, const qm_protect_request *request)
 {
     g_autoptr(qm_remote_vault) away = NULL;
     g_autoptr(qm_vd) before = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
     /* Those are files of this node. */
     if (request->xml != NULL || ctx->secret_file != NULL ||
-        !qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL))
+        !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
         return NULL;
     before = qm__vd_find(cib, request->vm, qm__vd_name_of);
     if (before != NULL)

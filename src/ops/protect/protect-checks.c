@@ -113,16 +113,15 @@ find_xml(protection *p, const char *name, GError **error)
 static bool
 read_cluster(protection *p, const char *name, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__this_node(&p->self, error))
         return false;
-    if (qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, NULL)) {
-        p->before = qm__vd_find(root, name, qm__vd_name_of);
-        p->carriers = qm__carriers(root);
+    if (qm__cib_load(qm__op_deadline(p->ctx), &cib, NULL)) {
+        p->before = qm__vd_find(cib, name, qm__vd_name_of);
+        p->carriers = qm__carriers(cib);
         if (p->pools == NULL)
-            p->pools = qm__pools_of(root);
+            p->pools = qm__pools_of(cib);
     }
     return p->before == NULL ||
            qm__takeover_check(p->ctx, p->before, p->self.name, error);
@@ -273,31 +272,30 @@ check_storage(protection *p, GError **error)
 static bool
 make_plan(protection *p, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(p->ctx), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
         return false;
-    p->rate = qm__slowest_rate(root);
+    p->rate = qm__slowest_rate(cib);
     if (!(p->before != NULL
-              ? qm__vm_config_plan_for(root, p->before->id, p->url->text,
+              ? qm__vm_config_plan_for(cib, p->before->id, p->url->text,
                                        p->ctx->connect, p->dom->vcpus,
                                        p->dom->memory, p->request->stopped,
                                        &p->plan, error)
-              : qm__vm_config_plan(root, p->dom->name, p->url->text,
+              : qm__vm_config_plan(cib, p->dom->name, p->url->text,
                                    p->ctx->connect, p->dom->vcpus,
                                    p->dom->memory, p->request->stopped,
                                    &p->plan, error)))
         return false;
     p->plan->bound = p->dom->bound != NULL;
-    p->plan->reserve = qm__attached_disks_reservable(root, p->dom);
-    p->plan->ties = qm__storage_deps_for(root, p->plan->id, p->hardware,
+    p->plan->reserve = qm__attached_disks_reservable(cib, p->dom);
+    p->plan->ties = qm__storage_deps_for(cib, p->plan->id, p->hardware,
                                          qm__vault_path(p->url));
 
-    return qm__vm_checks_plan(p->ctx, root, p->dom->has_agent,
+    return qm__vm_checks_plan(p->ctx, cib, p->dom->has_agent,
                               p->request->health_check, &p->plan->checks,
                               error) &&
-           qm__protect_plan_migration(p, root, error);
+           qm__protect_plan_migration(p, cib, error);
 }
 
 /* The VM passed the other checks when it was protected.  Its agent sorts out

@@ -242,10 +242,9 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
 {
     g_autoptr(GPtrArray) pools = NULL, reports = NULL, vms = NULL;
     g_autoptr(GPtrArray) all = NULL, chosen = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     pools = qm__pools_of(cib);
     if (pools->len == 0)

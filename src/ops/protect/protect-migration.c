@@ -36,7 +36,7 @@ as_requested(const qm_protect_result *p, const char *old_node,
 }
 
 static void
-as_before(const qm_protect_result *p, xmlNode *cib, const char *old_node,
+as_before(const qm_protect_result *p, const qm_cib *cib, const char *old_node,
           qm_migration_params *ret)
 {
     g_autoptr(GError) why = NULL;
@@ -67,7 +67,8 @@ size_flags(const qm_protect_result *p, const char *uri)
 }
 
 bool
-qm__protect_plan_migration(qm_protect_result *p, xmlNode *cib, GError **error)
+qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
+                           GError **error)
 {
     g_autofree char *old_node = qm__strict_node(cib);
     g_autoptr(GStrvBuilder) pairs = g_strv_builder_new();

@@ -10,7 +10,6 @@
 #include <string.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
 #include "ops/check/preflight.h"
 #include "engine/action/adopt.h"
@@ -207,16 +206,15 @@ static bool
 check_not_booted(const qm_takeover *t, GError **error)
 {
     bool defined = t->defined & QM_DEFINED_PERSISTENT;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     qm_handover_state guest;
-    xmlNode *root;
 
     if (!t->live || qm__adopt_image(t->dom->uuid) == 0)
         return true;
-    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &cib, error))
         return false;
     if (!defined &&
-        (t->before == NULL || qm__resource_is_held(root, t->before->id)))
+        (t->before == NULL || qm__resource_is_held(cib, t->before->id)))
         return true;
     if (!hand_over(t, "recover", &guest, error))
         return false;
@@ -311,17 +309,13 @@ make_resource(const qm_takeover *t, GError **error)
 static bool
 replace_resource(const qm_takeover *t, GError **error)
 {
-    g_autofree char *before = NULL, *after = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &cib, error))
         return false;
-    before = qm__walk_text(doc, root);
-    if (!qm__vd_replace(root, t->plan, error))
-        return false;
-    after = qm__walk_text(doc, root);
-    return qm__cib_patch(before, after, error);
+    d = qm__draft_new(cib);
+    return qm__vd_replace(d, t->plan, error) && qm__draft_commit(d, error);
 }
 
 /* VirtualDomain would boot a guest whose memory is in its vault. */
@@ -379,22 +373,20 @@ static char *
 find_held(const qm_op_context *ctx, const char *vault, GError **error)
 {
     g_autoptr(GPtrArray) targets = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__vm_refs_all(ctx, &targets, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &doc, &root, error))
+        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return NULL;
     for (guint i = 0; i < targets->len; i++) {
         const qm_vm_ref *t = targets->pdata[i];
-        const xmlNode *resource = qm__walk_find(root, "primitive", t->resource);
-        g_autofree char *held = NULL, *managed = NULL;
+        const qm_cib_rsc *resource = qm__cib_primitive(cib, t->resource);
+        const char *held, *managed;
 
         if (resource == NULL || g_strcmp0(t->vault, vault) != 0)
             continue;
-        held = qm__cib_value(root, resource, "meta_attributes", "maintenance");
-        managed =
-            qm__cib_value(root, resource, "meta_attributes", "is-managed");
+        held = qm__attr(resource->meta, "maintenance");
+        managed = qm__attr(resource->meta, "is-managed");
         if (qm__cib_bool(held, false) || !qm__cib_bool(managed, true))
             return g_strdup(t->resource);
     }

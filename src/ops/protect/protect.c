@@ -48,11 +48,10 @@ qm__protect_result_clear(protection *p)
 static bool
 check_cluster(const qm_op_context *ctx, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(ctx), &doc, &root, error) &&
-           qm__require_managed(root, error);
+    return qm__cib_load(qm__op_deadline(ctx), &cib, error) &&
+           qm__require_managed(cib, error);
 }
 
 static bool

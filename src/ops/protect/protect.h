@@ -10,6 +10,7 @@
 #include "virt/vm.h"
 #include "ops/vault/pool.h"
 #include "ops/resource/virtual-domain.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
     const char *vm;    /* its name in libvirt */
@@ -67,8 +68,8 @@ void qm__protect_result_clear(qm_protect_result *result);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protect_result, qm__protect_result_clear)
 
 /* protect-migration.c: adds to @p->plan. */
-bool
-qm__protect_plan_migration(qm_protect_result *p, xmlNode *cib, GError **error);
+bool qm__protect_plan_migration(qm_protect_result *p, const qm_cib *cib,
+                                GError **error);
 
 /* Its first part, in protect-checks.c. */
 bool qm__protect_check(qm_protect_result *p, GError **error);

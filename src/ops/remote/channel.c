@@ -11,7 +11,6 @@
 #include "channel.h"
 #include "pacemaker/deferred.h"
 #include "pacemaker/change.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "hints/peer.h"
 #include "hints/seal.h"
@@ -158,22 +157,24 @@ read_keys(const char *name, uint32_t id, int64_t deadline, published_keys *ret,
           GError **error)
 {
     g_autofree char *number = g_strdup_printf("%" PRIu32, id);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib, *nodes, *node = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_node *node = NULL;
 
-    if (!qm__cib_load(deadline, &doc, &cib, error))
+    if (!qm__cib_load(deadline, &cib, error))
         return false;
-    if ((nodes = qm__cib_next(cib, NULL, "nodes")) != NULL)
-        node = name != NULL ? qm__cib_node(nodes, name)
-                            : qm__walk_find(nodes, "node", number);
-    if (node == NULL || (ret->node = qm__walk_get(node, "uname")) == NULL) {
+    node = qm__cib_node(cib, name);
+    QM_EACH (n, cib->nodes)
+        if (name == NULL && !n->remote && n->id == id)
+            node = n;
+    if (node == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "node %s is not in the CIB", name != NULL ? name : number);
         return false;
     }
-    ret->permanent =
-        qm__cib_value(nodes, node, "instance_attributes", PERMANENT_KEY);
-    ret->transient = qm__cib_transient(cib, ret->node, TRANSIENT_KEY);
+    ret->node = g_strdup(node->name);
+    ret->permanent = g_strdup(qm__attr(node->attributes, PERMANENT_KEY));
+    ret->transient =
+        g_strdup(qm__cib_transient(cib, node->name, TRANSIENT_KEY));
     return true;
 }
 

@@ -3,7 +3,6 @@
 #include "config.h"
 #include <string.h>
 #include "remote-vault.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/placement.h"
 #include "base/timeouts.h"
 #include "virt/state-file.h"
@@ -26,44 +25,28 @@ qm__remote_vault_free(qm_remote_vault *away)
 
 /* The only node that has it, or NULL.  @ret_known: it is there, or nowhere. */
 static char *
-node_of(const char *monitor, const char *resource, bool *ret_known)
+node_of(const qm_status *monitor, const char *resource, bool *ret_known)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
-    char *node = NULL;
+    const qm_status_rsc *r = qm__status_primitive(monitor, resource);
 
-    *ret_known = false;
-    if (resource == NULL || monitor == NULL ||
-        !qm__placement_parse_status(monitor, resource, "", &at, &place, NULL))
-        return NULL;
-    *ret_known = at.found && (at.nodes == NULL || at.nodes[0] == NULL ||
-                              at.nodes[1] == NULL);
-    if (*ret_known && at.nodes != NULL)
-        node = g_strdup(at.nodes[0]);
-    qm__placement_clear_look(&at);
-    return node;
+    *ret_known = r != NULL && (r->nodes == NULL || r->nodes->next == NULL);
+    return *ret_known && r->nodes != NULL ? g_strdup(r->nodes->name) : NULL;
 }
 
 /* A node on which the cloned @primitive is started, or NULL. */
 static char *
-node_of_instance(const char *monitor, const char *primitive)
+node_of_instance(const qm_status *monitor, const char *primitive)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *n = NULL;
-
-    if (monitor == NULL || !qm__walk_parse(monitor, "status", &doc, NULL))
-        return NULL;
-    while ((n = qm__cib_next(xmlDocGetRootElement(doc), n, "resource")) != NULL)
-        if (qm__walk_has(n, "id", primitive) &&
-            qm__walk_has(n, "role", "Started") &&
-            qm__cib_next(n, NULL, "node") != NULL)
-            return qm__walk_get(qm__cib_next(n, NULL, "node"), "name");
+    QM_EACH (r, monitor != NULL ? monitor->resources : NULL)
+        if (qm__same(r->id, primitive) && qm__same(r->role, "Started") &&
+            r->nodes != NULL)
+            return g_strdup(r->nodes->name);
     return NULL;
 }
 
 qm_remote_vault *
 qm__remote_vault_read(const qm_carrier *missing, const char *resource,
-                      const char *monitor)
+                      const qm_status *monitor)
 {
     qm_remote_vault *away = g_new0(qm_remote_vault, 1);
     bool ignored;
@@ -107,7 +90,7 @@ qm__remote_vault_find(const qm_op_context *ctx, const char *resource,
                       const char *vault)
 {
     g_autoptr(GPtrArray) carriers = NULL;
-    g_autofree char *monitor = NULL;
+    g_autoptr(qm_status) monitor = NULL;
     const qm_carrier *missing;
 
     if (!qm__vault_has_path(vault) || qm__state_is_shared(vault))
@@ -147,22 +130,19 @@ qm__require_local_vault(const qm_op_context *ctx, const char *vault,
 GPtrArray *
 qm__storage_resources(const qm_op_context *ctx)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL)
-               ? qm__carriers(cib)
-               : NULL;
+    return qm__cib_load(qm__op_deadline(ctx), &cib, NULL) ? qm__carriers(cib)
+                                                          : NULL;
 }
 
 bool
 qm__storage_resources_of(const qm_op_context *ctx, const char *resource,
                          GPtrArray **ret, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     *ret = qm__carriers_of(cib, resource);
     return true;

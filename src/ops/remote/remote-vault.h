@@ -9,6 +9,7 @@
  */
 #include "ops/op.h"
 #include "pacemaker/carrier.h"
+#include "pacemaker/model/status-model.h"
 
 typedef struct {
     char *carrier; /* the resource that brings its file system */
@@ -26,7 +27,7 @@ qm_remote_vault *qm__remote_vault_find(const qm_op_context *ctx,
 /* The pure part: @monitor as crm_mon prints it; NULL: it does not. */
 qm_remote_vault *
 qm__remote_vault_read(const qm_carrier *missing, const char *resource,
-                      const char *monitor);
+                      const qm_status *monitor);
 void qm__remote_vault_free(qm_remote_vault *away);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_remote_vault, qm__remote_vault_free)
 

@@ -6,8 +6,8 @@
 #include "migration-params.h"
 
 typedef struct {
-    xmlNode *cib;
-    const xmlNode *resource;
+    const qm_cib *cib;
+    const qm_cib_rsc *resource;
     GStrv options; /* of virsh migrate */
 } virtual_domain;
 
@@ -22,12 +22,9 @@ qm__migration_params_clear(qm_migration_params *params)
 static char *
 parameter(const virtual_domain *vd, const char *name)
 {
-    char *value =
-        qm__cib_value(vd->cib, vd->resource, "instance_attributes", name);
+    const char *value = qm__attr(vd->resource->params, name);
 
-    if (value != NULL && *value == '\0')
-        g_clear_pointer(&value, g_free);
-    return value;
+    return value != NULL && *value != '\0' ? g_strdup(value) : NULL;
 }
 
 static bool
@@ -46,23 +43,19 @@ unsupported(const char *why, GError **error)
 static bool
 migrates(const virtual_domain *vd)
 {
-    g_autofree char *allowed = qm__cib_value(
-        vd->cib, vd->resource, "meta_attributes", "allow-migrate");
+    const char *allowed = qm__attr(vd->resource->meta, "allow-migrate");
 
     if (allowed == NULL)
-        allowed = qm__cib_default(vd->cib, "rsc_defaults", "allow-migrate");
+        allowed =
+            qm__attr_unconditional(vd->cib->rsc_defaults, "allow-migrate");
     return qm__cib_bool(allowed, false);
 }
 
 static bool
-has_qualified_node(xmlNode *cib)
+has_qualified_node(const qm_cib *cib)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(cib, n, "node")) != NULL) {
-        g_autofree char *name = qm__walk_get(n, "uname");
-
-        if (name != NULL && strchr(name, '.') != NULL)
+    QM_EACH (n, cib->nodes) {
+        if (strchr(n->name, '.') != NULL)
             return true;
     }
     return false;
@@ -131,11 +124,10 @@ translate(const virtual_domain *vd, qm_migration_params *ret, GError **error)
 }
 
 bool
-qm__migration_params_of_vd(xmlNode *cib, const char *id,
+qm__migration_params_of_vd(const qm_cib *cib, const char *id,
                            qm_migration_params *ret, GError **error)
 {
-    virtual_domain vd = {.cib = cib,
-                         .resource = qm__walk_find(cib, "primitive", id)};
+    virtual_domain vd = {.cib = cib, .resource = qm__cib_primitive(cib, id)};
     g_autofree char *options = NULL;
     bool ok;
 

@@ -6,7 +6,7 @@
 /*
  * The parameters with which a new resource migrates directly.  Pure.
  */
-#include "pacemaker/cib-read.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
     char *uri;     /* migration_uri; NULL: through the vault */
@@ -20,7 +20,7 @@ G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_migration_params,
 
 /* Those that migrate as VirtualDomain resource @id does; none if it does not
  * migrate.  UNSUPPORTED: there are none that do the same. */
-bool qm__migration_params_of_vd(xmlNode *cib, const char *id,
+bool qm__migration_params_of_vd(const qm_cib *cib, const char *id,
                                 qm_migration_params *ret, GError **error);
 
 #endif

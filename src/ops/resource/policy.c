@@ -7,10 +7,9 @@
 #include "config.h"
 #include <string.h>
 #include "pacemaker/change.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
-#include "pacemaker/placement-edit.h"
-#include "pacemaker/simulation.h"
+#include "pacemaker/edit/draft.h"
+#include "pacemaker/simulate/simulation.h"
 #include "policy.h"
 #include "ops/status/vm-report.h"
 
@@ -20,32 +19,20 @@
 typedef struct {
     const qm_policy_request *request;
     const char *resource;
+    const qm_cib *cib;
     GStrv apart; /* resources */
 } change;
 
-static xmlNode *
-find_home(xmlNode *cib, const char *resource)
+/* The resource that @c keeps apart from @resource; or NULL. */
+static const char *
+partner(const qm_cib_constraint *c, const char *resource)
 {
-    g_autofree char *id = g_strconcat(QM_HOME_PREFIX, resource, NULL);
-
-    return qm__edit_child(qm__edit_section(cib, "constraints"), "rsc_location",
-                          "id", id);
-}
-
-/* The resource that @n keeps apart from @resource; NULL: it is another element.
- */
-static char *
-partner(const xmlNode *n, const char *resource)
-{
-    g_autofree char *id =
-        qm__walk_is(n, "rsc_colocation") ? qm__walk_get(n, "id") : NULL;
-
-    if (id == NULL || !g_str_has_prefix(id, QM_APART_PREFIX))
+    if (c->type != QM_COLOCATION || c->id == NULL ||
+        !g_str_has_prefix(c->id, QM_APART_PREFIX))
         return NULL;
-    if (qm__walk_has(n, "rsc", resource))
-        return qm__walk_get(n, "with-rsc");
-    return qm__walk_has(n, "with-rsc", resource) ? qm__walk_get(n, "rsc")
-                                                 : NULL;
+    if (qm__same(c->rsc, resource))
+        return c->with_rsc;
+    return qm__same(c->with_rsc, resource) ? c->rsc : NULL;
 }
 
 bool
@@ -53,22 +40,20 @@ qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
                 GError **error)
 {
     g_autoptr(GStrvBuilder) apart = g_strv_builder_new();
-    g_autofree char *priority = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib, *n;
+    g_autofree char *home = g_strconcat(QM_HOME_PREFIX, resource, NULL);
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *r;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
-    if ((n = qm__walk_find(cib, "primitive", resource)) != NULL)
-        priority = qm__cib_meta(cib, n, "priority");
-    ret->priority = (int) qm__cib_score(priority);
-    if ((n = find_home(cib, resource)) != NULL)
-        ret->home = qm__walk_get(n, "node");
-    for (n = NULL; (n = qm__cib_next(cib, n, "rsc_colocation")) != NULL;) {
-        g_autofree char *other = partner(n, resource);
-
-        if (other != NULL)
-            g_strv_builder_add(apart, other);
+    r = qm__cib_primitive(cib, resource);
+    ret->priority =
+        r != NULL ? (int) qm__cib_score(qm__cib_meta(cib, r, "priority")) : 0;
+    QM_EACH (c, cib->constraints) {
+        if (qm__same(c->id, home))
+            ret->home = g_strdup(c->node);
+        if (partner(c, resource) != NULL)
+            g_strv_builder_add(apart, partner(c, resource));
     }
     ret->apart = g_strv_builder_end(apart);
     return true;
@@ -77,72 +62,43 @@ qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
 /* --- changing ------------------------------------------------------------ */
 
 static void
-edit_priority(xmlNode *primitive, const char *resource, const char *value)
+edit_apart(qm_draft *d, const change *c)
 {
-    g_autofree char *set_id = g_strconcat(resource, "-meta_attributes", NULL);
-    g_autofree char *id = g_strconcat(set_id, "-priority", NULL);
-    xmlNode *set = qm__walk_child(primitive, "meta_attributes");
-
-    for (xmlNode *n = set; n != NULL; n = n->next)
-        if (qm__walk_is(n, "meta_attributes"))
-            qm__walk_drop(qm__edit_child(n, "nvpair", "name", "priority"));
-    if (*value == '\0')
-        return;
-    if (set == NULL)
-        set = qm__edit_add(primitive, "meta_attributes", "id", set_id, NULL);
-    (void) qm__edit_add(set, "nvpair", "id", id, "name", "priority", "value",
-                        value, NULL);
-}
-
-static void
-edit_apart(xmlNode *constraints, const change *c)
-{
-    for (xmlNode *n = constraints->children, *next; n != NULL; n = next) {
-        g_autofree char *other = partner(n, c->resource);
-
-        next = n->next;
-        if (other != NULL)
-            qm__walk_drop(n);
-    }
+    QM_EACH (old, c->cib->constraints)
+        if (partner(old, c->resource) != NULL)
+            qm__draft_drop_constraint(d, old->id);
     for (char **other = c->apart; *other != NULL; other++) {
         g_autofree char *id =
             g_strconcat(QM_APART_PREFIX, c->resource, ".", *other, NULL);
 
-        if (qm__edit_child(constraints, "rsc_colocation", "id", id) == NULL)
-            (void) qm__edit_add(constraints, "rsc_colocation", "id", id, "rsc",
-                                c->resource, "with-rsc", *other, "score",
-                                APART_SCORE, NULL);
+        qm__draft_colocate(d, id, c->resource, *other, APART_SCORE);
     }
 }
 
 static void
-edit(xmlNode *cib, const change *c)
+edit(qm_draft *d, const change *c)
 {
     g_autofree char *id = g_strconcat(QM_HOME_PREFIX, c->resource, NULL);
-    xmlNode *constraints = qm__edit_section(cib, "constraints");
-    xmlNode *primitive = qm__walk_find(cib, "primitive", c->resource);
-    const char *home = c->request->home;
+    const char *home = c->request->home, *priority = c->request->priority;
 
-    if (c->request->priority != NULL && primitive != NULL)
-        edit_priority(primitive, c->resource, c->request->priority);
-    if (home != NULL)
-        qm__walk_drop(find_home(cib, c->resource));
+    if (priority != NULL)
+        qm__draft_set_meta(d, c->resource, "priority",
+                           *priority != '\0' ? priority : NULL);
     if (home != NULL && *home != '\0')
-        (void) qm__edit_add(constraints, "rsc_location", "id", id, "rsc",
-                            c->resource, "node", home, "score", HOME_SCORE,
-                            NULL);
+        qm__draft_locate(d, id, c->resource, home, HOME_SCORE);
+    else if (home != NULL)
+        qm__draft_drop_constraint(d, id);
     if (c->request->apart != NULL)
-        edit_apart(constraints, c);
+        edit_apart(d, c);
 }
 
 static bool
-check_effects(const qm_op_context *ctx, const char *cib, const change *c,
-              GError **error)
+check_effects(const qm_op_context *ctx, const change *c, GError **error)
 {
     g_autoptr(qm_simulation) s = NULL;
     const GPtrArray *effects;
 
-    if (!qm__simulation_new(cib, &s, error))
+    if (!qm__simulation_new(c->cib, &s, error))
         return false;
     edit(qm__simulation_edit(s), c);
     if (!qm__simulation_run(s, error))
@@ -177,7 +133,7 @@ find_resource(const qm_op_context *ctx, const char *vm, char **ret,
 }
 
 static bool
-check_request(const qm_op_context *ctx, xmlNode *cib, const change *c,
+check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
               GError **error)
 {
     const char *priority = c->request->priority, *home = c->request->home;
@@ -214,23 +170,22 @@ qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
 {
     g_auto(GStrv) apart =
         g_strsplit(request->apart != NULL ? request->apart : "", ",", -1);
-    g_autofree char *resource = NULL, *before = NULL, *after = NULL;
+    g_autofree char *resource = NULL;
+    g_autoptr(qm_draft) d = NULL;
     change c = {.request = request, .apart = apart};
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (!find_resource(ctx, request->vm, &resource, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     c.resource = resource;
     if (!check_request(ctx, cib, &c, error))
         return false;
-    before = qm__walk_text(doc, cib);
-    edit(cib, &c);
-    after = qm__walk_text(doc, cib);
-    return (strcmp(before, after) == 0 ||
-            (check_effects(ctx, before, &c, error) &&
-             qm__cib_patch(before, after, error))) &&
+    c.cib = cib;
+    d = qm__draft_new(cib);
+    edit(d, &c);
+    return (!qm__draft_changed(d) ||
+            (check_effects(ctx, &c, error) && qm__draft_commit(d, error))) &&
            qm__policy_read(ctx, resource, ret, error);
 }
 

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
-#include "pacemaker/vm-config.h"
-#include "pacemaker/vm-size.h"
+#include "pacemaker/edit/vm-config.h"
+#include "pacemaker/edit/vm-size.h"
 
 /* Seconds to wait for a save or migration.  @asked: the user's value; below 0:
  * none. */

@@ -10,9 +10,8 @@
 #include "resource-defaults.h"
 #include "base/timeouts.h"
 #include "pacemaker/cib-given.h"
-#include "pacemaker/cib-read.h"
 #include "virt/health.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "rating/facts.h"
 #include "ops/protect/previous-params.h"
 #include "resource-plan.h"
@@ -43,43 +42,31 @@ qm__vm_config_free(qm_vm_config *p)
 
 /* The parameters that agents get.  NULL: the cluster has no nodes yet. */
 static bool
-read_given(xmlNode *cib, qm_given **ret, GError **error)
+read_given(const qm_cib *cib, qm_given **ret, GError **error)
 {
-    xmlNode *node = NULL;
-    g_autofree char *name = NULL, *text = NULL;
-
-    do
-        node = qm__cib_next(cib, node, "node");
-    while (node != NULL && qm__walk_has(node, "type", "remote"));
-    name = node != NULL ? qm__walk_get(node, "uname") : NULL;
     *ret = NULL;
-    if (name == NULL)
-        return true;
-    text = qm__walk_text(cib->doc, cib);
-    return qm__cib_given(text, name, qm__deadline_in(GIVEN_AT_MOST), ret,
-                         error);
+    QM_EACH (n, cib->nodes)
+        if (!n->remote)
+            return qm__cib_given(cib->text, n->name,
+                                 qm__deadline_in(GIVEN_AT_MOST), ret, error);
+    return true;
 }
 
 static bool
-check_vault(xmlNode *cib, const char *vault, GError **error)
+check_vault(const qm_cib *cib, const char *vault, GError **error)
 {
     g_autoptr(qm_given) given = NULL;
-    xmlNode *n = NULL;
 
     if (!read_given(cib, &given, error))
         return false;
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL) {
-        g_autofree char *other = qm__walk_get(n, "id");
-        g_autofree char *its =
-            given != NULL
-                ? g_strdup(qm__given_get(given, other, "vault"))
-                : qm__cib_value(cib, n, "instance_attributes", "vault");
+    QM_EACH (n, cib->primitives) {
+        const char *its = given != NULL ? qm__given_get(given, n->id, "vault")
+                                        : qm__attr(n->params, "vault");
 
-        if (qm__cib_is_a(cib, n, "ocf", "quickmig", "VirtualMachine") &&
-            g_strcmp0(its, vault) == 0) {
+        if (n->vm && g_strcmp0(its, vault) == 0) {
             g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                         "resource %s has this vault already: it is protected",
-                        other);
+                        n->id);
             return false;
         }
     }
@@ -89,21 +76,13 @@ check_vault(xmlNode *cib, const char *vault, GError **error)
 /* Only the configuration counts: the status keeps the history of a deleted
  * resource, for example on a node in standby. */
 static bool
-is_free(xmlNode *cib, const char *id)
+is_free(const qm_cib *cib, const char *id)
 {
-    const xmlNode *status = qm__walk_child(cib, "status");
-
-    for (xmlNode *part = cib->children; part != NULL; part = part->next)
-        for (xmlNode *n = part; part != status && n != NULL;
-             n = qm__walk_next(part, n))
-            if (n->type == XML_ELEMENT_NODE && qm__walk_has(n, "id", id) &&
-                !qm__walk_is(n, "node"))
-                return false;
-    return true;
+    return !g_hash_table_contains(cib->ids, id);
 }
 
 static bool
-check_free(xmlNode *cib, const char *id, GError **error)
+check_free(const qm_cib *cib, const char *id, GError **error)
 {
     if (is_free(cib, id))
         return true;
@@ -114,7 +93,7 @@ check_free(xmlNode *cib, const char *id, GError **error)
 
 /* Names that cannot be ids as they are may become the same one. */
 static char *
-choose_id(xmlNode *cib, const char *vm_name)
+choose_id(const qm_cib *cib, const char *vm_name)
 {
     char *id = qm__resource_id(vm_name);
 
@@ -129,10 +108,10 @@ choose_id(xmlNode *cib, const char *vm_name)
 
 /* Is the cluster's default above every rating? */
 static bool
-default_is_sticky(xmlNode *cib)
+default_is_sticky(const qm_cib *cib)
 {
-    g_autofree char *value =
-        qm__cib_default(cib, "rsc_defaults", "resource-stickiness");
+    const char *value =
+        qm__attr_unconditional(cib->rsc_defaults, "resource-stickiness");
 
     return value != NULL &&
            (strstr(value, "INFINITY") == value ||
@@ -141,43 +120,33 @@ default_is_sticky(xmlNode *cib)
 
 /* The clone's id; NULL: there is none. */
 static char *
-find_clone(xmlNode *cib)
+find_clone(const qm_cib *cib)
 {
-    xmlNode *n = NULL;
-
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL)
-        if (qm__cib_is_a(cib, n, "ocf", "quickmig", "Node") &&
-            n->parent != NULL && qm__walk_is(n->parent, "clone"))
-            return qm__walk_get(n->parent, "id");
+    QM_EACH (n, cib->primitives)
+        if (n->daemon && n->parent != NULL && n->parent->kind == QM_RSC_CLONE)
+            return g_strdup(n->parent->id);
     return NULL;
 }
 
 /* The property set that lacks load-threshold; NULL: it is configured. */
 static char *
-find_properties(xmlNode *cib)
+find_properties(const qm_cib *cib)
 {
-    g_autofree char *value = qm__cib_property(cib, "load-threshold");
-    xmlNode *set = qm__cib_next(cib, NULL, "cluster_property_set");
-
-    if (value != NULL)
+    if (qm__cib_property(cib, "load-threshold") != NULL)
         return NULL;
-    return set != NULL ? qm__walk_get(set, "id") : g_strdup(PROPERTIES);
+    return g_strdup(cib->property_set != NULL ? cib->property_set : PROPERTIES);
 }
 
 /* Nodes that a constraint allows @clone on. */
 static GStrv
-nodes_of(xmlNode *cib, const char *clone)
+nodes_of(const qm_cib *cib, const char *clone)
 {
     g_autoptr(GStrvBuilder) nodes = g_strv_builder_new();
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(cib, n, "rsc_location")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "node");
-        g_autofree char *score = qm__walk_get(n, "score");
-
-        if (node != NULL && qm__walk_has(n, "rsc", clone) &&
-            (score == NULL || score[0] != '-'))
-            g_strv_builder_add(nodes, node);
+    QM_EACH (n, cib->constraints) {
+        if (n->node != NULL && qm__same(n->rsc, clone) &&
+            (n->score == NULL || n->score[0] != '-'))
+            g_strv_builder_add(nodes, n->node);
     }
     return g_strv_builder_end(nodes);
 }
@@ -185,9 +154,9 @@ nodes_of(xmlNode *cib, const char *clone)
 /* With symmetric-cluster=false a resource needs explicit permission: the VM is
  * allowed wherever quickmigd is. */
 static bool
-find_allowed(xmlNode *cib, qm_vm_config *p, GError **error)
+find_allowed(const qm_cib *cib, qm_vm_config *p, GError **error)
 {
-    g_autofree char *symmetric = qm__cib_property(cib, "symmetric-cluster");
+    const char *symmetric = qm__cib_property(cib, "symmetric-cluster");
 
     if (qm__cib_bool(symmetric, true))
         return true;
@@ -216,23 +185,19 @@ qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate)
 }
 
 char *
-qm__strict_node(xmlNode *cib)
+qm__strict_node(const qm_cib *cib)
 {
-    xmlNode *n = NULL;
-
-    while (cib != NULL && (n = qm__cib_next(cib, n, "node_state")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "uname");
-        g_autofree char *facts =
-            node != NULL ? qm__cib_transient(cib, node, QM_TOLD_FACTS) : NULL;
+    QM_EACH (n, cib != NULL ? cib->states : NULL) {
+        const char *facts = qm__cib_transient(cib, n->name, QM_TOLD_FACTS);
 
         if (facts != NULL && !qm__facts_have(facts, QM_FEATURE_YIELDS))
-            return g_steal_pointer(&node);
+            return g_strdup(n->name);
     }
     return NULL;
 }
 
 bool
-qm__vm_checks_plan(const qm_op_context *ctx, xmlNode *cib, bool has_agent,
+qm__vm_checks_plan(const qm_op_context *ctx, const qm_cib *cib, bool has_agent,
                    const char *health, qm_vm_checks *ret, GError **error)
 {
     g_autofree char *strict = qm__strict_node(cib);
@@ -263,22 +228,21 @@ qm__vm_checks_plan(const qm_op_context *ctx, xmlNode *cib, bool has_agent,
 
 /* As Pacemaker's scheduler sees it. */
 static bool
-can_fence(xmlNode *cib)
+can_fence(const qm_cib *cib)
 {
-    g_autofree char *watchdog = qm__cib_property(cib, "have-watchdog");
-    xmlNode *n = NULL;
+    const char *watchdog = qm__cib_property(cib, "have-watchdog");
 
-    while ((n = qm__cib_next(cib, n, "primitive")) != NULL)
-        if (qm__cib_is_a(cib, n, "stonith", NULL, NULL))
+    QM_EACH (n, cib->primitives)
+        if (n->fence)
             return true;
     return qm__cib_bool(watchdog, false);
 }
 
 bool
-qm__require_managed(xmlNode *cib, GError **error)
+qm__require_managed(const qm_cib *cib, GError **error)
 {
-    g_autofree char *old = qm__cib_property(cib, "stonith-enabled");
-    g_autofree char *new = qm__cib_property(cib, "fencing-enabled");
+    const char *old = qm__cib_property(cib, "stonith-enabled");
+    const char *new = qm__cib_property(cib, "fencing-enabled");
 
     if (!qm__cib_bool(new != NULL ? new : old, true) || can_fence(cib))
         return true;
@@ -291,7 +255,7 @@ qm__require_managed(xmlNode *cib, GError **error)
 }
 
 bool
-qm__vm_config_plan_for(xmlNode *cib, const char *id, const char *vault,
+qm__vm_config_plan_for(const qm_cib *cib, const char *id, const char *vault,
                        const char *hypervisor, unsigned vcpus, uint64_t memory,
                        bool stopped, qm_vm_config **ret, GError **error)
 {
@@ -324,7 +288,7 @@ qm__vm_config_plan_for(xmlNode *cib, const char *id, const char *vault,
 }
 
 bool
-qm__vm_config_plan(xmlNode *cib, const char *vm_name, const char *vault,
+qm__vm_config_plan(const qm_cib *cib, const char *vm_name, const char *vault,
                    const char *hypervisor, unsigned vcpus, uint64_t memory,
                    bool stopped, qm_vm_config **ret, GError **error)
 {

@@ -4,25 +4,27 @@
 #define QM_OPS_RESOURCE_PLAN_H
 
 /*
- * Plans a VM's cluster configuration (pacemaker/vm-config.h) and its timeouts.
+ * Plans a VM's cluster configuration (pacemaker/edit/vm-config.h) and its
+ * timeouts.
  */
 #include <stdbool.h>
 #include <stdint.h>
 #include <quickmig/vault.h>
-#include "base/xml-walk.h"
-#include "pacemaker/vm-config.h"
+#include "pacemaker/edit/vm-config.h"
 #include "ops/op.h"
+#include "pacemaker/model/cib-model.h"
 
 /*
  * Plans what to add to @cib.  REFUSED: the resource exists, or another one uses
  * this vault.
  */
-bool qm__vm_config_plan(xmlNode *cib, const char *vm_name, const char *vault,
-                        const char *hypervisor, unsigned vcpus, uint64_t memory,
-                        bool stopped, qm_vm_config **ret, GError **error);
+bool
+qm__vm_config_plan(const qm_cib *cib, const char *vm_name, const char *vault,
+                   const char *hypervisor, unsigned vcpus, uint64_t memory,
+                   bool stopped, qm_vm_config **ret, GError **error);
 /* The same for resource @id, which is there already and will be changed. */
 bool
-qm__vm_config_plan_for(xmlNode *cib, const char *id, const char *vault,
+qm__vm_config_plan_for(const qm_cib *cib, const char *id, const char *vault,
                        const char *hypervisor, unsigned vcpus, uint64_t memory,
                        bool stopped, qm_vm_config **ret, GError **error);
 /*
@@ -30,11 +32,12 @@ qm__vm_config_plan_for(xmlNode *cib, const char *id, const char *vault,
  * administrator's choice for health_check; NULL: none.  REFUSED: that choice
  * would have no effect.
  */
-bool qm__vm_checks_plan(const qm_op_context *ctx, xmlNode *cib, bool has_agent,
-                        const char *health, qm_vm_checks *ret, GError **error);
+bool
+qm__vm_checks_plan(const qm_op_context *ctx, const qm_cib *cib, bool has_agent,
+                   const char *health, qm_vm_checks *ret, GError **error);
 /* REFUSED: Pacemaker starts and stops nothing, because fencing is enabled and
  * there is no fence device. */
-bool qm__require_managed(xmlNode *cib, GError **error);
+bool qm__require_managed(const qm_cib *cib, GError **error);
 /* Timeouts for a storage that takes @rate bytes a second; 0: not known. */
 void qm__vm_config_set_rate(qm_vm_config *p, uint64_t rate);
 void qm__vm_config_free(qm_vm_config *p);
@@ -42,12 +45,12 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_vm_config, qm__vm_config_free)
 
 /* The lowest rate that a node has published for its last migration, bytes a
  * second; 0: unknown. */
-uint64_t qm__slowest_rate(xmlNode *cib);
+uint64_t qm__slowest_rate(const qm_cib *cib);
 
 /* What the last save into this vault made, likewise. */
 uint64_t qm__vault_rate(qm_vault *vault);
 /* A VM's memory by its resource's utilization, bytes; 0: unknown. */
-uint64_t qm__cib_vm_memory(xmlNode *cib, const char *id);
+uint64_t qm__cib_vm_memory(const qm_cib *cib, const char *id);
 /* The same from the current CIB, for a VM whose vault cannot be read here. */
 uint64_t qm__configured_memory(const qm_op_context *ctx, const char *resource);
 /* How long to wait for its VM to be moved, seconds. */
@@ -57,11 +60,11 @@ int qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault);
  * Ids of the constraints on resource @id: those created by protect and by
  * migrations (@ret_own), and all others (@ret_foreign).
  */
-void qm__resource_constraints(xmlNode *cib, const char *id, GStrv *ret_own,
+void qm__resource_constraints(const qm_cib *cib, const char *id, GStrv *ret_own,
                               GStrv *ret_foreign);
 
 /* A node with the early 0.1.0, whose agent rejects unknown parameters: that
  * would stop the VM on all nodes.  NULL: none is known.  The caller frees. */
-char *qm__strict_node(xmlNode *cib);
+char *qm__strict_node(const qm_cib *cib);
 
 #endif

@@ -16,10 +16,9 @@
 #include "ops/cluster/old-nodes.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
-#include "pacemaker/param-edit.h"
 #include "pacemaker/probe-history.h"
 #include "pacemaker/rest.h"
-#include "pacemaker/simulation.h"
+#include "pacemaker/simulate/simulation.h"
 #include "ops/registry.h"
 #include "set-params.h"
 #include "ops/vault/vault-contents.h"
@@ -34,7 +33,8 @@ typedef struct {
     qm_vm_ref *target;
     GPtrArray
         *values; /* char *: for each of the result's names; NULL removes */
-    char *old_cib, *new_cib;
+    qm_cib *cib;
+    qm_draft *draft;
     char *node; /* where it runs; NULL: nowhere */
     bool managed;
     int64_t deadline;
@@ -95,19 +95,18 @@ parse_assignment(setter *s, const char *text, GError **error)
 /* --- the copy of the CIB ------------------------------------------------- */
 
 static bool
-edit(const setter *s, xmlNode *cib, GError **error)
+edit(const setter *s, qm_draft *d, GError **error)
 {
     const char *id = s->target->resource;
-    xmlNode *primitive = qm__walk_find(cib, "primitive", id);
 
-    if (primitive == NULL)
+    if (qm__cib_primitive(s->cib, id) == NULL)
         return qm__refuse(error, "resource %s no longer exists", id);
     for (guint i = 0; i < s->values->len; i++) {
         const char *name = s->result->names->pdata[i];
 
-        if (!qm__old_nodes_accept(cib, id, name, s->values->pdata[i], error))
+        if (!qm__old_nodes_accept(s->cib, id, name, s->values->pdata[i], error))
             return false;
-        qm__edit_parameter(primitive, name, s->values->pdata[i]);
+        qm__draft_set_param(d, id, name, s->values->pdata[i]);
     }
     return true;
 }
@@ -119,7 +118,7 @@ simulate(setter *s, GError **error)
     const qm_primitive *primitive;
     const GPtrArray *effects;
 
-    if (!qm__simulation_new(s->old_cib, &sim, error))
+    if (!qm__simulation_new(s->cib, &sim, error))
         return false;
     s->node = g_strdup(qm__simulation_node(sim, s->target->resource));
     primitive = qm__simulation_primitive(sim, s->target->resource);
@@ -179,17 +178,16 @@ static bool
 plan(setter *s, GError **error)
 {
     qm_set_result *r = s->result;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autofree char *edited = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(s->ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(s->ctx), &s->cib, error))
         return false;
-    s->old_cib = qm__walk_text(doc, cib);
-    if (!edit(s, cib, error))
+    s->draft = qm__draft_new(s->cib);
+    if (!edit(s, s->draft, error))
         return false;
-    s->new_cib = qm__walk_text(doc, cib);
-    if (!simulate(s, error) || !evaluate(s, s->old_cib, &r->before, error) ||
-        !evaluate(s, s->new_cib, &r->after, error))
+    edited = qm__draft_text(s->draft);
+    if (!simulate(s, error) || !evaluate(s, s->cib->text, &r->before, error) ||
+        !evaluate(s, edited, &r->after, error))
         return false;
     r->changed = !qm__config_equal(r->before, r->after);
     return check_effective(s, error);
@@ -286,7 +284,7 @@ apply(const setter *s, GError **error)
     const char *id = s->target->resource;
 
     if (!qm__probe_duplicates_remove(qm__op_deadline(s->ctx), error) ||
-        !qm__cib_patch(s->old_cib, s->new_cib, error))
+        !qm__draft_commit(s->draft, error))
         return false;
     if (!s->managed && s->node != NULL)
         qm__op_warn(s->ctx,
@@ -336,8 +334,8 @@ qm__op_set(const qm_op_context *ctx, const qm_set_request *request,
     *ret = (qm_set_result){.names = g_ptr_array_new_with_free_func(g_free)};
     ok = run(&s, error);
     qm__vm_ref_free(s.target);
-    g_free(s.old_cib);
-    g_free(s.new_cib);
+    qm__cib_unref(s.cib);
+    qm__draft_free(s.draft);
     g_free(s.node);
     return ok;
 }

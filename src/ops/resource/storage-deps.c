@@ -23,13 +23,13 @@ free_tie(gpointer p)
 
 /* A configuration of before Pacemaker 2.1 knows the old name alone. */
 static const char *
-promoted_role(const xmlNode *cib)
+promoted_role(const qm_cib *cib)
 {
-    g_autofree char *schema = qm__walk_get(cib, "validate-with");
     unsigned major = 0, minor = 0;
 
-    return schema != NULL &&
-                   sscanf(schema, "pacemaker-%u.%u", &major, &minor) == 2 &&
+    return cib->schema != NULL &&
+                   sscanf(cib->schema, "pacemaker-%u.%u", &major, &minor) ==
+                       2 &&
                    (major < 3 || (major == 3 && minor < 7))
                ? "Master"
                : "Promoted";
@@ -56,7 +56,7 @@ carrier_of_link(const GPtrArray *carriers, const char *path)
 
 /* @c may be NULL. */
 static void
-add_dep(GPtrArray *ties, xmlNode *cib, const char *resource,
+add_dep(GPtrArray *ties, const qm_cib *cib, const char *resource,
         const qm_carrier *c)
 {
     bool with, after;
@@ -76,7 +76,7 @@ add_dep(GPtrArray *ties, xmlNode *cib, const char *resource,
 }
 
 GPtrArray *
-qm__storage_deps_find(xmlNode *cib, const char *resource,
+qm__storage_deps_find(const qm_cib *cib, const char *resource,
                       const char *const *paths)
 {
     GPtrArray *ties = g_ptr_array_new_with_free_func(free_tie);
@@ -91,7 +91,7 @@ qm__storage_deps_find(xmlNode *cib, const char *resource,
 }
 
 GPtrArray *
-qm__storage_deps_for(xmlNode *cib, const char *resource,
+qm__storage_deps_for(const qm_cib *cib, const char *resource,
                      const qm_hardware *hardware, const char *vault)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new();

@@ -8,15 +8,16 @@
  */
 #include "pacemaker/carrier.h"
 #include "ops/check/hardware.h"
-#include "pacemaker/vm-config.h"
+#include "pacemaker/edit/vm-config.h"
+#include "pacemaker/model/cib-model.h"
 
 /* Those of @resource, which need not be there yet, by @paths and what they link
  * to; GPtrArray of qm_storage_dep. */
-GPtrArray *qm__storage_deps_find(xmlNode *cib, const char *resource,
+GPtrArray *qm__storage_deps_find(const qm_cib *cib, const char *resource,
                                  const char *const *paths);
 
 /* The same, for a VM with this hardware and vault (a directory, or NULL). */
-GPtrArray *qm__storage_deps_for(xmlNode *cib, const char *resource,
+GPtrArray *qm__storage_deps_for(const qm_cib *cib, const char *resource,
                                 const qm_hardware *hardware, const char *vault);
 
 /* Is the constraint one of these? */

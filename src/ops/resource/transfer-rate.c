@@ -5,7 +5,6 @@
  * counts, since any node may have to save this VM.
  */
 #include "config.h"
-#include "pacemaker/cib-read.h"
 #include "resource-defaults.h"
 #include "base/timeouts.h"
 #include "domain/needs.h"
@@ -16,15 +15,12 @@
 #define ATTRIBUTE "quickmig-facts" /* published by quickmigd */
 
 uint64_t
-qm__slowest_rate(xmlNode *cib)
+qm__slowest_rate(const qm_cib *cib)
 {
     uint64_t slowest = 0;
-    xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(cib, n, "node_state")) != NULL) {
-        g_autofree char *node = qm__walk_get(n, "uname");
-        g_autofree char *text =
-            node != NULL ? qm__cib_transient(cib, node, ATTRIBUTE) : NULL;
+    QM_EACH (n, cib->states) {
+        const char *text = qm__cib_transient(cib, n->name, ATTRIBUTE);
         g_autoptr(qm_node_facts) facts = NULL;
         uint64_t rate;
 
@@ -69,11 +65,11 @@ qm__vault_move_time(const qm_op_context *ctx, qm_vault *vault)
 }
 
 uint64_t
-qm__cib_vm_memory(xmlNode *cib, const char *id)
+qm__cib_vm_memory(const qm_cib *cib, const char *id)
 {
-    const xmlNode *resource = qm__walk_find(cib, "primitive", id);
-    g_autofree char *mib =
-        resource != NULL ? qm__cib_utilization(cib, resource, "memory") : NULL;
+    const qm_cib_rsc *resource = qm__cib_primitive(cib, id);
+    const char *mib =
+        resource != NULL ? qm__rsc_utilization(resource, "memory") : NULL;
 
     return mib != NULL ? g_ascii_strtoull(mib, NULL, 10) * 1024 * 1024 : 0;
 }
@@ -81,10 +77,9 @@ qm__cib_vm_memory(xmlNode *cib, const char *id)
 uint64_t
 qm__configured_memory(const qm_op_context *ctx, const char *resource)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL)
+    return qm__cib_load(qm__op_deadline(ctx), &cib, NULL)
                ? qm__cib_vm_memory(cib, resource)
                : 0;
 }

@@ -98,9 +98,7 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
                    int64_t deadline, qm_vm_status *ret)
 {
     const char *resource = look->target->resource;
-    const xmlNode *n = scene->monitor != NULL && resource != NULL
-                           ? qm__walk_find(scene->monitor, "resource", resource)
-                           : NULL;
+    const qm_status_rsc *n = qm__status_primitive(scene->monitor, resource);
 
     *ret = (qm_vm_status){.down = qm__outage_new(scene->cib, scene->monitor,
                                                  resource, look->failures)};
@@ -112,8 +110,8 @@ qm__vm_status_read(const qm_snapshot *scene, const qm_vm_report *look,
     if (n == NULL)
         return;
     ret->known = true;
-    ret->wanted = !qm__walk_has(n, "target_role", "Stopped");
-    ret->doing = qm__placement_under_way(n);
+    ret->wanted = !qm__same(n->target_role, "Stopped");
+    ret->doing = g_strdup(n->doing);
     if (ret->doing != NULL)
         ret->doing[0] = g_ascii_tolower(ret->doing[0]);
 }

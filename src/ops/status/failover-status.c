@@ -5,7 +5,7 @@
 #include "base/timeouts.h"
 #include "ops/diagnose/blocker.h"
 #include "failover-status.h"
-#include "pacemaker/cib-read.h"
+#include "pacemaker/quorum.h"
 
 const char *
 qm__failover_state_name(qm_failover_state state)
@@ -163,28 +163,24 @@ summarize_nowhere(qm_failover_status *status)
 /* A state or setting that rules out every node; NULL: none.  The caller frees.
  */
 static char *
-configured_cause(const qm_snapshot *s, const xmlNode *resource,
-                 const xmlNode *options)
+configured_cause(const qm_snapshot *s, const qm_status_rsc *resource)
 {
     g_autoptr(qm_blocker) b = qm__blocker_of_cluster(s->cib, s->monitor);
 
     if (b != NULL && !qm__blocker_is_transient(b))
         return g_strdup(b->text);
-    if (qm__walk_has(resource, "managed", "false"))
+    if (!resource->managed)
         return g_strdup("Pacemaker does not manage it");
-    if (options != NULL && qm__walk_has(options, "stonith-enabled", "false"))
+    if (s->monitor->no_fencing)
         return g_strdup("fencing is disabled");
     return NULL;
 }
 
 static bool
-loses_quorum(const qm_snapshot *s, const xmlNode *owner, const xmlNode *options)
+loses_quorum(const qm_snapshot *s, const qm_status_node *owner)
 {
-    g_autofree char *id = qm__walk_get(owner, "id");
-
-    return s->quorum_needs != NULL && id != NULL && options != NULL &&
-           g_strv_contains((const char *const *) s->quorum_needs, id) &&
-           !qm__walk_has(options, "no-quorum-policy", "ignore");
+    return s->monitor->summary && !s->monitor->ignores_quorum &&
+           qm__quorum_depends_on(s->quorum_needs, owner->id);
 }
 
 void
@@ -202,10 +198,9 @@ qm__failover_status_exclude(qm_failover_status *status, const char *cause,
 qm_failover_status *
 qm__failover_status_new(const qm_snapshot *s, const char *resource)
 {
-    const xmlNode *n = qm__walk_find(s->monitor, "resource", resource);
-    const xmlNode *at = n != NULL ? qm__walk_child(n, "node") : NULL;
-    const xmlNode *options = qm__cib_next(s->monitor, NULL, "cluster_options");
-    char *owner = at != NULL ? qm__walk_get(at, "name") : NULL;
+    const qm_status_rsc *n = qm__status_primitive(s->monitor, resource);
+    const qm_status_node *at = n != NULL ? n->nodes : NULL;
+    char *owner = at != NULL ? g_strdup(at->name) : NULL;
     g_autofree char *cause = NULL;
     qm_failover_status *status;
 
@@ -216,9 +211,9 @@ qm__failover_status_new(const qm_snapshot *s, const char *resource)
     status->nodes = g_array_new(FALSE, FALSE, sizeof(qm_failover_node));
     g_array_set_clear_func(status->nodes, clear_node);
     add_nodes(status, s, resource);
-    cause = configured_cause(s, n, options);
+    cause = configured_cause(s, n);
     status->configured = cause != NULL;
-    if (cause == NULL && !status->general && loses_quorum(s, at, options))
+    if (cause == NULL && !status->general && loses_quorum(s, at))
         cause = g_strdup_printf("without %s, the cluster has no quorum", owner);
     if (cause != NULL) {
         status->general = true;

@@ -6,35 +6,21 @@
  */
 #include "config.h"
 #include <string.h>
-#include "pacemaker/cib-read.h"
 #include "ops/resource/resource-plan.h"
 #include "ops/resource/storage-deps.h"
 #include "ops/resource/policy.h"
 
 #define UPGRADED "pcmk__3_10_upgrade-"
 
-static bool
-names(const xmlNode *n, const char *id)
-{
-    static const char *const attributes[] = {"rsc", "with-rsc", "first", "then",
-                                             "id"};
-
-    for (size_t i = 0; i < G_N_ELEMENTS(attributes); i++)
-        if ((i < 4 || qm__walk_is(n, "resource_ref") ||
-             qm__walk_is(n, "obj_ref")) &&
-            qm__walk_has(n, attributes[i], id))
-            return true;
-    return false;
-}
-
 /* Does the constraint speak of it, itself or in a set? */
 static bool
-concerns(xmlNode *constraint, const char *id)
+concerns(const qm_cib_constraint *c, const char *id)
 {
-    for (xmlNode *n = constraint; n != NULL; n = qm__walk_next(constraint, n))
-        if (n->type == XML_ELEMENT_NODE && names(n, id))
+    QM_EACH (ref, c->refs)
+        if (qm__same(ref->id, id))
             return true;
-    return false;
+    return qm__same(c->rsc, id) || qm__same(c->with_rsc, id) ||
+           qm__same(c->first, id) || qm__same(c->then, id);
 }
 
 /* Earlier versions made one constraint with two rules.  Pacemaker 3 makes two
@@ -70,27 +56,17 @@ is_own(const char *constraint, const char *id)
 }
 
 void
-qm__resource_constraints(xmlNode *cib, const char *id, GStrv *ret_own,
+qm__resource_constraints(const qm_cib *cib, const char *id, GStrv *ret_own,
                          GStrv *ret_foreign)
 {
     g_autoptr(GStrvBuilder) own = g_strv_builder_new();
     g_autoptr(GStrvBuilder) foreign = g_strv_builder_new();
-    static const char *const sections[] = {"constraints", "tags"};
+    const qm_cib_constraint *const lists[] = {cib->constraints, cib->tags};
 
-    for (size_t i = 0; i < G_N_ELEMENTS(sections); i++) {
-        xmlNode *section = qm__cib_next(cib, NULL, sections[i]);
-
-        for (xmlNode *n = section != NULL ? section->children : NULL; n != NULL;
-             n = n->next) {
-            g_autofree char *name = NULL;
-
-            if (n->type != XML_ELEMENT_NODE || !concerns(n, id))
-                continue;
-            name = qm__walk_get(n, "id");
-            if (name != NULL)
-                g_strv_builder_add(is_own(name, id) ? own : foreign, name);
-        }
-    }
+    for (size_t i = 0; i < G_N_ELEMENTS(lists); i++)
+        QM_EACH (c, lists[i])
+            if (c->id != NULL && concerns(c, id))
+                g_strv_builder_add(is_own(c->id, id) ? own : foreign, c->id);
     *ret_own = g_strv_builder_end(own);
     *ret_foreign = g_strv_builder_end(foreign);
 }

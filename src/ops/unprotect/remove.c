@@ -45,11 +45,10 @@ static bool
 find_constraints(const qm_op_context *ctx, const char *id, GStrv *ret,
                  GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_auto(GStrv) foreign = NULL;
-    xmlNode *cib;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     qm__resource_constraints(cib, id, ret, &foreign);
     return foreign[0] == NULL ||

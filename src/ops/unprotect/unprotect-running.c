@@ -12,7 +12,6 @@
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "engine/action/adopt.h"
-#include "pacemaker/cib-read.h"
 #include "unprotect-running.h"
 #include "ops/protect/handover.h"
 #include "ops/check/preflight.h"
@@ -85,17 +84,14 @@ need_config(const qm_hand_back *l)
 static bool
 restore_resource(const qm_hand_back *l, GError **error)
 {
-    g_autofree char *before = NULL, *after = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(l->ctx), &cib, error))
         return false;
-    before = qm__walk_text(doc, root);
-    if (!qm__vd_restore(root, l->target->resource, error))
-        return false;
-    after = qm__walk_text(doc, root);
-    return qm__cib_patch(before, after, error);
+    d = qm__draft_new(cib);
+    return qm__vd_restore(d, l->target->resource, error) &&
+           qm__draft_commit(d, error);
 }
 
 /* @node: where it runs; NULL: nowhere. */
@@ -119,12 +115,11 @@ return_resource(const qm_hand_back *l, const char *node, GError **error)
 static bool
 is_probed_stopped(const qm_hand_back *l)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
     bool done;
 
-    return qm__cib_load(qm__op_deadline(l->ctx), &doc, &root, NULL) &&
-           qm__check_probes(root, l->target->resource, &done, NULL) && done;
+    return qm__cib_load(qm__op_deadline(l->ctx), &cib, NULL) &&
+           qm__check_probes(cib, l->target->resource, &done, NULL) && done;
 }
 
 /* --- the guest ----------------------------------------------------------- */
@@ -248,21 +243,20 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
 {
     static const uint8_t no_vm[QM_UUID_LEN];
     int64_t deadline = qm__deadline_in(ctx->move_timeout * QM_S);
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_vd) vd = NULL;
     g_autoptr(qm_vm) vm = NULL;
     unsigned defined = 0;
     char *xml = NULL;
-    xmlNode *root;
     qm_node self;
     bool runs;
 
     *ret = (qm_handed_back){0};
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &root,
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib,
                       NULL)) /* reported by the next step */
         return true;
-    vd = qm__vd_find(root, name, qm__vd_name_of);
-    if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(root, vd->id))
+    vd = qm__vd_find(cib, name, qm__vd_name_of);
+    if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(cib, vd->id))
         return true;
     if (!check_no_takeover(vd, error) || !qm__this_node(&self, error) ||
         !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))

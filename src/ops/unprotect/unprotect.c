@@ -16,7 +16,7 @@
 #include "ops/protect/firmware-transfer.h"
 #include "ops/protect/handover.h"
 #include "pacemaker/rest.h"
-#include "pacemaker/temporary.h"
+#include "pacemaker/edit/temporary.h"
 #include "ops/registry.h"
 #include "ops/resource/resource-defaults.h"
 #include "ops/cluster/resource-wait.h"
@@ -125,7 +125,7 @@ check_record(const removal *r, GError **error)
 
 /* The storage resources of its disks; the vault no longer counts. */
 static GPtrArray *
-find_storage_deps(const removal *r, xmlNode *cib)
+find_storage_deps(const removal *r, const qm_cib *cib)
 {
     g_autoptr(qm_hardware) hardware = NULL;
 
@@ -138,28 +138,27 @@ static bool
 check_cluster(removal *r, GError **error)
 {
     const char *id = r->target->resource;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     g_auto(GStrv) foreign = NULL;
     g_autofree char *list = NULL;
-    xmlNode *root, *primitive;
+    const qm_cib_rsc *primitive;
 
-    if (!qm__cib_load(qm__op_deadline(r->ctx), &doc, &root, error))
+    if (!qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
         return false;
-    r->held = qm__resource_is_held(root, id);
-    r->before = qm__vd_before(root, id);
+    r->held = qm__resource_is_held(cib, id);
+    r->before = qm__vd_before(cib, id);
     if (r->before != NULL) { /* its constraints stay */
         r->own = g_new0(char *, 1);
         return true;
     }
-    primitive = qm__walk_find(root, "primitive", id);
-    if (primitive == NULL || primitive->parent == NULL ||
-        !qm__walk_is(primitive->parent, "resources"))
+    primitive = qm__cib_primitive(cib, id);
+    if (primitive == NULL || primitive->parent != NULL)
         return qm__refuse(
             error,
             "resource %s is in a group or clone: remove it from there first",
             id);
-    r->ties = find_storage_deps(r, root);
-    qm__resource_constraints(root, id, &r->own, &foreign);
+    r->ties = find_storage_deps(r, cib);
+    qm__resource_constraints(cib, id, &r->own, &foreign);
     if (foreign[0] == NULL)
         return true;
     list = g_strjoinv(", ", foreign);

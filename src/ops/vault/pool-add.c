@@ -18,7 +18,6 @@
 #include <uuid/uuid.h>
 #include "ops/check/attached-disks.h"
 #include "hints/peer.h"
-#include "pacemaker/cib-read.h"
 #include "pool-add.h"
 #include "pool.h"
 #include "ops/registry.h"
@@ -70,11 +69,10 @@ write_trial(const qm_op_context *ctx, const char *name, uint32_t node_id,
 {
     g_autoptr(qm_vm_ref) ref = qm__vm_ref_new(NULL, NULL, NULL);
     g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     qm_record record;
-    xmlNode *cib;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     ref->vault = qm__pool_get(cib, QM_POOL_TRIAL, name);
     if (ref->vault == NULL)
@@ -171,7 +169,7 @@ keep_waiting(const trial *t, GError **error)
 }
 
 static bool
-check_request(trial *t, xmlNode *cib, GError **error)
+check_request(trial *t, const qm_cib *cib, GError **error)
 {
     g_autoptr(GPtrArray) pools = qm__pools_of(cib);
     const char *name = t->request->name, *address = t->result->address;
@@ -189,7 +187,7 @@ check_request(trial *t, xmlNode *cib, GError **error)
 
 /* What the first protect would add anyway. */
 static bool
-start_daemons(const trial *t, xmlNode *cib, GError **error)
+start_daemons(const trial *t, const qm_cib *cib, GError **error)
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE, t->request->name, NULL);
     g_autoptr(qm_vm_config) plan = NULL;
@@ -201,18 +199,19 @@ start_daemons(const trial *t, xmlNode *cib, GError **error)
     if (!plan->daemon)
         return true;
     qm__op_progress(t->ctx, "Starting quickmigd on all nodes");
-    xml = qm__daemon_clone_xml(plan, error);
-    return xml != NULL && qm__cib_apply(xml, error);
+    xml = qm__daemon_clone_xml();
+    return qm__cib_apply(xml, error);
 }
 
 /* NULL: it can be asked. */
 static const char *
-await_daemon(const trial *t, const xmlNode *node, uint32_t id, int64_t until)
+await_daemon(const trial *t, const qm_status_node *node, uint32_t id,
+             int64_t until)
 {
-    if (!qm__walk_has(node, "online", "true"))
+    if (!node->online)
         return "it is offline";
     while (!qm__peer_has_daemon(t->peer, id)) {
-        if (qm__walk_has(node, "standby", "true"))
+        if (node->standby)
             return "it is in standby";
         if (qm__passed(until) || !keep_waiting(t, NULL))
             return "quickmigd does not run there";
@@ -224,15 +223,12 @@ static bool
 find_witnesses(trial *t, GError **error)
 {
     int64_t until = qm__deadline_in(DAEMON_TIME);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *status, *node = NULL;
+    g_autoptr(qm_status) status = NULL;
 
-    if (!qm__status_load(qm__op_deadline(t->ctx), &doc, &status, error))
+    if (!qm__status_load(qm__op_deadline(t->ctx), &status, error))
         return false;
-    while ((node = qm__cib_next_host(status, node)) != NULL) {
-        g_autofree char *name = qm__walk_get(node, "name");
-        g_autofree char *id = qm__walk_get(node, "id");
-        witness w = {.id = (uint32_t) g_ascii_strtoull(id, NULL, 10)};
+    QM_EACH (node, status->hosts) {
+        witness w = {.id = node->id};
         const char *why =
             w.id == t->self.id ? NULL : await_daemon(t, node, w.id, until);
 
@@ -240,16 +236,16 @@ find_witnesses(trial *t, GError **error)
             return qm__refuse(error,
                               "cannot check the pool on %s: %s; --force skips "
                               "that node",
-                              name, why);
+                              node->name, why);
         if (why != NULL)
             qm__op_warn(t->ctx,
                         "%s was not checked: %s; repeat this command later",
-                        name, why);
+                        node->name, why);
         g_ptr_array_add(why != NULL ? t->result->skipped : t->result->checked,
-                        g_strdup(name));
+                        g_strdup(node->name));
         if (why != NULL || w.id == t->self.id)
             continue;
-        w.name = g_steal_pointer(&name);
+        w.name = g_strdup(node->name);
         g_array_append_val(t->witnesses, w);
     }
     return true;
@@ -468,10 +464,9 @@ add(trial *t, GError **error)
 {
     const char *address = t->result->address;
     g_auto(qm_vault_login) login = {0};
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(t->ctx), &doc, &cib, error) ||
+    if (!qm__cib_load(qm__op_deadline(t->ctx), &cib, error) ||
         !check_request(t, cib, error) || !qm__this_node(&t->self, error) ||
         !qm__vault_login(t->ctx, address, NULL, (uint16_t) t->self.id, &login,
                          error) ||

@@ -13,7 +13,6 @@
 #include "base/units.h"
 #include "domain/rbd-source.h"
 #include "image/room.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/cib.h"
 #include "pool.h"
 #include "ops/resource/resource-defaults.h"
@@ -23,10 +22,9 @@
 bool
 qm__pools_load(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     *ret = qm__pools_of(cib);
     return true;
@@ -332,7 +330,8 @@ free_report(gpointer data)
 }
 
 GPtrArray *
-qm__pool_reports(const qm_op_context *ctx, xmlNode *cib, const GPtrArray *vms)
+qm__pool_reports(const qm_op_context *ctx, const qm_cib *cib,
+                 const GPtrArray *vms)
 {
     GPtrArray *reports = g_ptr_array_new_with_free_func(free_report);
     g_autoptr(GPtrArray) pools = qm__pools_of(cib);
@@ -358,10 +357,9 @@ bool
 qm__op_pool_list(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 {
     g_autoptr(GPtrArray) pools = NULL, vms = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     pools = qm__pools_of(cib);
     if (pools->len > 0) {

@@ -9,6 +9,7 @@
 #include "ops/check/hardware.h"
 #include "pacemaker/pool-config.h"
 #include "ops/status/vm-report.h"
+#include "pacemaker/model/cib-model.h"
 
 #define QM_POOL_DRAIN_AT_ONCE 4 /* migrations, as a drain makes by default */
 
@@ -42,8 +43,8 @@ bool qm__pool_vaults(const qm_op_context *ctx, const qm_pool *pool,
                      const uint8_t *uuid, GStrv *ret, GError **error);
 /* GPtrArray of qm_pool_report.  @vms: a qm_vm_report, already read, for every
  * resource. */
-GPtrArray *
-qm__pool_reports(const qm_op_context *ctx, xmlNode *cib, const GPtrArray *vms);
+GPtrArray *qm__pool_reports(const qm_op_context *ctx, const qm_cib *cib,
+                            const GPtrArray *vms);
 /* Pure: sets @report's used, drain and shutdown. */
 void qm__pool_demand(qm_pool_report *report, const GPtrArray *vms);
 /* What does not fit into it, as a sentence; NULL: all does. */

@@ -44,13 +44,12 @@ static void
 plan_reservations(const qm_op_context *ctx, qm_vault_create_result *c,
                   unsigned luns)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autoptr(qm_cib) cib = NULL;
 
     if (luns == 0)
         return;
-    c->reserve = qm__cib_load(qm__op_deadline(ctx), &doc, &root, NULL) &&
-                 qm__attached_disks_reservable(root, c->dom);
+    c->reserve = qm__cib_load(qm__op_deadline(ctx), &cib, NULL) &&
+                 qm__attached_disks_reservable(cib, c->dom);
     if (!c->reserve)
         g_ptr_array_add(c->warnings, qm__attached_disks_warning(luns));
 }
@@ -204,8 +203,7 @@ static void
 make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
 {
     char *id = qm__resource_id(c->dom->name);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib = NULL;
+    g_autoptr(qm_cib) cib = NULL;
     qm_new_resource r = {.id = id,
                          .vault = c->url->text,
                          .hypervisor = ctx->connect,
@@ -215,7 +213,7 @@ make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
                          .unfenced = has_unfenced_disk(c)};
 
     /* There may be no cluster yet, and no choice was made to be refused. */
-    (void) qm__cib_load(qm__op_deadline(ctx), &doc, &cib, NULL);
+    (void) qm__cib_load(qm__op_deadline(ctx), &cib, NULL);
     (void) qm__vm_checks_plan(ctx, cib, c->dom->has_agent, NULL, &r.checks,
                               NULL);
     c->resource = id;

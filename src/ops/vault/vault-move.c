@@ -14,7 +14,6 @@
 #include "ops/protect/handover.h"
 #include "ops/vm/local-vm.h"
 #include "ops/cluster/old-nodes.h"
-#include "pacemaker/cib-read.h"
 #include "pool.h"
 #include "ops/check/preflight.h"
 #include "ops/registry.h"
@@ -87,23 +86,22 @@ read_forward(const relocation *r, char **ret_to, qm_vault_info *ret_info,
 static bool
 find_state(relocation *r, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    const xmlNode *resource;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *resource;
 
     if (!qm__vm_ref_find(r->ctx, r->request->vm, &r->target, error) ||
         !qm__this_node(&r->self, error) ||
-        !qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error))
+        !qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
         return false;
     resource = r->target->resource != NULL && r->target->vault != NULL
-                   ? qm__walk_find(cib, "primitive", r->target->resource)
+                   ? qm__cib_primitive(cib, r->target->resource)
                    : NULL;
     if (resource == NULL)
         return qm__refuse(error,
                           "%s is not a resource of this cluster that names a "
                           "vault",
                           r->request->vm);
-    r->from = qm__cib_value(cib, resource, "meta_attributes", MARKER);
+    r->from = g_strdup(qm__attr(resource->meta, MARKER));
     r->marked = r->from != NULL;
     if (!r->marked && qm__resource_is_held(cib, r->target->resource))
         return qm__refuse(error, "%s is in maintenance: end that first",
@@ -245,10 +243,9 @@ check_destination(const relocation *r, const char *xml, const qm_url *space,
 static bool
 check_old_nodes(const relocation *r, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    return qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error) &&
+    return qm__cib_load(qm__op_deadline(r->ctx), &cib, error) &&
            qm__old_nodes_accept(cib, r->target->resource, "vault", r->to,
                                 error);
 }
@@ -361,10 +358,9 @@ update_resource(const relocation *r, GError **error)
     const char *const paths[] = {r->to, NULL}, *id = r->target->resource;
     g_autoptr(GString) xml = g_string_new("<configuration><constraints>");
     g_autoptr(GPtrArray) ties = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(r->ctx), &doc, &cib, error))
+    if (!qm__cib_load(qm__op_deadline(r->ctx), &cib, error))
         return false;
     ties = qm__storage_deps_find(cib, id, paths);
     qm__storage_deps_xml(ties, id, xml);

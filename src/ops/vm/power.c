@@ -6,7 +6,8 @@
  *
  * A reboot is a clean shutdown and a cold boot on the same node, so it applies
  * changes of the domain XML and works from any node.  Its settings expire
- * (pacemaker/temporary.h): if this process dies halfway, the VM still starts.
+ * (pacemaker/edit/temporary.h): if this process dies halfway, the VM still
+ * starts.
  */
 #include "config.h"
 #include <poll.h>
@@ -17,10 +18,9 @@
 #include "ops/cluster/cluster-retry.h"
 #include "ops/diagnose/explain.h"
 #include "ops/vault/discard.h"
-#include "pacemaker/cib-read.h"
 #include "pacemaker/rest.h"
 #include "engine/action/stop-request.h"
-#include "pacemaker/temporary.h"
+#include "pacemaker/edit/temporary.h"
 #include "ops/cluster/planning.h"
 #include "power.h"
 #include "ops/registry.h"

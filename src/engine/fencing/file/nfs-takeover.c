@@ -132,10 +132,9 @@ static bool
 take_over(const qm_nfs_takeover *t, GError **error)
 {
     g_autoptr(GPtrArray) clients = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__cib_load(t->deadline, &doc, &cib, error))
+    if (!qm__cib_load(t->deadline, &cib, error))
         return false;
     if (!qm__nfs_ending_enabled(cib))
         return true;

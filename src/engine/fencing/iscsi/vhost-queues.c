@@ -10,7 +10,7 @@
 #include <string.h>
 #include "domain/domxml-queues.h"
 #include "engine/engine-private.h"
-#include "hints/told.h"
+#include "pacemaker/model/published.h"
 #include "rating/facts.h"
 
 static bool

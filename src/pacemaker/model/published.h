@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_TOLD_H
-#define QM_TOLD_H
+#ifndef QM_MODEL_PUBLISHED_H
+#define QM_MODEL_PUBLISHED_H
 
 /*
  * What the nodes have told of themselves in transient attributes, out of one
@@ -21,8 +21,8 @@
  *   quickmig-rating-RES     score of a node that takes it (rating/spread.h)
  */
 #include <quickmig/error.h>
-#include "base/xml-walk.h"
 #include <stdbool.h>
+#include "cib-model.h"
 
 #define QM_TOLD_FACTS      "quickmig-facts"
 #define QM_TOLD_DOCTOR     "quickmig-doctor"
@@ -34,10 +34,7 @@
 
 typedef struct qm_told qm_told;
 
-/* @cib: as cibadmin prints it. */
-bool qm__told_parse(const char *cib, qm_told **ret, GError **error);
-/* The same of a CIB that is already parsed. */
-qm_told *qm__told_read(xmlNode *root);
+qm_told *qm__told_read(const qm_cib *cib);
 void qm__told_free(qm_told *told);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_told, qm__told_free)
 

@@ -5,8 +5,7 @@
  * Pacemaker's tools make them, so that the scheduler sees the same input.
  */
 #include "config.h"
-#include "cib-read.h"
-#include "placement-edit.h"
+#include "elements.h"
 
 static void
 set_all(xmlNode *element, va_list pairs)
@@ -59,63 +58,6 @@ qm__edit_section(xmlNode *cib, const char *name)
     return configuration != NULL ? qm__walk_child(configuration, name) : NULL;
 }
 
-static void
-drop_location(xmlNode *cib, const char *id)
-{
-    qm__walk_drop(qm__edit_child(qm__edit_section(cib, "constraints"),
-                                 "rsc_location", "id", id));
-}
-
-void
-qm__edit_release(xmlNode *cib, const char *resource)
-{
-    g_autofree char *real = g_strconcat(QM_MOVE_PREFIX, resource, NULL);
-    g_autofree char *simulated =
-        g_strconcat(QM_SIMULATED_PREFIX, resource, NULL);
-
-    drop_location(cib, real);
-    drop_location(cib, simulated);
-}
-
-void
-qm__edit_move(xmlNode *cib, const char *prefix, const char *resource,
-              const char *node)
-{
-    g_autofree char *id = g_strconcat(prefix, resource, NULL);
-    g_autofree char *ban =
-        g_strconcat("cli-ban-", resource, "-on-", node, NULL);
-
-    qm__edit_release(cib, resource);
-    drop_location(cib, ban);
-    (void) qm__edit_add(qm__edit_section(cib, "constraints"), "rsc_location",
-                        "id", id, "rsc", resource, "role", "Started", "node",
-                        node, "score", "INFINITY", NULL);
-}
-
-void
-qm__edit_standby(xmlNode *cib, const char *node, bool on)
-{
-    xmlNode *configured = qm__cib_node(cib, node), *set, *pair = NULL;
-    g_autofree char *id = NULL, *set_id = NULL, *pair_id = NULL;
-
-    if (configured == NULL)
-        return;
-    while ((pair = qm__cib_next(configured, pair, "nvpair")) != NULL)
-        if (qm__walk_has(pair, "name", "standby")) {
-            qm__edit_set(pair, "value", on ? "on" : "off", NULL);
-            return;
-        }
-    id = qm__walk_get(configured, "id");
-    set_id = g_strconcat("nodes-", id, NULL);
-    pair_id = g_strconcat(set_id, "-standby", NULL);
-    set = qm__edit_child(configured, "instance_attributes", "id", set_id);
-    if (set == NULL)
-        set =
-            qm__edit_add(configured, "instance_attributes", "id", set_id, NULL);
-    (void) qm__edit_add(set, "nvpair", "id", pair_id, "name", "standby",
-                        "value", on ? "on" : "off", NULL);
-}
-
 void
 qm__edit_meta(xmlNode *resource, const char *name, const char *value)
 {
@@ -133,4 +75,18 @@ qm__edit_meta(xmlNode *resource, const char *name, const char *value)
     /* A group's members must come last. */
     if (resource->children != set)
         (void) xmlAddPrevSibling(resource->children, set);
+}
+
+xmlNode *
+qm__edit_node(xmlNode *root, const char *name)
+{
+    xmlNode *n = NULL;
+
+    while (name != NULL && (n = qm__walk_element(root, n, "node")) != NULL) {
+        g_autofree char *uname = qm__walk_get(n, "uname");
+
+        if (uname != NULL && g_ascii_strcasecmp(uname, name) == 0)
+            return n;
+    }
+    return NULL;
 }

@@ -5,9 +5,10 @@
  * others.
  */
 #include "config.h"
-#include "change.h"
-#include "internal.h"
+#include "pacemaker/change.h"
+#include "pacemaker/internal.h"
 #include "temporary.h"
+#include "elements.h"
 
 /* Longer than a guest usually takes to shut down; a slower one is still started
  * again. */
@@ -74,18 +75,16 @@ add_place(xmlNode *cib, const char *id, const char *resource, const char *node,
         "attribute=\"#uname\" operation=\"eq\" value=\"%s\"/>" UNTIL
         "</rule></rsc_location>",
         id, resource, id, id, node, id, end);
-    xmlNode *configuration = qm__walk_child(cib, "configuration");
-    xmlNode *constraints = configuration != NULL
-                               ? qm__walk_child(configuration, "constraints")
-                               : NULL;
+    xmlNode *constraints = qm__edit_section(cib, "constraints");
 
     return constraints != NULL && add(constraints, text, error);
 }
 
 bool
-qm__temporary_edit(xmlNode *cib, const char *resource, unsigned what,
+qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                    const char *node, const char *end, GError **error)
 {
+    xmlNode *cib = qm__draft_root(d);
     xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
     g_autofree char *shutdown = id_of(resource, 0);
     g_autofree char *stopped = id_of(resource, 1);
@@ -116,14 +115,12 @@ qm__temporary_set(const char *resource, unsigned what, const char *node,
     g_autoptr(GDateTime) end = g_date_time_add_seconds(
         now, what & QM_TEMPORARY_BRIEF ? BRIEF_S : LASTS_S);
     g_autofree char *until = g_date_time_format(end, "%Y-%m-%dT%H:%M:%SZ");
-    g_autofree char *before = NULL, *after = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_query(deadline, &before, error) ||
-        !qm__walk_parse(before, "the cluster's configuration", &doc, error) ||
-        !qm__temporary_edit(xmlDocGetRootElement(doc), resource, what, node,
-                            until, error))
+    if (!qm__cib_load(deadline, &cib, error))
         return false;
-    after = qm__walk_text(doc, xmlDocGetRootElement(doc));
-    return qm__cib_patch(before, after, error);
+    d = qm__draft_new(cib);
+    return qm__temporary_edit(d, resource, what, node, until, error) &&
+           qm__draft_commit(d, error);
 }

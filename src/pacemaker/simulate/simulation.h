@@ -9,6 +9,9 @@
  * Several threads may copy and query one simulation.
  */
 #include "schedule.h"
+#include "pacemaker/model/cib-model.h"
+#include "pacemaker/model/status-model.h"
+#include "pacemaker/edit/draft.h"
 
 #define QM_SCORE_BAN (-1000000)
 
@@ -16,7 +19,7 @@ typedef struct qm_simulation qm_simulation;
 
 /* Completes the transition that is pending in @cib, so that it does not count
  * among the effects of later changes. */
-bool qm__simulation_new(const char *cib, qm_simulation **ret, GError **error);
+bool qm__simulation_new(const qm_cib *cib, qm_simulation **ret, GError **error);
 qm_simulation *qm__simulation_copy(const qm_simulation *s);
 void qm__simulation_free(qm_simulation *s);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_simulation, qm__simulation_free)
@@ -34,7 +37,7 @@ void qm__simulation_score(qm_simulation *s, const char *resource,
 void qm__simulation_set_meta(qm_simulation *s, const char *resource,
                              const char *name, const char *value);
 /* Its CIB, for any other change of the configuration. */
-xmlNode *qm__simulation_edit(qm_simulation *s);
+qm_draft *qm__simulation_edit(qm_simulation *s);
 void qm__simulation_standby(qm_simulation *s, const char *node, bool on);
 /* The node fails, and fencing succeeds.  @quorum: the others keep it. */
 void qm__simulation_fail(qm_simulation *s, const char *node, bool quorum);
@@ -65,8 +68,7 @@ bool qm__simulation_runs_on(const qm_simulation *s, const char *resource,
 const char *qm__simulation_host(const qm_simulation *s, const char *node);
 /* Was Pacemaker about to act on it before any change? */
 bool qm__simulation_was_pending(const qm_simulation *s, const char *resource);
-/* The CIB, and the status in crm_mon's format.  Do not change them. */
-xmlNode *qm__simulation_cib(const qm_simulation *s);
-xmlNode *qm__simulation_status(const qm_simulation *s);
+
+const qm_status *qm__simulation_status(const qm_simulation *s);
 
 #endif

@@ -7,15 +7,13 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
-#include "placement-edit.h"
+#include "pacemaker/edit/elements.h"
 #include "simulation.h"
 
 #define TRANSITIONS_MAX 5
 
 struct qm_simulation {
-    xmlDoc *doc;
-    xmlNode *cib;
+    qm_draft *draft;
     qm_schedule *last;
     char *input;          /* GRefString: the CIB right after the last change */
     GPtrArray *effects;   /* since the pending transition */
@@ -60,7 +58,7 @@ trim(xmlNode *cib)
     g_autoptr(GPtrArray) irrelevant = g_ptr_array_new();
     xmlNode *n = NULL;
 
-    while ((n = qm__cib_next(cib, n, "lrm_rsc_op")) != NULL) {
+    while ((n = qm__walk_element(cib, n, "lrm_rsc_op")) != NULL) {
         g_autofree char *id =
             is_failure(n) ? qm__walk_get(n->parent, "id") : NULL;
 
@@ -90,8 +88,8 @@ is_news(const qm_simulation *s, const qm_effect *e)
 static bool
 transition(qm_simulation *s, bool first, bool *ret_idle, GError **error)
 {
-    g_autofree char *text = qm__walk_text(s->doc, s->cib);
-    g_autoptr(GRefString) input = g_ref_string_new(text != NULL ? text : "");
+    g_autofree char *text = qm__draft_text(s->draft);
+    g_autoptr(GRefString) input = g_ref_string_new(text);
     qm_schedule *t;
 
     if (!qm__schedule_compute(input, &t, error))
@@ -102,7 +100,7 @@ transition(qm_simulation *s, bool first, bool *ret_idle, GError **error)
         g_clear_pointer(&s->input, g_ref_string_release);
         s->input = g_steal_pointer(&input);
     }
-    qm__schedule_apply(t, s->cib);
+    qm__schedule_apply(t, s->draft);
     *ret_idle = true;
     for (guint i = 0; i < t->effects->len; i++) {
         qm_effect *e = t->effects->pdata[i];
@@ -137,16 +135,14 @@ qm__simulation_run(qm_simulation *s, GError **error)
 }
 
 bool
-qm__simulation_new(const char *cib, qm_simulation **ret, GError **error)
+qm__simulation_new(const qm_cib *cib, qm_simulation **ret, GError **error)
 {
     g_autoptr(qm_simulation) s = g_new0(qm_simulation, 1);
 
     s->effects = qm__effects_new();
     s->restless = qm__effects_new();
-    if (!qm__walk_parse(cib, "the cluster's configuration", &s->doc, error))
-        return false;
-    s->cib = xmlDocGetRootElement(s->doc);
-    trim(s->cib);
+    s->draft = qm__draft_new(cib);
+    trim(qm__draft_root(s->draft));
     if (!qm__simulation_run(s, error))
         return false;
     s->pending = g_steal_pointer(&s->effects);
@@ -162,8 +158,7 @@ qm__simulation_copy(const qm_simulation *s)
 {
     qm_simulation *copy = g_memdup2(s, sizeof *s);
 
-    copy->doc = xmlCopyDoc(s->doc, 1);
-    copy->cib = xmlDocGetRootElement(copy->doc);
+    copy->draft = qm__draft_copy(s->draft);
     copy->last = g_atomic_rc_box_acquire(s->last);
     copy->input = g_ref_string_acquire(s->input);
     copy->effects = qm__effects_copy(s->effects);
@@ -177,7 +172,7 @@ qm__simulation_free(qm_simulation *s)
 {
     if (s == NULL)
         return;
-    g_clear_pointer(&s->doc, xmlFreeDoc);
+    qm__draft_free(s->draft);
     qm__schedule_unref(s->last);
     g_clear_pointer(&s->input, g_ref_string_release);
     g_clear_pointer(&s->effects, g_ptr_array_unref);
@@ -191,13 +186,13 @@ qm__simulation_free(qm_simulation *s)
 void
 qm__simulation_move(qm_simulation *s, const char *resource, const char *node)
 {
-    qm__edit_move(s->cib, QM_SIMULATED_PREFIX, resource, node);
+    qm__draft_move(s->draft, QM_SIMULATED_PREFIX, resource, node);
 }
 
 void
 qm__simulation_release(qm_simulation *s, const char *resource)
 {
-    qm__edit_release(s->cib, resource);
+    qm__draft_release(s->draft, resource);
 }
 
 /* A resource id cannot begin with a digit, so the ids differ from a move's. */
@@ -209,45 +204,45 @@ qm__simulation_score(qm_simulation *s, const char *resource, const char *node,
         g_strdup_printf(QM_SIMULATED_PREFIX "%u", ++s->constraints);
     g_autofree char *value = g_strdup_printf("%d", score);
 
-    (void) qm__edit_add(qm__edit_section(s->cib, "constraints"), "rsc_location",
-                        "id", id, "rsc", resource, "node", node, "score", value,
-                        NULL);
+    qm__draft_locate(s->draft, id, resource, node, value);
 }
 
 void
 qm__simulation_set_meta(qm_simulation *s, const char *resource,
                         const char *name, const char *value)
 {
-    xmlNode *primitive = qm__walk_find(s->cib, "primitive", resource);
+    xmlNode *primitive =
+        qm__walk_find(qm__draft_root(s->draft), "primitive", resource);
 
     if (primitive != NULL)
         qm__edit_meta(primitive, name, value);
 }
 
-xmlNode *
+qm_draft *
 qm__simulation_edit(qm_simulation *s)
 {
-    return s->cib;
+    return s->draft;
 }
 
 void
 qm__simulation_standby(qm_simulation *s, const char *node, bool on)
 {
-    qm__edit_standby(s->cib, node, on);
+    qm__draft_standby(s->draft, node, on);
 }
 
 void
 qm__simulation_fail(qm_simulation *s, const char *node, bool quorum)
 {
-    xmlNode *state = qm__edit_child(qm__walk_child(s->cib, "status"),
-                                    "node_state", "uname", node);
+    xmlNode *state =
+        qm__edit_child(qm__walk_child(qm__draft_root(s->draft), "status"),
+                       "node_state", "uname", node);
 
     if (state == NULL)
         return;
     qm__edit_set(state, "in_ccm", "false", "crmd", "offline", "join", "down",
                  NULL);
     if (!quorum)
-        qm__edit_set(s->cib, "have-quorum", "0", NULL);
+        qm__edit_set(qm__draft_root(s->draft), "have-quorum", "0", NULL);
 }
 
 /* --- results ------------------------------------------------------------- */
@@ -308,12 +303,10 @@ qm__simulation_runs_on(const qm_simulation *s, const char *resource,
 const char *
 qm__simulation_host(const qm_simulation *s, const char *node)
 {
-    const xmlNode *n = qm__edit_child(qm__walk_child(s->last->status, "nodes"),
-                                      "node", "name", node);
-    g_autofree char *container =
-        n != NULL ? qm__walk_get(n, "id_as_resource") : NULL;
-
-    return container != NULL ? qm__simulation_node(s, container) : node;
+    QM_EACH (n, s->last->status->remotes)
+        if (qm__same(n->name, node) && n->container != NULL)
+            return qm__simulation_node(s, n->container);
+    return node;
 }
 
 bool
@@ -322,13 +315,7 @@ qm__simulation_was_pending(const qm_simulation *s, const char *resource)
     return qm__effects_last(s->pending, resource) != NULL;
 }
 
-xmlNode *
-qm__simulation_cib(const qm_simulation *s)
-{
-    return s->cib;
-}
-
-xmlNode *
+const qm_status *
 qm__simulation_status(const qm_simulation *s)
 {
     return s->last->status;

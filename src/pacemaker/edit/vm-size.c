@@ -2,11 +2,10 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "change.h"
-#include "cib-read.h"
-#include "cib.h"
-#include "placement-edit.h"
-#include "simulation.h"
+#include "pacemaker/change.h"
+#include "pacemaker/cib.h"
+#include "elements.h"
+#include "pacemaker/simulate/simulation.h"
 #include "vm-size.h"
 
 #define MIB          UINT64_C(1048576)
@@ -71,10 +70,9 @@ edit_timeout(const xmlNode *primitive, const char *name, unsigned advised,
 }
 
 bool
-qm__size_edit(xmlNode *cib, const char *resource, qm_vm_size from,
-              qm_vm_size to)
+qm__size_edit(qm_draft *d, const char *resource, qm_vm_size from, qm_vm_size to)
 {
-    const xmlNode *p = qm__walk_find(cib, "primitive", resource);
+    const xmlNode *p = qm__walk_find(qm__draft_root(d), "primitive", resource);
     bool changed = false;
 
     if (p == NULL)
@@ -91,7 +89,7 @@ qm__size_edit(xmlNode *cib, const char *resource, qm_vm_size from,
 
 /* With a placement strategy, a node over its capacity loses resources. */
 static bool
-check_effects(const char *cib, const char *resource, qm_vm_size from,
+check_effects(const qm_cib *cib, const char *resource, qm_vm_size from,
               qm_vm_size to, GError **error)
 {
     g_autoptr(qm_simulation) s = NULL;
@@ -121,18 +119,17 @@ bool
 qm__size_follow(const char *resource, qm_vm_size from, qm_vm_size to,
                 int64_t deadline, GError **error)
 {
-    g_autofree char *before = NULL, *after = NULL, *strategy = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *cib;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) d = NULL;
+    const char *strategy;
 
-    if (!qm__cib_load(deadline, &doc, &cib, error))
+    if (!qm__cib_load(deadline, &cib, error))
         return false;
-    before = qm__walk_text(doc, cib);
-    if (!qm__size_edit(cib, resource, from, to))
+    d = qm__draft_new(cib);
+    if (!qm__size_edit(d, resource, from, to))
         return true;
-    after = qm__walk_text(doc, cib);
     strategy = qm__cib_property(cib, "placement-strategy");
     return (strategy == NULL || strcmp(strategy, "default") == 0 ||
-            check_effects(before, resource, from, to, error)) &&
-           qm__cib_patch(before, after, error);
+            check_effects(cib, resource, from, to, error)) &&
+           qm__draft_commit(d, error);
 }

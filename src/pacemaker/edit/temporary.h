@@ -8,7 +8,7 @@
  * dies, the administrator's configuration soon applies again.
  */
 #include <stdint.h>
-#include "base/xml-walk.h"
+#include "draft.h"
 
 typedef enum {
     QM_TEMPORARY_SHUTDOWN = 1 << 0, /* a stop shuts the guest down */
@@ -21,8 +21,8 @@ typedef enum {
 /* @what: qm_temporary_bit; those that are not in it end now.  @node: HERE. */
 bool qm__temporary_set(const char *resource, unsigned what, const char *node,
                        int64_t deadline, GError **error);
-/* The pure part: changes @cib.  @end: in UTC, as Pacemaker writes it. */
-bool qm__temporary_edit(xmlNode *cib, const char *resource, unsigned what,
+/* The pure part: changes @d.  @end: in UTC, as Pacemaker writes it. */
+bool qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
                         const char *node, const char *end, GError **error);
 
 #endif

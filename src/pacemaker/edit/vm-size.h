@@ -7,8 +7,8 @@
  * The parts of a VM's resource that depend on its size: timeouts and
  * utilization.
  */
-#include "base/xml-walk.h"
 #include "vault/source-note.h"
+#include "draft.h"
 
 /* Seconds, as in the agent's meta-data: crmsh warns below them. */
 #define QM_START_TIMEOUT 180 /* migrate_from too */
@@ -27,9 +27,9 @@ uint64_t qm__rate_of_storage(uint64_t measured);
 unsigned
 qm__transfer_timeout_at(uint64_t memory, unsigned advised, uint64_t rate);
 
-/* Changes the values of @resource in @cib that suit the size @from to suit @to.
+/* Changes the values of @resource in @d that suit the size @from to suit @to.
  * Any other value is an administrator's, and stays.  Pure. */
-bool qm__size_edit(xmlNode *cib, const char *resource, qm_vm_size from,
+bool qm__size_edit(qm_draft *d, const char *resource, qm_vm_size from,
                    qm_vm_size to);
 /* The same in the cluster.  REFUSED: Pacemaker would then stop a resource. */
 bool qm__size_follow(const char *resource, qm_vm_size from, qm_vm_size to,

@@ -8,8 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
-#include "placement-edit.h"
+#include "pacemaker/edit/elements.h"
 #include "schedule.h"
 
 #define CALL_ID 1000000000 /* later than any real call */
@@ -98,12 +97,10 @@ record(xmlNode *cib, const qm_primitive *p, const char *node, int rc)
 static void
 fence(const qm_schedule *t, xmlNode *cib, const char *node)
 {
-    const xmlNode *seen = qm__edit_child(qm__walk_child(t->status, "nodes"),
-                                         "node", "name", node);
+    const qm_status_node *seen = qm__status_host(t->status, node);
     xmlNode *state = state_of(cib, node);
 
-    if (seen == NULL || state == NULL || qm__walk_has(seen, "type", "remote") ||
-        !qm__walk_has(seen, "unclean", "true"))
+    if (seen == NULL || state == NULL || !seen->unclean)
         return;
     qm__edit_set(state, "in_ccm", "false", "crmd", "offline", "join", "down",
                  "expected", "down", NULL);
@@ -120,8 +117,10 @@ changed_by(const qm_schedule *t, const qm_effect *e)
 }
 
 void
-qm__schedule_apply(const qm_schedule *t, xmlNode *cib)
+qm__schedule_apply(const qm_schedule *t, qm_draft *d)
 {
+    xmlNode *cib = qm__draft_root(d);
+
     /* Stops come first: one clone instance may take another one's node. */
     for (guint i = 0; i < t->effects->len; i++) {
         const qm_effect *e = t->effects->pdata[i];

@@ -7,11 +7,11 @@
  * Which primitives a constraint refers to, and which of them can affect each
  * other.  Pure.
  */
-#include "base/xml-walk.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct qm_related qm_related;
 
-qm_related *qm__related_read(xmlNode *cib);
+qm_related *qm__related_read(const qm_cib *cib);
 void qm__related_free(qm_related *r);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_related, qm__related_free)
 
@@ -20,9 +20,10 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_related, qm__related_free)
 bool qm__related(const qm_related *r, const char *a, const char *b);
 /* Does @constraint refer to @primitive or a member of its group, also by a
  * set, clone, tag or template?  @ret_clone: it refers to a clone. */
-bool qm__related_refers(const qm_related *r, xmlNode *constraint,
-                        const char *primitive, bool *ret_clone);
+bool
+qm__related_refers(const qm_related *r, const qm_cib_constraint *constraint,
+                   const char *primitive, bool *ret_clone);
 /* Is it an order that never restarts anything? */
-bool qm__order_is_optional(const xmlNode *constraint);
+bool qm__order_is_optional(const qm_cib_constraint *constraint);
 
 #endif

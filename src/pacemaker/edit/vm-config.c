@@ -476,3 +476,13 @@ qm__vm_config_pcs(const qm_vm_config *p)
     qm__storage_deps_pcs(p->ties, id, out);
     return g_string_free(out, FALSE);
 }
+
+char *
+qm__daemon_clone_xml(void)
+{
+    GString *out = g_string_new("<configuration><resources>");
+
+    add_daemon(out);
+    g_string_append(out, "</resources></configuration>");
+    return g_string_free(out, FALSE);
+}

@@ -66,6 +66,8 @@ typedef struct {
 
 /* <configuration>, for qm__cib_apply().  @guarded: with is-managed=false. */
 char *qm__vm_config_xml(const qm_vm_config *p, bool guarded);
+/* Only the clone of quickmigd. */
+char *qm__daemon_clone_xml(void);
 /* Commands that create the same. */
 char *qm__vm_config_crm(const qm_vm_config *p);
 char *qm__vm_config_pcs(const qm_vm_config *p);

@@ -7,12 +7,11 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
-#include "internal.h"
+#include "pacemaker/internal.h"
 #include "schedule.h"
+#include "base/xml-walk.h"
 
 #define RUN_TIMEOUT (60 * QM_S)
-#define OURS        "ocf:quickmig:VirtualMachine"
 
 /* --- resources ----------------------------------------------------------- */
 
@@ -28,33 +27,21 @@ free_primitive(gpointer data)
     g_free(p);
 }
 
-static bool
-is_in_clone(const xmlNode *n)
-{
-    while ((n = n->parent) != NULL)
-        if (qm__walk_is(n, "clone") || qm__walk_is(n, "bundle"))
-            return true;
-    return false;
-}
-
 static qm_primitive *
-add_primitive(qm_schedule *t, const xmlNode *n, const char *id)
+add_primitive(qm_schedule *t, const qm_status_rsc *n)
 {
     qm_primitive *p = g_new0(qm_primitive, 1);
-    g_autofree char *role = qm__walk_get(n, "target_role");
-    g_autofree char *agent = qm__walk_get(n, "resource_agent");
-    /* Builds that are compatible with 2.0 print "ocf::provider:type". */
-    g_auto(GStrv) parts = g_strsplit(agent != NULL ? agent : "", "::", 2);
+    const char *role = n->target_role;
 
-    p->id = g_strdup(id);
-    p->agent = g_strjoinv(":", parts);
-    p->ours = strcmp(p->agent, OURS) == 0;
+    p->id = g_strdup(n->id);
+    p->agent = g_strdup(n->agent);
+    p->ours = n->vm;
     p->vm = p->ours || g_str_has_suffix(p->agent, ":VirtualDomain") ||
             g_str_has_suffix(p->agent, ":Xen");
-    p->clone = is_in_clone(n);
-    p->fence = g_str_has_prefix(p->agent, "stonith:");
-    p->managed = !qm__walk_has(n, "managed", "false");
-    p->wanted = !qm__walk_has(n, "orphaned", "true") &&
+    p->clone = n->cloned;
+    p->fence = n->fence;
+    p->managed = n->managed;
+    p->wanted = !n->orphaned &&
                 (role == NULL || g_ascii_strcasecmp(role, "Stopped") != 0);
     p->running = g_ptr_array_new_with_free_func(g_free);
     p->nodes = g_ptr_array_new_with_free_func(g_free);
@@ -64,23 +51,15 @@ add_primitive(qm_schedule *t, const xmlNode *n, const char *id)
 }
 
 static void
-read_primitive(qm_schedule *t, const xmlNode *n)
+read_primitive(qm_schedule *t, const qm_status_rsc *n)
 {
-    g_autofree char *id = qm__walk_get(n, "id");
-    qm_primitive *p;
+    qm_primitive *p = g_hash_table_lookup(t->by_id, n->id);
 
-    if (id == NULL)
-        return;
-    p = g_hash_table_lookup(t->by_id, id);
     if (p == NULL)
-        p = add_primitive(t, n, id);
-    for (const xmlNode *at = n->children; at != NULL; at = at->next) {
-        char *name = qm__walk_is(at, "node") ? qm__walk_get(at, "name") : NULL;
-
-        if (name == NULL)
-            continue;
-        g_ptr_array_add(p->running, g_strdup(name));
-        g_ptr_array_add(p->nodes, name);
+        p = add_primitive(t, n);
+    QM_EACH (at, n->nodes) {
+        g_ptr_array_add(p->running, g_strdup(at->name));
+        g_ptr_array_add(p->nodes, g_strdup(at->name));
     }
 }
 
@@ -229,7 +208,7 @@ qm__schedule_parse(const char *xml, char *cib, qm_schedule **ret,
                    GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *status, *n = NULL;
+    xmlNode *root, *status;
     qm_schedule *t;
 
     if (!qm__walk_parse(xml, "the output of crm_simulate", &doc, error))
@@ -242,12 +221,11 @@ qm__schedule_parse(const char *xml, char *cib, qm_schedule **ret,
         return false;
     }
     t = g_atomic_rc_box_new0(qm_schedule);
-    t->doc = g_steal_pointer(&doc);
-    t->status = status;
+    t->status = qm__status_of_element(status);
     t->primitives = g_ptr_array_new_with_free_func(free_primitive);
     t->by_id = g_hash_table_new(g_str_hash, g_str_equal);
     t->effects = qm__effects_new();
-    while ((n = qm__cib_next(status, n, "resource")) != NULL)
+    QM_EACH (n, t->status->resources)
         read_primitive(t, n);
     read_actions(t, qm__walk_child(root, "actions"), cib);
     *ret = t;
@@ -286,7 +264,7 @@ clear_schedule(gpointer data)
     g_ptr_array_unref(t->effects);
     g_hash_table_unref(t->by_id);
     g_ptr_array_unref(t->primitives);
-    xmlFreeDoc(t->doc);
+    qm__status_free(t->status);
 }
 
 void

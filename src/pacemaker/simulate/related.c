@@ -6,8 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
-#include "placement-edit.h"
+#include "pacemaker/edit/elements.h"
 #include "related.h"
 
 typedef struct member {
@@ -55,24 +54,21 @@ add_name(qm_related *r, char *name, member *m)
 }
 
 static void
-read_primitive(qm_related *r, const xmlNode *n)
+read_primitive(qm_related *r, const qm_cib_rsc *n)
 {
-    char *id = qm__walk_get(n, "id");
     member *m;
 
-    if (id == NULL || g_hash_table_contains(r->primitives, id)) {
-        g_free(id);
+    if (g_hash_table_contains(r->primitives, n->id))
         return;
-    }
     m = g_new0(member, 1);
-    g_hash_table_insert(r->primitives, id, m);
-    m->first = add_name(r, g_strdup(id), m);
-    (void) add_name(r, qm__walk_get(n, "template"), m);
-    for (const xmlNode *up = n->parent; !qm__walk_is(up, "resources");
-         up = up->parent) {
-        member *first = add_name(r, qm__walk_get(up, "id"), m);
+    g_hash_table_insert(r->primitives, g_strdup(n->id), m);
+    m->first = add_name(r, g_strdup(n->id), m);
+    if (n->template != NULL)
+        (void) add_name(r, g_strdup(n->template->id), m);
+    for (const qm_cib_rsc *up = n->parent; up != NULL; up = up->parent) {
+        member *first = add_name(r, g_strdup(up->id), m);
 
-        if (qm__walk_is(up, "group"))
+        if (up->kind == QM_RSC_GROUP)
             m->first = first;
         else
             m->clone = true;
@@ -80,12 +76,10 @@ read_primitive(qm_related *r, const xmlNode *n)
     join(m->first, m);
 }
 
-/* Appends the members that @n's @attribute names. */
+/* Appends the members that @name stands for. */
 static void
-expand(const qm_related *r, const xmlNode *n, const char *attribute,
-       GPtrArray *out)
+expand(const qm_related *r, const char *name, GPtrArray *out)
 {
-    g_autofree char *name = qm__walk_get(n, attribute);
     GPtrArray *members =
         name != NULL ? g_hash_table_lookup(r->names, name) : NULL;
 
@@ -94,39 +88,37 @@ expand(const qm_related *r, const xmlNode *n, const char *attribute,
 }
 
 static GPtrArray *
-members_of(const qm_related *r, xmlNode *element)
+members_of(const qm_related *r, const qm_cib_constraint *c)
 {
-    static const char *const attributes[] = {"rsc", "with-rsc", "first",
-                                             "then"};
+    const char *const names[] = {c->rsc, c->with_rsc, c->first, c->then};
     GPtrArray *members = g_ptr_array_new();
 
-    for (size_t i = 0; i < G_N_ELEMENTS(attributes); i++)
-        expand(r, element, attributes[i], members);
-    for (xmlNode *n = element; n != NULL; n = qm__walk_next(element, n))
-        if (qm__walk_is(n, "resource_ref") || qm__walk_is(n, "obj_ref"))
-            expand(r, n, "id", members);
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        expand(r, names[i], members);
+    QM_EACH (ref, c->refs)
+        expand(r, ref->id, members);
     return members;
 }
 
 static void
-read_tag(qm_related *r, xmlNode *tag)
+read_tag(qm_related *r, const qm_cib_constraint *tag)
 {
     g_autoptr(GPtrArray) members = members_of(r, tag);
 
     for (guint i = 0; i < members->len; i++)
-        (void) add_name(r, qm__walk_get(tag, "id"), members->pdata[i]);
+        (void) add_name(r, g_strdup(tag->id), members->pdata[i]);
 }
 
 bool
-qm__order_is_optional(const xmlNode *constraint)
+qm__order_is_optional(const qm_cib_constraint *constraint)
 {
-    return qm__walk_is(constraint, "rsc_order") &&
-           (qm__walk_has(constraint, "kind", "Optional") ||
-            qm__walk_has(constraint, "kind", "Serialize"));
+    return constraint->type == QM_ORDER &&
+           (qm__same(constraint->kind, "Optional") ||
+            qm__same(constraint->kind, "Serialize"));
 }
 
 static void
-read_constraint(qm_related *r, xmlNode *constraint)
+read_constraint(qm_related *r, const qm_cib_constraint *constraint)
 {
     g_autoptr(GPtrArray) members = members_of(r, constraint);
     member *first = NULL;
@@ -141,28 +133,22 @@ read_constraint(qm_related *r, xmlNode *constraint)
 }
 
 qm_related *
-qm__related_read(xmlNode *cib)
+qm__related_read(const qm_cib *cib)
 {
     qm_related *r = g_new0(qm_related, 1);
-    xmlNode *resources = qm__edit_section(cib, "resources");
-    xmlNode *tags = qm__edit_section(cib, "tags");
-    const xmlNode *constraints = qm__edit_section(cib, "constraints");
-    xmlNode *n = NULL;
 
     r->primitives =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     r->names = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
                                      (GDestroyNotify) g_ptr_array_unref);
-    while (resources != NULL &&
-           (n = qm__cib_next(resources, n, "primitive")) != NULL)
+    QM_EACH (n, cib->primitives)
         read_primitive(r, n);
-    while (tags != NULL && (n = qm__cib_next(tags, n, "tag")) != NULL)
-        read_tag(r, n);
-    for (n = constraints != NULL ? constraints->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, "rsc_colocation") ||
-            (qm__walk_is(n, "rsc_order") && !qm__order_is_optional(n)))
-            read_constraint(r, n);
+    QM_EACH (tag, cib->tags)
+        read_tag(r, tag);
+    QM_EACH (c, cib->constraints)
+        if (c->type == QM_COLOCATION ||
+            (c->type == QM_ORDER && !qm__order_is_optional(c)))
+            read_constraint(r, c);
     return r;
 }
 
@@ -194,7 +180,7 @@ qm__related(const qm_related *r, const char *a, const char *b)
 }
 
 bool
-qm__related_refers(const qm_related *r, xmlNode *constraint,
+qm__related_refers(const qm_related *r, const qm_cib_constraint *constraint,
                    const char *primitive, bool *ret_clone)
 {
     g_autoptr(GPtrArray) members = members_of(r, constraint);

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_PACEMAKER_PLACEMENT_EDIT_H
-#define QM_PACEMAKER_PLACEMENT_EDIT_H
+#ifndef QM_EDIT_ELEMENTS_H
+#define QM_EDIT_ELEMENTS_H
 
 /*
- * Edits a copy of the CIB, for a simulation or a patch.  Pure.
+ * The elements of a draft, for src/pacemaker only.  Pure.
  */
 #include "base/xml-walk.h"
+#include "draft.h"
 
-#define QM_MOVE_PREFIX      "cli-prefer-" /* crm_resource's constraint ids */
-#define QM_SIMULATED_PREFIX "quickmig-simulated-"
+xmlNode *qm__draft_root(const qm_draft *d);
 
 /* The arguments after @element or @name are pairs of attribute name and value,
  * up to NULL. */
@@ -23,13 +23,8 @@ xmlNode *qm__edit_child(const xmlNode *parent, const char *name,
 /* Of the configuration: "constraints", "nodes" … */
 xmlNode *qm__edit_section(xmlNode *cib, const char *name);
 
-/* As crm_resource --move.  @prefix: of the constraint's id. */
-void qm__edit_move(xmlNode *cib, const char *prefix, const char *resource,
-                   const char *node);
-/* Removes the constraint of such a move. */
-void qm__edit_release(xmlNode *cib, const char *resource);
-/* As crm_attribute.  Does nothing if there is no such node. */
-void qm__edit_standby(xmlNode *cib, const char *node, bool on);
+/* The <node> of that name, in any case. */
+xmlNode *qm__edit_node(xmlNode *root, const char *name);
 /* Overrides a meta attribute of a primitive or group. */
 void qm__edit_meta(xmlNode *resource, const char *name, const char *value);
 

@@ -6,8 +6,9 @@
 /*
  * One run of Pacemaker's scheduler on a copy of the CIB.
  */
-#include "base/xml-walk.h"
 #include "effect.h"
+#include "pacemaker/model/status-model.h"
+#include "pacemaker/edit/draft.h"
 
 #define QM_FAILURE_SUFFIX "_last_failure_0" /* of its id in the history */
 
@@ -27,8 +28,7 @@ typedef struct {
 
 /* Reference-counted and immutable. */
 typedef struct {
-    xmlDoc *doc;
-    xmlNode *status;       /* before the transition, in crm_mon's format */
+    qm_status *status;     /* before the transition */
     GPtrArray *primitives; /* qm_primitive, in the CIB's order */
     GHashTable *by_id;     /* the same */
     GPtrArray *effects;
@@ -42,7 +42,7 @@ bool qm__schedule_parse(const char *xml, char *cib, qm_schedule **ret,
 void qm__schedule_unref(qm_schedule *t);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_schedule, qm__schedule_unref)
 
-/* Edits the status section of @cib as if @t had succeeded. */
-void qm__schedule_apply(const qm_schedule *t, xmlNode *cib);
+/* Edits the status section of @d as if @t had succeeded. */
+void qm__schedule_apply(const qm_schedule *t, qm_draft *d);
 
 #endif

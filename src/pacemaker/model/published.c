@@ -2,9 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "told.h"
-#include "base/node-state.h"
-#include "base/xml-walk.h"
+#include "published.h"
 
 typedef struct {
     bool online, idle;      /* idle: it is to run nothing, or nothing new */
@@ -39,75 +37,16 @@ node_named(qm_told *t, const char *name)
     return n;
 }
 
-static void
-add_pairs(GHashTable *to, const xmlNode *below)
-{
-    for (xmlNode *n = (xmlNode *) below; n != NULL;
-         n = qm__walk_next(below, n)) {
-        g_autofree char *name = NULL, *value = NULL;
-
-        if (!qm__walk_is(n, "nvpair"))
-            continue;
-        name = qm__walk_get(n, "name");
-        value = qm__walk_get(n, "value");
-        if (name != NULL && value != NULL)
-            g_hash_table_insert(to, g_steal_pointer(&name),
-                                g_steal_pointer(&value));
-    }
-}
-
-static bool
-is_set(GHashTable *pairs, const char *name)
-{
-    static const char *const yes[] = {"true", "yes", "on", "y", "1"};
-    const char *value = g_hash_table_lookup(pairs, name);
-
-    for (size_t i = 0; value != NULL && i < G_N_ELEMENTS(yes); i++)
-        if (g_ascii_strcasecmp(value, yes[i]) == 0)
-            return true;
-    return false;
-}
-
 /* Either is set for good, or until the node's next boot. */
 static bool
-is_idle(GHashTable *pairs)
+is_idle(const qm_attr *list)
 {
-    return is_set(pairs, "standby") || is_set(pairs, "maintenance");
-}
-
-/* Under <status>. */
-static void
-add_state(qm_told *t, const xmlNode *state)
-{
-    g_autofree char *name = qm__walk_get(state, "uname");
-    node *n;
-
-    if (name == NULL)
-        return;
-    n = node_named(t, name);
-    n->online = qm__node_state_is_online(state);
-    for (xmlNode *c = state->children; c != NULL; c = c->next)
-        if (qm__walk_is(c, "transient_attributes"))
-            add_pairs(n->attributes, c);
-    n->idle |= is_idle(n->attributes);
-}
-
-/* Under <configuration>. */
-static void
-add_configured(qm_told *t, const xmlNode *configured)
-{
-    g_autofree char *name = qm__walk_get(configured, "uname");
-    g_autoptr(GHashTable) own =
-        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-
-    if (name == NULL)
-        return;
-    add_pairs(own, configured);
-    node_named(t, name)->idle |= is_idle(own);
+    return qm__cib_bool(qm__attr(list, "standby"), false) ||
+           qm__cib_bool(qm__attr(list, "maintenance"), false);
 }
 
 qm_told *
-qm__told_read(xmlNode *root)
+qm__told_read(const qm_cib *cib)
 {
     qm_told *t = g_new0(qm_told, 1);
     GList *names;
@@ -115,14 +54,20 @@ qm__told_read(xmlNode *root)
 
     t->nodes =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_node);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        if (qm__walk_has(n, "remote_node", "true") ||
-            (qm__walk_is(n, "node") && qm__walk_has(n, "type", "remote")))
-            continue; /* VMs cannot run there */
-        if (qm__walk_is(n, "node_state"))
-            add_state(t, n);
-        else if (qm__walk_is(n, "node"))
-            add_configured(t, n);
+    QM_EACH (configured, cib->nodes)
+        if (!configured->remote) /* VMs cannot run there */
+            node_named(t, configured->name)->idle =
+                is_idle(configured->attributes);
+    QM_EACH (state, cib->states) {
+        node *n = state->remote ? NULL : node_named(t, state->name);
+
+        if (n == NULL)
+            continue;
+        n->online = state->online;
+        n->idle |= is_idle(state->attributes);
+        QM_EACH (a, state->attributes)
+            g_hash_table_insert(n->attributes, g_strdup(a->name),
+                                g_strdup(a->value));
     }
     names = g_list_sort(g_hash_table_get_keys(t->nodes),
                         (GCompareFunc) (void (*)(void)) strcmp);
@@ -131,18 +76,6 @@ qm__told_read(xmlNode *root)
         t->names[i++] = g_strdup(l->data);
     g_list_free(names);
     return t;
-}
-
-bool
-qm__told_parse(const char *cib, qm_told **ret, GError **error)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-
-    if (!qm__walk_parse(cib, "the cluster's state as printed by cibadmin", &doc,
-                        error))
-        return false;
-    *ret = qm__told_read(xmlDocGetRootElement(doc));
-    return true;
 }
 
 void

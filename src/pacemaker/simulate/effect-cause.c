@@ -9,9 +9,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "cib-read.h"
 #include "effect-cause.h"
-#include "placement-edit.h"
+#include "pacemaker/edit/elements.h"
 #include "schedule.h"
 
 #define SEARCHES_MAX 8
@@ -38,7 +37,8 @@ typedef struct {
 
 typedef struct {
     const qm_effect *effect;
-    xmlDoc *doc; /* its input */
+    const qm_cib *cib;     /* its input */
+    const qm_draft *draft; /* of that */
     GArray *suspects;
     size_t *bytes; /* of scheduler input so far */
 } search;
@@ -75,21 +75,24 @@ by_kind(gconstpointer a, gconstpointer b)
 }
 
 static void
-add_constraint(search *s, const qm_related *related, xmlNode *n)
+add_constraint(search *s, const qm_related *related, const qm_cib_constraint *c)
 {
-    g_autofree char *id = qm__walk_get(n, "id");
+    static const char *const names[] = {[QM_LOCATION] = "location",
+                                        [QM_COLOCATION] = "colocation",
+                                        [QM_ORDER] = "order",
+                                        [QM_TICKET] = "ticket"};
     bool clone;
 
-    if (id == NULL || g_str_has_prefix(id, QM_SIMULATED_PREFIX) ||
-        qm__order_is_optional(n) ||
-        (!qm__related_refers(related, n, s->effect->resource, &clone) &&
-         qm__walk_has(n, "rsc-pattern", NULL)))
+    if (c->id == NULL || g_str_has_prefix(c->id, QM_SIMULATED_PREFIX) ||
+        qm__order_is_optional(c) ||
+        (!qm__related_refers(related, c, s->effect->resource, &clone) &&
+         c->rsc_pattern == NULL))
         return;
     add(s,
-        qm__walk_is(n, "rsc_location") ? LOCATION
-        : clone                        ? CLONE_DEPENDENCY
-                                       : DEPENDENCY,
-        id, "%s constraint %s", (const char *) n->name + strlen("rsc_"), id);
+        c->type == QM_LOCATION ? LOCATION
+        : clone                ? CLONE_DEPENDENCY
+                               : DEPENDENCY,
+        c->id, "%s constraint %s", names[c->type], c->id);
 }
 
 /* A cluster property, unless it has its default value. */
@@ -97,8 +100,7 @@ static void
 add_property(search *s, suspect_kind kind, const char *name,
              const char *otherwise, const char *meaning)
 {
-    g_autofree char *value =
-        qm__cib_property(xmlDocGetRootElement(s->doc), name);
+    const char *value = qm__cib_property(s->cib, name);
 
     if (value != NULL && g_ascii_strcasecmp(value, otherwise) != 0)
         add(s, kind, name, "%s: %s=%s", meaning, name, value);
@@ -145,32 +147,24 @@ static void
 find_suspects(search *s, const qm_related *related)
 {
     const char *resource = s->effect->resource;
-    xmlNode *cib = xmlDocGetRootElement(s->doc);
-    const xmlNode *constraints = qm__edit_section(cib, "constraints");
-    const xmlNode *primitive = qm__walk_find(cib, "primitive", resource);
-    g_autofree char *quorum = qm__walk_get(cib, "have-quorum");
+    const qm_cib_rsc *r = qm__cib_primitive(s->cib, resource);
 
-    if (!qm__cib_bool(quorum, false))
+    if (!s->cib->quorum)
         add(s, QUORUM, NULL, "no quorum");
-    for (xmlNode *n = constraints != NULL ? constraints->children : NULL;
-         n != NULL; n = n->next)
-        if (n->type == XML_ELEMENT_NODE)
-            add_constraint(s, related, n);
+    QM_EACH (c, s->cib->constraints)
+        add_constraint(s, related, c);
     add_property(s, CAPACITY, "placement-strategy", "default",
                  "not enough free capacity");
     add_property(s, ASYMMETRY, "symmetric-cluster", "true",
                  "no location constraint allows it there");
     add_property(s, HEALTH, "node-health-strategy", "none", "node health");
-    if (failures(cib, resource, false) > 0)
+    if (failures(qm__draft_root(s->draft), resource, false) > 0)
         add(s, FAILURES, NULL,
             "earlier failures; clear them with crm_resource --cleanup "
             "--resource %s",
             resource);
-    if (primitive != NULL && qm__walk_is(primitive->parent, "group")) {
-        g_autofree char *group = qm__walk_get(primitive->parent, "id");
-
-        add(s, GROUP, group, "it is a member of group %s", group);
-    }
+    if (r != NULL && r->group != NULL)
+        add(s, GROUP, r->group, "it is a member of group %s", r->group);
     g_array_sort(s->suspects, by_kind);
 }
 
@@ -181,24 +175,16 @@ drop_property(xmlNode *cib, const char *name)
 {
     xmlNode *config = qm__edit_section(cib, "crm_config"), *set = NULL;
 
-    while ((set = qm__cib_next(config, set, "cluster_property_set")) != NULL)
+    while ((set = qm__walk_element(config, set, "cluster_property_set")) !=
+           NULL)
         qm__walk_drop(qm__edit_child(set, "nvpair", "name", name));
 }
 
 static void
-drop_constraint(xmlNode *cib, const char *id)
+leave_out(qm_draft *d, const suspect *x, const char *resource)
 {
-    for (xmlNode *n = qm__edit_section(cib, "constraints")->children; n != NULL;
-         n = n->next)
-        if (n->type == XML_ELEMENT_NODE && qm__walk_has(n, "id", id)) {
-            qm__walk_drop(n);
-            return;
-        }
-}
+    xmlNode *cib = qm__draft_root(d);
 
-static void
-leave_out(xmlNode *cib, const suspect *x, const char *resource)
-{
     switch (x->kind) {
     case QUORUM:
         qm__edit_set(cib, "have-quorum", "1", NULL);
@@ -217,7 +203,7 @@ leave_out(xmlNode *cib, const suspect *x, const char *resource)
                       "false");
         break;
     default:
-        drop_constraint(cib, x->id);
+        qm__draft_drop_constraint(d, x->id);
     }
 }
 
@@ -225,17 +211,16 @@ leave_out(xmlNode *cib, const suspect *x, const char *resource)
 static qm_schedule *
 run_without(const search *s, guint n)
 {
-    g_autoptr(xmlDoc) doc = xmlCopyDoc(s->doc, 1);
-    xmlNode *cib = xmlDocGetRootElement(doc);
+    g_autoptr(qm_draft) d = qm__draft_copy(s->draft);
     g_autoptr(GRefString) input = NULL;
     g_autofree char *text = NULL;
     qm_schedule *t = NULL;
 
     for (guint i = 0; i < n; i++)
-        leave_out(cib, &g_array_index(s->suspects, suspect, i),
+        leave_out(d, &g_array_index(s->suspects, suspect, i),
                   s->effect->resource);
-    text = qm__walk_text(doc, cib);
-    input = g_ref_string_new(text != NULL ? text : "");
+    text = qm__draft_text(d);
+    input = g_ref_string_new(text);
     *s->bytes += strlen(input);
     /* The effect is reported without a cause then. */
     (void) qm__schedule_compute(input, &t, NULL);
@@ -320,12 +305,14 @@ explain(GPtrArray *effects, const qm_effect *e, const qm_related *related,
         size_t *bytes)
 {
     g_autoptr(GArray) suspects = g_array_new(FALSE, FALSE, sizeof(suspect));
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(qm_draft) draft = NULL;
     search s = {.effect = e, .suspects = suspects, .bytes = bytes};
 
-    if (!qm__walk_parse(e->input, "the simulated cluster", &doc, NULL))
+    if (!qm__cib_parse(e->input, &cib, NULL))
         return;
-    s.doc = doc;
+    s.cib = cib;
+    s.draft = draft = qm__draft_new(cib);
     g_array_set_clear_func(suspects, clear_suspect);
     find_suspects(&s, related);
     bisect(effects, &s);

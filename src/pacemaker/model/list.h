@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_LIST_H
+#define QM_LIST_H
+
+/*
+ * The models are immutable.  Their lists are linked by a member "next", in the
+ * order of the XML, and a string is NULL where the XML has no such attribute.
+ * Everything lives as long as its model.
+ */
+#include <quickmig/error.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#define QM_EACH(item, list)                                                    \
+    for (__auto_type item = (list); item != NULL; item = item->next)
+
+/* Either may be NULL. */
+static inline bool
+qm__same(const char *a, const char *b)
+{
+    return g_strcmp0(a, b) == 0;
+}
+
+typedef struct qm_arena qm_arena;
+
+#endif
