@@ -36,6 +36,8 @@ struct qm_moves {
     int64_t next_errand; /* not before */
 };
 
+static gint workers; /* atomic */
+
 static void
 errand_ended(GPid pid, gint status, gpointer data)
 {
@@ -52,13 +54,14 @@ start_survey(gpointer unused)
     return G_SOURCE_REMOVE;
 }
 
-/* Makes the attribute changes that had to wait for a migration. */
+/* Makes the attribute changes that had to wait for a migration.  Asking the CIB
+ * whether that has ended would compete with a worker whose guest is paused. */
 static gpointer
 catch_up(gpointer unused)
 {
     for (;;) {
         g_usleep(CATCH_UP_S * QM_S);
-        if (qm__deferred_exist() &&
+        if (g_atomic_int_get(&workers) == 0 && qm__deferred_exist() &&
             qm__deferred_catch_up(qm__deadline_in(CATCH_UP_TIME)))
             (void) g_idle_add(start_survey, NULL);
     }
@@ -112,6 +115,7 @@ child_ended(GPid pid, gint status, gpointer data)
         show_no_move(c->uuid);
     g_spawn_close_pid(pid);
     g_free(c);
+    (void) g_atomic_int_add(&workers, -1);
 }
 
 static child *
@@ -181,6 +185,7 @@ start(qm_moves *moves, const qm_message *m, bool send)
     c->image_id = send ? 0 : m->job.image_id;
     memcpy(c->uuid, m->job.uuid, QM_UUID_LEN);
     g_ptr_array_add(moves->children, c);
+    g_atomic_int_inc(&workers);
     (void) g_child_watch_add(pid, child_ended, c);
     qm__info("%s: worker %d %s saved state %" G_GUINT64_FORMAT, m->job.name,
              (int) pid, send ? "copies memory ahead for" : "restores",
