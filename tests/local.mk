@@ -63,13 +63,15 @@ noinst_PROGRAMS += tests/functional/attached-vm
 tests_functional_attached_vm_SOURCES = tests/functional/attached-vm.c
 tests_functional_attached_vm_LDADD = src/libqmcore.la $(LIBVIRT_LIBS)
 
-# Unit tests under valgrind; not part of tests/run, whose sanitizers see more.
+# Unit tests under valgrind.
 .PHONY: check-valgrind
 check-valgrind: $(check_PROGRAMS)
-	for t in $(TESTS); do echo $$t; $(LIBTOOL) --mode=execute valgrind -q \
-	    --child-silent-after-fork=yes \
-	    --leak-check=full --errors-for-leak-kinds=definite \
-	    --error-exitcode=99 $$t >/dev/null || exit 1; done
+	QM_BUILD=$(abs_top_builddir) $(srcdir)/tests/sanitize/run valgrind
+
+# The lines that the unit tests and the simulated cluster reach.
+.PHONY: coverage
+coverage:
+	QM_BUILD=$(abs_top_builddir) $(srcdir)/tests/runner/coverage
 
 # Static analysers over all programs.
 .PHONY: check-security

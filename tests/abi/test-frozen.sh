@@ -1,14 +1,19 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 # timeout: 60
 #
-# Programs built against the baseline release keep working with today's libquickmig.
+# Programs built against a baseline release keep working with today's libquickmig.
 # Functions, types, constants and trailing enum values may be added; nothing that the
 # baseline declares may change.
 set -euo pipefail
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?the build directory}"
-BASELINE=efcbd89
+if [[ $# -eq 0 ]]; then
+    for release in efcbd89 ef9036d; do "$0" $release; done
+    exit
+fi
+BASELINE=$1
 SONAME=libquickmig.so.0
 libraries=$QM_BUILD/src/.libs
 read -ra glib <<<"$(pkg-config --cflags --libs glib-2.0)"
@@ -63,7 +68,7 @@ detects() { # CHECK SED-SCRIPT EXPECTED-OUTPUT
 }
 
 command -v abidiff >/dev/null || { echo "SKIP: no abidiff, see tests/lab/deps"; exit 77; }
-"$QM_SRC/tests/cluster/old-version" $BASELINE include >baseline.tar
+"$QM_SRC/tests/cluster/old-version" "$BASELINE" include >baseline.tar
 tar -xf baseline.tar --transform 's/^include/baseline/'
 ln -s "$QM_SRC/include" current
 write_interface

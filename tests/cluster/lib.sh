@@ -61,10 +61,6 @@ die() {
     exit 1
 }
 
-with_all() {
-    if [[ ${QM_ALL:-no} == yes ]]; then "$@"; fi
-}
-
 on() {
     lab exec "$@"
 }

@@ -9,7 +9,9 @@
 set -euo pipefail
 run=$(dirname "$0")/../admin/run
 rounds=1-3
-if [[ ${QM_ALL:-no} == yes ]]; then
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+if wants_all "fixed sequences" "more rounds"; then
     rounds=1-14
     "$run" --do "qcow2/dir resize console remove:unconfirmed remove:confirmed show:history" \
         --do "chain/lun share-fault:cut-off" --do "volume/dir share-fault:cut-off" \

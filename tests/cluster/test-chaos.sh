@@ -14,7 +14,9 @@
 set -euo pipefail
 chaos=$(dirname "$0")/../chaos/run
 "$chaos" --seed 5 --only 2,3,5,6 --minutes 60 --share
-[[ ${QM_ALL:-no} == yes ]] || exit 0
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+wants_all "four VMs" direct "random rounds" || exit 0
 "$chaos" --seed 20261218 --vms 4 --only 6
 "$chaos" --seed 90210 --vms 4 --only 12
 "$chaos" --seed 5 --only 3,5,6 --minutes 60 --direct

@@ -7,7 +7,9 @@
 # something was made durable or visible: tests/crash/run --all has them all.
 set -euo pipefail
 run=$(dirname "$0")/../crash/run
-[[ ${QM_ALL:-no} == no ]] || exec "$run" --short
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+! wants_all "more crash points" || exec "$run" --short
 # Before the image is complete, just after, and during the restore.
 exec "$run" quick/source/VirtualMachine/chunk-written/process \
     quick/source/VirtualMachine/image-whole/node \

@@ -375,9 +375,10 @@ step_doctor() {
 
 STEPS=("$@")
 [[ $# -gt 0 ]] || STEPS=(move fallback)
-[[ $# -gt 0 || ${QM_ALL:-no} == no ]] || STEPS+=(no_network cancel paused doctor
+more=(no_network cancel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
     source_fails encrypted)
+[[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")
 
 cluster_up 3
 direct_up

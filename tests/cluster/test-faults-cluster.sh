@@ -428,11 +428,12 @@ while [[ $# -gt 0 ]]; do
     esac
     shift
 done
-if [[ ${#CASES[@]} -eq 0 && ${QM_ALL:-no} == yes ]]; then
-    CASES=(no_quorum_freeze no_quorum_stop fencing_lies clock_ahead
+if [[ ${#CASES[@]} -eq 0 ]]; then
+    every=(no_quorum_freeze no_quorum_stop fencing_lies clock_ahead
         node_freezes_in_save no_power node_freezes owner_stays_off clock_behind)
-elif [[ ${#CASES[@]} -eq 0 ]]; then
     CASES=(no_quorum_stop fencing_lies node_freezes_in_save)
+    mapfile -t more < <(printf '%s\n' "${every[@]}" "${CASES[@]}" | sort | uniq -u)
+    ! wants_all "${more[@]}" || CASES=("${every[@]}")
 fi
 
 cluster_up 3

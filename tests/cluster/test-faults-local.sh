@@ -517,13 +517,14 @@ for word; do
     *) CASES+=("$word") ;;
     esac
 done
-if [[ ${#CASES[@]} -eq 0 && ${QM_ALL:-no} == yes ]]; then
-    CASES=(gate_dies_under_load
+if [[ ${#CASES[@]} -eq 0 ]]; then
+    every=(gate_dies_under_load
         killed_monitor killed_migrate_to killed_migrate_from killed_start
         gate_without_descriptors daemon_without_descriptors by_hand run_is_full
         nothing_left killed_stop gate_hangs)
-elif [[ ${#CASES[@]} -eq 0 ]]; then
     CASES=(gate_dies_under_load killed_migrate_to killed_stop)
+    mapfile -t more < <(printf '%s\n' "${every[@]}" "${CASES[@]}" | sort | uniq -u)
+    ! wants_all "${more[@]}" || CASES=("${every[@]}")
 fi
 
 cluster_up 3

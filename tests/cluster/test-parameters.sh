@@ -209,7 +209,7 @@ step_old_node() {
 }
 
 steps=(after_protect set invalid)
-[[ ${QM_ALL:-no} != yes ]] ||
+! wants_all after_probe rule later_vault small_vault old_node failover ||
     steps=(after_protect set after_probe rule later_vault invalid small_vault old_node failover)
 [[ $# -eq 0 ]] || steps=("$@")
 cluster_up 3

@@ -72,7 +72,7 @@ say "--- it moves, and its node dies"
 vm_move web "$([[ $(vm_node web) == n2 ]] && echo n3 || echo n2)"
 vm_same_boot web
 has_capacity $((old + (16 << 20)))
-if [[ ${QM_ALL:-no} == yes ]]; then
+if wants_all failover; then
     node=$(vm_node web)
     lab kill "$node"
     _elsewhere() {

@@ -109,7 +109,7 @@ vm_start vm1
 throttled --mode live
 planned
 with_all killed
-if [[ ${QM_ALL:-no} == yes ]]; then
+if wants_all direct; then
     direct_up
     set_parameter migration_uri "$MIGRATION_URI"
     throttled --mode direct

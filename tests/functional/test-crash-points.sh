@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Crash points: each that is in the code is run by tests/crash/run in some
 # scenario, each that is to be run is in the code, and a program built for use

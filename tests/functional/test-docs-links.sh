@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Every relative link in a Markdown file leads to a file of the project, and
 # every #anchor to a heading.  doc/local.mk installs every page and picture.

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # The manual pages say what the programs' --help says: every command and every
 # option, in both directions; and they are free of formatter warnings.

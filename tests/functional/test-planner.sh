@@ -17,6 +17,6 @@ python3 -B "$QM_SRC/tests/functional/planner-cases.py" || fail "a wrong plan"
 
 step "random constraints"
 seeds=3
-[[ ${QM_ALL:-no} != yes ]] || seeds=100
+! wants_all "more seeds" || seeds=100
 python3 -B "$QM_SRC/tests/functional/planner-random.py" 1 $seeds ||
     fail "a plan differs from what Pacemaker does"

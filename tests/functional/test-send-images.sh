@@ -221,7 +221,8 @@ lesser_cpu() {
 requires strace swtpm
 cases=(unknown_features chains_offline chains_live_with_checkpoint
     internal_snapshot shared_disks failed_flush)
-[[ ${QM_ALL:-} != yes ]] || cases+=(chains_quick chains_from_elsewhere
+more=(chains_quick chains_from_elsewhere
     shared_disks_from_elsewhere open_elsewhere outrun_mirror tpm_state
     attached_meanwhile lesser_cpu)
+! wants_all "${more[@]}" || cases+=("${more[@]}")
 run_cases "${cases[@]}"

@@ -116,5 +116,6 @@ interrupted() {
 }
 
 cases=(raw)
-[[ ${QM_ALL:-} != yes ]] || cases+=(qcow2 encrypted_backing interrupted)
+more=(qcow2 encrypted_backing interrupted)
+! wants_all "${more[@]}" || cases+=("${more[@]}")
 run_cases "${cases[@]}"

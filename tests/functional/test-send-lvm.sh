@@ -103,9 +103,9 @@ nothing_left n1
 [[ $(volumes) == "vm1-b.img vm1.img" ]] || fail "volumes: $(volumes)"
 
 step "no checkpoint can be made"
-! back || fail "sent"
+is_refused back || fail "sent"
 grep "making a checkpoint" "$QM_LAB_DIR/said" || fail "it failed elsewhere"
-! grep "and then" "$QM_LAB_DIR/said" || fail "not cleared"
+grep "keeps running here" "$QM_LAB_DIR/said" || fail "not cleared"
 [[ $(virsh_on n1 -c $LVM domstate vm1) == running ]] || fail "it does not run"
 nothing_left n1
 

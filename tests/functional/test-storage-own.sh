@@ -9,8 +9,11 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 export QM_ISCSI_INITIATOR=builtin TGT_UNTUNED=1
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
 names=(storage-{login,reservation,lost,barrier,race,takeover})
-[[ ${QM_ALL:-} != yes ]] || names+=(storage-vault gate-{serve,fencing,reconnect} faults-array)
+more=(storage-vault gate-{serve,fencing,reconnect} faults-array)
+! wants_all "${more[@]}" || names+=("${more[@]}")
 for name in "${names[@]}"; do
     echo "=== $name"
     TMPDIR=$(mktemp -d) "$here/test-$name.sh"

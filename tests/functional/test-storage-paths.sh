@@ -106,7 +106,7 @@ logged "now uses path $PORTAL1 instead of $PORTAL0" || fail "not logged"
 logged "path $PORTAL0 works again" || fail "not logged"
 [[ $(other state) == *"keys=1:"* ]] || fail "old registrations: $(other state)"
 
-if [[ ${QM_ALL:-no} == yes ]] && ! is_lio; then
+if wants_all "one direction alone" && ! is_lio; then
     step "one direction alone"
     copy
     fails_over 0 "$PORTAL1" in

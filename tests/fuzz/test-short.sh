@@ -8,5 +8,7 @@
 # timeout: 300
 set -euo pipefail
 : "${QM_SRC:=$(cd "$(dirname "$(readlink -f "$0")")/../.." && pwd)}"
-[[ ${QM_ALL:-no} == yes ]] || exec "$QM_SRC/tests/fuzz/run" --runs 2000
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+wants_all "random inputs" || exec "$QM_SRC/tests/fuzz/run" --runs 2000
 exec "$QM_SRC/tests/fuzz/run" --seconds 60

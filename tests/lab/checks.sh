@@ -12,6 +12,8 @@
 #   attempt COMMAND...    false if COMMAND is, or if a subshell of it has called
 #                         die or fail; that does not fail the test.  For polling
 #   passes CHECK...       the same in a subshell, so CHECK itself may die or fail
+#   with_all COMMAND...   runs it only with --all; else it counts as omitted
+#   wants_all STEP...     true with --all; else each STEP counts as omitted
 #
 # In a subshell, such as $(...), "exit" ends only the subshell.  So failures
 # there are written to a file, which the test's exit handler reads.
@@ -59,4 +61,14 @@ is_false() {
 
 is_refused() {
     _exits_from_1_to 123 "$@"
+}
+
+wants_all() {
+    [[ ${QM_ALL:-no} != yes ]] || return 0
+    printf 'omitted: %s\n' "$@" >&2
+    return 1
+}
+
+with_all() {
+    if wants_all "$*"; then "$@"; fi
 }

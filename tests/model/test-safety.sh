@@ -11,5 +11,7 @@ command -v spin >/dev/null || {
     echo "SKIP: spin is missing"
     exit 77
 }
-[[ ${QM_ALL:-no} == yes ]] || set -- --short
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+wants_all "larger searches" || set -- --short
 exec "$QM_SRC/tests/model/run" "$@"

@@ -9,6 +9,9 @@
 # timeout: 300
 set -euo pipefail
 : "${QM_SRC:=$(cd "$(dirname "$(readlink -f "$0")")/../.." && pwd)}"
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
 names=(gate-serve gate-fencing)
-[[ ${QM_ALL:-no} == no ]] || names+=(gate-process storage-login cli-directory)
+more=(gate-process storage-login cli-directory)
+! wants_all "${more[@]}" || names+=("${more[@]}")
 QM_SANITIZERS_BUILT=yes exec "$QM_SRC/tests/sanitize/run" functional "${names[@]}"

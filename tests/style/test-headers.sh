@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Each header compiles alone, the public ones in C++, too.
 # shellcheck source=tests/style/files.sh

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Only src/base/kill.[ch] ends a QEMU, and it takes a reason.  The other files
 # listed here signal quickmig's own processes.

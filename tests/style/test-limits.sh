@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Limits that keep the code readable: lines of a file and of a function, SPDX
 # headers, and nothing that was left unfinished.

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Only src/pacemaker runs the cluster's tools or uses Pacemaker's libraries, and
 # only its tool.c starts a process.  Messages may still name a tool.

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Mistakes that neither the build nor the lab would show: a function that the
 # oldest supported GLib lacks, and a systemd unit that forbids what quickmigd does.

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Python files pass flake8, except the older ones in python-exempt.txt.
 # shellcheck source=tests/style/files.sh

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# quick
 #
 # Dependencies go down only: a file includes and calls its own folder and lower
 # layers of the table in doc/internals/architecture.md.  A folder or a public header
