@@ -20,6 +20,7 @@
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
+#include "pacemaker/model/cib-model.h"
 
 #define DAEMON     QM_SBINDIR "/quickmigd"
 #define LOOK_MS    50

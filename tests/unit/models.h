@@ -28,15 +28,15 @@ cib_of(const char *text)
     return keep_reachable(model);
 }
 
+/* NULL: there is none, as after a query that has failed. */
 static inline qm_status *
 status_of(const char *text)
 {
     qm_status *model = NULL;
 
-    if (text == NULL)
-        return NULL;
-    (void) qm__status_parse(text, &model, NULL);
-    return keep_reachable(model);
+    return text != NULL && qm__status_parse(text, &model, NULL)
+               ? keep_reachable(model)
+               : NULL;
 }
 
 #endif

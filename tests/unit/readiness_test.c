@@ -23,12 +23,13 @@ add_node(GString *cib, const char *name, const char *results, const char *more)
 {
     g_autofree char *text = g_markup_printf_escaped(
         "<node_state uname='%s' in_ccm='true' crmd='online' join='member'>"
-        "<transient_attributes><nvpair name='" QM_TOLD_REHEARSALS
-        "' value='%s'/>",
+        "<transient_attributes><instance_attributes><nvpair "
+        "name='" QM_TOLD_REHEARSALS "' value='%s'/>",
         name, results);
 
-    g_string_append_printf(cib, "%s%s</transient_attributes></node_state>",
-                           text, more);
+    g_string_append_printf(
+        cib, "%s%s</instance_attributes></transient_attributes></node_state>",
+        text, more);
 }
 
 /* The VM runs on n1.  @more: other attributes of n3. */

@@ -209,16 +209,18 @@ beside(const char *says, const char *name, const char *value)
 {
     g_autofree char *cib = g_markup_printf_escaped(
         "<cib><node_state uname='n1' in_ccm='true' crmd='online'>"
-        "<transient_attributes><nvpair name='quickmig-eligible-web' "
-        "value='%s'/><nvpair name='%s' value='%s'/></transient_attributes>"
+        "<transient_attributes><instance_attributes><nvpair "
+        "name='quickmig-eligible-web' "
+        "value='%s'/><nvpair name='%s' "
+        "value='%s'/></instance_attributes></transient_attributes>"
         "</node_state><node_state uname='n2' in_ccm='true' crmd='online'>"
-        "<transient_attributes><nvpair name='quickmig-eligible-web' "
-        "value='no'/></transient_attributes></node_state></cib>",
+        "<transient_attributes><instance_attributes><nvpair "
+        "name='quickmig-eligible-web' "
+        "value='no'/></instance_attributes></transient_attributes></"
+        "node_state></cib>",
         says, name, value);
-    qm_told *told = NULL;
 
-    told = qm__told_read(cib_of(cib));
-    return told;
+    return qm__told_read(cib_of(cib));
 }
 
 /* When the switch has failed, the VM's own node is no better. */
