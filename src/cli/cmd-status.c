@@ -392,7 +392,7 @@ cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
 
     json_builder_set_member_name(b, "nodes");
     json_builder_begin_array(b);
-    QM_EACH (n, scene->monitor->hosts)
+    QM_EACH (n, scene->monitor != NULL ? scene->monitor->hosts : NULL)
         add_node(b, scene, n);
     json_builder_end_array(b);
     json_builder_set_member_name(b, "blocked");

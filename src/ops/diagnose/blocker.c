@@ -140,7 +140,7 @@ property_is_set(qm_blocker_kind kind, const char *text, const char *property)
 qm_blocker *
 qm__blocker_of_cluster(const qm_cib *cib, const qm_status *monitor)
 {
-    if (!monitor->summary)
+    if (monitor == NULL || !monitor->summary)
         return NULL;
     if (!monitor->dc)
         return qm__blocker_new(
