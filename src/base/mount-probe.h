@@ -9,6 +9,9 @@
 #include <stdint.h>
 #include "mounts.h"
 
+#define QM_MOUNT_HUNG                                                          \
+    (3 * G_USEC_PER_SEC) /* the server counts as unreachable */
+
 /* Sends it, unless one is pending.  Does not wait. */
 void qm__mount_probe(const qm_mount *mount);
 /* For how many µs it has been pending; 0: none is. */

@@ -18,8 +18,7 @@
 #define TICK_MS     50
 #define PROBE_AFTER (500 * QM_MS) /* of a call */
 #define PROBE_EVERY (2 * QM_S)
-#define OVERDUE     QM_S       /* a probe: further calls are held back */
-#define HUNG        (3 * QM_S) /* a probe: the server counts as unreachable */
+#define OVERDUE     QM_S /* a probe: further calls are held back */
 #define BRIEF_CALL  (6 * QM_S)
 
 struct qm_share {
@@ -152,7 +151,7 @@ static bool
 may_wait(const qm_share *s, limits *l)
 {
     int64_t now = g_get_monotonic_time();
-    bool hung = silence(s) >= HUNG, go_on;
+    bool hung = silence(s) >= QM_MOUNT_HUNG, go_on;
 
     if (s->mount != NULL && now >= l->probe_at) {
         qm__mount_probe(s->mount);
@@ -193,7 +192,7 @@ call_helper(qm_share *s, const qm_io_call *call, const void *in, void *out)
     collect_late(s);
     l = limits_of(s, call);
     if (call->run == run_close &&
-        (qm__io_helper_is_busy(s->helper) || silence(s) >= HUNG)) {
+        (qm__io_helper_is_busy(s->helper) || silence(s) >= QM_MOUNT_HUNG)) {
         if (qm__io_helper_submit(s->helper, call))
             errno = ETIMEDOUT;
         return -1;

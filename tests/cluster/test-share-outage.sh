@@ -13,10 +13,23 @@ set -euo pipefail
 # shellcheck source=tests/cluster/share-outage.sh
 . "$(dirname "$0")/share-outage.sh"
 
+# As an open page does.  Nothing else happens that could make it read a vault.
+watch_notices() {
+    local file=$QM_LAB_DIR/watch began
+    # shellcheck disable=SC2016 # for the node's shell
+    on n3 sh -c 'echo $$ >/run/watch.pid; exec quickmig status --watch --json' >"$file" &
+    lab_wait_until 20 grep -q web "$file" || die "status --watch shows nothing"
+    lab share wedge
+    began=$SECONDS
+    lab_wait_until 4 grep -qF "$HUNG" "$file" || die "status --watch misses the outage"
+    say "status --watch: $((SECONDS - began)) s"
+    on n3 pkill -F /run/watch.pid
+}
+
 server_hangs() {
     local began=$SECONDS
     say "the server hangs, and its clients cannot be killed"
-    lab share wedge
+    watch_notices
     answers n2 "$HUNG" status
     answers n1 "$HUNG" doctor
     answers n3 "$HUNG" pool list

@@ -4,7 +4,7 @@
  * Queries nothing until something has happened.  Pacemaker reports its actions,
  * the sides of a migration their progress, and a monitor its changes: then only
  * that VM's vault is read again.  This node's gates are polled, which does not
- * touch the storage.
+ * touch the storage, and so are file servers.
  */
 #include "config.h"
 #include <string.h>
@@ -14,6 +14,8 @@
 #include "pacemaker/cluster.h"
 #include "status-watch.h"
 #include "watch.h"
+#include "base/mount-probe.h"
+#include "vault/vault-storage.h"
 
 #define SETTLE       (200 * QM_MS) /* changes come in bursts */
 #define SETTLE_MOST  (2 * QM_S)
@@ -21,6 +23,7 @@
 #define READY_MOST   (60 * QM_S) /* the same for failover readiness */
 #define READY_COST   256
 #define GATES_EVERY  (5 * QM_S)
+#define SHARES_EVERY (2 * QM_S)
 #define AGAIN        (5 * QM_S)   /* at a cluster that does not answer */
 #define AWAY_EVERY   (20 * QM_S)  /* at vaults that cannot be read */
 #define HEALTH_EVERY (10 * QM_S)  /* its reports are not in the CIB */
@@ -31,10 +34,12 @@
 typedef struct {
     qm_vm_report *look;
     qm_vm_status standing;
-    bool due;     /* its vault is to be read */
-    bool seen;    /* it has been read once */
-    bool doubted; /* the last read failed, and is repeated */
-    bool touched; /* it may have changed since the last update */
+    qm_mount *mount; /* the shared file system of its vault; NULL: none */
+    bool hung;       /* that one's server */
+    bool due;        /* its vault is to be read */
+    bool seen;       /* it has been read once */
+    bool doubted;    /* the last read failed, and is repeated */
+    bool touched;    /* it may have changed since the last update */
 } entry;
 
 typedef struct {
@@ -50,7 +55,8 @@ typedef struct {
     bool due;           /* the cluster's status is to be read */
     bool configured;    /* so are its resources */
     bool failing;       /* it does not answer, and that was reported */
-    int64_t refresh_at, gates_at, health_at, stale_at, away_at, peer_at;
+    int64_t refresh_at, gates_at, shares_at, health_at, stale_at, away_at,
+        peer_at;
     guint retried; /* index of the unreadable vault that was retried last */
     qm_cpu_budget budget;
     int64_t cost;       /* CPU time of the last refresh */
@@ -64,6 +70,7 @@ entry_free(gpointer p)
 
     qm__vm_report_free(e->look);
     qm__vm_status_clear(&e->standing);
+    qm__mount_unref(e->mount);
     g_free(e);
 }
 
@@ -194,6 +201,10 @@ take(entry *e, qm_vm_report *look)
     }
     qm__vm_report_free(e->look);
     e->look = look;
+    g_clear_pointer(&e->mount, qm__mount_unref);
+    if (look->target->vault != NULL &&
+        qm__vault_in_file_system(look->target->vault))
+        e->mount = qm__remote_mount(look->target->vault);
     e->due = e->doubted = false;
     e->seen = e->touched = true;
 }
@@ -356,6 +367,30 @@ poll_gates(watch *w)
         publish(w, NULL);
 }
 
+/* No event reports that a file server has stopped answering. */
+static void
+poll_shares(watch *w)
+{
+    g_autoptr(GHashTable) hung = g_hash_table_new(g_str_hash, g_str_equal);
+
+    w->shares_at = qm__deadline_in(SHARES_EVERY);
+    for (guint i = 0; i < w->entries->len; i++) {
+        entry *e = w->entries->pdata[i];
+        gpointer now;
+
+        if (e->mount == NULL)
+            continue;
+        if (!g_hash_table_lookup_extended(hung, e->mount->device, NULL, &now)) {
+            now = GINT_TO_POINTER(qm__mount_silence(e->mount) >= QM_MOUNT_HUNG);
+            g_hash_table_insert(hung, e->mount->device, now);
+            qm__mount_probe(e->mount);
+        }
+        if (e->hung != (now != NULL))
+            read_soon(w, e->look->target->resource);
+        e->hung = now != NULL;
+    }
+}
+
 static void
 poll_health(watch *w)
 {
@@ -436,7 +471,8 @@ take_messages(watch *w)
 static int64_t
 next(const watch *w)
 {
-    int64_t at = MIN(MIN(w->gates_at, w->health_at), w->away_at);
+    int64_t at =
+        MIN(MIN(w->gates_at, w->health_at), MIN(w->away_at, w->shares_at));
 
     if (w->peer == NULL)
         at = MIN(at, w->peer_at);
@@ -455,6 +491,8 @@ follow(watch *w)
             refresh(w);
         if (qm__passed(w->gates_at))
             poll_gates(w);
+        if (qm__passed(w->shares_at))
+            poll_shares(w);
         if (qm__passed(w->health_at))
             poll_health(w);
         if (qm__passed(w->away_at))
