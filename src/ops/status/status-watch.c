@@ -15,7 +15,7 @@
 #include "status-watch.h"
 #include "watch.h"
 #include "base/mount-probe.h"
-#include "vault/vault-storage.h"
+#include "vault/vault-address.h"
 
 #define SETTLE       (200 * QM_MS) /* changes come in bursts */
 #define SETTLE_MOST  (2 * QM_S)
