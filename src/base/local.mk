@@ -59,6 +59,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/urgent.h \
 	src/base/url.c \
 	src/base/url.h \
+	src/base/xml-query.c \
+	src/base/xml-query.h \
 	src/base/xml-walk.c \
 	src/base/xml-walk.h \
 	$(NULL)

@@ -59,7 +59,8 @@ qm__walk_has(const xmlNode *node, const char *name, const char *value)
 xmlNode *
 qm__walk_child(const xmlNode *node, const char *name)
 {
-    for (xmlNode *n = node->children; n != NULL; n = n->next)
+    for (xmlNode *n = node != NULL ? node->children : NULL; n != NULL;
+         n = n->next)
         if (qm__walk_is(n, name))
             return n;
     return NULL;

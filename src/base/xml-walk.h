@@ -21,12 +21,14 @@ bool qm__walk_is(const xmlNode *node, const char *name);
 /* Attribute; NULL: none.  The caller frees. */
 char *qm__walk_get(const xmlNode *node, const char *name);
 bool qm__walk_has(const xmlNode *node, const char *name, const char *value);
-/* The first child element of that name; NULL: none. */
+/* The first child element of that name; NULL: none, or no @node. */
 xmlNode *qm__walk_child(const xmlNode *node, const char *name);
 /* What is in @node, without the space around it; NULL: there is no @node. */
 char *qm__walk_content(const xmlNode *node);
 /* Takes @node out of its document; NULL: nothing to do. */
 void qm__walk_drop(xmlNode *node);
+/* qm__xml_query_all() in a parsed document. */
+GStrv qm__walk_select(xmlDoc *doc, const char *path);
 /* The element as text; the caller frees. */
 char *qm__walk_text(xmlDoc *doc, xmlNode *node);
 /* The next node in document order below @root; NULL: no more. */

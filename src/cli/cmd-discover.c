@@ -25,9 +25,9 @@ describe_disks(const qm_hardware *h)
     g_autoptr(GString) text = g_string_new(NULL);
 
     for (guint i = 0; i < h->disks->len; i++) {
-        const qm_hw_disk *d = h->disks->pdata[i];
+        const qm_disk *d = h->disks->pdata[i];
 
-        if (d->source != NULL || !d->drive)
+        if (d->location != NULL || !d->drive)
             g_string_append_printf(text, "%s%s %s", text->len > 0 ? ", " : "",
                                    d->target, d->kind);
     }
@@ -179,12 +179,12 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
     cli_json_number(b, "memory", h->memory);
     begin_array(b, "disks");
     for (guint i = 0; i < h->disks->len; i++) {
-        const qm_hw_disk *d = h->disks->pdata[i];
+        const qm_disk *d = h->disks->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "target", d->target);
         cli_json_string(b, "kind", d->kind);
-        cli_json_string(b, "source", d->source);
+        cli_json_string(b, "source", d->location);
         cli_json_bool(b, "drive", d->drive);
         cli_json_bool(b, "gated", d->gated);
         json_builder_end_object(b);

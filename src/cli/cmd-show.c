@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "cmd-vm.h"
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 #include "ops/resource/policy.h"
 #include "ops/status/vm-details.h"
 #include "ops/diagnose/share-status.h"
@@ -84,14 +84,14 @@ details_text(const qm_details *d, const qm_hardware *h, cli_table *t)
         cli_table_row(t, "Memory", memory, NULL);
     }
     for (guint i = 0; i < h->disks->len; i++) {
-        const qm_hw_disk *disk = h->disks->pdata[i];
+        const qm_disk *disk = h->disks->pdata[i];
         g_autofree char *name = g_strconcat("Disk ", disk->target, NULL);
         g_autofree char *size =
             size_of(d, i) > 0 ? qm__bytes(size_of(d, i)) : NULL;
 
         add_row(t, name, "%s%s%s %s", size != NULL ? size : "",
                 size != NULL ? ", " : "", disk->kind,
-                disk->source != NULL ? disk->source : "(empty)");
+                disk->location != NULL ? disk->location : "(empty)");
     }
     add_list(t, "Addresses", u->addresses);
 }
@@ -113,12 +113,12 @@ details_json(const qm_details *d, const qm_hardware *h, JsonBuilder *b)
     json_builder_set_member_name(b, "disks");
     json_builder_begin_array(b);
     for (guint i = 0; i < h->disks->len; i++) {
-        const qm_hw_disk *disk = h->disks->pdata[i];
+        const qm_disk *disk = h->disks->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "disk", disk->target);
         cli_json_string(b, "kind", disk->kind);
-        cli_json_string(b, "source", disk->source);
+        cli_json_string(b, "source", disk->location);
         cli_json_bool(b, "drive", disk->drive);
         cli_json_number(b, "size", size_of(d, i));
         json_builder_end_object(b);

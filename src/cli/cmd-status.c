@@ -446,7 +446,7 @@ warn_of_devices(const qm_vm_report *look)
     if (!qm__devices_are_current(note, &look->record))
         return;
     for (guint i = 0; i < note->added->len; i++) {
-        const qm_source *s = note->added->pdata[i];
+        const qm_disk *s = note->added->pdata[i];
         g_autofree char *text = qm__disk_added_text(note, s);
         g_autofree char *remedy = qm__source_added_remedy(s, look->info.name);
 

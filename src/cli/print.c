@@ -14,13 +14,13 @@ disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
     json_builder_set_member_name(b, name);
     json_builder_begin_array(b);
     for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
+        const qm_disk *s = disks->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "disk", s->target);
         cli_json_string(b, "source", s->source);
         cli_json_string(b, "only_on",
-                        s->kind == QM_SOURCE_HOST ? note->node : NULL);
+                        s->place == QM_SOURCE_HOST ? note->node : NULL);
         cli_json_bool(b, "snapshot", s->snapshot);
         cli_json_number(b, "since_us", (uint64_t) MAX(note->time_us, 0));
         json_builder_end_object(b);

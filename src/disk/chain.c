@@ -59,12 +59,12 @@ extension(const uint8_t *header, uint32_t type)
 }
 
 /* NULL: @name is no file or LUN. */
-static qm_layer *
-add_below(GPtrArray *layers, const qm_layer *above, const char *name,
+static qm_disk *
+add_below(GPtrArray *layers, const qm_disk *above, const char *name,
           qm_layer_use use)
 {
     g_autofree char *dir = NULL, *path = NULL;
-    qm_layer *l;
+    qm_disk *l;
 
     if (name == NULL)
         return NULL;
@@ -82,12 +82,12 @@ add_below(GPtrArray *layers, const qm_layer *above, const char *name,
 }
 
 static void
-follow(GPtrArray *layers, const qm_layer *l, const qm_disk_host *host)
+follow(GPtrArray *layers, const qm_disk *l, const qm_disk_host *host)
 {
     g_autofree uint8_t *header = g_malloc(HEADER_READ);
     g_autofree char *backing = NULL, *data = NULL;
     g_autoptr(qm_open_disk) disk = NULL;
-    qm_layer *below;
+    qm_disk *below;
 
     if (!qm__disk_open(l, host, false, &disk, NULL) || !disk->readable ||
         !qm__disk_read(disk, 0, header, HEADER_READ, NULL) ||
@@ -108,11 +108,10 @@ void
 qm__disk_complete_chains(GPtrArray *layers, const qm_disk_host *host)
 {
     for (guint i = 0; i < layers->len; i++) {
-        qm_layer *l = layers->pdata[i];
+        qm_disk *l = layers->pdata[i];
 
         /* A volume without a path is reported when it is opened. */
-        if (l->pool != NULL && l->path == NULL)
-            (void) host->volume_path(host, l->pool, l->volume, &l->path, NULL);
+        (void) qm__disk_resolve(l, host, NULL);
         if (g_strcmp0(l->format, "qcow2") == 0 && l->depth < DEPTH_MAX)
             follow(layers, l, host);
     }

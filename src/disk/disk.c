@@ -16,7 +16,7 @@ static const qm_disk_ops *const types[] = {
 };
 
 static const qm_disk_ops *
-type_of(const qm_layer *layer)
+type_of(const qm_disk *layer)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
         if (types[i]->match(layer))
@@ -24,8 +24,17 @@ type_of(const qm_layer *layer)
     return NULL;
 }
 
+bool
+qm__disk_resolve(qm_disk *layer, const qm_disk_host *host, GError **error)
+{
+    return layer->pool == NULL || layer->volume == NULL ||
+           layer->path != NULL ||
+           host->volume_path(host, layer->pool, layer->volume, &layer->path,
+                             error);
+}
+
 GStrv
-qm__disk_identity(const qm_layer *layer, const qm_disk_host *host)
+qm__disk_identity(const qm_disk *layer, const qm_disk_host *host)
 {
     const qm_disk_ops *ops = type_of(layer);
     GPtrArray *ids = g_ptr_array_new();
@@ -46,7 +55,7 @@ qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids)
 }
 
 bool
-qm__disk_ping(const qm_layer *layer, const qm_disk_host *host, GError **error)
+qm__disk_ping(const qm_disk *layer, const qm_disk_host *host, GError **error)
 {
     const qm_disk_ops *ops = type_of(layer);
 
@@ -58,7 +67,7 @@ qm__disk_ping(const qm_layer *layer, const qm_disk_host *host, GError **error)
 }
 
 bool
-qm__disk_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
+qm__disk_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
               qm_open_disk **ret_disk, GError **error)
 {
     g_autofree qm_open_disk *disk = g_new0(qm_open_disk, 1);

@@ -7,7 +7,7 @@
  * Read-only access to the storage behind a disk, whatever its type.  Nothing
  * here registers, reserves or locks, and every call ends at its deadline.
  */
-#include "domain/layers.h"
+#include "domain/disks.h"
 
 #define QM_DISK_BLOCK 4096 /* bytes: reads begin at multiples of it */
 
@@ -40,19 +40,19 @@ typedef struct {
 
 /* A disk type: one file, and one row in disk.c. */
 struct qm_disk_ops {
-    bool (*match)(const qm_layer *layer);
+    bool (*match)(const qm_disk *layer);
     /* Appends the strings that identify the storage on this host.  Two layers
      * are the same storage if they share one.  Storage that cannot be reached
      * is identified by its address. */
-    void (*identity)(const qm_layer *layer, const qm_disk_host *host,
+    void (*identity)(const qm_disk *layer, const qm_disk_host *host,
                      GPtrArray *ids);
     /* Sends one request that no cache can answer.  TIMEOUT: the storage hangs.
      * NULL: only the QEMU that has the disk open can tell. */
-    bool (*ping)(const qm_layer *layer, const qm_disk_host *host,
+    bool (*ping)(const qm_disk *layer, const qm_disk_host *host,
                  GError **error);
     /* What a fingerprint needs.  NULL: this type cannot be read.  @sync: make
      * the metadata durable first. */
-    bool (*open)(const qm_layer *layer, const qm_disk_host *host, bool sync,
+    bool (*open)(const qm_disk *layer, const qm_disk_host *host, bool sync,
                  qm_open_disk *disk, GError **error);
     bool (*read)(qm_open_disk *disk, uint64_t offset, void *buf, size_t length,
                  GError **error);
@@ -67,17 +67,21 @@ extern const qm_disk_ops qm__disk_iscsi_ops;   /* iscsi.c */
 extern const qm_disk_ops qm__disk_rbd_ops;     /* rbd.c */
 extern const qm_disk_ops qm__disk_network_ops; /* network.c */
 
+/* Gives a pool's volume its path, if it has one.  Other layers stay as they
+ * are. */
+bool qm__disk_resolve(qm_disk *layer, const qm_disk_host *host, GError **error);
+
 /* See qm_disk_ops.identity.  The caller frees. */
-GStrv qm__disk_identity(const qm_layer *layer, const qm_disk_host *host);
+GStrv qm__disk_identity(const qm_disk *layer, const qm_disk_host *host);
 /* For disk types: the identity of a SCSI LUN, the same over every transport. */
 void qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids);
 
 /* See qm_disk_ops.ping.  UNSUPPORTED: this type has none. */
 bool
-qm__disk_ping(const qm_layer *layer, const qm_disk_host *host, GError **error);
+qm__disk_ping(const qm_disk *layer, const qm_disk_host *host, GError **error);
 
 /* UNSUPPORTED: this type cannot be read. */
-bool qm__disk_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
+bool qm__disk_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
                    qm_open_disk **ret_disk, GError **error);
 /* @offset and @length: multiples of QM_DISK_BLOCK.  Zeros past the end. */
 bool qm__disk_read(qm_open_disk *disk, uint64_t offset, void *buf,

@@ -47,7 +47,7 @@ qm__fingerprints_free(qm_fingerprints *all)
 }
 
 qm_fingerprint *
-qm__fingerprints_entry(qm_fingerprints *all, const qm_layer *layer)
+qm__fingerprints_entry(qm_fingerprints *all, const qm_disk *layer)
 {
     qm_fingerprint key = {.depth = layer->depth,
                           .backing = layer->use == QM_USE_BACKING};

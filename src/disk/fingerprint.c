@@ -102,7 +102,7 @@ hash_sample(qm_open_disk *disk, const qm_fingerprint *print, uint8_t *ret_hash,
 }
 
 bool
-qm__fingerprint_take(const qm_layer *layer, const qm_disk_host *host,
+qm__fingerprint_take(const qm_disk *layer, const qm_disk_host *host,
                      qm_fingerprint *print, GError **error)
 {
     g_autoptr(qm_open_disk) disk = NULL;
@@ -140,7 +140,7 @@ metadata_change(const qm_fingerprint *was, const qm_open_disk *is,
 }
 
 bool
-qm__fingerprint_check(const qm_layer *layer, const qm_disk_host *host,
+qm__fingerprint_check(const qm_disk *layer, const qm_disk_host *host,
                       const qm_fingerprint *print, bool same_node,
                       GError **error)
 {

@@ -34,11 +34,11 @@ typedef struct {
 } qm_fingerprints;
 
 /* Completes @print, whose recent writes the caller has set. */
-bool qm__fingerprint_take(const qm_layer *layer, const qm_disk_host *host,
+bool qm__fingerprint_take(const qm_disk *layer, const qm_disk_host *host,
                           qm_fingerprint *print, GError **error);
 /* MISMATCH: the layer has changed, and the message says how.  Other errors: it
  * cannot be read.  @same_node: @print was taken on this host. */
-bool qm__fingerprint_check(const qm_layer *layer, const qm_disk_host *host,
+bool qm__fingerprint_check(const qm_disk *layer, const qm_disk_host *host,
                            const qm_fingerprint *print, bool same_node,
                            GError **error);
 
@@ -49,7 +49,7 @@ void qm__fingerprints_free(qm_fingerprints *all);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_fingerprints, qm__fingerprints_free)
 /* The entry of @layer, added if it is missing; valid until the next call. */
 qm_fingerprint *
-qm__fingerprints_entry(qm_fingerprints *all, const qm_layer *layer);
+qm__fingerprints_entry(qm_fingerprints *all, const qm_disk *layer);
 GBytes *qm__fingerprints_out(const qm_fingerprints *all);
 /* NULL: malformed, or of another version. */
 qm_fingerprints *qm__fingerprints_in(GBytes *data);

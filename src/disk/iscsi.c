@@ -28,32 +28,32 @@ log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
 }
 
 static bool
-iscsi_match(const qm_layer *layer)
+iscsi_match(const qm_disk *layer)
 {
-    return layer->lun != NULL;
+    return layer->url != NULL;
 }
 
 /* Portals do not count: a target has several. */
 static void
-iscsi_identity(const qm_layer *layer, const qm_disk_host *host, GPtrArray *ids)
+iscsi_identity(const qm_disk *layer, const qm_disk_host *host, GPtrArray *ids)
 {
-    g_autofree char *iqn = g_ascii_strdown(layer->lun->iqn, -1);
+    g_autofree char *iqn = g_ascii_strdown(layer->url->iqn, -1);
     g_autoptr(qm_lun) lun = NULL;
 
-    g_ptr_array_add(ids, g_strdup_printf("iscsi %s %d", iqn, layer->lun->lun));
-    if (log_in(layer->lun, host, &lun, NULL))
+    g_ptr_array_add(ids, g_strdup_printf("iscsi %s %d", iqn, layer->url->lun));
+    if (log_in(layer->url, host, &lun, NULL))
         qm__disk_identify_lun(qm__lun_info(lun)->serial,
                               qm__lun_info(lun)->size, ids);
 }
 
 static bool
-iscsi_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
+iscsi_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
            qm_open_disk *disk, GError **error)
 {
     g_autoptr(qm_lun) lun = NULL;
     qm_pr_state state = {0};
 
-    if (!log_in(layer->lun, host, &lun, error))
+    if (!log_in(layer->url, host, &lun, error))
         return false;
     /* Not every target has reservations; a lost session fails the reads. */
     if (qm__pr_read(lun, host->deadline, &state, NULL) &&

@@ -41,14 +41,13 @@ run_lookup(void *data, GError **error)
 }
 
 static bool
-network_match(const qm_layer *layer)
+network_match(const qm_disk *layer)
 {
     return layer->protocol != NULL;
 }
 
 static void
-add_id(const qm_layer *layer, const char *host, const char *port,
-       GPtrArray *ids)
+add_id(const qm_disk *layer, const char *host, const char *port, GPtrArray *ids)
 {
     g_autofree char *export = g_canonicalize_filename(
         layer->export != NULL ? layer->export : "", "/");
@@ -58,8 +57,7 @@ add_id(const qm_layer *layer, const char *host, const char *port,
 }
 
 static void
-network_identity(const qm_layer *layer, const qm_disk_host *host,
-                 GPtrArray *ids)
+network_identity(const qm_disk *layer, const qm_disk_host *host, GPtrArray *ids)
 {
     const char *port = layer->port != NULL                   ? layer->port
                        : strcmp(layer->protocol, "nbd") == 0 ? NBD_PORT

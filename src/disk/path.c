@@ -106,7 +106,7 @@ open_path(path_io *io, bool sync, GError **error)
 
 /* Any answer counts.  Without O_DIRECT, the open has still asked the server. */
 static bool
-path_ping(const qm_layer *layer, const qm_disk_host *host, GError **error)
+path_ping(const qm_disk *layer, const qm_disk_host *host, GError **error)
 {
     g_autoptr(path_io) io = new_io(layer->path, host->deadline);
     char block[QM_DISK_BLOCK];
@@ -117,13 +117,13 @@ path_ping(const qm_layer *layer, const qm_disk_host *host, GError **error)
 }
 
 static bool
-path_match(const qm_layer *layer)
+path_match(const qm_disk *layer)
 {
     return layer->path != NULL;
 }
 
 static void
-path_identity(const qm_layer *layer, const qm_disk_host *host, GPtrArray *ids)
+path_identity(const qm_disk *layer, const qm_disk_host *host, GPtrArray *ids)
 {
     g_autofree char *canonical = g_canonicalize_filename(layer->path, "/");
     g_autoptr(path_io) io = new_io(layer->path, host->deadline);
@@ -146,7 +146,7 @@ path_identity(const qm_layer *layer, const qm_disk_host *host, GPtrArray *ids)
 }
 
 static bool
-path_open(const qm_layer *layer, const qm_disk_host *host, bool sync,
+path_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
           qm_open_disk *disk, GError **error)
 {
     g_autoptr(path_io) io = new_io(layer->path, host->deadline);

@@ -11,13 +11,13 @@
 #include "recent-writes.h"
 
 bool
-qm__rbd_is_fenceable(const qm_layer *layer)
+qm__rbd_is_fenceable(const qm_disk *layer)
 {
     return qm__layer_is_rbd(layer) && layer->use == QM_USE_EXCLUSIVE;
 }
 
 bool
-qm__rbd_connect(const qm_layer *layer, const qm_disk_host *host, qm_ceph **ret,
+qm__rbd_connect(const qm_disk *layer, const qm_disk_host *host, qm_ceph **ret,
                 GError **error)
 {
     g_auto(qm_rbd_source) s = {0};
@@ -44,13 +44,13 @@ qm__rbd_connect(const qm_layer *layer, const qm_disk_host *host, qm_ceph **ret,
 }
 
 static void
-rbd_identity(const qm_layer *layer, const qm_disk_host *host, GPtrArray *ids)
+rbd_identity(const qm_disk *layer, const qm_disk_host *host, GPtrArray *ids)
 {
     qm__disk_network_ops.identity(layer, host, ids);
 }
 
 static bool
-open_image(const qm_layer *layer, const qm_disk_host *host, bool sync,
+open_image(const qm_disk *layer, const qm_disk_host *host, bool sync,
            qm_open_disk *disk, GError **error)
 {
     g_autoptr(qm_ceph) c = NULL;

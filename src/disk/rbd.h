@@ -11,10 +11,10 @@
 #include "storage/rbd-image.h"
 
 /* Connects as the disk's QEMU would, and opens the image. */
-bool qm__rbd_connect(const qm_layer *layer, const qm_disk_host *host,
+bool qm__rbd_connect(const qm_disk *layer, const qm_disk_host *host,
                      qm_ceph **ret, GError **error);
 /* Is it an RBD image that only this VM writes to? */
-bool qm__rbd_is_fenceable(const qm_layer *layer);
+bool qm__rbd_is_fenceable(const qm_disk *layer);
 
 /* --- rbd-clients.c --- */
 

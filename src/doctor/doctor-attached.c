@@ -71,7 +71,7 @@ cli_patient_attached(cli_patient *p)
         if (devices != NULL && qm__is_device(look->target->vault))
             (void) look_at(p, look, g_strdup("vault"), look->target->vault);
         for (guint k = 0; devices != NULL && k < devices->len; k++) {
-            const qm_device *d = devices->pdata[k];
+            const qm_disk *d = devices->pdata[k];
             cli_attached_lun *l = look_at(
                 p, look, g_strconcat("disk ", d->target, NULL), d->path);
 

@@ -15,7 +15,7 @@ find_added(cli_examination *x, const qm_vm_report *look)
     if (!qm__devices_are_current(note, &look->record))
         return;
     for (guint i = 0; i < note->added->len; i++) {
-        const qm_source *s = note->added->pdata[i];
+        const qm_disk *s = note->added->pdata[i];
 
         cli_find(x, CLI_ERROR, look->target->resource,
                  qm__disk_added_text(note, s),
@@ -33,9 +33,9 @@ cli_check_snapshots(cli_examination *x)
         const qm_source_note *note = look->sources;
 
         for (guint k = 0; note != NULL && k < note->disks->len; k++) {
-            const qm_source *s = note->disks->pdata[k];
+            const qm_disk *s = note->disks->pdata[k];
 
-            cli_find(x, s->kind == QM_SOURCE_HOST ? CLI_ERROR : CLI_WARNING,
+            cli_find(x, s->place == QM_SOURCE_HOST ? CLI_ERROR : CLI_WARNING,
                      look->target->resource,
                      qm__disk_override_text(note, s, look->info.name),
                      qm__source_remedy(s, look->info.name));

@@ -7,8 +7,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
 #include "cpu-check.h"
+#include "domxml-internal.h"
 
 void
 qm__cpu_problem_free(qm_cpu_problem *problem)

@@ -10,7 +10,6 @@
  */
 #include <stdbool.h>
 #include <glib.h>
-#include <libxml/tree.h>
 
 typedef enum {
     QM_CPU_CHECK_NONE,    /* QEMU leaves out what the host has not */
@@ -27,9 +26,6 @@ typedef struct {
 
 void qm__cpu_problem_free(qm_cpu_problem *problem);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_cpu_problem, qm__cpu_problem_free)
-
-/* What libvirt does with this <cpu> in a domain of this type. */
-qm_cpu_check qm__cpu_check_of(const xmlNode *cpu, const char *type);
 
 /* What libvirt answered when it compared a CPU with this host's. */
 typedef struct {

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "cpu.h"
 #include "domxml-internal.h"
+#include "base/xml-query.h"
 
 enum { TYPE, ARCH, VENDOR, MODEL, FEATURES, N_PARTS };
 
@@ -226,4 +227,55 @@ qm__cpu_describe(const char *cpu_xml)
     list = features(cpu, "", "no ", ", ");
     return list[0] != '\0' ? g_strdup_printf("%s with %s", model, list)
                            : g_steal_pointer(&model);
+}
+
+/* --- the host's own CPU -------------------------------------------------- */
+
+bool
+qm__cpu_read_passthrough(const char *domain_xml, qm_cpu *ret, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root, *cpu;
+
+    if (!qm__walk_parse(domain_xml, "the VM's XML", &doc, error))
+        return false;
+    root = xmlDocGetRootElement(doc);
+    cpu = qm__xml_child(root, "cpu");
+    if (qm__walk_has(cpu, "mode", "host-passthrough") ||
+        qm__walk_has(cpu, "mode", "maximum"))
+        *ret = (qm_cpu){
+            .type = qm__walk_get(root, "type"),
+            .arch = qm__xml_get(qm__xml_child(root, "os"), "type", "arch"),
+            .xml = qm__walk_text(doc, cpu)};
+    return true;
+}
+
+static void
+disable_feature(xmlNode *cpu, const char *name)
+{
+    xmlNode *feature = cpu->children;
+
+    while (feature != NULL && !qm__walk_has(feature, "name", name))
+        feature = feature->next;
+    if (feature == NULL)
+        feature = qm__xml_add(cpu, "feature");
+    qm__xml_set(feature, "name", name);
+    qm__xml_set(feature, "policy", "disable");
+}
+
+char *
+qm__cpu_passed_through(const char *host_line, const qm_cpu *guest,
+                       GError **error)
+{
+    g_auto(GStrv) disabled =
+        qm__xml_query_all(guest->xml, "/cpu/feature[@policy='disable']/@name");
+    g_autoptr(xmlDoc) doc = NULL;
+    g_auto(qm_cpu) cpu = {0};
+
+    if (!qm__cpu_parse(host_line, &cpu, error) ||
+        !qm__walk_parse(cpu.xml, "the host's CPU", &doc, error))
+        return NULL;
+    for (char **name = disabled; *name != NULL; name++)
+        disable_feature(xmlDocGetRootElement(doc), *name);
+    return qm__walk_text(doc, xmlDocGetRootElement(doc));
 }

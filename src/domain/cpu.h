@@ -32,6 +32,13 @@ char *qm__cpu_line_of_guest(const char *domain_xml);
 /* CORRUPT: no such line.  Pure. */
 bool qm__cpu_parse(const char *line, qm_cpu *ret, GError **error);
 void qm__cpu_clear(qm_cpu *cpu);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_cpu, qm__cpu_clear)
+/* Fills @ret only if the guest gets its host's own CPU.  CORRUPT.  Pure. */
+bool
+qm__cpu_read_passthrough(const char *domain_xml, qm_cpu *ret, GError **error);
+/* That host's <cpu>, without the features that @guest disables.  Pure. */
+char *qm__cpu_passed_through(const char *host_line, const qm_cpu *guest,
+                             GError **error);
 
 /* The best CPU that all of @cpus (qm_cpu *, one at least, of one type and
  * architecture) can be, as libvirt finds.  IO: there is none, or it failed. */

@@ -9,9 +9,6 @@
 static const char *const kinds[] = {"interface", "hostdev", "redirdev",
                                     "memory",    "rng",     "shmem"};
 
-/* What libvirt tells of one run. */
-static const char *const of_one_run[] = {"alias", "address"};
-
 typedef struct {
     xmlDocPtr doc;
     GPtrArray *nodes; /* xmlNodePtr: devices of one kind without a match */
@@ -29,12 +26,9 @@ static GPtrArray *
 list(xmlDocPtr doc, const char *kind)
 {
     GPtrArray *nodes = g_ptr_array_new();
-    xmlNodePtr devices = devices_of(doc);
 
-    for (xmlNodePtr n = devices != NULL ? devices->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, kind))
-            g_ptr_array_add(nodes, n);
+    for (xmlNode *n = qm__xml_device(doc, kind); n != NULL; n = qm__xml_next(n))
+        g_ptr_array_add(nodes, n);
     return nodes;
 }
 
@@ -43,9 +37,7 @@ list(xmlDocPtr doc, const char *kind)
 static char *
 identity(const xmlNode *device)
 {
-    xmlNodePtr mac = qm__walk_child(device, "mac");
-
-    return mac != NULL ? qm__walk_get(mac, "address") : NULL;
+    return qm__xml_get(device, "mac", "address");
 }
 
 static bool
@@ -122,17 +114,11 @@ static char *
 count_cpus(xmlDocPtr doc)
 {
     xmlNodePtr vcpu = qm__walk_child(xmlDocGetRootElement(doc), "vcpu");
-    char *count = vcpu != NULL ? qm__walk_get(vcpu, "current") : NULL;
-    xmlChar *all;
+    char *count = qm__walk_get(vcpu, "current");
 
     if (vcpu == NULL)
         return g_strdup("1");
-    if (count != NULL)
-        return count;
-    all = xmlNodeGetContent(vcpu);
-    count = g_strstrip(g_strdup((const char *) all));
-    xmlFree(all);
-    return count;
+    return count != NULL ? count : qm__walk_content(vcpu);
 }
 
 /* Where <vcpus> names each one, libvirt does not look at how many run. */
@@ -196,15 +182,12 @@ qm__devices_changed(const char *xml, const char *live)
 static void
 add_copy(xmlNodePtr devices, xmlNodePtr device)
 {
-    xmlNodePtr copy = xmlDocCopyNode(device, devices->doc, 1), target;
+    xmlNodePtr copy = qm__xml_copy(devices, device), target;
     g_autofree char *name = NULL;
 
-    if (copy == NULL || xmlAddChild(devices, copy) == NULL)
-        g_error("out of memory");
-    for (size_t i = 0; i < G_N_ELEMENTS(of_one_run); i++)
-        qm__walk_drop(qm__walk_child(copy, of_one_run[i]));
+    qm__xml_drop(copy, "alias", "address", NULL);
     target = qm__walk_child(copy, "target");
-    name = target != NULL ? qm__walk_get(target, "dev") : NULL;
+    name = qm__walk_get(target, "dev");
     if (name != NULL &&
         (g_str_has_prefix(name, "vnet") || g_str_has_prefix(name, "macvtap")))
         qm__walk_drop(target);

@@ -2,10 +2,11 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include <uuid/uuid.h>
 #include "disk-edit.h"
 #include "domxml-internal.h"
 #include "base/url.h"
+#include "domain/iscsi/lun-source.h"
+#include "sources.h"
 
 /* Where a disk can come and go while the guest runs; the first is for guests
  * whose own disk is elsewhere. */
@@ -13,114 +14,15 @@ static const struct {
     const char *bus, *prefix;
 } buses[] = {{"virtio", "vd"}, {"scsi", "sd"}, {"usb", "sd"}};
 
-/* The next <disk> after @n, among its siblings; NULL: no more. */
-static xmlNodePtr
-next_disk(xmlNodePtr n)
-{
-    while (n != NULL && !qm__walk_is(n, "disk"))
-        n = n->next;
-    return n;
-}
-
-static xmlNodePtr
-first_disk(const xmlNode *domain)
-{
-    xmlNodePtr devices = qm__walk_child(domain, "devices");
-
-    return devices != NULL ? next_disk(devices->children) : NULL;
-}
-
-static xmlNodePtr
-disk_of(const xmlNode *domain, const char *target)
-{
-    xmlNodePtr n = first_disk(domain);
-
-    for (; n != NULL; n = next_disk(n->next)) {
-        xmlNodePtr element = qm__walk_child(n, "target");
-
-        if (element != NULL && qm__walk_has(element, "dev", target))
-            break;
-    }
-    return n;
-}
-
-static xmlNodePtr
-find_disk(xmlDocPtr doc, const char *target)
-{
-    return disk_of(xmlDocGetRootElement(doc), target);
-}
-
 /* --- making one ---------------------------------------------------------- */
-
-static xmlNodePtr
-add(xmlNodePtr parent, const char *name)
-{
-    xmlNodePtr child = xmlNewChild(parent, NULL, BAD_CAST name, NULL);
-
-    if (child == NULL)
-        g_error("out of memory");
-    return child;
-}
-
-static void
-set(xmlNodePtr node, const char *name, const char *value)
-{
-    if (xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
-}
-
-static void
-add_login(xmlNodePtr disk, const qm_url *url)
-{
-    const char *name = qm__url_secret_name(url);
-    xmlNodePtr auth, secret;
-    uuid_t uuid;
-
-    if (url->user == NULL)
-        return;
-    auth = add(disk, "auth");
-    set(auth, "username", url->user);
-    secret = add(auth, "secret");
-    set(secret, "type", "iscsi");
-    set(secret, uuid_parse(name, uuid) == 0 ? "uuid" : "usage", name);
-}
-
-/* "host:port", "[v6]:port" */
-static void
-add_host(xmlNodePtr source, const char *portal)
-{
-    const char *colon = strrchr(portal, ':');
-    g_autofree char *address = g_strndup(portal, (gsize) (colon - portal));
-    xmlNodePtr host = add(source, "host");
-
-    if (address[0] == '[') { /* as libvirt has it */
-        address[strlen(address) - 1] = '\0';
-        memmove(address, address + 1, strlen(address));
-    }
-    set(host, "name", address);
-    set(host, "port", colon + 1);
-}
-
-static void
-add_source(xmlNodePtr disk, const qm_url *url)
-{
-    g_autofree char *name = g_strdup_printf("%s/%d", url->iqn, url->lun);
-    xmlNodePtr source = add(disk, "source");
-
-    set(source, "protocol", "iscsi");
-    set(source, "name", name);
-    add_host(source, url->portal);
-    for (char **portal = url->more; portal != NULL && *portal != NULL; portal++)
-        add_host(source, *portal);
-}
 
 static void
 add_target(xmlNodePtr disk, const char *bus, const char *target)
 {
-    xmlNodePtr element = add(disk, "target");
+    xmlNodePtr element = qm__xml_add(disk, "target");
 
-    set(element, "dev", target);
-    set(element, "bus", bus);
+    qm__xml_set(element, "dev", target);
+    qm__xml_set(element, "bus", bus);
 }
 
 /* --- a name -------------------------------------------------------------- */
@@ -128,11 +30,10 @@ add_target(xmlNodePtr disk, const char *bus, const char *target)
 static xmlNodePtr
 first_hard_disk(xmlDocPtr doc)
 {
-    xmlNodePtr n = first_disk(xmlDocGetRootElement(doc));
+    xmlNode *n = qm__xml_device(doc, "disk");
 
-    while (n != NULL && (qm__walk_has(n, "device", "cdrom") ||
-                         qm__walk_has(n, "device", "floppy")))
-        n = next_disk(n->next);
+    while (n != NULL && qm__xml_is_drive(n))
+        n = qm__xml_next(n);
     return n;
 }
 
@@ -141,9 +42,9 @@ static size_t
 choose_bus(xmlDocPtr doc)
 {
     xmlNodePtr disk = first_hard_disk(doc);
-    xmlNodePtr target = disk != NULL ? qm__walk_child(disk, "target") : NULL;
-    g_autofree char *bus = target != NULL ? qm__walk_get(target, "bus") : NULL;
-    g_autofree char *dev = target != NULL ? qm__walk_get(target, "dev") : NULL;
+    xmlNodePtr target = qm__walk_child(disk, "target");
+    g_autofree char *bus = qm__walk_get(target, "bus");
+    g_autofree char *dev = qm__walk_get(target, "dev");
 
     for (size_t i = 0; i < G_N_ELEMENTS(buses); i++)
         if (bus != NULL ? strcmp(bus, buses[i].bus) == 0
@@ -158,7 +59,7 @@ choose_target(xmlDocPtr doc, const char *prefix)
     for (char letter = 'a'; letter <= 'z'; letter++) {
         g_autofree char *target = g_strdup_printf("%s%c", prefix, letter);
 
-        if (find_disk(doc, target) == NULL)
+        if (qm__xml_find_disk(doc, target) == NULL)
             return g_steal_pointer(&target);
     }
     return NULL;
@@ -176,19 +77,20 @@ qm__disk_at(const qm_url *lun, const char *path, const char *format)
     if (!qm__walk_parse("<disk/>", "a disk", &doc, NULL))
         g_error("out of memory");
     disk = xmlDocGetRootElement(doc);
-    set(disk, "type", lun != NULL ? "network" : device ? "block" : "file");
-    set(disk, "device", "disk");
-    driver = add(disk, "driver");
-    set(driver, "name", "qemu");
-    set(driver, "type", format);
-    set(driver, "cache", "none");
-    set(driver, "discard", "unmap");
-    if (lun != NULL) {
-        add_login(disk, lun);
-        add_source(disk, lun);
-    } else {
-        set(add(disk, "source"), device ? "dev" : "file", path);
-    }
+    qm__xml_set(disk, "type",
+                lun != NULL ? "network"
+                : device    ? "block"
+                            : "file");
+    qm__xml_set(disk, "device", "disk");
+    driver = qm__xml_add(disk, "driver");
+    qm__xml_set(driver, "name", "qemu");
+    qm__xml_set(driver, "type", format);
+    qm__xml_set(driver, "cache", "none");
+    qm__xml_set(driver, "discard", "unmap");
+    if (lun != NULL)
+        qm__xml_add_lun(disk, lun);
+    else
+        qm__xml_set(qm__xml_add(disk, "source"), device ? "dev" : "file", path);
     return qm__walk_text(doc, disk);
 }
 
@@ -209,15 +111,14 @@ qm__disk_add(const char *xml, const char *element, char **ret_xml,
     bus = choose_bus(doc);
     target = given != NULL ? qm__walk_get(given, "dev")
                            : choose_target(doc, buses[bus].prefix);
-    if (devices == NULL || target == NULL || find_disk(doc, target) != NULL) {
+    if (devices == NULL || target == NULL ||
+        qm__xml_find_disk(doc, target) != NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     given != NULL ? "the disk's <target> names no free device"
                                   : "no name is left for another disk");
         return false;
     }
-    disk = xmlDocCopyNode(xmlDocGetRootElement(from), doc, 1);
-    if (disk == NULL || xmlAddChild(devices, disk) == NULL)
-        g_error("out of memory");
+    disk = qm__xml_copy(devices, xmlDocGetRootElement(from));
     if (given == NULL)
         add_target(disk, buses[bus].bus, target);
     *ret_xml = qm__domxml_text(doc);
@@ -229,13 +130,8 @@ qm__disk_add(const char *xml, const char *element, char **ret_xml,
 static void
 forget_run(xmlNodePtr disk)
 {
-    static const char *const names[] = {"alias", "address", "backingStore"};
-    xmlNodePtr source = qm__walk_child(disk, "source");
-
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
-        qm__walk_drop(qm__walk_child(disk, names[i]));
-    if (source != NULL)
-        (void) xmlUnsetProp(source, BAD_CAST "index");
+    qm__xml_drop(disk, "alias", "address", "backingStore", NULL);
+    (void) xmlUnsetProp(qm__xml_child(disk, "source"), BAD_CAST "index");
 }
 
 bool
@@ -243,16 +139,13 @@ qm__disk_copy(const char *xml, const char *disk, char **ret_xml, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(xmlDoc) from = NULL;
-    xmlNodePtr devices, copy;
+    xmlNodePtr devices;
 
     if (!qm__walk_parse(xml, "the domain's XML", &doc, error) ||
         !qm__walk_parse(disk, "a disk", &from, error))
         return false;
     devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
-    copy = xmlDocCopyNode(xmlDocGetRootElement(from), doc, 1);
-    if (copy == NULL || devices == NULL || xmlAddChild(devices, copy) == NULL)
-        g_error("out of memory");
-    forget_run(copy);
+    forget_run(qm__xml_copy(devices, xmlDocGetRootElement(from)));
     *ret_xml = qm__domxml_text(doc);
     return true;
 }
@@ -266,7 +159,7 @@ qm__disk_remove(const char *xml, const char *target, char **ret_xml,
 
     if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
         return false;
-    disk = find_disk(doc, target);
+    disk = qm__xml_find_disk(doc, target);
     if (disk == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "its domain XML has no disk %s", target);
@@ -280,13 +173,9 @@ qm__disk_remove(const char *xml, const char *target, char **ret_xml,
 char *
 qm__disk_text(const char *xml, const char *target)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr disk;
+    g_autoptr(qm_disk) disk = qm__disk_named(xml, target);
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
-        return NULL;
-    disk = find_disk(doc, target);
-    return disk != NULL ? qm__walk_text(doc, disk) : NULL;
+    return disk != NULL ? g_strdup(disk->xml) : NULL;
 }
 
 /* --- its storage --------------------------------------------------------- */
@@ -294,42 +183,135 @@ qm__disk_text(const char *xml, const char *target)
 static void
 take_type(xmlNodePtr to, const xmlNode *from, const char *otherwise)
 {
-    g_autofree char *type = from != NULL ? qm__walk_get(from, "type") : NULL;
+    g_autofree char *type = qm__walk_get(from, "type");
 
     if (to != NULL)
-        set(to, "type", type != NULL ? type : otherwise);
+        qm__xml_set(to, "type", type != NULL ? type : otherwise);
 }
 
-void
-qm__disk_take_storage(xmlNode *domain, const char *from, const char *target)
+/* Either may be NULL. */
+static void
+take_storage(xmlNode *disk, const qm_disk *storage)
 {
     static const char *const parts[] = {"auth", "source", "backingStore"};
-    xmlNodePtr disk = disk_of(domain, target), model;
     g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *model;
 
-    if (disk == NULL || !qm__walk_parse(from, "the domain's XML", &doc, NULL) ||
-        (model = find_disk(doc, target)) == NULL)
+    if (disk == NULL || storage == NULL ||
+        !qm__walk_parse(storage->xml, "a disk", &doc, NULL))
         return;
+    model = xmlDocGetRootElement(doc);
     take_type(disk, model, "file");
-    take_type(qm__walk_child(disk, "driver"), qm__walk_child(model, "driver"),
+    take_type(qm__xml_child(disk, "driver"), qm__xml_child(model, "driver"),
               "raw");
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++) {
-        xmlNodePtr part = qm__walk_child(model, parts[i]);
-
-        qm__walk_drop(qm__walk_child(disk, parts[i]));
-        if (part != NULL &&
-            xmlAddChild(disk, xmlDocCopyNode(part, disk->doc, 1)) == NULL)
-            g_error("out of memory");
+        qm__xml_drop(disk, parts[i], NULL);
+        qm__xml_copy(disk, qm__xml_child(model, parts[i]));
     }
+}
+
+char *
+qm__storage_apply(const qm_disk *storage, const char *xml, const char *target)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    take_storage(qm__xml_open_disk(xml, target, &doc), storage);
+    return doc != NULL ? qm__domxml_text(doc) : g_strdup(xml);
 }
 
 char *
 qm__disk_with_storage(const char *xml, const char *from, const char *target)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_disk) storage = qm__disk_named(from, target);
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
-        return g_strdup(xml);
-    qm__disk_take_storage(xmlDocGetRootElement(doc), from, target);
-    return qm__domxml_text(doc);
+    return qm__storage_apply(storage, xml, target);
+}
+
+bool
+qm__storage_parse(const char *element, qm_disk **ret, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(qm_disk) d = NULL;
+
+    if (qm__walk_parse(element, "a disk", &doc, NULL) &&
+        qm__walk_is(xmlDocGetRootElement(doc), "disk"))
+        d = qm__xml_disk(xmlDocGetRootElement(doc));
+    if (d == NULL || !qm__source_is_tracked(d) ||
+        (d->gated && d->name == NULL)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
+                    "expected the XML of one hard disk: a <disk> element with "
+                    "a valid <source>");
+        return false;
+    }
+    if (d->format == NULL)
+        d->format = g_strdup("raw");
+    *ret = g_steal_pointer(&d);
+    return true;
+}
+
+char *
+qm__storage_user(const qm_disk *storage, const char *xml)
+{
+    g_autoptr(GPtrArray) sources = NULL;
+    g_autoptr(qm_domxml) dom = NULL;
+
+    if (!qm__domxml_parse(xml, &dom, NULL) ||
+        !qm__sources_read(xml, &sources, NULL))
+        return NULL;
+    for (guint i = 0; storage->gated && i < dom->disks->len; i++) {
+        const qm_disk *disk = dom->disks->pdata[i];
+
+        if (qm__url_same_lun(disk->url, storage->url))
+            return g_strdup(disk->target);
+    }
+    for (guint i = 0; i < sources->len; i++) {
+        const qm_disk *s = sources->pdata[i];
+
+        if (strcmp(s->source, storage->source) == 0)
+            return g_strdup(s->target);
+    }
+    return NULL;
+}
+
+/* --- in a snapshot ------------------------------------------------------- */
+
+static void
+release_domain(xmlNode *domain, const char *xml)
+{
+    g_autofree char *gates = NULL;
+    g_autoptr(GPtrArray) started = NULL;
+
+    (void) qm__marks_drop(domain); /* older snapshots have none */
+    if (!qm__domxml_for_gates(xml, &gates, NULL) ||
+        !qm__sources_read(gates, &started, NULL))
+        return;
+    for (xmlNode *n = qm__xml_child(qm__xml_child(domain, "devices"), "disk");
+         n != NULL; n = qm__xml_next(n)) {
+        g_autoptr(qm_disk) s = qm__xml_disk(n);
+        g_autoptr(qm_disk) defined = qm__disk_named(xml, s->target);
+        const qm_disk *own = qm__disks_find(started, s->target);
+
+        if (own != NULL && qm__source_is_tracked(s) &&
+            strcmp(own->source, s->source) == 0)
+            take_storage(n, defined);
+    }
+}
+
+char *
+qm__snapshot_release(const char *snapshot, const char *xml)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlChar *text = NULL;
+    char *copy;
+
+    if (!qm__walk_parse(snapshot, "a snapshot", &doc, NULL))
+        return g_strdup(snapshot);
+    for (xmlNode *n = xmlDocGetRootElement(doc)->children; n != NULL;
+         n = n->next)
+        if (qm__walk_is(n, "domain") || qm__walk_is(n, "inactiveDomain"))
+            release_domain(n, xml);
+    xmlDocDumpMemoryEnc(doc, &text, &(int){0}, "UTF-8");
+    copy = g_strdup((const char *) text);
+    xmlFree(text);
+    return copy;
 }

@@ -6,7 +6,6 @@
 /*
  * Adding a disk to a domain's XML, and taking one away.  Pure.
  */
-#include "base/xml-walk.h"
 #include "domxml.h"
 
 /* A <disk> without a target, on @lun, or else on the file or device @path.  The
@@ -24,12 +23,22 @@ bool qm__disk_remove(const char *xml, const char *target, char **ret_xml,
                      GError **error);
 /* The element <disk>, as text; NULL: none.  The caller frees. */
 char *qm__disk_text(const char *xml, const char *target);
-/* Gives disk @target of the element @domain the storage and format that it has
- * in the domain XML @from.  Does nothing if either lacks the disk. */
-void
-qm__disk_take_storage(xmlNode *domain, const char *from, const char *target);
-/* The same for a domain XML.  The caller frees. */
+/* Storage that a disk is to get, with a format.  INVALID: @element is not a
+ * hard disk with a source. */
+bool qm__storage_parse(const char *element, qm_disk **ret, GError **error);
+/* The disk of @xml that is on @storage; NULL: none.  The caller frees. */
+char *qm__storage_user(const qm_disk *storage, const char *xml);
+/* @xml with disk @target on @storage.  The caller frees. */
+char *
+qm__storage_apply(const qm_disk *storage, const char *xml, const char *target);
+/* The same for the storage that the disk has in the domain XML @from, if any.
+ */
 char *
 qm__disk_with_storage(const char *xml, const char *from, const char *target);
+
+/* @snapshot for a VM, defined by @xml, that leaves the cluster.  A revert must
+ * find neither marks nor gates, nor the labels that leave files to quickmig.
+ * The caller frees. */
+char *qm__snapshot_release(const char *snapshot, const char *xml);
 
 #endif

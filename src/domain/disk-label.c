@@ -7,22 +7,6 @@
 #include "disk-label.h"
 #include "domxml-internal.h"
 
-static xmlNodePtr
-find_disk(xmlDocPtr doc, const char *target)
-{
-    xmlNodePtr devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
-
-    for (xmlNodePtr n = devices != NULL ? devices->children : NULL; n != NULL;
-         n = n->next) {
-        xmlNodePtr name =
-            qm__walk_is(n, "disk") ? qm__walk_child(n, "target") : NULL;
-
-        if (name != NULL && qm__walk_has(name, "dev", target))
-            return n;
-    }
-    return NULL;
-}
-
 /* A dynamic label is the default; one without a model may mean any. */
 static bool
 has_label(xmlNodePtr parent, const char *model)
@@ -46,7 +30,7 @@ qm__label_is_default(const char *xml, const char *target, const char *model,
     if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL) ||
         has_label(xmlDocGetRootElement(doc), model))
         return false;
-    layer = find_disk(doc, target);
+    layer = qm__xml_find_disk(doc, target);
     /* libvirt creates and labels the overlay of a transient disk. */
     if (layer == NULL || qm__walk_child(layer, "transient") != NULL)
         return false;
@@ -61,19 +45,15 @@ char *
 qm__label_keep(const char *xml, const char *target, const char *model)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr disk, source, label;
+    xmlNode *source =
+        qm__xml_child(qm__xml_open_disk(xml, target, &doc), "source");
+    xmlNode *label;
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
-        return NULL;
-    disk = find_disk(doc, target);
-    source = disk != NULL ? qm__walk_child(disk, "source") : NULL;
     if (source == NULL || has_label(source, model))
         return NULL;
-    label = xmlNewChild(source, NULL, BAD_CAST "seclabel", NULL);
-    if (label == NULL ||
-        xmlSetProp(label, BAD_CAST "model", BAD_CAST model) == NULL ||
-        xmlSetProp(label, BAD_CAST "relabel", BAD_CAST "no") == NULL)
-        g_error("out of memory");
+    label = qm__xml_add(source, "seclabel");
+    qm__xml_set(label, "model", model);
+    qm__xml_set(label, "relabel", "no");
     return qm__domxml_text(doc);
 }
 
@@ -81,12 +61,9 @@ char *
 qm__label_release(const char *xml, const char *target, const char *model)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr disk, source;
+    xmlNode *source =
+        qm__xml_child(qm__xml_open_disk(xml, target, &doc), "source");
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
-        return NULL;
-    disk = find_disk(doc, target);
-    source = disk != NULL ? qm__walk_child(disk, "source") : NULL;
     for (xmlNodePtr n = source != NULL ? source->children : NULL; n != NULL;
          n = n->next) {
         if (qm__walk_is(n, "seclabel") && qm__walk_has(n, "model", model) &&

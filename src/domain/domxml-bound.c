@@ -33,8 +33,7 @@ static const char *
 look_inside(const xmlNode *device)
 {
     const xmlNode *model = qm__walk_child(device, "model");
-    const xmlNode *graphics =
-        model != NULL ? qm__walk_child(model, "acceleration") : NULL;
+    const xmlNode *graphics = qm__walk_child(model, "acceleration");
 
     if (qm__walk_is(device, "disk") &&
         qm__walk_child(device, "transient") != NULL)
@@ -73,25 +72,13 @@ look_at(const xmlNode *device)
     return NULL;
 }
 
-/* The next child element of that name. */
-static const xmlNode *
-next_child(const xmlNode *parent, const xmlNode *after, const char *name)
-{
-    const xmlNode *n = after != NULL    ? after->next
-                       : parent != NULL ? parent->children
-                                        : NULL;
-
-    while (n != NULL && !qm__walk_is(n, name))
-        n = n->next;
-    return n;
-}
-
 static bool
 wants_invtsc(const xmlNode *root)
 {
-    const xmlNode *cpu = qm__walk_child(root, "cpu"), *f = NULL;
+    const xmlNode *cpu = qm__walk_child(root, "cpu");
 
-    while ((f = next_child(cpu, f, "feature")) != NULL) {
+    for (xmlNode *f = qm__xml_child(cpu, "feature"); f != NULL;
+         f = qm__xml_next(f)) {
         g_autofree char *policy = qm__walk_get(f, "policy");
 
         if (qm__walk_has(f, "name", "invtsc") &&
@@ -105,9 +92,10 @@ wants_invtsc(const xmlNode *root)
 static bool
 has_tsc_frequency(const xmlNode *root)
 {
-    const xmlNode *clock = qm__walk_child(root, "clock"), *t = NULL;
+    const xmlNode *clock = qm__walk_child(root, "clock");
 
-    while ((t = next_child(clock, t, "timer")) != NULL) {
+    for (xmlNode *t = qm__xml_child(clock, "timer"); t != NULL;
+         t = qm__xml_next(t)) {
         g_autofree char *frequency = qm__walk_get(t, "frequency");
 
         if (qm__walk_has(t, "name", "tsc") && frequency != NULL)
@@ -120,7 +108,7 @@ has_tsc_frequency(const xmlNode *root)
 static bool
 wants_reenlightenment(const xmlNode *hyperv)
 {
-    const xmlNode *feature = next_child(hyperv, NULL, "reenlightenment");
+    const xmlNode *feature = qm__xml_child(hyperv, "reenlightenment");
 
     if (feature != NULL)
         return qm__walk_has(feature, "state", "on");
@@ -133,7 +121,7 @@ static const char *
 check_cpu(const xmlNode *root)
 {
     const xmlNode *hyperv =
-        next_child(qm__walk_child(root, "features"), NULL, "hyperv");
+        qm__xml_child(qm__walk_child(root, "features"), "hyperv");
 
     if (hyperv != NULL && qm__walk_has(hyperv, "mode", "passthrough"))
         return "<hyperv mode='passthrough'>: with mode='custom' and a list of "

@@ -8,7 +8,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include <libxml/xmlsave.h>
 #include "domxml-direct.h"
 #include "domxml-internal.h"
 #include "base/runtime.h"
@@ -35,23 +34,6 @@ is_kept(const xmlNode *node)
 }
 
 static void
-set_attribute(xmlNodePtr node, const char *name, const char *value)
-{
-    if (xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
-}
-
-static xmlNodePtr
-add_child(xmlNodePtr parent, const char *name)
-{
-    xmlNodePtr child = xmlNewChild(parent, NULL, BAD_CAST name, NULL);
-
-    if (child == NULL)
-        g_error("out of memory");
-    return child;
-}
-
-static void
 clear_source(xmlNodePtr source)
 {
     xmlNodePtr next;
@@ -71,45 +53,28 @@ rewrite_source(xmlNodePtr source, const char *socket)
     xmlNodePtr child;
 
     clear_source(source);
-    set_attribute(source, "protocol", "nbd");
-    child = add_child(source, "host");
-    set_attribute(child, "transport", "unix");
-    set_attribute(child, "socket", socket);
-    child = add_child(source, "reconnect");
-    set_attribute(child, "delay", RECONNECT_S);
+    qm__xml_set(source, "protocol", "nbd");
+    child = qm__xml_add(source, "host");
+    qm__xml_set(child, "transport", "unix");
+    qm__xml_set(child, "socket", socket);
+    child = qm__xml_add(source, "reconnect");
+    qm__xml_set(child, "delay", RECONNECT_S);
 }
 
 /* @layer: the disk itself, or one of its backing stores. */
 static void
 rewrite_disk(xmlNodePtr disk, xmlNodePtr layer, const uint8_t *uuid)
 {
-    xmlNodePtr target = qm__xml_find(disk->children, "target");
-    xmlNodePtr auth = qm__xml_find(layer->children, "auth");
-    g_autofree char *dev = qm__xml_attribute(target, "dev");
+    xmlNodePtr target = qm__xml_child(disk, "target");
+    xmlNodePtr auth = qm__xml_child(layer, "auth");
+    g_autofree char *dev = qm__walk_get(target, "dev");
     g_autofree char *socket = qm__gate_socket(uuid, dev);
 
     if (auth != NULL)
         qm__walk_drop(auth);
-    rewrite_source(qm__xml_find(layer->children, "source"), socket);
+    rewrite_source(qm__xml_child(layer, "source"), socket);
     /* Of host files and devices only. */
     (void) xmlUnsetProp(qm__error_policy_add(disk), BAD_CAST "io");
-}
-
-char *
-qm__domxml_text(xmlDocPtr doc)
-{
-    xmlBufferPtr buffer = xmlBufferCreate();
-    xmlSaveCtxtPtr save;
-    char *text;
-
-    if (buffer == NULL)
-        g_error("out of memory");
-    save = xmlSaveToBuffer(buffer, "UTF-8", XML_SAVE_NO_DECL);
-    if (save == NULL || xmlSaveDoc(save, doc) < 0 || xmlSaveClose(save) < 0)
-        g_error("out of memory");
-    text = g_strdup((const char *) xmlBufferContent(buffer));
-    xmlBufferFree(buffer);
-    return text;
 }
 
 bool
@@ -117,16 +82,15 @@ qm__domxml_for_gates(const char *xml, char **ret_xml, GError **error)
 {
     g_autoptr(qm_domxml) d = NULL;
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr disk;
 
     if (!qm__domxml_load(xml, &doc, &d, error))
         return false;
-    disk =
-        qm__xml_find(xmlDocGetRootElement(doc)->children, "devices")->children;
-    while ((disk = qm__xml_find(disk, "disk")) != NULL) {
-        if (qm__xml_is_gated(disk))
-            rewrite_disk(disk, disk, d->uuid);
-        disk = disk->next;
+    for (xmlNode *n = qm__xml_device(doc, "disk"); n != NULL;
+         n = qm__xml_next(n)) {
+        g_autoptr(qm_disk) disk = qm__xml_disk(n);
+
+        if (disk->gated)
+            rewrite_disk(n, n, d->uuid);
     }
     (void) qm__tpm_keep(xmlDocGetRootElement(doc));
     *ret_xml = qm__domxml_text(doc);
@@ -134,20 +98,16 @@ qm__domxml_for_gates(const char *xml, char **ret_xml, GError **error)
 }
 
 static bool
-is_on_lun(xmlNodePtr layer, const qm_url *lun)
+is_on_lun(const qm_disk *layer, const qm_url *lun)
 {
-    xmlNodePtr source = qm__walk_child(layer, "source");
-    xmlNodePtr host = source != NULL ? qm__walk_child(source, "host") : NULL;
     g_autofree char *name = g_strdup_printf("%s/%d", lun->iqn, lun->lun);
-    g_autofree char *at = host != NULL ? qm__walk_get(host, "name") : NULL;
-    g_autofree char *portal = NULL, *is = NULL;
+    g_autofree char *portal = NULL;
+    const char *at = layer->host, *is = layer->export;
 
-    if (at == NULL || !qm__walk_has(source, "protocol", "iscsi"))
+    if (at == NULL || is == NULL || strcmp(layer->kind, "iscsi") != 0)
         return false;
-    is = qm__walk_get(source, "name");
     portal = g_strdup_printf(strchr(at, ':') != NULL ? "[%s]:" : "%s:", at);
     return g_ascii_strncasecmp(lun->portal, portal, strlen(portal)) == 0 &&
-           is != NULL &&
            (g_ascii_strcasecmp(is, name) == 0 ||
             (lun->lun == 0 && g_ascii_strcasecmp(is, lun->iqn) == 0));
 }
@@ -159,38 +119,33 @@ qm__gate_alias(const char *target, unsigned n)
 }
 
 static bool
-is_on_alias(xmlNodePtr layer, const uint8_t *uuid, const char *target)
+is_on_alias(const qm_disk *layer, const uint8_t *uuid, const char *target)
 {
-    xmlNodePtr source = qm__walk_child(layer, "source");
-    xmlNodePtr host = source != NULL ? qm__walk_child(source, "host") : NULL;
-
-    for (unsigned n = 0; host != NULL && n < QM_GATE_ALIASES; n++) {
+    for (unsigned n = 0; n < QM_GATE_ALIASES; n++) {
         g_autofree char *alias = qm__gate_alias(target, n);
         g_autofree char *socket = qm__gate_socket(uuid, alias);
 
-        if (qm__walk_has(host, "socket", socket))
+        if (g_strcmp0(layer->host, socket) == 0)
             return true;
     }
     return false;
 }
 
-/* false: @element is another disk, or does not use the LUN directly. */
+/* false: @element does not use the LUN directly. */
 static bool
-gate_direct(xmlNodePtr element, const qm_disk *disk, const uint8_t *uuid)
+gate_direct(xmlNode *element, const qm_disk *disk, const uint8_t *uuid)
 {
-    xmlNodePtr target =
-        qm__walk_is(element, "disk") ? qm__walk_child(element, "target") : NULL;
+    g_autoptr(qm_disk) live = qm__xml_disk(element);
+    xmlNode *node = element;
 
-    if (target == NULL || !qm__walk_has(target, "dev", disk->target))
-        return false;
-    for (xmlNodePtr layer = element; layer != NULL;
-         layer = qm__walk_child(layer, "backingStore")) {
+    for (const qm_disk *layer = live; layer != NULL; layer = layer->backing) {
         bool direct = is_on_lun(layer, disk->url);
 
         if (direct || is_on_alias(layer, uuid, disk->target)) {
-            rewrite_disk(element, layer, uuid);
+            rewrite_disk(element, node, uuid);
             return direct;
         }
+        node = qm__xml_child(node, "backingStore");
     }
     return false;
 }
@@ -200,17 +155,16 @@ qm__domxml_gate_direct(const char *live, const qm_domxml *definition,
                        char **ret_xml, GPtrArray *targets, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr devices;
 
     if (!qm__walk_parse(live, "the domain's XML", &doc, error))
         return false;
-    devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
-    for (guint i = 0; devices != NULL && i < definition->disks->len; i++) {
+    for (guint i = 0; i < definition->disks->len; i++) {
         const qm_disk *disk = definition->disks->pdata[i];
+        xmlNode *n = qm__xml_find_disk(doc, disk->target);
 
-        for (xmlNodePtr n = devices->children; n != NULL; n = n->next)
-            if (gate_direct(n, disk, definition->uuid) && targets != NULL)
-                g_ptr_array_add(targets, g_strdup(disk->target));
+        if (n != NULL && gate_direct(n, disk, definition->uuid) &&
+            targets != NULL)
+            g_ptr_array_add(targets, g_strdup(disk->target));
     }
     *ret_xml = qm__domxml_text(doc);
     return true;
@@ -219,11 +173,5 @@ qm__domxml_gate_direct(const char *live, const qm_domxml *definition,
 const qm_disk *
 qm__gated_disk(const qm_domxml *dom, const char *target)
 {
-    for (guint i = 0; i < dom->disks->len; i++) {
-        const qm_disk *disk = dom->disks->pdata[i];
-
-        if (strcmp(disk->target, target) == 0)
-            return disk;
-    }
-    return NULL;
+    return qm__disks_find(dom->disks, target);
 }

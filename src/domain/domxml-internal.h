@@ -8,24 +8,15 @@
  */
 #include "base/xml-walk.h"
 #include "domxml.h"
+#include "cpu-check.h"
 
 /* Parses @xml and checks it; @ret_doc is freed by the caller. */
 bool qm__domxml_load(const char *xml, xmlDocPtr *ret_doc, qm_domxml **ret,
                      GError **error);
-/* The next element called @name among @node and its siblings; NULL: none. */
-xmlNodePtr qm__xml_find(xmlNodePtr node, const char *name);
-/* Attribute or NULL; the caller frees it with g_free(). */
-char *qm__xml_attribute(xmlNodePtr node, const char *name);
-/* Does the attribute have this value? */
-bool qm__xml_is(xmlNodePtr node, const char *name, const char *value);
 /* A UUID as libvirt takes it: dashes and spaces are no matter. */
 bool qm__xml_uuid(const char *text, uint8_t *ret_uuid);
 /* "2", "GiB", as libvirt takes them.  @unit NULL: KiB. */
 bool qm__xml_size(const char *text, const char *unit, uint64_t *ret_bytes);
-/* A hard disk that QEMU would reach over iSCSI by itself? */
-bool qm__xml_is_gated(xmlNodePtr disk);
-/* Address and login of an iSCSI <disk> or <backingStore>; NULL: invalid. */
-qm_url *qm__xml_lun(xmlNodePtr disk);
 
 /* Why the memory of a guest with such devices cannot be saved, for people;
  * NULL: it can.  The caller frees. */
@@ -38,5 +29,44 @@ char *qm__domxml_text(xmlDocPtr doc);
 /* A new element of ours in the metadata of @root, a domain. */
 xmlNodePtr qm__xml_new_metadata(xmlNodePtr root, const char *name,
                                 const char *uri, const char *prefix);
+
+/* That element, if @root has it. */
+xmlNode *
+qm__xml_metadata(const xmlNode *root, const char *name, const char *uri);
+/* Removes all of quickmig's marks from the element @domain.  Were there any? */
+bool qm__marks_drop(xmlNode *domain);
+/* What libvirt does with this <cpu> in a domain of this type. */
+qm_cpu_check qm__cpu_check_of(const xmlNode *cpu, const char *type);
+/* See tpm.h.  False: nothing was changed. */
+bool qm__tpm_keep(xmlNode *root);
+
+/* disks.c */
+qm_disk *qm__xml_disk(xmlNode *node);
+bool qm__xml_is_drive(const xmlNode *node);
+
+/* --- elements.c ---------------------------------------------------------- */
+
+/* As in libvirt, elements in a namespace do not count.  NULL: there is none,
+ * or no @parent. */
+xmlNode *qm__xml_child(const xmlNode *parent, const char *name);
+/* The next sibling of the same name. */
+xmlNode *qm__xml_next(const xmlNode *node);
+/* The first device of this name. */
+xmlNode *qm__xml_device(xmlDoc *doc, const char *name);
+xmlNode *qm__xml_find_disk(xmlDoc *doc, const char *target);
+/* The same in a domain XML.  The caller frees @ret_doc in any case. */
+xmlNode *
+qm__xml_open_disk(const char *xml, const char *target, xmlDoc **ret_doc);
+/* An attribute of a child.  The caller frees. */
+char *qm__xml_get(const xmlNode *parent, const char *child, const char *name);
+
+void qm__xml_set(xmlNode *node, const char *name, const char *value);
+xmlNode *qm__xml_add(xmlNode *parent, const char *name);
+/* The first child of that name, which is added if there is none. */
+xmlNode *qm__xml_ensure(xmlNode *parent, const char *name);
+/* Appends a copy of @node, which may be NULL. */
+xmlNode *qm__xml_copy(xmlNode *parent, xmlNode *node);
+/* Removes all children with these names. */
+void qm__xml_drop(xmlNode *parent, ...) G_GNUC_NULL_TERMINATED;
 
 #endif

@@ -17,39 +17,12 @@
 /* How a disk is reached, and by whom errors are dealt with. */
 static const char *const parts[] = {"driver", "auth", "source"};
 
-static xmlNodePtr
-first_disk(xmlDocPtr doc)
-{
-    return qm__xml_find(xmlDocGetRootElement(doc)->children, "devices")
-        ->children;
-}
-
-static xmlNodePtr
-find_disk(xmlDocPtr doc, const char *target)
-{
-    xmlNodePtr disk = first_disk(doc);
-
-    while ((disk = qm__xml_find(disk, "disk")) != NULL) {
-        if (qm__xml_is(qm__xml_find(disk->children, "target"), "dev", target))
-            return disk;
-        disk = disk->next;
-    }
-    return NULL;
-}
-
 static void
-replace_parts(xmlDocPtr doc, xmlNodePtr disk, const xmlNode *from)
+replace_parts(xmlNode *disk, const xmlNode *from)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(parts); i++) {
-        xmlNodePtr old = qm__xml_find(disk->children, parts[i]);
-        xmlNodePtr new = qm__xml_find(from->children, parts[i]);
-
-        qm__walk_drop(old);
-        if (new == NULL)
-            continue;
-        new = xmlDocCopyNode(new, doc, 1);
-        if (new == NULL || xmlAddChild(disk, new) == NULL)
-            g_error("out of memory");
+        qm__xml_drop(disk, parts[i], NULL);
+        qm__xml_copy(disk, qm__xml_child(from, parts[i]));
     }
 }
 
@@ -66,25 +39,23 @@ qm__domxml_leave(const char *saved, const char *own, char **ret_xml,
     if (!qm__domxml_load(saved, &doc, &was, error) ||
         !qm__domxml_load(own, &source, &d, error))
         return false;
-    for (disk = first_disk(source); (disk = qm__xml_find(disk, "disk")) != NULL;
-         disk = disk->next) {
-        g_autofree char *target = NULL;
-        xmlNodePtr here;
+    for (disk = qm__xml_device(source, "disk"); disk != NULL;
+         disk = qm__xml_next(disk)) {
+        g_autoptr(qm_disk) defined = qm__xml_disk(disk);
+        xmlNode *here = qm__xml_find_disk(doc, defined->target);
 
-        target =
-            qm__xml_attribute(qm__xml_find(disk->children, "target"), "dev");
-        here = find_disk(doc, target);
-        if (!qm__xml_is_gated(disk)) {
+        if (!defined->gated) {
             if (here != NULL)
                 qm__error_policy_remove(here, disk);
             continue;
         }
         if (here == NULL) {
             g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                        "the guest was saved without its disk %s", target);
+                        "the guest was saved without its disk %s",
+                        defined->target);
             return false;
         }
-        replace_parts(doc, here, disk);
+        replace_parts(here, disk);
     }
     (void) qm__marks_drop(xmlDocGetRootElement(doc));
     *ret_xml = qm__domxml_text(doc);

@@ -79,7 +79,7 @@ says_in_vain(xmlNodePtr driver, const xmlAttr *a)
             continue;
         if (said_in_vain[i].values == NULL)
             return true;
-        value = qm__xml_attribute(driver, said_in_vain[i].name);
+        value = qm__walk_get(driver, said_in_vain[i].name);
         values = g_strsplit(said_in_vain[i].values, " ", 0);
         return g_strv_contains((const gchar *const *) values, value);
     }
@@ -91,8 +91,8 @@ says_in_vain(xmlNodePtr driver, const xmlAttr *a)
 static bool
 driver_may(xmlNodePtr driver)
 {
-    if (!qm__xml_is(driver, "name", "qemu") ||
-        !qm__xml_is(driver, "type", "raw") || driver->children != NULL)
+    if (!qm__walk_has(driver, "name", "qemu") ||
+        !qm__walk_has(driver, "type", "raw") || driver->children != NULL)
         return false;
     for (const xmlAttr *a = driver->properties; a != NULL; a = a->next)
         if (!is_one_of(a->name, driver_kept) && !says_in_vain(driver, a))
@@ -104,29 +104,30 @@ static bool
 is_on_gate(xmlNodePtr source, const char *socket)
 {
     static const char *const children[] = {"host", "reconnect", NULL};
-    xmlNodePtr host = qm__xml_find(source->children, "host");
+    xmlNodePtr host = qm__xml_child(source, "host");
 
-    return qm__xml_is(source, "protocol", "nbd") && host != NULL &&
-           qm__xml_is(host, "socket", socket) && children_are(source, children);
+    return qm__walk_has(source, "protocol", "nbd") && host != NULL &&
+           qm__walk_has(host, "socket", socket) &&
+           children_are(source, children);
 }
 
 /* @ret_dev: its target, if it may. */
 static bool
 disk_may(xmlNodePtr disk, const uint8_t *uuid, char **ret_dev)
 {
-    xmlNodePtr target = qm__xml_find(disk->children, "target");
-    xmlNodePtr source = qm__xml_find(disk->children, "source");
-    xmlNodePtr driver = qm__xml_find(disk->children, "driver");
-    xmlNodePtr below = qm__xml_find(disk->children, "backingStore");
+    xmlNodePtr target = qm__xml_child(disk, "target");
+    xmlNodePtr source = qm__xml_child(disk, "source");
+    xmlNodePtr driver = qm__xml_child(disk, "driver");
+    xmlNodePtr below = qm__xml_child(disk, "backingStore");
     g_autofree char *dev = NULL, *socket = NULL;
 
     if (target == NULL || source == NULL || driver == NULL ||
-        !qm__xml_is(target, "bus", "virtio") ||
+        !qm__walk_has(target, "bus", "virtio") ||
         !attributes_are(disk, disk_attributes) ||
         !children_are(disk, disk_children) || !driver_may(driver) ||
         (below != NULL && below->children != NULL))
         return false;
-    dev = qm__xml_attribute(target, "dev");
+    dev = qm__walk_get(target, "dev");
     socket = qm__gate_socket(uuid, dev);
     if (!is_on_gate(source, socket))
         return false;
@@ -135,53 +136,23 @@ disk_may(xmlNodePtr disk, const uint8_t *uuid, char **ret_dev)
 }
 
 static void
-set(xmlNodePtr node, const char *name, const char *value)
-{
-    if (xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
-}
-
-static xmlNodePtr
-child(xmlNodePtr parent, const char *name)
-{
-    xmlNodePtr n = qm__xml_find(parent->children, name);
-
-    if (n == NULL)
-        n = xmlNewChild(parent, NULL, BAD_CAST name, NULL);
-    if (n == NULL)
-        g_error("out of memory");
-    return n;
-}
-
-static void
-drop_child(xmlNodePtr parent, const char *name)
-{
-    xmlNodePtr n = qm__xml_find(parent->children, name);
-
-    if (n != NULL)
-        qm__walk_drop(n);
-}
-
-static void
 change_disk(xmlNodePtr disk, const char *path)
 {
-    xmlNodePtr driver = qm__xml_find(disk->children, "driver");
-    xmlNodePtr source = qm__xml_find(disk->children, "source"), again;
+    xmlNodePtr driver = qm__xml_child(disk, "driver");
+    xmlNodePtr source = qm__xml_child(disk, "source"), again;
 
-    set(disk, "type", "vhostuser");
-    set(disk, "snapshot", "no");
+    qm__xml_set(disk, "type", "vhostuser");
+    qm__xml_set(disk, "snapshot", "no");
     for (size_t i = 0; i < G_N_ELEMENTS(said_in_vain); i++)
         (void) xmlUnsetProp(driver, BAD_CAST said_in_vain[i].name);
-    drop_child(disk, "serial");
-    drop_child(disk, "backingStore");
-    drop_child(source, "host");
-    drop_child(source, "reconnect");
+    qm__xml_drop(disk, "serial", "backingStore", NULL);
+    qm__xml_drop(source, "host", "reconnect", NULL);
     (void) xmlUnsetProp(source, BAD_CAST "protocol");
-    set(source, "type", "unix");
-    set(source, "path", path);
-    again = child(source, "reconnect");
-    set(again, "enabled", "yes");
-    set(again, "timeout", RECONNECT_S);
+    qm__xml_set(source, "type", "unix");
+    qm__xml_set(source, "path", path);
+    again = qm__xml_ensure(source, "reconnect");
+    qm__xml_set(again, "enabled", "yes");
+    qm__xml_set(again, "timeout", RECONNECT_S);
 }
 
 /* --- memory -------------------------------------------------------------- */
@@ -190,20 +161,20 @@ static bool
 is_absent_or(xmlNodePtr parent, const char *name, const char *attribute,
              const char *value)
 {
-    xmlNodePtr n = qm__xml_find(parent->children, name);
+    xmlNodePtr n = qm__xml_child(parent, name);
 
-    return n == NULL || qm__xml_is(n, attribute, value);
+    return n == NULL || qm__walk_has(n, attribute, value);
 }
 
 static bool
 cells_may(xmlNodePtr root)
 {
-    xmlNodePtr cpu = qm__xml_find(root->children, "cpu"), cell;
-    xmlNodePtr numa = cpu != NULL ? qm__xml_find(cpu->children, "numa") : NULL;
+    xmlNodePtr cpu = qm__xml_child(root, "cpu"), cell;
+    xmlNodePtr numa = qm__xml_child(cpu, "numa");
 
-    cell = numa != NULL ? numa->children : NULL;
-    for (; (cell = qm__xml_find(cell, "cell")) != NULL; cell = cell->next)
-        if (qm__xml_is(cell, "memAccess", "private"))
+    for (cell = qm__xml_child(numa, "cell"); cell != NULL;
+         cell = qm__xml_next(cell))
+        if (qm__walk_has(cell, "memAccess", "private"))
             return false;
     return true;
 }
@@ -213,11 +184,10 @@ cells_may(xmlNodePtr root)
 static bool
 memory_may(xmlNodePtr root)
 {
-    xmlNodePtr backing = qm__xml_find(root->children, "memoryBacking");
+    xmlNodePtr backing = qm__xml_child(root, "memoryBacking");
 
-    return qm__xml_find(root->children, "maxMemory") == NULL &&
-           qm__xml_find(root->children, "launchSecurity") == NULL &&
-           cells_may(root) &&
+    return qm__xml_child(root, "maxMemory") == NULL &&
+           qm__xml_child(root, "launchSecurity") == NULL && cells_may(root) &&
            (backing == NULL ||
             (children_are(backing, memory_children) &&
              is_absent_or(backing, "source", "type", "memfd") &&
@@ -227,10 +197,10 @@ memory_may(xmlNodePtr root)
 static void
 share_memory(xmlNodePtr root)
 {
-    xmlNodePtr backing = child(root, "memoryBacking");
+    xmlNodePtr backing = qm__xml_ensure(root, "memoryBacking");
 
-    set(child(backing, "source"), "type", "memfd");
-    set(child(backing, "access"), "mode", "shared");
+    qm__xml_set(qm__xml_ensure(backing, "source"), "type", "memfd");
+    qm__xml_set(qm__xml_ensure(backing, "access"), "mode", "shared");
 }
 
 /* --- all of it ----------------------------------------------------------- */
@@ -250,8 +220,8 @@ qm__domxml_for_queues(const char *xml, qm_domxml_can can, void *opaque,
     root = xmlDocGetRootElement(doc);
     if (!memory_may(root) || d->vcpus > QUEUES_MAX)
         return true;
-    disk = qm__xml_find(root->children, "devices")->children;
-    for (; (disk = qm__xml_find(disk, "disk")) != NULL; disk = disk->next) {
+    for (disk = qm__xml_device(doc, "disk"); disk != NULL;
+         disk = qm__xml_next(disk)) {
         g_autofree char *dev = NULL, *path = NULL;
 
         if (!disk_may(disk, d->uuid, &dev) || !can(opaque, dev))

@@ -14,6 +14,7 @@
 #include <uuid/uuid.h>
 #include "domxml-internal.h"
 #include "base/url.h"
+#include "domain/iscsi/lun-source.h"
 
 #define VCPUS_MAX 65535
 
@@ -31,27 +32,6 @@ qm__domxml_free(qm_domxml *d)
     g_free(d);
 }
 
-static void
-disk_free(void *data)
-{
-    qm_disk *disk = data;
-
-    g_free(disk->target);
-    g_free(disk->serial);
-    qm_url_free(disk->url);
-    g_free(disk);
-}
-
-static void
-device_free(void *data)
-{
-    qm_device *device = data;
-
-    g_free(device->target);
-    g_free(device->path);
-    g_free(device);
-}
-
 G_GNUC_PRINTF(2, 3)
 static bool
 invalid(GError **error, const char *format, ...)
@@ -66,202 +46,14 @@ invalid(GError **error, const char *format, ...)
     return false;
 }
 
-/* --- walking --- */
-
-xmlNodePtr
-qm__xml_find(xmlNodePtr node, const char *name)
-{
-    for (; node != NULL; node = node->next)
-        if (node->type == XML_ELEMENT_NODE && node->ns == NULL &&
-            strcmp((const char *) node->name, name) == 0)
-            return node;
-    return NULL;
-}
-
-char *
-qm__xml_attribute(xmlNodePtr node, const char *name)
-{
-    xmlChar *value = xmlGetNoNsProp(node, BAD_CAST name);
-    char *copy = g_strdup((const char *) value);
-
-    xmlFree(value);
-    return copy;
-}
-
-bool
-qm__xml_is(xmlNodePtr node, const char *name, const char *value)
-{
-    g_autofree char *found = qm__xml_attribute(node, name);
-
-    return g_strcmp0(found, value) == 0;
-}
-
 /* Text of the child element, without the space around it; NULL: none. */
 static char *
 child_text(xmlNodePtr node, const char *name)
 {
-    return qm__walk_content(qm__xml_find(node->children, name));
-}
-
-static xmlNodePtr
-find_child(xmlNodePtr node, const char *name)
-{
-    return node != NULL ? qm__xml_find(node->children, name) : NULL;
+    return qm__walk_content(qm__xml_child(node, name));
 }
 
 /* --- disks --- */
-
-/* "disk" unless it says otherwise. */
-static bool
-is_hard_disk(xmlNodePtr disk)
-{
-    g_autofree char *kind = qm__xml_attribute(disk, "device");
-
-    return kind == NULL || strcmp(kind, "disk") == 0 ||
-           strcmp(kind, "lun") == 0;
-}
-
-bool
-qm__xml_is_gated(xmlNodePtr disk)
-{
-    xmlNodePtr source = find_child(disk, "source");
-
-    return is_hard_disk(disk) && qm__xml_is(disk, "type", "network") &&
-           source != NULL && qm__xml_is(source, "protocol", "iscsi");
-}
-
-static void
-strip(char *text)
-{
-    if (text != NULL)
-        (void) g_strstrip(text);
-}
-
-static void
-append_portal(GString *url, xmlNodePtr host)
-{
-    g_autofree char *address = qm__xml_attribute(host, "name");
-    g_autofree char *port = qm__xml_attribute(host, "port");
-
-    strip(address);
-    strip(port);
-    if (address != NULL)
-        g_string_append_printf(
-            url,
-            strchr(address, ':') != NULL && address[0] != '[' ? "[%s]" : "%s",
-            address);
-    if (port != NULL)
-        g_string_append_printf(url, ":%s", port);
-}
-
-/* "iscsi://host:port,…/iqn/lun", from the element's parts.  Several <host> are
- * portals of one target. */
-static char *
-url_text(xmlNodePtr source)
-{
-    xmlNodePtr host = find_child(source, "host");
-    g_autofree char *target = qm__xml_attribute(source, "name");
-    GString *url = g_string_new("iscsi://");
-
-    strip(target);
-    for (bool first = true; host != NULL; first = false) {
-        g_string_append(url, first ? "" : ",");
-        append_portal(url, host);
-        host = qm__xml_find(host->next, "host");
-    }
-    g_string_append_printf(url, "/%s", target != NULL ? target : "");
-    if (target != NULL && strchr(target, '/') == NULL)
-        g_string_append(url, "/0"); /* as libvirt has it */
-    return g_string_free(url, FALSE);
-}
-
-/* Any text will do here, other than in an address: many targets want the
- * initiator's own name, with its colons, as the user. */
-static bool
-read_login(xmlNodePtr disk, xmlNodePtr source, qm_url *url)
-{
-    xmlNodePtr auth = find_child(disk, "auth"), secret;
-
-    if (auth == NULL)
-        auth = find_child(source, "auth");
-    if (auth == NULL)
-        return true;
-    secret = find_child(auth, "secret");
-    g_free(url->user); /* a <host> could name one, too */
-    url->user = qm__xml_attribute(auth, "username");
-    if (secret != NULL) {
-        g_free(url->secret);
-        url->secret = qm__xml_attribute(secret, "uuid");
-        if (url->secret == NULL)
-            url->secret = qm__xml_attribute(secret, "usage");
-    }
-    return (url->user == NULL || url->user[0] != '\0') &&
-           (url->secret == NULL || url->secret[0] != '\0');
-}
-
-qm_url *
-qm__xml_lun(xmlNodePtr disk)
-{
-    xmlNodePtr source = find_child(disk, "source");
-    g_autofree char *text = url_text(source);
-    g_autoptr(qm_url) url = NULL;
-
-    return qm_url_parse(text, &url, NULL) && read_login(disk, source, url)
-               ? g_steal_pointer(&url)
-               : NULL;
-}
-
-static bool
-check_gated(xmlNodePtr disk, const char *target, GError **error)
-{
-    if (qm__xml_is(disk, "device", "lun"))
-        return invalid(error,
-                       "disk %s: device='lun' passes SCSI commands through, "
-                       "which no gate can hold back; use device='disk'",
-                       target);
-    if (find_child(disk, "shareable") != NULL)
-        return invalid(error,
-                       "disk %s: remove <shareable/>: the reservation of an "
-                       "iSCSI disk lets only one host write",
-                       target);
-    return true;
-}
-
-static bool
-add_gated(qm_domxml *d, xmlNodePtr disk, const char *target, GError **error)
-{
-    xmlNodePtr source = find_child(disk, "source");
-    xmlNodePtr driver = find_child(disk, "driver");
-    g_autofree char *text = url_text(source);
-    g_autoptr(qm_url) url = NULL;
-    qm_disk *entry;
-
-    if (find_child(source, "host") == NULL)
-        return invalid(error, "disk %s: its <source> names no <host>", target);
-    if (!check_gated(disk, target, error))
-        return false;
-    if (!qm_url_parse(text, &url, error)) {
-        g_prefix_error(error, "domain XML: disk %s: ", target);
-        return false;
-    }
-    if (!read_login(disk, source, url))
-        return invalid(error, "disk %s: its <auth> has an empty name", target);
-    for (guint i = 0; i < d->disks->len; i++) {
-        const qm_disk *other = g_ptr_array_index(d->disks, i);
-
-        if (qm__url_same_lun(other->url, url))
-            return invalid(error, "disks %s and %s are the same LUN",
-                           other->target, target);
-    }
-    entry = g_new0(qm_disk, 1);
-    entry->target = g_strdup(target);
-    entry->url = g_steal_pointer(&url);
-    entry->read_only = find_child(disk, "readonly") != NULL;
-    entry->serial = child_text(disk, "serial");
-    entry->discard = driver != NULL && qm__xml_is(driver, "discard", "unmap");
-    g_ptr_array_add(d->disks, entry);
-    return true;
-}
 
 /* Part of a file name, and of XML that we make. */
 static bool
@@ -272,68 +64,62 @@ is_target(const char *text)
                strlen(text);
 }
 
+static bool
+add_gated(qm_domxml *d, qm_disk *disk, xmlNode *node, GError **error)
+{
+    if (!qm__xml_check_lun(node, disk, error)) {
+        g_prefix_error(error, "domain XML: disk %s: ", disk->target);
+        return false;
+    }
+    for (guint i = 0; i < d->disks->len; i++) {
+        const qm_disk *other = d->disks->pdata[i];
+
+        if (qm__url_same_lun(other->url, disk->url))
+            return invalid(error, "disks %s and %s are the same LUN",
+                           other->target, disk->target);
+    }
+    g_ptr_array_add(d->disks, qm__disk_ref(disk));
+    return true;
+}
+
 /* Other formats have metadata on the disk, and encryption has a header there,
  * which QEMU reads once, when it opens the disk. */
 static bool
-is_plain(xmlNodePtr disk)
+is_plain(const qm_disk *disk)
 {
-    xmlNodePtr driver = find_child(disk, "driver");
-    xmlNodePtr source = find_child(disk, "source");
-    g_autofree char *format = qm__xml_attribute(driver, "type");
-
-    return (format == NULL || strcmp(format, "raw") == 0) &&
-           find_child(disk, "encryption") == NULL &&
-           find_child(source, "encryption") == NULL;
-}
-
-static void
-add_device(qm_domxml *d, xmlNodePtr disk, xmlNodePtr source, const char *target)
-{
-    char *path = source != NULL && qm__xml_is(disk, "type", "block") &&
-                         find_child(disk, "readonly") == NULL &&
-                         find_child(disk, "shareable") == NULL
-                     ? qm__xml_attribute(source, "dev")
-                     : NULL;
-    qm_device *device;
-
-    if (path == NULL)
-        return;
-    device = g_new0(qm_device, 1);
-    device->target = g_strdup(target);
-    device->path = path;
-    g_ptr_array_add(d->devices, device);
+    return (disk->format == NULL || strcmp(disk->format, "raw") == 0) &&
+           !disk->encrypted;
 }
 
 static bool
-add_disk(qm_domxml *d, xmlNodePtr disk, GHashTable *seen, GError **error)
+add_disk(qm_domxml *d, xmlNode *node, GHashTable *seen, GError **error)
 {
-    xmlNodePtr element = find_child(disk, "target");
-    xmlNodePtr source = find_child(disk, "source");
-    char *target = element != NULL ? qm__xml_attribute(element, "dev") : NULL;
+    g_autoptr(qm_disk) disk = qm__xml_disk(node);
+    xmlNode *source = qm__xml_child(node, "source");
+    const char *target = disk->target;
 
-    if (!is_target(target)) {
-        g_free(target);
+    if (!is_target(target))
         return invalid(error, "a <disk> without a proper <target dev='…'/>");
-    }
-    if (!g_hash_table_add(seen, target)) /* owns it now */
+    if (!g_hash_table_add(seen, g_strdup(target)))
         return invalid(error, "two disks have the target %s", target);
-    if (source != NULL && qm__xml_find(source->next, "source") != NULL)
+    if (source != NULL && qm__xml_next(source) != NULL)
         return invalid(error, "disk %s: several <source> elements", target);
-    if (source != NULL && qm__xml_is(disk, "type", "volume") &&
-        qm__xml_is(source, "mode", "direct"))
+    if (qm__xml_hides_lun(node))
         return invalid(
             error,
             "disk %s: name the LUN with type='network' and protocol='iscsi': a "
             "volume with mode='direct' has no gate",
             target);
-    if (!is_hard_disk(disk))
+    if (disk->drive)
         return true;
     d->n_disks++;
     d->plain_disks = d->plain_disks && is_plain(disk);
     if (d->first_disk == NULL)
         d->first_disk = g_strdup(target);
-    add_device(d, disk, source, target);
-    return !qm__xml_is_gated(disk) || add_gated(d, disk, target, error);
+    if (disk->device && disk->path != NULL && !disk->read_only &&
+        !disk->shareable)
+        g_ptr_array_add(d->devices, qm__disk_ref(disk));
+    return !disk->gated || add_gated(d, disk, node, error);
 }
 
 /* --- devices --- */
@@ -341,11 +127,11 @@ add_disk(qm_domxml *d, xmlNodePtr disk, GHashTable *seen, GError **error)
 static bool
 is_agent_channel(xmlNodePtr device)
 {
-    xmlNodePtr target = find_child(device, "target");
+    xmlNodePtr target = qm__xml_child(device, "target");
 
     return strcmp((const char *) device->name, "channel") == 0 &&
-           target != NULL && qm__xml_is(target, "type", "virtio") &&
-           qm__xml_is(target, "name", "org.qemu.guest_agent.0");
+           target != NULL && qm__walk_has(target, "type", "virtio") &&
+           qm__walk_has(target, "name", "org.qemu.guest_agent.0");
 }
 
 static bool
@@ -360,7 +146,7 @@ read_devices(qm_domxml *d, xmlNodePtr devices, GError **error)
         if (is_agent_channel(n))
             d->has_agent = true;
         if (strcmp((const char *) n->name, "tpm") == 0 &&
-            qm__xml_is(find_child(n, "backend"), "type", "emulator"))
+            qm__walk_has(qm__xml_child(n, "backend"), "type", "emulator"))
             d->has_tpm = true;
         if (strcmp((const char *) n->name, "disk") == 0 &&
             !add_disk(d, n, seen, error))
@@ -415,12 +201,12 @@ qm__xml_size(const char *text, const char *unit, uint64_t *ret_bytes)
 static bool
 add_cells(qm_domxml *d, xmlNodePtr root)
 {
-    xmlNodePtr cell = find_child(find_child(root, "cpu"), "numa");
+    xmlNodePtr cell = qm__xml_child(qm__xml_child(root, "cpu"), "numa");
 
-    for (cell = find_child(cell, "cell"); cell != NULL;
-         cell = qm__xml_find(cell->next, "cell")) {
-        g_autofree char *text = qm__xml_attribute(cell, "memory");
-        g_autofree char *unit = qm__xml_attribute(cell, "unit");
+    for (cell = qm__xml_child(cell, "cell"); cell != NULL;
+         cell = qm__xml_next(cell)) {
+        g_autofree char *text = qm__walk_get(cell, "memory");
+        g_autofree char *unit = qm__walk_get(cell, "unit");
         uint64_t bytes;
 
         if (!qm__xml_size(text, unit, &bytes) || bytes > UINT64_MAX - d->memory)
@@ -433,10 +219,9 @@ add_cells(qm_domxml *d, xmlNodePtr root)
 static bool
 read_memory(qm_domxml *d, xmlNodePtr root, GError **error)
 {
-    xmlNodePtr memory = find_child(root, "memory");
+    xmlNodePtr memory = qm__xml_child(root, "memory");
     g_autofree char *text = child_text(root, "memory");
-    g_autofree char *unit =
-        memory != NULL ? qm__xml_attribute(memory, "unit") : NULL;
+    g_autofree char *unit = qm__walk_get(memory, "unit");
 
     return (memory != NULL ? qm__xml_size(text, unit, &d->memory)
                            : add_cells(d, root)) ||
@@ -469,7 +254,7 @@ read_identity(qm_domxml *d, xmlNodePtr root, GError **error)
     g_autofree char *vcpus = child_text(root, "vcpu");
     guint64 number = 1;
 
-    d->type = qm__xml_attribute(root, "type");
+    d->type = qm__walk_get(root, "type");
     d->name = child_text(root, "name");
     if (d->type == NULL)
         return invalid(error, "<domain> has no type");
@@ -494,7 +279,7 @@ read_identity(qm_domxml *d, xmlNodePtr root, GError **error)
 static bool
 read_domain(qm_domxml *d, xmlNodePtr root, GError **error)
 {
-    xmlNodePtr devices = find_child(root, "devices");
+    xmlNodePtr devices = qm__xml_child(root, "devices");
 
     if (strcmp((const char *) root->name, "domain") != 0)
         return invalid(error, "it describes a <%s>, not a <domain>",
@@ -504,7 +289,7 @@ read_domain(qm_domxml *d, xmlNodePtr root, GError **error)
     if (devices == NULL)
         return invalid(error, "<devices> is missing");
     /* libvirt takes the disks of all of them. */
-    if (qm__xml_find(devices->next, "devices") != NULL)
+    if (qm__xml_next(devices) != NULL)
         return invalid(error, "several <devices> elements");
     d->bound = qm__domxml_bound(root);
     return read_devices(d, devices, error);
@@ -551,8 +336,8 @@ qm__domxml_load(const char *xml, xmlDocPtr *ret_doc, qm_domxml **ret,
     g_autoptr(xmlDoc) doc = NULL;
 
     d->plain_disks = true; /* until one is not */
-    d->disks = g_ptr_array_new_with_free_func(disk_free);
-    d->devices = g_ptr_array_new_with_free_func(device_free);
+    d->disks = qm__disks_new();
+    d->devices = qm__disks_new();
     if (!parse_text(xml, &doc, error) ||
         !read_domain(d, xmlDocGetRootElement(doc), error))
         return false;
@@ -567,22 +352,4 @@ qm__domxml_parse(const char *xml, qm_domxml **ret, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
 
     return qm__domxml_load(xml, &doc, ret, error);
-}
-
-xmlNodePtr
-qm__xml_new_metadata(xmlNodePtr root, const char *name, const char *uri,
-                     const char *prefix)
-{
-    xmlNodePtr all = qm__walk_child(root, "metadata");
-    xmlNodePtr own;
-    xmlNsPtr ns;
-
-    if (all == NULL)
-        all = xmlNewChild(root, NULL, BAD_CAST "metadata", NULL);
-    own = all != NULL ? xmlNewChild(all, NULL, BAD_CAST name, NULL) : NULL;
-    ns = own != NULL ? xmlNewNs(own, BAD_CAST uri, BAD_CAST prefix) : NULL;
-    if (ns == NULL)
-        g_error("out of memory");
-    xmlSetNs(own, ns);
-    return own;
 }

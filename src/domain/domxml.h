@@ -9,24 +9,9 @@
 #include <sys/types.h>
 #include <quickmig/error.h>
 #include <quickmig/names.h>
+#include "disks.h"
 
 #define QM_XML_MAX (512 * 1024) /* bytes; the vault has room for that much */
-
-/* A disk with <source protocol='iscsi'>: goes through a gate. */
-typedef struct {
-    char *target;   /* <target dev>, "vda" */
-    qm_url *url;    /* portal, iqn, lun; user and secret from <auth> */
-    bool read_only; /* <readonly/>: not gated with a reservation */
-    char *serial;   /* that the guest sees; NULL: none */
-    bool discard;   /* the guest may give blocks back */
-} qm_disk;
-
-/* A disk that the host has attached, and that this VM alone writes to, as far
- * as its XML tells. */
-typedef struct {
-    char *target; /* "vdb" */
-    char *path;   /* "/dev/disk/by-id/…" */
-} qm_device;
 
 typedef struct qm_domxml {
     char *name;
@@ -35,7 +20,7 @@ typedef struct qm_domxml {
     unsigned vcpus;
     char *type;         /* "kvm", "qemu" */
     GPtrArray *disks;   /* qm_disk *: the gated ones */
-    GPtrArray *devices; /* qm_device *: type='block', for writing */
+    GPtrArray *devices; /* qm_disk *: type='block', for writing */
     unsigned n_disks;   /* all disks that are not cdrom/floppy */
     bool plain_disks;   /* QEMU reads nothing of them when it opens them: raw,
                            not encrypted */

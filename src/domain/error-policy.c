@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "error-policy.h"
+#include "domxml-internal.h"
 
 static void
 set_default(xmlNode *node, const char *name, const char *value)
@@ -31,7 +32,7 @@ qm__error_policy_add(xmlNode *disk)
             g_error("out of memory");
         set_default(driver, "name", "qemu");
         /* libvirt may take a volume's format from its pool. */
-        if (!qm__walk_has(disk, "type", "volume"))
+        if (qm__walk_has(qm__xml_child(disk, "source"), "pool", NULL))
             set_default(driver, "type", "raw");
     }
     set_default(driver, "error_policy", "stop");
@@ -40,10 +41,18 @@ qm__error_policy_add(xmlNode *disk)
     return driver;
 }
 
-void
-qm__error_policy_bypass_cache(xmlNode *driver)
+char *
+qm__disk_pause_on_error(const char *xml, const char *target, bool bypass_cache)
 {
-    set_default(driver, "cache", "none");
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *disk = qm__xml_open_disk(xml, target, &doc), *driver;
+
+    if (disk == NULL)
+        return g_strdup(xml);
+    driver = qm__error_policy_add(disk);
+    if (bypass_cache)
+        set_default(driver, "cache", "none");
+    return qm__walk_text(doc, xmlDocGetRootElement(doc));
 }
 
 void

@@ -11,8 +11,10 @@
 
 /* Changes a <disk> that has a source.  Returns its <driver>. */
 xmlNode *qm__error_policy_add(xmlNode *disk);
-/* A write that fails in the host's page cache cannot be retried. */
-void qm__error_policy_bypass_cache(xmlNode *driver);
+/* The same for disk @target of a domain XML.  @bypass_cache: a write that fails
+ * in the host's page cache cannot be retried.  The caller frees. */
+char *
+qm__disk_pause_on_error(const char *xml, const char *target, bool bypass_cache);
 /* Removes the settings that the user's <disk>, @own, does not have. */
 void qm__error_policy_remove(xmlNode *disk, const xmlNode *own);
 

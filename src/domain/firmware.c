@@ -15,18 +15,6 @@ libvirt_dir(void)
     return dir != NULL ? dir : "/var/lib/libvirt";
 }
 
-static xmlNode *
-child(const xmlNode *node, const char *name)
-{
-    return node != NULL ? qm__walk_child(node, name) : NULL;
-}
-
-static char *
-attribute(const xmlNode *node, const char *name)
-{
-    return node != NULL ? qm__walk_get(node, name) : NULL;
-}
-
 /* A path that can be one; else NULL, and @path is freed. */
 static char *
 absolute(char *path)
@@ -41,7 +29,7 @@ absolute(char *path)
 static char *
 usual_nvram(const xmlNode *root, const xmlNode *loader, const xmlNode *nvram)
 {
-    g_autofree char *name = qm__walk_content(child(root, "name"));
+    g_autofree char *name = qm__walk_content(qm__walk_child(root, "name"));
     bool qcow2 = (loader != NULL && qm__walk_has(loader, "format", "qcow2")) ||
                  (nvram != NULL && qm__walk_has(nvram, "format", "qcow2"));
 
@@ -55,8 +43,8 @@ usual_nvram(const xmlNode *root, const xmlNode *loader, const xmlNode *nvram)
 static char *
 find_varstore(const xmlNode *root, const xmlNode *varstore)
 {
-    g_autofree char *name = qm__walk_content(child(root, "name"));
-    char *path = absolute(attribute(varstore, "path"));
+    g_autofree char *name = qm__walk_content(qm__walk_child(root, "name"));
+    char *path = absolute(qm__walk_get(varstore, "path"));
 
     if (path != NULL || name == NULL || strchr(name, '/') != NULL)
         return path;
@@ -66,20 +54,21 @@ find_varstore(const xmlNode *root, const xmlNode *varstore)
 static char *
 find_nvram(const xmlNode *root)
 {
-    const xmlNode *os = child(root, "os");
-    const xmlNode *loader = child(os, "loader");
-    const xmlNode *nvram = child(os, "nvram");
-    g_autofree char *type = attribute(nvram, "type");
+    const xmlNode *os = qm__walk_child(root, "os");
+    const xmlNode *loader = qm__walk_child(os, "loader");
+    const xmlNode *nvram = qm__walk_child(os, "nvram");
+    g_autofree char *type = qm__walk_get(nvram, "type");
     char *path;
 
-    if (child(os, "varstore") != NULL)
-        return find_varstore(root, child(os, "varstore"));
+    if (qm__walk_child(os, "varstore") != NULL)
+        return find_varstore(root, qm__walk_child(os, "varstore"));
     if (os == NULL ||
         (loader != NULL && qm__walk_has(loader, "stateless", "yes")))
         return NULL;
     if (type != NULL)
         return strcmp(type, "file") == 0
-                   ? absolute(attribute(child(nvram, "source"), "file"))
+                   ? absolute(
+                         qm__walk_get(qm__walk_child(nvram, "source"), "file"))
                    : NULL; /* a LUN: the same one for every host */
     path = absolute(qm__walk_content(nvram));
     if (path != NULL)
@@ -94,7 +83,8 @@ find_nvram(const xmlNode *root)
 static bool
 is_x86(const xmlNode *root)
 {
-    g_autofree char *arch = attribute(child(child(root, "os"), "type"), "arch");
+    g_autofree char *arch = qm__walk_get(
+        qm__walk_child(qm__walk_child(root, "os"), "type"), "arch");
 
 #if defined(__x86_64__) || defined(__i386__)
     if (arch == NULL) /* that of the host */
@@ -107,8 +97,8 @@ is_x86(const xmlNode *root)
 static bool
 is_old(const xmlNode *root, const xmlNode *tpm, const xmlNode *backend)
 {
-    g_autofree char *version = attribute(backend, "version");
-    g_autofree char *model = attribute(tpm, "model");
+    g_autofree char *version = qm__walk_get(backend, "version");
+    g_autofree char *model = qm__walk_get(tpm, "model");
 
     if (version != NULL)
         return strcmp(version, "1.2") == 0;
@@ -119,10 +109,10 @@ is_old(const xmlNode *root, const xmlNode *tpm, const xmlNode *backend)
 static char *
 find_tpm(const xmlNode *root)
 {
-    const xmlNode *tpm = child(child(root, "devices"), "tpm");
-    const xmlNode *backend = child(tpm, "backend");
-    const xmlNode *source = child(backend, "source");
-    g_autofree char *text = qm__walk_content(child(root, "uuid"));
+    const xmlNode *tpm = qm__walk_child(qm__walk_child(root, "devices"), "tpm");
+    const xmlNode *backend = qm__walk_child(tpm, "backend");
+    const xmlNode *source = qm__walk_child(backend, "source");
+    g_autofree char *text = qm__walk_content(qm__walk_child(root, "uuid"));
     g_autofree char *dir = NULL;
     char name[UUID_STR_LEN];
     uint8_t uuid[QM_UUID_LEN];
@@ -135,7 +125,7 @@ find_tpm(const xmlNode *root)
     if (source != NULL && !qm__walk_has(source, "type", "dir"))
         return NULL;
     if (source != NULL) {
-        dir = absolute(attribute(source, "path"));
+        dir = absolute(qm__walk_get(source, "path"));
     } else {
         uuid_unparse_lower(uuid, name);
         dir = g_strdup_printf("%s/swtpm/%s/%s", libvirt_dir(), name,

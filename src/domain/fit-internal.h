@@ -28,11 +28,7 @@ char *qm__fit_wanted(const qm_fitting *f, const char *place, const char *now);
 /* Here it is @there, and not that. */
 void qm__fit_keep(qm_fitting *f, const char *place, const char *wanted,
                   const char *there);
-void qm__fit_set(xmlNode *node, const char *name, const char *value);
 
 void qm__fit_pins(qm_fitting *f);
-
-/* layers.c: what is in a CD-ROM or floppy drive; NULL: nothing. */
-qm_layer *qm__xml_medium(xmlNode *drive);
 
 #endif

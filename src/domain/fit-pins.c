@@ -7,9 +7,9 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
 #include "fit-internal.h"
 #include "pins.h"
+#include "domxml-internal.h"
 
 typedef struct {
     qm_fitting *f;
@@ -48,7 +48,7 @@ fit_pin(void *opaque, xmlNode *element, const char *attribute,
     if (strcmp(there, now) == 0)
         return;
     p->changed = true;
-    qm__fit_set(element, attribute, there);
+    qm__xml_set(element, attribute, there);
 }
 
 static void

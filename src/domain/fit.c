@@ -99,24 +99,6 @@ address_on(const qm_fit_host *host, const char *wanted, bool *ret_loopback)
 
 /* --- what was changed for a host ----------------------------------------- */
 
-void
-qm__fit_set(xmlNode *node, const char *name, const char *value)
-{
-    if (xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
-}
-
-static xmlNode *
-kept_in(const xmlNode *metadata)
-{
-    for (xmlNode *n = metadata != NULL ? metadata->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, ELEMENT) && n->ns != NULL &&
-            strcmp((const char *) n->ns->href, URI) == 0)
-            return n;
-    return NULL;
-}
-
 char *
 qm__fit_wanted(const qm_fitting *f, const char *place, const char *now)
 {
@@ -143,9 +125,9 @@ qm__fit_keep(qm_fitting *f, const char *place, const char *wanted,
     n = xmlNewChild(f->kept, f->kept->ns, BAD_CAST WAS, NULL);
     if (n == NULL)
         g_error("out of memory");
-    qm__fit_set(n, "place", place);
-    qm__fit_set(n, "value", wanted);
-    qm__fit_set(n, "now", there);
+    qm__xml_set(n, "place", place);
+    qm__xml_set(n, "value", wanted);
+    qm__xml_set(n, "now", there);
 }
 
 /* --- displays ------------------------------------------------------------ */
@@ -180,9 +162,9 @@ set_address(xmlNode *graphics, const char *value)
     xmlNode *listen = listen_of(graphics);
 
     if (listen != NULL)
-        qm__fit_set(listen, "address", value);
+        qm__xml_set(listen, "address", value);
     if (listen == NULL || xmlHasProp(graphics, BAD_CAST "listen") != NULL)
-        qm__fit_set(graphics, "listen", value);
+        qm__xml_set(graphics, "listen", value);
 }
 
 static void
@@ -230,36 +212,27 @@ fit_displays(qm_fitting *f)
 
 /* What says where the medium is; an empty drive has none of it. */
 static void
-eject(xmlNode *drive)
+eject(xmlNode *drive, const qm_disk *medium)
 {
-    static const char *const names[] = {"source", "backingStore", "mirror",
-                                        "auth", "encryption"};
-
-    if (!qm__walk_has(drive, "type", "block"))
-        qm__fit_set(drive, "type", "file");
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++) {
-        xmlNode *n;
-
-        while ((n = qm__walk_child(drive, names[i])) != NULL)
-            qm__walk_drop(n);
-    }
+    if (!medium->device)
+        qm__xml_set(drive, "type", "file");
+    qm__xml_drop(drive, "source", "backingStore", "mirror", "auth",
+                 "encryption", NULL);
 }
 
 static void
 fit_drive(qm_fitting *f, xmlNode *drive)
 {
-    const xmlNode *target = qm__walk_child(drive, "target");
-    g_autoptr(qm_layer) medium = qm__xml_medium(drive);
-    g_autofree char *name = target != NULL ? qm__walk_get(target, "dev") : NULL;
+    g_autoptr(qm_disk) medium = qm__xml_disk(drive);
     g_autofree char *line = NULL;
 
-    if (medium == NULL || !f->host->is_missing(medium, f->host->opaque))
+    if (medium->name == NULL || !f->host->is_missing(medium, f->host->opaque))
         return;
-    eject(drive);
+    eject(drive, medium);
     f->changed = true;
     line = g_strdup_printf("%s ejected: %s has no %s",
-                           name != NULL ? name : "medium", f->host->node,
-                           medium->name);
+                           medium->target != NULL ? medium->target : "medium",
+                           f->host->node, medium->name);
     g_strv_builder_add(f->changes, line);
 }
 
@@ -267,8 +240,7 @@ static void
 fit_media(qm_fitting *f)
 {
     for (xmlNode *n = f->devices->children; n != NULL; n = n->next)
-        if (qm__walk_is(n, "disk") && (qm__walk_has(n, "device", "cdrom") ||
-                                       qm__walk_has(n, "device", "floppy")))
+        if (qm__xml_is_drive(n))
             fit_drive(f, n);
 }
 
@@ -298,7 +270,7 @@ qm__fit(const char *xml, const qm_fit_host *host, char **ret_xml,
     if (!parse(xml, &doc, &f.devices, error))
         return false;
     f.root = xmlDocGetRootElement(doc);
-    f.old = kept_in(qm__walk_child(f.root, "metadata"));
+    f.old = qm__xml_metadata(f.root, ELEMENT, URI);
     if (f.old != NULL)
         xmlUnlinkNode(f.old);
     fit_media(&f);

@@ -10,14 +10,14 @@
  */
 #include <stdbool.h>
 #include <glib.h>
-#include "layers.h"
+#include "disks.h"
 
 typedef struct {
     const char *node;
     /* Its addresses with their networks: "10.77.0.2/24"; ends in NULL. */
     const char *const *addresses;
     /* @medium has a path, a pool and volume, or else an element. */
-    bool (*is_missing)(const qm_layer *medium, void *opaque);
+    bool (*is_missing)(const qm_disk *medium, void *opaque);
     const char *cpus, *nodes; /* "0-3"; NULL: not known */
     void *opaque;
 } qm_fit_host;

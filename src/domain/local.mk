@@ -15,8 +15,10 @@ src_libqmvault_la_SOURCES += \
 	src/domain/disk-edit.h \
 	src/domain/disk-label.c \
 	src/domain/disk-label.h \
-	src/domain/disk-storage.c \
-	src/domain/disk-storage.h \
+	src/domain/disk-schema.c \
+	src/domain/disk-schema.h \
+	src/domain/disks.c \
+	src/domain/disks.h \
 	src/domain/domxml-bound.c \
 	src/domain/domxml-direct.h \
 	src/domain/domxml-gates.c \
@@ -29,6 +31,11 @@ src_libqmvault_la_SOURCES += \
 	src/domain/domxml-text.h \
 	src/domain/domxml.c \
 	src/domain/domxml.h \
+	src/domain/edit/import-xml.c \
+	src/domain/edit/import-xml.h \
+	src/domain/edit/relocate.c \
+	src/domain/edit/relocate.h \
+	src/domain/elements.c \
 	src/domain/error-policy.c \
 	src/domain/error-policy.h \
 	src/domain/firmware.c \
@@ -39,8 +46,10 @@ src_libqmvault_la_SOURCES += \
 	src/domain/fit.h \
 	src/domain/genid.c \
 	src/domain/genid.h \
-	src/domain/layers.c \
-	src/domain/layers.h \
+	src/domain/hardware.c \
+	src/domain/hardware.h \
+	src/domain/iscsi/lun-source.c \
+	src/domain/iscsi/lun-source.h \
 	src/domain/machine-type.c \
 	src/domain/machine-type.h \
 	src/domain/marks.c \
@@ -51,6 +60,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/needs.h \
 	src/domain/netmap.c \
 	src/domain/netmap.h \
+	src/domain/objects.c \
+	src/domain/objects.h \
 	src/domain/pending.c \
 	src/domain/pending.h \
 	src/domain/pins.c \
@@ -60,6 +71,7 @@ src_libqmvault_la_SOURCES += \
 	src/domain/references.c \
 	src/domain/references.h \
 	src/domain/scratch-disks.c \
+	src/domain/scratch-internal.h \
 	src/domain/scratch-probe.c \
 	src/domain/scratch.c \
 	src/domain/scratch.h \

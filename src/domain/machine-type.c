@@ -24,7 +24,7 @@ machine_of(const char *xml)
     if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
         return NULL;
     os = qm__walk_child(xmlDocGetRootElement(doc), "os");
-    type = os != NULL ? qm__walk_child(os, "type") : NULL;
+    type = qm__walk_child(os, "type");
     return type != NULL ? qm__walk_get(type, "machine") : NULL;
 }
 

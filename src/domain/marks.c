@@ -70,8 +70,7 @@ qm__mark_as_copy(const char *xml)
     read_uuid(root, uuid);
     (void) qm__marks_drop(root); /* of the VM that it was cloned from */
     mark = qm__xml_new_metadata(root, "working-copy", QM_MARK_COPY, "quickmig");
-    if (xmlSetProp(mark, BAD_CAST "uuid", BAD_CAST uuid) == NULL)
-        g_error("out of memory");
+    qm__xml_set(mark, "uuid", uuid);
     return qm__domxml_text(doc);
 }
 

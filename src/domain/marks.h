@@ -7,7 +7,8 @@
  * The metadata by which libvirt's hook recognizes a protected VM.  No mark is
  * ever stored in a vault.  Pure; callers free the results.
  */
-#include "base/xml-walk.h"
+#include <quickmig/error.h>
+#include <stdbool.h>
 
 #define QM_MARK_COPY    "urn:quickmig:working-copy:1" /* on the definition */
 #define QM_MARK_RUNNING "urn:quickmig:running:1"      /* on the live domain */
@@ -19,8 +20,6 @@ char *qm__mark_running(const char *xml, const char *booted);
 /* An attribute of the mark @uri; NULL: @xml has no mark for its own UUID. */
 char *qm__mark_get(const char *xml, const char *uri, const char *attribute);
 bool qm__mark_is_set(const char *xml, const char *uri);
-/* Removes all marks from the element @domain.  Were there any? */
-bool qm__marks_drop(xmlNode *domain);
 /* @xml without marks; byte for byte the same if it has none. */
 char *qm__marks_strip(const char *xml);
 

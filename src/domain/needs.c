@@ -10,7 +10,7 @@ static void
 read_cpu(qm_needs *needs, xmlDoc *doc, const xmlNode *root)
 {
     xmlNode *cpu = qm__walk_child(root, "cpu");
-    g_autofree char *mode = cpu != NULL ? qm__walk_get(cpu, "mode") : NULL;
+    g_autofree char *mode = qm__walk_get(cpu, "mode");
 
     if (cpu == NULL)
         return;
@@ -36,8 +36,7 @@ static void
 read_memory(qm_needs *needs, const xmlNode *root)
 {
     const xmlNode *backing = qm__walk_child(root, "memoryBacking");
-    const xmlNode *huge =
-        backing != NULL ? qm__walk_child(backing, "hugepages") : NULL;
+    const xmlNode *huge = qm__walk_child(backing, "hugepages");
 
     needs->hugepages = huge != NULL;
     for (xmlNode *n = huge != NULL ? huge->children : NULL; n != NULL;
@@ -53,8 +52,7 @@ static void
 read_emulator(qm_needs *needs, const xmlNode *root)
 {
     const xmlNode *devices = qm__walk_child(root, "devices");
-    const xmlNode *emulator =
-        devices != NULL ? qm__walk_child(devices, "emulator") : NULL;
+    const xmlNode *emulator = qm__walk_child(devices, "emulator");
     xmlChar *text = emulator != NULL ? xmlNodeGetContent(emulator) : NULL;
 
     if (text != NULL && text[0] != '\0')
@@ -66,7 +64,7 @@ static void
 read_machine(qm_needs *needs, const xmlNode *root)
 {
     const xmlNode *os = qm__walk_child(root, "os");
-    const xmlNode *type = os != NULL ? qm__walk_child(os, "type") : NULL;
+    const xmlNode *type = qm__walk_child(os, "type");
 
     if (type == NULL)
         return;

@@ -136,17 +136,6 @@ attribute_of(const xmlNode *source)
     return NULL;
 }
 
-static xmlNode *
-memory_of(const xmlNode *metadata)
-{
-    for (xmlNode *n = metadata != NULL ? metadata->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, ELEMENT) && n->ns != NULL &&
-            strcmp((const char *) n->ns->href, URI) == 0)
-            return n;
-    return NULL;
-}
-
 /* What the networks of all interfaces are called at the moment; the caller
  * frees. */
 static GPtrArray *
@@ -228,8 +217,7 @@ map_interface(const qm_netmap *map, const char *node, xmlNode *source,
     if (name == NULL)
         name = called;
     there = qm__netmap_find(map, node, name);
-    if (xmlSetProp(source, BAD_CAST attribute, BAD_CAST there) == NULL)
-        g_error("out of memory");
+    qm__xml_set(source, attribute, there);
     if (strcmp(there, name) == 0)
         return;
     if (*now == NULL)
@@ -257,7 +245,7 @@ qm__netmap_apply(const qm_netmap *map, const char *node, const char *xml,
         return false;
     }
     names = names_now(devices);
-    old = memory_of(qm__walk_child(root, "metadata"));
+    old = qm__xml_metadata(root, ELEMENT, URI);
     if (old != NULL)
         xmlUnlinkNode(old);
     for (xmlNode *n = devices->children; n != NULL; n = n->next) {

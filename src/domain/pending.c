@@ -31,8 +31,7 @@ is_one_of(const xmlChar *name, const char *const *names)
 static bool
 is_hard_disk(const xmlNode *n)
 {
-    return qm__walk_is(n, "disk") && !qm__walk_has(n, "device", "cdrom") &&
-           !qm__walk_has(n, "device", "floppy");
+    return qm__walk_is(n, "disk") && !qm__xml_is_drive(n);
 }
 
 static bool
@@ -115,21 +114,13 @@ qm__definitions_differ(const char *a, const char *b)
 
 /* --- parts --------------------------------------------------------------- */
 
-static char *
-child_attribute(const xmlNode *n, const char *child, const char *attribute)
-{
-    const xmlNode *found = qm__walk_child(n, child);
-
-    return found != NULL ? qm__walk_get(found, attribute) : NULL;
-}
-
 /* "disk vda", "interface 52:54:00:aa:bb:cc", "video 1" */
 static char *
 name_device(const xmlNode *n, GTree *parts)
 {
     g_autofree char *id = qm__walk_is(n, "disk")
-                              ? child_attribute(n, "target", "dev")
-                              : child_attribute(n, "mac", "address");
+                              ? qm__xml_get(n, "target", "dev")
+                              : qm__xml_get(n, "mac", "address");
 
     if (id != NULL)
         return g_strdup_printf("%s %s", (const char *) n->name, id);

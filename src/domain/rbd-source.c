@@ -7,7 +7,7 @@
 #include "rbd-source.h"
 
 bool
-qm__layer_is_rbd(const qm_layer *layer)
+qm__layer_is_rbd(const qm_disk *layer)
 {
     return g_strcmp0(layer->protocol, "rbd") == 0;
 }
@@ -49,8 +49,7 @@ static void
 read_auth(const xmlNode *auth, qm_rbd_source *s)
 {
     const xmlNode *secret = qm__walk_child(auth, "secret");
-    g_autofree char *name =
-        secret != NULL ? qm__walk_get(secret, "uuid") : NULL;
+    g_autofree char *name = qm__walk_get(secret, "uuid");
 
     if (secret != NULL && name == NULL)
         name = qm__walk_get(secret, "usage");
@@ -60,7 +59,7 @@ read_auth(const xmlNode *auth, qm_rbd_source *s)
 }
 
 bool
-qm__rbd_source_read(const qm_layer *layer, qm_rbd_source *ret, GError **error)
+qm__rbd_source_read(const qm_disk *layer, qm_rbd_source *ret, GError **error)
 {
     g_auto(GStrv) path =
         g_strsplit(layer->export != NULL ? layer->export : "", "/", 3);
@@ -78,12 +77,11 @@ qm__rbd_source_read(const qm_layer *layer, qm_rbd_source *ret, GError **error)
         return false;
     }
     config = qm__walk_child(source, "config");
-    *ret = (qm_rbd_source){
-        .monitors = read_monitors(source),
-        .config = config != NULL ? qm__walk_get(config, "file") : NULL,
-        .pool = g_strdup(path[0]),
-        .space = n == 3 ? g_strdup(path[1]) : NULL,
-        .image = g_strdup(path[n - 1])};
+    *ret = (qm_rbd_source){.monitors = read_monitors(source),
+                           .config = qm__walk_get(config, "file"),
+                           .pool = g_strdup(path[0]),
+                           .space = n == 3 ? g_strdup(path[1]) : NULL,
+                           .image = g_strdup(path[n - 1])};
     auth = qm__walk_child(source, "auth");
     if (auth == NULL)
         auth = qm__walk_child(disk, "auth");

@@ -6,7 +6,7 @@
 /*
  * What a domain XML says about an RBD disk.  Pure.
  */
-#include "layers.h"
+#include "disks.h"
 
 /* What the XML leaves to Ceph's configuration file is NULL. */
 typedef struct {
@@ -17,10 +17,10 @@ typedef struct {
     char *pool, *space, *image;
 } qm_rbd_source;
 
-bool qm__layer_is_rbd(const qm_layer *layer);
+bool qm__layer_is_rbd(const qm_disk *layer);
 /* UNSUPPORTED: it names a snapshot, or no pool. */
 bool
-qm__rbd_source_read(const qm_layer *layer, qm_rbd_source *ret, GError **error);
+qm__rbd_source_read(const qm_disk *layer, qm_rbd_source *ret, GError **error);
 void qm__rbd_source_clear(qm_rbd_source *source);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_rbd_source, qm__rbd_source_clear)
 

@@ -9,8 +9,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
 #include "references.h"
+#include "domxml-internal.h"
 
 #define FIELDS 5
 
@@ -232,7 +232,7 @@ find_paths(const walk *w, const xmlNode *n)
 static unsigned
 number(const xmlNode *n, const char *attribute)
 {
-    g_autofree char *text = n != NULL ? qm__walk_get(n, attribute) : NULL;
+    g_autofree char *text = qm__walk_get(n, attribute);
 
     return text != NULL ? (unsigned) g_ascii_strtoull(text, NULL, 0) : 0;
 }
@@ -269,8 +269,7 @@ find_host_device(const walk *w, const xmlNode *source)
 {
     const xmlNode *a = qm__walk_child(source, "address");
     const xmlNode *adapter = qm__walk_child(source, "adapter");
-    g_autofree char *host =
-        adapter != NULL ? qm__walk_get(adapter, "name") : NULL;
+    g_autofree char *host = qm__walk_get(adapter, "name");
 
     if (qm__walk_child(source, "vendor") != NULL)
         add_usb_product(w, source);
@@ -336,14 +335,6 @@ find_objects(const walk *w, const xmlNode *n)
 
 /* --- the walk ------------------------------------------------------------ */
 
-/* See fit_media() in fit.c. */
-static bool
-is_ejected(const xmlNode *n)
-{
-    return qm__walk_is(n, "disk") && (qm__walk_has(n, "device", "cdrom") ||
-                                      qm__walk_has(n, "device", "floppy"));
-}
-
 /* A character device that keeps trying to connect. */
 static bool
 reconnects(const xmlNode *n)
@@ -352,11 +343,12 @@ reconnects(const xmlNode *n)
            qm__walk_has(n->parent, "type", "unix");
 }
 
+/* A start ejects a medium that is missing: see fit.c. */
 static bool
 is_needed(const xmlNode *n)
 {
     return n->type == XML_ELEMENT_NODE && n->ns == NULL &&
-           !is_one_of(n, ignored) && !is_ejected(n) && !reconnects(n) &&
+           !is_one_of(n, ignored) && !qm__xml_is_drive(n) && !reconnects(n) &&
            !child_has(n, "source", "startupPolicy", "optional") &&
            !qm__walk_has(n, "enabled", "no") &&
            /* libvirt chooses these at each start */
@@ -370,10 +362,8 @@ is_needed(const xmlNode *n)
 static char *
 user_of(const xmlNode *n)
 {
-    const xmlNode *target = qm__walk_child(n, "target");
-    g_autofree char *name = qm__walk_is(n, "disk") && target != NULL
-                                ? qm__walk_get(target, "dev")
-                                : NULL;
+    g_autofree char *name =
+        qm__walk_is(n, "disk") ? qm__xml_get(n, "target", "dev") : NULL;
 
     return g_strconcat((const char *) n->name, name != NULL ? " " : "", name,
                        NULL);

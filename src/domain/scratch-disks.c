@@ -5,37 +5,35 @@
  * libvirt and QEMU check those.  Only the sources change.
  */
 #include "config.h"
-#include "scratch.h"
+#include "scratch-internal.h"
 
-static void
-set(xmlNode *node, const char *name, const char *value)
+static xmlNode *
+element_at(qm_scratch_layer at)
 {
-    (void) xmlSetProp(node, BAD_CAST name, BAD_CAST value);
-}
+    xmlNode *layer = at.scratch->xml->disks->pdata[at.index];
 
-static void
-drop_children(xmlNode *parent, const char *const *names)
-{
-    for (; *names != NULL; names++)
-        qm__walk_drop(qm__walk_child(parent, *names));
+    while (at.depth-- > 0)
+        layer = qm__xml_ensure(layer, "backingStore");
+    return layer;
 }
 
 static void
 set_format(xmlNode *layer, const char *format)
 {
-    set(qm__scratch_child(layer,
-                          qm__walk_is(layer, "disk") ? "driver" : "format"),
+    qm__xml_set(
+        qm__xml_ensure(layer, qm__walk_is(layer, "disk") ? "driver" : "format"),
         "type", format);
 }
 
 void
-qm__scratch_serve_layer(xmlNode *layer, const char *socket, const char *format)
+qm__scratch_serve_layer(qm_scratch_layer at, const char *socket,
+                        const char *format)
 {
+    xmlNode *layer = element_at(at);
     static const char *const kept[] = {"encryption", "slices", NULL};
-    static const char *const unused[] = {"auth", "transient", NULL};
     xmlNode *old = qm__walk_child(layer, "source");
     xmlNode *source = xmlNewChild(layer, NULL, BAD_CAST "source", NULL);
-    xmlNode *host = qm__scratch_child(source, "host");
+    xmlNode *host = qm__xml_ensure(source, "host");
     xmlNode *driver = qm__walk_child(layer, "driver");
 
     for (size_t i = 0; old != NULL && kept[i] != NULL; i++) {
@@ -47,11 +45,11 @@ qm__scratch_serve_layer(xmlNode *layer, const char *socket, const char *format)
         (void) xmlAddChild(source, child);
     }
     qm__walk_drop(old);
-    drop_children(layer, unused);
-    set(layer, "type", "network");
-    set(source, "protocol", "nbd");
-    set(host, "transport", "unix");
-    set(host, "socket", socket);
+    qm__xml_drop(layer, "auth", "transient", NULL);
+    qm__xml_set(layer, "type", "network");
+    qm__xml_set(source, "protocol", "nbd");
+    qm__xml_set(host, "transport", "unix");
+    qm__xml_set(host, "socket", socket);
     if (driver != NULL) /* it applies to files and devices only */
         (void) xmlUnsetProp(driver, BAD_CAST "io");
     if (format != NULL)
@@ -59,48 +57,51 @@ qm__scratch_serve_layer(xmlNode *layer, const char *socket, const char *format)
 }
 
 void
-qm__scratch_make_opaque(xmlNode *layer)
+qm__scratch_make_opaque(qm_scratch_layer at)
 {
-    static const char *const of_formats[] = {"encryption", "metadata_cache",
-                                             NULL};
+    xmlNode *layer = element_at(at);
 
-    drop_children(layer, of_formats);
+    qm__xml_drop(layer, "encryption", "metadata_cache", NULL);
     for (xmlNode *child = layer->children; child != NULL; child = child->next)
         if (child->type == XML_ELEMENT_NODE)
-            drop_children(child, of_formats);
+            qm__xml_drop(child, "encryption", "metadata_cache", NULL);
     set_format(layer, "raw");
 }
 
 void
-qm__scratch_end_chain(xmlNode *layer)
+qm__scratch_end_chain(qm_scratch_layer at)
 {
+    xmlNode *layer = element_at(at);
+
     qm__walk_drop(qm__walk_child(layer, "backingStore"));
-    (void) qm__scratch_child(layer, "backingStore");
+    (void) qm__xml_ensure(layer, "backingStore");
 }
 
 void
-qm__scratch_make_read_only(xmlNode *disk, unsigned index)
+qm__scratch_make_read_only(qm_scratch_layer at)
 {
-    static const char *const writing[] = {"shareable", "transient", NULL};
-    static const char *const of_bus[] = {"target", "address", "wwn",
-                                         "vendor", "product", NULL};
-    xmlNode *target = qm__scratch_child(disk, "target");
+    xmlNode *disk = element_at(at);
+    xmlNode *target = qm__xml_ensure(disk, "target");
     xmlNode *driver = qm__walk_child(disk, "driver");
-    g_autofree char *name =
-        g_strdup_printf("vdz%c%c", 'a' + index / 26 % 26, 'a' + index % 26);
+    g_autofree char *name = g_strdup_printf("vdz%c%c", 'a' + at.index / 26 % 26,
+                                            'a' + at.index % 26);
 
-    drop_children(disk, writing);
-    (void) qm__scratch_child(disk, "readonly");
+    qm__xml_drop(disk, "shareable", "transient", NULL);
+    (void) qm__xml_ensure(disk, "readonly");
     if (driver != NULL)
         (void) xmlUnsetProp(driver, BAD_CAST "copy_on_read");
-    if (qm__walk_has(disk, "device", "cdrom") ||
-        qm__walk_has(disk, "device", "floppy") ||
-        qm__walk_has(target, "bus", "virtio") ||
+    if (qm__xml_is_drive(disk) || qm__walk_has(target, "bus", "virtio") ||
         qm__walk_has(target, "bus", "scsi"))
         return;
     /* IDE and SATA have no read-only hard disks. */
-    drop_children(disk, of_bus);
-    target = qm__scratch_child(disk, "target");
-    set(target, "dev", name);
-    set(target, "bus", "virtio");
+    qm__xml_drop(disk, "target", "address", "wwn", "vendor", "product", NULL);
+    target = qm__xml_ensure(disk, "target");
+    qm__xml_set(target, "dev", name);
+    qm__xml_set(target, "bus", "virtio");
+}
+
+void
+qm__scratch_drop_disk(qm_scratch_layer at)
+{
+    qm__walk_drop(g_steal_pointer(&at.scratch->xml->disks->pdata[at.index]));
 }

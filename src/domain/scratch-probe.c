@@ -9,9 +9,7 @@
  */
 #include "config.h"
 #include <uuid/uuid.h>
-#include "domxml-internal.h"
-#include "layers.h"
-#include "scratch.h"
+#include "scratch-internal.h"
 
 #define DOMAIN                                                                 \
     "<domain type='qemu'><name>%s</name><uuid>%s</uuid>"                       \
@@ -19,35 +17,27 @@
     "<controller type='usb' model='none'/><memballoon model='none'/>"          \
     "</devices></domain>"
 
-/* @node may be NULL. */
-static void
-add_copy(xmlNode *parent, xmlNode *node)
-{
-    if (node != NULL)
-        (void) xmlAddChild(parent, xmlDocCopyNode(node, parent->doc, 1));
-}
-
 static void
 copy_host_settings(xmlNode *to, const xmlNode *from)
 {
     const xmlNode *os = qm__walk_child(from, "os");
-    const xmlNode *type = os != NULL ? qm__walk_child(os, "type") : NULL;
+    const xmlNode *type = qm__walk_child(os, "type");
     const xmlNode *devices = qm__walk_child(from, "devices");
-    g_autofree char *arch = type != NULL ? qm__walk_get(type, "arch") : NULL;
+    g_autofree char *arch = qm__walk_get(type, "arch");
 
     if (arch != NULL)
-        (void) xmlSetProp(qm__walk_child(qm__walk_child(to, "os"), "type"),
-                          BAD_CAST "arch", BAD_CAST arch);
+        qm__xml_set(qm__walk_child(qm__walk_child(to, "os"), "type"), "arch",
+                    arch);
     if (devices != NULL)
-        add_copy(qm__walk_child(to, "devices"),
-                 qm__walk_child(devices, "emulator"));
+        qm__xml_copy(qm__walk_child(to, "devices"),
+                     qm__walk_child(devices, "emulator"));
     for (xmlNode *n = from->children; n != NULL; n = n->next)
         if (qm__walk_is(n, "seclabel"))
-            add_copy(to, n);
+            qm__xml_copy(to, n);
 }
 
 static bool
-add_disk(xmlNode *devices, const qm_layer *layer, unsigned index,
+add_disk(xmlNode *devices, const qm_disk *layer, qm_scratch_layer at,
          GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
@@ -57,14 +47,14 @@ add_disk(xmlNode *devices, const qm_layer *layer, unsigned index,
         return false;
     own = xmlDocGetRootElement(doc);
     disk = xmlNewChild(devices, NULL, BAD_CAST "disk", NULL);
-    (void) xmlSetProp(disk, BAD_CAST "type", BAD_CAST "network");
-    add_copy(disk, qm__walk_child(own, "source"));
-    add_copy(disk, qm__walk_child(own, "auth"));
-    qm__walk_drop(
-        qm__walk_child(qm__scratch_child(disk, "source"), "dataStore"));
-    qm__scratch_make_opaque(disk);
-    qm__scratch_end_chain(disk);
-    qm__scratch_make_read_only(disk, index);
+    qm__xml_set(disk, "type", "network");
+    qm__xml_copy(disk, qm__walk_child(own, "source"));
+    qm__xml_copy(disk, qm__walk_child(own, "auth"));
+    qm__walk_drop(qm__walk_child(qm__xml_ensure(disk, "source"), "dataStore"));
+    g_ptr_array_add(at.scratch->xml->disks, disk);
+    qm__scratch_make_opaque(at);
+    qm__scratch_end_chain(at);
+    qm__scratch_make_read_only(at);
     return true;
 }
 
@@ -77,6 +67,8 @@ qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
     g_autofree char *empty = NULL;
     uint8_t uuid[QM_UUID_LEN];
     char text[UUID_STR_LEN];
+    g_autoptr(GPtrArray) disks = g_ptr_array_new();
+    qm_scratch probe = {.xml = &(struct qm_scratch_xml){.disks = disks}};
     xmlNode *root;
 
     qm__scratch_uuid(QM_SCRATCH_PROBE, uuid);
@@ -88,8 +80,8 @@ qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
     root = xmlDocGetRootElement(doc);
     copy_host_settings(root, xmlDocGetRootElement(vm));
     for (guint i = 0; i < layers->len; i++)
-        if (!add_disk(qm__walk_child(root, "devices"), layers->pdata[i], i,
-                      error))
+        if (!add_disk(qm__walk_child(root, "devices"), layers->pdata[i],
+                      (qm_scratch_layer){&probe, i, 0}, error))
             return false;
     *ret = qm__domxml_text(doc);
     return true;

@@ -10,8 +10,7 @@
 #include <string.h>
 #include <libxml/xpath.h>
 #include <uuid/uuid.h>
-#include "domxml-internal.h"
-#include "scratch.h"
+#include "scratch-internal.h"
 
 /* The rest of a UUID is the kind and a hash of the host's name: hosts may share
  * the directory of TPM states. */
@@ -111,21 +110,11 @@ set_text(xmlNode *node, const char *text)
     (void) xmlAddChild(node, xmlNewDocText(node->doc, BAD_CAST text));
 }
 
-xmlNode *
-qm__scratch_child(xmlNode *parent, const char *name)
-{
-    xmlNode *child = qm__walk_child(parent, name);
-
-    return child != NULL ? child
-                         : xmlNewChild(parent, NULL, BAD_CAST name, NULL);
-}
-
 static void
 set_child(xmlNode *parent, const char *child, const char *name,
           const char *value)
 {
-    (void) xmlSetProp(qm__scratch_child(parent, child), BAD_CAST name,
-                      BAD_CAST value);
+    qm__xml_set(qm__xml_ensure(parent, child), name, value);
 }
 
 /* Hooks may act on a domain's metadata.  libvirt deletes a TPM's state with the
@@ -143,8 +132,8 @@ set_identity(xmlXPathContext *xpath, xmlNode *root, qm_scratch_kind kind)
              "sysinfo/system/entry[@name='uuid'] | "
              "devices/tpm/backend[@type='emulator']/source | "
              "devices/tpm/backend/@persistent_state");
-    set_text(qm__scratch_child(root, "name"), qm__scratch_name(kind));
-    set_text(qm__scratch_child(root, "uuid"), text);
+    set_text(qm__xml_ensure(root, "name"), qm__scratch_name(kind));
+    set_text(qm__xml_ensure(root, "uuid"), text);
 }
 
 /* --- edits --------------------------------------------------------------- */
@@ -172,7 +161,7 @@ disconnect(rewrite *w, xmlNode *device)
     drop_all(w->xpath, device, "source | protocol");
     if (!matches(w->xpath, device,
                  "self::channel[@type='unix'][target/@type='virtio']"))
-        (void) xmlSetProp(device, BAD_CAST "type", BAD_CAST "null");
+        qm__xml_set(device, "type", "null");
 }
 
 /* Even an automatic port may be one that another VM has as its fixed port. */
@@ -215,14 +204,14 @@ static void
 mute(rewrite *w, xmlNode *audio)
 {
     drop_all(w->xpath, audio, "* | @*[name() != 'id']");
-    (void) xmlSetProp(audio, BAD_CAST "type", BAD_CAST "none");
+    qm__xml_set(audio, "type", "none");
 }
 
 static void
 as_hard_disk(rewrite *w, xmlNode *disk)
 {
     drop_all(w->xpath, disk, "@sgio | @rawio | source/reservations");
-    (void) xmlSetProp(disk, BAD_CAST "device", BAD_CAST "disk");
+    qm__xml_set(disk, "device", "disk");
 }
 
 static void
@@ -494,12 +483,15 @@ qm__scratch_new(const char *xml, const qm_scratch_host *host, qm_scratch **ret,
     rewrite w = {.scratch = s, .host = host};
     xmlNode *root;
 
+    s->xml = g_new0(struct qm_scratch_xml, 1);
+    s->xml->disks = g_ptr_array_new();
+    s->disks = qm__disks_new();
     s->checks = g_ptr_array_new_with_free_func(free_check);
     s->inspected = g_ptr_array_new_with_free_func(g_free);
-    if (!qm__walk_parse(xml, "the domain's XML", &s->doc, error))
+    if (!qm__walk_parse(xml, "the domain's XML", &s->xml->doc, error))
         return false;
-    root = xmlDocGetRootElement(s->doc);
-    w.xpath = xmlXPathNewContext(s->doc);
+    root = xmlDocGetRootElement(s->xml->doc);
+    w.xpath = xmlXPathNewContext(s->xml->doc);
     read_settings(&w, root);
     set_identity(w.xpath, root, QM_SCRATCH_REHEARSAL);
     for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
@@ -511,9 +503,15 @@ qm__scratch_new(const char *xml, const qm_scratch_host *host, qm_scratch **ret,
     }
     /* The kernel charges a memfd only for the pages that are used. */
     if (host->strict_overcommit)
-        set_child(qm__scratch_child(root, "memoryBacking"), "source", "type",
+        set_child(qm__xml_ensure(root, "memoryBacking"), "source", "type",
                   "memfd");
     xmlXPathFreeContext(w.xpath);
+    s->has_nvram = qm__xml_child(qm__xml_child(root, "os"), "nvram") != NULL;
+    for (xmlNode *n = qm__xml_device(s->xml->doc, "disk"); n != NULL;
+         n = qm__xml_next(n)) {
+        g_ptr_array_add(s->xml->disks, n);
+        g_ptr_array_add(s->disks, qm__xml_disk(n));
+    }
     *ret = g_steal_pointer(&s);
     return true;
 }
@@ -523,7 +521,10 @@ qm__scratch_free(qm_scratch *s)
 {
     if (s == NULL)
         return;
-    xmlFreeDoc(s->doc);
+    xmlFreeDoc(s->xml->doc);
+    g_ptr_array_unref(s->xml->disks);
+    g_free(s->xml);
+    g_ptr_array_unref(s->disks);
     g_ptr_array_unref(s->checks);
     g_ptr_array_unref(s->inspected);
     g_free(s->unchecked);
@@ -548,14 +549,14 @@ qm__scratch_note_inspected(qm_scratch *s, const char *format, ...)
 void
 qm__scratch_set_nvram(qm_scratch *s, const char *path)
 {
-    xmlNode *os = qm__scratch_child(xmlDocGetRootElement(s->doc), "os");
+    xmlNode *os = qm__xml_ensure(xmlDocGetRootElement(s->xml->doc), "os");
     xmlNode *nvram;
 
     if (qm__walk_child(os, "varstore") != NULL) {
         set_child(os, "varstore", "path", path);
         return;
     }
-    nvram = qm__scratch_child(os, "nvram");
+    nvram = qm__xml_ensure(os, "nvram");
     (void) xmlUnsetProp(nvram, BAD_CAST "type");
     set_text(nvram, path);
 }
@@ -563,7 +564,7 @@ qm__scratch_set_nvram(qm_scratch *s, const char *path)
 char *
 qm__scratch_text(const qm_scratch *s)
 {
-    return qm__domxml_text(s->doc);
+    return qm__domxml_text(s->xml->doc);
 }
 
 /* A definition that a kill leaves behind names the VM's disks. */
@@ -580,7 +581,7 @@ qm__scratch_for_validation(const char *xml, char **ret, GError **error)
     xpath = xmlXPathNewContext(doc);
     set_identity(xpath, root, QM_SCRATCH_VALIDATION);
     xmlXPathFreeContext(xpath);
-    set_text(qm__scratch_child(qm__scratch_child(root, "os"), "kernel"),
+    set_text(qm__xml_ensure(qm__xml_ensure(root, "os"), "kernel"),
              "/nonexistent/only-for-validation");
     *ret = qm__domxml_text(doc);
     return true;

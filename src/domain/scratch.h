@@ -8,7 +8,7 @@
  * validates or builds in its place.  Pure.
  */
 #include <stdint.h>
-#include "base/xml-walk.h"
+#include "disks.h"
 
 typedef enum {
     QM_SCRATCH_REHEARSAL,  /* transient and paused */
@@ -44,7 +44,9 @@ typedef struct {
 } qm_scratch_check;
 
 typedef struct {
-    xmlDoc *doc;
+    struct qm_scratch_xml *xml;
+    GPtrArray *disks;     /* qm_disk: with their real sources */
+    bool has_nvram;       /* its XML has that element */
     GPtrArray *checks;    /* qm_scratch_check */
     GPtrArray *inspected; /* char *: the parts that were left out */
     char *unchecked;      /* one that cannot even be inspected; NULL: none */
@@ -71,27 +73,33 @@ void qm__scratch_note_inspected(qm_scratch *scratch, const char *format, ...)
     G_GNUC_PRINTF(2, 3);
 void qm__scratch_set_nvram(qm_scratch *scratch, const char *path);
 char *qm__scratch_text(const qm_scratch *scratch);
-/* The first child of that name, which is added if there is none. */
-xmlNode *qm__scratch_child(xmlNode *parent, const char *name);
 
 /* @xml under the identity for validation, in a form that cannot start. */
 bool qm__scratch_for_validation(const char *xml, char **ret, GError **error);
 
 /* A minimal domain with the QEMU and the security labels of @xml, which opens
- * the network disks @layers (qm_layer) as raw data, read-only.  CORRUPT. */
+ * the network disks @layers (qm_disk) as raw data, read-only.  CORRUPT. */
 bool qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
                            GError **error);
 
-/* --- scratch-disks.c; @layer: a <disk> or <backingStore> ------------------ */
+/* --- scratch-disks.c ----------------------------------------------------- */
+
+/* A layer of a disk.  One that the XML does not name yet is added. */
+typedef struct {
+    qm_scratch *scratch;
+    unsigned index; /* in scratch->disks */
+    unsigned depth;
+} qm_scratch_layer;
 
 /* It comes from the NBD server at @socket, in @format (NULL: as it says). */
-void
-qm__scratch_serve_layer(xmlNode *layer, const char *socket, const char *format);
+void qm__scratch_serve_layer(qm_scratch_layer at, const char *socket,
+                             const char *format);
 /* It is raw data to QEMU, whatever its format. */
-void qm__scratch_make_opaque(xmlNode *layer);
+void qm__scratch_make_opaque(qm_scratch_layer at);
 /* Keeps libvirt and QEMU from following the image's header. */
-void qm__scratch_end_chain(xmlNode *layer);
-/* For a source that QEMU opens itself.  @index: of the disk. */
-void qm__scratch_make_read_only(xmlNode *disk, unsigned index);
+void qm__scratch_end_chain(qm_scratch_layer at);
+/* For a source that QEMU opens itself.  */
+void qm__scratch_make_read_only(qm_scratch_layer at);
+void qm__scratch_drop_disk(qm_scratch_layer at);
 
 #endif

@@ -2,92 +2,10 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "base/runtime.h"
 #include "domxml-internal.h"
 #include "sources.h"
 
-void
-qm__source_free(void *data)
-{
-    qm_source *s = data;
-
-    if (s == NULL)
-        return;
-    g_free(s->target);
-    g_free(s->source);
-    g_free(s->disk);
-    g_free(s->element);
-    g_free(s->proof);
-    g_free(s->sample);
-    g_free(s);
-}
-
 /* --- reading ------------------------------------------------------------- */
-
-/* Ports are left out: libvirt fills in the usual ones. */
-static char *
-name_network(xmlNodePtr source)
-{
-    xmlNodePtr host = qm__walk_child(source, "host");
-    g_autofree char *protocol = qm__walk_get(source, "protocol");
-    g_autofree char *name = qm__walk_get(source, "name");
-    g_autofree char *at = NULL;
-
-    if (host != NULL)
-        at = qm__walk_get(host, "socket");
-    if (host != NULL && at == NULL)
-        at = qm__walk_get(host, "name");
-    return g_strdup_printf(
-        "%s:%s%s%s", protocol != NULL ? protocol : "", at != NULL ? at : "",
-        at != NULL && name != NULL ? "/" : "", name != NULL ? name : "");
-}
-
-/* A disk on a gate is the same, whichever way it goes there. */
-static char *
-name_vhost(xmlNodePtr source)
-{
-    g_autofree char *path = qm__walk_get(source, "path");
-    size_t length;
-
-    if (path == NULL || !g_str_has_suffix(path, "." QM_GATE_VHOST))
-        return g_steal_pointer(&path);
-    length = strlen(path) - strlen(QM_GATE_VHOST);
-    return g_strdup_printf("nbd:%.*ssock", (int) length, path);
-}
-
-/* NULL: of a type whose sources cannot be compared. */
-static char *
-name_source(const char *type, xmlNodePtr source, bool *ret_local)
-{
-    static const struct {
-        const char *type, *attribute;
-        bool local;
-    } simple[] = {
-        {"file", "file", true},
-        {"block", "dev", true},
-        {"dir", "dir", false},
-    };
-
-    *ret_local = false;
-    for (size_t i = 0; i < G_N_ELEMENTS(simple); i++) {
-        if (strcmp(type, simple[i].type) != 0)
-            continue;
-        *ret_local = simple[i].local;
-        return qm__walk_get(source, simple[i].attribute);
-    }
-    if (strcmp(type, "network") == 0)
-        return name_network(source);
-    if (strcmp(type, "vhostuser") == 0)
-        return name_vhost(source);
-    if (strcmp(type, "volume") == 0) {
-        g_autofree char *pool = qm__walk_get(source, "pool");
-        g_autofree char *volume = qm__walk_get(source, "volume");
-
-        return g_strdup_printf("%s/%s", pool != NULL ? pool : "",
-                               volume != NULL ? volume : "");
-    }
-    return NULL;
-}
 
 /* Numbers that libvirt gives to the images of one run. */
 static void
@@ -101,109 +19,33 @@ drop_indexes(xmlNodePtr node)
     }
 }
 
-static void
-add_copy(xmlNodePtr parent, xmlNodePtr node)
-{
-    xmlNodePtr copy =
-        node != NULL ? xmlDocCopyNode(node, parent->doc, 1) : NULL;
-
-    if (node != NULL && (copy == NULL || xmlAddChild(parent, copy) == NULL))
-        g_error("out of memory");
-}
-
 static char *
-describe(xmlNodePtr disk, const char *type)
+describe(const qm_disk *disk, const xmlNode *node)
 {
     g_autoptr(xmlDoc) doc = xmlNewDoc(BAD_CAST "1.0");
-    xmlNodePtr root =
-        doc != NULL ? xmlNewDocNode(doc, NULL, BAD_CAST "disk", NULL) : NULL;
-    g_autofree char *format =
-        qm__walk_child(disk, "driver") != NULL
-            ? qm__walk_get(qm__walk_child(disk, "driver"), "type")
-            : NULL;
-    xmlNodePtr driver;
+    xmlNode *root = qm__xml_add((xmlNode *) doc, "disk");
 
-    if (root == NULL)
-        g_error("out of memory");
-    (void) xmlDocSetRootElement(doc, root);
-    (void) xmlSetProp(root, BAD_CAST "type", BAD_CAST type);
-    driver = xmlNewChild(root, NULL, BAD_CAST "driver", NULL);
-    (void) xmlSetProp(driver, BAD_CAST "type",
-                      BAD_CAST(format != NULL ? format : "raw"));
-    add_copy(root, qm__walk_child(disk, "source"));
-    add_copy(root, qm__walk_child(disk, "backingStore"));
+    qm__xml_set(root, "type", disk->type != NULL ? disk->type : "file");
+    qm__xml_set(qm__xml_add(root, "driver"), "type",
+                disk->format != NULL ? disk->format : "raw");
+    qm__xml_copy(root, qm__xml_child(node, "source"));
+    qm__xml_copy(root, qm__xml_child(node, "backingStore"));
     drop_indexes(root);
     return qm__walk_text(doc, root);
 }
 
-/* As libvirt has it. */
-static char *
-type_of(const xmlNode *disk)
-{
-    char *type = qm__walk_get(disk, "type");
-
-    return type != NULL ? type : g_strdup("file");
-}
-
 /* A LUN that holds the whole disk, and that this VM alone writes to. */
 static bool
-can_be_gated(xmlNodePtr disk)
+can_be_gated(const qm_disk *d)
 {
-    xmlNodePtr below = qm__walk_child(disk, "backingStore");
-
-    return qm__xml_is_gated(disk) && qm__walk_child(disk, "readonly") == NULL &&
-           qm__walk_child(disk, "shareable") == NULL &&
-           qm__walk_child(disk, "mirror") == NULL &&
-           (below == NULL || qm__walk_child(below, "source") == NULL);
+    return d->gated && d->use == QM_USE_EXCLUSIVE &&
+           d->mirror == QM_MIRROR_NONE && d->backing == NULL;
 }
 
-/* NULL: no hard disk, or one that cannot be compared; a transient one is
- * another file in each run, and forgets it. */
-static qm_source *
-read_disk(xmlNodePtr disk)
+bool
+qm__source_is_tracked(const qm_disk *disk)
 {
-    g_autofree char *device = qm__walk_get(disk, "device");
-    g_autofree char *type = type_of(disk);
-    xmlNodePtr source = qm__walk_child(disk, "source"),
-               mirror = qm__walk_child(disk, "mirror");
-    xmlNodePtr target = qm__walk_child(disk, "target");
-    g_autofree char *dev = target != NULL ? qm__walk_get(target, "dev") : NULL;
-    char *name;
-    qm_source *s;
-    bool local;
-
-    if ((device != NULL && strcmp(device, "disk") != 0 &&
-         strcmp(device, "lun") != 0) ||
-        qm__walk_child(disk, "transient") != NULL || source == NULL ||
-        dev == NULL)
-        return NULL;
-    name = name_source(type, source, &local);
-    if (name == NULL)
-        return NULL;
-    s = g_new0(qm_source, 1);
-    s->target = g_steal_pointer(&dev);
-    s->source = name;
-    s->local = local;
-    s->disk = describe(disk, type);
-    if (can_be_gated(disk))
-        s->element = qm__walk_text(disk->doc, disk);
-    s->merging = mirror != NULL && qm__walk_has(mirror, "job", "active-commit");
-    return s;
-}
-
-/* The one after @disk; NULL: the first. */
-static xmlNodePtr
-next_disk(xmlDocPtr doc, xmlNodePtr disk)
-{
-    xmlNodePtr devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
-
-    if (disk != NULL)
-        disk = disk->next;
-    else if (devices != NULL)
-        disk = devices->children;
-    while (disk != NULL && !qm__walk_is(disk, "disk"))
-        disk = disk->next;
-    return disk;
+    return !disk->drive && !disk->transient && disk->source != NULL;
 }
 
 bool
@@ -214,13 +56,16 @@ qm__sources_read(const char *xml, GPtrArray **ret, GError **error)
 
     if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
         return false;
-    sources = g_ptr_array_new_with_free_func(qm__source_free);
-    for (xmlNodePtr disk = next_disk(doc, NULL); disk != NULL;
-         disk = next_disk(doc, disk)) {
-        qm_source *s = read_disk(disk);
+    sources = qm__disks_new();
+    for (xmlNode *n = qm__xml_device(doc, "disk"); n != NULL;
+         n = qm__xml_next(n)) {
+        g_autoptr(qm_disk) s = qm__xml_disk(n);
 
-        if (s != NULL)
-            g_ptr_array_add(sources, s);
+        if (s->target == NULL || !qm__source_is_tracked(s))
+            continue;
+        s->chain_xml = describe(s, n);
+        s->adoptable = can_be_gated(s) ? g_strdup(s->xml) : NULL;
+        g_ptr_array_add(sources, g_steal_pointer(&s));
     }
     *ret = sources;
     return true;
@@ -228,80 +73,39 @@ qm__sources_read(const char *xml, GPtrArray **ret, GError **error)
 
 /* --- what lies below ------------------------------------------------------ */
 
-/* Names of its backing chain.  @local: of files and devices only. */
-static GPtrArray *
-read_chain(const qm_source *s, bool local)
-{
-    GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr below;
-
-    if (!qm__walk_parse(s->disk, "a disk", &doc, NULL))
-        return names;
-    below = qm__walk_child(xmlDocGetRootElement(doc), "backingStore");
-    for (; below != NULL; below = qm__walk_child(below, "backingStore")) {
-        g_autofree char *type = qm__walk_get(below, "type");
-        xmlNodePtr source = qm__walk_child(below, "source");
-        bool is_local = false;
-        char *name = type != NULL && source != NULL
-                         ? name_source(type, source, &is_local)
-                         : NULL;
-
-        if (name != NULL && (is_local || !local))
-            g_ptr_array_add(names, name);
-        else
-            g_free(name);
-    }
-    return names;
-}
-
 GStrv
-qm__source_below(const qm_source *source)
+qm__source_below(const qm_disk *source)
 {
-    GPtrArray *names = read_chain(source, true);
+    g_autoptr(GStrvBuilder) paths = g_strv_builder_new();
 
-    g_ptr_array_add(names, NULL);
-    return (GStrv) g_ptr_array_free(names, FALSE);
+    for (const qm_disk *l = source->backing; l != NULL; l = l->backing)
+        if (l->local && l->path != NULL)
+            g_strv_builder_add(paths, l->path);
+    return g_strv_builder_end(paths);
 }
 
 /* Is @name below it?  @ret_last: and nothing below that. */
 static bool
-is_above(const qm_source *s, const char *name, bool *ret_last)
+is_above(const qm_disk *s, const char *name, bool *ret_last)
 {
-    g_autoptr(GPtrArray) chain = read_chain(s, false);
+    const qm_disk *l = s->backing;
 
-    *ret_last = true;
-    for (guint i = 0; i < chain->len; i++) {
-        if (strcmp(chain->pdata[i], name) != 0)
-            continue;
-        *ret_last = i + 1 == chain->len;
-        return true;
-    }
-    return false;
+    while (l != NULL && g_strcmp0(l->source, name) != 0)
+        l = l->backing;
+    *ret_last = l == NULL || l->backing == NULL;
+    return l != NULL;
 }
 
 /* --- comparing ----------------------------------------------------------- */
 
-const qm_source *
-qm__sources_find(const GPtrArray *sources, const char *target)
-{
-    for (guint i = 0; i < sources->len; i++) {
-        const qm_source *s = sources->pdata[i];
-
-        if (strcmp(s->target, target) == 0)
-            return s;
-    }
-    return NULL;
-}
-
 GPtrArray *
 qm__sources_changed(const GPtrArray *started, GPtrArray *now)
 {
-    GPtrArray *changed = g_ptr_array_new_with_free_func(qm__source_free);
+    GPtrArray *changed = qm__disks_new();
 
     for (guint i = 0; i < now->len;) {
-        qm_source *s = now->pdata[i];
-        const qm_source *was = qm__sources_find(started, s->target);
+        qm_disk *s = now->pdata[i];
+        const qm_disk *was = qm__disks_find(started, s->target);
         bool last;
 
         if (was == NULL ||
@@ -319,12 +123,12 @@ qm__sources_changed(const GPtrArray *started, GPtrArray *now)
 GPtrArray *
 qm__sources_added(const GPtrArray *started, GPtrArray *now)
 {
-    GPtrArray *added = g_ptr_array_new_with_free_func(qm__source_free);
+    GPtrArray *added = qm__disks_new();
 
     for (guint i = 0; i < now->len;) {
-        const qm_source *s = now->pdata[i];
+        const qm_disk *s = now->pdata[i];
 
-        if (qm__sources_find(started, s->target) != NULL)
+        if (qm__disks_find(started, s->target) != NULL)
             i++;
         else
             g_ptr_array_add(added, g_ptr_array_steal_index(now, i));
@@ -332,41 +136,16 @@ qm__sources_added(const GPtrArray *started, GPtrArray *now)
     return added;
 }
 
-char *
-qm__source_lun(const qm_source *s)
-{
-    g_autofree char *name = NULL, *host = NULL, *port = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNodePtr source, at;
-
-    if (!qm__walk_parse(s->disk, "a disk", &doc, NULL))
-        return NULL;
-    source = qm__walk_child(xmlDocGetRootElement(doc), "source");
-    at = source != NULL ? qm__walk_child(source, "host") : NULL;
-    if (at == NULL || !qm__walk_has(source, "protocol", "iscsi"))
-        return NULL;
-    name = qm__walk_get(source, "name");
-    host = qm__walk_get(at, "name");
-    port = qm__walk_get(at, "port");
-    if (name == NULL || host == NULL)
-        return NULL;
-    return g_strdup_printf(strchr(host, ':') != NULL ? "iscsi://[%s]%s%s/%s%s"
-                                                     : "iscsi://%s%s%s/%s%s",
-                           host, port != NULL ? ":" : "",
-                           port != NULL ? port : "", name,
-                           strchr(name, '/') != NULL ? "" : "/0");
-}
-
 /* --- applying ------------------------------------------------------------ */
 
 static bool
-replace(xmlNodePtr disk, const qm_source *s, GError **error)
+replace(xmlNodePtr disk, const qm_disk *s, GError **error)
 {
-    xmlNodePtr driver = qm__walk_child(disk, "driver"), root;
+    xmlNode *root;
     g_autofree char *type = NULL, *format = NULL;
     g_autoptr(xmlDoc) doc = NULL;
 
-    if (!qm__walk_parse(s->disk, "a disk's source entry", &doc, error))
+    if (!qm__walk_parse(s->chain_xml, "a disk's source entry", &doc, error))
         return false;
     root = xmlDocGetRootElement(doc);
     type = qm__walk_get(root, "type");
@@ -378,17 +157,15 @@ replace(xmlNodePtr disk, const qm_source *s, GError **error)
         return false;
     }
     format = qm__walk_get(qm__walk_child(root, "driver"), "type");
-    if (driver == NULL)
-        driver = xmlNewChild(disk, NULL, BAD_CAST "driver", NULL);
-    (void) xmlSetProp(disk, BAD_CAST "type", BAD_CAST type);
-    (void) xmlSetProp(driver, BAD_CAST "type",
-                      BAD_CAST(format != NULL ? format : "raw"));
+    qm__xml_set(disk, "type", type);
+    qm__xml_set(qm__xml_ensure(disk, "driver"), "type",
+                format != NULL ? format : "raw");
     if (!s->snapshot) /* the login of the storage that it has left */
         qm__walk_drop(qm__walk_child(disk, "auth"));
     qm__walk_drop(qm__walk_child(disk, "source"));
     qm__walk_drop(qm__walk_child(disk, "backingStore"));
-    add_copy(disk, qm__walk_child(root, "source"));
-    add_copy(disk, qm__walk_child(root, "backingStore"));
+    qm__xml_copy(disk, qm__walk_child(root, "source"));
+    qm__xml_copy(disk, qm__walk_child(root, "backingStore"));
     return true;
 }
 
@@ -400,15 +177,11 @@ qm__sources_apply(const char *xml, const GPtrArray *sources, char **ret_xml,
 
     if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
         return false;
-    for (xmlNodePtr disk = next_disk(doc, NULL); disk != NULL;
-         disk = next_disk(doc, disk)) {
-        xmlNodePtr target = qm__walk_child(disk, "target");
-        g_autofree char *dev =
-            target != NULL ? qm__walk_get(target, "dev") : NULL;
-        const qm_source *s =
-            dev != NULL ? qm__sources_find(sources, dev) : NULL;
+    for (guint i = 0; i < sources->len; i++) {
+        const qm_disk *s = sources->pdata[i];
+        xmlNode *disk = qm__xml_find_disk(doc, s->target);
 
-        if (s != NULL && !replace(disk, s, error))
+        if (disk != NULL && !replace(disk, s, error))
             return false;
     }
     *ret_xml = qm__domxml_text(doc);

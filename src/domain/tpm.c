@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "tpm.h"
+#include "domxml-internal.h"
 
 #define ATTRIBUTE "persistent_state"
 
@@ -19,8 +20,7 @@ qm__tpm_keep(xmlNode *root)
         if (backend == NULL || !qm__walk_has(backend, "type", "emulator") ||
             qm__walk_has(backend, ATTRIBUTE, "yes"))
             continue;
-        if (xmlSetProp(backend, BAD_CAST ATTRIBUTE, BAD_CAST "yes") == NULL)
-            g_error("out of memory");
+        qm__xml_set(backend, ATTRIBUTE, "yes");
         changed = true;
     }
     return changed;

@@ -9,11 +9,10 @@
  * definition ends, unless the XML says persistent_state='yes' (libvirt 7.0).
  * In the cluster no domain has a definition.
  */
-#include "base/xml-walk.h"
+#include <quickmig/error.h>
+#include <stdbool.h>
 
-/* Says so in the XML with this root.  False: it had nothing to say. */
-bool qm__tpm_keep(xmlNode *root);
-/* The same for text.  @ret_xml NULL: @xml will do as it is. */
+/* Says so in @xml.  @ret_xml NULL: @xml will do as it is. */
 bool qm__tpm_keep_text(const char *xml, char **ret_xml, GError **error);
 
 #endif

@@ -129,7 +129,7 @@ count_ungated(qm_engine *e)
     for (guint i = 0; i < e->dom->disks->len; i++) {
         const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
 
-        if (qm__sources_find(e->sources->disks, disk->target) == NULL &&
+        if (qm__disks_find(e->sources->disks, disk->target) == NULL &&
             !g_strv_contains((const char *const *) e->sources->direct,
                              disk->target))
             continue;

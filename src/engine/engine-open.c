@@ -164,6 +164,7 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->vault, qm_vault_close);
     g_clear_pointer(&e->cluster, qm__cluster_close);
     g_clear_pointer(&e->rbd_images, g_hash_table_unref);
+    g_datalist_clear(&e->volume_paths);
     g_clear_pointer(&e->disk_notes, g_array_unref);
     g_clear_pointer(&e->dom, qm__domxml_free);
     g_clear_pointer(&e->sources, qm__source_note_free);

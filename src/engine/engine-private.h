@@ -57,6 +57,7 @@ struct qm_engine {
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
     GHashTable *rbd_images;  /* fencing-rbd.c; NULL: none is open */
+    GData *volume_paths;     /* of pool volumes, by their layers' names */
     bool disks_new;          /* they say what the vault does not yet */
     qm_domxml *dom;          /* parsed from the vault's XML; NULL: not yet */
     char *xml;               /* the vault's XML */

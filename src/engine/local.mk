@@ -30,8 +30,6 @@ src_libqmcore_la_SOURCES += \
 	src/engine/definition/disk-sources.h \
 	src/engine/definition/overlay-check.c \
 	src/engine/definition/resource-size.c \
-	src/engine/definition/vm-layers.c \
-	src/engine/definition/vm-layers.h \
 	src/engine/definition/working-copy.c \
 	src/engine/definition/working-copy.h \
 	src/engine/engine-open.c \

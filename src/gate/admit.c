@@ -6,38 +6,15 @@
  * libvirt keeps for its own restarts: nobody but root can write there.
  */
 #include "config.h"
+#include <quickmig/error.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <uuid/uuid.h>
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "admit.h"
 
 #define SUFFIX ".xml"
-
-/* <domstatus pid='…'> … <domain><uuid>…</uuid> */
-static bool
-says(const char *text, const char *pid, const uint8_t *uuid)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *domain, *node;
-    uint8_t found[QM_UUID_LEN];
-    xmlChar *id;
-    bool same;
-
-    if (!qm__walk_parse(text, "libvirt's status file", &doc, NULL))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    if (!qm__walk_has(root, "pid", pid) ||
-        (domain = qm__walk_child(root, "domain")) == NULL ||
-        (node = qm__walk_child(domain, "uuid")) == NULL)
-        return false;
-    id = xmlNodeGetContent(node);
-    same = id != NULL && uuid_parse((const char *) id, found) == 0 &&
-           memcmp(found, uuid, sizeof found) == 0;
-    xmlFree(id);
-    return same;
-}
 
 static bool
 note_says(const char *dir, const char *file, const char *pid,
@@ -47,7 +24,7 @@ note_says(const char *dir, const char *file, const char *pid,
     g_autofree char *text = NULL;
 
     return g_file_get_contents(path, &text, NULL, NULL) &&
-           strstr(text, pid) != NULL && says(text, pid, uuid);
+           strstr(text, pid) != NULL && qm__status_is_of(text, pid, uuid);
 }
 
 bool

@@ -29,7 +29,7 @@ find_note(const GArray *notes, const char *target)
 
 /* NULL: it is there, or cannot be asked now. */
 static char *
-problem_of(const qm_device *device, const qm_disk_note *was)
+problem_of(const qm_disk *device, const qm_disk_note *was)
 {
     g_autoptr(qm_attached) a = NULL;
     g_autoptr(GError) why = NULL;
@@ -56,7 +56,7 @@ survey_devices(qm_vault *vault, const char *xml)
     if (!qm__disk_notes_read(vault, &notes, NULL))
         return NULL;
     for (guint i = 0; i < dom->devices->len; i++) {
-        const qm_device *device = dom->devices->pdata[i];
+        const qm_disk *device = dom->devices->pdata[i];
         const qm_disk_note *was = find_note(notes, device->target);
         g_autofree char *problem = was != NULL ? problem_of(device, was) : NULL;
 

@@ -188,7 +188,7 @@ note_disks(qm_vault *vault, const char *xml, const qm_source_note *note,
            const char *path)
 {
     g_autofree char *text = NULL;
-    const qm_source *s;
+    const qm_disk *s;
 
     s = qm__source_note_bound(note, 0);
     text = s == NULL ? survey_devices(vault, xml) : NULL;

@@ -17,7 +17,7 @@
 #include "pacemaker/model/published.h"
 #include "rating/spread.h"
 #include "domain/netmap.h"
-#include "rating/catalog.h"
+#include "virt/catalog.h"
 #include "rating/host.h"
 #include "pacemaker/model/cib-model.h"
 

@@ -10,8 +10,6 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/check/definition-check.h \
 	src/ops/check/discover.c \
 	src/ops/check/discover.h \
-	src/ops/check/hardware.c \
-	src/ops/check/hardware.h \
 	src/ops/check/lvm.c \
 	src/ops/check/lvm.h \
 	src/ops/check/nfs-failover.c \

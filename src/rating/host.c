@@ -18,7 +18,7 @@
 #include "link-state.h"
 #include "base/timeouts.h"
 #include "virt/virt-open.h"
-#include "base/xml-walk.h"
+#include "virt/descriptions.h"
 
 #define HOOKS       "/etc/libvirt/hooks"
 #define PROBLEM_MAX 160 /* bytes of libvirt's words */
@@ -96,94 +96,25 @@ clear_box(void *data)
 
 /* --- libvirt ------------------------------------------------------------- */
 
-static char *
-text_of(const xmlNode *node)
-{
-    xmlChar *text = xmlNodeGetContent(node);
-    char *copy = g_strdup((const char *) text);
-
-    xmlFree(text);
-    return copy;
-}
-
-static bool
-is_below(const xmlNode *node, const char *grandparent)
-{
-    return node->parent != NULL && node->parent->parent != NULL &&
-           qm__walk_is(node->parent->parent, grandparent);
-}
-
-typedef struct {
-    GStrvBuilder *types, *emulators, *machines, *aliases;
-} guests;
-
-static void
-read_guest(const xmlNode *n, const guests *g)
-{
-    g_autofree char *text = text_of(n);
-
-    if (qm__walk_is(n, "domain")) {
-        g_autofree char *type = qm__walk_get(n, "type");
-
-        if (type != NULL)
-            g_strv_builder_add(g->types, type);
-    } else if (qm__walk_is(n, "emulator")) {
-        g_strv_builder_add(g->emulators, text);
-    } else if (qm__walk_is(n, "machine")) {
-        g_autofree char *canonical = qm__walk_get(n, "canonical");
-
-        g_strv_builder_add(g->machines, text);
-        if (canonical != NULL) {
-            g_strv_builder_add(g->machines, canonical);
-            g_strv_builder_add(g->aliases, text);
-        }
-    }
-}
-
-static void
-read_cpu(const xmlNode *n, qm_node_facts *facts)
-{
-    if (qm__walk_is(n, "vendor")) {
-        g_free(facts->cpu_vendor);
-        facts->cpu_vendor = text_of(n);
-    } else if (qm__walk_is(n, "model") && qm__walk_is(n->parent, "cpu")) {
-        g_free(facts->cpu_model);
-        facts->cpu_model = text_of(n);
-    }
-}
-
 /* What guests can be; the host's CPU. */
 static bool
 read_capabilities(virConnectPtr conn, box *b, GError **error)
 {
-    char *text = virConnectGetCapabilities(conn);
-    g_autoptr(GStrvBuilder) types = g_strv_builder_new();
-    g_autoptr(GStrvBuilder) emulators = g_strv_builder_new();
-    g_autoptr(GStrvBuilder) machines = g_strv_builder_new();
-    g_autoptr(GStrvBuilder) aliases = g_strv_builder_new();
-    const guests g = {types, emulators, machines, aliases};
+    g_autofree char *text = virConnectGetCapabilities(conn);
+    g_auto(qm_capabilities) c = {0};
+    qm_node_facts *facts = b->view->facts;
     qm_host *host = &b->view->host;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
-    bool ok;
 
     if (text == NULL)
         return qm__virt_failed("reading capabilities", error);
-    ok = qm__walk_parse(text, "libvirt's capabilities", &doc, error);
-    free(text);
-    if (!ok)
+    if (!qm__capabilities_parse(text, &c, error))
         return false;
-    root = xmlDocGetRootElement(doc);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        if (is_below(n, "guest"))
-            read_guest(n, &g);
-        else if (is_below(n, "host"))
-            read_cpu(n, b->view->facts);
-    }
-    host->types = g_strv_builder_end(types);
-    host->emulators = g_strv_builder_end(emulators);
-    host->machines = g_strv_builder_end(machines);
-    b->aliases = g_strv_builder_end(aliases);
+    facts->cpu_vendor = g_steal_pointer(&c.cpu_vendor);
+    facts->cpu_model = g_steal_pointer(&c.cpu_model);
+    host->types = g_steal_pointer(&c.types);
+    host->emulators = g_steal_pointer(&c.emulators);
+    host->machines = g_steal_pointer(&c.machines);
+    b->aliases = g_steal_pointer(&c.aliases);
     return true;
 }
 

@@ -7,8 +7,6 @@ src_libqmcore_la_SOURCES += \
 	src/rating/balance.h \
 	src/rating/capacity.c \
 	src/rating/capacity.h \
-	src/rating/catalog.c \
-	src/rating/catalog.h \
 	src/rating/eligible.c \
 	src/rating/eligible.h \
 	src/rating/facts.c \

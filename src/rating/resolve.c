@@ -78,8 +78,8 @@ static char *
 check_chain(qm_resolver *resolver, const char *path, GString *state)
 {
     qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(VOLUME_TIME));
-    g_autoptr(GPtrArray) layers = qm__layers_new();
-    qm_layer *top = qm__layer_at(path, "", QM_USE_EXCLUSIVE);
+    g_autoptr(GPtrArray) layers = qm__disks_new();
+    qm_disk *top = qm__layer_at(path, "", QM_USE_EXCLUSIVE);
 
     if (top == NULL)
         return NULL;
@@ -87,7 +87,7 @@ check_chain(qm_resolver *resolver, const char *path, GString *state)
     g_ptr_array_add(layers, top);
     qm__disk_complete_chains(layers, &host);
     for (guint i = 1; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
         g_autofree char *problem =
             l->path != NULL && !moves_with_vm(resolver, l->path)
                 ? check_path(resolver, QM_REF_PATH, l->path, state)

@@ -6,7 +6,7 @@
 /*
  * Does this host have what a VM refers to?  Changes nothing, and takes no lock.
  */
-#include "catalog.h"
+#include "virt/catalog.h"
 
 /* For the checks of many VMs at one time. */
 typedef struct {

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "disk-users.h"
 #include "source-file.h"
 #include "vault/definition.h"
@@ -203,58 +203,29 @@ add_images(send_users *u)
 
 /* --- domains ------------------------------------------------------------- */
 
-/* The file that an element names; NULL: none. */
-static char *
-path_in(const send_users *u, const xmlNode *node)
-{
-    g_autofree char *pool = qm__walk_get(node, "pool");
-    g_autofree char *volume = qm__walk_get(node, "volume");
-    char *file;
-
-    if (qm__walk_is(node, "nvram") || qm__walk_is(node, "loader"))
-        return qm__walk_content(node);
-    if (qm__walk_is(node, "varstore"))
-        return qm__walk_get(node, "path");
-    if (!qm__walk_is(node, "source"))
-        return NULL;
-    if (pool != NULL && volume != NULL)
-        return send_volume_path(u->job->here, pool, volume);
-    file = qm__walk_get(node, "file");
-    return file != NULL ? file : qm__walk_get(node, "dev");
-}
-
-static bool
-may_have_backing(const xmlNode *source)
-{
-    const xmlNode *driver = qm__walk_child(source->parent, "driver");
-
-    return qm__walk_is(source, "source") &&
-           (driver == NULL || !qm__walk_has(driver, "type", "raw"));
-}
-
 /* @xml: of a domain or a snapshot, and is freed; NULL: libvirt failed. */
 static void
 add_xml(send_users *u, char *xml, const char *user)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(GPtrArray) files = qm__disks_new();
     g_autoptr(GError) why = NULL;
-    xmlNode *root = NULL;
 
     if (xml == NULL)
         libvirt_failed(u, "reading the XML of another VM");
-    else if (qm__walk_parse(xml, "the XML of another VM", &doc, &why))
-        root = xmlDocGetRootElement(doc);
-    else
+    else if (!qm__object_files(xml, files, &why))
         record_failure(u, why);
     free(xml);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
+    for (guint i = 0; i < files->len; i++) {
+        const qm_disk *f = files->pdata[i];
         g_autofree char *path =
-            n->type == XML_ELEMENT_NODE ? path_in(u, n) : NULL;
+            f->pool != NULL && f->volume != NULL
+                ? send_volume_path(u->job->here, f->pool, f->volume)
+                : g_strdup(f->path);
 
         if (path == NULL || path[0] != '/')
             continue;
         add_file(u, path, user);
-        if (may_have_backing(n))
+        if (g_strcmp0(f->format, "raw") != 0)
             add_dependencies(u, path, user);
     }
 }

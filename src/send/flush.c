@@ -12,7 +12,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "send.h"
 #include "volume.h"
 
@@ -50,15 +50,6 @@ append_disk(GString *xml, const send_disk *d, unsigned index)
     g_string_append(xml, element);
 }
 
-static char *
-child_text(xmlDoc *doc, const char *parent, const char *name)
-{
-    xmlNode *node = qm__walk_child(xmlDocGetRootElement(doc), parent);
-
-    node = node != NULL ? qm__walk_child(node, name) : NULL;
-    return node != NULL ? qm__walk_text(doc, node) : g_strdup("");
-}
-
 /* With the VM's machine type and emulator, which the destination is known to
  * have. */
 char *
@@ -67,13 +58,10 @@ send_flush_xml(const send_job *job, virDomainPtr domain, const char *name,
 {
     g_autofree char *vm = send_domain_xml(job->here, domain, 0, error);
     g_autofree char *machine = NULL, *emulator = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
     GString *xml;
 
-    if (vm == NULL || !qm__walk_parse(vm, "the VM's XML", &doc, error))
+    if (vm == NULL || !qm__domain_machine(vm, &machine, &emulator, error))
         return NULL;
-    machine = child_text(doc, "os", "type");
-    emulator = child_text(doc, "devices", "emulator");
     xml = g_string_new(NULL);
     g_string_printf(
         xml,

@@ -7,7 +7,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
 #include "domain/cpu.h"
 #include "send.h"
 
@@ -28,49 +27,10 @@ host_cpu(const send_host *host, const char *type, const char *arch,
     return line != NULL ? line : g_strdup("");
 }
 
-static void
-disable_feature(xmlNode *cpu, const char *name)
-{
-    xmlNode *feature = cpu->children;
-
-    while (feature != NULL && !qm__walk_has(feature, "name", name))
-        feature = feature->next;
-    if (feature == NULL)
-        feature = xmlNewChild(cpu, NULL, BAD_CAST "feature", NULL);
-    if (xmlSetProp(feature, BAD_CAST "name", BAD_CAST name) == NULL ||
-        xmlSetProp(feature, BAD_CAST "policy", BAD_CAST "disable") == NULL)
-        g_error("out of memory");
-}
-
-/* The host's CPU without the features that the <cpu> element @guest disables.
- */
-static char *
-guest_cpu(const char *host_line, const xmlNode *guest, GError **error)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    qm_cpu cpu = {0};
-    bool ok = qm__cpu_parse(host_line, &cpu, error) &&
-              qm__walk_parse(cpu.xml, "the host's CPU", &doc, error);
-
-    qm__cpu_clear(&cpu);
-    if (!ok)
-        return NULL;
-    for (const xmlNode *n = guest->children; n != NULL; n = n->next) {
-        g_autofree char *name =
-            qm__walk_is(n, "feature") ? qm__walk_get(n, "name") : NULL;
-
-        if (name != NULL && qm__walk_has(n, "policy", "disable"))
-            disable_feature(xmlDocGetRootElement(doc), name);
-    }
-    return qm__walk_text(doc, xmlDocGetRootElement(doc));
-}
-
 static bool
-compare_hosts(const send_job *job, const xmlNode *root, GError **error)
+compare_hosts(const send_job *job, const qm_cpu *guest, GError **error)
 {
-    g_autofree char *type = qm__walk_get(root, "type");
-    g_autofree char *arch = qm__walk_get(
-        qm__walk_child(qm__walk_child(root, "os"), "type"), "arch");
+    const char *type = guest->type, *arch = guest->arch;
     g_autofree char *source = host_cpu(job->here, type, arch, error);
     g_autofree char *destination = NULL, *needed = NULL;
 
@@ -80,7 +40,7 @@ compare_hosts(const send_job *job, const xmlNode *root, GError **error)
         return false;
     if (strcmp(source, destination) == 0)
         return true;
-    needed = guest_cpu(source, qm__walk_child(root, "cpu"), error);
+    needed = qm__cpu_passed_through(source, guest, error);
     return needed != NULL &&
            (virConnectCompareHypervisorCPU(
                 job->there->conn, NULL, arch, NULL, type, needed,
@@ -92,17 +52,12 @@ compare_hosts(const send_job *job, const xmlNode *root, GError **error)
 bool
 send_check_host_cpu(const send_job *job, const char *xml, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GError) why = NULL;
-    const xmlNode *cpu;
+    g_auto(qm_cpu) guest = {0};
 
-    if (!qm__walk_parse(xml, "the VM's XML", &doc, error))
+    if (!qm__cpu_read_passthrough(xml, &guest, error))
         return false;
-    cpu = qm__walk_child(xmlDocGetRootElement(doc), "cpu");
-    if (cpu == NULL || (!qm__walk_has(cpu, "mode", "host-passthrough") &&
-                        !qm__walk_has(cpu, "mode", "maximum")))
-        return true;
-    return compare_hosts(job, xmlDocGetRootElement(doc), &why) ||
+    return guest.xml == NULL || compare_hosts(job, &guest, &why) ||
            qm__refuse(error,
                       "%s uses the host CPU of %s and cannot keep running on "
                       "%s (%s): shut it down and use --offline",

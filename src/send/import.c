@@ -23,7 +23,7 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "ops/registry.h"
-#include "import-xml.h"
+#include "domain/edit/import-xml.h"
 #include "send.h"
 #include "target-host.h"
 #include "travel-xml.h"
@@ -340,7 +340,7 @@ look_at_host(importer *m)
 static bool
 check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
 {
-    const send_import_host host = {
+    const qm_import_host host = {
         .kvm = m->kvm,
         .vsock = access(VSOCK, R_OK | W_OK) == 0,
         .networks = (const char *const *) m->networks,
@@ -349,7 +349,7 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
     send_fit fit = {0};
     bool ok;
 
-    if (!send_import_fit(xml, &host, &mine, error) ||
+    if (!qm__import_fit(xml, &host, &mine, error) ||
         !send_fit_look(m->here, mine, false, qm__deadline_in(LOOK), &fit,
                        error))
         return false;
@@ -387,7 +387,7 @@ look_at_source(importer *m, char **ret_text, GError **error)
     if (code != 0)
         return qm__spawn_failed("virt-v2v", "read the source", code, why,
                                 error);
-    xml = send_import_guess(*ret_text, m->name);
+    xml = qm__import_guess(*ret_text, m->name);
     return check_fit(m, xml, &here, error);
 }
 

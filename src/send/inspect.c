@@ -11,7 +11,7 @@
 #include "config.h"
 #include <string.h>
 #include <libvirt/virterror.h>
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "source-file.h"
 
 #define MAX_CHAIN 200 /* images, as in libvirt */
@@ -133,20 +133,13 @@ inspect_image(const send_job *job, send_disk *image, GError **error)
 static bool
 check_secret(const send_host *host, const char *encryption, GError **error)
 {
-    g_autofree char *uuid = NULL, *usage = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    const xmlNode *element;
-    virSecretPtr secret;
+    bool by_uuid;
+    g_autofree char *name = qm__encryption_secret(encryption, &by_uuid);
+    virSecretPtr secret =
+        by_uuid ? virSecretLookupByUUIDString(host->conn, name)
+                : virSecretLookupByUsage(host->conn,
+                                         VIR_SECRET_USAGE_TYPE_VOLUME, name);
 
-    if (!qm__walk_parse(encryption, "a disk's encryption", &doc, error))
-        return false;
-    element = qm__walk_child(xmlDocGetRootElement(doc), "secret");
-    uuid = qm__walk_get(element, "uuid");
-    usage = qm__walk_get(element, "usage");
-    secret = uuid != NULL
-                 ? virSecretLookupByUUIDString(host->conn, uuid)
-                 : virSecretLookupByUsage(host->conn,
-                                          VIR_SECRET_USAGE_TYPE_VOLUME, usage);
     if (secret != NULL)
         return virSecretFree(secret) == 0;
     if (virGetLastErrorCode() != VIR_ERR_NO_SECRET)
@@ -154,7 +147,7 @@ check_secret(const send_host *host, const char *encryption, GError **error)
     return qm__refuse(error,
                       "%s does not have its LUKS secret %s: create it there "
                       "with virsh secret-define and secret-set-value",
-                      host->name, uuid != NULL ? uuid : usage);
+                      host->name, name);
 }
 
 bool

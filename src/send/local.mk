@@ -11,14 +11,10 @@ src_ops_libqmops_la_SOURCES += \
 	src/send/direct.c \
 	src/send/disk-header.c \
 	src/send/disk-header.h \
-	src/send/disk-schema.c \
-	src/send/disk-schema.h \
 	src/send/disk-users.c \
 	src/send/disk-users.h \
 	src/send/flush.c \
 	src/send/host-cpu.c \
-	src/send/import-xml.c \
-	src/send/import-xml.h \
 	src/send/import.c \
 	src/send/inspect.c \
 	src/send/memory.c \

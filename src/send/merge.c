@@ -12,7 +12,7 @@
 #include <libvirt/virterror.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "base/xml-walk.h"
+#include "domain/disks.h"
 #include "merge.h"
 
 #define LOOK_AGAIN (50 * 1000) /* µs */
@@ -24,28 +24,18 @@ look(const send_host *host, virDomainPtr domain, const char *target,
      char **ret_file, bool *ret_busy, GError **error)
 {
     g_autofree char *xml = send_domain_xml(host, domain, 0, error);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *n;
+    g_autoptr(qm_disk) disk = NULL;
 
-    if (xml == NULL || !qm__walk_parse(xml, "the VM's XML", &doc, error))
+    if (xml == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
-    for (n = root; n != NULL; n = qm__walk_next(root, n)) {
-        xmlNode *t =
-            qm__walk_is(n, "disk") ? qm__walk_child(n, "target") : NULL;
-
-        if (t != NULL && qm__walk_has(t, "dev", target))
-            break;
-    }
-    if (n == NULL || qm__walk_child(n, "source") == NULL) {
+    disk = qm__disk_named(xml, target);
+    if (disk == NULL || disk->source == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "the VM no longer has disk %s", target);
         return false;
     }
-    *ret_file = qm__walk_get(qm__walk_child(n, "source"), "file");
-    if (*ret_file == NULL) /* or the device */
-        *ret_file = qm__walk_get(qm__walk_child(n, "source"), "dev");
-    *ret_busy = qm__walk_child(n, "mirror") != NULL;
+    *ret_file = g_strdup(disk->path);
+    *ret_busy = disk->mirror != QM_MIRROR_NONE;
     return true;
 }
 

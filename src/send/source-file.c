@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "base/xml-walk.h"
+#include "virt/descriptions.h"
 #include "source-file.h"
 #include "volume.h"
 
@@ -69,16 +69,6 @@ read_local(const char *path, uint64_t offset, size_t length, send_file *file,
     return true;
 }
 
-/* The content of the first element of that name; "" if there is none. */
-static char *
-field(xmlNode *root, const char *name)
-{
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-        if (qm__walk_is(n, name))
-            return qm__walk_content(n);
-    return g_strdup("");
-}
-
 /* libvirt reports no inode numbers, but all names of an idle file have the same
  * size and change time.  Two files that are taken for one are only kept. */
 static bool
@@ -86,23 +76,16 @@ describe_volume(const send_host *host, virStorageVolPtr volume, send_file *file,
                 GError **error)
 {
     g_autofree char *xml = virStorageVolGetXMLDesc(volume, 0);
-    g_autofree char *size = NULL, *allocated = NULL, *changed = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_auto(qm_volume_description) v = qm__volume_describe(xml);
 
     if (xml == NULL)
         return send_failed(host, "querying a volume", error);
-    if (!qm__walk_parse(xml, "a volume", &doc, error))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    size = field(root, "physical");
-    allocated = field(root, "allocation");
-    changed = field(root, "ctime");
-    file->size = g_ascii_strtoull(size, NULL, 10);
-    file->allocated = MIN(g_ascii_strtoull(allocated, NULL, 10), file->size);
-    file->identity = qm__walk_has(root, "type", "block")
-                         ? field(root, "key")
-                         : g_strjoin(" ", size, changed, NULL);
+    file->size = v.size;
+    file->allocated = MIN(v.allocated, v.size);
+    file->identity = v.device_key != NULL
+                         ? g_strdup(v.device_key)
+                         : g_strdup_printf("%" G_GUINT64_FORMAT " %s", v.size,
+                                           v.ctime != NULL ? v.ctime : "");
     return true;
 }
 

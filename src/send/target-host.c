@@ -8,7 +8,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include "base/xml-walk.h"
+#include "virt/descriptions.h"
 #include "domain/cpu.h"
 #include "rating/host.h"
 #include "target-host.h"
@@ -173,16 +173,10 @@ send_fit_end(send_looking *l, send_fit *ret, GError **error)
 static char *
 uuid_of(virConnectPtr conn)
 {
-    char *text = virConnectGetCapabilities(conn);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *host = NULL, *uuid = NULL;
+    g_autofree char *text = virConnectGetCapabilities(conn);
+    g_auto(qm_capabilities) c = {0};
 
-    if (text != NULL && qm__walk_parse(text, "capabilities", &doc, NULL))
-        host = qm__walk_child(xmlDocGetRootElement(doc), "host");
-    if (host != NULL)
-        uuid = qm__walk_child(host, "uuid");
-    free(text);
-    return qm__walk_content(uuid);
+    return qm__capabilities_parse(text, &c, NULL) ? g_strdup(c.uuid) : NULL;
 }
 
 bool

@@ -6,128 +6,50 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
-#include "disk-schema.h"
+#include "domain/objects.h"
+#include "domain/disk-schema.h"
 #include "travel-xml.h"
 
 /* --- reading ------------------------------------------------------------- */
 
-static xmlNode *
-devices_of(xmlDoc *doc)
-{
-    return qm__walk_child(xmlDocGetRootElement(doc), "devices");
-}
-
-/* The first, or the one after @disk; NULL: no more. */
-static xmlNode *
-next_disk(xmlDoc *doc, xmlNode *disk)
-{
-    xmlNode *devices = devices_of(doc);
-
-    disk = disk != NULL ? disk->next
-                        : (devices != NULL ? devices->children : NULL);
-    while (disk != NULL && !qm__walk_is(disk, "disk"))
-        disk = disk->next;
-    return disk;
-}
-
-static char *
-child_get(const xmlNode *node, const char *child, const char *name)
-{
-    const xmlNode *n = node != NULL ? qm__walk_child(node, child) : NULL;
-
-    return n != NULL ? qm__walk_get(n, name) : NULL;
-}
-
-static bool
-is_hard_disk(const xmlNode *disk)
-{
-    g_autofree char *device = qm__walk_get(disk, "device");
-
-    return device == NULL || strcmp(device, "disk") == 0 ||
-           strcmp(device, "lun") == 0;
-}
-
 /* Of a file or device of its host; what QEMU reaches by itself is
  * "iscsi:iqn…/1", say.  NULL: nothing. */
 static char *
-path_of(const xmlNode *disk)
+path_of(const qm_disk *disk)
 {
-    g_autofree char *protocol = child_get(disk, "source", "protocol");
-    g_autofree char *name = child_get(disk, "source", "name");
-    char *file = child_get(disk, "source", "file");
-
-    if (file == NULL)
-        file = child_get(disk, "source", "dev");
-    if (file == NULL && protocol != NULL)
-        file = g_strconcat(protocol, ":", name != NULL ? name : "", NULL);
-    return file;
-}
-
-static bool
-is_device(const xmlNode *disk)
-{
-    return qm__walk_has(disk, "type", "block");
-}
-
-static bool
-is_network(const xmlNode *disk)
-{
-    return qm__walk_has(disk, "type", "network");
+    return disk->protocol != NULL
+               ? g_strconcat(disk->protocol, ":", disk->export, NULL)
+               : g_strdup(disk->path);
 }
 
 /* NULL: nothing. */
 static const char *
-obstacle(const xmlNode *disk, const char *path, const char *format)
+obstacle(const qm_disk *disk, const char *path, const char *format)
 {
-    if ((!qm__walk_has(disk, "type", "file") && !is_device(disk) &&
-         !is_network(disk)) ||
-        path == NULL)
+    if (path == NULL)
         return "is neither a file nor a device";
     if (strcmp(format, "raw") != 0 && strcmp(format, "qcow2") != 0)
         return "is neither raw nor qcow2";
-    if (qm__walk_has(disk, "device", "lun"))
+    if (disk->passthrough)
         return "passes SCSI commands through to a device";
-    if (qm__walk_child(disk, "shareable") != NULL)
+    if (disk->shareable)
         return "is shared with other VMs";
-    if (qm__walk_child(disk, "transient") != NULL)
+    if (disk->transient)
         return "is transient: what was written to it would be lost";
-    if (qm__walk_child(disk, "mirror") != NULL)
+    if (disk->mirror != QM_MIRROR_NONE)
         return "is being copied or merged by another block job";
     return NULL;
 }
 
-/* libvirt accepts it in <source> and next to it. */
-static char *
-encryption_of(const xmlNode *image)
-{
-    xmlNode *element =
-        qm__walk_child(qm__walk_child(image, "source"), "encryption");
-    g_autofree char *secret = NULL;
-
-    if (element == NULL)
-        element = qm__walk_child(image, "encryption");
-    if (element == NULL)
-        return NULL;
-    secret = qm__walk_text(element->doc, qm__walk_child(element, "secret"));
-    /* libvirt 9.0 cannot start a VM from an overlay that names no engine. */
-    return g_strdup_printf(
-        "<encryption format='luks' engine='qemu'>%s</encryption>", secret);
-}
-
-/* @node: a <disk> or a <backingStore>. */
 static bool
-read_image(xmlNode *node, send_disk *image, GError **error)
+read_image(const qm_disk *layer, send_disk *image, GError **error)
 {
-    g_autofree char *unknown = send_disk_unknown_part(node);
+    g_autofree char *unknown = qm__disk_unknown_part(layer);
     const char *why;
 
-    image->path = path_of(node);
-    image->format = child_get(
-        node, qm__walk_is(node, "disk") ? "driver" : "format", "type");
-    if (image->format == NULL)
-        image->format = g_strdup("raw");
-    why = obstacle(node, image->path, image->format);
+    image->path = path_of(layer);
+    image->format = g_strdup(layer->format != NULL ? layer->format : "raw");
+    why = obstacle(layer, image->path, image->format);
     if (why != NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s %s",
                     image->path != NULL ? image->path : "it", why);
@@ -140,22 +62,21 @@ read_image(xmlNode *node, send_disk *image, GError **error)
                     unknown);
         return false;
     }
-    image->network = is_network(node);
-    image->device = is_device(node) || image->network;
-    image->encryption = encryption_of(node);
+    image->network = !layer->local;
+    image->device = !layer->file;
+    image->encryption = g_strdup(layer->luks_xml);
     return true;
 }
 
 static bool
-read_chain(xmlNode *node, send_disk *d, GError **error)
+read_chain(const qm_disk *layer, send_disk *d, GError **error)
 {
-    for (send_disk *image = d; read_image(node, image, error);
+    for (send_disk *image = d; read_image(layer, image, error);
          image = image->backing) {
         d->needs_secret |= image->encryption != NULL;
-        node = qm__walk_child(node, "backingStore");
-        image->chain_ends =
-            node != NULL && qm__walk_child(node, "source") == NULL;
-        if (node == NULL || image->chain_ends)
+        image->chain_ends = layer->described && layer->backing == NULL;
+        layer = layer->backing;
+        if (layer == NULL)
             return true;
         image->backing = g_new0(send_disk, 1);
     }
@@ -163,12 +84,11 @@ read_chain(xmlNode *node, send_disk *d, GError **error)
 }
 
 static bool
-read_disk(xmlNode *disk, const char *vm, GPtrArray *disks, GError **error)
+read_disk(const qm_disk *disk, const char *vm, GPtrArray *disks, GError **error)
 {
-    g_autofree char *cache = child_get(disk, "driver", "cache");
     send_disk *d = g_new0(send_disk, 1);
 
-    d->target = child_get(disk, "target", "dev");
+    d->target = g_strdup(disk->target);
     if (!read_chain(disk, d, error)) {
         g_prefix_error(error, "disk %s of %s cannot be sent: ",
                        d->target != NULL ? d->target : "?", vm);
@@ -179,27 +99,24 @@ read_disk(xmlNode *disk, const char *vm, GPtrArray *disks, GError **error)
     d->overlay = d->device
                      ? g_strdup_printf(SEND_IMAGES "/%s-%s", vm, d->target)
                      : g_strdup(d->path);
-    d->fixed = qm__walk_child(disk, "readonly") != NULL;
-    d->ignores_flush = g_strcmp0(cache, "unsafe") == 0;
+    d->fixed = disk->read_only;
+    d->ignores_flush = disk->ignores_flush;
     g_ptr_array_add(disks, d);
     return true;
 }
 
 /* Disks that libvirt does not know would stay behind unnoticed. */
 static bool
-check_command_line(xmlDoc *doc, const char *vm, GError **error)
+check_command_line(const char *xml, const char *vm, GError **error)
 {
     static const char *const options[] = {
         "drive", "blockdev", "hda", "hdb", "hdc", "hdd", "snapshot", NULL};
-    const xmlNode *line =
-        qm__walk_child(xmlDocGetRootElement(doc), "commandline");
+    g_auto(GStrv) arguments = qm__domain_arguments(xml);
 
-    for (const xmlNode *n = line != NULL ? line->children : NULL; n != NULL;
-         n = n->next) {
-        g_autofree char *value =
-            qm__walk_is(n, "arg") ? qm__walk_get(n, "value") : NULL;
+    for (size_t i = 0; arguments[i] != NULL; i++) {
+        const char *value = arguments[i];
 
-        if (value != NULL && value[0] == '-' &&
+        if (value[0] == '-' &&
             g_strv_contains(options, value + strspn(value, "-"))) {
             g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                         "%s cannot be sent: it has %s in <qemu:commandline>: "
@@ -214,81 +131,43 @@ check_command_line(xmlDoc *doc, const char *vm, GError **error)
 bool
 send_xml_disks(const char *xml, GPtrArray *disks, GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *vm = NULL;
+    g_autofree char *vm = qm__object_name(xml);
+    g_autoptr(GPtrArray) all = NULL;
 
-    if (!qm__walk_parse(xml, "the VM's XML", &doc, error))
+    if (!qm__disks_parse(xml, &all, error))
         return false;
-    vm = qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
-    for (xmlNode *n = next_disk(doc, NULL); n != NULL; n = next_disk(doc, n))
-        if (is_hard_disk(n) && !read_disk(n, vm, disks, error))
+    for (guint i = 0; i < all->len; i++) {
+        const qm_disk *disk = all->pdata[i];
+
+        if (!disk->drive && !read_disk(disk, vm, disks, error))
             return false;
-    return check_command_line(doc, vm, error);
+    }
+    return check_command_line(xml, vm, error);
+}
+
+static bool
+has_medium(const qm_disk *disk)
+{
+    return disk->drive && disk->file && disk->path != NULL;
 }
 
 GStrv
 send_xml_media(const char *xml)
 {
     g_autoptr(GStrvBuilder) found = g_strv_builder_new();
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(GPtrArray) all = NULL;
 
-    if (qm__walk_parse(xml, "the VM's XML", &doc, NULL))
-        for (xmlNode *n = next_disk(doc, NULL); n != NULL;
-             n = next_disk(doc, n)) {
-            g_autofree char *path = child_get(n, "source", "file");
+    if (qm__disks_parse(xml, &all, NULL))
+        for (guint i = 0; i < all->len; i++) {
+            const qm_disk *disk = all->pdata[i];
 
-            if (!is_hard_disk(n) && path != NULL)
-                g_strv_builder_add(found, path);
+            if (has_medium(disk))
+                g_strv_builder_add(found, disk->path);
         }
     return g_strv_builder_end(found);
 }
 
 /* --- changing ------------------------------------------------------------ */
-
-static void
-set(xmlNode *node, const char *name, const char *value)
-{
-    if (xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
-}
-
-static xmlNode *
-add(xmlNode *parent, const char *name)
-{
-    xmlNode *node = xmlNewChild(parent, NULL, BAD_CAST name, NULL);
-
-    if (node == NULL)
-        g_error("out of memory");
-    return node;
-}
-
-static void
-add_encryption(xmlNode *source, const char *xml)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-
-    if (!qm__walk_parse(xml, "a disk's encryption", &doc, NULL) ||
-        xmlAddChild(source, xmlDocCopyNode(xmlDocGetRootElement(doc),
-                                           source->doc, 1)) == NULL)
-        g_error("out of memory"); /* encryption_of() has made the text */
-}
-
-/* <source> of overlay @n in @parent, and what kind of disk @disk is with it. */
-static void
-add_source(xmlNode *parent, const send_disk *d, const send_places *p,
-           unsigned n)
-{
-    g_autofree char *file =
-        p->there ? send_overlay_there(d, n) : send_overlay(d, n);
-    bool device = n == 0 && (p->there ? d->device_there : d->device);
-    const char *encryption = p->there ? d->encryption_there : d->encryption;
-    xmlNode *source = add(parent, "source");
-
-    set(parent, "type", device ? "block" : "file");
-    set(source, device ? "dev" : "file", file);
-    if (encryption != NULL)
-        add_encryption(source, encryption);
-}
 
 static const char *
 format_of(const send_disk *d, const send_places *p, unsigned n)
@@ -298,21 +177,23 @@ format_of(const send_disk *d, const send_places *p, unsigned n)
     return p->there && d->format_there != NULL ? d->format_there : d->format;
 }
 
-/* What lies below overlay @n.  All of it is named: libvirt need not look into
- * the files, which name those of the other host. */
-static void
-add_chain(xmlNode *parent, const send_disk *d, const send_places *p, unsigned n)
+/* Overlay @n, and if @described what is below it.  Then libvirt need not look
+ * into the files, which name those of the other host. */
+static qm_disk *
+chain_of(const send_disk *d, const send_places *p, unsigned n, bool described)
 {
-    while (n > 0 || d->keeps_backing) {
-        if (n > 0)
-            n--;
-        else
-            d = d->backing;
-        parent = add(parent, "backingStore");
-        set(add(parent, "format"), "type", format_of(d, p, n));
-        add_source(parent, d, p, n);
-    }
-    (void) add(parent, "backingStore");
+    qm_disk *l = qm__disk_new();
+
+    l->path = p->there ? send_overlay_there(d, n) : send_overlay(d, n);
+    l->device = n == 0 && (p->there ? d->device_there : d->device);
+    l->format = g_strdup(format_of(d, p, n));
+    l->luks_xml = g_strdup(p->there ? d->encryption_there : d->encryption);
+    l->described = described;
+    if (n > 0)
+        l->backing = chain_of(d, p, n - 1, true);
+    else if (described && d->keeps_backing)
+        l->backing = chain_of(d->backing, p, 0, true);
+    return l;
 }
 
 /* Its own, or an overlay?  A definition may have another disk by that name for
@@ -327,74 +208,37 @@ is_file_of(const send_disk *d, const char *file)
             g_str_has_prefix(file + length, ".quickmig"));
 }
 
-/* Unlinks the <backingStore> in which libvirt keeps the original description of
- * @path while overlays cover it; NULL: there is none. */
-static xmlNode *
-take_original(xmlNode *node, const char *path)
+/* libvirt keeps the original description of @path while overlays cover it. */
+static const qm_disk *
+find_original(const qm_disk *disk, const char *path)
 {
-    while ((node = qm__walk_child(node, "backingStore")) != NULL) {
-        g_autofree char *file = path_of(node);
+    while ((disk = disk->backing) != NULL) {
+        g_autofree char *file = path_of(disk);
 
         if (g_strcmp0(file, path) == 0)
             break;
     }
-    xmlUnlinkNode(node);
-    return node;
-}
-
-/* With its encryption, labels and backing chain.  Frees @original. */
-static void
-restore_original(xmlNode *disk, xmlNode *original)
-{
-    xmlNode *source = qm__walk_child(original, "source");
-    xmlNode *backing = qm__walk_child(original, "backingStore");
-
-    set(disk, "type", is_device(original) ? "block" : "file");
-    xmlUnlinkNode(source);
-    (void) xmlAddChild(disk, source); /* cannot fail within one document */
-    if (backing != NULL && qm__walk_child(backing, "source") != NULL) {
-        xmlUnlinkNode(backing);
-        (void) xmlAddChild(disk, backing);
-    }
-    xmlFreeNode(original);
+    return disk;
 }
 
 static void
-place_disk(xmlNode *disk, const send_disk *d, const send_places *p)
+place_disk(char **xml, const qm_disk *disk, const send_disk *d,
+           const send_places *p)
 {
-    static const char *const old[] = {"source", "backingStore", "mirror",
-                                      "auth", "encryption"};
     unsigned n = d->fixed ? 0 : p->rounds;
-    xmlNode *driver = qm__walk_child(disk, "driver");
+    bool merged = !p->there && n == 0;
     g_autofree char *now = path_of(disk);
-    xmlNode *original;
+    g_autoptr(qm_disk) chain = NULL;
+    const qm_disk *original = merged ? find_original(disk, d->path) : NULL;
 
-    if (!is_file_of(d, now) ||
-        (!p->there && n == 0 && strcmp(now, d->path) == 0))
+    if (!is_file_of(d, now) || (merged && strcmp(now, d->path) == 0))
         return; /* another one, or as it should be */
-    original = !p->there && n == 0 ? take_original(disk, d->path) : NULL;
-    for (size_t i = 0; i < G_N_ELEMENTS(old); i++)
-        qm__walk_drop(qm__walk_child(disk, old[i]));
-    set(driver != NULL ? driver : add(disk, "driver"), "type",
-        format_of(d, p, n));
-    if (original != NULL)
-        restore_original(disk, original);
-    else
-        add_source(disk, d, p, n);
-    if (n > 0 || (p->there && d->keeps_backing))
-        add_chain(disk, d, p, n);
-}
-
-static void
-place_medium(xmlNode *drive, const send_places *p)
-{
-    g_autofree char *path = child_get(drive, "source", "file");
-
-    if (path == NULL || p->missing == NULL ||
-        !g_strv_contains(p->missing, path))
+    if (original != NULL) {
+        qm__disk_uncover(xml, original, d->format);
         return;
-    qm__walk_drop(qm__walk_child(drive, "source"));
-    qm__walk_drop(qm__walk_child(drive, "backingStore"));
+    }
+    chain = chain_of(d, p, n, n > 0 || (p->there && d->keeps_backing));
+    qm__disk_relocate(xml, disk->target, chain);
 }
 
 static const send_disk *
@@ -417,56 +261,25 @@ send_is_sent(const GPtrArray *disks, const send_disk *disk)
     return sent != NULL && is_file_of(sent, disk->path);
 }
 
-const char *
-send_network(const char *const *networks, const char *name)
-{
-    size_t length = strlen(name);
-
-    for (size_t i = 0; networks != NULL && networks[i] != NULL; i++)
-        if (strncmp(networks[i], name, length) == 0 &&
-            networks[i][length] == '=')
-            return networks[i] + length + 1;
-    return name;
-}
-
-static void
-place_interface(xmlNode *interface, const send_places *p)
-{
-    static const char *const kinds[] = {"network", "bridge", "dev"};
-    xmlNode *source = qm__walk_child(interface, "source");
-
-    for (size_t i = 0; source != NULL && i < G_N_ELEMENTS(kinds); i++) {
-        g_autofree char *name = qm__walk_get(source, kinds[i]);
-
-        if (name != NULL && strcmp(send_network(p->networks, name), name) != 0)
-            set(source, kinds[i], send_network(p->networks, name));
-    }
-}
-
 bool
 send_xml_place(const char *xml, const send_places *places, char **ret_xml,
                GError **error)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *devices;
+    g_autoptr(GPtrArray) all = NULL;
 
-    if (!qm__walk_parse(xml, "the VM's XML", &doc, error))
+    if (!qm__disks_parse(xml, &all, error) ||
+        !qm__networks_rename(xml, places->networks, ret_xml, error))
         return false;
-    for (xmlNode *n = next_disk(doc, NULL); n != NULL; n = next_disk(doc, n)) {
-        g_autofree char *target = child_get(n, "target", "dev");
-        const send_disk *d = find_disk(places->disks, target);
+    for (guint i = 0; i < all->len; i++) {
+        const qm_disk *disk = all->pdata[i];
+        const send_disk *d = find_disk(places->disks, disk->target);
 
         if (d != NULL)
-            place_disk(n, d, places);
-        else if (!is_hard_disk(n))
-            place_medium(n, places);
+            place_disk(ret_xml, disk, d, places);
+        else if (has_medium(disk) && places->missing != NULL &&
+                 g_strv_contains(places->missing, disk->path))
+            qm__drive_eject(ret_xml, disk->target);
     }
-    devices = devices_of(doc);
-    for (xmlNode *n = devices != NULL ? devices->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, "interface"))
-            place_interface(n, places);
-    *ret_xml = qm__walk_text(doc, xmlDocGetRootElement(doc));
     return true;
 }
 
@@ -476,13 +289,12 @@ char *
 send_xml_checkpoint(const char *xml, const GPtrArray *disks, unsigned round)
 {
     GString *out = g_string_new("<domainsnapshot><disks>");
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autoptr(GPtrArray) all = NULL;
 
     /* libvirt takes those that are not named, too. */
-    if (qm__walk_parse(xml, "the VM's XML", &doc, NULL))
-        for (xmlNode *n = next_disk(doc, NULL); n != NULL;
-             n = next_disk(doc, n)) {
-            g_autofree char *target = child_get(n, "target", "dev");
+    if (qm__disks_parse(xml, &all, NULL))
+        for (guint i = 0; i < all->len; i++) {
+            const char *target = ((const qm_disk *) all->pdata[i])->target;
             const send_disk *d = find_disk(disks, target);
             g_autofree char *file =
                 d != NULL && !d->fixed ? send_overlay(d, round) : NULL;

@@ -8,6 +8,7 @@
  * thing is there.  Pure.
  */
 #include "send-note.h"
+#include "domain/edit/relocate.h"
 
 /* Where libvirt keeps disks that nobody has put elsewhere. */
 #define SEND_IMAGES "/var/lib/libvirt/images"
@@ -33,9 +34,6 @@ typedef struct {
 
 bool send_xml_place(const char *xml, const send_places *places, char **ret_xml,
                     GError **error);
-
-/* What "OLD=NEW" makes of the network @name; never NULL. */
-const char *send_network(const char *const *networks, const char *name);
 
 /* For a checkpoint: from now on the guest writes to overlay @round. */
 char *

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
-#include "base/xml-walk.h"
+#include "virt/descriptions.h"
 #include "volume.h"
 
 static void
@@ -24,24 +24,11 @@ free_pool(void *data)
 static char *
 directory_of(virStoragePoolPtr pool, bool *ret_devices)
 {
-    static const char *const kinds[] = {"dir", "fs", "netfs", "logical", NULL};
-    char *text = virStoragePoolGetXMLDesc(pool, 0);
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *type = NULL;
-    xmlNode *root, *target;
+    g_autofree char *xml = virStoragePoolGetXMLDesc(pool, 0);
+    qm_pool_description p = qm__pool_describe(xml);
 
-    if (text == NULL || !qm__walk_parse(text, "a storage pool", &doc, NULL)) {
-        free(text);
-        return NULL;
-    }
-    free(text);
-    root = xmlDocGetRootElement(doc);
-    type = qm__walk_get(root, "type");
-    target = qm__walk_child(root, "target");
-    if (type == NULL || !g_strv_contains(kinds, type) || target == NULL)
-        return NULL;
-    *ret_devices = strcmp(type, "logical") == 0;
-    return qm__walk_content(qm__walk_child(target, "path"));
+    *ret_devices = p.devices;
+    return p.dir;
 }
 
 static void
@@ -309,28 +296,17 @@ send_volume_drop(const send_host *host, const char *pool, const char *name,
 char *
 send_mark_of(const send_host *host, virStorageVolPtr volume, GError **error)
 {
-    char *text = virStorageVolGetXMLDesc(volume, 0);
-    g_autoptr(xmlDoc) doc = NULL;
-    char *mark = NULL;
+    g_autofree char *xml = virStorageVolGetXMLDesc(volume, 0);
+    g_auto(qm_volume_description) v = qm__volume_describe(xml);
 
-    if (text == NULL) {
+    if (xml == NULL)
         (void) send_failed(host, "querying a volume", error);
-        return NULL;
-    }
-    if (qm__walk_parse(text, "a volume", &doc, error)) {
-        xmlNode *root = xmlDocGetRootElement(doc), *n = root;
-
-        while (n != NULL && !qm__walk_is(n, "mtime"))
-            n = qm__walk_next(root, n);
-        mark = qm__walk_content(n);
-        if (mark == NULL)
-            g_set_error(
-                error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "libvirt on %s does not report a volume's modification time",
-                host->name);
-    }
-    free(text);
-    return mark;
+    else if (v.mtime == NULL)
+        g_set_error(
+            error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+            "libvirt on %s does not report a volume's modification time",
+            host->name);
+    return g_strdup(v.mtime);
 }
 
 char *

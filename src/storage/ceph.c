@@ -14,7 +14,7 @@
 #include <unistd.h>
 #include "base/bounded.h"
 #include "base/timeouts.h"
-#include "base/xml-walk.h"
+#include "base/xml-query.h"
 #include "ceph-internal.h"
 
 #define DEFAULT_CONFIG "/etc/ceph/ceph.conf"
@@ -303,11 +303,12 @@ qm__ceph_command(qm_ceph *c, const char *command, const char *what,
 }
 
 static uint64_t
-number_in(const xmlNode *stats, const char *name)
+number_in(const char *xml, unsigned pool, const char *name)
 {
-    g_autofree char *text = qm__walk_content(qm__walk_child(stats, name));
+    g_autofree char *path =
+        g_strdup_printf("(//pool[stats][name])[%u]/stats/%s", pool + 1, name);
 
-    return text != NULL ? g_ascii_strtoull(text, NULL, 10) : 0;
+    return qm__xml_query_number(xml, path);
 }
 
 bool
@@ -315,27 +316,21 @@ qm__ceph_space(qm_ceph *c, int64_t deadline, uint64_t *ret_size,
                uint64_t *ret_free)
 {
     g_autofree char *xml = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_auto(GStrv) pools = NULL;
 
     if (!qm__ceph_command(
             c, "{\"prefix\":\"df\",\"detail\":\"detail\",\"format\":\"xml\"}",
-            "reading its free space", deadline, &xml, NULL) ||
-        !qm__walk_parse(xml, "ceph df", &doc, NULL))
+            "reading its free space", deadline, &xml, NULL))
         return false;
-    root = xmlDocGetRootElement(doc);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        const xmlNode *stats =
-            qm__walk_is(n, "pool") ? qm__walk_child(n, "stats") : NULL;
-        g_autofree char *name =
-            stats != NULL ? qm__walk_content(qm__walk_child(n, "name")) : NULL;
+    pools = qm__xml_query_all(xml, "//pool[stats]/name");
+    for (unsigned i = 0; pools[i] != NULL; i++) {
         uint64_t stored, quota;
 
-        if (g_strcmp0(name, c->pool) != 0)
+        if (strcmp(pools[i], c->pool) != 0)
             continue;
-        stored = number_in(stats, "stored");
-        quota = number_in(stats, "quota_bytes");
-        *ret_size = stored + number_in(stats, "max_avail");
+        stored = number_in(xml, i, "stored");
+        quota = number_in(xml, i, "quota_bytes");
+        *ret_size = stored + number_in(xml, i, "max_avail");
         if (quota > 0)
             *ret_size = MIN(*ret_size, MAX(quota, stored));
         *ret_free = *ret_size - stored;

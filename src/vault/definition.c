@@ -163,7 +163,7 @@ qm__definition_digest(const qm_definition *d)
     if (d->sources[0] != '\0' &&
         qm__source_note_in(d->sources, strlen(d->sources), &note, NULL)) {
         for (guint i = 0; i < note->disks->len; i++) {
-            const qm_source *s = note->disks->pdata[i];
+            const qm_disk *s = note->disks->pdata[i];
 
             g_checksum_update(sum, (const guchar *) s->source, -1);
         }

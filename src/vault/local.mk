@@ -46,4 +46,6 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-storage.c \
 	src/vault/vault-storage.h \
 	src/vault/vault.c \
+	src/vault/vm-disks.c \
+	src/vault/vm-disks.h \
 	$(NULL)

@@ -19,8 +19,8 @@ qm__source_note_new(void)
 {
     qm_source_note *note = g_new0(qm_source_note, 1);
 
-    note->disks = g_ptr_array_new_with_free_func(qm__source_free);
-    note->added = g_ptr_array_new_with_free_func(qm__source_free);
+    note->disks = qm__disks_new();
+    note->added = qm__disks_new();
     note->devices = g_new0(char *, 1);
     note->direct = g_new0(char *, 1);
     note->checkpoints = g_new0(char *, 1);
@@ -53,22 +53,22 @@ static void
 disks_out(GKeyFile *file, const char *prefix, const GPtrArray *disks)
 {
     for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
+        const qm_disk *s = disks->pdata[i];
         g_autofree char *group = g_strconcat(prefix, s->target, NULL);
 
         g_key_file_set_string(file, group, "kind",
-                              s->kind == QM_SOURCE_SHARED ? "shared" : "host");
+                              s->place == QM_SOURCE_SHARED ? "shared" : "host");
         g_key_file_set_boolean(file, group, "local", s->local);
         g_key_file_set_boolean(file, group, "snapshot", s->snapshot);
         g_key_file_set_boolean(file, group, "shallow", s->shallow);
         g_key_file_set_string(file, group, "source", s->source);
-        g_key_file_set_string(file, group, "xml", s->disk);
+        g_key_file_set_string(file, group, "xml", s->chain_xml);
         if (s->proof != NULL)
             g_key_file_set_string(file, group, "proof", s->proof);
         if (s->sample != NULL)
             g_key_file_set_string(file, group, "sample", s->sample);
-        if (s->element != NULL)
-            g_key_file_set_string(file, group, "element", s->element);
+        if (s->adoptable != NULL)
+            g_key_file_set_string(file, group, "element", s->adoptable);
     }
 }
 
@@ -139,22 +139,29 @@ static bool
 disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
         GError **error)
 {
-    qm_source *s = g_new0(qm_source, 1);
+    const char *target = group + strlen(prefix);
+    char *xml = g_key_file_get_string(file, group, "xml", NULL);
+    qm_disk *s;
     g_autofree char *kind = g_key_file_get_string(file, group, "kind", NULL);
 
+    /* Whoever needs the layers reports XML that does not parse. */
+    if (xml == NULL || !qm__disk_parse(xml, target, &s, NULL)) {
+        s = qm__disk_new();
+        s->target = g_strdup(target);
+    }
     g_ptr_array_add(disks, s);
-    s->target = g_strdup(group + strlen(prefix));
+    g_free(s->source);
     s->source = g_key_file_get_string(file, group, "source", NULL);
-    s->disk = g_key_file_get_string(file, group, "xml", NULL);
+    s->chain_xml = xml;
     s->proof = g_key_file_get_string(file, group, "proof", NULL);
     s->sample = g_key_file_get_string(file, group, "sample", NULL);
-    s->element = g_key_file_get_string(file, group, "element", NULL);
+    s->adoptable = g_key_file_get_string(file, group, "element", NULL);
     s->local = g_key_file_get_boolean(file, group, "local", NULL);
     s->snapshot = g_key_file_get_boolean(file, group, "snapshot", NULL);
     s->shallow = g_key_file_get_boolean(file, group, "shallow", NULL);
-    s->kind =
+    s->place =
         g_strcmp0(kind, "shared") == 0 ? QM_SOURCE_SHARED : QM_SOURCE_HOST;
-    if (s->source != NULL && s->disk != NULL)
+    if (s->source != NULL && s->chain_xml != NULL)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
                 "the source entry for disk %s is incomplete", s->target);
@@ -228,11 +235,12 @@ qm__source_note_in(const char *text, size_t length, qm_source_note **ret,
 /* --- questions ----------------------------------------------------------- */
 
 static bool
-same_disk(const qm_source *a, const qm_source *b)
+same_disk(const qm_disk *a, const qm_disk *b)
 {
     return strcmp(a->target, b->target) == 0 &&
-           strcmp(a->source, b->source) == 0 && strcmp(a->disk, b->disk) == 0 &&
-           a->kind == b->kind && g_strcmp0(a->proof, b->proof) == 0 &&
+           strcmp(a->source, b->source) == 0 &&
+           strcmp(a->chain_xml, b->chain_xml) == 0 && a->place == b->place &&
+           g_strcmp0(a->proof, b->proof) == 0 &&
            g_strcmp0(a->sample, b->sample) == 0;
 }
 
@@ -296,13 +304,13 @@ qm__source_note_empty(const qm_source_note *note)
            note->memory == 0 && note->sized.memory == 0;
 }
 
-const qm_source *
+const qm_disk *
 qm__source_note_bound(const qm_source_note *note, uint32_t node_id)
 {
     for (guint i = 0; i < note->disks->len; i++) {
-        const qm_source *s = note->disks->pdata[i];
+        const qm_disk *s = note->disks->pdata[i];
 
-        if (s->kind == QM_SOURCE_HOST && note->node_id != node_id)
+        if (s->place == QM_SOURCE_HOST && note->node_id != node_id)
             return s;
     }
     return NULL;
@@ -318,7 +326,7 @@ quote(const char *name)
 }
 
 char *
-qm__source_remedy(const qm_source *source, const char *vm)
+qm__source_remedy(const qm_disk *source, const char *vm)
 {
     g_autofree char *name = quote(vm);
 
@@ -331,7 +339,7 @@ qm__source_remedy(const qm_source *source, const char *vm)
 }
 
 char *
-qm__source_added_remedy(const qm_source *source, const char *vm)
+qm__source_added_remedy(const qm_disk *source, const char *vm)
 {
     g_autofree char *name = quote(vm);
     g_autofree char *lun = qm__source_lun(source);
@@ -340,7 +348,7 @@ qm__source_added_remedy(const qm_source *source, const char *vm)
         return g_strdup_printf("virsh detach-disk %s %s --live && quickmig "
                                "attach %s --disk %s",
                                name, source->target, name, lun);
-    if (source->kind == QM_SOURCE_SHARED)
+    if (source->place == QM_SOURCE_SHARED)
         return g_strdup_printf("quickmig vault edit %s --from-running", name);
     return g_strdup_printf("virsh detach-disk %s %s --live", name,
                            source->target);

@@ -21,8 +21,8 @@ typedef struct {
 } qm_vm_size;
 
 typedef struct {
-    GPtrArray *disks;  /* qm_source; empty: all are as the XML says */
-    GPtrArray *added;  /* qm_source: attached past quickmig; of this
+    GPtrArray *disks;  /* qm_disk; empty: all are as the XML says */
+    GPtrArray *added;  /* qm_disk: attached past quickmig; of this
                           generation only, as the next: */
     GStrv devices;     /* other changes, a line each; never NULL */
     GStrv direct;      /* the XML's iSCSI disks that have no gate in generation
@@ -60,7 +60,7 @@ bool qm__source_note_in(const char *text, size_t length, qm_source_note **ret,
 /* The same disks in the same places? */
 bool qm__source_note_same(const qm_source_note *a, const qm_source_note *b);
 /* The first disk that a start on @node_id cannot have as it is; NULL: none. */
-const qm_source *
+const qm_disk *
 qm__source_note_bound(const qm_source_note *note, uint32_t node_id);
 
 /* Nothing to note? */
@@ -68,9 +68,9 @@ bool qm__source_note_empty(const qm_source_note *note);
 
 /* What brings its data back to where every node has them, in few words; the
  * caller frees. */
-char *qm__source_remedy(const qm_source *source, const char *vm);
+char *qm__source_remedy(const qm_disk *source, const char *vm);
 /* The same for one that was attached past quickmig. */
-char *qm__source_added_remedy(const qm_source *source, const char *vm);
+char *qm__source_added_remedy(const qm_disk *source, const char *vm);
 
 /* Never NULL. */
 bool

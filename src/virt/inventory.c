@@ -13,7 +13,7 @@
 #include "base/bounded.h"
 #include "domain/scratch.h"
 #include "inventory.h"
-#include "base/xml-walk.h"
+#include "descriptions.h"
 
 #define DEFAULT_URI "qemu:///system"
 
@@ -75,22 +75,11 @@ silent(void *opaque, virErrorPtr error)
 static void
 read_cpu_model(virConnectPtr conn, qm_inventory *found)
 {
-    char *text = virConnectGetCapabilities(conn);
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    g_autofree char *text = virConnectGetCapabilities(conn);
+    g_auto(qm_capabilities) c = {0};
 
-    if (text != NULL && qm__walk_parse(text, "capabilities", &doc, NULL)) {
-        root = xmlDocGetRootElement(doc);
-        for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-            if (qm__walk_is(n, "model") && n->parent != NULL &&
-                qm__walk_is(n->parent, "cpu") && found->cpu_model == NULL) {
-                xmlChar *model = xmlNodeGetContent(n);
-
-                found->cpu_model = g_strdup((const char *) model);
-                xmlFree(model);
-            }
-    }
-    free(text);
+    if (qm__capabilities_parse(text, &c, NULL))
+        found->cpu_model = g_strdup(c.cpu_model);
 }
 
 static bool

@@ -5,9 +5,13 @@
 src_libqmcore_la_SOURCES += \
 	src/virt/agent-reply.c \
 	src/virt/agent-reply.h \
+	src/virt/catalog.c \
+	src/virt/catalog.h \
 	src/virt/converge.c \
 	src/virt/converge.h \
 	src/virt/cpu-baseline.c \
+	src/virt/descriptions.c \
+	src/virt/descriptions.h \
 	src/virt/disk-host.c \
 	src/virt/disk-host.h \
 	src/virt/disk-stand-in.c \
@@ -22,12 +26,12 @@ src_libqmcore_la_SOURCES += \
 	src/virt/live.h \
 	src/virt/pools.c \
 	src/virt/pools.h \
-	src/virt/stall.c \
-	src/virt/stall.h \
 	src/virt/qemu-locks.c \
 	src/virt/qemu-locks.h \
 	src/virt/remote-disks.c \
 	src/virt/remote-disks.h \
+	src/virt/stall.c \
+	src/virt/stall.h \
 	src/virt/state-file.c \
 	src/virt/state-file.h \
 	src/virt/throttle-plan.c \

@@ -10,6 +10,7 @@
 #include "base/xml-walk.h"
 #include "pools.h"
 #include "vm-internal.h"
+#include "descriptions.h"
 
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStoragePool, virStoragePoolFree)
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStorageVol, virStorageVolFree)
@@ -18,10 +19,10 @@ static bool
 is_directory(virStoragePoolPtr pool)
 {
     g_autofree char *xml = virStoragePoolGetXMLDesc(pool, 0);
-    g_autoptr(xmlDoc) doc = NULL;
+    qm_pool_description p = qm__pool_describe(xml);
 
-    return xml != NULL && qm__walk_parse(xml, "a pool's XML", &doc, NULL) &&
-           qm__walk_has(xmlDocGetRootElement(doc), "type", "dir");
+    g_free(p.dir);
+    return p.startable;
 }
 
 static void

@@ -10,21 +10,16 @@
 #include "vm-internal.h"
 #include "vm-room.h"
 
-/* NULL: it is not on a shared file system. */
-static char *
-remote_path(const qm_disk_host *host, const xmlNode *source)
+/* A deleted ISO image must not pause a guest.  Gives a volume its path. */
+static bool
+is_remote(const qm_disk_host *host, qm_disk *d)
 {
-    g_autofree char *path = qm__walk_get(source, "file");
-    g_autofree char *pool = qm__walk_get(source, "pool");
-    g_autofree char *volume = qm__walk_get(source, "volume");
     g_autoptr(qm_mount) mount = NULL;
 
-    if (path == NULL && pool != NULL && volume != NULL &&
-        !host->volume_path(host, pool, volume, &path, NULL))
-        return NULL;
-    if (path != NULL)
-        mount = qm__remote_mount(path);
-    return mount != NULL ? g_steal_pointer(&path) : NULL;
+    if (!d->drive && !d->device && qm__disk_resolve(d, host, NULL) &&
+        d->path != NULL)
+        mount = qm__remote_mount(d->path);
+    return mount != NULL;
 }
 
 static bool
@@ -37,58 +32,39 @@ is_on_nfs(char *path)
     return mounts->len > 0;
 }
 
-/* Their <disk> elements.  A deleted ISO image must not pause a guest.  @paths
- * gets their files. */
-static GPtrArray *
-find_disks(xmlDoc *doc, const char *uri, int64_t deadline, GPtrArray *paths)
+/* Those on a shared file system. */
+static bool
+find_disks(const char *xml, const char *uri, int64_t deadline, GPtrArray **ret,
+           GError **error)
 {
-    xmlNode *devices = qm__walk_child(xmlDocGetRootElement(doc), "devices");
     qm_disk_host host = qm__disk_host(uri, deadline);
-    GPtrArray *disks = g_ptr_array_new();
 
-    for (xmlNode *n = xmlFirstElementChild(devices); n != NULL;
-         n = xmlNextElementSibling(n)) {
-        const xmlNode *source = qm__walk_child(n, "source");
-        char *path;
-
-        if (qm__walk_is(n, "disk") && !qm__walk_has(n, "device", "cdrom") &&
-            !qm__walk_has(n, "device", "floppy") && source != NULL &&
-            (path = remote_path(&host, source)) != NULL) {
-            g_ptr_array_add(disks, n);
-            g_ptr_array_add(paths, path);
-        }
-    }
-    return disks;
+    if (!qm__disks_parse(xml, ret, error))
+        return false;
+    for (guint i = (*ret)->len; i-- > 0;)
+        if (!is_remote(&host, (*ret)->pdata[i]))
+            g_ptr_array_remove_index(*ret, i);
+    return true;
 }
 
 char *
 qm__remote_disks_pause_on_error(const char *uri, const char *xml,
                                 int64_t deadline)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) disks = NULL;
+    char *changed = NULL;
 
-    if (!qm__walk_parse(xml, "the domain XML", &doc, NULL))
+    if (!find_disks(xml, uri, deadline, &disks, NULL))
         return NULL; /* libvirt will report it */
-    disks = find_disks(doc, uri, deadline, paths);
     for (guint i = 0; i < disks->len; i++) {
-        xmlNode *driver = qm__error_policy_add(disks->pdata[i]);
+        const qm_disk *d = disks->pdata[i];
+        g_autofree char *last = changed;
 
         /* Other file systems may not support O_DIRECT. */
-        if (is_on_nfs(paths->pdata[i]))
-            qm__error_policy_bypass_cache(driver);
+        changed = qm__disk_pause_on_error(last != NULL ? last : xml, d->target,
+                                          is_on_nfs(d->path));
     }
-    return disks->len > 0 ? qm__walk_text(doc, xmlDocGetRootElement(doc))
-                          : NULL;
-}
-
-static bool
-has_cache_mode(const xmlNode *disk, const char *mode)
-{
-    const xmlNode *driver = qm__walk_child(disk, "driver");
-
-    return driver != NULL && qm__walk_has(driver, "cache", mode);
+    return changed;
 }
 
 bool
@@ -96,30 +72,22 @@ qm__vm_remote_disks(qm_vm *vm, int64_t deadline, qm_remote_disks *ret,
                     GError **error)
 {
     g_autofree char *xml = NULL, *names = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    g_autoptr(GPtrArray) paths = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) disks = NULL;
     g_auto(GStrv) failed = NULL;
     guint n_failed = 0;
 
     if (!qm__vm_failed_disks(vm, deadline, &names, error) ||
         !qm__vm_live_xml(vm, deadline, &xml, error) ||
-        !qm__walk_parse(xml, "the domain XML", &doc, error))
+        !find_disks(xml, vm->uri, deadline, &disks, error))
         return false;
     failed = g_strsplit(names != NULL ? names : "", ", ", 0);
-    disks = find_disks(doc, vm->uri, deadline, paths);
     *ret = (qm_remote_disks){0};
     for (guint i = 0; i < disks->len; i++) {
-        const xmlNode *disk = disks->pdata[i];
-        g_autofree char *name =
-            qm__walk_get(qm__walk_child(disk, "target"), "dev");
+        const qm_disk *d = disks->pdata[i];
 
-        n_failed += g_strv_contains((const char *const *) failed, name);
-        if (qm__walk_child(disk, "readonly") != NULL)
-            continue;
-        ret->cached |= !has_cache_mode(disk, "none") &&
-                       !has_cache_mode(disk, "directsync");
-        ret->unflushed |= has_cache_mode(disk, "unsafe");
+        n_failed += g_strv_contains((const char *const *) failed, d->target);
+        ret->cached |= d->writable && !d->direct_io;
+        ret->unflushed |= d->writable && d->ignores_flush;
     }
     ret->failed = n_failed > 0 && n_failed == g_strv_length(failed);
     return true;

@@ -3,7 +3,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include "base/xml-walk.h"
+#include "domain/disks.h"
 #include "vm-busy.h"
 #include "vm-internal.h"
 
@@ -112,19 +112,14 @@ static void
 for_disks(const char *xml, bool (*each)(virDomainPtr, const char *, void *),
           virDomainPtr domain, void *opaque)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *n;
+    g_autoptr(GPtrArray) disks = NULL;
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
+    if (!qm__disks_parse(xml, &disks, NULL))
         return;
-    root = xmlDocGetRootElement(doc);
-    for (n = root; n != NULL; n = qm__walk_next(root, n)) {
-        xmlNode *target =
-            qm__walk_is(n, "disk") ? qm__walk_child(n, "target") : NULL;
-        g_autofree char *dev =
-            target != NULL ? qm__walk_get(target, "dev") : NULL;
+    for (guint i = 0; i < disks->len; i++) {
+        const qm_disk *d = disks->pdata[i];
 
-        if (dev != NULL && !each(domain, dev, opaque))
+        if (d->target != NULL && !each(domain, d->target, opaque))
             return;
     }
 }

@@ -137,7 +137,7 @@ add_live(GString *text, const char *xml)
     if (!qm__sources_read(xml, &sources, NULL))
         return false;
     for (guint i = 0; i < sources->len; i++) {
-        const qm_source *s = sources->pdata[i];
+        const qm_disk *s = sources->pdata[i];
 
         g_string_append_printf(text, "%s %s %d\n", s->target, s->source,
                                s->merging);

@@ -8,6 +8,7 @@
  * libvirt has none of these domains.
  */
 #include "vm.h"
+#include "domain/disks.h"
 
 /* @device: its XML. */
 bool
@@ -16,5 +17,9 @@ qm__vm_attach(qm_vm *vm, const char *device, int64_t deadline, GError **error);
  * look at the domain's XML. */
 bool
 qm__vm_detach(qm_vm *vm, const char *device, int64_t deadline, GError **error);
+
+/* Disk @target of the running domain; *@ret NULL: it has none. */
+bool qm__vm_disk(qm_vm *vm, const char *target, int64_t deadline, qm_disk **ret,
+                 GError **error);
 
 #endif

@@ -9,13 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
-#include <libxml/parser.h>
-#include <libxml/xpath.h>
 #include <uuid/uuid.h>
 #include "vm-host.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
 #include "base/url.h"
+#include "base/xml-query.h"
 
 #define SECRET_MAX 4096 /* bytes; CHAP takes far less */
 
@@ -59,25 +58,10 @@ parse_label(const char *text, uid_t *ret_uid, gid_t *ret_gid)
 static bool
 find_label(const char *capabilities, uid_t *ret_uid, gid_t *ret_gid)
 {
-    static const char path[] =
-        "string(/capabilities/host/secmodel[model='dac']/baselabel[1])";
-    xmlDocPtr doc = xmlReadMemory(
-        capabilities, (int) strlen(capabilities), "capabilities.xml", NULL,
-        XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
-    xmlXPathContextPtr context = NULL;
-    xmlXPathObjectPtr found = NULL;
-    bool ok;
+    g_autofree char *label = qm__xml_query(
+        capabilities, "/capabilities/host/secmodel[model='dac']/baselabel");
 
-    if (doc != NULL)
-        context = xmlXPathNewContext(doc);
-    if (context != NULL)
-        found = xmlXPathEval(BAD_CAST path, context);
-    ok = found != NULL && found->stringval != NULL &&
-         parse_label((const char *) found->stringval, ret_uid, ret_gid);
-    xmlXPathFreeObject(found);
-    xmlXPathFreeContext(context);
-    xmlFreeDoc(doc);
-    return ok;
+    return label != NULL && parse_label(label, ret_uid, ret_gid);
 }
 
 bool

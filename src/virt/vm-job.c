@@ -13,10 +13,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
-#include <libxml/parser.h>
-#include <libxml/xpath.h>
 #include "vm-internal.h"
 #include "base/timeouts.h"
+#include "domain/disks.h"
 
 #define ABORT_AT_MOST QM_S
 
@@ -126,48 +125,28 @@ job_begin(qm_vm *vm, const char *what,
  * is.  `manual`: somebody else looks after this disk.  That is what makes
  * libvirt leave the domain suspended. */
 static bool
-add_disk(xmlNodePtr disk, GString *out)
+add_disk(const qm_disk *disk, GString *out)
 {
     g_autofree char *safe = NULL;
-    xmlNodePtr n;
-    xmlChar *kind = xmlGetNoNsProp(disk, BAD_CAST "device"), *dev = NULL;
-    bool real = kind == NULL || xmlStrEqual(kind, BAD_CAST "disk") ||
-                xmlStrEqual(kind, BAD_CAST "lun");
 
-    xmlFree(kind);
-    for (n = disk->children; n != NULL && dev == NULL; n = n->next)
-        if (xmlStrEqual(n->name, BAD_CAST "target"))
-            dev = xmlGetNoNsProp(n, BAD_CAST "dev");
-    if (dev == NULL)
+    if (disk->target == NULL)
         return false;
-    safe = g_markup_escape_text((const char *) dev, -1);
-    xmlFree(dev);
+    safe = g_markup_escape_text(disk->target, -1);
     g_string_append_printf(out, "<disk name='%s' snapshot='%s'/>", safe,
-                           real ? "manual" : "no");
-    return real;
+                           disk->drive ? "no" : "manual");
+    return !disk->drive;
 }
 
 /* @out gets an entry a disk; returns how many are `manual`. */
 static unsigned
 add_disks(const char *domain_xml, GString *out)
 {
-    xmlDocPtr doc = xmlReadMemory(
-        domain_xml, (int) strlen(domain_xml), "domain.xml", NULL,
-        XML_PARSE_NONET | XML_PARSE_NOERROR | XML_PARSE_NOWARNING);
-    xmlXPathContextPtr context = NULL;
-    xmlXPathObjectPtr found = NULL;
+    g_autoptr(GPtrArray) disks = NULL;
     unsigned manual = 0;
 
-    if (doc != NULL)
-        context = xmlXPathNewContext(doc);
-    if (context != NULL)
-        found = xmlXPathEval(BAD_CAST "/domain/devices/disk", context);
-    if (found != NULL && found->nodesetval != NULL)
-        for (int i = 0; i < found->nodesetval->nodeNr; i++)
-            manual += add_disk(found->nodesetval->nodeTab[i], out);
-    xmlXPathFreeObject(found);
-    xmlXPathFreeContext(context);
-    xmlFreeDoc(doc);
+    if (qm__disks_parse(domain_xml, &disks, NULL))
+        for (guint i = 0; i < disks->len; i++)
+            manual += add_disk(disks->pdata[i], out);
     return manual;
 }
 

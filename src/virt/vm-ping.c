@@ -10,10 +10,9 @@
 #include <string.h>
 #include <json-glib/json-glib.h>
 #include "base/timeouts.h"
-#include "base/xml-walk.h"
-#include "vm-busy.h"
 #include "vm-internal.h"
 #include "vm-ping.h"
+#include "vm-devices.h"
 
 #define WHAT       "checking a disk"
 #define POLL_FIRST (2 * QM_MS)
@@ -26,20 +25,6 @@ command(qm_vm *vm, const char *text, int64_t deadline, char **ret_reply,
     static const qm__vm_op op = {WHAT, qm__vm_run_monitor, true};
 
     return qm__vm_query(vm, &op, text, deadline, ret_reply, NULL, error);
-}
-
-static char *
-alias_of(xmlNode *root, const char *target)
-{
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        xmlNode *name =
-            qm__walk_is(n, "disk") ? qm__walk_child(n, "target") : NULL;
-
-        if (name != NULL && qm__walk_has(name, "dev", target) &&
-            qm__walk_child(n, "alias") != NULL)
-            return qm__walk_get(qm__walk_child(n, "alias"), "name");
-    }
-    return NULL;
 }
 
 static JsonObject *
@@ -114,16 +99,14 @@ bool
 qm__vm_ping_disk(qm_vm *vm, const char *target, int64_t until, int64_t deadline,
                  bool *ret_answered, GError **error)
 {
-    g_autofree char *xml = NULL, *alias = NULL, *device = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *device = NULL;
+    g_autoptr(qm_disk) disk = NULL;
     int64_t before, now;
 
-    if (!qm__vm_live_xml(vm, deadline, &xml, error) ||
-        !qm__walk_parse(xml, "the domain's XML", &doc, error))
-        return false;
-    alias = alias_of(xmlDocGetRootElement(doc), target);
-    if (!count_reads(vm, alias != NULL ? alias : target, deadline, &device,
-                     &before, error) ||
+    if (!qm__vm_disk(vm, target, deadline, &disk, error) ||
+        !count_reads(vm,
+                     disk != NULL && disk->alias != NULL ? disk->alias : target,
+                     deadline, &device, &before, error) ||
         !start_read(vm, device, deadline, error))
         return false;
     for (gulong pause = POLL_FIRST;; pause = MIN(2 * pause, POLL_LAST)) {

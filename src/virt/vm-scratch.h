@@ -16,7 +16,7 @@ qm__vm_rehearse(qm_vm *vm, const char *xml, int64_t deadline, GError **error);
 /* Removes the scratch domains that a killed process or libvirtd has left. */
 bool qm__vm_sweep_scratch(qm_vm *vm, int64_t deadline, GError **error);
 
-/* Has the QEMU of the domain @xml open the network disks @layers (qm_layer),
+/* Has the QEMU of the domain @xml open the network disks @layers (qm_disk),
  * read-only, with libvirt's secrets.  BUSY: other probes took too long. */
 bool qm__probe_disks(const char *uri, const char *xml, const GPtrArray *layers,
                      int64_t deadline, GError **error);

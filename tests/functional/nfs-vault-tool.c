@@ -175,7 +175,7 @@ mtime(const char *file, const char *b)
 {
     const qm_disk_host host = {.deadline = SOON};
     g_autofree char *path = g_strdup(b);
-    const qm_layer layer = {.path = path, .name = path};
+    const qm_disk layer = {.path = path, .name = path};
 
     for (time_t t = 1000; t < 1003; t++) {
         const struct timespec times[] = {{t, 0}, {t, 0}};

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <cmocka.h>
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 
 #define DISK                                                                   \
     "<disk type='network' device='disk'><source protocol='iscsi' "             \
@@ -136,7 +136,7 @@ reads_the_hardware(void **state)
                 DISK "<interface type='bridge'><source bridge='br0'/>"
                      "<mac address='52:54:00:00:00:01'/><model type='virtio'/>"
                      "</interface>");
-    const qm_hw_disk *disk = h->disks->pdata[0];
+    const qm_disk *disk = h->disks->pdata[0];
     const qm_hw_nic *nic = h->nics->pdata[0];
 
     assert_string_equal(h->name, "web");

@@ -15,7 +15,7 @@
 
 static qm_disk_host host;
 
-static qm_layer *
+static qm_disk *
 layer(void)
 {
     g_autofree char *path = in_scratch("@/disk");
@@ -40,7 +40,7 @@ poke(uint64_t offset, const void *data, size_t length)
 static void
 detects_byte(qm_fingerprint *print, uint64_t offset)
 {
-    g_autoptr(qm_layer) l = layer();
+    g_autoptr(qm_disk) l = layer();
 
     CHECK_OK(qm__fingerprint_take(l, &host, print, &err));
     poke(offset, "x", 1);
@@ -102,7 +102,7 @@ file_metadata(void **state)
         {"cp disk new && mv new disk", true, true, false},
         {"touch disk", true, false, false},
     };
-    g_autoptr(qm_layer) l = layer();
+    g_autoptr(qm_disk) l = layer();
 
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
         qm_fingerprint print = {.backing = rows[i].backing};
@@ -119,7 +119,7 @@ file_metadata(void **state)
 static void
 template_on_each_node(void **state)
 {
-    g_autoptr(qm_layer) l = layer();
+    g_autoptr(qm_disk) l = layer();
     qm_fingerprint print = {.backing = true};
 
     sh("truncate -s 1G disk");
@@ -138,17 +138,17 @@ template_on_each_node(void **state)
 static void
 chain_is(const char *format, const char *expected)
 {
-    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autoptr(GPtrArray) layers = qm__disks_new();
     g_autoptr(GString) found = g_string_new(NULL);
     g_autofree char *names = in_scratch(expected);
-    qm_layer *top = layer();
+    qm_disk *top = layer();
 
     top->format = g_strdup(format);
     g_ptr_array_add(layers, top);
     qm__disk_complete_chains(layers, &host);
     for (guint i = 1; i < layers->len; i++)
         g_string_append_printf(found, "%s ",
-                               ((qm_layer *) layers->pdata[i])->path);
+                               ((qm_disk *) layers->pdata[i])->path);
     assert_string_equal(found->str, names);
 }
 
@@ -170,7 +170,7 @@ static void
 stored_format(void **state)
 {
     g_autoptr(qm_fingerprints) all = qm__fingerprints_new();
-    g_autoptr(qm_layer) l = layer();
+    g_autoptr(qm_disk) l = layer();
     qm_fingerprint *print = qm__fingerprints_entry(all, l);
     g_autofree char *hash = NULL;
     g_autoptr(GBytes) data = NULL;

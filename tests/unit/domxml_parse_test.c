@@ -451,8 +451,8 @@ devices_are_found(void **state)
         "</devices></domain>",
         &d, &err));
     assert_int_equal(d->devices->len, 1);
-    assert_string_equal(((qm_device *) d->devices->pdata[0])->target, "vda");
-    assert_string_equal(((qm_device *) d->devices->pdata[0])->path, "/dev/a");
+    assert_string_equal(((qm_disk *) d->devices->pdata[0])->target, "vda");
+    assert_string_equal(((qm_disk *) d->devices->pdata[0])->path, "/dev/a");
     assert_int_equal(d->disks->len, 0);
 }
 

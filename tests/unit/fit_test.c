@@ -28,7 +28,7 @@
 #define MEMORY(address, now) FITTED(WAS("graphics 0", address, now))
 
 static bool
-is_missing(const qm_layer *medium, void *opaque)
+is_missing(const qm_disk *medium, void *opaque)
 {
     return strstr(medium->name, "missing") != NULL;
 }

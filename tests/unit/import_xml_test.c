@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "send/import-xml.h"
+#include "domain/edit/import-xml.h"
 #include "unit.h"
 
 #define SAID(nics)                                                             \
@@ -20,11 +20,10 @@ static const char *const map[] = {"lan=br0", "VM Network=guests", NULL};
 static char *
 fit(const char *xml, bool kvm)
 {
-    const send_import_host here = {
-        .kvm = kvm, .networks = networks, .map = map};
+    const qm_import_host here = {.kvm = kvm, .networks = networks, .map = map};
     char *made = NULL;
 
-    CHECK_OK(send_import_fit(xml, &here, &made, &err));
+    CHECK_OK(qm__import_fit(xml, &here, &made, &err));
     return made;
 }
 
@@ -38,7 +37,7 @@ has(const char *xml, const char *what)
 static void
 test_guess(void **state)
 {
-    g_autofree char *xml = send_import_guess(
+    g_autofree char *xml = qm__import_guess(
         SAID("\tBridge \"lan\" mac: 52:54:00:01:02:03 [vmxnet3]\n"
              "\tNetwork \"VM Network\"\n\tBridge \"a \"b\" & c\""),
         "a<b");
@@ -59,10 +58,10 @@ test_vsock(void **state)
                               "model='virtio'/><console/></devices></domain>";
 
     for (int i = 0; i < 2; i++) {
-        const send_import_host here = {.vsock = i == 1, .networks = networks};
+        const qm_import_host here = {.vsock = i == 1, .networks = networks};
         g_autofree char *made = NULL;
 
-        CHECK_OK(send_import_fit(xml, &here, &made, &err));
+        CHECK_OK(qm__import_fit(xml, &here, &made, &err));
         assert_int_equal(strstr(made, "<vsock") != NULL, i == 1);
         has(made, "<console/>");
     }
@@ -76,7 +75,7 @@ test_guess_nothing(void **state)
                                        "\nNICs:\nBridge \"", "memory: much"};
 
     for (size_t i = 0; i < G_N_ELEMENTS(said); i++) {
-        g_autofree char *xml = send_import_guess(said[i], "vm1");
+        g_autofree char *xml = qm__import_guess(said[i], "vm1");
         g_autofree char *made = fit(xml, true);
 
         has(made, "<vcpu>");
@@ -108,10 +107,10 @@ test_fit(void **state)
 static void
 test_no_xml(void **state)
 {
-    const send_import_host here = {.networks = networks};
+    const qm_import_host here = {.networks = networks};
     char *made = NULL;
 
-    CHECK_FAILS(send_import_fit("<domain", &here, &made, &err),
+    CHECK_FAILS(qm__import_fit("<domain", &here, &made, &err),
                 QM_ERROR_CORRUPT);
     assert_null(made);
 }

@@ -7,10 +7,11 @@
 #include "config.h"
 #include <string.h>
 #include <quickmig/names.h>
-#include "domain/layers.h"
+#include "domain/disks.h"
 #include "domain/machine-type.h"
 #include "domain/scratch.h"
 #include "unit.h"
+#include "vault/vm-disks.h"
 
 #define UUID       "20f401fb-b88f-41c7-9b9b-a5dfac7b1db0"
 #define DEVICES(x) "<devices>" x "</devices>"
@@ -161,14 +162,13 @@ a_probe_has_only_network_disks(void **state)
         "<source file='/ejected'/></disk></devices></domain>";
     static const char *const kept[] = {"s390x",   "/qemu", "v/base",  "\"g2\"",
                                        "\"key\"", "p/i",   "\"data\""};
-    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autoptr(GPtrArray) layers = NULL;
     g_autofree char *text = NULL;
     g_auto(GStrv) disks = NULL;
 
-    CHECK_OK(qm__layers_of_domain(xml, layers, &err));
-    CHECK_OK(qm__layers_read_only(xml, layers, &err));
+    CHECK_OK(qm__vm_disks(xml, NULL, QM_DISKS_READ_ONLY, &layers, &err));
     assert_int_equal(layers->len, 4);
-    assert_null(((qm_layer *) layers->pdata[0])->element);
+    assert_null(((qm_disk *) layers->pdata[0])->element);
     g_ptr_array_remove_index(layers, 0);
     CHECK_OK(qm__scratch_for_probe(xml, layers, &text, &err));
     assert_null(strstr(text, "OWN"));

@@ -97,7 +97,7 @@ static void
 a_snapshot_is_found(void **state)
 {
     g_autoptr(GPtrArray) disks = changed(STARTED, OVERLAY);
-    const qm_source *s;
+    const qm_disk *s;
     g_auto(GStrv) below = NULL;
 
     assert_int_equal(disks->len, 1);
@@ -120,7 +120,7 @@ a_merge_is_found_before_it_ends(void **state)
                               "<mirror type='file' job='copy'/>" VDA TAIL);
 
     assert_int_equal(disks->len, 1);
-    assert_true(((const qm_source *) disks->pdata[0])->merging);
+    assert_true(((const qm_disk *) disks->pdata[0])->merging);
     assert_int_equal(copy->len, 0);
 }
 
@@ -175,7 +175,7 @@ a_copy_is_no_snapshot(void **state)
                               "<source file='/img/new.img'/>" VDA TAIL);
 
     assert_int_equal(disks->len, 1);
-    assert_false(((const qm_source *) disks->pdata[0])->snapshot);
+    assert_false(((const qm_disk *) disks->pdata[0])->snapshot);
 }
 
 /* What a start makes of it is what ran. */
@@ -206,12 +206,12 @@ static qm_source_note *
 make_note(void)
 {
     qm_source_note *note = qm__source_note_new();
-    qm_source *s;
+    qm_disk *s;
 
     g_ptr_array_unref(note->disks);
     note->disks = changed(STARTED, OVERLAY);
     s = note->disks->pdata[0];
-    s->kind = QM_SOURCE_HOST;
+    s->place = QM_SOURCE_HOST;
     s->proof = g_strdup("key 514d000112345678");
     note->node_id = 1;
     g_strlcpy(note->node, "n1", sizeof note->node);

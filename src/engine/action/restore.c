@@ -57,7 +57,7 @@ start_cpus(qm_engine *e, GError **error)
         return true;
     }
     return qm__engine_boot_xml(e, &xml, error) &&
-           qm__engine_await_locks(e, error) &&
+           qm__engine_await_locks(e, true, error) &&
            (qm__disks_need_pause(e) ? create_paused(e, xml, error)
                                     : qm__engine_create(e, xml, false, error));
 }
@@ -229,7 +229,7 @@ qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
         return false;
     }
     /* In a move the source has them until the end. */
-    if (following == NULL && !qm__engine_await_locks(e, error))
+    if (following == NULL && !qm__engine_await_locks(e, false, error))
         return false;
     if (!qm__fifo_new(dir, QM_FIFO_RESTORE, &load->fifo, error) ||
         !qm__vm_restore_begin(e->vm, qm__fifo_path(load->fifo), xml, &load->job,

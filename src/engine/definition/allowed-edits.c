@@ -38,10 +38,10 @@ refuse(GError **error, const char *format, ...)
 
 /* Does @sources have this disk on the same storage? */
 static bool
-has_source(const GPtrArray *sources, const qm_source *s)
+has_source(const GPtrArray *sources, const qm_disk *s)
 {
-    const qm_source *other =
-        sources != NULL ? qm__sources_find(sources, s->target) : NULL;
+    const qm_disk *other =
+        sources != NULL ? qm__disks_find(sources, s->target) : NULL;
 
     return other != NULL && strcmp(other->source, s->source) == 0;
 }
@@ -67,10 +67,10 @@ qm__edit_translate(qm_engine *e, const char *before, const char *xml,
         (live != NULL && !qm__sources_read(live, &running, error)))
         return false;
     for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
+        const qm_disk *s = disks->pdata[i];
         g_autofree char *last = NULL;
 
-        if (qm__sources_find(stored, s->target) == NULL)
+        if (qm__disks_find(stored, s->target) == NULL)
             continue;
         if (has_source(stored, s)) {
             translated |= !has_source(earlier, s); /* a merge has ended */
@@ -119,12 +119,12 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
         !qm__sources_read(e->xml, &stored, error))
         return false;
     for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
+        const qm_disk *s = disks->pdata[i];
 
         if (has_source(stored, s))
             continue;
         *ret_new = true;
-        if (qm__sources_find(stored, s->target) != NULL &&
+        if (qm__disks_find(stored, s->target) != NULL &&
             (running || e->sources->disks->len > 0))
             return refuse(
                 error,
@@ -137,9 +137,9 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
                           s->target, s->source);
     }
     for (guint i = 0; i < e->sources->disks->len; i++) {
-        const qm_source *s = e->sources->disks->pdata[i];
+        const qm_disk *s = e->sources->disks->pdata[i];
 
-        if (qm__sources_find(disks, s->target) == NULL)
+        if (qm__disks_find(disks, s->target) == NULL)
             return refuse(error, "disk %s has a snapshot, %s: merge it first",
                           s->target, s->source);
     }

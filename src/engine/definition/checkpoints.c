@@ -12,7 +12,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "disk-sources.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-checkpoints.h"
@@ -27,12 +27,8 @@
 static char *
 name_of(const char *xml)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    char *name = NULL;
+    char *name = qm__object_name(xml);
 
-    if (qm__walk_parse(xml, "a checkpoint or snapshot", &doc, NULL))
-        name =
-            qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
     return name != NULL ? name : g_strdup("?");
 }
 
@@ -183,23 +179,13 @@ restore(qm_engine *e, GError **error)
 static bool
 is_dangling(const char *checkpoint, const qm_images *images)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
-    bool any = false;
+    g_auto(GStrv) bitmaps = qm__checkpoint_bitmaps(checkpoint);
 
-    if (!qm__walk_parse(checkpoint, "a checkpoint", &doc, NULL))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        g_autofree char *bitmap =
-            qm__walk_is(n, "disk") ? qm__walk_get(n, "bitmap") : NULL;
-
-        if (bitmap != NULL && g_ptr_array_find_with_equal_func(
-                                  images->bitmaps, bitmap, g_str_equal, NULL))
+    for (char **b = bitmaps; *b != NULL; b++)
+        if (g_ptr_array_find_with_equal_func(images->bitmaps, *b, g_str_equal,
+                                             NULL))
             return false;
-        any |= bitmap != NULL;
-    }
-    return any;
+    return bitmaps[0] != NULL;
 }
 
 /* virtnbdbackup defines lost checkpoints again.  libvirt then cannot delete

@@ -49,9 +49,9 @@ write_note(qm_engine *e, const qm_source_note *note, GError **error)
 /* --- looking ------------------------------------------------------------- */
 
 static void
-complete(qm_engine *e, qm_source *s)
+complete(qm_engine *e, qm_disk *s)
 {
-    s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
+    s->place = qm__place_of(s, qm__vault_path(e->url), e->xml);
     s->proof = qm__proof_make(e, s);
     s->sample = qm__proof_sample(e, s);
 }
@@ -77,9 +77,9 @@ find_changed(qm_engine *e, const char *live, qm_source_note *now,
     g_ptr_array_unref(now->added);
     now->added = qm__sources_added(started, disks);
     for (guint i = 0; i < now->added->len; i++) {
-        qm_source *s = now->added->pdata[i];
+        qm_disk *s = now->added->pdata[i];
 
-        s->kind = qm__place_of(s, qm__vault_path(e->url), e->xml);
+        s->place = qm__place_of(s, qm__vault_path(e->url), e->xml);
     }
     g_strfreev(now->devices);
     now->devices = qm__devices_changed(e->xml, live);
@@ -138,14 +138,14 @@ tell(qm_engine *e, const qm_source_note *note)
     if (note->disks->len == 0 && e->sources->disks->len > 0)
         qm__engine_report(e, "disks", "they are what the vault's XML names");
     for (guint i = 0; i < note->disks->len; i++) {
-        const qm_source *s = note->disks->pdata[i];
+        const qm_disk *s = note->disks->pdata[i];
 
         qm__engine_report(e, "disks", "%s is %s%s", s->target, s->source,
-                          s->kind == QM_SOURCE_HOST ? ", on this node only"
-                                                    : "");
+                          s->place == QM_SOURCE_HOST ? ", on this node only"
+                                                     : "");
     }
     for (guint i = 0; i < note->added->len; i++) {
-        const qm_source *s = note->added->pdata[i];
+        const qm_disk *s = note->added->pdata[i];
 
         qm__engine_report(e, "disks", "%s, %s, was attached without quickmig",
                           s->target, s->source);
@@ -244,13 +244,13 @@ qm__sources_watch(qm_engine *e)
 
 static bool
 may_leave(qm_engine *e, const GPtrArray *disks,
-          char *(*find_remedy)(const qm_source *, const char *), GError **error)
+          char *(*find_remedy)(const qm_disk *, const char *), GError **error)
 {
     for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
+        const qm_disk *s = disks->pdata[i];
         g_autofree char *remedy = NULL;
 
-        if (s->kind != QM_SOURCE_HOST)
+        if (s->place != QM_SOURCE_HOST)
             continue;
         remedy = find_remedy(s, qm_vault_get_info(e->vault)->name);
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
@@ -337,7 +337,7 @@ qm__sources_taken(qm_engine *e, GError **error)
     if (e->sources->disks->len == 0)
         return true;
     for (guint i = 0; i < e->sources->disks->len; i++) {
-        qm_source *s = e->sources->disks->pdata[i];
+        qm_disk *s = e->sources->disks->pdata[i];
         char *proof = qm__proof_make(e, s);
 
         g_free(s->proof);
@@ -362,7 +362,7 @@ forget(qm_engine *e, GError **error)
 
 /* A server that hangs has not lost the file. */
 static bool
-is_here(const qm_source *s)
+is_here(const qm_disk *s)
 {
     return !s->local || qm__path_access(s->source, R_OK) == 0 ||
            errno == ETIMEDOUT;
@@ -371,7 +371,7 @@ is_here(const qm_source *s)
 /* See find_obstacle().  After a shutdown @s is known to be the newest, but its
  * base may have been restored since. */
 static bool
-check_base(qm_engine *e, const qm_source *s, char **ret_why,
+check_base(qm_engine *e, const qm_disk *s, char **ret_why,
            const char **ret_choice, GError **error)
 {
     bool newest =
@@ -406,7 +406,7 @@ find_obstacle(qm_engine *e, bool boot, char **ret_why, const char **ret_choice,
               GError **error)
 {
     const qm_source_note *note = e->sources;
-    const qm_source *s =
+    const qm_disk *s =
         qm__source_note_bound(note, qm__cluster_self(e->cluster)->id);
 
     *ret_why = NULL;

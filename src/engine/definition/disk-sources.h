@@ -77,23 +77,23 @@ void qm__files_let_go(qm_engine *e, GArray *files);
 
 /* Before QEMU opens the disks: waits until no failed node has a lock on those
  * that are files.  BUSY: somebody still has. */
-bool qm__engine_await_locks(qm_engine *e, GError **error);
+bool qm__engine_await_locks(qm_engine *e, bool boot, GError **error);
 
 /* --- definition/overlay-check.c ------------------------------------------- */
 
 /* What proves later that the guest wrote to @source last, and not to what lies
  * below it, or to the disk of the vault's XML.  NULL: nothing does. */
-char *qm__proof_make(qm_engine *e, const qm_source *source);
+char *qm__proof_make(qm_engine *e, const qm_disk *source);
 /* Does it still?  Before the disks are taken.  false with @error: it cannot be
  * asked now. */
-bool qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
+bool qm__proof_holds(qm_engine *e, const qm_disk *source, bool *ret_holds,
                      GError **error);
-/* qm_source.sample for @source, which has its proof.  The caller frees. */
-char *qm__proof_sample(qm_engine *e, const qm_source *source);
+/* qm_disk.sample for @source, which has its proof.  The caller frees. */
+char *qm__proof_sample(qm_engine *e, const qm_disk *source);
 /* @ret_name: a file or LUN below @source that has changed since its proof was
  * made; NULL: none is known to have.  Unlike qm__proof_holds(), it does not
  * depend on reservations. */
-bool qm__proof_changed_base(qm_engine *e, const qm_source *source,
+bool qm__proof_changed_base(qm_engine *e, const qm_disk *source,
                             char **ret_name, GError **error);
 
 /* The vault's XML and disk overrides, which belong to @e, and the XML of the

@@ -55,27 +55,18 @@ defined_path(qm_engine *e, const char *target)
 {
     qm_disk_host host =
         qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
-    g_autoptr(GPtrArray) named = NULL;
-    g_autoptr(GPtrArray) layers = qm__layers_new();
-    const qm_source *own;
-    qm_layer *top;
+    g_autoptr(qm_disk) top = qm__disk_named(e->xml, target);
 
-    if (!qm__sources_read(e->xml, &named, NULL) ||
-        (own = qm__sources_find(named, target)) == NULL ||
-        !qm__layers_of_disk(own->disk, target, layers, NULL) ||
-        layers->len == 0)
+    if (top == NULL || !qm__source_is_tracked(top) || top->name == NULL)
         return NULL;
-    top = layers->pdata[0];
-    if (top->pool != NULL) /* it stays without a path if this fails */
-        (void) host.volume_path(&host, top->pool, top->volume, &top->path,
-                                NULL);
+    (void) qm__disk_resolve(top, &host, NULL); /* else it has no path */
     return g_steal_pointer(&top->path);
 }
 
 /* The disk that the vault's XML names may lie below or, where it was copied
  * from, beside. */
 static bool
-add_files(qm_engine *e, const qm_source *source, bool gated, GString *proof,
+add_files(qm_engine *e, const qm_disk *source, bool gated, GString *proof,
           GError **outage)
 {
     g_auto(GStrv) below = qm__source_below(source);
@@ -90,8 +81,8 @@ add_files(qm_engine *e, const qm_source *source, bool gated, GString *proof,
 }
 
 static char *
-compose(qm_engine *e, const qm_source *source, const qm_disk *disk,
-        uint64_t key, GError **outage)
+compose(qm_engine *e, const qm_disk *source, const qm_disk *disk, uint64_t key,
+        GError **outage)
 {
     g_autoptr(GString) proof = g_string_new(NULL);
 
@@ -103,10 +94,10 @@ compose(qm_engine *e, const qm_source *source, const qm_disk *disk,
 }
 
 char *
-qm__proof_make(qm_engine *e, const qm_source *source)
+qm__proof_make(qm_engine *e, const qm_disk *source)
 {
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
-    const qm_source *was = qm__sources_find(e->sources->disks, source->target);
+    const qm_disk *was = qm__disks_find(e->sources->disks, source->target);
     g_autoptr(GError) ignored = NULL, outage = NULL;
     char *proof;
     uint64_t key = 0;
@@ -120,7 +111,8 @@ qm__proof_make(qm_engine *e, const qm_source *source)
         return NULL;
     proof = compose(e, source, disk, key, &outage);
     /* An earlier proof is safe: it holds only if nothing has changed since. */
-    if (outage != NULL && was != NULL && strcmp(was->disk, source->disk) == 0)
+    if (outage != NULL && was != NULL &&
+        strcmp(was->chain_xml, source->chain_xml) == 0)
         return g_strdup(was->proof);
     return proof;
 }
@@ -152,7 +144,7 @@ qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
 }
 
 bool
-qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
+qm__proof_holds(qm_engine *e, const qm_disk *source, bool *ret_holds,
                 GError **error)
 {
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
@@ -178,38 +170,29 @@ qm__proof_holds(qm_engine *e, const qm_source *source, bool *ret_holds,
 
 /* --- a base that was restored -------------------------------------------- */
 
-static qm_layer
-layer_of(const qm_disk *disk)
-{
-    return (qm_layer){
-        .target = disk->target, .name = disk->url->text, .lun = disk->url};
-}
-
 char *
-qm__proof_sample(qm_engine *e, const qm_source *source)
+qm__proof_sample(qm_engine *e, const qm_disk *source)
 {
-    const qm_source *was = qm__sources_find(e->sources->disks, source->target);
+    const qm_disk *was = qm__disks_find(e->sources->disks, source->target);
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
     qm_disk_host host = qm__disk_host(
         e->params.hypervisor, MIN(qm__deadline_in(SAMPLE_TIME), e->t.end));
     g_autofree char *hash = NULL;
     qm_fingerprint print = {0};
-    qm_layer layer;
 
     if (disk == NULL || !source->snapshot || source->proof == NULL)
         return NULL;
     if (was != NULL && was->sample != NULL &&
         g_strcmp0(was->proof, source->proof) == 0)
         return g_strdup(was->sample);
-    layer = layer_of(disk);
-    if (!qm__fingerprint_take(&layer, &host, &print, NULL))
+    if (!qm__fingerprint_take(disk, &host, &print, NULL))
         return NULL; /* the next monitor tries again */
     hash = g_base64_encode(print.hash, sizeof print.hash);
     return g_strdup_printf("%" PRIu64 ":%s", print.size, hash);
 }
 
 static bool
-find_changed_lun(qm_engine *e, const qm_source *source, char **ret_name,
+find_changed_lun(qm_engine *e, const qm_disk *source, char **ret_name,
                  GError **error)
 {
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
@@ -218,7 +201,6 @@ find_changed_lun(qm_engine *e, const qm_source *source, char **ret_name,
     qm_fingerprint print = {.sampled = true};
     g_autofree guchar *hash = NULL;
     g_autoptr(GError) why = NULL;
-    qm_layer layer;
     gsize length;
     char *rest;
 
@@ -227,20 +209,19 @@ find_changed_lun(qm_engine *e, const qm_source *source, char **ret_name,
     print.size = g_ascii_strtoull(source->sample, &rest, 10);
     hash = g_base64_decode(rest + (*rest == ':'), &length);
     memcpy(print.hash, hash, MIN(length, sizeof print.hash));
-    layer = layer_of(disk);
-    if (qm__fingerprint_check(&layer, &host, &print, true, &why))
+    if (qm__fingerprint_check(disk, &host, &print, true, &why))
         return true;
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH)) {
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    *ret_name = g_strdup(layer.name);
+    *ret_name = g_strdup(disk->name);
     return true;
 }
 
 /* A missing file is left to the start, which waits for its storage. */
 static bool
-check_file(const qm_source *source, const char *path, char **ret_changed,
+check_file(const qm_disk *source, const char *path, char **ret_changed,
            GError **error)
 {
     g_autoptr(GString) now = g_string_new(NULL);
@@ -254,7 +235,7 @@ check_file(const qm_source *source, const char *path, char **ret_changed,
 }
 
 bool
-qm__proof_changed_base(qm_engine *e, const qm_source *source, char **ret_name,
+qm__proof_changed_base(qm_engine *e, const qm_disk *source, char **ret_name,
                        GError **error)
 {
     g_auto(GStrv) below = qm__source_below(source);

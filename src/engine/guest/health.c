@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/cause.h"
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "health.h"
 #include "virt/agent-reply.h"
 #include "virt/health.h"
@@ -80,19 +80,10 @@ static bool
 is_agent_connected(const checkup *c)
 {
     g_autofree char *xml = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
 
-    if (!qm__vm_live_xml(c->e->vm, qm__engine_call(c->e, c->e->t.end), &xml,
-                         NULL) ||
-        !qm__walk_parse(xml, "the domain's XML", &doc, NULL))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-        if (qm__walk_is(n, "target") &&
-            qm__walk_has(n, "name", "org.qemu.guest_agent.0"))
-            return qm__walk_has(n, "state", "connected");
-    return false;
+    return qm__vm_live_xml(c->e->vm, qm__engine_call(c->e, c->e->t.end), &xml,
+                           NULL) &&
+           qm__domain_agent_connected(xml);
 }
 
 /* During a backup the agent runs no commands. */

@@ -51,7 +51,7 @@ path_is_missing(const qm_engine *e, const char *path)
 
 /* libvirt still lists a volume that was deleted on another node. */
 static bool
-volume_is_missing(qm_engine *e, const qm_layer *medium)
+volume_is_missing(qm_engine *e, const qm_disk *medium)
 {
     qm_disk_host host = qm__disk_host(e->params.hypervisor, check_deadline(e));
     g_autoptr(GError) why = NULL;
@@ -66,14 +66,14 @@ volume_is_missing(qm_engine *e, const qm_layer *medium)
 
 /* A probe that also fails without the medium says nothing about it. */
 static bool
-qemu_cannot_open(const qm_media_check *check, const qm_layer *medium)
+qemu_cannot_open(const qm_media_check *check, const qm_disk *medium)
 {
     qm_engine *e = check->engine;
     const char *uri = e->params.hypervisor;
     g_autoptr(GPtrArray) layers = g_ptr_array_new();
     g_autoptr(GError) why = NULL;
 
-    g_ptr_array_add(layers, (qm_layer *) medium);
+    g_ptr_array_add(layers, (qm_disk *) medium);
     if (qm__probe_disks(uri, check->xml, layers, check_deadline(e), &why))
         return false;
     qm__engine_report(e, "media", "%s: %s", medium->name, why->message);
@@ -83,7 +83,7 @@ qemu_cannot_open(const qm_media_check *check, const qm_layer *medium)
 }
 
 static bool
-is_missing(const qm_media_check *check, const qm_layer *medium)
+is_missing(const qm_media_check *check, const qm_disk *medium)
 {
     if (medium->path != NULL)
         return g_path_is_absolute(medium->path) &&
@@ -94,7 +94,7 @@ is_missing(const qm_media_check *check, const qm_layer *medium)
 
 /* An action prepares its XML several times, and must wait only once. */
 bool
-qm__medium_is_missing(const qm_layer *medium, void *opaque)
+qm__medium_is_missing(const qm_disk *medium, void *opaque)
 {
     const qm_media_check *check = opaque;
     static GHashTable *results;

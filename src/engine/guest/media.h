@@ -6,7 +6,7 @@
 /*
  * Whether this node can open what is in a VM's CD-ROM and floppy drives.
  */
-#include "domain/layers.h"
+#include "domain/disks.h"
 #include "engine/engine.h"
 
 typedef struct {
@@ -15,6 +15,6 @@ typedef struct {
 } qm_media_check;
 
 /* For qm_fit_host.is_missing, with a qm_media_check. */
-bool qm__medium_is_missing(const qm_layer *medium, void *check);
+bool qm__medium_is_missing(const qm_disk *medium, void *check);
 
 #endif

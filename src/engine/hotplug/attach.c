@@ -73,15 +73,20 @@ qm__disk_change_store(qm_engine *e, const char *what, const char *target,
     return true;
 }
 
-/* Does the guest have it? */
+/* *@ret NULL: the guest does not have it. */
+static bool
+live_disk(qm_engine *e, const char *target, qm_disk **ret, GError **error)
+{
+    return qm__vm_disk(e->vm, target, qm__engine_call(e, e->t.end), ret, error);
+}
+
 static bool
 is_plugged(qm_engine *e, const char *target, bool *ret_plugged, GError **error)
 {
-    g_autofree char *live = NULL, *disk = NULL;
+    g_autoptr(qm_disk) disk = NULL;
 
-    if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error))
+    if (!live_disk(e, target, &disk, error))
         return false;
-    disk = qm__disk_text(live, target);
     *ret_plugged = disk != NULL;
     return true;
 }
@@ -146,7 +151,7 @@ take_back(qm_engine *e, const char *old, const char *target)
 }
 
 bool
-qm__engine_attach(qm_engine *e, const qm_storage *storage, char **ret_target,
+qm__engine_attach(qm_engine *e, const qm_disk *storage, char **ret_target,
                   GError **error)
 {
     g_autofree char *old = NULL, *xml = NULL, *target = NULL;
@@ -157,10 +162,10 @@ qm__engine_attach(qm_engine *e, const qm_storage *storage, char **ret_target,
     old = g_strdup(e->xml);
     target = qm__storage_user(storage, old);
     known = target != NULL;
-    if (!known && (!qm__disk_add(old, storage->element, &xml, &target, error) ||
+    if (!known && (!qm__disk_add(old, storage->xml, &xml, &target, error) ||
                    !qm__disk_change_use(e, xml, error)))
         return false;
-    if ((storage->lun != NULL && !qm__disk_change_open(e, error)) ||
+    if ((storage->gated && !qm__disk_change_open(e, error)) ||
         (!known && !qm__disk_change_store(e, "attached", target, error)) ||
         !plug(e, target, error)) {
         if (!known)
@@ -168,7 +173,7 @@ qm__engine_attach(qm_engine *e, const qm_storage *storage, char **ret_target,
         return false;
     }
     qm__disk_change_fence(e);
-    if (e->params.reserve_disks && storage->source->local && !storage->file)
+    if (e->params.reserve_disks && storage->device)
         qm__engine_report(
             e, "attach",
             "disk %s is reserved from the VM's next move or start on", target);
@@ -178,20 +183,6 @@ qm__engine_attach(qm_engine *e, const qm_storage *storage, char **ret_target,
 }
 
 /* --- resize -------------------------------------------------------------- */
-
-/* A QEMU that libvirt (from 9.1 on) has given time to reconnect keeps its
- * guest's requests meanwhile. */
-static bool
-keeps_requests(qm_engine *e, const char *target, bool *ret, GError **error)
-{
-    g_autofree char *live = NULL, *disk = NULL;
-
-    if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error))
-        return false;
-    disk = qm__disk_text(live, target);
-    *ret = disk != NULL && strstr(disk, "<reconnect delay") != NULL;
-    return true;
-}
 
 /* The gate's socket as QEMU knows it; see qm__gate_alias(). */
 static char *
@@ -277,15 +268,15 @@ tell_guest(qm_engine *e, const char *target, uint64_t size, GError **error)
     int64_t deadline = qm__engine_call(e, e->t.end);
     g_autoptr(GError) ignored = NULL;
     qm_vm_state state;
-    bool keeps;
+    g_autoptr(qm_disk) disk = NULL;
 
     if (qm__vm_resize_disk(e->vm, target, size, deadline, &ignored) ||
         is_told_by_gate(e, target, deadline))
         return true;
     if (!qm__vm_get_state(e->vm, deadline, &state, error) ||
-        !keeps_requests(e, target, &keeps, error))
+        !live_disk(e, target, &disk, error))
         return false;
-    return state == QM_VM_RUNNING && !keeps
+    return state == QM_VM_RUNNING && (disk == NULL || !disk->reconnects)
                ? renew_in_pause(e, target, size, deadline, error)
                : renew(e, target, size, deadline, error);
 }
@@ -308,14 +299,13 @@ resize_ungated(qm_engine *e, const char *element, const char *target,
                uint64_t size, uint64_t *ret_size, GError **error)
 {
     int64_t deadline = qm__engine_call(e, e->t.end);
-    g_autoptr(qm_storage) storage = NULL;
+    g_autoptr(qm_disk) storage = NULL;
     uint64_t now, device;
 
     if (!qm__storage_parse(element, &storage, error) ||
         !qm__vm_disk_size(e->vm, target, deadline, &now, &device, error))
         return false;
-    if (storage->source->local && !storage->file &&
-        strcmp(storage->format, "raw") == 0) {
+    if (storage->device && strcmp(storage->format, "raw") == 0) {
         if (!check_size(target, device, size, error))
             return false;
         size = device;
@@ -332,16 +322,13 @@ resize_ungated(qm_engine *e, const char *element, const char *target,
                             ret_size, NULL, error);
 }
 
-/* @ret_element: the disk in the running domain. */
+/* @ret_live: the disk in the running domain. */
 static bool
-may_resize(qm_engine *e, const char *target, char **ret_element, GError **error)
+may_resize(qm_engine *e, const char *target, qm_disk **ret_live, GError **error)
 {
-    g_autofree char *live = NULL;
-
-    if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error))
+    if (!live_disk(e, target, ret_live, error))
         return false;
-    *ret_element = qm__disk_text(live, target);
-    if (*ret_element == NULL)
+    if (*ret_live == NULL)
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
                     target);
     else if (qm__disk_is_direct(e, target))
@@ -349,7 +336,7 @@ may_resize(qm_engine *e, const char *target, char **ret_element, GError **error)
                     "disk %s bypasses its gate: use virsh blockresize, or move "
                     "the VM first",
                     target);
-    else if (strstr(*ret_element, "<slice ") != NULL)
+    else if ((*ret_live)->sliced)
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "disk %s uses only a part of its storage; after quickmig "
                     "move-disk, quickmig reboot gives it the rest",
@@ -363,16 +350,16 @@ bool
 qm__engine_resize(qm_engine *e, const char *target, uint64_t least,
                   uint64_t *ret_size, GError **error)
 {
-    g_autofree char *element = NULL;
+    g_autoptr(qm_disk) live = NULL;
     const qm_disk *disk;
     uint64_t size;
 
     if (!qm__disk_change_begin(e, error) ||
-        !may_resize(e, target, &element, error))
+        !may_resize(e, target, &live, error))
         return false;
     disk = qm__gated_disk(e->dom, target);
     if (disk == NULL)
-        return resize_ungated(e, element, target, least, ret_size, error);
+        return resize_ungated(e, live->xml, target, least, ret_size, error);
     if (!qm__gate_resize(qm__engine_uuid(e), target, false,
                          qm__engine_call(e, e->t.end), &size, error) ||
         !check_size(target, size, least, error) ||
@@ -389,15 +376,14 @@ qm__engine_resize(qm_engine *e, const char *target, uint64_t least,
 static bool
 unplug(qm_engine *e, const char *target, GError **error)
 {
-    g_autofree char *live = NULL, *disk = NULL;
+    g_autoptr(qm_disk) disk = NULL;
     bool there = true;
 
-    if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error))
+    if (!live_disk(e, target, &disk, error))
         return false;
-    disk = qm__disk_text(live, target);
     if (disk == NULL)
         return true;
-    if (!qm__vm_detach(e->vm, disk, qm__engine_call(e, e->t.end), error))
+    if (!qm__vm_detach(e->vm, disk->xml, qm__engine_call(e, e->t.end), error))
         return false;
     while (is_plugged(e, target, &there, error) && there &&
            !qm__passed(e->t.work))
@@ -412,7 +398,7 @@ unplug(qm_engine *e, const char *target, GError **error)
 static bool
 may_go(const qm_engine *e, const char *target, GError **error)
 {
-    const qm_source *now = qm__sources_find(e->sources->disks, target);
+    const qm_disk *now = qm__disks_find(e->sources->disks, target);
 
     if (now == NULL)
         return true;

@@ -6,15 +6,15 @@
 /*
  * Disks that come, grow and go while the VM runs on this node.
  */
-#include "domain/disk-storage.h"
+#include "domain/disk-edit.h"
 #include "engine/engine.h"
 
 /* Another disk, on @storage: behind a gate if it is a LUN, in the vault's XML,
  * and in the guest.  One that was attached by a call that was cut off is
  * completed.
  * @ret_target: its name.  REFUSED: the VM does not run here. */
-bool qm__engine_attach(qm_engine *e, const qm_storage *storage,
-                       char **ret_target, GError **error);
+bool qm__engine_attach(qm_engine *e, const qm_disk *storage, char **ret_target,
+                       GError **error);
 /* Grows an image to @least bytes, or follows a LUN or device that has grown to
  * at least that.  The guest sees @ret_size from now on.  REFUSED: it is
  * smaller. */

@@ -14,7 +14,7 @@
 typedef struct {
     char *target;         /* "vda" */
     char *before, *after; /* the definition with the old and the new storage */
-    char *source;         /* what qm_source calls the copy in the domain */
+    char *source;         /* what qm_disk calls the copy in the domain */
     char *alias;          /* the gate of a new LUN during the copy; or NULL */
     char *created;        /* a file to delete if the move is undone; or NULL */
     bool switching;       /* the guest must stay paused */

@@ -17,6 +17,7 @@
 #include "ungated-luns.h"
 #include "virt/vm-block.h"
 #include "virt/vm-busy.h"
+#include "virt/vm-devices.h"
 
 #define POLL_WITHIN (60 * QM_S)
 #define STALL_LIMIT (10 * QM_S)
@@ -35,8 +36,8 @@ static bool
 check_disk(qm_engine *e, const char *live, const char *target, GError **error)
 {
     g_autofree char *disk = qm__disk_text(e->xml, target);
-    g_autofree char *running = qm__disk_text(live, target);
-    g_autoptr(qm_storage) from = NULL;
+    g_autoptr(qm_disk) running = qm__disk_named(live, target);
+    g_autoptr(qm_disk) from = NULL;
 
     if (disk == NULL || running == NULL ||
         !qm__storage_parse(disk, &from, NULL)) {
@@ -46,9 +47,9 @@ check_disk(qm_engine *e, const char *live, const char *target, GError **error)
             target);
         return false;
     }
-    if (strstr(running, "<mirror") != NULL)
+    if (running->mirror != QM_MIRROR_NONE)
         return refuse(target, "a block job is in progress", error);
-    if (qm__sources_find(e->sources->disks, target) != NULL ||
+    if (qm__disks_find(e->sources->disks, target) != NULL ||
         qm__disk_is_direct(e, target))
         return refuse(
             target,
@@ -58,11 +59,12 @@ check_disk(qm_engine *e, const char *live, const char *target, GError **error)
         return refuse(target,
                       "the copy would lack its snapshots; delete them first",
                       error);
-    if (strstr(disk, "<encryption") != NULL)
-        return refuse(target, "the copy would not be encrypted", error);
-    if (strstr(disk, "<readonly") != NULL || strstr(disk, "<shareable") != NULL)
+    for (const qm_disk *l = from; l != NULL; l = l->backing)
+        if (l->encrypted)
+            return refuse(target, "the copy would not be encrypted", error);
+    if (from->read_only || from->shareable)
         return refuse(target, "it is read-only or shared", error);
-    if (e->params.reserve_disks && from->source->local && !from->file)
+    if (e->params.reserve_disks && from->device)
         return refuse(target, "it is a reserved device of the host", error);
     return true;
 }
@@ -166,7 +168,7 @@ start_copy(qm_engine *e, const qm_disk_journal *j, bool overwrite,
 }
 
 bool
-qm__disk_move_begin(qm_engine *e, const char *target, const qm_storage *to,
+qm__disk_move_begin(qm_engine *e, const char *target, const qm_disk *to,
                     bool overwrite, GError **error)
 {
     g_autoptr(qm_disk_journal) j = g_new0(qm_disk_journal, 1);
@@ -177,18 +179,18 @@ qm__disk_move_begin(qm_engine *e, const char *target, const qm_storage *to,
         !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
         !check_disk(e, live, target, error))
         return false;
-    if (to->file && g_file_test(to->source->source, G_FILE_TEST_EXISTS))
+    if (to->file && g_file_test(to->source, G_FILE_TEST_EXISTS))
         return refuse(target, "the new file exists already", error);
     j->target = g_strdup(target);
     j->before = g_strdup(e->xml);
     j->after = qm__storage_apply(to, e->xml, target);
-    j->created = to->file ? g_strdup(to->source->source) : NULL;
-    if (to->lun != NULL) {
+    j->created = to->file ? g_strdup(to->source) : NULL;
+    if (to->gated) {
         j->alias = choose_alias(e, live, target);
         socket = qm__gate_socket(qm__engine_uuid(e), j->alias);
     }
     j->source = socket != NULL ? g_strconcat("nbd:", socket, NULL)
-                               : g_strdup(to->source->source);
+                               : g_strdup(to->source);
     if (!qm__disk_journal_write(qm__engine_uuid(e), j, error))
         return false;
     if (start_copy(e, j, overwrite, error))
@@ -223,15 +225,13 @@ qm__disk_move_poll(qm_vm *vm, const uint8_t *uuid, qm_disk_progress *p,
 {
     g_autoptr(qm_disk_journal) j = qm__disk_journal_read(uuid);
     int64_t deadline = qm__deadline_in(POLL_WITHIN);
-    g_autofree char *live = NULL, *disk = NULL;
+    g_autoptr(qm_disk) disk = NULL;
 
-    if (j != NULL) {
-        if ((j->alias != NULL && !check_gate(uuid, j->alias, p, error)) ||
-            !qm__vm_live_xml(vm, deadline, &live, error))
-            return false;
-        disk = qm__disk_text(live, j->target);
-    }
-    if (disk == NULL || strstr(disk, "<mirror") == NULL) {
+    if (j != NULL &&
+        ((j->alias != NULL && !check_gate(uuid, j->alias, p, error)) ||
+         !qm__vm_disk(vm, j->target, deadline, &disk, error)))
+        return false;
+    if (disk == NULL || disk->mirror == QM_MIRROR_NONE) {
         g_set_error(
             error, QM_ERROR, QM_ERROR_IO,
             "the copy was cancelled, or failed; libvirt's log has the cause");
@@ -240,7 +240,7 @@ qm__disk_move_poll(qm_vm *vm, const uint8_t *uuid, qm_disk_progress *p,
     if (!qm__vm_copy_progress(vm, j->target, deadline, &p->done, &p->total,
                               error))
         return false;
-    p->ready = strstr(disk, "ready=\"yes\"") != NULL &&
-               p->total - p->done <= BACKLOG_MAX;
+    p->ready =
+        disk->mirror == QM_MIRROR_READY && p->total - p->done <= BACKLOG_MAX;
     return true;
 }

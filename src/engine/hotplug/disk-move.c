@@ -18,6 +18,7 @@
 #include "virt/vm-block.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-resize.h"
+#include "virt/vm-devices.h"
 
 #define LOCK       "disk-move.lock"
 #define LOOK_AGAIN (10 * QM_MS)
@@ -156,19 +157,16 @@ end_job(qm_engine *e, const qm_disk_journal *j, bool *ret_moved, GError **error)
     int64_t patience = qm__deadline_in(END_WITHIN);
 
     for (;;) {
-        g_autofree char *live = NULL, *disk = NULL;
-        g_autoptr(qm_storage) now = NULL;
+        g_autoptr(qm_disk) now = NULL;
 
-        if (!qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.work), &live,
-                             error))
+        if (!qm__vm_disk(e->vm, j->target, qm__engine_call(e, e->t.work), &now,
+                         error))
             return false;
-        disk = qm__disk_text(live, j->target);
-        if (disk == NULL || strstr(disk, "<mirror") == NULL) {
-            *ret_moved = disk != NULL && qm__storage_parse(disk, &now, NULL) &&
-                         strcmp(now->source->source, j->source) == 0;
+        if (now == NULL || now->mirror == QM_MIRROR_NONE) {
+            *ret_moved = now != NULL && g_strcmp0(now->source, j->source) == 0;
             return true;
         }
-        if (strstr(disk, "ready=\"pivot\"") == NULL) {
+        if (now->mirror != QM_MIRROR_PIVOTING) {
             (void) qm__vm_end_copy(e->vm, j->target, false,
                                    qm__engine_call(e, e->t.work), NULL);
             if (j->alias != NULL && qm__passed(patience))

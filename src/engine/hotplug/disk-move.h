@@ -13,14 +13,14 @@
  * begin() and end().  If it dies, the next look at the VM completes or undoes
  * the move from a journal.
  */
-#include "domain/disk-storage.h"
+#include "domain/disk-edit.h"
 #include "engine/engine.h"
 #include "virt/vm.h"
 
 /* BUSY: another disk of the VM is being moved. */
 bool qm__disk_move_lock(const uint8_t *uuid, qm_lock **ret, GError **error);
 /* Starts the copy.  @overwrite: the destination may hold data. */
-bool qm__disk_move_begin(qm_engine *e, const char *target, const qm_storage *to,
+bool qm__disk_move_begin(qm_engine *e, const char *target, const qm_disk *to,
                          bool overwrite, GError **error);
 
 typedef struct {

@@ -78,7 +78,7 @@ may_reserve(qm_engine *e, const char *xml, const char *target, GError **error)
 
 /* @replaces: the definition has a disk of that name. */
 static bool
-adopt(qm_engine *e, qm_source *lun, bool replaces, GError **error)
+adopt(qm_engine *e, qm_disk *lun, bool replaces, GError **error)
 {
     g_autoptr(GPtrArray) one = g_ptr_array_new();
     g_autoptr(GError) why = NULL;
@@ -86,7 +86,7 @@ adopt(qm_engine *e, qm_source *lun, bool replaces, GError **error)
 
     g_ptr_array_add(one, lun);
     if ((replaces ? qm__sources_apply(e->xml, one, &xml, &why)
-                  : qm__disk_copy(e->xml, lun->element, &xml, &why)) &&
+                  : qm__disk_copy(e->xml, lun->adoptable, &xml, &why)) &&
         may_reserve(e, xml, lun->target, &why))
         return commit(e, xml, lun->target,
                       replaces ? "was moved to another LUN" : "was hot-plugged",
@@ -105,13 +105,13 @@ adopt_all(qm_engine *e, const GPtrArray *disks, bool pivoted, bool plugged,
     if (!qm__sources_read(e->xml, &defined, error))
         return false;
     for (guint i = 0; i < disks->len; i++) {
-        qm_source *s = disks->pdata[i];
-        const qm_source *own = qm__sources_find(defined, s->target);
+        qm_disk *s = disks->pdata[i];
+        const qm_disk *own = qm__disks_find(defined, s->target);
         bool wanted = own != NULL
                           ? pivoted && strcmp(own->source, s->source) != 0
                           : plugged;
 
-        if (s->element != NULL && wanted && !adopt(e, s, own != NULL, error))
+        if (s->adoptable != NULL && wanted && !adopt(e, s, own != NULL, error))
             return false;
     }
     return true;
@@ -128,7 +128,7 @@ remove_unplugged(qm_engine *e, const GPtrArray *disks, GError **error)
         g_autofree char *xml = NULL;
 
         if (qm__disk_is_direct(e, *target) &&
-            qm__sources_find(disks, *target) == NULL &&
+            qm__disks_find(disks, *target) == NULL &&
             qm__disk_remove(e->xml, *target, &xml, NULL) &&
             qm__domxml_parse(xml, &rest, NULL) &&
             !commit(e, xml, *target, "was unplugged", error))
@@ -187,8 +187,8 @@ drop_defined(qm_engine *e, qm_source_note *note, GError **error)
     if (!qm__sources_read(e->xml, &defined, error))
         return false;
     for (guint i = before; i-- > 0;) {
-        const qm_source *s = note->disks->pdata[i];
-        const qm_source *own = qm__sources_find(defined, s->target);
+        const qm_disk *s = note->disks->pdata[i];
+        const qm_disk *own = qm__disks_find(defined, s->target);
 
         if (own != NULL && !s->snapshot && strcmp(own->source, s->source) == 0)
             g_ptr_array_remove_index(note->disks, i);

@@ -12,7 +12,7 @@
 #include "disk-fingerprints.h"
 #include "virt/disk-host.h"
 #include "vault/part.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 #include "engine/engine-private.h"
 
 #define STEP      "fingerprint"
@@ -29,7 +29,8 @@ static bool
 list_layers(qm_engine *e, GPtrArray **ret_layers, GError **error)
 {
     return qm__engine_need_xml(e, error) &&
-           qm__vm_layers(e->xml, e->sources, true, ret_layers, error);
+           qm__vm_disks(e->xml, e->sources, QM_DISKS_PLUGGED, ret_layers,
+                        error);
 }
 
 static bool
@@ -112,13 +113,13 @@ with_recent_writes(qm_engine *e, const GPtrArray *layers,
     qm_fingerprints *all = qm__fingerprints_new();
 
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
         g_autofree char *path = recent_path(e, l->target);
         g_autofree char *own = NULL;
         qm_recent_writes *recent;
         gsize length;
 
-        if (l->lun == NULL || l->depth > 0)
+        if (!l->gated || l->depth > 0)
             continue;
         recent = &qm__fingerprints_entry(all, l)->recent;
         *recent = qm__fingerprints_entry(earlier, l)->recent;
@@ -169,7 +170,7 @@ take_all(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
     all->generation = e->record.generation;
     all->node_id = qm__cluster_self(e->cluster)->id;
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
         qm_disk_host host = host_of(e);
         g_autoptr(GError) why = NULL;
 
@@ -225,7 +226,7 @@ qm__fingerprint_store(qm_engine *e)
 /* --- verifying ----------------------------------------------------------- */
 
 static bool
-verify_layer(qm_engine *e, const qm_layer *l, qm_fingerprints *all,
+verify_layer(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
              GError **error)
 {
     qm_patience patience = {.known = true, .until = qm__engine_storage(e)};
@@ -243,7 +244,7 @@ verify_layer(qm_engine *e, const qm_layer *l, qm_fingerprints *all,
 
         if (qm__fingerprint_check(l, &host, print, same_node, &why))
             return true;
-        if (l->lun == NULL || !qm__patience_again(&patience, why)) {
+        if (!l->gated || !qm__patience_again(&patience, why)) {
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }

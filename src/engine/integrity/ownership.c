@@ -13,12 +13,12 @@
 #include <uuid/uuid.h>
 #include "base/runtime.h"
 #include "base/timeouts.h"
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 #include "pacemaker/cluster.h"
 #include "virt/disk-host.h"
 #include "virt/vm-busy.h"
 #include "ownership.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 #include "base/url.h"
 
 #define THREADS 16
@@ -31,7 +31,7 @@
 
 typedef struct {
     const qm_claim *claim;
-    GHashTable *wanted; /* identity to the claim's qm_layer */
+    GHashTable *wanted; /* identity to the claim's qm_disk */
     int64_t deadline;
     bool cached;
 } search;
@@ -61,20 +61,20 @@ uuid_identity(const uint8_t *uuid)
 static void
 add_vault(GPtrArray *layers, const char *address)
 {
-    qm_layer *l = qm__layer_at(address, VAULT, QM_USE_EXCLUSIVE);
+    qm_disk *l = qm__layer_at(address, VAULT, QM_USE_EXCLUSIVE);
 
     if (l != NULL)
         g_ptr_array_insert(layers, 0, l);
 }
 
 static bool
-is_vault(const qm_layer *l)
+is_vault(const qm_disk *l)
 {
     return strcmp(l->target, VAULT) == 0;
 }
 
 static char *
-describe(const qm_layer *l)
+describe(const qm_disk *l)
 {
     if (is_vault(l))
         return g_strdup("the vault");
@@ -95,9 +95,9 @@ cache_path(const peer *p)
 
 /* Each line is the layer's use as a digit, then an identity. */
 static bool
-conflicts(const search *s, const char *line, const qm_layer **ret_own)
+conflicts(const search *s, const char *line, const qm_disk **ret_own)
 {
-    const qm_layer *own;
+    const qm_disk *own;
 
     if (line[0] == '\0' || !g_hash_table_lookup_extended(s->wanted, line + 1,
                                                          NULL, (void **) &own))
@@ -112,7 +112,7 @@ cache_clears(const search *s, const peer *p)
 {
     g_autofree char *path = cache_path(p), *text = NULL;
     g_auto(GStrv) lines = NULL;
-    const qm_layer *own;
+    const qm_disk *own;
     struct stat st;
 
     if (stat(path, &st) != 0 || ABS(time(NULL) - st.st_mtime) > CACHE_SECONDS ||
@@ -156,7 +156,7 @@ open_vault(const char *address, const qm_disk_host *host, qm_vault **ret_vault)
 }
 
 static void
-compare_layer(const search *s, peer *p, const qm_layer *l,
+compare_layer(const search *s, peer *p, const qm_disk *l,
               const qm_disk_host *host, GString *lines)
 {
     g_auto(GStrv) ids = qm__disk_identity(l, host);
@@ -164,7 +164,7 @@ compare_layer(const search *s, peer *p, const qm_layer *l,
     for (char **id = ids; *id != NULL; id++) {
         g_autofree char *line = g_strdup_printf("%d%s", (int) l->use, *id);
         g_autofree char *ours = NULL, *theirs = NULL;
-        const qm_layer *own;
+        const qm_disk *own;
 
         g_string_append_printf(lines, "%s\n", line);
         if (p->conflict != NULL || !conflicts(s, line, &own))
@@ -183,19 +183,16 @@ read_domain(const search *s, peer *p)
 {
     qm_disk_host host = qm__disk_host(s->claim->hypervisor, s->deadline);
     g_autoptr(GString) lines = g_string_new(NULL);
-    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autoptr(GPtrArray) layers = NULL;
     g_autoptr(qm_vm) vm = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *xml = NULL;
 
     /* It may have ended, or belong to a user's own libvirt. */
     if (!qm__vm_open(host.uri, p->uuid, s->deadline, &vm, NULL) ||
         !qm__vm_live_xml(vm, s->deadline, &xml, NULL) ||
-        !qm__walk_parse(xml, "a domain's XML", &doc, NULL) ||
-        !qm__layers_of_domain(xml, layers, NULL))
+        !qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
         return;
-    p->name =
-        qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
+    p->name = qm__object_name(xml);
     qm__disk_complete_chains(layers, &host);
     for (guint i = 0; i < layers->len; i++)
         compare_layer(s, p, layers->pdata[i], &host, lines);
@@ -218,8 +215,10 @@ read_resource(const search *s, peer *p)
                 !qm_vault_read_record(vault, &p->record, NULL) ||
                 !qm_vault_read_xml(vault, &xml, NULL) ||
                 !qm__source_note_read(vault, &note, NULL) ||
-                !qm__vm_layers(xml, note, p->record.state != QM_STATE_OFF,
-                               &layers, NULL);
+                !qm__vm_disks(xml, note,
+                              p->record.state != QM_STATE_OFF ? QM_DISKS_PLUGGED
+                                                              : QM_DISKS_BOOT,
+                              &layers, NULL);
     if (p->unread)
         return;
     uuid = uuid_identity(qm_vault_get_info(vault)->uuid);
@@ -276,7 +275,7 @@ read_peers(search *s, GArray *peers, GError **error)
     g_autoptr(GPtrArray) layers = NULL;
     GThreadPool *pool;
 
-    if (!qm__vm_layers(c->xml, c->sources, false, &layers, error))
+    if (!qm__vm_disks(c->xml, c->sources, QM_DISKS_BOOT, &layers, error))
         return false;
     qm__disk_complete_chains(layers, &host);
     if (c->vault != NULL)

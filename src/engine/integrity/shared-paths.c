@@ -72,13 +72,13 @@ is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
         (vault_dir != NULL && is_beside(path, vault_dir)))
         return true;
     for (guint i = 0; i < known->len; i++) {
-        const qm_source *s = known->pdata[i];
+        const qm_disk *s = known->pdata[i];
 
         if (strcmp(s->source, path) == 0)
             return true;
     }
     for (guint i = 0; i < known->len; i++) {
-        const qm_source *s = known->pdata[i];
+        const qm_disk *s = known->pdata[i];
         g_autofree char *dir = s->local ? g_path_get_dirname(s->source) : NULL;
 
         if (dir != NULL && !g_str_has_prefix(dir, "/dev") &&
@@ -89,7 +89,7 @@ is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
 }
 
 qm_source_kind
-qm__place_of(const qm_source *source, const char *vault_dir, const char *xml)
+qm__place_of(const qm_disk *source, const char *vault_dir, const char *xml)
 {
     g_auto(GStrv) below = qm__source_below(source);
     g_autoptr(GPtrArray) known = NULL;

@@ -12,6 +12,6 @@
  * which all nodes share; NULL: it is a LUN.  @xml: the vault's, whose files are
  * shared, too.  In doubt: HOST. */
 qm_source_kind
-qm__place_of(const qm_source *source, const char *vault_dir, const char *xml);
+qm__place_of(const qm_disk *source, const char *vault_dir, const char *xml);
 
 #endif

@@ -12,7 +12,7 @@
 #include "base/crc32c.h"
 #include "engine/definition/disk-sources.h"
 #include "watermark.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 #include "engine/engine-private.h"
 
 #define ATTRIBUTE  "quickmig-watermark-"
@@ -64,10 +64,10 @@ disks_checksum(qm_engine *e)
     uint64_t sum = 1;
 
     if (!qm__engine_need_xml(e, NULL) ||
-        !qm__vm_layers(e->xml, e->sources, false, &layers, NULL))
+        !qm__vm_disks(e->xml, e->sources, QM_DISKS_BOOT, &layers, NULL))
         return 0;
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
 
         if (l->use == QM_USE_EXCLUSIVE)
             sum += qm__crc32c(0, l->name, strlen(l->name));

@@ -9,20 +9,20 @@
 #include "engine/hotplug/ungated-luns.h"
 #include "virt/disk-host.h"
 #include "virt/vm-ping.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 
 #define ANSWER_TIME (5 * QM_S)
 
 /* A gate reports the state of its own session. */
 static bool
-is_gated(const qm_engine *e, const qm_layer *layer)
+is_gated(const qm_engine *e, const qm_disk *layer)
 {
-    return layer->lun != NULL && !qm__disk_is_direct(e, layer->target);
+    return layer->gated && !qm__disk_is_direct(e, layer->target);
 }
 
 typedef struct {
     qm_vm *vm;
-    const qm_layer *layer;
+    const qm_disk *layer;
     qm_disk_host host;
     int64_t deadline; /* for libvirt's calls */
     GThread *thread;  /* NULL: the layer is not checked */
@@ -48,14 +48,12 @@ run_ping(gpointer data)
 }
 
 static void
-begin_ping(qm_engine *e, qm_layer *layer, ping *p)
+begin_ping(qm_engine *e, qm_disk *layer, ping *p)
 {
     qm_disk_host host =
         qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.work));
 
-    if (layer->pool != NULL && layer->path == NULL)
-        (void) host.volume_path(&host, layer->pool, layer->volume, &layer->path,
-                                NULL); /* else QEMU is asked */
+    (void) qm__disk_resolve(layer, &host, NULL); /* else QEMU is asked */
     host.deadline = MIN(qm__deadline_in(ANSWER_TIME), e->t.work);
     *p = (ping){.vm = e->vm,
                 .layer = layer,
@@ -70,9 +68,9 @@ qm__disks_respond(qm_engine *e, GError **error)
 {
     g_autoptr(GPtrArray) layers = NULL;
     g_autofree ping *pings = NULL;
-    const qm_layer *hung = NULL;
+    const qm_disk *hung = NULL;
 
-    if (!qm__vm_layers(e->xml, e->sources, true, &layers, error))
+    if (!qm__vm_disks(e->xml, e->sources, QM_DISKS_PLUGGED, &layers, error))
         return false;
     pings = g_new0(ping, layers->len);
     for (guint i = 0; i < layers->len; i++)

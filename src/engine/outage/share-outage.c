@@ -45,7 +45,7 @@ outage_of_definition(const char *vault)
     if (d == NULL || !qm__sources_read(d->xml, &disks, NULL))
         return NULL;
     for (guint i = 0; i < disks->len && hung == NULL; i++)
-        hung = outage_at(((const qm_source *) disks->pdata[i])->source);
+        hung = outage_at(((const qm_disk *) disks->pdata[i])->source);
     return hung;
 }
 

@@ -12,13 +12,13 @@
 #include "virt/vm-scratch.h"
 #include "storage-wait.h"
 #include "vault/vault-storage.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 
 #define ANSWER_TIME (10 * QM_S)
 #define PROBE_TIME  (20 * QM_S)
 
 static bool
-reach_layer(const qm_layer *layer, const qm_disk_host *host, uint64_t *version,
+reach_layer(const qm_disk *layer, const qm_disk_host *host, uint64_t *version,
             GError **error)
 {
     g_autoptr(qm_open_disk) disk = NULL;
@@ -41,7 +41,7 @@ host_of(const qm_engine *e)
 
 /* A snapshot records a gated LUN as the socket of a gate that does not run. */
 static bool
-is_gate(qm_engine *e, const qm_layer *layer)
+is_gate(qm_engine *e, const qm_disk *layer)
 {
     g_autofree char *socket =
         qm__gate_socket(qm__engine_uuid(e), layer->target);
@@ -56,9 +56,11 @@ list_layers(qm_engine *e, GPtrArray **ret, GError **error)
     g_autoptr(GPtrArray) layers = NULL;
 
     if (!qm__engine_need_xml(e, error) ||
-        !qm__vm_layers(e->xml, e->sources, e->record.state == QM_STATE_SAVED,
-                       &layers, error) ||
-        !qm__layers_read_only(e->xml, layers, error))
+        !qm__vm_disks(
+            e->xml, e->sources,
+            QM_DISKS_READ_ONLY |
+                (e->record.state == QM_STATE_SAVED ? QM_DISKS_PLUGGED : 0),
+            &layers, error))
         return false;
     for (guint i = layers->len; i-- > 0;)
         if (is_gate(e, layers->pdata[i]))
@@ -81,7 +83,7 @@ qm__engine_reach_storage(qm_engine *e, uint64_t *ret_version, GError **error)
         return false;
     qm__disk_complete_chains(layers, &host);
     for (guint i = 0; i < layers->len; i++) {
-        qm_layer *layer = layers->pdata[i];
+        qm_disk *layer = layers->pdata[i];
         g_autoptr(GError) why = NULL;
 
         host = host_of(e);
@@ -113,7 +115,7 @@ may_have_hung_in_qemu(qm_engine *e, const GError *failure)
         !list_layers(e, &layers, NULL))
         return false;
     for (guint i = 0; i < layers->len; i++)
-        if (((qm_layer *) layers->pdata[i])->element != NULL)
+        if (((qm_disk *) layers->pdata[i])->element != NULL)
             return true;
     return false;
 }

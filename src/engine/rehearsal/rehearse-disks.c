@@ -34,10 +34,9 @@
 typedef struct {
     qm_trial *t;
     qm_disk_host host;
-    xmlNode *element;
-    unsigned index;
-    const char *target;
-    bool writable;
+    qm_disk *disk;
+    unsigned index; /* in the scratch domain */
+    bool ended;     /* QEMU gets no further layers */
     GPtrArray *layers;
     guint described; /* the first layers, which the XML names */
 } disk_job;
@@ -161,15 +160,6 @@ qm__trial_check_storage(qm_trial *t, GError **error)
 }
 
 static bool
-needs_direct_io(const xmlNode *disk)
-{
-    const xmlNode *driver = qm__walk_child(disk, "driver");
-
-    return driver != NULL && (qm__walk_has(driver, "cache", "none") ||
-                              qm__walk_has(driver, "cache", "directsync"));
-}
-
-static bool
 rejects_direct_io(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_DIRECT);
@@ -180,40 +170,23 @@ rejects_direct_io(const char *path)
     return false;
 }
 
-/* A disk's label also applies to its backing files. */
 static bool
-may_relabel(const xmlNode *disk)
+check_path(const disk_job *j, const qm_disk *l, GError **error)
 {
-    const xmlNode *source = qm__walk_child(disk, "source");
-
-    for (const xmlNode *n = source != NULL ? source->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, "seclabel") && qm__walk_has(n, "model", "dac") &&
-            qm__walk_has(n, "relabel", "no"))
-            return false;
-    return true;
-}
-
-/* @node: NULL, or the element that names it. */
-static bool
-check_path(const disk_job *j, const qm_layer *l, const xmlNode *node,
-           bool relabel, GError **error)
-{
-    bool write = j->writable && l->use != QM_USE_BACKING;
+    bool write = l->use != QM_USE_BACKING;
     struct stat st;
 
-    if (!qm__trial_check_access(j->t, l->path, write, relabel, error))
+    if (!qm__trial_check_access(j->t, l->path, write, !j->disk->keeps_owner,
+                                error))
         return false;
-    if (node != NULL && stat(l->path, &st) == 0 &&
-        (S_ISREG(st.st_mode)
-             ? qm__walk_has(node, "type", "block")
-             : j->writable && qm__walk_has(node, "type", "file")))
+    if (!j->ended && l->type != NULL && stat(l->path, &st) == 0 &&
+        (S_ISREG(st.st_mode) ? l->device : j->disk->writable && l->file))
         return refuse(error, l->path,
                       S_ISREG(st.st_mode) ? "type='block' needs a block device"
                                           : "type='file' needs a regular file");
     if (write && is_write_protected(l->path))
         return refuse(error, l->path, "the device is write-protected");
-    return !needs_direct_io(j->element) || !rejects_direct_io(l->path) ||
+    return !j->disk->direct_io || !rejects_direct_io(l->path) ||
            refuse(error, l->path,
                   "its file system lacks the O_DIRECT that this cache mode "
                   "needs");
@@ -231,48 +204,46 @@ complete_chains(void *data)
 
 /* Its source in the boot XML is the socket of a gate that does not run. */
 static bool
-bypass_gate(const disk_job *j, qm_layer *l, GError **error)
+is_gate(const disk_job *j, const qm_disk *l)
 {
-    const qm_disk *gated = qm__gated_disk(j->t->e->dom, j->target);
     g_autofree char *socket =
-        qm__gate_socket(qm__engine_uuid(j->t->e), j->target);
+        qm__gate_socket(qm__engine_uuid(j->t->e), l->target);
 
-    if (gated == NULL || g_strcmp0(l->host, socket) != 0)
+    return qm__gated_disk(j->t->e->dom, l->target) != NULL &&
+           g_strcmp0(l->host, socket) == 0;
+}
+
+static bool
+bypass_gate(const disk_job *j, qm_disk *l, GError **error)
+{
+    const qm_disk *gated = qm__gated_disk(j->t->e->dom, l->target);
+
+    if (gated == NULL || !is_gate(j, l))
         return true;
-    if (!qm_url_parse(gated->url->text, &l->lun, error))
+    if (!qm_url_parse(gated->url->text, &l->url, error))
         return false;
-    g_free(l->lun->user);
-    g_free(l->lun->secret);
+    g_free(l->url->user);
+    g_free(l->url->secret);
     g_free(l->name);
-    g_clear_pointer(&l->protocol, g_free);
-    l->lun->user = g_strdup(gated->url->user);
-    l->lun->secret = g_strdup(gated->url->secret);
+
+    l->url->user = g_strdup(gated->url->user);
+    l->url->secret = g_strdup(gated->url->secret);
     l->name = g_strdup(gated->url->text);
     return true;
 }
 
-/* qm__layers_of_disk() skips read-only disks and drives. */
 static bool
 read_layers(disk_job *j, GError **error)
 {
-    xmlNode *copy = xmlCopyNode(j->element, 1);
-    g_autofree char *text = NULL;
     bool squashed = false;
 
-    (void) xmlUnsetProp(copy, BAD_CAST "device");
-    qm__walk_drop(qm__walk_child(copy, "readonly"));
-    text = qm__walk_text(j->element->doc, copy);
-    xmlFreeNode(copy);
-    if (!qm__layers_of_disk(text, j->target, j->layers, error))
-        return false;
+    qm__disk_list_chain(j->disk, j->layers);
     j->described = j->layers->len;
     for (guint i = 0; i < j->described; i++) {
-        qm_layer *l = j->layers->pdata[i];
+        qm_disk *l = j->layers->pdata[i];
 
         if (!bypass_gate(j, l, error) ||
-            (l->pool != NULL &&
-             !j->host.volume_path(&j->host, l->pool, l->volume, &l->path,
-                                  error)) ||
+            !qm__disk_resolve(l, &j->host, error) ||
             (l->path != NULL && !qm__path_responds(l->path, error)))
             return false;
         squashed |= l->path != NULL && access(l->path, R_OK) != 0;
@@ -285,7 +256,7 @@ read_layers(disk_job *j, GError **error)
 }
 
 typedef struct {
-    const qm_layer *layer;
+    const qm_disk *layer;
     const qm_disk_host *host;
     qm_open_disk *disk;
     GError **error;
@@ -302,7 +273,7 @@ open_layer(void *data)
 
 /* @header: QM_DISK_BLOCK bytes.  NULL: @error. */
 static qm_open_disk *
-read_header(const disk_job *j, const qm_layer *l, uint8_t *header,
+read_header(const disk_job *j, const qm_disk *l, uint8_t *header,
             GError **error)
 {
     opening o = {l, &j->host, NULL, error};
@@ -317,8 +288,8 @@ read_header(const disk_job *j, const qm_layer *l, uint8_t *header,
 }
 
 static bool
-serve(disk_job *j, const qm_layer *l, qm_open_disk *disk, bool qcow2,
-      xmlNode *node, GError **error)
+serve(disk_job *j, const qm_disk *l, qm_open_disk *disk, bool qcow2,
+      qm_scratch_layer at, GError **error)
 {
     qm_trial *t = j->t;
     g_autofree char *number = g_strdup_printf("%u", t->stand_ins->len);
@@ -332,7 +303,7 @@ serve(disk_job *j, const qm_layer *l, qm_open_disk *disk, bool qcow2,
     if (!qm__stand_in_start(disk, qcow2, socket, t->uid, &stand_in, error))
         return false;
     g_ptr_array_add(t->stand_ins, stand_in);
-    qm__scratch_serve_layer(node, socket, l->format);
+    qm__scratch_serve_layer(at, socket, l->format);
     g_hash_table_insert(t->names, g_steal_pointer(&socket), g_strdup(l->name));
     return true;
 }
@@ -341,22 +312,20 @@ static bool
 is_layer(const disk_job *j, guint i)
 {
     return i < j->layers->len &&
-           ((const qm_layer *) j->layers->pdata[i])->depth == i;
+           ((const qm_disk *) j->layers->pdata[i])->depth == i;
 }
 
-/* @node: in and out: the element of layer @i, and of the next; NULL: QEMU does
- * not get that layer. */
 static bool
-open_and_serve(disk_job *j, guint i, xmlNode **node, GError **error)
+open_and_serve(disk_job *j, guint i, GError **error)
 {
     static const uint8_t no_backing[8];
-    const qm_layer *l = j->layers->pdata[i];
+    const qm_disk *l = j->layers->pdata[i];
     bool qcow2 = g_strcmp0(l->format, "qcow2") == 0, opaque;
     uint8_t header[QM_DISK_BLOCK];
     qm_open_disk *disk = read_header(j, l, header, error);
-    xmlNode *own = g_steal_pointer(node);
+    const qm_scratch_layer own = {j->t->scratch, j->index, i};
 
-    if (disk == NULL || own == NULL) {
+    if (disk == NULL || j->ended) {
         qm__disk_close(disk);
         return disk != NULL;
     }
@@ -370,7 +339,6 @@ open_and_serve(disk_job *j, guint i, xmlNode **node, GError **error)
         qm__scratch_note_inspected(j->t->scratch, "the format of %s", l->name);
         qm__scratch_make_opaque(own);
     } else if (qcow2 && is_layer(j, i + 1)) {
-        *node = qm__scratch_child(own, "backingStore");
         return true;
     } else if (qcow2 && !l->described && j->t->doubt == NULL &&
                memcmp(header + QCOW2_BACKING_OFFSET, no_backing, 8) != 0) {
@@ -379,109 +347,79 @@ open_and_serve(disk_job *j, guint i, xmlNode **node, GError **error)
             l->name);
     }
     qm__scratch_end_chain(own);
+    j->ended = true;
     return true;
 }
 
 static void
-leave_to_qemu(disk_job *j, guint i, xmlNode **node)
+leave_to_qemu(disk_job *j, guint i)
 {
-    const qm_layer *l = j->layers->pdata[i];
-    xmlNode *own = g_steal_pointer(node);
+    const qm_disk *l = j->layers->pdata[i];
+    const qm_scratch_layer own = {j->t->scratch, j->index, i};
 
-    if (own == NULL)
+    if (j->ended)
         return;
     if (i == 0)
-        qm__scratch_make_read_only(own, j->index);
-    if (is_layer(j, i + 1)) {
-        *node = qm__scratch_child(own, "backingStore");
+        qm__scratch_make_read_only(own);
+    if (is_layer(j, i + 1))
         return;
-    }
     if (!l->described && g_strcmp0(l->format, "qcow2") == 0)
         qm__scratch_note_inspected(j->t->scratch, "the backing chain of %s",
                                    l->name);
     qm__scratch_end_chain(own);
-}
-
-static bool
-is_gated(const qm_layer *l)
-{
-    return l->lun != NULL && l->host != NULL;
+    j->ended = true;
 }
 
 static bool
 serve_chain(disk_job *j, GError **error)
 {
-    bool relabel = may_relabel(j->element);
-    xmlNode *node = j->element;
-
     for (guint i = 0; i < j->layers->len; i++) {
-        const qm_layer *l = j->layers->pdata[i];
-        bool described = i < j->described;
+        const qm_disk *l = j->layers->pdata[i];
 
-        if (described && l->path == NULL && !is_gated(l))
-            leave_to_qemu(j, i, &node);
-        else if ((l->path != NULL &&
-                  !check_path(j, l, described ? node : NULL, relabel, error)) ||
-                 !open_and_serve(j, i, &node, error))
+        if (i < j->described && l->path == NULL && !is_gate(j, l))
+            leave_to_qemu(j, i);
+        else if ((l->path != NULL && !check_path(j, l, error)) ||
+                 !open_and_serve(j, i, error))
             return false;
     }
     return true;
 }
 
-/* libvirt would start without it. */
 static bool
-is_optional(const xmlNode *disk)
+serve_disk(qm_trial *t, unsigned index, GError **error)
 {
-    const xmlNode *source = qm__walk_child(disk, "source");
-
-    return source != NULL && qm__walk_has(source, "startupPolicy", "optional");
-}
-
-static bool
-serve_disk(qm_trial *t, xmlNode *element, unsigned index, GError **error)
-{
-    g_autofree char *target =
-        qm__walk_get(qm__scratch_child(element, "target"), "dev");
-    g_autoptr(GPtrArray) layers = qm__layers_new();
+    const qm_scratch_layer top = {t->scratch, index, 0};
+    g_autoptr(GPtrArray) layers = qm__disks_new();
     g_autoptr(GError) why = NULL;
     disk_job j = {.t = t,
                   .host = qm__disk_host(t->e->params.hypervisor,
                                         qm__engine_call(t->e, t->e->t.end)),
-                  .element = element,
+                  .disk = t->scratch->disks->pdata[index],
                   .index = index,
-                  .target = target != NULL ? target : "?",
-                  .writable = qm__walk_child(element, "readonly") == NULL &&
-                              !qm__walk_has(element, "device", "cdrom"),
                   .layers = layers};
-    bool optional = is_optional(element);
 
     if (read_layers(&j, &why) && !is_layer(&j, 0)) { /* an empty drive */
-        qm__scratch_make_read_only(element, index);
-        qm__scratch_end_chain(element);
+        qm__scratch_make_read_only(top);
+        qm__scratch_end_chain(top);
         return true;
     }
     if (why == NULL && serve_chain(&j, &why))
         return true;
-    if (optional && g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
-        qm__walk_drop(element);
+    if (j.disk->optional &&
+        g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
+        qm__scratch_drop_disk(top);
         return true;
     }
     g_propagate_prefixed_error(error, g_steal_pointer(&why),
-                               "disk %s: ", j.target);
+                               "disk %s: ", j.disk->target);
     return false;
 }
 
 bool
 qm__trial_serve_disks(qm_trial *t, GError **error)
 {
-    xmlNode *devices =
-        qm__scratch_child(xmlDocGetRootElement(t->scratch->doc), "devices");
-    unsigned index = 0;
-
-    for (xmlNode *n = devices->children, *next; n != NULL; n = next) {
-        next = n->next;
-        if (qm__walk_is(n, "disk") && !serve_disk(t, n, index++, error))
+    for (guint i = 0; i < t->scratch->disks->len; i++)
+        if (!serve_disk(t, i, error))
             return false;
-    }
     return true;
 }

@@ -193,10 +193,8 @@ use_nvram(qm_trial *t, const qm_fw_item *item, GError **error)
 {
     static const char blank[NVRAM_SIZE];
     g_autofree char *stand_in = g_build_filename(t->dir, "nvram", NULL);
-    xmlNode *os =
-        qm__scratch_child(xmlDocGetRootElement(t->scratch->doc), "os");
 
-    if (item->path == NULL && qm__walk_child(os, "nvram") == NULL)
+    if (item->path == NULL && !t->scratch->has_nvram)
         return true;
     qm__scratch_set_nvram(t->scratch, stand_in);
     if (item->path == NULL) /* on a LUN */

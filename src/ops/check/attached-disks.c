@@ -45,7 +45,7 @@ qm__attached_disks_count(const qm_domxml *dom)
     unsigned n = 0;
 
     for (guint i = 0; i < dom->devices->len; i++)
-        n += is_lun(((const qm_device *) dom->devices->pdata[i])->path);
+        n += is_lun(((const qm_disk *) dom->devices->pdata[i])->path);
     return n;
 }
 
@@ -158,7 +158,7 @@ qm__attached_disks_check_vault(const qm_domxml *dom, const qm_url *vault,
     const char *device = qm__vault_device(vault);
 
     for (guint i = 0; device != NULL && i < dom->devices->len; i++) {
-        const qm_device *d = dom->devices->pdata[i];
+        const qm_disk *d = dom->devices->pdata[i];
 
         if (!is_same(d->path, device))
             continue;

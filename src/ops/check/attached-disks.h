@@ -8,7 +8,7 @@
  */
 #include "domain/domxml.h"
 #include "base/url.h"
-#include "hardware.h"
+#include "domain/hardware.h"
 #include "ops/op.h"
 #include "ops/resource/resource-plan.h"
 #include "pacemaker/model/cib-model.h"

@@ -8,7 +8,7 @@
  * others.
  */
 #include "virt/inventory.h"
-#include "hardware.h"
+#include "domain/hardware.h"
 #include "ops/status/vm-report.h"
 
 typedef struct {

@@ -9,14 +9,14 @@
 /* --- showing ------------------------------------------------------------- */
 
 char *
-qm__disk_override_text(const qm_source_note *note, const qm_source *s,
+qm__disk_override_text(const qm_source_note *note, const qm_disk *s,
                        const char *vm)
 {
     g_autofree char *since = qm__local_time(note->time_us);
     g_autofree char *remedy = qm__source_remedy(s, vm);
     const char *what = s->snapshot ? "a snapshot" : "a copy";
 
-    if (s->kind == QM_SOURCE_HOST)
+    if (s->place == QM_SOURCE_HOST)
         return g_strdup_printf(
             "disk %s is in %s since %s (%s), on %s only: the "
             "VM can neither leave that node nor survive its "
@@ -35,9 +35,9 @@ qm__devices_are_current(const qm_source_note *note, const qm_record *record)
 }
 
 char *
-qm__disk_added_text(const qm_source_note *note, const qm_source *s)
+qm__disk_added_text(const qm_source_note *note, const qm_disk *s)
 {
-    if (s->element != NULL)
+    if (s->adoptable != NULL)
         return g_strdup_printf(
             "disk %s (%s) was attached outside quickmig and has no gate: if "
             "its LUN is free, it joins the VM's definition at the next move, "
@@ -46,12 +46,10 @@ qm__disk_added_text(const qm_source_note *note, const qm_source *s)
     return g_strdup_printf(
         "disk %s (%s) was attached outside quickmig%s%s%s: %sits next boot "
         "lacks it",
-        s->target, s->source, s->kind == QM_SOURCE_HOST ? ", is on " : "",
-        s->kind == QM_SOURCE_HOST ? note->node : "",
-        s->kind == QM_SOURCE_HOST ? " only" : "",
-        strncmp(s->source, "iscsi:", 6) == 0
-            ? "nothing blocks a failed node's writes to it, and "
-            : "");
+        s->target, s->source, s->place == QM_SOURCE_HOST ? ", is on " : "",
+        s->place == QM_SOURCE_HOST ? note->node : "",
+        s->place == QM_SOURCE_HOST ? " only" : "",
+        s->gated ? "nothing blocks a failed node's writes to it, and " : "");
 }
 
 bool
@@ -59,10 +57,10 @@ qm__disk_overrides_movable(const qm_source_note *note, const char *vm,
                            GError **error)
 {
     for (guint i = 0; i < note->disks->len; i++) {
-        const qm_source *s = note->disks->pdata[i];
+        const qm_disk *s = note->disks->pdata[i];
         g_autofree char *text = NULL;
 
-        if (s->kind != QM_SOURCE_HOST)
+        if (s->place != QM_SOURCE_HOST)
             continue;
         text = qm__disk_override_text(note, s, vm);
         return qm__refuse(error, "%s: %s", vm, text);
@@ -93,7 +91,7 @@ accept_bases(qm_source_note *note, uint64_t generation)
 {
     note->ended = generation;
     for (guint i = 0; i < note->disks->len; i++) {
-        qm_source *s = note->disks->pdata[i];
+        qm_disk *s = note->disks->pdata[i];
 
         g_clear_pointer(&s->proof, g_free);
         g_clear_pointer(&s->sample, g_free);

@@ -13,8 +13,8 @@
 
 /* "disk vda is in FILE, on n1 only (a snapshot, since 12:03): the VM cannot
  * leave n1; …"; one line a disk.  The caller frees. */
-char *qm__disk_override_text(const qm_source_note *note,
-                             const qm_source *source, const char *vm);
+char *qm__disk_override_text(const qm_source_note *note, const qm_disk *source,
+                             const char *vm);
 /* REFUSED: the VM cannot leave the node that has its newest data. */
 bool qm__disk_overrides_movable(const qm_source_note *note, const char *vm,
                                 GError **error);
@@ -23,7 +23,7 @@ bool qm__disk_overrides_movable(const qm_source_note *note, const char *vm,
 bool
 qm__devices_are_current(const qm_source_note *note, const qm_record *record);
 /* "disk vdb (FILE) was attached past quickmig: …"; the caller frees. */
-char *qm__disk_added_text(const qm_source_note *note, const qm_source *source);
+char *qm__disk_added_text(const qm_source_note *note, const qm_disk *source);
 
 /* vault edit --from-running, for the VM that the command names. */
 bool qm__edit_from_running(const qm_op_context *ctx, const char *vm,

@@ -21,13 +21,13 @@ add_disks(const qm_source_note *note, const char *live, const char *vm,
           char **xml, GError **error)
 {
     for (guint i = 0; i < note->added->len; i++) {
-        const qm_source *s = note->added->pdata[i];
+        const qm_disk *s = note->added->pdata[i];
         g_autofree char *remedy = qm__source_added_remedy(s, vm);
         g_autofree char *disk = qm__disk_text(live, s->target);
         g_autofree char *lun = qm__source_lun(s);
         char *next;
 
-        if (s->kind != QM_SOURCE_SHARED || lun != NULL)
+        if (s->place != QM_SOURCE_SHARED || lun != NULL)
             return qm__refuse(error, "disk %s, %s, cannot stay as it is: %s",
                               s->target, s->source, remedy);
         if (disk == NULL)
@@ -48,10 +48,10 @@ move_disks(const qm_source_note *note, const char *vm, char **xml,
     char *next;
 
     for (guint i = 0; i < note->disks->len; i++) {
-        const qm_source *s = note->disks->pdata[i];
+        const qm_disk *s = note->disks->pdata[i];
         g_autofree char *text = qm__disk_override_text(note, s, vm);
 
-        if (s->kind == QM_SOURCE_HOST || s->snapshot)
+        if (s->place == QM_SOURCE_HOST || s->snapshot)
             return qm__refuse(error, "%s", text);
     }
     if (note->disks->len == 0)

@@ -7,7 +7,7 @@
 #include "base/units.h"
 #include "boot-watch.h"
 #include "virt/virt-migrate.h"
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 #include "image/room.h"
 #include "move-plan.h"
 #include "ops/diagnose/share-status.h"

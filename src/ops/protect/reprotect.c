@@ -48,7 +48,7 @@ check_of(const GPtrArray *checks, const char *target)
 
 /* Why it may have been written to; NULL: it was not. */
 static const char *
-touched(const qm_source *s, const qm_disk_check *check, int64_t saved_us)
+touched(const qm_disk *s, const qm_disk_check *check, int64_t saved_us)
 {
     struct stat st;
 
@@ -71,7 +71,7 @@ qm__reprotect_check_disks(const qm_record *record, const char *xml,
     if (!qm__sources_read(xml, &sources, error))
         return false;
     for (guint i = 0; i < sources->len && !force; i++) {
-        const qm_source *s = sources->pdata[i];
+        const qm_disk *s = sources->pdata[i];
         const char *why =
             touched(s, check_of(checks, s->target), record->time_us);
 

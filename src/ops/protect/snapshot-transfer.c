@@ -3,8 +3,6 @@
 #include "config.h"
 #include <string.h>
 #include "domain/disk-edit.h"
-#include "domain/domxml-direct.h"
-#include "domain/marks.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-checkpoints.h"
 #include "virt/vm-snapshots.h"
@@ -59,47 +57,6 @@ qm__snapshots_import(const qm_op_context *ctx, qm_vm *vm, const char *address,
            qm__source_note_write(vault, note, error);
 }
 
-/* A revert starts this domain, and must find neither marks nor gates, nor the
- * labels that leave files to quickmig. */
-static void
-release_domain(xmlDoc *doc, xmlNode *domain, const char *xml)
-{
-    g_autofree char *text = qm__walk_text(doc, domain), *gates = NULL;
-    g_autoptr(GPtrArray) disks = NULL, started = NULL;
-
-    (void) qm__marks_drop(domain); /* older snapshots have none */
-    if (!qm__sources_read(text, &disks, NULL) ||
-        !qm__domxml_for_gates(xml, &gates, NULL) ||
-        !qm__sources_read(gates, &started, NULL))
-        return;
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
-        const qm_source *own = qm__sources_find(started, s->target);
-
-        if (own != NULL && strcmp(own->source, s->source) == 0)
-            qm__disk_take_storage(domain, xml, s->target);
-    }
-}
-
-static char *
-release_snapshot(const char *snapshot, const char *xml)
-{
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlChar *text = NULL;
-    char *copy;
-
-    if (!qm__walk_parse(snapshot, "a snapshot", &doc, NULL))
-        return g_strdup(snapshot);
-    for (xmlNode *n = xmlDocGetRootElement(doc)->children; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, "domain") || qm__walk_is(n, "inactiveDomain"))
-            release_domain(doc, n, xml);
-    xmlDocDumpMemoryEnc(doc, &text, &(int){0}, "UTF-8");
-    copy = g_strdup((const char *) text);
-    xmlFree(text);
-    return copy;
-}
-
 static void
 define_all(const qm_op_context *ctx, qm_vm *vm, const qm_source_note *note,
            const char *xml)
@@ -107,7 +64,7 @@ define_all(const qm_op_context *ctx, qm_vm *vm, const qm_source_note *note,
     g_auto(GStrv) snapshots = qm__snapshots_unpack(note->snapshots);
 
     for (char **s = snapshots; *s != NULL; s++) {
-        g_autofree char *released = release_snapshot(*s, xml);
+        g_autofree char *released = qm__snapshot_release(*s, xml);
         g_autoptr(GError) why = NULL;
 
         if (!qm__vm_know_snapshot(vm, released, qm__op_deadline(ctx), &why))

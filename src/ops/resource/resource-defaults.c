@@ -62,16 +62,6 @@ qm__resource_id(const char *vm_name)
     return g_string_free(id, FALSE);
 }
 
-char *
-qm__restart_only_text(const char *why)
-{
-    return g_strdup_printf(
-        "PROTECTED BY RESTARTS ONLY: its memory cannot be saved (%s).  A move, "
-        "a drain and a stop shut it down, and it is booted where it goes, if "
-        "that node has what it needs",
-        why);
-}
-
 static qm_vm_config
 config_of(const qm_new_resource *r)
 {

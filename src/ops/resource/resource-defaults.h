@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
+#include "domain/hardware.h"
 #include "pacemaker/edit/vm-config.h"
 #include "pacemaker/edit/vm-size.h"
 
@@ -18,9 +19,6 @@ int qm__move_time(int asked, uint64_t memory, uint64_t rate);
 
 /* A resource id made from a VM's name; caller frees. */
 char *qm__resource_id(const char *vm_name);
-
-/* What becomes of a VM whose memory cannot be saved; caller frees. */
-char *qm__restart_only_text(const char *why);
 
 /* A resource to be made. */
 typedef struct {

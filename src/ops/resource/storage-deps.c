@@ -99,10 +99,10 @@ qm__storage_deps_for(const qm_cib *cib, const char *resource,
     if (vault != NULL)
         g_ptr_array_add(paths, (gpointer) vault);
     for (guint i = 0; i < hardware->disks->len; i++) {
-        const qm_hw_disk *d = hardware->disks->pdata[i];
+        const qm_disk *d = hardware->disks->pdata[i];
 
-        if (!d->drive && d->source != NULL && d->source[0] == '/')
-            g_ptr_array_add(paths, d->source);
+        if (!d->drive && d->location != NULL && d->location[0] == '/')
+            g_ptr_array_add(paths, d->location);
     }
     g_ptr_array_add(paths, NULL);
     return qm__storage_deps_find(cib, resource,

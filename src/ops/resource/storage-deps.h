@@ -7,7 +7,7 @@
  * Colocation and order between a VM and the resources that provide its storage.
  */
 #include "pacemaker/carrier.h"
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 #include "pacemaker/edit/vm-config.h"
 #include "pacemaker/model/cib-model.h"
 

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "disk/rbd.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 #include "virt/disk-host.h"
 #include "rbd-report.h"
 
@@ -35,8 +35,8 @@ has_owner_client(const GArray *clients, const qm_record *record)
 }
 
 static bool
-inspect(const qm_layer *layer, const qm_disk_host *host,
-        const qm_record *record, qm_rbd_report *r, GError **error)
+inspect(const qm_disk *layer, const qm_disk_host *host, const qm_record *record,
+        qm_rbd_report *r, GError **error)
 {
     g_autoptr(qm_ceph) image = NULL;
     g_autoptr(GArray) clients = NULL;
@@ -68,11 +68,13 @@ qm__rbd_reports(const qm_op_context *ctx, const char *hypervisor,
         qm__disk_host(ctx->connect != NULL ? ctx->connect : hypervisor, 0);
     g_autoptr(GPtrArray) layers = NULL;
 
-    if (!qm__vm_layers(xml, sources, record->state != QM_STATE_OFF, &layers,
-                       NULL))
+    if (!qm__vm_disks(xml, sources,
+                      record->state != QM_STATE_OFF ? QM_DISKS_PLUGGED
+                                                    : QM_DISKS_BOOT,
+                      &layers, NULL))
         return reports;
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *layer = layers->pdata[i];
+        const qm_disk *layer = layers->pdata[i];
         g_autoptr(GError) why = NULL;
         qm_rbd_report *r;
 

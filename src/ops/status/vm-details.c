@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "virt/vm-block.h"
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 #include "vm-details.h"
 #include "vm-report.h"
 #include "engine/outage/share-outage.h"
@@ -24,7 +24,7 @@ ask_libvirt(const qm_op_context *ctx, const qm_vm_ref *ref, qm_details *ret,
         !qm__vm_usage(vm, deadline, &ret->usage, error))
         return false;
     for (guint i = 0; i < MIN(hardware->disks->len, QM_DETAILS_DISKS); i++) {
-        const qm_hw_disk *disk = hardware->disks->pdata[i];
+        const qm_disk *disk = hardware->disks->pdata[i];
 
         /* A drive may be empty, and a disk may wait for the next boot. */
         (void) qm__vm_disk_size(vm, disk->target, deadline, &ret->sizes[i],

@@ -58,7 +58,7 @@ qm__vm_report_free(qm_vm_report *look)
 
 /* By the VM's owner, or the last one. */
 static bool
-is_reserved(const qm_vm_report *look, const qm_device *device)
+is_reserved(const qm_vm_report *look, const qm_disk *device)
 {
     g_autoptr(qm_attached) a = NULL;
     qm_attached_state state;
@@ -74,7 +74,7 @@ static void
 look_at_devices(qm_vm_report *look, const qm_domxml *dom)
 {
     for (guint i = 0; i < dom->devices->len; i++) {
-        const qm_device *device = dom->devices->pdata[i];
+        const qm_disk *device = dom->devices->pdata[i];
 
         if (is_reserved(look, device))
             g_ptr_array_add(look->reserved, g_strdup(device->target));
@@ -127,7 +127,7 @@ qm__list_disk_files(const char *xml)
     if (!qm__sources_read(xml, &sources, NULL))
         return NULL;
     for (guint i = 0; i < sources->len; i++) {
-        const qm_source *s = sources->pdata[i];
+        const qm_disk *s = sources->pdata[i];
 
         if (s->local)
             g_strv_builder_add(files, s->source);

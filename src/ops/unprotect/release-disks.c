@@ -39,7 +39,7 @@ qm__release_disks(const qm_op_context *ctx, const qm_vm_ref *target,
         }
     }
     for (guint i = 0; i < dom->devices->len; i++) {
-        const qm_device *d = dom->devices->pdata[i];
+        const qm_disk *d = dom->devices->pdata[i];
 
         if (!qm__attached_free_path(d->path, node_id, qm__op_deadline(ctx),
                                     error)) {

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 #include "ops/vm/power.h"
 #include "ops/registry.h"
 #include "release-disks.h"
@@ -98,10 +98,10 @@ list_disks(const char *xml)
     for (guint i = 0; (h != NULL || qm__hardware_read(xml, NULL, &h, NULL)) &&
                       i < h->disks->len;
          i++) {
-        const qm_hw_disk *disk = h->disks->pdata[i];
+        const qm_disk *disk = h->disks->pdata[i];
 
-        if (!disk->drive && disk->source != NULL)
-            g_strv_builder_add(disks, disk->source);
+        if (!disk->drive && disk->location != NULL)
+            g_strv_builder_add(disks, disk->location);
     }
     return g_strv_builder_end(disks);
 }

@@ -18,6 +18,7 @@
 #include "ops/resource/resource-defaults.h"
 #include "vault/vault-pool.h"
 #include "vault/vault-storage.h"
+#include "vault/vm-disks.h"
 
 bool
 qm__pools_load(const qm_op_context *ctx, GPtrArray **ret, GError **error)
@@ -99,10 +100,10 @@ static bool
 holds_disk(const qm_pool *pool, const char *xml)
 {
     g_auto(GStrv) files = qm__list_disk_files(xml);
-    g_autoptr(GPtrArray) layers = qm__layers_new();
+    g_autoptr(GPtrArray) layers = NULL;
 
     if (!g_path_is_absolute(pool->address) &&
-        qm__layers_of_domain(xml, layers, NULL))
+        qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
         for (guint i = 0; i < layers->len; i++)
             if (qm__layer_is_rbd(layers->pdata[i]))
                 return true;

@@ -6,7 +6,7 @@
 /*
  * Vault pools: what they contain, and whether they have enough space.
  */
-#include "ops/check/hardware.h"
+#include "domain/hardware.h"
 #include "pacemaker/pool-config.h"
 #include "ops/status/vm-report.h"
 #include "pacemaker/model/cib-model.h"

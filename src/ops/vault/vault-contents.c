@@ -80,7 +80,7 @@ static bool
 read_bound(qm_vault *vault, qm_vault_contents *c, GError **error)
 {
     g_autoptr(qm_source_note) note = NULL;
-    const qm_source *s;
+    const qm_disk *s;
 
     if (!qm__source_note_read(vault, &note, error))
         return false;

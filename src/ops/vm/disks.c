@@ -60,26 +60,25 @@ check_lun(const qm_disk_request *request, const qm_local_vm *j, const char *xml,
 
 bool
 qm__disk_check_storage(const qm_disk_request *request, const qm_local_vm *j,
-                       const qm_storage *storage, const char *xml,
+                       const qm_disk *storage, const char *xml,
                        const char *target, GError **error)
 {
     const char *vault = j->target->vault;
 
-    if (storage->lun != NULL)
+    if (storage->gated)
         return check_lun(request, j, xml, target, error);
     if (storage->file && !request->force &&
-        qm__place_of(storage->source,
-                     qm__vault_in_file_system(vault) ? vault : NULL,
+        qm__place_of(storage, qm__vault_in_file_system(vault) ? vault : NULL,
                      j->xml) == QM_SOURCE_HOST)
         return qm__refuse(error,
                           "%s does not seem to be on shared storage. If every "
                           "node has it: --force",
-                          storage->source->source);
+                          storage->source);
     return qm__check_owner(j->ctx, xml, NULL, false, error);
 }
 
 bool
-qm__disk_request_storage(const qm_disk_request *request, qm_storage **ret,
+qm__disk_request_storage(const qm_disk_request *request, qm_disk **ret,
                          GError **error)
 {
     const char *address = request->address, *format = request->format;
@@ -106,14 +105,13 @@ qm__disk_request_storage(const qm_disk_request *request, qm_storage **ret,
 /* --- image files --------------------------------------------------------- */
 
 static bool
-run_qemu_img(const qm_local_vm *j, const char *command, const qm_storage *file,
+run_qemu_img(const qm_local_vm *j, const char *command, const qm_disk *file,
              uint64_t size, GError **error)
 {
     g_autofree char *bytes = g_strdup_printf("%" G_GUINT64_FORMAT, size),
                     *said = NULL;
-    const char *const argv[] = {"qemu-img", command,      "-q",
-                                "-f",       file->format, file->source->source,
-                                bytes,      NULL};
+    const char *const argv[] = {"qemu-img",   command,      "-q",  "-f",
+                                file->format, file->source, bytes, NULL};
     int code;
 
     return qm__spawn(argv, qm__op_deadline(j->ctx), &code, NULL, &said,
@@ -123,32 +121,31 @@ run_qemu_img(const qm_local_vm *j, const char *command, const qm_storage *file,
 }
 
 static bool
-create_file(const qm_local_vm *j, const qm_storage *storage, uint64_t size,
+create_file(const qm_local_vm *j, const qm_disk *storage, uint64_t size,
             GError **error)
 {
     int fd;
 
     if (!storage->file)
         return qm__refuse(error, "--size creates only files");
-    fd = open(storage->source->source, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
-              0600);
+    fd = open(storage->source, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
-        return qm__refuse(error, "cannot create %s: %s",
-                          storage->source->source, g_strerror(errno));
+        return qm__refuse(error, "cannot create %s: %s", storage->source,
+                          g_strerror(errno));
     (void) close(fd);
     if (run_qemu_img(j, "create", storage, size, error))
         return true;
-    (void) unlink(storage->source->source);
+    (void) unlink(storage->source);
     return false;
 }
 
 /* The format is never guessed from the contents, which a guest may have
  * written. But a guest would destroy a qcow2 image that it gets as raw. */
 static bool
-check_file(const qm_disk_request *request, const qm_storage *storage,
+check_file(const qm_disk_request *request, const qm_disk *storage,
            GError **error)
 {
-    const char *path = storage->source->source;
+    const char *path = storage->source;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     char magic[4];
     bool qcow2;
@@ -168,19 +165,19 @@ check_file(const qm_disk_request *request, const qm_storage *storage,
 /* --- the operations ------------------------------------------------------ */
 
 static bool
-attach(const qm_disk_request *request, qm_local_vm *j,
-       const qm_storage *storage, char **ret_target, GError **error)
+attach(const qm_disk_request *request, qm_local_vm *j, const qm_disk *storage,
+       char **ret_target, GError **error)
 {
     g_autofree char *xml = NULL, *target = qm__storage_user(storage, j->xml);
 
     if (target != NULL && j->record.state == QM_STATE_OFF)
         return qm__refuse(error, "it has this disk already, as %s", target);
     if (target == NULL &&
-        (!qm__disk_add(j->xml, storage->element, &xml, &target, error) ||
+        (!qm__disk_add(j->xml, storage->xml, &xml, &target, error) ||
          !qm__disk_check_storage(request, j, storage, xml, target, error) ||
          (request->size > 0 &&
           !create_file(j, storage, request->size, error)) ||
-         (storage->source->local && !check_file(request, storage, error))))
+         (storage->local && !check_file(request, storage, error))))
         return false;
     if (j->record.state != QM_STATE_OFF)
         return qm__local_vm_engine(j, "attach", error) &&
@@ -209,7 +206,7 @@ resize_stopped(qm_local_vm *j, const char *target, uint64_t size,
 {
     g_autofree char *element = qm__disk_text(j->xml, target);
     g_autoptr(qm_source_note) note = NULL;
-    g_autoptr(qm_storage) storage = NULL;
+    g_autoptr(qm_disk) storage = NULL;
 
     if (element == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
@@ -219,7 +216,7 @@ resize_stopped(qm_local_vm *j, const char *target, uint64_t size,
     if (!qm__storage_parse(element, &storage, error) ||
         !qm__source_note_read(j->vault, &note, error))
         return false;
-    if (!storage->file || qm__sources_find(note->disks, target) != NULL)
+    if (!storage->file || qm__disks_find(note->disks, target) != NULL)
         return qm__refuse(error,
                           "%s is off: its next start sees the disk as "
                           "large as its storage is then",
@@ -255,7 +252,7 @@ run_attach(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
     const qm_disk_request *request = in;
     g_autoptr(qm_op_entry) entry = qm__op_register("attach", request->vm);
-    g_autoptr(qm_storage) storage = NULL;
+    g_autoptr(qm_disk) storage = NULL;
     qm_local_vm j = {.ctx = ctx};
     qm_disk_change *ret = out;
     bool ok = qm__disk_request_storage(request, &storage, error) &&

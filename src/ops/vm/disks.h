@@ -7,7 +7,8 @@
  * Attaches, detaches and resizes disks of a VM that runs or is off.
  */
 #include <quickmig/vault.h>
-#include "domain/disk-storage.h"
+#include "domain/disk-edit.h"
+#include "domain/sources.h"
 #include "local-vm.h"
 #include "ops/remote/remote.h"
 
@@ -59,13 +60,13 @@ void qm__disk_change_clear(qm_disk_change *change);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_disk_change, qm__disk_change_clear)
 
 /* The new storage that @request names. */
-bool qm__disk_request_storage(const qm_disk_request *request, qm_storage **ret,
+bool qm__disk_request_storage(const qm_disk_request *request, qm_disk **ret,
                               GError **error);
 /* REFUSED: @storage, disk @target of the definition @xml, is unusable, in use
  * or not shared. */
 bool
 qm__disk_check_storage(const qm_disk_request *request, const qm_local_vm *j,
-                       const qm_storage *storage, const char *xml,
+                       const qm_disk *storage, const char *xml,
                        const char *target, GError **error);
 
 #endif

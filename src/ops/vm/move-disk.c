@@ -18,11 +18,11 @@
 
 static bool
 check_destination(const qm_disk_request *request, const qm_local_vm *j,
-                  const qm_storage *to, GError **error)
+                  const qm_disk *to, GError **error)
 {
     g_autofree char *user = qm__storage_user(to, j->xml);
     g_autofree char *xml = qm__storage_apply(to, j->xml, request->disk);
-    const char *source = to->source->source;
+    const char *source = to->source;
 
     if (j->record.state != QM_STATE_RUNNING)
         return qm__refuse(
@@ -32,14 +32,14 @@ check_destination(const qm_disk_request *request, const qm_local_vm *j,
             j->info.name);
     if (user != NULL)
         return qm__refuse(error, "disk %s is on this storage already", user);
-    if (to->source->local && !to->file)
+    if (to->device)
         return qm__refuse(error,
                           "%s is a device of the host: give its LUN as "
                           "iscsi://host/iqn/lun",
                           source);
-    if (to->lun != NULL && strcmp(to->format, "raw") != 0)
+    if (to->gated && strcmp(to->format, "raw") != 0)
         return qm__refuse(error, "a disk is moved to a LUN in raw format only");
-    if (to->lun == NULL && !to->file && !request->force &&
+    if (!to->gated && !to->file && !request->force &&
         !g_str_has_prefix(source, "rbd:"))
         return qm__refuse(error, "%s may hold data; --force overwrites it",
                           source);
@@ -89,7 +89,7 @@ end(qm_local_vm *j, bool complete, bool *ret_moved, GError **error)
 }
 
 static bool
-move(const qm_disk_request *request, qm_local_vm *j, const qm_storage *to,
+move(const qm_disk_request *request, qm_local_vm *j, const qm_disk *to,
      GError **error)
 {
     g_autoptr(GError) why = NULL, also = NULL;
@@ -126,12 +126,11 @@ static char *
 old_storage(const char *xml, const char *target)
 {
     g_autofree char *element = qm__disk_text(xml, target);
-    g_autoptr(qm_storage) storage = NULL;
+    g_autoptr(qm_disk) storage = NULL;
 
     if (element == NULL || !qm__storage_parse(element, &storage, NULL))
         return NULL;
-    return storage->lun != NULL ? qm__source_lun(storage->source)
-                                : g_strdup(storage->source->source);
+    return storage->gated ? qm__source_lun(storage) : g_strdup(storage->source);
 }
 
 static bool
@@ -139,7 +138,7 @@ run_move(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
     const qm_disk_request *request = in;
     g_autoptr(qm_op_entry) entry = qm__op_register("move-disk", request->vm);
-    g_autoptr(qm_storage) to = NULL;
+    g_autoptr(qm_disk) to = NULL;
     qm_local_vm j = {.ctx = ctx};
     qm_disk_change *ret = out;
     bool ok = qm__disk_request_storage(request, &to, error) &&

@@ -113,7 +113,7 @@ attached_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
     bool reserve = e->params.reserve_disks && !e->leaving;
 
     for (guint i = 0; i < e->dom->devices->len; i++) {
-        const qm_device *d = e->dom->devices->pdata[i];
+        const qm_disk *d = e->dom->devices->pdata[i];
         g_autoptr(GError) why = NULL;
 
         if (reserve && !take(e, d->target, d->path, deadline, taken, error))
@@ -131,8 +131,7 @@ attached_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
 /* --- identity ------------------------------------------------------------ */
 
 static bool
-check_identity(qm_engine *e, const qm_device *d, int64_t deadline,
-               GError **error)
+check_identity(qm_engine *e, const qm_disk *d, int64_t deadline, GError **error)
 {
     g_autoptr(qm_attached) a = NULL;
     g_autoptr(GError) why = NULL;
@@ -161,7 +160,7 @@ attached_identify(qm_engine *e, int64_t deadline, GError **error)
     if (!qm__disks_need_notes(e, error))
         return false;
     for (guint i = 0; i < e->dom->devices->len; i++) {
-        const qm_device *d = e->dom->devices->pdata[i];
+        const qm_disk *d = e->dom->devices->pdata[i];
 
         if (!check_identity(e, d, deadline, error))
             return about(d->target, error);

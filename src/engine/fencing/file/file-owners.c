@@ -23,6 +23,7 @@
 #include "virt/vm-busy.h"
 #include "virt/vm-host.h"
 #include "engine/engine-private.h"
+#include "vault/vm-disks.h"
 
 #define QEMU_CONF "/etc/libvirt/qemu.conf"
 #define CONTEXT   "security.selinux"
@@ -79,13 +80,13 @@ find_drivers(qm_engine *e, driver ret[2])
 }
 
 static const char *
-context_for(const qm_layer *l)
+context_for(const qm_disk *l)
 {
     return l->depth == 0 ? IMAGE_CONTEXT : BACKING_CONTEXT;
 }
 
 static bool
-is_given(const driver *d, const qm_layer *l)
+is_given(const driver *d, const qm_disk *l)
 {
     g_autoptr(qm_share) io = qm__share_new(l->path, QM_SHARE_BRIEFLY);
     char context[CONTEXT_MAX] = "";
@@ -102,7 +103,7 @@ is_given(const driver *d, const qm_layer *l)
 /* Only what libvirt would give to QEMU as well.  That excludes a data file, or
  * a backing file without a format, that only an image's header names. */
 static bool
-give(const driver *d, const qm_layer *l)
+give(const driver *d, const qm_disk *l)
 {
     g_autoptr(qm_share) io = NULL;
     const char *context = context_for(l);
@@ -124,7 +125,7 @@ static bool
 give_chain(const driver *d, const GPtrArray *layers, const char *target)
 {
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
 
         if (strcmp(l->target, target) == 0 &&
             (l->path != NULL || l->pool != NULL) && !give(d, l))
@@ -136,17 +137,17 @@ give_chain(const driver *d, const GPtrArray *layers, const char *target)
 /* A local file system checks access only when a file is opened.  There the
  * label is not worth its price: the target of a blockcopy inherits it. */
 static bool
-is_remote_disk(const qm_layer *l)
+is_remote_disk(const qm_disk *l)
 {
     return l->depth == 0 && l->use == QM_USE_EXCLUSIVE && l->path != NULL &&
            qm__fs_kind(l->path) != QM_FS_LOCAL;
 }
 
-static const qm_layer *
+static const qm_disk *
 find_top(const GPtrArray *layers, const char *target)
 {
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
 
         if (l->depth == 0 && strcmp(l->target, target) == 0)
             return l;
@@ -170,9 +171,9 @@ typedef struct {
 } domain_files;
 
 static bool
-claim(const domain_files *f, const driver *d, const qm_layer *top)
+claim(const domain_files *f, const driver *d, const qm_disk *top)
 {
-    const qm_layer *own = find_top(f->defined, top->target);
+    const qm_disk *own = find_top(f->defined, top->target);
 
     if (qm__label_is_default(own != NULL ? f->e->xml : f->xml, top->target,
                              d->model, true))
@@ -185,7 +186,7 @@ claim(const domain_files *f, const driver *d, const qm_layer *top)
 
 /* A label on a file that QEMU cannot use by default is not ours. */
 static bool
-is_claimed(const domain_files *f, const driver *d, const qm_layer *top)
+is_claimed(const domain_files *f, const driver *d, const qm_disk *top)
 {
     return (find_top(f->defined, top->target) == NULL ||
             qm__label_is_default(f->e->xml, top->target, d->model, true)) &&
@@ -198,24 +199,25 @@ is_claimed(const domain_files *f, const driver *d, const qm_layer *top)
 static char *
 edit_labels(qm_engine *e, const char *xml,
             bool (*select)(const domain_files *, const driver *,
-                           const qm_layer *),
+                           const qm_disk *),
             char *(*edit)(const char *, const char *, const char *) )
 {
     qm_disk_host host =
         qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
-    g_autoptr(GPtrArray) defined = qm__layers_new();
-    g_autoptr(GPtrArray) layers = qm__layers_new();
-    const domain_files f = {e, xml, defined, layers};
+    g_autoptr(GPtrArray) defined = NULL;
+    g_autoptr(GPtrArray) layers = NULL;
+    domain_files f;
     driver drivers[2];
     unsigned n = find_drivers(e, drivers);
     char *result = NULL;
 
-    if (n == 0 || !qm__layers_of_domain(e->xml, defined, NULL) ||
-        !qm__layers_of_domain(xml, layers, NULL))
+    if (n == 0 || !qm__vm_disks(e->xml, NULL, QM_DISKS_BOOT, &defined, NULL) ||
+        !qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
         return NULL;
+    f = (domain_files){e, xml, defined, layers};
     qm__disk_complete_chains(layers, &host);
     for (guint i = 0; i < layers->len; i++) {
-        const qm_layer *l = layers->pdata[i];
+        const qm_disk *l = layers->pdata[i];
 
         for (unsigned k = 0; k < n && is_remote_disk(l); k++)
             if (select(&f, &drivers[k], l))
@@ -303,7 +305,7 @@ static void
 hold(GArray *files, const GPtrArray *disks)
 {
     for (guint i = 0; i < disks->len; i++) {
-        const qm_source *s = disks->pdata[i];
+        const qm_disk *s = disks->pdata[i];
         held file = {0};
         struct stat st;
 

@@ -77,9 +77,9 @@ await_file(qm_engine *e, const char *path, GError **error)
 }
 
 bool
-qm__engine_await_locks(qm_engine *e, GError **error)
+qm__engine_await_locks(qm_engine *e, bool boot, GError **error)
 {
-    g_autoptr(GPtrArray) paths = qm__engine_disk_paths(e);
+    g_autoptr(GPtrArray) paths = qm__engine_disk_paths(e, boot);
 
     for (guint i = 0; i < paths->len; i++)
         if (!await_file(e, paths->pdata[i], error))

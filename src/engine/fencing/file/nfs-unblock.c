@@ -6,7 +6,7 @@
 #include "virt/disk-host.h"
 #include "nfs-takeover.h"
 #include "storage/nfs-mount.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 
 static void
 report(void *engine, const char *step, const char *text)
@@ -33,26 +33,40 @@ qm__engine_unblock_vault(qm_engine *e)
     unblock(e, paths);
 }
 
-/* The start reports a definition or a volume that cannot be read. */
-GPtrArray *
-qm__engine_disk_paths(qm_engine *e)
+/* Each lookup connects to libvirt.  One that fails is repeated, because the
+ * start may activate the pool. */
+static const char *
+volume_path(qm_engine *e, const qm_disk *layer)
 {
     qm_disk_host host =
         qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.work));
+    char *path = g_datalist_get_data(&e->volume_paths, layer->name);
+
+    if (path == NULL &&
+        host.volume_path(&host, layer->pool, layer->volume, &path, NULL) &&
+        path != NULL)
+        g_datalist_set_data_full(&e->volume_paths, layer->name, path, g_free);
+    return path;
+}
+
+/* The start reports a definition or a volume that cannot be read. */
+GPtrArray *
+qm__engine_disk_paths(qm_engine *e, bool boot)
+{
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) layers = NULL;
 
     if (!qm__engine_need_xml(e, NULL) ||
-        !qm__vm_layers(e->xml, e->sources, true, &layers, NULL))
+        !qm__vm_disks(e->xml, e->sources,
+                      boot ? QM_DISKS_BOOT : QM_DISKS_PLUGGED, &layers, NULL))
         return paths;
     for (guint i = 0; i < layers->len; i++) {
-        qm_layer *layer = layers->pdata[i];
+        const qm_disk *layer = layers->pdata[i];
+        const char *path =
+            layer->pool != NULL ? volume_path(e, layer) : layer->path;
 
-        if (layer->path == NULL && layer->volume != NULL)
-            (void) host.volume_path(&host, layer->pool, layer->volume,
-                                    &layer->path, NULL);
-        if (layer->path != NULL)
-            g_ptr_array_add(paths, g_steal_pointer(&layer->path));
+        if (path != NULL)
+            g_ptr_array_add(paths, g_strdup(path));
     }
     return paths;
 }
@@ -64,6 +78,7 @@ qm__engine_unblock_disks(qm_engine *e)
 
     if (mounts->len == 0)
         return;
-    paths = qm__engine_disk_paths(e);
+    paths = qm__engine_disk_paths(e, e->record.state == QM_STATE_OFF ||
+                                         e->record.state == QM_STATE_RUNNING);
     unblock(e, paths);
 }

@@ -12,7 +12,8 @@
 void qm__engine_unblock_vault(qm_engine *e);
 void qm__engine_unblock_disks(qm_engine *e);
 /* The paths of the VM's files and devices.  Opens none of them, because a
- * failed node's delegation would block that. */
-GPtrArray *qm__engine_disk_paths(qm_engine *e);
+ * failed node's delegation would block that.  @boot: without the disks that
+ * only a running or saved guest has. */
+GPtrArray *qm__engine_disk_paths(qm_engine *e, bool boot);
 
 #endif

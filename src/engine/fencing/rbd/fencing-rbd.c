@@ -23,7 +23,7 @@
 #include "virt/disk-host.h"
 #include "virt/vm-busy.h"
 #include "rbd-note.h"
-#include "engine/definition/vm-layers.h"
+#include "vault/vm-disks.h"
 
 #define STEP      "disks"
 #define TRY_AGAIN (20 * QM_S) /* for a monitor that could not finish */
@@ -40,7 +40,7 @@
 typedef struct {
     qm_engine *e;
     GKeyFile *note;
-    const qm_layer *layer;
+    const qm_disk *layer;
     char *group; /* the disk's in the note */
     qm_ceph *image;
     int64_t deadline;
@@ -71,7 +71,9 @@ list_disks(qm_engine *e, bool plugged)
     GPtrArray *layers;
 
     if (e->leaving || !qm__engine_need_xml(e, NULL) ||
-        !qm__vm_layers(e->xml, e->sources, plugged, &layers, NULL))
+        !qm__vm_disks(e->xml, e->sources,
+                      plugged ? QM_DISKS_PLUGGED : QM_DISKS_BOOT, &layers,
+                      NULL))
         return NULL;
     return only_rbd(layers);
 }
@@ -137,7 +139,7 @@ run_job(job *j, job_step *step, bool patient, GError **error)
 }
 
 static char *
-group_of(const qm_layer *layer)
+group_of(const qm_disk *layer)
 {
     g_autofree char *name =
         g_strconcat(layer->target, "/", layer->export, NULL);
@@ -403,7 +405,7 @@ summarize(const GPtrArray *disks, uint64_t generation)
 
     for (guint i = 0; i < disks->len; i++)
         g_checksum_update(
-            sum, (const guchar *) ((const qm_layer *) disks->pdata[i])->element,
+            sum, (const guchar *) ((const qm_disk *) disks->pdata[i])->element,
             -1);
     return g_strdup_printf("%" PRIu64 "-%s", generation,
                            g_checksum_get_string(sum));
@@ -412,11 +414,11 @@ summarize(const GPtrArray *disks, uint64_t generation)
 static GPtrArray *
 list_live_disks(qm_engine *e, int64_t deadline)
 {
-    g_autoptr(GPtrArray) known = list_disks(e, true), layers = qm__layers_new();
+    g_autoptr(GPtrArray) known = list_disks(e, true), layers = NULL;
     g_autofree char *xml = NULL;
 
     if (known == NULL || !qm__vm_live_xml(e->vm, deadline, &xml, NULL) ||
-        !qm__layers_of_domain(xml, layers, NULL))
+        !qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
         return NULL;
     return only_rbd(g_steal_pointer(&layers));
 }

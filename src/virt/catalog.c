@@ -13,9 +13,10 @@
 #include <uuid/uuid.h>
 #include "base/bounded.h"
 #include "base/url.h"
-#include "base/xml-walk.h"
 #include "catalog.h"
-#include "virt/virt-open.h"
+#include "virt-open.h"
+#include "descriptions.h"
+#include "base/xml-query.h"
 
 #define SECRETS      "/etc/libvirt/secrets"
 #define FILTER_DEPTH 16
@@ -25,7 +26,7 @@ typedef struct {
     GPtrArray *references; /* the box's own */
     qm_catalog *catalog;
     virConnectPtr conn;
-    GHashTable *pools; /* name to xmlDoc */
+    GHashTable *pools; /* name to XML */
 } box;
 
 static void
@@ -80,18 +81,6 @@ lookup_failed(qm_catalog_entry *e, const char *what, const char *name,
                     virGetLastErrorMessage());
         e->doubt = true;
     }
-}
-
-/* Frees @text, which may be NULL.  NULL: no XML. */
-static xmlDoc *
-parse(char *text)
-{
-    xmlDoc *doc = NULL;
-
-    if (text != NULL)
-        (void) qm__walk_parse(text, "libvirt's XML", &doc, NULL);
-    free(text);
-    return doc;
 }
 
 /* --- secrets ------------------------------------------------------------- */
@@ -186,10 +175,9 @@ static void
 add_filter(box *b, const char *name, GHashTable *seen, unsigned depth,
            qm_catalog_entry *e)
 {
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *text = NULL;
+    g_auto(GStrv) others = NULL;
     virNWFilterPtr filter;
-    xmlNode *root;
-    char *text;
 
     if (depth > FILTER_DEPTH || !g_hash_table_add(seen, g_strdup(name)))
         return;
@@ -200,15 +188,9 @@ add_filter(box *b, const char *name, GHashTable *seen, unsigned depth,
     else
         g_string_append(e->state, text);
     g_clear_pointer(&filter, virNWFilterFree);
-    doc = parse(text);
-    root = doc != NULL ? xmlDocGetRootElement(doc) : NULL;
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        g_autofree char *next =
-            qm__walk_is(n, "filterref") ? qm__walk_get(n, "filter") : NULL;
-
-        if (next != NULL)
-            add_filter(b, next, seen, depth + 1, e);
-    }
+    others = qm__xml_query_all(text, "//filterref/@filter");
+    for (char **next = others; *next != NULL; next++)
+        add_filter(b, *next, seen, depth + 1, e);
 }
 
 static void
@@ -223,30 +205,17 @@ look_up_filter(box *b, const qm_reference *r, qm_catalog_entry *e)
 /* --- volumes ------------------------------------------------------------- */
 
 /* NULL: libvirt did not answer. */
-static const xmlNode *
+static const char *
 pool_xml(box *b, virStoragePoolPtr pool)
 {
     const char *name = virStoragePoolGetName(pool);
-    xmlDoc *doc = g_hash_table_lookup(b->pools, name);
+    char *xml = g_hash_table_lookup(b->pools, name);
 
-    if (doc == NULL) {
-        doc = parse(virStoragePoolGetXMLDesc(pool, 0));
-        g_hash_table_insert(b->pools, g_strdup(name), doc);
+    if (xml == NULL) {
+        xml = virStoragePoolGetXMLDesc(pool, 0);
+        g_hash_table_insert(b->pools, g_strdup(name), xml);
     }
-    return doc != NULL ? xmlDocGetRootElement(doc) : NULL;
-}
-
-/* NULL: its volumes are not files. */
-static char *
-pool_directory(const xmlNode *pool)
-{
-    const xmlNode *target = qm__walk_child(pool, "target");
-
-    return target != NULL && (qm__walk_has(pool, "type", "dir") ||
-                              qm__walk_has(pool, "type", "fs") ||
-                              qm__walk_has(pool, "type", "netfs"))
-               ? qm__walk_content(qm__walk_child(target, "path"))
-               : NULL;
+    return xml;
 }
 
 /* NULL: libvirt does not know it, which a refresh may change. */
@@ -269,17 +238,17 @@ static void
 look_up_volume(box *b, const qm_reference *r, qm_catalog_entry *e)
 {
     virStoragePoolPtr pool = virStoragePoolLookupByName(b->conn, r->name);
-    const xmlNode *xml = pool != NULL ? pool_xml(b, pool) : NULL;
-    g_autofree char *directory = xml != NULL ? pool_directory(xml) : NULL;
+    const char *xml = pool != NULL ? pool_xml(b, pool) : NULL;
+    qm_pool_description p = qm__pool_describe(xml);
+    g_autofree char *directory = p.dir;
 
     if (xml == NULL) {
         lookup_failed(e, "storage pool", r->name, VIR_ERR_NO_STORAGE_POOL);
     } else {
-        e->path = directory != NULL
+        e->path = directory != NULL && !p.devices
                       ? g_build_filename(directory, r->detail, NULL)
                       : volume_path(pool, r->detail);
-        if (!qm__walk_has(xml, "type", "dir") &&
-            virStoragePoolIsActive(pool) == 0)
+        if (!p.startable && virStoragePoolIsActive(pool) == 0)
             set_problem(e, "storage pool %s is not active here", r->name);
     }
     g_clear_pointer(&pool, virStoragePoolFree);
@@ -289,29 +258,17 @@ look_up_volume(box *b, const qm_reference *r, qm_catalog_entry *e)
 
 /* Its XML also counts connections, so only these parts are its state. */
 static void
-read_network(xmlNode *root, const qm_reference *r, qm_catalog_entry *e)
+read_network(const char *xml, const qm_reference *r, qm_catalog_entry *e)
 {
-    g_autoptr(GStrvBuilder) links = g_strv_builder_new();
-    bool has_group = r->detail[0] == '\0';
+    g_auto(GStrv) groups = qm__xml_query_all(xml, "//portgroup/@name");
 
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n)) {
-        g_autofree char *device =
-            qm__walk_is(n, "interface") || qm__walk_is(n, "pf")
-                ? qm__walk_get(n, "dev")
-                : NULL;
-
-        if (device != NULL) {
-            g_strv_builder_add(links, device);
-            g_string_append_printf(e->state, "%s ", device);
-        }
-        if (qm__walk_is(n, "bridge") && e->bridge == NULL)
-            e->bridge = qm__walk_get(n, "name");
-        has_group |=
-            qm__walk_is(n, "portgroup") && qm__walk_has(n, "name", r->detail);
-    }
-    e->links = g_strv_builder_end(links);
+    e->bridge = qm__xml_query(xml, "//bridge/@name");
+    e->links = qm__xml_query_all(xml, "//interface/@dev | //pf/@dev");
+    for (char **link = e->links; *link != NULL; link++)
+        g_string_append_printf(e->state, "%s ", *link);
     g_string_append(e->state, e->bridge != NULL ? e->bridge : "");
-    if (!has_group)
+    if (r->detail[0] != '\0' &&
+        !g_strv_contains((const char *const *) groups, r->detail))
         set_problem(e, "network %s has no port group %s here", r->name,
                     r->detail);
 }
@@ -320,13 +277,13 @@ static void
 look_up_network(box *b, const qm_reference *r, qm_catalog_entry *e)
 {
     virNetworkPtr network = virNetworkLookupByName(b->conn, r->name);
-    g_autoptr(xmlDoc) doc = NULL;
+    g_autofree char *xml = NULL;
 
     if (network != NULL && virNetworkIsActive(network) == 0)
         set_problem(e, "network %s is not active here", r->name);
-    doc = network != NULL ? parse(virNetworkGetXMLDesc(network, 0)) : NULL;
-    if (doc != NULL)
-        read_network(xmlDocGetRootElement(doc), r, e);
+    xml = network != NULL ? virNetworkGetXMLDesc(network, 0) : NULL;
+    if (xml != NULL)
+        read_network(xml, r, e);
     else
         lookup_failed(e, "network", r->name, VIR_ERR_NO_NETWORK);
     g_clear_pointer(&network, virNetworkFree);
@@ -388,8 +345,7 @@ qm__catalog_read(const char *uri, const GPtrArray *references, int64_t deadline,
     b->references = qm__references_new();
     b->catalog =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_entry);
-    b->pools = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
-                                     (GDestroyNotify) xmlFreeDoc);
+    b->pools = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free);
     for (guint i = 0; i < references->len; i++) {
         const qm_reference *r = references->pdata[i];
 

@@ -15,14 +15,14 @@ typedef struct {
     bool vsock; /* and vhost-vsock, which virt-v2v gives to every VM */
     const char *const *networks; /* of libvirt; not NULL */
     const char *const *map;      /* "OLD=NEW", as the user wants it; or NULL */
-} send_import_host;
+} qm_import_host;
 
 /* A domain that needs as much as the one that --print-source has told of in
  * @said.  The caller frees. */
-char *send_import_guess(const char *said, const char *name);
+char *qm__import_guess(const char *said, const char *name);
 
 /* CORRUPT: not XML. */
-bool send_import_fit(const char *xml, const send_import_host *here,
-                     char **ret_xml, GError **error);
+bool qm__import_fit(const char *xml, const qm_import_host *here, char **ret_xml,
+                    GError **error);
 
 #endif

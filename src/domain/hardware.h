@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <glib.h>
+#include "disks.h"
 
 typedef enum {
     QM_OBSTACLE_NOTE,    /* the other nodes need it, too */
@@ -25,14 +26,6 @@ typedef struct {
 } qm_obstacle;
 
 typedef struct {
-    char *target; /* "vda" */
-    char *kind;   /* "iscsi", "file", "block", "rbd" … */
-    char *source; /* path, target and LUN, …; NULL: none (empty drive) */
-    bool drive;   /* CD or floppy */
-    bool gated;   /* goes through a gate once it is protected */
-} qm_hw_disk;
-
-typedef struct {
     char *kind;   /* "bridge", "network" … */
     char *source; /* its name; NULL: none */
     char *mac, *model;
@@ -44,7 +37,7 @@ typedef struct {
     char *cpu; /* mode, or model; NULL: the hypervisor's default */
     unsigned vcpus;
     uint64_t memory;      /* bytes */
-    GPtrArray *disks;     /* qm_hw_disk */
+    GPtrArray *disks;     /* qm_disk */
     GPtrArray *nics;      /* qm_hw_nic */
     GPtrArray *obstacles; /* qm_obstacle, worst first */
 } qm_hardware;
@@ -74,5 +67,8 @@ void qm__hardware_sort(qm_hardware *h);
 const char *qm__obstacle_name(qm_obstacle_kind kind);
 /* The worst of them; NOTE when there is none. */
 qm_obstacle_kind qm__hardware_worst(const qm_hardware *h);
+
+/* The warning for a VM whose memory cannot be saved; the caller frees. */
+char *qm__restart_only_text(const char *why);
 
 #endif

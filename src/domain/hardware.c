@@ -8,25 +8,13 @@
  */
 #include "config.h"
 #include <string.h>
-#include "ops/resource/resource-defaults.h"
 #include "base/file-system.h"
-#include "domain/domxml.h"
-#include "domain/fit.h"
+#include "domxml.h"
+#include "fit.h"
 #include "hardware.h"
-#include "base/xml-walk.h"
+#include "domxml-internal.h"
 
 /* --- helpers ------------------------------------------------------------- */
-
-static void
-free_disk(gpointer p)
-{
-    qm_hw_disk *d = p;
-
-    g_free(d->target);
-    g_free(d->kind);
-    g_free(d->source);
-    g_free(d);
-}
 
 static void
 free_nic(gpointer p)
@@ -92,23 +80,6 @@ about(qm_hardware *h, const char *path)
     o->path = g_strdup(path);
 }
 
-static xmlNode *
-child(const xmlNode *node, const char *name)
-{
-    if (node == NULL)
-        return NULL;
-    for (xmlNode *n = node->children; n != NULL; n = n->next)
-        if (n->ns == NULL && qm__walk_is(n, name))
-            return n;
-    return NULL;
-}
-
-static char *
-get(const xmlNode *node, const char *name)
-{
-    return node != NULL ? qm__walk_get(node, name) : NULL;
-}
-
 /* --- files --------------------------------------------------------------- */
 
 qm_file_place
@@ -153,84 +124,72 @@ check_file(qm_hardware *h, const char *what, const char *path,
 
 /* --- disks --------------------------------------------------------------- */
 
-static char *
-disk_source(const char *type, const xmlNode *source)
-{
-    static const char *const names[] = {"file", "dev", "dir", "name", "volume"};
-    g_autofree char *pool = get(source, "pool");
-
-    for (size_t i = 0; source != NULL && i < G_N_ELEMENTS(names); i++) {
-        char *value = qm__walk_get(source, names[i]);
-        char *full;
-
-        if (value == NULL)
-            continue;
-        if (pool == NULL)
-            return value;
-        full = g_strconcat(pool, "/", value, NULL);
-        g_free(value);
-        return full;
-    }
-    return g_strcmp0(type, "nvme") == 0 ? g_strdup("NVMe") : NULL;
-}
+/* Other disks are reached over a network, and have only fencing. */
+static const struct {
+    const char *kind;
+    const char *named; /* what every node must see under the same name */
+    const char *needs; /* what every node needs to reach it */
+    bool of_host;
+} disk_kinds[] = {
+    {"block", .named = "block device"},
+    {"volume", .named = "volume"},
+    {"dir", .of_host = true},
+    {"vhostuser", .of_host = true},
+    {"nvme", .of_host = true},
+    {"rbd", .needs = "its secret"},
+    {0},
+};
 
 static void
-check_disk(qm_hardware *h, const qm_hw_disk *d, const char *type,
-           qm_file_place_fn place)
+check_storage(qm_hardware *h, const char *what, const qm_disk *d)
 {
-    g_autofree char *what =
-        g_strdup_printf("%s %s", d->drive ? "drive" : "disk", d->target);
+    size_t i = 0;
 
-    if (d->source == NULL || d->gated)
-        return;
-    if (d->drive)
-        object(h, QM_OBSTACLE_NOTE, "%s has %s: ejected on nodes without it",
-               what, d->source);
-    else if (g_strcmp0(type, "file") == 0)
-        check_file(h, what, d->source, place);
-    else if (g_strcmp0(type, "dir") == 0 || g_strcmp0(type, "vhostuser") == 0 ||
-             g_strcmp0(type, "nvme") == 0)
+    while (disk_kinds[i].kind != NULL &&
+           strcmp(disk_kinds[i].kind, d->kind) != 0)
+        i++;
+    if (disk_kinds[i].of_host) {
         object(h, QM_OBSTACLE_NOTE,
                "%s is of type %s: it can only be booted where the same one is",
-               what, type);
-    else if (g_strcmp0(type, "block") == 0 || g_strcmp0(type, "volume") == 0) {
+               what, d->kind);
+    } else if (disk_kinds[i].named != NULL) {
         object(h, QM_OBSTACLE_DOUBT,
                "%s is the %s %s: every node must see the same one under this "
                "name, and nothing but fencing protects it; an iSCSI LUN named "
                "with type='network' goes through a gate",
-               what, type[0] == 'b' ? "block device" : "volume", d->source);
-        about(h, d->source);
-    } else if (strcmp(d->kind, "rbd") == 0)
+               what, disk_kinds[i].named, d->location);
+        about(h, d->location);
+    } else if (disk_kinds[i].needs != NULL) {
         object(h, QM_OBSTACLE_NOTE,
-               "%s is reached over rbd: every node needs its secret", what);
-    else
-        object(h, QM_OBSTACLE_NOTE,
-               "%s is reached over %s: without a gate, protected by fencing "
-               "only",
-               what, d->kind);
+               "%s is reached over %s: every node needs %s", what, d->kind,
+               disk_kinds[i].needs);
+    } else {
+        object(
+            h, QM_OBSTACLE_NOTE,
+            "%s is reached over %s: without a gate, protected by fencing only",
+            what, d->kind);
+    }
 }
 
 static void
-read_disk(qm_hardware *h, const xmlNode *node, qm_file_place_fn place)
+read_disk(qm_hardware *h, xmlNode *node, qm_file_place_fn place)
 {
-    const xmlNode *source = child(node, "source");
-    qm_hw_disk *d = g_new0(qm_hw_disk, 1);
-    g_autofree char *type = qm__walk_get(node, "type");
-    g_autofree char *device = qm__walk_get(node, "device");
+    qm_disk *d = qm__xml_disk(node);
+    g_autofree char *what = NULL;
 
-    d->target = get(child(node, "target"), "dev");
     if (d->target == NULL)
         d->target = g_strdup("?");
-    d->kind = g_strcmp0(type, "network") == 0 ? get(source, "protocol") : NULL;
-    if (d->kind == NULL)
-        d->kind = g_strdup(type != NULL ? type : "file");
-    d->source = disk_source(type, source);
-    d->drive =
-        g_strcmp0(device, "cdrom") == 0 || g_strcmp0(device, "floppy") == 0;
-    d->gated = !d->drive && g_strcmp0(type, "network") == 0 &&
-               strcmp(d->kind, "iscsi") == 0;
     g_ptr_array_add(h->disks, d);
-    check_disk(h, d, type, place);
+    if (d->location == NULL || d->gated)
+        return;
+    what = g_strdup_printf("%s %s", d->drive ? "drive" : "disk", d->target);
+    if (d->drive)
+        object(h, QM_OBSTACLE_NOTE, "%s has %s: ejected on nodes without it",
+               what, d->location);
+    else if (d->file && d->type != NULL)
+        check_file(h, what, d->path, place);
+    else
+        check_storage(h, what, d);
 }
 
 /* --- networks ------------------------------------------------------------ */
@@ -239,16 +198,16 @@ static void
 read_nic(qm_hardware *h, const xmlNode *node)
 {
     static const char *const names[] = {"bridge", "network", "dev"};
-    const xmlNode *source = child(node, "source");
+    const xmlNode *source = qm__xml_child(node, "source");
     qm_hw_nic *n = g_new0(qm_hw_nic, 1);
 
     n->kind = qm__walk_get(node, "type");
     if (n->kind == NULL)
         n->kind = g_strdup("?");
     for (size_t i = 0; n->source == NULL && i < G_N_ELEMENTS(names); i++)
-        n->source = get(source, names[i]);
-    n->mac = get(child(node, "mac"), "address");
-    n->model = get(child(node, "model"), "type");
+        n->source = qm__walk_get(source, names[i]);
+    n->mac = qm__walk_get(qm__xml_child(node, "mac"), "address");
+    n->model = qm__walk_get(qm__xml_child(node, "model"), "type");
     g_ptr_array_add(h->nics, n);
     if (strcmp(n->kind, "direct") == 0)
         object(h, QM_OBSTACLE_NOTE,
@@ -266,7 +225,8 @@ read_nic(qm_hardware *h, const xmlNode *node)
 static void
 check_tpm(qm_hardware *h, const xmlNode *node)
 {
-    g_autofree char *type = get(child(node, "backend"), "type");
+    g_autofree char *type =
+        qm__walk_get(qm__xml_child(node, "backend"), "type");
 
     if (g_strcmp0(type, "passthrough") == 0)
         object(h, QM_OBSTACLE_NOTE,
@@ -344,9 +304,10 @@ check_displays(qm_hardware *h, const char *xml)
 static void
 read_firmware(qm_hardware *h, const xmlNode *os)
 {
-    g_autofree char *firmware = get(os, "firmware");
+    g_autofree char *firmware = qm__walk_get(os, "firmware");
 
-    if (child(os, "nvram") != NULL || child(os, "varstore") != NULL ||
+    if (qm__xml_child(os, "nvram") != NULL ||
+        qm__xml_child(os, "varstore") != NULL ||
         g_strcmp0(firmware, "efi") == 0)
         h->firmware = g_strdup("UEFI");
 }
@@ -356,9 +317,9 @@ read_os(qm_hardware *h, const xmlNode *os)
 {
     static const char *const files[] = {"kernel", "initrd"};
 
-    h->machine = get(child(os, "type"), "machine");
+    h->machine = qm__walk_get(qm__xml_child(os, "type"), "machine");
     for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
-        g_autofree char *path = qm__walk_content(child(os, files[i]));
+        g_autofree char *path = qm__walk_content(qm__xml_child(os, files[i]));
 
         if (path != NULL)
             object(h, QM_OBSTACLE_NOTE, "its %s is %s: on every node", files[i],
@@ -370,8 +331,8 @@ read_os(qm_hardware *h, const xmlNode *os)
 static void
 read_cpu(qm_hardware *h, const xmlNode *cpu)
 {
-    g_autofree char *mode = get(cpu, "mode");
-    g_autofree char *model = qm__walk_content(child(cpu, "model"));
+    g_autofree char *mode = qm__walk_get(cpu, "mode");
+    g_autofree char *model = qm__walk_content(qm__xml_child(cpu, "model"));
 
     if (mode != NULL && strcmp(mode, "custom") != 0)
         h->cpu = g_strdup(mode);
@@ -430,8 +391,8 @@ check_library(qm_hardware *h, const char *xml)
 static void
 read_size(qm_hardware *h, const xmlNode *root)
 {
-    g_autofree char *memory = qm__walk_content(child(root, "memory"));
-    g_autofree char *vcpus = qm__walk_content(child(root, "vcpu"));
+    g_autofree char *memory = qm__walk_content(qm__xml_child(root, "memory"));
+    g_autofree char *vcpus = qm__walk_content(qm__xml_child(root, "vcpu"));
 
     if (memory != NULL)
         h->memory = g_ascii_strtoull(memory, NULL, 10) * 1024;
@@ -446,23 +407,23 @@ qm__hardware_read(const char *xml, qm_file_place_fn place, qm_hardware **ret,
     g_autoptr(xmlDoc) doc = NULL;
     const xmlNode *root;
 
-    h->disks = g_ptr_array_new_with_free_func(free_disk);
+    h->disks = qm__disks_new();
     h->nics = g_ptr_array_new_with_free_func(free_nic);
     h->obstacles = g_ptr_array_new_with_free_func(free_obstacle);
     if (!qm__walk_parse(xml, "the domain XML", &doc, error))
         return false;
     root = xmlDocGetRootElement(doc);
-    h->name = qm__walk_content(child(root, "name"));
-    h->uuid = qm__walk_content(child(root, "uuid"));
+    h->name = qm__walk_content(qm__xml_child(root, "name"));
+    h->uuid = qm__walk_content(qm__xml_child(root, "uuid"));
     h->type = qm__walk_get(root, "type");
     read_size(h, root);
     check_library(h, xml);
-    if (child(root, "cpu") != NULL)
-        read_cpu(h, child(root, "cpu"));
-    if (child(root, "os") != NULL)
-        read_os(h, child(root, "os"));
-    if (child(root, "devices") != NULL)
-        read_devices(h, child(root, "devices"), place);
+    if (qm__xml_child(root, "cpu") != NULL)
+        read_cpu(h, qm__xml_child(root, "cpu"));
+    if (qm__xml_child(root, "os") != NULL)
+        read_os(h, qm__xml_child(root, "os"));
+    if (qm__xml_child(root, "devices") != NULL)
+        read_devices(h, qm__xml_child(root, "devices"), place);
     check_displays(h, xml);
     qm__hardware_sort(h);
     *ret = g_steal_pointer(&h);
@@ -486,4 +447,14 @@ qm__hardware_worst(const qm_hardware *h)
         return QM_OBSTACLE_NOTE;
     first = h->obstacles->pdata[0];
     return first->kind;
+}
+
+char *
+qm__restart_only_text(const char *why)
+{
+    return g_strdup_printf(
+        "PROTECTED BY RESTARTS ONLY: its memory cannot be saved (%s).  A move, "
+        "a drain and a stop shut it down, and it is booted where it goes, if "
+        "that node has what it needs",
+        why);
 }

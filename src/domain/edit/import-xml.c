@@ -3,9 +3,9 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include "base/xml-walk.h"
 #include "import-xml.h"
-#include "travel-xml.h"
+#include "relocate.h"
+#include "domain/domxml-internal.h"
 
 #define KIB 1024
 
@@ -45,7 +45,7 @@ guess_interfaces(const char *said, GString *xml)
 }
 
 char *
-send_import_guess(const char *said, const char *name)
+qm__import_guess(const char *said, const char *name)
 {
     uint64_t bytes = g_ascii_strtoull(after(said, "memory: "), NULL, 10);
     uint64_t cpus = g_ascii_strtoull(after(said, "nr vCPUs: "), NULL, 10);
@@ -65,48 +65,42 @@ send_import_guess(const char *said, const char *name)
 
 /* --- for this host ------------------------------------------------------- */
 
-static void
-set(xmlNode *node, const char *name, const char *value)
-{
-    if (xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
-}
-
 /* A window on this host's screen, which libvirt has none of. */
 static void
 fit_display(xmlNode *graphics)
 {
     if (!qm__walk_has(graphics, "type", "sdl"))
         return;
-    set(graphics, "type", "vnc");
-    set(graphics, "autoport", "yes");
+    qm__xml_set(graphics, "type", "vnc");
+    qm__xml_set(graphics, "autoport", "yes");
 }
 
 /* The new one may be a bridge where the old one was a network. */
 static void
-fit_interface(xmlNode *interface, const send_import_host *here)
+fit_interface(xmlNode *interface, const qm_import_host *here)
 {
     static const char *const kinds[] = {"network", "bridge"};
     xmlNode *source = qm__walk_child(interface, "source");
 
     for (size_t i = 0; source != NULL && i < G_N_ELEMENTS(kinds); i++) {
         g_autofree char *name = qm__walk_get(source, kinds[i]);
-        const char *with = name != NULL ? send_network(here->map, name) : NULL;
+        const char *with =
+            name != NULL ? qm__network_renamed(here->map, name) : NULL;
         const char *kind;
 
         if (with == NULL || strcmp(with, name) == 0)
             continue;
         kind = kinds[g_strv_contains(here->networks, with) ? 0 : 1];
         (void) xmlUnsetProp(source, BAD_CAST kinds[i]); /* it has it */
-        set(source, kind, with);
-        set(interface, "type", kind);
+        qm__xml_set(source, kind, with);
+        qm__xml_set(interface, "type", kind);
         return;
     }
 }
 
 bool
-send_import_fit(const char *xml, const send_import_host *here, char **ret_xml,
-                GError **error)
+qm__import_fit(const char *xml, const qm_import_host *here, char **ret_xml,
+               GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *root, *devices;
@@ -115,7 +109,7 @@ send_import_fit(const char *xml, const send_import_host *here, char **ret_xml,
         return false;
     root = xmlDocGetRootElement(doc);
     if (!here->kvm && qm__walk_has(root, "type", "kvm"))
-        set(root, "type", "qemu");
+        qm__xml_set(root, "type", "qemu");
     if (qm__walk_child(root, "uuid") == NULL) {
         g_autofree char *uuid = g_uuid_string_random();
 

@@ -6,10 +6,10 @@
 /*
  * The parts of a <disk> element that quickmig send understands.  Pure.
  */
-#include <libxml/tree.h>
+#include "disks.h"
 
-/* The first unknown element or attribute in @disk, as "<slices>"; NULL: none.
+/* The first unknown element or attribute in @layer, as "<slices>"; NULL: none.
  * The caller frees. */
-char *send_disk_unknown_part(xmlNode *disk);
+char *qm__disk_unknown_part(const qm_disk *layer);
 
 #endif

@@ -57,10 +57,15 @@ is_qemu_luks(xmlNode *encryption)
 }
 
 char *
-send_disk_unknown_part(xmlNode *disk)
+qm__disk_unknown_part(const qm_disk *layer)
 {
+    g_autoptr(xmlDoc) doc = NULL;
     char *found = NULL;
+    xmlNode *disk;
 
+    if (!qm__walk_parse(layer->xml, "a disk", &doc, NULL))
+        return g_strdup("a syntax error");
+    disk = xmlDocGetRootElement(doc);
     for (xmlNode *n = disk; n != NULL && found == NULL;
          n = qm__walk_next(disk, n)) {
         if (qm__walk_is(n, "encryption") && !is_qemu_luks(n))

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_EDIT_RELOCATE_H
+#define QM_EDIT_RELOCATE_H
+
+/*
+ * Edits for a domain whose files and networks have other names on another host.
+ * Pure.  Those with a char **@xml replace that text.
+ */
+#include "domain/disks.h"
+
+/* Puts disk @target on the files and devices of @chain. */
+void qm__disk_relocate(char **xml, const char *target, const qm_disk *chain);
+/* Makes @layer the top of its disk, with its encryption, labels and chain. */
+void qm__disk_uncover(char **xml, const qm_disk *layer, const char *format);
+void qm__drive_eject(char **xml, const char *target);
+
+/* What @networks ("OLD=NEW"; may be NULL) makes of @name; never NULL. */
+const char *qm__network_renamed(const char *const *networks, const char *name);
+/* The same for all interfaces of a domain.  CORRUPT. */
+bool qm__networks_rename(const char *xml, const char *const *networks,
+                         char **ret_xml, GError **error);
+
+#endif
