@@ -23,6 +23,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/harden.h \
 	src/base/io-helper.c \
 	src/base/io-helper.h \
+	src/base/key-file.c \
+	src/base/key-file.h \
 	src/base/kill.c \
 	src/base/kill.h \
 	src/base/log.c \

@@ -78,3 +78,32 @@ qm__host_page_size(void)
     return at != NULL ? g_ascii_strtoull(at + strlen("Hugepagesize:"), NULL, 10)
                       : 0;
 }
+
+static bool
+usb_has(const char *device, const char *file, guint base, unsigned value)
+{
+    g_autofree char *path = g_build_filename(device, file, NULL);
+    g_autofree char *text = NULL;
+
+    return g_file_get_contents(path, &text, NULL, NULL) &&
+           g_ascii_strtoull(text, NULL, base) == value;
+}
+
+bool
+qm__host_has_usb(const char *sysfs, qm_usb_id id)
+{
+    g_autofree char *top = g_build_filename(sysfs, "bus/usb/devices", NULL);
+    g_autoptr(GDir) dir = g_dir_open(top, 0, NULL);
+    const char *name;
+
+    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+        g_autofree char *at = g_build_filename(top, name, NULL);
+
+        if (id.vendor != 0 ? usb_has(at, "idVendor", 16, id.vendor) &&
+                                 usb_has(at, "idProduct", 16, id.product)
+                           : usb_has(at, "busnum", 10, id.bus) &&
+                                 usb_has(at, "devnum", 10, id.device))
+            return true;
+    }
+    return false;
+}

@@ -7,6 +7,7 @@
  * What this host is made of, by its kernel.
  */
 #include <stdint.h>
+#include <stdbool.h>
 
 /* Processors and NUMA nodes that are there: "0-3"; NULL: the kernel does not
  * say.  The caller frees. */
@@ -26,5 +27,12 @@ typedef struct {
 void qm__host_pages(qm_pages *ret);
 /* The size that is taken if none is named, KiB; 0: there are none. */
 uint64_t qm__host_page_size(void);
+
+typedef struct {
+    unsigned vendor, product;
+    unsigned bus, device; /* they count if there is no vendor */
+} qm_usb_id;
+
+bool qm__host_has_usb(const char *sysfs, qm_usb_id id);
 
 #endif

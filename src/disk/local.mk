@@ -9,6 +9,8 @@ src_libqmcore_la_SOURCES += \
 	src/disk/fingerprint-format.c \
 	src/disk/fingerprint.c \
 	src/disk/fingerprint.h \
+	src/disk/image-header.c \
+	src/disk/image-header.h \
 	src/disk/iscsi.c \
 	src/disk/network.c \
 	src/disk/path.c \

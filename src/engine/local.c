@@ -14,9 +14,21 @@
 #include <uuid/uuid.h>
 #include "local.h"
 #include "base/runtime.h"
+#include "base/key-file.h"
 
 #define GROUP "vm"
 #define CLAIM "failure-reported"
+
+static const qm_key keys[] = {
+    QM_KEY("uuid", qm_local, uuid, .required = true),
+    QM_KEY("name", qm_local, name, .required = true),
+    QM_KEY("generation", qm_local, generation),
+    QM_KEY("resource", qm_local, resource),
+    QM_KEY("image_secret", qm_local, image_secret),
+    QM_KEY("mount", qm_local, mount),
+    QM_KEY("disks", qm_local, disks),
+    {0},
+};
 
 static char *
 path_of(const char *url)
@@ -31,39 +43,13 @@ bool
 qm__local_write(const char *url, const qm_local *local, GError **error)
 {
     g_autoptr(GKeyFile) file = g_key_file_new();
-    g_autoptr(GError) why = NULL;
     g_autofree char *path = path_of(url);
-    g_autofree char *dir = g_path_get_dirname(path);
-    g_autofree char *text = NULL;
     g_autofree char *claim = qm__vm_path(local->uuid, CLAIM);
-    char uuid[UUID_STR_LEN];
-    gsize length;
 
     (void) unlink(claim); /* usually there is none */
-    uuid_unparse_lower(local->uuid, uuid);
     g_key_file_set_string(file, GROUP, "vault", url);
-    g_key_file_set_string(file, GROUP, "uuid", uuid);
-    g_key_file_set_string(file, GROUP, "name", local->name);
-    g_key_file_set_uint64(file, GROUP, "generation", local->generation);
-    if (local->resource != NULL)
-        g_key_file_set_string(file, GROUP, "resource", local->resource);
-    if (local->image_secret != NULL)
-        g_key_file_set_string(file, GROUP, "image_secret", local->image_secret);
-    if (local->mount != NULL)
-        g_key_file_set_string(file, GROUP, "mount", local->mount);
-    if (local->disks != NULL)
-        g_key_file_set_string_list(file, GROUP, "disks",
-                                   (const char *const *) local->disks,
-                                   g_strv_length(local->disks));
-    text = g_key_file_to_data(file, &length, NULL);
-    if (g_mkdir_with_parents(dir, 0700) < 0 ||
-        !g_file_set_contents_full(path, text, (gssize) length,
-                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "writing %s: %s", path,
-                    why != NULL ? why->message : g_strerror(errno));
-        return false;
-    }
-    return true;
+    qm__keys_put(file, GROUP, keys, local);
+    return qm__store_key_file(path, file, error);
 }
 
 bool
@@ -72,8 +58,6 @@ qm__local_read(const char *url, qm_local *ret_local, GError **error)
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autoptr(GError) why = NULL;
     g_autofree char *path = path_of(url);
-    g_autofree char *uuid = NULL;
-    g_autofree char *name = NULL;
     qm_local l = {0};
 
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, &why)) {
@@ -83,18 +67,11 @@ qm__local_read(const char *url, qm_local *ret_local, GError **error)
                     "reading %s: %s", path, why->message);
         return false;
     }
-    uuid = g_key_file_get_string(file, GROUP, "uuid", NULL);
-    name = g_key_file_get_string(file, GROUP, "name", NULL);
-    if (uuid == NULL || name == NULL || uuid_parse(uuid, l.uuid) != 0) {
+    if (!qm__keys_get(file, GROUP, keys, &l)) {
+        qm__local_clear(&l);
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "%s is damaged", path);
         return false;
     }
-    g_strlcpy(l.name, name, sizeof l.name);
-    l.generation = g_key_file_get_uint64(file, GROUP, "generation", NULL);
-    l.resource = g_key_file_get_string(file, GROUP, "resource", NULL);
-    l.image_secret = g_key_file_get_string(file, GROUP, "image_secret", NULL);
-    l.mount = g_key_file_get_string(file, GROUP, "mount", NULL);
-    l.disks = g_key_file_get_string_list(file, GROUP, "disks", NULL, NULL);
     *ret_local = l;
     return true;
 }
@@ -175,10 +152,7 @@ qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local)
 void
 qm__local_clear(qm_local *local)
 {
-    g_free(local->resource);
-    g_free(local->image_secret);
-    g_free(local->mount);
-    g_strfreev(local->disks);
+    qm__keys_clear(keys, local);
     memset(local, 0, sizeof *local);
 }
 
@@ -249,16 +223,13 @@ void
 qm__address_note(const char *url, const uint8_t *uuid)
 {
     g_autofree char *path = address_path(url, "");
-    g_autofree char *dir = g_path_get_dirname(path);
     uint8_t noted[QM_UUID_LEN];
     char text[UUID_STR_LEN];
 
-    if ((read_vm(url, "", noted) && memcmp(noted, uuid, QM_UUID_LEN) == 0) ||
-        g_mkdir_with_parents(dir, 0700) < 0)
+    if (read_vm(url, "", noted) && memcmp(noted, uuid, QM_UUID_LEN) == 0)
         return;
     uuid_unparse_lower(uuid, text);
-    (void) g_file_set_contents_full(path, text, -1,
-                                    G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
+    (void) qm__store_text(path, text, NULL);
 }
 
 void

@@ -19,6 +19,7 @@
 #include "pacemaker/cluster.h"
 #include "rehearsals.h"
 #include "survey.h"
+#include "base/key-file.h"
 
 #define SUFFIX   ".result"
 #define GROUP    "rehearsal"
@@ -26,6 +27,14 @@
 #define CALL     (10 * QM_S)
 
 /* --- files --------------------------------------------------------------- */
+
+static const qm_key keys[] = {
+    QM_KEY("state", qm_rehearsal, state),
+    QM_KEY("time", qm_rehearsal, time),
+    QM_KEY("reason", qm_rehearsal, reason),
+    QM_KEY("inspected", qm_rehearsal, inspected),
+    {0},
+};
 
 char *
 qm__rehearsal_path(const char *file)
@@ -64,8 +73,7 @@ write_text(const char *path, const char *text)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!g_file_set_contents_full(path, text, -1,
-                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why)) {
+    if (!qm__store_text(path, text, &why)) {
         qm__warning("%s", why->message);
         (void) g_unlink(path); /* an old result must not pass for the new one */
     }
@@ -97,21 +105,17 @@ load(const char *resource, unsigned *ret_repeats)
     g_autofree char *then = NULL, *now = NULL;
     g_autoptr(GKeyFile) file = g_key_file_new();
     qm_rehearsal *r;
-    int state;
 
     *ret_repeats = 0;
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL))
         return NULL;
-    state = g_key_file_get_integer(file, GROUP, "state", NULL);
     then = g_key_file_get_string(file, GROUP, "inputs", NULL);
     now = qm__rehearsal_inputs(resource);
     r = g_new0(qm_rehearsal, 1);
-    if (state == QM_REHEARSAL_PASSED || state == QM_REHEARSAL_FAILED)
-        r->state = (qm_rehearsal_state) state;
-    r->time = g_key_file_get_int64(file, GROUP, "time", NULL);
+    qm__keys_get(file, GROUP, keys, r);
+    if (r->state != QM_REHEARSAL_PASSED && r->state != QM_REHEARSAL_FAILED)
+        r->state = QM_REHEARSAL_UNVERIFIED;
     r->outdated = g_strcmp0(then, now) != 0;
-    r->reason = g_key_file_get_string(file, GROUP, "reason", NULL);
-    r->inspected = g_key_file_get_string(file, GROUP, "inspected", NULL);
     *ret_repeats =
         (unsigned) g_key_file_get_uint64(file, GROUP, "repeats", NULL);
     return r;
@@ -136,14 +140,9 @@ qm__rehearsal_store(const char *resource, const qm_rehearsal *r,
     bool repeated =
         last != NULL && last->state != QM_REHEARSAL_PASSED && !last->outdated;
 
-    g_key_file_set_integer(file, GROUP, "state", (int) r->state);
-    g_key_file_set_int64(file, GROUP, "time", r->time);
+    qm__keys_put(file, GROUP, keys, r);
     g_key_file_set_string(file, GROUP, "inputs", inputs);
     g_key_file_set_uint64(file, GROUP, "repeats", repeated ? repeats + 1 : 0);
-    if (r->reason != NULL)
-        g_key_file_set_string(file, GROUP, "reason", r->reason);
-    if (r->inspected != NULL)
-        g_key_file_set_string(file, GROUP, "inspected", r->inspected);
     text = g_key_file_to_data(file, NULL, NULL);
     write_text(path, text);
 }

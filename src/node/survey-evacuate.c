@@ -20,6 +20,7 @@
 #include "rating/uplinks.h"
 #include "survey.h"
 #include "terminal/terminal.h"
+#include "base/key-file.h"
 
 #define GROUP        "destinations"
 #define RETRY        (30 * QM_S) /* doubles with each failure */
@@ -139,7 +140,7 @@ survey_evacuate(const GPtrArray *vms, const qm_told *told,
     }
     if (!g_key_file_has_group(file, GROUP))
         survey_evacuate_end();
-    else if (!g_key_file_save_to_file(file, path, &why) ||
+    else if (!qm__store_key_file(path, file, &why) ||
              !qm__node_spawn("--evacuate", NULL, -1, &pid, &why))
         qm__warning("cannot migrate the VMs whose network has no carrier: %s",
                     why->message);

@@ -17,6 +17,7 @@
 #include "rating/link-state.h"
 #include "rating/uplinks.h"
 #include "survey.h"
+#include "base/key-file.h"
 
 #define LOOPBACK "lo:"
 #define GROUP    "network"
@@ -43,15 +44,12 @@ directory(void)
     return g_build_filename(qm__run_dir(), "survey", "uplinks", NULL);
 }
 
-static void
-save(GKeyFile *file, const char *path)
-{
-    g_autofree char *text = g_key_file_to_data(file, NULL, NULL);
-
-    /* By a rename: the daemon and a survey both read it. */
-    (void) g_file_set_contents_full(path, text, -1,
-                                    G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
-}
+static const qm_key history_keys[] = {
+    QM_KEY("down", qm_link_history, down),
+    QM_KEY("since", qm_link_history, since),
+    QM_KEY("level", qm_link_history, level),
+    {0},
+};
 
 /* Reads the state of its devices, and records a change.  @devices NULL: those
  * in the file. */
@@ -62,7 +60,7 @@ observe(const char *path, const char *const *devices)
     network *n = g_new0(network, 1);
     g_auto(GStrv) known = NULL;
     int64_t now = qm__now();
-    qm_link_history h;
+    qm_link_history h = {0};
     qm_link_state state;
     bool changed;
 
@@ -72,9 +70,7 @@ observe(const char *path, const char *const *devices)
         return n;
     if (devices == NULL)
         devices = (const char *const *) known;
-    h = (qm_link_history){g_key_file_get_boolean(file, GROUP, "down", NULL),
-                          g_key_file_get_int64(file, GROUP, "since", NULL),
-                          g_key_file_get_int64(file, GROUP, "level", NULL)};
+    qm__keys_get(file, GROUP, history_keys, &h);
     state = qm__link_state(QM_SYSFS_NET, devices, &n->uplinks);
     changed = qm__link_observe(&h, state == QM_LINK_DOWN, now);
     if (n->uplinks == NULL)
@@ -86,12 +82,10 @@ observe(const char *path, const char *const *devices)
         return n;
     g_key_file_set_string_list(file, GROUP, "devices", devices,
                                g_strv_length((GStrv) devices));
-    g_key_file_set_boolean(file, GROUP, "down", h.down);
-    g_key_file_set_int64(file, GROUP, "since", h.since);
-    g_key_file_set_int64(file, GROUP, "level", h.level);
+    qm__keys_put(file, GROUP, history_keys, &h);
     if (n->uplinks != NULL)
         g_key_file_set_string(file, GROUP, "uplinks", n->uplinks);
-    save(file, path);
+    (void) qm__store_key_file(path, file, NULL); /* else it is seen again */
     return n;
 }
 

@@ -13,14 +13,24 @@
 #include <time.h>
 #include "survey.h"
 #include "vault/switchover.h"
+#include "base/key-file.h"
 
 #define GROUP "past"
 
-static uint64_t
-get(GKeyFile *file, const char *key)
-{
-    return g_key_file_get_uint64(file, GROUP, key, NULL);
-}
+static const qm_key keys[] = {
+    QM_KEY("sequence", survey_past, sequence),
+    QM_KEY("generation", survey_past, generation),
+    QM_KEY("state", survey_past, state),
+    QM_KEY("failed_restores", survey_past, failed_restores),
+    QM_KEY("pauses", survey_past, pauses),
+    QM_KEY("pause_us", survey_past, pause_us),
+    QM_KEY("last_pause_us", survey_past, last_pause_us),
+    QM_KEY("saved_bytes", survey_past, saved_bytes),
+    QM_KEY("restored_bytes", survey_past, restored_bytes),
+    QM_KEY("rate", survey_past, rate),
+    QM_KEY("rate_at", survey_past, rate_at),
+    {0},
+};
 
 static char *
 step_key(qm_state from, qm_state to)
@@ -36,23 +46,15 @@ load(const char *path, survey_past *past)
     *past = (survey_past){0};
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL))
         return;
-    past->sequence = get(file, "sequence");
-    past->generation = get(file, "generation");
-    past->state = (qm_state) MIN(get(file, "state"), QM_STATE_COUNT - 1);
-    past->failed_restores = get(file, "failed_restores");
-    past->pauses = get(file, "pauses");
-    past->pause_us = get(file, "pause_us");
-    past->last_pause_us = get(file, "last_pause_us");
-    past->saved_bytes = get(file, "saved_bytes");
-    past->restored_bytes = get(file, "restored_bytes");
-    past->rate = get(file, "rate");
-    past->rate_at = g_key_file_get_int64(file, GROUP, "rate_at", NULL);
+    qm__keys_get(file, GROUP, keys, past);
+    past->state = MIN(past->state, QM_STATE_COUNT - 1);
     past->known = true;
     for (int from = 0; from < QM_STATE_COUNT; from++)
         for (int to = 0; to < QM_STATE_COUNT; to++) {
             g_autofree char *key = step_key((qm_state) from, (qm_state) to);
 
-            past->steps[from][to] = get(file, key);
+            past->steps[from][to] =
+                g_key_file_get_uint64(file, GROUP, key, NULL);
         }
 }
 
@@ -60,20 +62,8 @@ static void
 save(const char *path, const survey_past *past)
 {
     g_autoptr(GKeyFile) file = g_key_file_new();
-    g_autofree char *text = NULL;
 
-    g_key_file_set_uint64(file, GROUP, "sequence", past->sequence);
-    g_key_file_set_uint64(file, GROUP, "generation", past->generation);
-    g_key_file_set_uint64(file, GROUP, "state", past->state);
-    g_key_file_set_uint64(file, GROUP, "failed_restores",
-                          past->failed_restores);
-    g_key_file_set_uint64(file, GROUP, "pauses", past->pauses);
-    g_key_file_set_uint64(file, GROUP, "pause_us", past->pause_us);
-    g_key_file_set_uint64(file, GROUP, "last_pause_us", past->last_pause_us);
-    g_key_file_set_uint64(file, GROUP, "saved_bytes", past->saved_bytes);
-    g_key_file_set_uint64(file, GROUP, "restored_bytes", past->restored_bytes);
-    g_key_file_set_uint64(file, GROUP, "rate", past->rate);
-    g_key_file_set_int64(file, GROUP, "rate_at", past->rate_at);
+    qm__keys_put(file, GROUP, keys, past);
     for (int from = 0; from < QM_STATE_COUNT; from++)
         for (int to = 0; to < QM_STATE_COUNT; to++) {
             g_autofree char *key = step_key((qm_state) from, (qm_state) to);
@@ -81,10 +71,8 @@ save(const char *path, const survey_past *past)
             if (past->steps[from][to] > 0)
                 g_key_file_set_uint64(file, GROUP, key, past->steps[from][to]);
         }
-    text = g_key_file_to_data(file, NULL, NULL);
     /* What cannot be kept is counted anew: a counter may begin again. */
-    (void) g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_NONE,
-                                    0600, NULL);
+    (void) qm__store_key_file(path, file, NULL);
 }
 
 /* Of the last image, in whatever boot. */

@@ -4,6 +4,7 @@
  * Paths may be on a file server that hangs, so each is checked with a deadline.
  */
 #include "config.h"
+#include <stdio.h>
 #include <errno.h>
 #include <net/if.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "virt/disk-host.h"
 #include "pacemaker/carrier.h"
 #include "resolve.h"
+#include "base/topology.h"
 
 #define VOLUME_TIME (3 * QM_S)
 
@@ -119,42 +121,15 @@ resolve_path(qm_resolver *resolver, const qm_reference *r, const char *path,
 
 /* --- devices ------------------------------------------------------------- */
 
-static char *
-read_id(const char *directory, const char *device, const char *file)
-{
-    g_autofree char *path = g_build_filename(directory, device, file, NULL);
-    char *text = NULL;
-
-    return g_file_get_contents(path, &text, NULL, NULL) ? g_strchomp(text)
-                                                        : NULL;
-}
-
-static bool
-has_usb_product(const qm_resolver *resolver, const char *id)
-{
-    g_autofree char *top =
-        g_build_filename(resolver->sysfs, "bus/usb/devices", NULL);
-    g_autoptr(GDir) dir = g_dir_open(top, 0, NULL);
-    const char *device;
-
-    while (dir != NULL && (device = g_dir_read_name(dir)) != NULL) {
-        g_autofree char *vendor = read_id(top, device, "idVendor");
-        g_autofree char *product = read_id(top, device, "idProduct");
-        g_autofree char *both = g_strjoin(":", vendor, product, NULL);
-
-        if (strcmp(both, id) == 0)
-            return true;
-    }
-    return false;
-}
-
 static bool
 has_device(const qm_resolver *resolver, const qm_reference *r)
 {
     g_autofree char *path = NULL;
+    qm_usb_id id = {0};
 
     if (r->kind == QM_REF_USB)
-        return has_usb_product(resolver, r->detail);
+        return sscanf(r->detail, "%x:%x", &id.vendor, &id.product) == 2 &&
+               qm__host_has_usb(resolver->sysfs, id);
     path = g_str_has_prefix(r->detail, "/sys/")
                ? g_strconcat(resolver->sysfs, r->detail + strlen("/sys"), NULL)
                : g_strdup(r->detail);

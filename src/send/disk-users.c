@@ -74,7 +74,7 @@ add_file(send_users *u, const char *path, const char *user)
 static void
 append_paths(GPtrArray *paths, const char *image, const char *name)
 {
-    char *path = name != NULL ? send_header_path(image, name) : NULL;
+    char *path = name != NULL ? qm__qcow2_path(image, name) : NULL;
 
     if (path != NULL) {
         g_ptr_array_add(paths, path);
@@ -97,13 +97,13 @@ add_dependencies(send_users *u, const char *image, const char *user)
     for (guint i = 0; i < MIN(paths->len, MAX_IMAGES); i++) {
         const char *path = paths->pdata[i];
         g_auto(send_file) file = {0};
-        g_auto(send_header) header = {0};
+        g_auto(qm_qcow2_header) header = {0};
 
         if (i > 0)
             add_file(u, path, user);
-        if (!read_file(u, path, SEND_HEADER_SIZE, &file))
+        if (!read_file(u, path, QM_IMAGE_HEADER_SIZE, &file))
             continue;
-        send_header_parse(file.data, file.length, &header);
+        qm__qcow2_parse(file.data, file.length, &header);
         append_paths(paths, path, header.backing);
         append_paths(paths, path, header.data_file);
     }

@@ -22,9 +22,9 @@ read_luks(const send_job *job, send_disk *image, GError **error)
     g_auto(send_file) file = {0};
 
     if (!send_file_read(job, image->path, image->header.luks_offset,
-                        SEND_HEADER_SIZE, &file, error))
+                        QM_IMAGE_HEADER_SIZE, &file, error))
         return false;
-    return send_luks_parse(file.data, file.length, &image->luks) ||
+    return qm__luks_parse(file.data, file.length, &image->luks) ||
            qm__refuse(error,
                       "%s has <encryption> in the XML but no LUKS1 header: "
                       "correct the definition",
@@ -34,7 +34,7 @@ read_luks(const send_job *job, send_disk *image, GError **error)
 static bool
 check_header(const send_disk *image, GError **error)
 {
-    const send_header *h = &image->header;
+    const qm_qcow2_header *h = &image->header;
 
     if (h->qcow2 != (strcmp(image->format, "qcow2") == 0))
         return qm__refuse(error,
@@ -65,7 +65,7 @@ is_same_file(const send_job *job, const char *a, const char *b)
 
 /* QEMU calls a raw image with encryption "luks". */
 static const char *
-backing_format(const send_header *h, bool encrypted)
+backing_format(const qm_qcow2_header *h, bool encrypted)
 {
     return encrypted && g_strcmp0(h->backing_format, "luks") == 0
                ? "raw"
@@ -76,10 +76,10 @@ backing_format(const send_header *h, bool encrypted)
 static bool
 follow_header(const send_job *job, send_disk *image, GError **error)
 {
-    const send_header *h = &image->header;
+    const qm_qcow2_header *h = &image->header;
     const send_disk *next = image->backing;
     g_autofree char *path =
-        h->backing != NULL ? send_header_path(image->path, h->backing) : NULL;
+        h->backing != NULL ? qm__qcow2_path(image->path, h->backing) : NULL;
 
     if (next != NULL) {
         image->overridden =
@@ -119,11 +119,12 @@ inspect_image(const send_job *job, send_disk *image, GError **error)
     if (image->network || (job->note->from != NULL && image->device && raw &&
                            image->encryption == NULL && image->size > 0))
         return true;
-    if (!send_file_read(job, image->path, 0, SEND_HEADER_SIZE, &file, error))
+    if (!send_file_read(job, image->path, 0, QM_IMAGE_HEADER_SIZE, &file,
+                        error))
         return false;
     image->size = file.size;
     image->data = file.allocated;
-    send_header_parse(file.data, file.length, &image->header);
+    qm__qcow2_parse(file.data, file.length, &image->header);
     return check_header(image, error) &&
            (image->encryption == NULL || read_luks(job, image, error)) &&
            follow_header(job, image, error);

@@ -9,8 +9,6 @@ src_ops_libqmops_la_SOURCES += \
 	src/send/delete.c \
 	src/send/destroy.c \
 	src/send/direct.c \
-	src/send/disk-header.c \
-	src/send/disk-header.h \
 	src/send/disk-users.c \
 	src/send/disk-users.h \
 	src/send/flush.c \

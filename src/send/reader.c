@@ -12,7 +12,7 @@
 #include <json-glib/json-glib.h>
 #include "base/spawn.h"
 #include "base/timeouts.h"
-#include "disk-header.h"
+#include "disk/image-header.h"
 #include "reader.h"
 
 #define LOOK (600 * QM_S) /* at a large image */
@@ -356,8 +356,8 @@ send_reader_next(send_reader *r, uint64_t at, char *buf, uint64_t *ret_length,
     if (!ok)
         return false;
     if (at == 0 && r->backing != NULL &&
-        (*ret_hole || !send_header_set_backing((uint8_t *) buf, (size_t) length,
-                                               r->backing))) {
+        (*ret_hole || !qm__qcow2_set_backing((uint8_t *) buf, (size_t) length,
+                                             r->backing))) {
         g_set_error(
             error, QM_ERROR, QM_ERROR_REFUSED,
             "the header of %s has no space for the backing file name %s",

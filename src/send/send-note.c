@@ -13,6 +13,7 @@
 #include "base/runtime.h"
 #include "virt/state-file.h"
 #include "send-note.h"
+#include "base/key-file.h"
 
 #define GROUP  "send"
 #define DISK   "disk "
@@ -20,6 +21,41 @@
 /* With backing images, which a reader of FORMAT would delete like disks. */
 #define FORMAT_BACKING 2
 #define MOST           (1024 * 1024) /* bytes */
+
+static const qm_key keys[] = {
+    QM_KEY("name", send_note, name, .required = true),
+    QM_KEY("from", send_note, from),
+    QM_KEY("to", send_note, to, .required = true),
+    QM_KEY("rounds", send_note, rounds),
+    QM_KEY("ran", send_note, ran),
+    QM_KEY("persistent", send_note, persistent),
+    QM_KEY("autostart", send_note, autostart),
+    QM_KEY("undefine", send_note, undefine),
+    QM_KEY("delete-disks", send_note, delete_disks),
+    QM_KEY("flushed", send_note, flushed),
+    {0},
+};
+
+static const qm_key disk_keys[] = {
+    QM_KEY("path", send_disk, path, .required = true),
+    QM_KEY("format", send_disk, format, .required = true),
+    QM_KEY("format-there", send_disk, format_there),
+    QM_KEY("overlay", send_disk, overlay, .required = true),
+    QM_KEY("pool", send_disk, pool, .required = true),
+    QM_KEY("dir", send_disk, dir, .required = true),
+    QM_KEY("name", send_disk, name, .required = true),
+    QM_KEY("spool", send_disk, spool, .required = true),
+    QM_KEY("spool-dir", send_disk, spool_dir, .required = true),
+    QM_KEY("mark", send_disk, mark),
+    QM_KEY("device", send_disk, device),
+    QM_KEY("device-there", send_disk, device_there),
+    QM_KEY("fixed", send_disk, fixed),
+    QM_KEY("made", send_disk, made),
+    QM_KEY("claimed", send_disk, claimed),
+    QM_KEY("backing", send_disk, is_backing),
+    QM_KEY("needs-secret", send_disk, needs_secret),
+    {0},
+};
 
 send_note *
 send_note_new(void)
@@ -33,19 +69,10 @@ send_note_new(void)
 static void
 free_image(send_disk *d)
 {
+    qm__keys_clear(disk_keys, d);
     g_free(d->target);
-    g_free(d->path);
-    g_free(d->format);
-    g_free(d->format_there);
     g_free(d->encryption);
-    send_header_clear(&d->header);
-    g_free(d->overlay);
-    g_free(d->pool);
-    g_free(d->dir);
-    g_free(d->name);
-    g_free(d->mark);
-    g_free(d->spool);
-    g_free(d->spool_dir);
+    qm__qcow2_clear(&d->header);
     g_free(d);
 }
 
@@ -65,9 +92,7 @@ send_note_free(send_note *note)
 {
     if (note == NULL)
         return;
-    g_free(note->name);
-    g_free(note->from);
-    g_free(note->to);
+    qm__keys_clear(keys, note);
     g_ptr_array_unref(note->disks);
     g_free(note);
 }
@@ -130,34 +155,11 @@ path_of_vm(const uint8_t *uuid)
 /* --- writing ------------------------------------------------------------- */
 
 static void
-put(GKeyFile *file, const char *group, const char *key, const char *value)
-{
-    if (value != NULL)
-        g_key_file_set_string(file, group, key, value);
-}
-
-static void
 put_disk(GKeyFile *file, const send_disk *d)
 {
     g_autofree char *group = g_strconcat(DISK, d->target, NULL);
 
-    put(file, group, "path", d->path);
-    put(file, group, "format", d->format);
-    put(file, group, "format-there", d->format_there);
-    put(file, group, "overlay", d->overlay);
-    put(file, group, "pool", d->pool);
-    put(file, group, "dir", d->dir);
-    put(file, group, "name", d->name);
-    put(file, group, "spool", d->spool);
-    put(file, group, "spool-dir", d->spool_dir);
-    put(file, group, "mark", d->mark);
-    g_key_file_set_boolean(file, group, "device", d->device);
-    g_key_file_set_boolean(file, group, "device-there", d->device_there);
-    g_key_file_set_boolean(file, group, "fixed", d->fixed);
-    g_key_file_set_boolean(file, group, "made", d->made);
-    g_key_file_set_boolean(file, group, "claimed", d->claimed);
-    g_key_file_set_boolean(file, group, "backing", d->is_backing);
-    g_key_file_set_boolean(file, group, "needs-secret", d->needs_secret);
+    qm__keys_put(file, group, disk_keys, d);
     if (d->is_backing)
         g_key_file_set_integer(file, GROUP, "version", FORMAT_BACKING);
 }
@@ -172,17 +174,8 @@ send_note_write(const send_note *note, GError **error)
     gsize length;
 
     g_key_file_set_integer(file, GROUP, "version", FORMAT);
-    put(file, GROUP, "state", send_state_name(note->state));
-    put(file, GROUP, "name", note->name);
-    put(file, GROUP, "from", note->from);
-    put(file, GROUP, "to", note->to);
-    g_key_file_set_integer(file, GROUP, "rounds", (int) note->rounds);
-    g_key_file_set_boolean(file, GROUP, "ran", note->ran);
-    g_key_file_set_boolean(file, GROUP, "persistent", note->persistent);
-    g_key_file_set_boolean(file, GROUP, "autostart", note->autostart);
-    g_key_file_set_boolean(file, GROUP, "undefine", note->undefine);
-    g_key_file_set_boolean(file, GROUP, "delete-disks", note->delete_disks);
-    g_key_file_set_boolean(file, GROUP, "flushed", note->flushed);
+    g_key_file_set_string(file, GROUP, "state", send_state_name(note->state));
+    qm__keys_put(file, GROUP, keys, note);
     for (guint i = 0; i < note->disks->len; i++)
         put_disk(file, note->disks->pdata[i]);
     text = g_key_file_to_data(file, &length, NULL);
@@ -207,18 +200,6 @@ send_note_remove(const uint8_t *uuid)
 
 /* --- reading ------------------------------------------------------------- */
 
-static char *
-get(GKeyFile *file, const char *group, const char *key)
-{
-    return g_key_file_get_string(file, group, key, NULL);
-}
-
-static bool
-get_flag(GKeyFile *file, const char *group, const char *key)
-{
-    return g_key_file_get_boolean(file, group, key, NULL);
-}
-
 static bool
 get_disk(GKeyFile *file, const char *group, send_note *note)
 {
@@ -226,54 +207,25 @@ get_disk(GKeyFile *file, const char *group, send_note *note)
 
     g_ptr_array_add(note->disks, d);
     d->target = g_strdup(group + strlen(DISK));
-    d->path = get(file, group, "path");
-    d->format = get(file, group, "format");
-    d->format_there = get(file, group, "format-there");
-    d->overlay = get(file, group, "overlay");
-    d->pool = get(file, group, "pool");
-    d->dir = get(file, group, "dir");
-    d->name = get(file, group, "name");
-    d->spool = get(file, group, "spool");
-    d->spool_dir = get(file, group, "spool-dir");
-    d->mark = get(file, group, "mark");
-    d->device = get_flag(file, group, "device");
-    d->device_there = get_flag(file, group, "device-there");
-    d->fixed = get_flag(file, group, "fixed");
-    d->made = get_flag(file, group, "made");
-    d->claimed = get_flag(file, group, "claimed");
-    d->is_backing = get_flag(file, group, "backing");
-    d->needs_secret = get_flag(file, group, "needs-secret");
-    return d->path != NULL && d->format != NULL && d->overlay != NULL &&
-           d->pool != NULL && d->dir != NULL && d->name != NULL &&
-           d->spool != NULL && d->spool_dir != NULL;
+    return qm__keys_get(file, group, disk_keys, d);
 }
 
 static bool
 get_note(GKeyFile *file, send_note *note)
 {
-    g_autofree char *state = get(file, GROUP, "state");
+    g_autofree char *state = g_key_file_get_string(file, GROUP, "state", NULL);
     g_auto(GStrv) groups = g_key_file_get_groups(file, NULL);
-    int rounds = g_key_file_get_integer(file, GROUP, "rounds", NULL);
     int version = g_key_file_get_integer(file, GROUP, "version", NULL);
 
     if ((version != FORMAT && version != FORMAT_BACKING) || state == NULL ||
-        !send_state_parse(state, &note->state) || rounds < 0)
+        !send_state_parse(state, &note->state) ||
+        !qm__keys_get(file, GROUP, keys, note) || note->rounds > G_MAXINT)
         return false;
-    note->name = get(file, GROUP, "name");
-    note->from = get(file, GROUP, "from");
-    note->to = get(file, GROUP, "to");
-    note->rounds = (unsigned) rounds;
-    note->ran = get_flag(file, GROUP, "ran");
-    note->persistent = get_flag(file, GROUP, "persistent");
-    note->autostart = get_flag(file, GROUP, "autostart");
-    note->undefine = get_flag(file, GROUP, "undefine");
-    note->delete_disks = get_flag(file, GROUP, "delete-disks");
-    note->flushed = get_flag(file, GROUP, "flushed");
     for (size_t i = 0; groups[i] != NULL; i++)
         if (g_str_has_prefix(groups[i], DISK) &&
             !get_disk(file, groups[i], note))
             return false;
-    return note->name != NULL && note->to != NULL && note->disks->len > 0;
+    return note->disks->len > 0;
 }
 
 bool

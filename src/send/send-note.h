@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 #include <quickmig/record.h>
-#include "disk-header.h"
+#include "disk/image-header.h"
 #include "who-runs.h"
 
 /* A disk, and its place there.  Since the n-th checkpoint the guest writes to
@@ -43,8 +43,8 @@ typedef struct send_disk {
     bool overridden;    /* the XML and the header name different ones */
     char *encryption;   /* its <encryption> element; NULL: none */
     const char *encryption_there; /* that of its copy; owned by the chain */
-    send_header header;
-    send_luks luks;
+    qm_qcow2_header header;
+    qm_luks_header luks;
     uint64_t uploaded;  /* bytes: the length of its copy; 0: none yet */
     bool ignores_flush; /* cache='unsafe' */
     bool mirrored;      /* copied by QEMU, during a live migration */

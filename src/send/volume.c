@@ -245,7 +245,7 @@ send_volume_make_for(const send_host *host, const send_disk *d, GError **error)
 {
     const char *format = d->device_there ? NULL : d->format;
     g_autoptr(GString) options = g_string_new(d->encryption_there);
-    const send_header *h = &d->header;
+    const qm_qcow2_header *h = &d->header;
 
     /* libvirt may default to version 2, which has no bitmaps. */
     if (g_strcmp0(format, "qcow2") == 0) {

@@ -40,12 +40,6 @@ cli_ask(const char *question)
     return answer[0] == 'y' || answer[0] == 'Y';
 }
 
-int64_t
-cli_deadline(const cli_options *o)
-{
-    return qm__op_deadline(&o->op);
-}
-
 static void
 on_report(void *opaque, qm_op_event event, const char *text)
 {

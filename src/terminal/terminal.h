@@ -62,7 +62,6 @@ typedef struct {
 /* Connects @o->op to standard error, standard input and Ctrl-C.  --json
  * suppresses progress, and --yes confirms.  @o must outlive copies of it. */
 void cli_connect_terminal(cli_options *o);
-int64_t cli_deadline(const cli_options *o);
 
 /* "quickmig: warning: …" on standard error. */
 void cli_warn(const char *format, ...) G_GNUC_PRINTF(1, 2);

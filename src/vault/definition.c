@@ -19,19 +19,20 @@
 #include "part.h"
 #include "source-note.h"
 #include "base/share.h"
+#include "base/key-file.h"
 
 #define GROUP        "definition"
 #define COPY_VERSION 1
 
-static const struct {
-    const char *key;
-    size_t at;
-} texts[] = {
-    {"vault", offsetof(qm_definition, vault)},
-    {"resource", offsetof(qm_definition, resource)},
-    {"file_system", offsetof(qm_definition, file_system)},
-    {"xml", offsetof(qm_definition, xml)},
-    {"sources", offsetof(qm_definition, sources)},
+static const qm_key keys[] = {
+    QM_KEY("uuid", qm_definition, uuid, .required = true),
+    QM_KEY("name", qm_definition, name, .required = true),
+    QM_KEY("vault", qm_definition, vault, .required = true),
+    QM_KEY("resource", qm_definition, resource, .required = true),
+    QM_KEY("file_system", qm_definition, file_system, .required = true),
+    QM_KEY("xml", qm_definition, xml, .required = true),
+    QM_KEY("sources", qm_definition, sources, .required = true),
+    {0},
 };
 
 qm_definition *
@@ -39,8 +40,9 @@ qm__definition_new(void)
 {
     qm_definition *d = g_new0(qm_definition, 1);
 
-    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
-        G_STRUCT_MEMBER(char *, d, texts[i].at) = g_strdup("");
+    for (const qm_key *k = keys; k->name != NULL; k++)
+        if (k->type == QM_KEY_TEXT)
+            G_STRUCT_MEMBER(char *, d, k->offset) = g_strdup("");
     d->disks = g_array_new(FALSE, FALSE, sizeof(qm_disk_note));
     return d;
 }
@@ -50,8 +52,7 @@ qm__definition_free(qm_definition *d)
 {
     if (d == NULL)
         return;
-    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
-        g_free(G_STRUCT_MEMBER(char *, d, texts[i].at));
+    qm__keys_clear(keys, d);
     g_clear_pointer(&d->disks, g_array_unref);
     g_free(d);
 }
@@ -91,18 +92,11 @@ encode(const qm_definition *d)
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autofree char *digest = qm__definition_digest(d);
     uint8_t record[QM_RECORD_SIZE], disks[QM_DISKS_SIZE];
-    char uuid[UUID_STR_LEN];
 
-    uuid_unparse_lower(d->uuid, uuid);
     qm_record_out(&d->record, d->uuid, record);
     qm__disk_notes_out(d->disks, d->uuid, disks);
     g_key_file_set_integer(file, GROUP, "version", COPY_VERSION);
-    g_key_file_set_string(file, GROUP, "uuid", uuid);
-    g_key_file_set_string(file, GROUP, "name", d->name);
-    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++)
-        g_key_file_set_string(
-            file, GROUP, texts[i].key,
-            *(char *const *) (const void *) ((const char *) d + texts[i].at));
+    qm__keys_put(file, GROUP, keys, d);
     put_block(file, "record", record, sizeof record);
     put_block(file, "disks", disks, sizeof disks);
     g_key_file_set_string(file, GROUP, "digest", digest);
@@ -112,27 +106,17 @@ encode(const qm_definition *d)
 static bool
 decode(GKeyFile *file, qm_definition *d)
 {
-    g_autofree char *uuid = g_key_file_get_string(file, GROUP, "uuid", NULL);
-    g_autofree char *name = g_key_file_get_string(file, GROUP, "name", NULL);
     g_autofree char *stored =
         g_key_file_get_string(file, GROUP, "digest", NULL);
     g_autofree char *digest = NULL;
     uint8_t record[QM_RECORD_SIZE], disks[QM_DISKS_SIZE];
 
     if (g_key_file_get_integer(file, GROUP, "version", NULL) != COPY_VERSION ||
-        uuid == NULL || name == NULL || uuid_parse(uuid, d->uuid) != 0 ||
+        !qm__keys_get(file, GROUP, keys, d) ||
         !get_block(file, "record", record, sizeof record) ||
         !get_block(file, "disks", disks, sizeof disks) ||
         !qm_record_in(record, d->uuid, &d->record, NULL))
         return false;
-    for (size_t i = 0; i < G_N_ELEMENTS(texts); i++) {
-        char *text = g_key_file_get_string(file, GROUP, texts[i].key, NULL);
-
-        if (text == NULL)
-            return false;
-        G_STRUCT_MEMBER(char *, d, texts[i].at) = text;
-    }
-    g_strlcpy(d->name, name, sizeof d->name);
     d->disks = qm__disk_notes_in(disks, d->uuid);
     digest = qm__definition_digest(d);
     return g_strcmp0(digest, stored) == 0;
@@ -273,10 +257,9 @@ load(const char *path)
 bool
 qm__definition_store(const qm_definition *d, GError **error)
 {
-    g_autofree char *dir = directory(), *path = path_of(d);
+    g_autofree char *path = path_of(d);
     g_autofree char *text = NULL, *before = NULL;
     g_autoptr(qm_definition) old = load(path);
-    g_autoptr(GError) why = NULL;
     qm_definition next = *d;
 
     if (old != NULL) {
@@ -289,13 +272,7 @@ qm__definition_store(const qm_definition *d, GError **error)
     text = encode(&next);
     if (g_strcmp0(text, before) == 0 && utime(path, NULL) == 0)
         return true;
-    if (g_mkdir_with_parents(dir, 0700) == 0 &&
-        g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT,
-                                 0600, &why))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "writing %s: %s", path,
-                why != NULL ? why->message : g_strerror(errno));
-    return false;
+    return qm__store_text(path, text, error);
 }
 
 static gint

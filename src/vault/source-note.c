@@ -8,11 +8,46 @@
 #include <string.h>
 #include "part.h"
 #include "source-note.h"
+#include "base/key-file.h"
 
 #define NOTE_VERSION 1
 #define HEAD         "quickmig"
 #define DISK         "disk "  /* groups of disks begin so */
 #define ADDED        "added " /* … that are not in the XML */
+
+static const qm_key head_keys[] = {
+    QM_KEY("node", qm_source_note, node),
+    QM_KEY("node_id", qm_source_note, node_id),
+    QM_KEY("time", qm_source_note, time_us),
+    QM_KEY("ended", qm_source_note, ended),
+    QM_KEY("looked", qm_source_note, looked),
+    QM_KEY("devices", qm_source_note, devices, .sparse = true),
+    QM_KEY("direct", qm_source_note, direct, .sparse = true),
+    QM_KEY("checkpoints", qm_source_note, checkpoints, .sparse = true),
+    QM_KEY("pending", qm_source_note, pending, .sparse = true),
+    QM_KEY("snapshots", qm_source_note, snapshots),
+    QM_KEY("rejected", qm_source_note, rejected),
+    QM_KEY("rejected_of", qm_source_note, rejected_of),
+    QM_KEY("unstored", qm_source_note, unstored),
+    QM_KEY("unsized", qm_source_note, unsized),
+    QM_KEY("restored", qm_source_note, restored, .sparse = true),
+    QM_KEY("memory", qm_source_note, memory, .sparse = true),
+    QM_KEY("sized_memory", qm_source_note, sized.memory, .sparse = true),
+    QM_KEY("sized_vcpus", qm_source_note, sized.vcpus, .sparse = true),
+    {0},
+};
+
+static const qm_key disk_keys[] = {
+    QM_KEY("local", qm_disk, local),
+    QM_KEY("snapshot", qm_disk, snapshot),
+    QM_KEY("shallow", qm_disk, shallow),
+    QM_KEY("source", qm_disk, source, .required = true),
+    QM_KEY("xml", qm_disk, chain_xml, .required = true),
+    QM_KEY("proof", qm_disk, proof),
+    QM_KEY("sample", qm_disk, sample),
+    QM_KEY("element", qm_disk, adoptable),
+    {0},
+};
 
 qm_source_note *
 qm__source_note_new(void)
@@ -35,15 +70,7 @@ qm__source_note_free(qm_source_note *note)
         return;
     g_ptr_array_unref(note->disks);
     g_ptr_array_unref(note->added);
-    g_strfreev(note->devices);
-    g_strfreev(note->direct);
-    g_strfreev(note->checkpoints);
-    g_strfreev(note->pending);
-    g_free(note->snapshots);
-    g_free(note->rejected);
-    g_free(note->rejected_of);
-    g_free(note->unstored);
-    g_free(note->unsized);
+    qm__keys_clear(head_keys, note);
     g_free(note);
 }
 
@@ -58,51 +85,8 @@ disks_out(GKeyFile *file, const char *prefix, const GPtrArray *disks)
 
         g_key_file_set_string(file, group, "kind",
                               s->place == QM_SOURCE_SHARED ? "shared" : "host");
-        g_key_file_set_boolean(file, group, "local", s->local);
-        g_key_file_set_boolean(file, group, "snapshot", s->snapshot);
-        g_key_file_set_boolean(file, group, "shallow", s->shallow);
-        g_key_file_set_string(file, group, "source", s->source);
-        g_key_file_set_string(file, group, "xml", s->chain_xml);
-        if (s->proof != NULL)
-            g_key_file_set_string(file, group, "proof", s->proof);
-        if (s->sample != NULL)
-            g_key_file_set_string(file, group, "sample", s->sample);
-        if (s->adoptable != NULL)
-            g_key_file_set_string(file, group, "element", s->adoptable);
+        qm__keys_put(file, group, disk_keys, s);
     }
-}
-
-static void
-lines_out(GKeyFile *file, const char *key, GStrv lines)
-{
-    if (lines[0] != NULL)
-        g_key_file_set_string_list(file, HEAD, key, (const char *const *) lines,
-                                   g_strv_length(lines));
-}
-
-static void
-lines_in(GKeyFile *file, const char *key, GStrv *lines)
-{
-    GStrv found = g_key_file_get_string_list(file, HEAD, key, NULL, NULL);
-
-    if (found == NULL)
-        return;
-    g_strfreev(*lines);
-    *lines = found;
-}
-
-static void
-text_out(GKeyFile *file, const char *key, const char *text)
-{
-    if (text != NULL)
-        g_key_file_set_string(file, HEAD, key, text);
-}
-
-static void
-number_out(GKeyFile *file, const char *key, uint64_t number)
-{
-    if (number != 0)
-        g_key_file_set_uint64(file, HEAD, key, number);
 }
 
 char *
@@ -111,24 +95,7 @@ qm__source_note_out(const qm_source_note *note)
     g_autoptr(GKeyFile) file = g_key_file_new();
 
     g_key_file_set_integer(file, HEAD, "version", NOTE_VERSION);
-    g_key_file_set_string(file, HEAD, "node", note->node);
-    g_key_file_set_uint64(file, HEAD, "node_id", note->node_id);
-    g_key_file_set_int64(file, HEAD, "time", note->time_us);
-    g_key_file_set_uint64(file, HEAD, "ended", note->ended);
-    g_key_file_set_uint64(file, HEAD, "looked", note->looked);
-    lines_out(file, "devices", note->devices);
-    lines_out(file, "direct", note->direct);
-    lines_out(file, "checkpoints", note->checkpoints);
-    lines_out(file, "pending", note->pending);
-    text_out(file, "snapshots", note->snapshots);
-    text_out(file, "rejected", note->rejected);
-    text_out(file, "rejected_of", note->rejected_of);
-    text_out(file, "unstored", note->unstored);
-    text_out(file, "unsized", note->unsized);
-    number_out(file, "restored", note->restored);
-    number_out(file, "memory", note->memory);
-    number_out(file, "sized_memory", note->sized.memory);
-    number_out(file, "sized_vcpus", note->sized.vcpus);
+    qm__keys_put(file, HEAD, head_keys, note);
     disks_out(file, DISK, note->disks);
     disks_out(file, ADDED, note->added);
     return g_key_file_to_data(file, NULL, NULL);
@@ -140,7 +107,7 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
         GError **error)
 {
     const char *target = group + strlen(prefix);
-    char *xml = g_key_file_get_string(file, group, "xml", NULL);
+    g_autofree char *xml = g_key_file_get_string(file, group, "xml", NULL);
     qm_disk *s;
     g_autofree char *kind = g_key_file_get_string(file, group, "kind", NULL);
 
@@ -150,18 +117,9 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
         s->target = g_strdup(target);
     }
     g_ptr_array_add(disks, s);
-    g_free(s->source);
-    s->source = g_key_file_get_string(file, group, "source", NULL);
-    s->chain_xml = xml;
-    s->proof = g_key_file_get_string(file, group, "proof", NULL);
-    s->sample = g_key_file_get_string(file, group, "sample", NULL);
-    s->adoptable = g_key_file_get_string(file, group, "element", NULL);
-    s->local = g_key_file_get_boolean(file, group, "local", NULL);
-    s->snapshot = g_key_file_get_boolean(file, group, "snapshot", NULL);
-    s->shallow = g_key_file_get_boolean(file, group, "shallow", NULL);
     s->place =
         g_strcmp0(kind, "shared") == 0 ? QM_SOURCE_SHARED : QM_SOURCE_HOST;
-    if (s->source != NULL && s->chain_xml != NULL)
+    if (qm__keys_get(file, group, disk_keys, s))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
                 "the source entry for disk %s is incomplete", s->target);
@@ -171,7 +129,6 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
 static bool
 head_in(GKeyFile *file, qm_source_note *note, GError **error)
 {
-    g_autofree char *node = g_key_file_get_string(file, HEAD, "node", NULL);
     int version = g_key_file_get_integer(file, HEAD, "version", NULL);
 
     if (version != NOTE_VERSION) {
@@ -181,28 +138,8 @@ head_in(GKeyFile *file, qm_source_note *note, GError **error)
                     version, NOTE_VERSION);
         return false;
     }
-    g_strlcpy(note->node, node != NULL ? node : "?", sizeof note->node);
-    note->node_id =
-        (uint32_t) g_key_file_get_uint64(file, HEAD, "node_id", NULL);
-    note->time_us = g_key_file_get_int64(file, HEAD, "time", NULL);
-    note->ended = g_key_file_get_uint64(file, HEAD, "ended", NULL);
-    note->looked = g_key_file_get_uint64(file, HEAD, "looked", NULL);
-    lines_in(file, "devices", &note->devices);
-    lines_in(file, "direct", &note->direct);
-    lines_in(file, "checkpoints", &note->checkpoints);
-    lines_in(file, "pending", &note->pending);
-    note->snapshots = g_key_file_get_string(file, HEAD, "snapshots", NULL);
-    note->rejected = g_key_file_get_string(file, HEAD, "rejected", NULL);
-    note->rejected_of = g_key_file_get_string(file, HEAD, "rejected_of", NULL);
-    note->unstored = g_key_file_get_string(file, HEAD, "unstored", NULL);
-    note->unsized = g_key_file_get_string(file, HEAD, "unsized", NULL);
-    note->restored = g_key_file_get_uint64(file, HEAD, "restored", NULL);
-    note->memory = g_key_file_get_uint64(file, HEAD, "memory", NULL);
-    note->sized.memory =
-        g_key_file_get_uint64(file, HEAD, "sized_memory", NULL);
-    note->sized.vcpus =
-        (unsigned) g_key_file_get_uint64(file, HEAD, "sized_vcpus", NULL);
-    return true;
+    g_strlcpy(note->node, "?", sizeof note->node);
+    return qm__keys_get(file, HEAD, head_keys, note);
 }
 
 bool

@@ -17,6 +17,7 @@
 #include <unistd.h>
 #include "base/socket-label.h"
 #include "disk-stand-in.h"
+#include "disk/image-header.h"
 
 /* The NBD protocol without extensions: QEMU then only names an export. */
 #define GREETING      "NBDMAGICIHAVEOPT\0" /* and the string's own NUL */
@@ -27,9 +28,6 @@
 #define REQUEST_MAX   (32u << 20)
 enum { COMMAND_READ, COMMAND_WRITE };
 
-#define QCOW2_VERSION_BYTE 7
-#define QCOW2_FEATURE_BYTE 79 /* the lowest of the incompatible features */
-#define QCOW2_DIRTY        0x01
 /* The running guest's image may grow, and a file reads as zeros past its end.
  */
 #define QCOW2_GROWTH (UINT64_C(1) << 40)
@@ -108,8 +106,8 @@ read_disk(qm_stand_in *s, uint64_t offset, void *buf, uint32_t length)
         g_mutex_unlock(&s->mutex);
         return false;
     }
-    if (s->qcow2 && offset == skip && blocks[QCOW2_VERSION_BYTE] >= 3)
-        blocks[QCOW2_FEATURE_BYTE] &= (uint8_t) ~QCOW2_DIRTY;
+    if (s->qcow2 && offset == skip)
+        qm__qcow2_mark_clean(blocks);
     memcpy(buf, blocks + skip, length);
     return true;
 }

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "send/disk-header.h"
+#include "disk/image-header.h"
 #include "unit.h"
 
 /* Version 3, clusters of 512 bytes, and the raw backing file "b". */
@@ -33,12 +33,12 @@ test_unsupported(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
-        g_auto(send_header) h = {0};
+        g_auto(qm_qcow2_header) h = {0};
         uint8_t data[sizeof valid];
 
         memcpy(data, valid, sizeof data);
         data[cases[i].at] = cases[i].value;
-        send_header_parse(data, sizeof data, &h);
+        qm__qcow2_parse(data, sizeof data, &h);
         assert_non_null(h.unsupported);
         assert_non_null(strstr(h.unsupported, cases[i].reason));
     }
@@ -48,13 +48,13 @@ static void
 test_set_backing(void **state)
 {
     g_autofree char *too_long = g_strnfill(sizeof valid - 128, 'x');
-    g_auto(send_header) h = {0};
+    g_auto(qm_qcow2_header) h = {0};
     uint8_t data[2 * sizeof valid] = {0};
 
     memcpy(data, valid, sizeof valid);
-    assert_false(send_header_set_backing(data, sizeof data, too_long));
-    assert_true(send_header_set_backing(data, sizeof data, "/pool/base"));
-    send_header_parse(data, sizeof data, &h);
+    assert_false(qm__qcow2_set_backing(data, sizeof data, too_long));
+    assert_true(qm__qcow2_set_backing(data, sizeof data, "/pool/base"));
+    qm__qcow2_parse(data, sizeof data, &h);
     assert_null(h.unsupported);
     assert_string_equal(h.backing, "/pool/base");
     assert_string_equal(h.backing_format, "raw");

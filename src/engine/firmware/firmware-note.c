@@ -4,25 +4,29 @@
 #include <string.h>
 #include <unistd.h>
 #include "firmware.h"
+#include "base/key-file.h"
 
 #define NOTE  "firmware"
 #define GROUP "firmware"
 
 static const char *const groups[QM_FW_ITEMS] = {"nvram", "tpm"};
 
-static void
-read_item(GKeyFile *file, const char *group, qm_fw_seen *ret)
-{
-    g_autofree char *mark = g_key_file_get_string(file, group, "mark", NULL);
+static const qm_key keys[] = {
+    QM_KEY("generation", qm_fw_note, generation),
+    QM_KEY("told", qm_fw_note, told),
+    {0},
+};
 
-    ret->path = g_key_file_get_string(file, group, "path", NULL);
-    ret->generation = g_key_file_get_uint64(file, group, "generation", NULL);
-    ret->stamp.inode = g_key_file_get_uint64(file, group, "inode", NULL);
-    ret->stamp.size = g_key_file_get_uint64(file, group, "size", NULL);
-    ret->stamp.mtime_ns = g_key_file_get_int64(file, group, "mtime", NULL);
-    ret->left_out = g_key_file_get_boolean(file, group, "left-out", NULL);
-    g_strlcpy(ret->mark, mark != NULL ? mark : "", sizeof ret->mark);
-}
+static const qm_key item_keys[] = {
+    QM_KEY("path", qm_fw_seen, path),
+    QM_KEY("generation", qm_fw_seen, generation),
+    QM_KEY("inode", qm_fw_seen, stamp.inode),
+    QM_KEY("size", qm_fw_seen, stamp.size),
+    QM_KEY("mtime", qm_fw_seen, stamp.mtime_ns),
+    QM_KEY("left-out", qm_fw_seen, left_out),
+    QM_KEY("mark", qm_fw_seen, mark),
+    {0},
+};
 
 bool
 qm__fw_note_read(const uint8_t *uuid, qm_fw_note *ret)
@@ -33,25 +37,10 @@ qm__fw_note_read(const uint8_t *uuid, qm_fw_note *ret)
     memset(ret, 0, sizeof *ret);
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL))
         return false;
-    ret->generation = g_key_file_get_uint64(file, GROUP, "generation", NULL);
-    ret->told = g_key_file_get_boolean(file, GROUP, "told", NULL);
+    qm__keys_get(file, GROUP, keys, ret);
     for (int i = 0; i < QM_FW_ITEMS; i++)
-        read_item(file, groups[i], &ret->items[i]);
+        qm__keys_get(file, groups[i], item_keys, &ret->items[i]);
     return true;
-}
-
-static void
-write_item(GKeyFile *file, const char *group, const qm_fw_seen *item)
-{
-    if (item->path == NULL)
-        return;
-    g_key_file_set_string(file, group, "path", item->path);
-    g_key_file_set_uint64(file, group, "generation", item->generation);
-    g_key_file_set_uint64(file, group, "inode", item->stamp.inode);
-    g_key_file_set_uint64(file, group, "size", item->stamp.size);
-    g_key_file_set_int64(file, group, "mtime", item->stamp.mtime_ns);
-    g_key_file_set_boolean(file, group, "left-out", item->left_out);
-    g_key_file_set_string(file, group, "mark", item->mark);
 }
 
 bool
@@ -59,17 +48,12 @@ qm__fw_note_write(const uint8_t *uuid, const qm_fw_note *note, GError **error)
 {
     g_autofree char *path = qm__vm_path(uuid, NOTE);
     g_autoptr(GKeyFile) file = g_key_file_new();
-    g_autoptr(GError) why = NULL;
 
-    g_key_file_set_uint64(file, GROUP, "generation", note->generation);
-    g_key_file_set_boolean(file, GROUP, "told", note->told);
+    qm__keys_put(file, GROUP, keys, note);
     for (int i = 0; i < QM_FW_ITEMS; i++)
-        write_item(file, groups[i], &note->items[i]);
-    if (g_key_file_save_to_file(file, path, &why))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "writing %s: %s", path,
-                why->message);
-    return false;
+        if (note->items[i].path != NULL)
+            qm__keys_put(file, groups[i], item_keys, &note->items[i]);
+    return qm__store_key_file(path, file, error);
 }
 
 void

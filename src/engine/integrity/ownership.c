@@ -20,6 +20,7 @@
 #include "ownership.h"
 #include "vault/vm-disks.h"
 #include "base/url.h"
+#include "base/key-file.h"
 
 #define THREADS 16
 #define VAULT   "vault" /* in place of a disk's target */
@@ -128,11 +129,9 @@ cache_clears(const search *s, const peer *p)
 static void
 cache_store(const peer *p, const char *text)
 {
-    g_autofree char *path = cache_path(p), *dir = g_path_get_dirname(path);
+    g_autofree char *path = cache_path(p);
 
-    if (g_mkdir_with_parents(dir, 0700) == 0) /* else it is read again */
-        (void) g_file_set_contents_full(
-            path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
+    (void) qm__store_text(path, text, NULL); /* else it is read again */
 }
 
 /* --- reading the other VMs ----------------------------------------------- */

@@ -11,6 +11,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "storage-wait.h"
+#include "base/key-file.h"
 
 #define FAILURES  "storage-wait"
 #define SCHEDULES "storage-retry"
@@ -24,14 +25,31 @@
 #define RETRY_LONGEST (600 * QM_S)
 #define ROW_ENDS      (900 * QM_S) /* without a failure after a retry */
 
+static const qm_key failure_keys[] = {
+    QM_KEY("resource", qm_storage_wait, resource, .required = true),
+    QM_KEY("vault", qm_storage_wait, vault, .required = true),
+    QM_KEY("hypervisor", qm_storage_wait, hypervisor),
+    QM_KEY("failed_at", qm_storage_wait, failed_at),
+    QM_KEY("finished", qm_storage_wait, finished),
+    {0},
+};
+
+static const qm_key schedule_keys[] = {
+    QM_KEY("failed_at", qm_storage_wait, failed_at),
+    QM_KEY("settled", qm_storage_wait, settled),
+    QM_KEY("polls", qm_storage_wait, polls),
+    QM_KEY("retries", qm_storage_wait, retries),
+    QM_KEY("retried_at", qm_storage_wait, retried_at),
+    QM_KEY("next_poll", qm_storage_wait, next_poll),
+    {0},
+};
+
 void
 qm__storage_wait_free(qm_storage_wait *wait)
 {
     if (wait == NULL)
         return;
-    g_free(wait->resource);
-    g_free(wait->vault);
-    g_free(wait->hypervisor);
+    qm__keys_clear(failure_keys, wait);
     g_free(wait);
 }
 
@@ -79,36 +97,26 @@ path_of(const char *dir, const char *resource)
 }
 
 static bool
-save(GKeyFile *file, const char *dir, const char *resource, GError **error)
+save(const qm_storage_wait *wait, const char *dir, const qm_key *keys,
+     GError **error)
 {
-    g_autofree char *path = path_of(dir, resource);
-    g_autofree char *parent = g_path_get_dirname(path);
-    g_autofree char *text = g_key_file_to_data(file, NULL, NULL);
-    g_autoptr(GError) why = NULL;
+    g_autofree char *path = path_of(dir, wait->resource);
 
-    if (!qm__runtime_prepare(NULL, error))
-        return false;
-    if (g_mkdir_with_parents(parent, 0700) == 0 &&
-        g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT,
-                                 0600, &why))
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot write %s: %s", path,
-                why != NULL ? why->message : g_strerror(errno));
-    return false;
+    return qm__runtime_prepare(NULL, error) &&
+           qm__keys_save(path, GROUP, keys, wait, error);
 }
 
 bool
 qm__storage_wait_add(const char *resource, const qm_params *params,
                      int64_t failed_at, bool finished, GError **error)
 {
-    g_autoptr(GKeyFile) file = g_key_file_new();
+    const qm_storage_wait wait = {.resource = (char *) resource,
+                                  .vault = (char *) params->vault,
+                                  .hypervisor = (char *) params->hypervisor,
+                                  .failed_at = failed_at,
+                                  .finished = finished};
 
-    g_key_file_set_string(file, GROUP, "resource", resource);
-    g_key_file_set_string(file, GROUP, "vault", params->vault);
-    g_key_file_set_string(file, GROUP, "hypervisor", params->hypervisor);
-    g_key_file_set_int64(file, GROUP, "failed_at", failed_at);
-    g_key_file_set_boolean(file, GROUP, "finished", finished);
-    return save(file, FAILURES, resource, error);
+    return save(&wait, FAILURES, failure_keys, error);
 }
 
 void
@@ -122,52 +130,35 @@ qm__storage_wait_remove(const char *resource)
 bool
 qm__storage_wait_update(const qm_storage_wait *wait, GError **error)
 {
-    g_autoptr(GKeyFile) file = g_key_file_new();
-
-    g_key_file_set_int64(file, GROUP, "failed_at", wait->failed_at);
-    g_key_file_set_boolean(file, GROUP, "settled", wait->settled);
-    g_key_file_set_uint64(file, GROUP, "polls", wait->polls);
-    g_key_file_set_uint64(file, GROUP, "retries", wait->retries);
-    g_key_file_set_int64(file, GROUP, "retried_at", wait->retried_at);
-    g_key_file_set_int64(file, GROUP, "next_poll", wait->next_poll);
-    return save(file, SCHEDULES, wait->resource, error);
+    return save(wait, SCHEDULES, schedule_keys, error);
 }
 
 /* A missing file reads as zeros: the schedule of no failure. */
 static void
 read_schedule(qm_storage_wait *wait)
 {
-    g_autoptr(GKeyFile) file = g_key_file_new();
     g_autofree char *path = path_of(SCHEDULES, wait->resource);
+    qm_storage_wait last = {0};
 
-    (void) g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL);
-    wait->retried_at = g_key_file_get_int64(file, GROUP, "retried_at", NULL);
+    (void) qm__keys_load(path, GROUP, schedule_keys, &last);
+    wait->retried_at = last.retried_at;
     if (wait->failed_at - wait->retried_at < ROW_ENDS)
-        wait->retries =
-            (unsigned) g_key_file_get_uint64(file, GROUP, "retries", NULL);
+        wait->retries = last.retries;
     wait->next_poll = wait->failed_at + back_off(wait);
-    if (g_key_file_get_int64(file, GROUP, "failed_at", NULL) != wait->failed_at)
+    if (last.failed_at != wait->failed_at)
         return;
-    wait->settled = g_key_file_get_boolean(file, GROUP, "settled", NULL);
-    wait->polls = (unsigned) g_key_file_get_uint64(file, GROUP, "polls", NULL);
-    wait->next_poll = g_key_file_get_int64(file, GROUP, "next_poll", NULL);
+    wait->settled = last.settled;
+    wait->polls = last.polls;
+    wait->next_poll = last.next_poll;
 }
 
 static qm_storage_wait *
 read_wait(const char *path)
 {
-    g_autoptr(GKeyFile) file = g_key_file_new();
     g_autoptr(qm_storage_wait) wait = g_new0(qm_storage_wait, 1);
 
     if (!g_str_has_suffix(path, ".ini") ||
-        !g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL))
-        return NULL;
-    wait->resource = g_key_file_get_string(file, GROUP, "resource", NULL);
-    wait->vault = g_key_file_get_string(file, GROUP, "vault", NULL);
-    wait->hypervisor = g_key_file_get_string(file, GROUP, "hypervisor", NULL);
-    wait->failed_at = g_key_file_get_int64(file, GROUP, "failed_at", NULL);
-    wait->finished = g_key_file_get_boolean(file, GROUP, "finished", NULL);
-    if (wait->resource == NULL || wait->vault == NULL)
+        !qm__keys_load(path, GROUP, failure_keys, wait))
         return NULL;
     read_schedule(wait);
     return g_steal_pointer(&wait);

@@ -24,12 +24,7 @@
 #include "storage/reservation.h"
 #include "base/url.h"
 #include "base/share.h"
-
-/* QEMU's docs/interop/qcow2.txt */
-#define QCOW2_VERSION_BYTE   7
-#define QCOW2_BACKING_OFFSET 8
-#define QCOW2_FEATURE_BYTE   79
-#define QCOW2_DATA_FILE      0x04
+#include "disk/image-header.h"
 
 typedef struct {
     qm_trial *t;
@@ -318,7 +313,7 @@ is_layer(const disk_job *j, guint i)
 static bool
 open_and_serve(disk_job *j, guint i, GError **error)
 {
-    static const uint8_t no_backing[8];
+    g_auto(qm_qcow2_header) h = {0};
     const qm_disk *l = j->layers->pdata[i];
     bool qcow2 = g_strcmp0(l->format, "qcow2") == 0, opaque;
     uint8_t header[QM_DISK_BLOCK];
@@ -329,8 +324,9 @@ open_and_serve(disk_job *j, guint i, GError **error)
         qm__disk_close(disk);
         return disk != NULL;
     }
-    opaque = qcow2 ? header[QCOW2_VERSION_BYTE] >= 3 &&
-                         (header[QCOW2_FEATURE_BYTE] & QCOW2_DATA_FILE)
+    if (qcow2)
+        qm__qcow2_parse(header, sizeof header, &h);
+    opaque = qcow2 ? h.has_data_file
                    : g_strcmp0(l->format, "raw") != 0 &&
                          (l->format != NULL || i > 0);
     if (!serve(j, l, disk, qcow2 && !opaque, own, error))
@@ -340,8 +336,7 @@ open_and_serve(disk_job *j, guint i, GError **error)
         qm__scratch_make_opaque(own);
     } else if (qcow2 && is_layer(j, i + 1)) {
         return true;
-    } else if (qcow2 && !l->described && j->t->doubt == NULL &&
-               memcmp(header + QCOW2_BACKING_OFFSET, no_backing, 8) != 0) {
+    } else if (qcow2 && !l->described && j->t->doubt == NULL && h.has_backing) {
         j->t->doubt = g_strdup_printf(
             "cannot follow the backing file of %s: name it in <backingStore>",
             l->name);

@@ -25,9 +25,8 @@
 #include "engine/definition/disk-sources.h"
 #include "trial.h"
 
-#define GROUPS_MAX  256
-#define USB_DEVICES "/sys/bus/usb/devices"
-#define RUN_SHARE   4 /* a copy takes at most this part of the free space */
+#define GROUPS_MAX 256
+#define RUN_SHARE  4 /* a copy takes at most this part of the free space */
 
 static bool
 lacks(GError **error, const char *subject, const char *problem)
@@ -269,30 +268,13 @@ check_pci(const char *subject, GError **error)
 }
 
 static bool
-usb_has(const char *device, const char *file, guint base, unsigned value)
-{
-    g_autofree char *path = g_build_filename(USB_DEVICES, device, file, NULL);
-    g_autofree char *text = NULL;
-
-    return g_file_get_contents(path, &text, NULL, NULL) &&
-           g_ascii_strtoull(text, NULL, base) == value;
-}
-
-static bool
 check_usb(const char *subject, GError **error)
 {
-    g_autoptr(GDir) dir = g_dir_open(USB_DEVICES, 0, NULL);
-    const char *device;
     unsigned n[4];
 
     read_numbers(subject, n);
-    while (dir != NULL && (device = g_dir_read_name(dir)) != NULL)
-        if (n[0] != 0 ? usb_has(device, "idVendor", 16, n[0]) &&
-                            usb_has(device, "idProduct", 16, n[1])
-                      : usb_has(device, "busnum", 10, n[2]) &&
-                            usb_has(device, "devnum", 10, n[3]))
-            return true;
-    return lacks(error, subject, "this node has no such device");
+    return qm__host_has_usb("/sys", (qm_usb_id){n[0], n[1], n[2], n[3]}) ||
+           lacks(error, subject, "this node has no such device");
 }
 
 static bool

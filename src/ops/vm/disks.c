@@ -19,6 +19,7 @@
 #include "ops/definition/xml-change.h"
 #include "engine/integrity/shared-paths.h"
 #include "vault/vault-address.h"
+#include "disk/image-header.h"
 
 static bool
 may_take(const qm_disk_request *request, const qm_disk_check *check,
@@ -147,17 +148,18 @@ check_file(const qm_disk_request *request, const qm_disk *storage,
 {
     const char *path = storage->source;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    char magic[4];
-    bool qcow2;
+    g_auto(qm_qcow2_header) header = {0};
+    uint8_t data[512] = {0};
 
     if (fd < 0)
         return qm__refuse(error, "cannot open %s: %s%s", path,
                           g_strerror(errno),
                           storage->file ? "; --size creates a file" : "");
-    qcow2 = read(fd, magic, 4) == 4 && memcmp(magic, "QFI\xfb", 4) == 0;
+    if (read(fd, data, sizeof data) > 0)
+        qm__qcow2_parse(data, sizeof data, &header);
     (void) close(fd);
-    return !qcow2 || request->address == NULL || request->format != NULL ||
-           strcmp(storage->format, "qcow2") == 0 ||
+    return !header.qcow2 || request->address == NULL ||
+           request->format != NULL || strcmp(storage->format, "qcow2") == 0 ||
            qm__refuse(error, "%s looks like a qcow2 image: give its --format",
                       path);
 }

@@ -12,6 +12,7 @@
 #include "engine/engine-private.h"
 #include "virt/disk-host.h"
 #include "rbd-note.h"
+#include "base/key-file.h"
 
 #define NOTE      "rbd"
 #define UNWATCHED (15 * QM_S) /* monitors run every 10 s by default */
@@ -31,14 +32,8 @@ bool
 qm__rbd_note_write(const uint8_t *uuid, GKeyFile *note, GError **error)
 {
     g_autofree char *path = qm__vm_path(uuid, NOTE);
-    g_autofree char *text = g_key_file_to_data(note, NULL, NULL);
-    g_autoptr(GError) why = NULL;
 
-    if (g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT,
-                                 0600, &why))
-        return true;
-    g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
-    return false;
+    return qm__store_key_file(path, note, error);
 }
 
 void

@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "disk-header.h"
+#include "image-header.h"
 
 enum { /* byte offsets in a qcow2 header */
        AT_VERSION = 4,
@@ -63,7 +63,7 @@ big_endian(const uint8_t *data, size_t bytes)
 
 /* The first reason is the one that is reported. */
 static void
-reject(send_header *h, const char *reason)
+reject(qm_qcow2_header *h, const char *reason)
 {
     if (h->unsupported == NULL)
         h->unsupported = reason;
@@ -77,7 +77,7 @@ set_text(char **field, const uint8_t *data, uint64_t length)
 }
 
 static void
-parse_features(const uint8_t *data, send_header *h)
+parse_features(const uint8_t *data, qm_qcow2_header *h)
 {
     const uint64_t known = INCOMPATIBLE_DIRTY | INCOMPATIBLE_COMPRESSION |
                            INCOMPATIBLE_EXTENDED_L2;
@@ -96,7 +96,8 @@ parse_features(const uint8_t *data, send_header *h)
 }
 
 static void
-parse_extensions(const uint8_t *data, uint64_t at, uint64_t end, send_header *h)
+parse_extensions(const uint8_t *data, uint64_t at, uint64_t end,
+                 qm_qcow2_header *h)
 {
     while (at + 8 <= end) {
         uint64_t type = big_endian(data + at, 4);
@@ -122,7 +123,7 @@ parse_extensions(const uint8_t *data, uint64_t at, uint64_t end, send_header *h)
 }
 
 static void
-parse_qcow2(const uint8_t *data, size_t length, bool v3, send_header *h)
+parse_qcow2(const uint8_t *data, size_t length, bool v3, qm_qcow2_header *h)
 {
     uint64_t name_at = big_endian(data + AT_BACKING_OFFSET, 8);
     uint64_t name_length = big_endian(data + AT_BACKING_LENGTH, 4);
@@ -151,15 +152,19 @@ parse_qcow2(const uint8_t *data, size_t length, bool v3, send_header *h)
 }
 
 void
-send_header_parse(const uint8_t *data, size_t length, send_header *ret)
+qm__qcow2_parse(const uint8_t *data, size_t length, qm_qcow2_header *ret)
 {
     uint64_t version;
 
-    *ret = (send_header){0};
+    *ret = (qm_qcow2_header){0};
     if (length < V3_LENGTH || memcmp(data, "QFI\xfb", 4) != 0)
         return;
     ret->qcow2 = true;
     version = big_endian(data + AT_VERSION, 4);
+    ret->has_backing = big_endian(data + AT_BACKING_OFFSET, 8) != 0;
+    ret->has_data_file =
+        version >= 3 &&
+        (big_endian(data + AT_INCOMPATIBLE, 8) & INCOMPATIBLE_DATA_FILE);
     if (version == 2 || version == 3)
         parse_qcow2(data, length, version == 3, ret);
     else
@@ -167,24 +172,31 @@ send_header_parse(const uint8_t *data, size_t length, send_header *ret)
 }
 
 void
-send_header_clear(send_header *header)
+qm__qcow2_clear(qm_qcow2_header *header)
 {
     g_free(header->backing);
     g_free(header->backing_format);
     g_free(header->data_file);
-    *header = (send_header){0};
+    *header = (qm_qcow2_header){0};
+}
+
+void
+qm__qcow2_mark_clean(uint8_t *data)
+{
+    if (big_endian(data + AT_VERSION, 4) >= 3)
+        data[AT_INCOMPATIBLE + 7] &= (uint8_t) ~INCOMPATIBLE_DIRTY;
 }
 
 /* The name is the last item in the first cluster, so it can grow in place. */
 bool
-send_header_set_backing(uint8_t *data, size_t length, const char *name)
+qm__qcow2_set_backing(uint8_t *data, size_t length, const char *name)
 {
-    g_auto(send_header) h = {0};
+    g_auto(qm_qcow2_header) h = {0};
     size_t size = strlen(name);
     uint32_t field = GUINT32_TO_BE((uint32_t) size);
     uint64_t at;
 
-    send_header_parse(data, length, &h);
+    qm__qcow2_parse(data, length, &h);
     if (h.backing == NULL || h.unsupported != NULL || size > MAX_BACKING_NAME)
         return false;
     at = big_endian(data + AT_BACKING_OFFSET, 8);
@@ -196,7 +208,7 @@ send_header_set_backing(uint8_t *data, size_t length, const char *name)
 }
 
 char *
-send_header_path(const char *image, const char *name)
+qm__qcow2_path(const char *image, const char *name)
 {
     g_autofree char *dir = g_path_get_dirname(image);
 
@@ -208,12 +220,13 @@ send_header_path(const char *image, const char *name)
 }
 
 bool
-send_luks_parse(const uint8_t *data, size_t length, send_luks *ret)
+qm__luks_parse(const uint8_t *data, size_t length, qm_luks_header *ret)
 {
     if (length < LUKS_AT_SLOTS + LUKS_SLOTS * LUKS_SLOT_SIZE ||
         memcmp(data, "LUKS\xba\xbe\0\1", 8) != 0)
         return false;
-    *ret = (send_luks){.payload = big_endian(data + LUKS_AT_PAYLOAD, 4) * 512};
+    *ret = (qm_luks_header){.payload =
+                                big_endian(data + LUKS_AT_PAYLOAD, 4) * 512};
     for (size_t i = 0; i < LUKS_SLOTS; i++)
         if (big_endian(data + LUKS_AT_SLOTS + i * LUKS_SLOT_SIZE, 4) ==
             LUKS_SLOT_IN_USE)
