@@ -277,7 +277,7 @@ parse_ceph(const char *text, qm_url *url, GError **error)
     secret = url->secret != NULL
                  ? url->secret
                  : g_strdup_printf("client.%s secret", url->user);
-    url->secret = g_strconcat(QM_CEPH_SECRET, secret, NULL);
+    url->secret = g_strconcat(QM_BINARY_SECRET, secret, NULL);
     return true;
 }
 
@@ -291,11 +291,54 @@ trim(const char *text)
     return g_path_is_absolute(text) ? copy : g_strstrip(copy);
 }
 
+static char *
+plain_ceph(const char *text, const qm_url *url)
+{
+    g_auto(GStrv) part = split_ceph(text);
+    g_autofree char *path = g_strjoinv("/", part);
+
+    return g_strconcat(CEPH, path, strchr(text, '?'), NULL);
+}
+
+static char *
+plain_iscsi(const char *text, const qm_url *url)
+{
+    g_autofree char *host =
+        g_strndup(text + strlen(SCHEME), strcspn(text + strlen(SCHEME), "/"));
+
+    return g_strdup_printf(SCHEME "%s/%s/%d%s%s", host, url->iqn, url->lun,
+                           url->secret != NULL ? "?secret=" : "",
+                           url->secret != NULL ? url->secret : "");
+}
+
+typedef struct {
+    const char *prefix;
+    int (*compare)(const char *, const char *, size_t);
+    bool (*parse)(const char *text, qm_url *url, GError **error);
+    char *(*plain)(const char *text, const qm_url *url);
+} scheme;
+
+static const scheme schemes[] = {
+    {SCHEME, g_ascii_strncasecmp, parse_iscsi, plain_iscsi},
+    {CEPH, strncmp, parse_ceph, plain_ceph},
+};
+
+/* NULL: none. */
+static const scheme *
+scheme_of(const char *text)
+{
+    for (const scheme *s = schemes; s < schemes + G_N_ELEMENTS(schemes); s++)
+        if (s->compare(text, s->prefix, strlen(s->prefix)) == 0)
+            return s;
+    return NULL;
+}
+
 bool
 qm_url_parse(const char *text, qm_url **ret_url, GError **error)
 {
     g_autoptr(qm_url) url = g_new0(qm_url, 1);
     g_autofree char *inner = NULL;
+    const scheme *s;
 
     if (text == NULL || text[0] == '\0')
         return bad("", "it is empty", error);
@@ -303,15 +346,11 @@ qm_url_parse(const char *text, qm_url **ret_url, GError **error)
         return bad("…", "it is longer than 1024 characters", error);
     url->text = g_strdup(text);
     inner = trim(text);
-    if (g_ascii_strncasecmp(inner, SCHEME, strlen(SCHEME)) == 0) {
+    s = scheme_of(inner);
+    if (s != NULL) {
         if (!is_clean(inner))
             return bad(text, "spaces or control characters in it", error);
-        if (!parse_iscsi(inner, url, error))
-            return false;
-    } else if (g_str_has_prefix(inner, CEPH)) {
-        if (!is_clean(inner))
-            return bad(text, "spaces or control characters in it", error);
-        if (!parse_ceph(inner, url, error))
+        if (!s->parse(inner, url, error))
             return false;
     } else if (g_path_is_absolute(inner)) {
         url->dir = g_canonicalize_filename(inner, "/");
@@ -331,14 +370,8 @@ qm__url_is_device(const qm_url *url)
            !g_str_has_prefix(url->dir, "/dev/shm/");
 }
 
-bool
-qm__url_is_ceph(const qm_url *url)
-{
-    return url->dir == NULL && url->iqn == NULL;
-}
-
 GStrv
-qm__url_ceph_path(const qm_url *url)
+qm__url_pool_path(const qm_url *url)
 {
     g_autofree char *inner = trim(url->text);
     g_auto(GStrv) part = split_ceph(inner);
@@ -346,29 +379,13 @@ qm__url_ceph_path(const qm_url *url)
     return g_strdupv(part + 1);
 }
 
-static char *
-plain_ceph(const char *text)
-{
-    g_auto(GStrv) part = split_ceph(text);
-    g_autofree char *path = g_strjoinv("/", part);
-
-    return g_strconcat(CEPH, path, strchr(text, '?'), NULL);
-}
-
 char *
 qm__url_plain(const qm_url *url)
 {
-    g_autofree char *inner = trim(url->text), *host = NULL;
+    g_autofree char *inner = trim(url->text);
+    const scheme *s = scheme_of(inner);
 
-    if (url->dir != NULL)
-        return g_steal_pointer(&inner);
-    if (qm__url_is_ceph(url))
-        return plain_ceph(inner);
-    host =
-        g_strndup(inner + strlen(SCHEME), strcspn(inner + strlen(SCHEME), "/"));
-    return g_strdup_printf(SCHEME "%s/%s/%d%s%s", host, url->iqn, url->lun,
-                           url->secret != NULL ? "?secret=" : "",
-                           url->secret != NULL ? url->secret : "");
+    return s != NULL ? s->plain(inner, url) : g_steal_pointer(&inner);
 }
 
 const char *

@@ -15,13 +15,12 @@ char *qm__url_plain(const qm_url *url);
  * @url->dir, too. */
 bool qm__url_is_device(const qm_url *url);
 /* ceph://[user@][monitor,…]/pool[/vault][?secret=NAME].  Its monitors are
- * @url->portal and @url->more. */
-bool qm__url_is_ceph(const qm_url *url);
-/* Its pool, and its vault unless it names only a pool.  The caller frees. */
-GStrv qm__url_ceph_path(const qm_url *url);
+ * @url->portal and @url->more.  Returns its pool, and its vault unless it names
+ * only a pool.  The caller frees. */
+GStrv qm__url_pool_path(const qm_url *url);
 /* Before the name of a libvirt secret that holds a cephx key, which is binary.
  */
-#define QM_CEPH_SECRET "ceph:"
+#define QM_BINARY_SECRET "ceph:"
 /* The libvirt secret with its CHAP password: a UUID or a usage. */
 const char *qm__url_secret_name(const qm_url *url);
 /* Do both name the same LUN of the same iSCSI target, by whichever portal? */

@@ -42,9 +42,9 @@ mode_text(const qm_move_plan *p)
         return "saved, then moved with its storage, then restored";
     if (p->forecast.quick)
         return "quick: the resource says so";
-    if (g_strcmp0(p->survey.mode, "direct") == 0)
+    if (qm__params_need_uri(qm__vm_params(p->survey.target)))
         return "direct: the resource says so";
-    if (p->survey.direct)
+    if (!p->survey.transport->uses_image)
         return "direct, or else through the vault";
     if (g_strcmp0(p->survey.mode, "live") == 0)
         return "live: the resource says so; quick where QEMU cannot";
@@ -154,7 +154,8 @@ print_pause(const qm_move_plan *p, GString *out)
         : p->survey.pause_us == 0 ? "a guess: it was never moved"
         : f->quick                ? "its last move's, at this rate"
                                   : "as in its last move",
-        p->survey.direct ? "ownership by" : "through", p->survey.target->vault);
+        p->survey.transport->uses_image ? "through" : "ownership by",
+        p->survey.target->vault);
 }
 
 static void
@@ -256,7 +257,7 @@ print_json(const qm_move_plan *p, GString *out)
     cli_json_bool(b, "measured", p->forecast.from != QM_FROM_NOTHING);
     cli_json_number(b, "expected_us", p->forecast.took_us);
     cli_json_number(b, "expected_pause_us", p->forecast.pause_us);
-    cli_json_string(b, "transport", p->survey.direct ? "direct" : "vault");
+    cli_json_string(b, "transport", p->survey.transport->name);
     json_builder_set_member_name(b, "dirty_rate");
     if (p->survey.load.known)
         json_builder_add_int_value(b, (gint64) p->survey.load.dirty_rate);

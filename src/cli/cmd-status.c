@@ -58,11 +58,12 @@ describe_gates(const qm_vm_report *look)
                                text->len > 0 ? ", " : "",
                                (const char *) look->volumes->pdata[i]);
     others -= MIN(others, look->volumes->len);
-    for (guint i = 0; look->rbd != NULL && i < look->rbd->len; i++) {
-        const qm_rbd_report *r = look->rbd->pdata[i];
+    for (guint i = 0; look->fencing != NULL && i < look->fencing->len; i++) {
+        const qm_fencing_report *r = look->fencing->pdata[i];
 
-        g_string_append_printf(text, "%s%s rbd%s", text->len > 0 ? ", " : "",
-                               r->disk, r->unfenced != NULL ? " UNFENCED" : "");
+        g_string_append_printf(text, "%s%s %s%s", text->len > 0 ? ", " : "",
+                               r->disk, r->kind,
+                               r->unfenced != NULL ? " UNFENCED" : "");
         others -= r->unfenced != NULL && others > 0;
     }
     if (others > 0)
@@ -355,7 +356,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
         cli_json_number(b, "reserved_disks", look->reserved->len);
         cli_json_number(b, "lvm_disks", look->volumes->len);
         cli_json_number(b, "fenced_rbd_disks",
-                        qm__rbd_reports_fenced(look->rbd));
+                        qm__fencing_reports_fenced(look->fencing));
         cli_disks_now_json(b, look->sources);
         cli_pending_json(b, look);
         if (!steady)
@@ -453,7 +454,7 @@ warn_of_devices(const qm_vm_report *look)
         cli_warn("%s: %s. On %s: %s", look->info.name, text, note->node,
                  remedy);
     }
-    for (char **disk = note->direct;
+    for (char **disk = note->ungated;
          *disk != NULL && note->looked == look->record.generation; disk++)
         cli_warn("%s: disk %s bypasses its gate, and its LUN is not reserved, "
                  "until the VM is moved or restarted",

@@ -8,6 +8,7 @@
 #include "base/timeouts.h"
 #include "moves.h"
 #include "terminal/output.h"
+#include "config/params.h"
 
 #define BAR 20 /* characters */
 
@@ -38,15 +39,18 @@ cli_move_bar(const qm_migration *m)
 const char *
 cli_move_mode(const qm_job *job)
 {
-    return job->direct ? "direct" : job->live ? "live" : "quick";
+    const qm_transport_kind *t = qm__transport_kind(job->direct);
+
+    return !t->uses_image ? t->name : job->live ? "live" : "quick";
 }
 
 char *
 cli_move_line(const qm_migration *m)
 {
     const qm_job *job = qm__migration_lead(m);
-    g_autofree char *bytes =
-        qm__bytes(job->direct ? m->source.bytes : job->bytes);
+    g_autofree char *bytes = qm__bytes(
+        qm__transport_kind(job->direct)->uses_image ? job->bytes
+                                                    : m->source.bytes);
     g_autofree char *speed = qm__speed(job->rate, QM_S);
     GString *line = g_string_new(NULL);
 
@@ -98,7 +102,7 @@ cli_move_json(JsonBuilder *b, const qm_migration *m)
     cli_json_string(b, "from", job->source_name);
     cli_json_string(b, "to", job->target_name);
     cli_json_string(b, "mode", job->live ? "live" : "quick");
-    cli_json_string(b, "transport", job->direct ? "direct" : "vault");
+    cli_json_string(b, "transport", qm__transport_kind(job->direct)->name);
     cli_json_string(b, "phase", qm__phase_name(job->phase));
     cli_json_number(b, "percent", percent(m));
     cli_json_number(b, "image_id", job->image_id);

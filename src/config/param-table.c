@@ -58,10 +58,14 @@ set_on_guest_shutdown(qm_params *p, const char *value)
 static void
 set_mode(qm_params *p, const char *value)
 {
-    p->mode = strcmp(value, "quick") == 0    ? QM_MODE_QUICK
-              : strcmp(value, "live") == 0   ? QM_MODE_LIVE
-              : strcmp(value, "direct") == 0 ? QM_MODE_DIRECT
-                                             : QM_MODE_AUTO;
+    static const char *const names[] = {[QM_MODE_QUICK] = "quick",
+                                        [QM_MODE_LIVE] = "live",
+                                        [QM_MODE_DIRECT] = "direct"};
+
+    p->mode = QM_MODE_AUTO;
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        if (g_strcmp0(value, names[i]) == 0)
+            p->mode = (qm_mode) i;
 }
 
 static void

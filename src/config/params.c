@@ -96,7 +96,7 @@ fall_back_to_vault(qm_config *c)
         !was_dropped(c, "migration_address"))
         return;
     store(c, qm__parameter_find("migration_uri"), NULL);
-    if (c->params.mode == QM_MODE_DIRECT)
+    if (qm__params_need_uri(&c->params))
         store(c, qm__parameter_find("mode"), g_strdup("auto"));
 }
 
@@ -290,17 +290,45 @@ qm__config_check_vault(const qm_config *config, GError **error)
                        qm__config_given(config, "vault"), &unused, error);
 }
 
-bool
-qm__params_direct(const qm_params *p)
+static const qm_transport_kind transports[] = {
+    {"vault", .uses_image = true, .can_precopy = true},
+    {"direct", .flag = true},
+};
+
+static const struct {
+    bool uses_uri, needs_uri;
+} modes[] = {
+    [QM_MODE_AUTO] = {.uses_uri = true},
+    [QM_MODE_QUICK] = {0},
+    [QM_MODE_LIVE] = {0},
+    [QM_MODE_DIRECT] = {.needs_uri = true},
+};
+
+const qm_transport_kind *
+qm__transport_kind(bool flag)
 {
-    return p->mode == QM_MODE_DIRECT ||
-           (p->mode == QM_MODE_AUTO && p->migration_uri != NULL);
+    return &transports[flag];
+}
+
+const qm_transport_kind *
+qm__params_transport(const qm_params *p)
+{
+    return qm__transport_kind(
+        qm__params_need_uri(p) ||
+        (modes[p->mode].uses_uri && p->migration_uri != NULL));
+}
+
+bool
+qm__params_need_uri(const qm_params *p)
+{
+    return modes[p->mode].needs_uri;
 }
 
 bool
 qm__params_need_image(const qm_params *p)
 {
-    return p->stop_action == QM_STOP_SAVE || !qm__params_direct(p);
+    return p->stop_action == QM_STOP_SAVE ||
+           qm__params_transport(p)->uses_image;
 }
 
 bool

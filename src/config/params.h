@@ -61,8 +61,19 @@ typedef struct {
     const char *health_command; /* NULL: none */
 } qm_params;
 
-/* Is a migration tried directly, from QEMU to QEMU? */
-bool qm__params_direct(const qm_params *p);
+/* What plans and reports need to know of a transport. */
+typedef struct {
+    const char *name;
+    bool flag;        /* qm_job.direct, in messages between nodes */
+    bool uses_image;  /* the memory takes space in the vault, at its speed */
+    bool can_precopy; /* its end can wait until Pacemaker asks for it */
+} qm_transport_kind;
+
+const qm_transport_kind *qm__transport_kind(bool flag);
+/* The one that a migration tries first. */
+const qm_transport_kind *qm__params_transport(const qm_params *p);
+/* Does a migration fail unless migration_uri works? */
+bool qm__params_need_uri(const qm_params *p);
 /* Do stops or migrations write the guest's memory to the vault? */
 bool qm__params_need_image(const qm_params *p);
 /* Parses a value of the parameter "mode".  False: NULL, or no such mode. */

@@ -15,13 +15,15 @@ static const qm_disk_ops *const types[] = {
     &qm__disk_network_ops,
 };
 
-static const qm_disk_ops *
-type_of(const qm_disk *layer)
+const qm_disk_ops *
+qm__disk_type(const qm_disk *layer)
 {
+    static const qm_disk_ops unknown;
+
     for (size_t i = 0; i < G_N_ELEMENTS(types); i++)
         if (types[i]->match(layer))
             return types[i];
-    return NULL;
+    return &unknown;
 }
 
 bool
@@ -36,11 +38,11 @@ qm__disk_resolve(qm_disk *layer, const qm_disk_host *host, GError **error)
 GStrv
 qm__disk_identity(const qm_disk *layer, const qm_disk_host *host)
 {
-    const qm_disk_ops *ops = type_of(layer);
+    const qm_disk_ops *ops = qm__disk_type(layer);
     GPtrArray *ids = g_ptr_array_new();
 
     g_ptr_array_add(ids, g_strconcat("name ", layer->name, NULL));
-    if (ops != NULL)
+    if (ops->identity != NULL)
         ops->identity(layer, host, ids);
     g_ptr_array_add(ids, NULL);
     return (GStrv) g_ptr_array_free(ids, FALSE);
@@ -57,9 +59,9 @@ qm__disk_identify_lun(const char *serial, uint64_t size, GPtrArray *ids)
 bool
 qm__disk_ping(const qm_disk *layer, const qm_disk_host *host, GError **error)
 {
-    const qm_disk_ops *ops = type_of(layer);
+    const qm_disk_ops *ops = qm__disk_type(layer);
 
-    if (ops != NULL && ops->ping != NULL)
+    if (ops->ping != NULL)
         return ops->ping(layer, host, error);
     g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
                 "%s: only QEMU can reach this type of storage", layer->name);
@@ -72,9 +74,9 @@ qm__disk_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
 {
     g_autofree qm_open_disk *disk = g_new0(qm_open_disk, 1);
 
-    disk->ops = type_of(layer);
+    disk->ops = qm__disk_type(layer);
     disk->deadline = host->deadline;
-    if (disk->ops == NULL || disk->ops->open == NULL) {
+    if (disk->ops->open == NULL) {
         g_set_error(
             error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s: %s", layer->name,
             layer->pool != NULL ? "libvirt has no path for this volume"

@@ -38,6 +38,12 @@ typedef struct {
     uint64_t holder;  /* LUNs: quickmig's reservation key; 0: none */
 } qm_open_disk;
 
+/* The owner of a VM, as its record names it. */
+typedef struct {
+    const char *node; /* NULL: no guest runs */
+    uint64_t generation;
+} qm_disk_owner;
+
 /* A disk type: one file, and one row in disk.c. */
 struct qm_disk_ops {
     bool (*match)(const qm_disk *layer);
@@ -60,12 +66,23 @@ struct qm_disk_ops {
     /* Adds the places that a rollback would change, if the storage knows them.
      * May be NULL. */
     void (*recent)(qm_open_disk *disk, struct qm_recent_writes *writes);
+
+    /* For storage that fences QEMU's own connection: would a takeover from
+     * @owner do that?  @ret_blocked: clients that earlier ones have left
+     * blocked.  May be NULL. */
+    bool (*check_fencing)(const qm_disk *layer, const qm_disk_host *host,
+                          const qm_disk_owner *owner, unsigned *ret_blocked,
+                          GError **error);
+    bool copy_creates; /* a copy by QEMU never overwrites an existing image */
 };
 
 extern const qm_disk_ops qm__disk_path_ops;    /* path.c */
 extern const qm_disk_ops qm__disk_iscsi_ops;   /* iscsi.c */
 extern const qm_disk_ops qm__disk_rbd_ops;     /* rbd.c */
 extern const qm_disk_ops qm__disk_network_ops; /* network.c */
+
+/* Never NULL: a layer of no known type has no operations. */
+const qm_disk_ops *qm__disk_type(const qm_disk *layer);
 
 /* Gives a pool's volume its path, if it has one.  Other layers stay as they
  * are. */

@@ -98,6 +98,41 @@ add_recent(qm_open_disk *disk, qm_recent_writes *writes)
     }
 }
 
+static bool
+has_owner_client(const GArray *clients, const qm_disk_owner *owner)
+{
+    for (guint i = 0; i < clients->len; i++) {
+        const qm_rbd_client *c = &g_array_index(clients, qm_rbd_client, i);
+
+        if (c->generation == owner->generation)
+            return true;
+    }
+    return false;
+}
+
+static bool
+check_fencing(const qm_disk *layer, const qm_disk_host *host,
+              const qm_disk_owner *owner, unsigned *ret_blocked, GError **error)
+{
+    g_autoptr(qm_ceph) image = NULL;
+    g_autoptr(GArray) clients = NULL;
+    g_autofree char *version = NULL;
+
+    if (!qm__rbd_connect(layer, host, &image, error) ||
+        !qm__rbd_clients_read(image, host->deadline, &clients, &version, error))
+        return false;
+    /* Only doctor's advice depends on it. */
+    (void) qm__rbd_count_blocklist(image, host->deadline, ret_blocked, NULL);
+    if (owner->node == NULL || has_owner_client(clients, owner))
+        return true;
+    if (qm__rbd_may_blocklist(image, host->deadline, error))
+        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+                    "%s has not recorded its QEMU's Ceph client; it may run "
+                    "an earlier release, or lack librbd1",
+                    owner->node);
+    return false;
+}
+
 const qm_disk_ops qm__disk_rbd_ops = {
     .match = qm__layer_is_rbd,
     .identity = rbd_identity,
@@ -105,4 +140,6 @@ const qm_disk_ops qm__disk_rbd_ops = {
     .read = read_image,
     .close = close_image,
     .recent = add_recent,
+    .check_fencing = check_fencing,
+    .copy_creates = true,
 };

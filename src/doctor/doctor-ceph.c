@@ -16,8 +16,8 @@ cli_check_rbd(cli_examination *x)
     for (guint i = 0; looks != NULL && i < looks->len; i++) {
         const qm_vm_report *vm = looks->pdata[i];
 
-        for (guint k = 0; vm->rbd != NULL && k < vm->rbd->len; k++) {
-            const qm_rbd_report *r = vm->rbd->pdata[k];
+        for (guint k = 0; vm->fencing != NULL && k < vm->fencing->len; k++) {
+            const qm_fencing_report *r = vm->fencing->pdata[k];
 
             entries = MAX(entries, r->blocklist);
             if (r->unfenced != NULL)

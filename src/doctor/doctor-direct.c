@@ -217,7 +217,7 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
         g_autofree char *wrong = NULL;
         const GPtrArray *problems;
 
-        if (!qm__params_direct(r->params))
+        if (qm__params_transport(r->params)->uses_image)
             continue;
         wrong = check_parameters(r);
         if (wrong != NULL) {

@@ -178,7 +178,7 @@ look_at_luns(const qm_op_context *ctx, cli_patient *p)
             continue; /* the check "vaults" says so */
         if (qm_url_parse(look->target->vault, &url, NULL)) {
             g_ptr_array_add(urls, url);
-            if (url->iqn != NULL)
+            if (qm__vault_is_reserved(url->text) && qm__vault_path(url) == NULL)
                 add_lun(ctx, p, pool, look, "vault", url);
         }
         for (guint k = 0; k < look->dom->disks->len; k++) {

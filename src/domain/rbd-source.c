@@ -55,7 +55,7 @@ read_auth(const xmlNode *auth, qm_rbd_source *s)
         name = qm__walk_get(secret, "usage");
     s->user = qm__walk_get(auth, "username");
     if (name != NULL)
-        s->secret = g_strconcat(QM_CEPH_SECRET, name, NULL);
+        s->secret = g_strconcat(QM_BINARY_SECRET, name, NULL);
 }
 
 bool

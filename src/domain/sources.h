@@ -25,6 +25,8 @@ GPtrArray *qm__sources_added(const GPtrArray *started, GPtrArray *now);
 /* "iscsi://host:port/iqn/lun" of a LUN that QEMU reaches by itself; NULL: it is
  * none.  The caller frees. */
 char *qm__source_lun(const qm_disk *source);
+/* Is @address meant to be of that form? */
+bool qm__is_lun_address(const char *address);
 /* Files and devices that lie below it, nearest first. */
 GStrv qm__source_below(const qm_disk *source);
 /* @xml with these disks as they are in @sources. */

@@ -130,7 +130,7 @@ count_ungated(qm_engine *e)
         const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
 
         if (qm__disks_find(e->sources->disks, disk->target) == NULL &&
-            !g_strv_contains((const char *const *) e->sources->direct,
+            !g_strv_contains((const char *const *) e->sources->ungated,
                              disk->target))
             continue;
         e->dom->n_disks++;
@@ -202,7 +202,7 @@ bool
 qm__disk_is_direct(const qm_engine *e, const char *target)
 {
     return e->sources != NULL && e->sources->looked == e->record.generation &&
-           g_strv_contains((const char *const *) e->sources->direct, target);
+           g_strv_contains((const char *const *) e->sources->ungated, target);
 }
 
 bool

@@ -56,7 +56,7 @@ struct qm_engine {
     qm_image_key *image_key; /* NULL: not yet, or none */
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
-    GHashTable *rbd_images;  /* fencing-rbd.c; NULL: none is open */
+    GHashTable *open_disks;  /* a fencing method's connections; or NULL */
     GData *volume_paths;     /* of pool volumes, by their layers' names */
     bool disks_new;          /* they say what the vault does not yet */
     qm_domxml *dom;          /* parsed from the vault's XML; NULL: not yet */
@@ -148,8 +148,10 @@ typedef struct {
     uint64_t image_id;     /* LOADED, RESTORE_FAILED: of what was loaded here */
     bool suspended;        /* MOVE: somebody had paused the guest */
     bool uncounted;        /* RESTORE_FAILED: it says nothing of the image */
-    bool
-        direct; /* switchover.h decides, for image_id, without asking libvirt */
+    /* Decides for image_id, without asking libvirt; NULL: the lifecycle table.
+     */
+    void (*decide)(const qm_record *, qm_event, const qm_facts *,
+                   qm_decision *);
 } qm_figures;
 
 /* Decides on the record as known, and writes what comes next.  Needs the
@@ -222,6 +224,9 @@ bool qm__engine_moves_along(qm_engine *e);
 bool qm__disks_standby(qm_engine *e, int64_t deadline, GError **error);
 bool
 qm__disks_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error);
+bool qm__disks_rehearse(qm_engine *e, GError **error);
+void qm__disks_changed(qm_engine *e);
+bool qm__disks_hand_back(qm_engine *e, GError **error);
 bool qm__disks_need_pause(qm_engine *e);
 bool qm__disks_started(qm_engine *e, int64_t deadline, GError **error);
 bool qm__disks_open(qm_engine *e, int64_t deadline, GError **error);

@@ -15,7 +15,6 @@
 #include "image/stream.h"
 #include "engine/migrate/worker.h"
 #include "vault/long-cause.h"
-#include "vault/switchover.h"
 
 #define MAX_TRIES 8 /* of one transition whose outcome was unknown */
 #define LOCK_LOOK (100 * QM_MS) /* how often its holder is looked at */
@@ -383,7 +382,8 @@ write_next(qm_engine *e, const qm_transition *row, qm_record *next,
     g_strlcpy(entry.cause, next->cause, sizeof entry.cause);
     /* The record counts; a history with a gap is no reason to fail. */
     (void) qm__vault_append_long(
-        e->vault, &entry, figures->direct ? NULL : figures->cause, &ignored);
+        e->vault, &entry, figures->decide != NULL ? NULL : figures->cause,
+        &ignored);
     QM_CRASH_POINT_OF("history", qm_state_name(next->state));
     return true;
 }
@@ -401,7 +401,7 @@ add_figures(qm_engine *e, qm_event event, const qm_figures *figures,
     if (event == QM_EVENT_COMMIT)
         facts->image_length = figures->bytes;
     if (event == QM_EVENT_LOADED || event == QM_EVENT_RESTORE_FAILED ||
-        figures->direct)
+        figures->decide != NULL)
         facts->image = figures->image_id == e->record.image_id
                            ? QM_IMAGE_COMPLETE
                            : QM_IMAGE_INCOMPLETE;
@@ -414,12 +414,12 @@ try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
 {
     qm_facts facts = own_facts(e);
 
-    if (!figures->direct &&
+    if (figures->decide == NULL &&
         !qm__engine_facts(e, &e->record, event, &facts, error))
         return false;
     add_figures(e, event, figures, &facts);
-    (figures->direct ? qm__switchover_decide
-                     : qm_lifecycle_decide)(&e->record, event, &facts, d);
+    (figures->decide != NULL ? figures->decide : qm_lifecycle_decide)(
+        &e->record, event, &facts, d);
     if (figures->uncounted)
         d->next.failed_restores = e->record.failed_restores;
     if (d->row->action == QM_ACTION_REFUSE) {
@@ -432,7 +432,7 @@ try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
     }
     if (!d->write)
         return true;
-    if (d->next.state == QM_STATE_OFF && !figures->direct)
+    if (d->next.state == QM_STATE_OFF && figures->decide == NULL)
         qm__firmware_ended(e);
     if (!write_next(e, d->row, &d->next, figures, error))
         return false;

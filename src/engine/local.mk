@@ -53,6 +53,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/fencing/iscsi/gate-client.h \
 	src/engine/fencing/iscsi/gate-start.c \
 	src/engine/fencing/iscsi/lun-release.c \
+	src/engine/fencing/iscsi/lun-session.c \
+	src/engine/fencing/iscsi/lun-session.h \
 	src/engine/fencing/iscsi/reserved.c \
 	src/engine/fencing/iscsi/reserved.h \
 	src/engine/fencing/iscsi/vhost-queues.c \
@@ -115,6 +117,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/queue.h \
 	src/engine/migrate/save.c \
 	src/engine/migrate/source.c \
+	src/engine/migrate/transport-table.c \
 	src/engine/migrate/transport.c \
 	src/engine/migrate/transport.h \
 	src/engine/migrate/vault/image-secret.c \

@@ -136,14 +136,14 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/status/cluster-status.h \
 	src/ops/status/failover-status.c \
 	src/ops/status/failover-status.h \
+	src/ops/status/fencing-report.c \
+	src/ops/status/fencing-report.h \
 	src/ops/status/history.c \
 	src/ops/status/history.h \
 	src/ops/status/jobs.c \
 	src/ops/status/jobs.h \
 	src/ops/status/migrations.c \
 	src/ops/status/migrations.h \
-	src/ops/status/rbd-report.c \
-	src/ops/status/rbd-report.h \
 	src/ops/status/status-watch.c \
 	src/ops/status/status-watch.h \
 	src/ops/status/status.c \

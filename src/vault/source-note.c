@@ -22,7 +22,7 @@ static const qm_key head_keys[] = {
     QM_KEY("ended", qm_source_note, ended),
     QM_KEY("looked", qm_source_note, looked),
     QM_KEY("devices", qm_source_note, devices, .sparse = true),
-    QM_KEY("direct", qm_source_note, direct, .sparse = true),
+    QM_KEY("direct", qm_source_note, ungated, .sparse = true),
     QM_KEY("checkpoints", qm_source_note, checkpoints, .sparse = true),
     QM_KEY("pending", qm_source_note, pending, .sparse = true),
     QM_KEY("snapshots", qm_source_note, snapshots),
@@ -57,7 +57,7 @@ qm__source_note_new(void)
     note->disks = qm__disks_new();
     note->added = qm__disks_new();
     note->devices = g_new0(char *, 1);
-    note->direct = g_new0(char *, 1);
+    note->ungated = g_new0(char *, 1);
     note->checkpoints = g_new0(char *, 1);
     note->pending = g_new0(char *, 1);
     return note;
@@ -221,10 +221,10 @@ qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
 {
     return same_disks(a->disks, b->disks) && same_disks(a->added, b->added) &&
            same_lines(a->devices, b->devices) &&
-           same_lines(a->direct, b->direct) &&
+           same_lines(a->ungated, b->ungated) &&
            same_lines(a->checkpoints, b->checkpoints) && same_edits(a, b) &&
            same_snapshots(a, b) &&
-           ((a->checkpoints[0] == NULL && a->direct[0] == NULL) ||
+           ((a->checkpoints[0] == NULL && a->ungated[0] == NULL) ||
             a->looked == b->looked) &&
            (a->disks->len == 0 ||
             (a->node_id == b->node_id && a->ended == b->ended));
@@ -234,7 +234,7 @@ bool
 qm__source_note_empty(const qm_source_note *note)
 {
     return note->disks->len == 0 && note->added->len == 0 &&
-           note->devices[0] == NULL && note->direct[0] == NULL &&
+           note->devices[0] == NULL && note->ungated[0] == NULL &&
            note->checkpoints[0] == NULL && note->snapshots == NULL &&
            note->pending[0] == NULL && note->rejected == NULL &&
            note->unstored == NULL && note->unsized == NULL &&

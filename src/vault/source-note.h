@@ -25,8 +25,8 @@ typedef struct {
     GPtrArray *added;  /* qm_disk: attached past quickmig; of this
                           generation only, as the next: */
     GStrv devices;     /* other changes, a line each; never NULL */
-    GStrv direct;      /* the XML's iSCSI disks that have no gate in generation
-                          @looked (hotplug/ungated-luns.h); never NULL */
+    GStrv ungated;     /* the XML's iSCSI disks that have no gate in generation
+                         @looked (hotplug/ungated-luns.h); never NULL */
     GStrv checkpoints; /* XML of each, parents first; never NULL */
     char *snapshots;   /* see virt/vm-snapshots.h; NULL: none */
     uint64_t restored; /* generation in which libvirt was given both lists */

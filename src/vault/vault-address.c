@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "vault-address.h"
-#include "vault-storage.h"
+#include "vault-backend.h"
 
 static bool
 has(const char *address, const char *(*property)(const qm_url *url))
@@ -22,4 +22,22 @@ bool
 qm__vault_in_file_system(const char *address)
 {
     return has(address, qm__vault_directory);
+}
+
+bool
+qm__vault_is_reserved(const char *address)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    return qm_url_parse(address, &url, NULL) &&
+           qm__vault_backend(url)->release != NULL;
+}
+
+const char *
+qm__vault_disk_kind(const char *address)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    return qm_url_parse(address, &url, NULL) ? qm__vault_backend(url)->disk_kind
+                                             : NULL;
 }

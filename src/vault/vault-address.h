@@ -14,4 +14,9 @@ bool qm__vault_has_path(const char *address);
 /* See qm__vault_directory(). */
 bool qm__vault_in_file_system(const char *address);
 
+/* Is its storage reserved for this vault alone? */
+bool qm__vault_is_reserved(const char *address);
+/* See qm_backend_ops.disk_kind; NULL: none. */
+const char *qm__vault_disk_kind(const char *address);
+
 #endif

@@ -44,6 +44,13 @@ typedef struct {
     bool (*match)(const qm_url *url);
     const qm_pool_ops *pool; /* NULL: the storage holds one vault */
     bool in_file_system;     /* its address is a directory */
+    const char *disk_kind;   /* of disks on the same storage, unless by path */
+    /* Why a vault is moved here only by naming a pool; NULL: an address will
+     * do. */
+    const char *needs_pool;
+    /* Names the credentials of @url in a message.  NULL: it has no login. */
+    char *(*describe_login)(const qm_url *url);
+
     /* See vault-storage.h; release may be NULL. */
     bool (*inspect)(const qm_url *url, const qm_vault_params *params,
                     int64_t deadline, qm_vault_space *ret, GError **error);

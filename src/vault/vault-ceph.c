@@ -39,7 +39,7 @@ static bool
 connect_to(const qm_url *url, const qm_vault_params *params, int64_t deadline,
            qm_ceph **ret, GError **error)
 {
-    g_auto(GStrv) path = qm__url_ceph_path(url);
+    g_auto(GStrv) path = qm__url_pool_path(url);
     g_autofree char *more =
         url->more != NULL ? g_strjoinv(",", url->more) : NULL;
     g_autofree char *monitors = g_strjoin(",", url->portal, more, NULL);
@@ -67,7 +67,7 @@ static bool
 ceph_open(const qm_url *url, const qm_vault_params *params, int64_t deadline,
           qm_backend **ret, GError **error)
 {
-    g_auto(GStrv) path = qm__url_ceph_path(url);
+    g_auto(GStrv) path = qm__url_pool_path(url);
     qm_ceph_vault *b;
     qm_ceph *ceph;
 
@@ -272,7 +272,7 @@ static bool
 pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
           GStrvBuilder *names, GError **error)
 {
-    g_auto(GStrv) path = qm__url_ceph_path(url), objects = NULL;
+    g_auto(GStrv) path = qm__url_pool_path(url), objects = NULL;
     g_autoptr(qm_ceph) ceph = NULL;
 
     if (path[1] != NULL) {
@@ -311,10 +311,27 @@ pool_remove(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     return ok;
 }
 
+static bool
+ceph_match(const qm_url *url)
+{
+    return url->dir == NULL && url->iqn == NULL;
+}
+
+static char *
+ceph_describe_login(const qm_url *url)
+{
+    return g_strconcat("key of Ceph user ", url->user, NULL);
+}
+
 static const qm_pool_ops pool_ops = {.list = pool_list, .remove = pool_remove};
 
 const qm_backend_ops qm__vault_ceph_ops = {
-    .match = qm__url_is_ceph,
+    .match = ceph_match,
+    .disk_kind = "rbd",
+    /* A node that cannot parse the address would stop the VM everywhere. */
+    .needs_pool = "add the Ceph pool with quickmig pool add, which tests every "
+                  "node, and use --pool",
+    .describe_login = ceph_describe_login,
     .pool = &pool_ops,
     .inspect = ceph_inspect,
     .open = ceph_open,

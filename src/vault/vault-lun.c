@@ -479,7 +479,15 @@ lun_release(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     return qm__pr_give_up(&login, deadline, error);
 }
 
+static char *
+lun_describe_login(const qm_url *url)
+{
+    return g_strdup_printf("CHAP secret of user %s for %s", url->user,
+                           url->iqn);
+}
+
 const qm_backend_ops qm__vault_lun_ops = {
+    .describe_login = lun_describe_login,
     .inspect = lun_inspect,
     .release = lun_release,
     .open = lun_open,

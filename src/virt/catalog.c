@@ -94,8 +94,8 @@ find_secret(virConnectPtr conn, const char *name)
         VIR_SECRET_USAGE_TYPE_TLS};
     virSecretPtr secret = NULL;
 
-    if (g_str_has_prefix(name, QM_CEPH_SECRET))
-        name += strlen(QM_CEPH_SECRET);
+    if (g_str_has_prefix(name, QM_BINARY_SECRET))
+        name += strlen(QM_BINARY_SECRET);
     /* libvirt takes a UUID with or without hyphens. */
     if (g_regex_match_simple("^(-*[0-9a-fA-F]){32}$", name, 0, 0))
         return virSecretLookupByUUIDString(conn, name);

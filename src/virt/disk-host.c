@@ -9,6 +9,7 @@
 #include <string.h>
 #include "disk-host.h"
 #include "vm-internal.h"
+#include "base/url.h"
 
 #define LOOKUP "looking up a storage volume"
 
@@ -70,4 +71,23 @@ qm_disk_host
 qm__disk_host(const char *uri, int64_t deadline)
 {
     return (qm_disk_host){uri, deadline, get_secret, get_volume_path};
+}
+
+bool
+qm__host_open_vault(const char *address, const qm_disk_host *host,
+                    qm_vault **ret_vault, GError **error)
+{
+    qm_vault_params params = {.url = address};
+    g_autoptr(qm_url) url = NULL;
+    char *secret = NULL;
+    bool ok;
+
+    if (!qm_url_parse(address, &url, error) ||
+        (url->user != NULL &&
+         !host->secret(host, qm__url_secret_name(url), &secret, error)))
+        return false;
+    params.chap_secret = secret;
+    ok = qm_vault_open(&params, host->deadline, ret_vault, error);
+    qm__secret_free(secret);
+    return ok;
 }

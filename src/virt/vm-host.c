@@ -116,18 +116,37 @@ qm__vm_has_selinux(qm_vm *vm, int64_t deadline)
 
 /* --- secrets --- */
 
+typedef struct {
+    const char *prefix; /* of its name */
+    int usage;
+    bool binary;
+} secret_kind;
+
+static const secret_kind secret_kinds[] = {
+    {QM_BINARY_SECRET, VIR_SECRET_USAGE_TYPE_CEPH, true},
+    {"", VIR_SECRET_USAGE_TYPE_ISCSI, false},
+};
+
+static const secret_kind *
+kind_of(const char *name)
+{
+    const secret_kind *kind = secret_kinds;
+
+    while (!g_str_has_prefix(name, kind->prefix))
+        kind++;
+    return kind;
+}
+
 static virSecretPtr
 find_secret(virConnectPtr conn, const char *name)
 {
-    bool ceph = g_str_has_prefix(name, QM_CEPH_SECRET);
+    const secret_kind *kind = kind_of(name);
     uuid_t uuid;
 
-    name += ceph ? strlen(QM_CEPH_SECRET) : 0;
+    name += strlen(kind->prefix);
     if (uuid_parse(name, uuid) == 0)
         return virSecretLookupByUUID(conn, uuid);
-    return virSecretLookupByUsage(
-        conn, ceph ? VIR_SECRET_USAGE_TYPE_CEPH : VIR_SECRET_USAGE_TYPE_ISCSI,
-        name);
+    return virSecretLookupByUsage(conn, kind->usage, name);
 }
 
 static bool
@@ -145,7 +164,7 @@ static bool
 run_secret(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     virSecretPtr secret = find_secret(conn, args->in);
-    bool ceph = g_str_has_prefix(args->in, QM_CEPH_SECRET);
+    bool binary = kind_of(args->in)->binary;
     unsigned char *value;
     size_t length = 0;
     bool ok = false;
@@ -157,9 +176,9 @@ run_secret(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         bool hidden = virGetLastErrorCode() == VIR_ERR_INVALID_SECRET;
 
         secret_failed(vm, args->in, error);
-        if (ceph && hidden) /* QEMU can use it, but quickmig never will */
+        if (binary && hidden) /* QEMU can use it, but quickmig never will */
             (*error)->code = QM_ERROR_UNSUPPORTED;
-    } else if (ceph && length <= SECRET_MAX) {
+    } else if (binary && length <= SECRET_MAX) {
         args->out = g_base64_encode(value, length);
         ok = true;
     } else if (length == 0 || length > SECRET_MAX ||

@@ -143,7 +143,7 @@ bool qm__vm_qemu_user(qm_vm *vm, int64_t deadline, uid_t *ret_uid,
 bool qm__vm_qemu_user_in(const char *capabilities, uid_t *ret_uid,
                          gid_t *ret_gid, GError **error);
 /* Value of a libvirt secret; @name: its UUID, or its usage of type iscsi.
- * After QM_CEPH_SECRET: of type ceph, and the value is given in base64.
+ * After QM_BINARY_SECRET: of type ceph, and the value is given in base64.
  * @ret_value is NUL-terminated; wipe and free with qm__secret_free(). */
 bool qm__vm_secret(qm_vm *vm, const char *name, int64_t deadline,
                    char **ret_value, GError **error);

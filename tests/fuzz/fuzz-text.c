@@ -19,6 +19,7 @@
 #include "rating/uplinks.h"
 #include "base/url.h"
 #include "disk/rbd.h"
+#include "vault/vault-backend.h"
 
 void
 fuzz_url(const uint8_t *data, size_t size)
@@ -30,7 +31,7 @@ fuzz_url(const uint8_t *data, size_t size)
     FUZZ_TRY(ok, qm_url_parse(text, &url, &err));
     if (!ok)
         return;
-    FUZZ_CHECK(qm__url_is_ceph(url) ||
+    FUZZ_CHECK(qm__vault_ceph_ops.match(url) ||
                (url->dir != NULL) != (url->portal != NULL));
     FUZZ_CHECK(url->dir == NULL || url->dir[0] == '/');
     FUZZ_CHECK(url->portal == NULL || url->lun <= QM_LUN_MAX);

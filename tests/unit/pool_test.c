@@ -39,7 +39,7 @@ test_ceph_urls(void **state)
     g_auto(GStrv) path = NULL;
 
     assert_true(qm_url_parse("ceph://u@a,[::1]:3300/p/v/", &url, NULL));
-    path = qm__url_ceph_path(url);
+    path = qm__url_pool_path(url);
     assert_string_equal(url->portal, "a");
     assert_string_equal(url->more[0], "[::1]:3300");
     assert_string_equal(qm__url_secret_name(url), "ceph:client.u secret");

@@ -126,6 +126,12 @@ qm__xml_hides_lun(const xmlNode *disk)
 }
 
 bool
+qm__is_lun_address(const char *address)
+{
+    return g_str_has_prefix(address, "iscsi://");
+}
+
+bool
 qm__lun_layer_at(const char *address, qm_disk *layer)
 {
     layer->kind = "iscsi";

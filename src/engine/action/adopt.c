@@ -27,6 +27,7 @@
 #include "storage/reservation.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
+#include "engine/fencing/iscsi/lun-session.h"
 
 static bool
 open_record(qm_engine *e, GError **error)
@@ -412,25 +413,14 @@ static bool
 free_lun(qm_engine *e, const qm_disk *disk, GError **error)
 {
     uint16_t node_id = (uint16_t) qm__cluster_self(e->cluster)->id;
-    qm_lun_params params = {
-        .url = disk->url, .nexus = QM_NEXUS_WRITER, .node_id = node_id};
-    const char *name = qm__url_secret_name(disk->url);
+
     int64_t deadline = qm__engine_storage(e);
     g_autoptr(qm_lun) lun = NULL;
-    char *secret = NULL;
     uint64_t key;
-    bool ok;
 
-    if (disk->url->user != NULL &&
-        !qm__vm_secret(e->vm, name, qm__engine_call(e, deadline), &secret,
-                       error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__lun_open(&params, deadline, &lun, error) &&
-         qm__pr_acquire(lun, node_id, always, NULL, deadline, &key, error) &&
-         qm__pr_release(lun, key, deadline, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__disk_log_in(e, disk, true, deadline, &lun, error) &&
+           qm__pr_acquire(lun, node_id, always, NULL, deadline, &key, error) &&
+           qm__pr_release(lun, key, deadline, error);
 }
 
 static bool
@@ -524,8 +514,6 @@ qm__engine_release(qm_engine *e, GError **error)
         return refuse(e, error, "it has not stopped on this node");
     e->leaving = true; /* so the host's LUNs are released, not acquired */
     return begin(e, error) && qm__engine_clear(e, e->t.end, error) &&
-           free_disks(e, false, error) &&
-           qm__fencing_attached.acquire(e, false, qm__engine_storage(e),
-                                        error) &&
+           free_disks(e, false, error) && qm__disks_hand_back(e, error) &&
            disown(e, "handed back to libvirt, without its memory", error);
 }

@@ -23,9 +23,7 @@
 #include "domain/domxml-direct.h"
 #include "disk-sources.h"
 #include "virt/disk-host.h"
-#include "storage/reservation.h"
 #include "engine/engine-private.h"
-#include "base/url.h"
 
 #define SAMPLE_TIME (3 * QM_S) /* it delays recording the overlay */
 
@@ -115,32 +113,6 @@ qm__proof_make(qm_engine *e, const qm_disk *source)
         strcmp(was->chain_xml, source->chain_xml) == 0)
         return g_strdup(was->proof);
     return proof;
-}
-
-/* On a nexus that never registers. */
-bool
-qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
-                  GError **error)
-{
-    int64_t deadline = qm__engine_call(e, e->t.end);
-    const char *name = qm__url_secret_name(disk->url);
-    qm_lun_params params = {.url = disk->url, .nexus = QM_NEXUS_READER};
-    qm_pr_state state = {0};
-    g_autoptr(qm_lun) lun = NULL;
-    char *secret = NULL;
-    bool ok;
-
-    if (disk->url->user != NULL &&
-        !qm__vm_secret(e->vm, name, deadline, &secret, error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__lun_open(&params, deadline, &lun, error) &&
-         qm__pr_read(lun, deadline, &state, error);
-    qm__secret_free(secret);
-    if (ok)
-        *ret_key = state.holder;
-    qm__pr_state_clear(&state);
-    return ok;
 }
 
 bool

@@ -18,6 +18,9 @@ typedef struct {
     qm_fencing_step *prepare;
     /* MISMATCH: a disk is not the one that the vault recorded. */
     qm_fencing_step *identify;
+    /* Could this node acquire the disks?  Changes nothing, and starts nothing.
+     */
+    qm_fencing_step *rehearse;
     /* Afterwards no write of a former owner can arrive.  The guest is paused.
      * @hold: its writes wait for allow_writes, if the method can delay them. */
     bool (*acquire)(qm_engine *e, bool hold, int64_t deadline, GError **error);
@@ -28,6 +31,8 @@ typedef struct {
     qm_fencing_step *allow_writes;
     /* Before a save is committed: completes and flushes the guest's writes. */
     qm_fencing_step *drain;
+    /* The running guest has got other storage.  The next check repeats it. */
+    qm_fencing_step *changed;
     /* Replaces what has died, so that the guest can write again. */
     qm_fencing_step *repair;
     /* Waits for storage that is reconnecting. */
@@ -41,6 +46,9 @@ typedef struct {
     void (*kill_stale)(qm_engine *e);
     /* The domain is gone.  Failures are only logged. */
     void (*release)(qm_engine *e, int64_t deadline);
+    /* A VM that is off leaves the cluster: frees what would block its writes.
+     */
+    qm_fencing_step *hand_back;
 } qm_fencing_ops;
 
 extern const qm_fencing_ops qm__fencing_gate;     /* fencing-gate.c */

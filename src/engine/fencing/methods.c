@@ -79,6 +79,29 @@ qm__disks_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
     return true;
 }
 
+/* Each method gets the time of one call. */
+bool
+qm__disks_rehearse(qm_engine *e, GError **error)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)
+        if (methods[i]->rehearse != NULL &&
+            !methods[i]->rehearse(e, qm__engine_call(e, e->t.end), error))
+            return false;
+    return true;
+}
+
+void
+qm__disks_changed(qm_engine *e)
+{
+    (void) run_step(e, STEP(changed), qm__engine_call(e, e->t.end), NULL);
+}
+
+bool
+qm__disks_hand_back(qm_engine *e, GError **error)
+{
+    return run_step(e, STEP(hand_back), qm__engine_storage(e), error);
+}
+
 bool
 qm__disks_need_pause(qm_engine *e)
 {

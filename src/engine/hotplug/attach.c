@@ -23,7 +23,6 @@
 #include "base/url.h"
 #include "virt/vm-block.h"
 #include "disk-move.h"
-#include "engine/fencing/fencing.h"
 #include "engine/fencing/file/fencing-file.h"
 
 #define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
@@ -105,13 +104,6 @@ qm__disk_change_open(qm_engine *e, GError **error)
     return true;
 }
 
-void
-qm__disk_change_fence(qm_engine *e)
-{
-    (void) qm__fencing_rbd.check(e, e->record.generation,
-                                 qm__engine_call(e, e->t.end), NULL);
-}
-
 static bool
 plug(qm_engine *e, const char *target, GError **error)
 {
@@ -172,7 +164,7 @@ qm__engine_attach(qm_engine *e, const qm_disk *storage, char **ret_target,
             take_back(e, old, target);
         return false;
     }
-    qm__disk_change_fence(e);
+    qm__disks_changed(e);
     if (e->params.reserve_disks && storage->device)
         qm__engine_report(
             e, "attach",

@@ -144,7 +144,7 @@ adopt_copy(qm_engine *e, const qm_disk_journal *j, GError **error)
         !qm__gate_stop(qm__engine_uuid(e), j->target,
                        qm__engine_call(e, e->t.end), error))
         return false;
-    qm__disk_change_fence(e);
+    qm__disks_changed(e);
     return true;
 }
 

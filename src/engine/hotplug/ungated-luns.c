@@ -121,7 +121,7 @@ adopt_all(qm_engine *e, const GPtrArray *disks, bool pivoted, bool plugged,
 static bool
 remove_unplugged(qm_engine *e, const GPtrArray *disks, GError **error)
 {
-    g_auto(GStrv) direct = g_strdupv(e->sources->direct);
+    g_auto(GStrv) direct = g_strdupv(e->sources->ungated);
 
     for (char **target = direct; *target != NULL; target++) {
         g_autoptr(qm_domxml) rest = NULL;
@@ -144,7 +144,7 @@ qm__direct_follow(qm_engine *e, const char *live, bool plugged, GError **error)
 {
     g_autoptr(GPtrArray) disks = NULL;
 
-    if (strstr(live, "iscsi") == NULL && e->sources->direct[0] == NULL)
+    if (strstr(live, "iscsi") == NULL && e->sources->ungated[0] == NULL)
         return true;
     return qm__sources_read(live, &disks, error) &&
            adopt_all(e, disks, true, plugged, error) &&
@@ -169,8 +169,8 @@ qm__direct_find(qm_engine *e, const char *live, qm_source_note *note,
                                              NULL))
             g_strv_builder_add(direct, disk->target);
     }
-    g_strfreev(note->direct);
-    note->direct = g_strv_builder_end(direct);
+    g_strfreev(note->ungated);
+    note->ungated = g_strv_builder_end(direct);
     return true;
 }
 

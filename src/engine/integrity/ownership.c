@@ -19,7 +19,6 @@
 #include "virt/vm-busy.h"
 #include "ownership.h"
 #include "vault/vm-disks.h"
-#include "base/url.h"
 #include "base/key-file.h"
 
 #define THREADS 16
@@ -136,24 +135,6 @@ cache_store(const peer *p, const char *text)
 
 /* --- reading the other VMs ----------------------------------------------- */
 
-static bool
-open_vault(const char *address, const qm_disk_host *host, qm_vault **ret_vault)
-{
-    qm_vault_params params = {.url = address};
-    g_autoptr(qm_url) url = NULL;
-    char *secret = NULL;
-    bool ok;
-
-    if (!qm_url_parse(address, &url, NULL) ||
-        (url->user != NULL &&
-         !host->secret(host, qm__url_secret_name(url), &secret, NULL)))
-        return false;
-    params.chap_secret = secret;
-    ok = qm_vault_open(&params, host->deadline, ret_vault, NULL);
-    qm__secret_free(secret);
-    return ok;
-}
-
 static void
 compare_layer(const search *s, peer *p, const qm_disk *l,
               const qm_disk_host *host, GString *lines)
@@ -210,7 +191,7 @@ read_resource(const search *s, peer *p)
 
     if (s->cached && cache_clears(s, p))
         return;
-    p->unread = !open_vault(p->resource->vault, &host, &vault) ||
+    p->unread = !qm__host_open_vault(p->resource->vault, &host, &vault, NULL) ||
                 !qm_vault_read_record(vault, &p->record, NULL) ||
                 !qm_vault_read_xml(vault, &xml, NULL) ||
                 !qm__source_note_read(vault, &note, NULL) ||

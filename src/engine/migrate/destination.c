@@ -439,8 +439,7 @@ qm__receive_image(qm_engine *e, const qm_message *offer, GError **error)
 static bool
 receive_locked(qm_engine *e, const qm_message *offer, GError **error)
 {
-    const qm_transport *transport =
-        offer->job.direct ? &qm__transport_direct : &qm__transport_vault;
+    const qm_transport *transport = qm__transport_of(offer->job.direct);
     receiver r = receiver_of(e, offer);
 
     if (!may_begin(&r, error) || !transport->receive(e, offer, error))

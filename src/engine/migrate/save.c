@@ -263,15 +263,16 @@ static bool
 transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 {
     bool again = qm__engine_pause_begins(e);
-    const qm_transport *t =
-        e->transport != NULL ? e->transport : &qm__transport_vault;
     bool ok;
 
     e->paused_at = 0; /* of a save that failed */
     e->ran_on = false;
     if (e->hints != NULL)
         qm__hints_phase(e->hints, QM_PHASE_COPY, NULL);
-    ok = wake(e, again, error) && t->transfer(e, target, deadline, error);
+    ok = wake(e, again, error) &&
+         (e->transport != NULL
+              ? e->transport->transfer
+              : qm__engine_save_image)(e, target, deadline, error);
     qm__urgent_end();
     return ok;
 }
@@ -283,8 +284,8 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
     qm_figures figures = {.target = target};
     GError *why = NULL;
     qm_decision d;
-    bool resets = target != NULL && e->transport == &qm__transport_vault &&
-                  qm__files_get_reset(e);
+    bool resets = target != NULL && e->transport != NULL &&
+                  e->transport->leaves_qemu && qm__files_get_reset(e);
 
     /* Without the key nothing is begun: never in the clear instead. */
     if (!qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error) ||

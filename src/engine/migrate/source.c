@@ -102,22 +102,16 @@ use_transport(qm_engine *e, const qm_transport *transport,
     return transport->choose(e, target, error);
 }
 
-/* After a direct migration has failed with the guest still here.  Returns false
+/* After a transport has failed with the guest still here.  Returns false
  * if that is final; @why then tells more. */
 static bool
 fall_back(qm_engine *e, const qm_node *target, GError **why)
 {
     g_autoptr(GError) also = NULL;
 
-    g_prefix_error(why, "direct migration to %s: ", target->name);
-    if (e->params.mode == QM_MODE_DIRECT ||
-        e->record.state != QM_STATE_RUNNING ||
-        g_error_matches(*why, QM_ERROR, QM_ERROR_CANCELLED))
+    if (!e->transport->may_fall_back(e, target, why))
         return false;
-    e->params.migration_uri = NULL;
-    qm__engine_report(e, "mode", "%s; using the vault instead",
-                      (*why)->message);
-    if (use_transport(e, &qm__transport_vault, target, &also))
+    if (use_transport(e, e->transport->fallback, target, &also))
         return true;
     g_prefix_error(&also, "%s; ", (*why)->message);
     g_error_free(*why);
@@ -136,7 +130,7 @@ open_hints(qm_engine *e, const qm_node *target)
         .source = self->id,
         .target = target->id,
         .live = e->copy == QM_COPY_LIVE,
-        .direct = e->transport != NULL && e->transport->direct,
+        .direct = e->transport != NULL && e->transport->flag,
         .phase = QM_PHASE_PREPARE,
         .total = e->dom != NULL ? e->dom->memory : 0,
         .image_id = e->record.image_id + 1, /* SAVING raises it */
@@ -240,23 +234,6 @@ invite_target(qm_engine *e, const qm_node *target, GError **error)
     return await_target(e, target, error);
 }
 
-/* An older release does not know the offer's flag, and waits for an image. */
-static bool
-target_accepts(qm_engine *e, GError **error)
-{
-    int64_t age;
-    const qm_job *target = qm__hints_other(e->hints, &age);
-
-    if (target != NULL && target->direct && target->phase == QM_PHASE_READY)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s",
-                target == NULL ? "its quickmigd does not answer"
-                : qm__job_steps_aside(target)
-                    ? target->text
-                    : "its quickmig is too old for that");
-    return false;
-}
-
 /* The offer stands if the vault is used after all. */
 static bool
 agree(qm_engine *e, const qm_node *target, GError **error)
@@ -264,7 +241,7 @@ agree(qm_engine *e, const qm_node *target, GError **error)
     qm_job *job = qm__hints_job(e->hints);
     GError *why = NULL;
 
-    if (!e->transport->direct || target_accepts(e, &why))
+    if (e->transport->accepted == NULL || e->transport->accepted(e, &why))
         return true;
     if (!fall_back(e, target, &why)) {
         e->transport = NULL; /* there is nothing left to try */
@@ -272,7 +249,7 @@ agree(qm_engine *e, const qm_node *target, GError **error)
         return false;
     }
     g_error_free(why);
-    job->direct = false;
+    job->direct = e->transport->flag;
     job->live = e->copy == QM_COPY_LIVE;
     return true;
 }
@@ -286,10 +263,9 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
 
     if (!qm__engine_take_turn(e, e->dom->memory, e->t.work, true, error) ||
         (e->transport == NULL &&
-         !use_transport(e,
-                        qm__params_direct(&e->params) ? &qm__transport_direct
-                                                      : &qm__transport_vault,
-                        target, error)))
+         !use_transport(
+             e, qm__transport_of(qm__params_transport(&e->params)->flag),
+             target, error)))
         return false;
     open_hints(e, target);
     queues = qm__engine_has_queues(e);
@@ -324,7 +300,8 @@ try_again(qm_engine *e, const qm_node *target, GError **why)
 {
     unsigned tries = G_MAXUINT; /* libvirt's refusal is the move's end */
 
-    if (e->transport != NULL && e->transport->direct && !qm__is_lost(*why))
+    if (e->transport != NULL && e->transport->fallback != NULL &&
+        !qm__is_lost(*why))
         return fall_back(e, target, why);
     e->transport = NULL;
     return !e->precopy &&

@@ -78,7 +78,7 @@ qm__transport_follower(const qm_engine *e, int64_t *ret_age)
     const qm_job *target =
         e->hints != NULL ? qm__hints_other(e->hints, ret_age) : NULL;
     bool follows =
-        target != NULL && !target->direct &&
+        target != NULL && qm__transport_kind(target->direct)->uses_image &&
         (target->phase == QM_PHASE_READY || target->phase == QM_PHASE_COPY);
 
     return follows ? target : NULL;

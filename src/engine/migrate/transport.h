@@ -11,7 +11,15 @@
 #include "engine/engine-private.h"
 
 struct qm_transport {
-    bool direct; /* as hints say it */
+    bool flag;        /* see qm_transport_kind */
+    bool leaves_qemu; /* the source's still exists after the commit */
+    /* What is tried after a failure, if may_fall_back agrees; NULL: nothing. */
+    const qm_transport *fallback;
+    /* Adds to @why.  False: the failure is final. */
+    bool (*may_fall_back)(qm_engine *e, const qm_node *target, GError **why);
+    /* Source: has the destination agreed to it?  NULL: it need not.  Else there
+     * is a fallback. */
+    bool (*accepted)(qm_engine *e, GError **error);
     /* Source: can the VM migrate to @target this way?  Sets e->copy, and
      * changes nothing. */
     bool (*choose)(qm_engine *e, const qm_node *target, GError **error);
@@ -26,6 +34,9 @@ struct qm_transport {
 
 extern const qm_transport qm__transport_vault;  /* transport-vault.c */
 extern const qm_transport qm__transport_direct; /* direct/direct-source.c */
+
+/* transport-table.c; see qm_transport_kind for @flag. */
+const qm_transport *qm__transport_of(bool flag);
 
 /* --- transport.c: for the source ----------------------------------------- */
 

@@ -18,11 +18,8 @@
 #include <unistd.h>
 #include "domain/domxml-direct.h"
 #include "trial.h"
-#include "engine/fencing/fencing.h"
 #include "virt/disk-host.h"
 #include "virt/disk-stand-in.h"
-#include "storage/reservation.h"
-#include "base/url.h"
 #include "base/share.h"
 #include "disk/image-header.h"
 
@@ -44,52 +41,6 @@ refuse(GError **error, const char *name, const char *problem)
 }
 
 /* --- what a read-only open does not show --------------------------------- */
-
-static bool
-check_writable(qm_lun *lun, const qm_url *url, bool allow_unfenced,
-               int64_t deadline, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-    uint32_t keys;
-    bool held;
-
-    if (!qm__pr_check_usable(lun, deadline, &keys, &held, &why) &&
-        !(allow_unfenced &&
-          g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
-    return !qm__lun_info(lun)->read_only ||
-           refuse(error, url->text, "the LUN is write-protected");
-}
-
-static bool
-check_lun(qm_engine *e, const qm_disk *disk, GError **error)
-{
-    const qm_url *url = disk->url;
-    int64_t deadline = qm__engine_call(e, e->t.end);
-    qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
-    qm_disk_note is = {.where = qm__disk_where(url->iqn, url->lun)};
-    g_autoptr(qm_lun) lun = NULL;
-    char *secret = NULL;
-    bool ok;
-
-    if (url->user != NULL && !qm__vm_secret(e->vm, qm__url_secret_name(url),
-                                            deadline, &secret, error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__lun_open(&params, deadline, &lun, error);
-    qm__secret_free(secret);
-    if (!ok)
-        return false;
-    g_strlcpy(is.target, disk->target, sizeof is.target);
-    g_strlcpy(is.serial, qm__lun_info(lun)->serial, sizeof is.serial);
-    is.size = qm__lun_info(lun)->size;
-    return qm__disk_compare(e, &is, url->text, error) &&
-           (disk->read_only ||
-            check_writable(lun, url, e->params.allow_unfenced, deadline,
-                           error));
-}
 
 static bool
 is_write_protected(const char *path)
@@ -119,16 +70,6 @@ check_vault(qm_engine *e, GError **error)
            refuse(error, params.url, "the LUN is write-protected");
 }
 
-/* access() also accepts a directory or a device with an execute bit. */
-static bool
-check_program(const char *path, GError **error)
-{
-    if (access(path, X_OK) != 0)
-        return refuse(error, path, g_strerror(errno));
-    return g_file_test(path, G_FILE_TEST_IS_REGULAR) ||
-           refuse(error, path, "it is not a regular file");
-}
-
 bool
 qm__trial_check_storage(qm_trial *t, GError **error)
 {
@@ -138,20 +79,7 @@ qm__trial_check_storage(qm_trial *t, GError **error)
         g_prefix_error(error, "vault ");
         return false;
     }
-    if (!qm__disks_need_notes(e, error))
-        return false;
-    if (e->dom->disks->len > 0 && !check_program(QM_GATE_PROGRAM, error))
-        return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
-
-        if (!check_lun(e, disk, error)) {
-            g_prefix_error(error, "disk %s: ", disk->target);
-            return false;
-        }
-    }
-    return qm__fencing_attached.identify(e, qm__engine_call(e, e->t.end),
-                                         error);
+    return qm__disks_need_notes(e, error) && qm__disks_rehearse(e, error);
 }
 
 static bool

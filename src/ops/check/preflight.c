@@ -263,7 +263,8 @@ unsigned
 qm__preflight_flags(const qm_params *params, bool saved)
 {
     return (params->allow_unfenced ? QM_PREFLIGHT_UNFENCED : 0) |
-           (qm__params_direct(params) ? QM_PREFLIGHT_DIRECT : 0) |
+           (!qm__params_transport(params)->uses_image ? QM_PREFLIGHT_DIRECT
+                                                      : 0) |
            (saved || qm__params_need_image(params) ? 0 : QM_PREFLIGHT_NO_IMAGE);
 }
 

@@ -104,19 +104,19 @@ check_transport(const qm_op_context *ctx, qm_move_plan *p, const char *mode)
     uint64_t wanted = qm__room_to_save(l->needs->memory);
     g_autofree char *has = qm__bytes(room), *needs = qm__bytes(wanted);
     qm_params params = *qm__vm_params(l->target);
-    bool direct;
+    bool imageless;
 
     if (mode != NULL)
         (void) qm__mode_parse(mode,
                               &params.mode); /* the caller has checked it */
-    direct = qm__params_direct(&params);
-    if (params.mode == QM_MODE_DIRECT)
+    imageless = !qm__params_transport(&params)->uses_image;
+    if (qm__params_need_uri(&params))
         check_direct(p, &params);
-    if (room >= wanted || direct ||
+    if (room >= wanted || imageless ||
         (vm != NULL && qm__moves_by_booting(ctx, vm)))
         add_check(p, "vault", true, "%s for the saved state%s", has,
                   room >= wanted ? ""
-                  : direct       ? ": not needed for direct migration"
+                  : imageless    ? ": not needed for direct migration"
                                  : ": not needed, because it is rebooted");
     else
         add_check(p, "vault", false,

@@ -131,7 +131,8 @@ may_precopy(const mover *v, const qm_resource *r)
     qm_params params = *r->params;
 
     (void) qm__mode_parse(v->request->mode, &params.mode); /* if it has one */
-    return params.mode != QM_MODE_QUICK && !qm__params_direct(&params);
+    return params.mode != QM_MODE_QUICK &&
+           qm__params_transport(&params)->can_precopy;
 }
 
 /* A source of the first release writes unencrypted unless it is sent the

@@ -20,7 +20,7 @@ static void
 take_mode(qm_move_survey *l)
 {
     l->mode = g_strdup(qm__config_value(l->target->config, "mode"));
-    l->direct = qm__params_direct(qm__vm_params(l->target));
+    l->transport = qm__params_transport(qm__vm_params(l->target));
 }
 
 /* The last image, and the last pause: not necessarily of the same move. */
@@ -200,7 +200,7 @@ find_rate(const qm_move_survey *l, const char *node, qm_forecast *ret)
 {
     uint64_t here = rate_of(l, l->where), there = rate_of(l, node);
 
-    if (l->direct) {
+    if (!l->transport->uses_image) {
         ret->from = l->direct_rate > 0 ? QM_FROM_LAST : QM_FROM_NOTHING;
         ret->rate = l->direct_rate > 0 ? l->direct_rate : USUAL_RATE;
         return;

@@ -26,9 +26,9 @@ typedef struct {
     GStrv displays; /* addresses of one host that they listen on */
     char *bound;    /* why it cannot leave the node @bound_to; NULL: it can */
     char *bound_to;
-    char *mode;              /* the resource's */
-    bool direct;             /* it is configured for direct migration */
-    qm_guest_load load;      /* only if the caller measures it */
+    char *mode;                         /* the resource's */
+    const qm_transport_kind *transport; /* that it is configured for */
+    qm_guest_load load;                 /* only if the caller measures it */
     uint64_t direct_rate;    /* of its last direct migration; 0: none yet */
     const char *where;       /* node that it runs on; NULL: none */
     qm_planner *planner;     /* NULL: the VM is no cluster resource */

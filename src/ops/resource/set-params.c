@@ -198,7 +198,7 @@ plan(setter *s, GError **error)
 static bool
 check_direct(const qm_params *p, GError **error)
 {
-    if (p->mode != QM_MODE_DIRECT)
+    if (!qm__params_need_uri(p))
         return true;
     if (p->migration_uri == NULL)
         return qm__refuse(error, "mode=direct needs migration_uri");

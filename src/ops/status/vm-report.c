@@ -45,7 +45,7 @@ qm__vm_report_free(qm_vm_report *look)
     g_ptr_array_unref(look->gates);
     g_ptr_array_unref(look->reserved);
     g_ptr_array_unref(look->volumes);
-    g_clear_pointer(&look->rbd, g_ptr_array_unref);
+    g_clear_pointer(&look->fencing, g_ptr_array_unref);
     qm__domxml_free(look->dom);
     g_strfreev(look->files);
     g_free(look->cause);
@@ -102,8 +102,9 @@ qm__vm_report_poll_gates(qm_vm_report *look)
 
     look->gates = g_ptr_array_new_with_free_func(free_gate);
     look->ungated_disks =
-        dom->n_disks - MIN(dom->n_disks, dom->disks->len + look->reserved->len +
-                                             qm__rbd_reports_fenced(look->rbd));
+        dom->n_disks -
+        MIN(dom->n_disks, dom->disks->len + look->reserved->len +
+                              qm__fencing_reports_fenced(look->fencing));
     for (guint i = 0; i < dom->disks->len; i++) {
         const qm_disk *disk = dom->disks->pdata[i];
         qm_gate_report *gate = g_new0(qm_gate_report, 1);
@@ -170,8 +171,8 @@ look_at(const qm_op_context *ctx, qm_vm_report *look, GError **error)
         qm__vault_whole_cause(vault, look->record.sequence, look->record.cause);
     look->files = qm__list_disk_files(xml);
     look_at_devices(look, look->dom);
-    look->rbd = qm__rbd_reports(ctx, look->target->hypervisor, xml,
-                                look->sources, &look->record);
+    look->fencing = qm__fencing_reports(ctx, look->target->hypervisor, xml,
+                                        look->sources, &look->record);
     (void) qm__vm_report_poll_gates(look); /* there were none */
     look_at_failures(look, vault);
     return true;

@@ -11,7 +11,7 @@
 #include "engine/fencing/iscsi/gate-client.h"
 #include "ops/op.h"
 #include "ops/diagnose/outage.h"
-#include "rbd-report.h"
+#include "fencing-report.h"
 #include "ops/vault/vault-access.h"
 #include "vault/source-note.h"
 
@@ -31,7 +31,7 @@ typedef struct {
     GPtrArray *reserved;    /* char *: disks that the host has attached, and its
                                owner has reserved, as far as is seen here */
     GPtrArray *volumes;     /* char *: disks that are logical volumes here */
-    GPtrArray *rbd;         /* qm_rbd_report; NULL: not read */
+    GPtrArray *fencing;     /* qm_fencing_report; NULL: not read */
     qm_domxml *dom;         /* the vault's domain XML */
     GStrv files;            /* disks that are files or devices; NULL */
     GPtrArray *failures;    /* qm_node_failure, from its history; NULL: none */

@@ -16,6 +16,7 @@
 #include "vault/vault-pool.h"
 #include "vault/vault-storage.h"
 #include "ops/status/vm-report.h"
+#include "vault/vault-address.h"
 
 /* A vault that is named by its address may have a resource, too. */
 static bool
@@ -32,8 +33,7 @@ find(const qm_op_context *ctx, const char *vm, qm_vm_ref **ret, GError **error)
 
         if (other->vault != NULL && qm__parse_address(other->vault, &a, NULL) &&
             qm__parse_address(vm, &b, NULL) &&
-            (strcmp(a->text, b->text) == 0 ||
-             (a->iqn != NULL && qm__url_same_lun(a, b))))
+            (strcmp(a->text, b->text) == 0 || qm__url_same_lun(a, b)))
             return qm__refuse(error,
                               "this vault belongs to resource %s: name that",
                               other->resource);
@@ -126,8 +126,7 @@ remove_vault(const qm_op_context *ctx, const qm_vm_ref *ref,
         return false;
     }
     ret->vault = g_strdup(ref->vault);
-    ret->vault_is_lun =
-        g_str_has_prefix(ref->vault, "iscsi://") || qm__is_device(ref->vault);
+    ret->vault_is_lun = qm__vault_is_reserved(ref->vault);
     ret->disks = list_disks(xml);
     return true;
 }

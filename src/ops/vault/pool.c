@@ -11,7 +11,6 @@
 #include "base/file-system.h"
 #include "base/share.h"
 #include "base/units.h"
-#include "domain/rbd-source.h"
 #include "image/room.h"
 #include "pacemaker/cib.h"
 #include "pool.h"
@@ -19,6 +18,7 @@
 #include "vault/vault-pool.h"
 #include "vault/vault-storage.h"
 #include "vault/vm-disks.h"
+#include "vault/vault-address.h"
 
 bool
 qm__pools_load(const qm_op_context *ctx, GPtrArray **ret, GError **error)
@@ -101,11 +101,11 @@ holds_disk(const qm_pool *pool, const char *xml)
 {
     g_auto(GStrv) files = qm__list_disk_files(xml);
     g_autoptr(GPtrArray) layers = NULL;
+    const char *kind = qm__vault_disk_kind(pool->address);
 
-    if (!g_path_is_absolute(pool->address) &&
-        qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
+    if (kind != NULL && qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
         for (guint i = 0; i < layers->len; i++)
-            if (qm__layer_is_rbd(layers->pdata[i]))
+            if (strcmp(((const qm_disk *) layers->pdata[i])->kind, kind) == 0)
                 return true;
     for (char **file = files; file != NULL && *file != NULL; file++)
         if (shares_mount(pool, *file))

@@ -20,6 +20,7 @@
 #include "ops/diagnose/share-status.h"
 #include "vault-access.h"
 #include "vault/vault-storage.h"
+#include "vault/vault-backend.h"
 
 #define SECRET_MAX 4096 /* bytes of a secret's file */
 
@@ -200,11 +201,9 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
         return secret_from_file(ctx, ctx->secret_file, ret, error);
     if (!qm__vm_open(uri, no_vm, deadline, &vm, error) ||
         !qm__vm_secret(vm, name, deadline, ret, error)) {
-        if (qm__url_is_ceph(url))
-            g_prefix_error(error, "key of Ceph user %s: ", url->user);
-        else
-            g_prefix_error(error, "CHAP secret of user %s for %s: ", url->user,
-                           url->iqn);
+        g_autofree char *login = qm__vault_backend(url)->describe_login(url);
+
+        g_prefix_error(error, "%s: ", login);
         return false;
     }
     return true;

@@ -185,15 +185,14 @@ choose_address(relocation *r, const char *xml, qm_url **ret_space,
     g_autoptr(GPtrArray) pools = NULL;
     g_auto(GStrv) vaults = NULL;
     const qm_pool *pool;
+    const char *why;
 
     if (r->request->vault != NULL) {
         if (!qm__parse_address(r->request->vault, ret_space, error))
             return false;
         r->to = g_strdup((*ret_space)->text);
-        /* A node that cannot parse the address would stop the VM everywhere. */
-        return !qm__url_is_ceph(*ret_space) ||
-               qm__refuse(error, "add the Ceph pool with quickmig pool add, "
-                                 "which tests every node, and use --pool");
+        why = qm__vault_backend(*ret_space)->needs_pool;
+        return why == NULL || qm__refuse(error, "%s", why);
     }
     if (!qm__pools_load(r->ctx, &pools, error))
         return false;

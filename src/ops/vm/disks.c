@@ -88,7 +88,7 @@ qm__disk_request_storage(const qm_disk_request *request, qm_disk **ret,
 
     if (address == NULL)
         return qm__storage_parse(request->element, ret, error);
-    if (address[0] != '/' && !g_str_has_prefix(address, "iscsi://")) {
+    if (address[0] != '/' && !qm__is_lun_address(address)) {
         g_set_error(error, QM_USAGE_ERROR, 0,
                     "%s is neither iscsi://host/iqn/lun nor an absolute path; "
                     "describe other storage with --xml",

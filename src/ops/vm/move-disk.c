@@ -12,6 +12,7 @@
 #include "engine/hotplug/disk-move.h"
 #include "move-disk.h"
 #include "ops/registry.h"
+#include "disk/disk.h"
 
 #define POLL_EVERY   (200 * QM_MS)
 #define REPORT_EVERY (2 * QM_S)
@@ -40,7 +41,7 @@ check_destination(const qm_disk_request *request, const qm_local_vm *j,
     if (to->gated && strcmp(to->format, "raw") != 0)
         return qm__refuse(error, "a disk is moved to a LUN in raw format only");
     if (!to->gated && !to->file && !request->force &&
-        !g_str_has_prefix(source, "rbd:"))
+        !qm__disk_type(to)->copy_creates)
         return qm__refuse(error, "%s may hold data; --force overwrites it",
                           source);
     return qm__disk_check_storage(request, j, to, xml, request->disk, error);

@@ -267,6 +267,13 @@ attached_kill_stale(qm_engine *e)
 
 /* --- the end ------------------------------------------------------------- */
 
+/* e->leaving is set. */
+static bool
+attached_hand_back(qm_engine *e, int64_t deadline, GError **error)
+{
+    return attached_acquire(e, false, deadline, error);
+}
+
 /* What a saved guest has on its disks nobody shall touch before it goes on. */
 static void
 attached_release(qm_engine *e, int64_t deadline)
@@ -292,8 +299,10 @@ attached_release(qm_engine *e, int64_t deadline)
 
 const qm_fencing_ops qm__fencing_attached = {
     .identify = attached_identify,
+    .rehearse = attached_identify,
     .acquire = attached_acquire,
     .check = attached_check,
     .kill_stale = attached_kill_stale,
     .release = attached_release,
+    .hand_back = attached_hand_back,
 };

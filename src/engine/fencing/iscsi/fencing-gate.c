@@ -13,6 +13,7 @@
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
 #include "engine/hotplug/disk-move.h"
+#include "lun-session.h"
 
 #define REVIVE_PAUSE  (100 * QM_MS)
 #define SPARE_LIMIT_S 86400
@@ -479,6 +480,7 @@ gates_identify(qm_engine *e, int64_t deadline, GError **error)
 const qm_fencing_ops qm__fencing_gate = {
     .prepare = gates_prepare,
     .identify = gates_identify,
+    .rehearse = qm__gates_rehearse,
     .acquire = gates_acquire,
     .allow_writes = gates_allow_writes,
     .drain = gates_drain,

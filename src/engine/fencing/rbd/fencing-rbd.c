@@ -87,17 +87,17 @@ open_image(job *j, GError **error)
         qm__disk_host(e->params.hypervisor, qm__engine_call(e, j->deadline));
     g_autoptr(qm_ceph) image = NULL;
 
-    if (e->rbd_images == NULL)
-        e->rbd_images = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
+    if (e->open_disks == NULL)
+        e->open_disks = g_hash_table_new_full(g_str_hash, g_str_equal, g_free,
                                               (GDestroyNotify) qm__ceph_close);
-    j->image = g_hash_table_lookup(e->rbd_images, j->group);
+    j->image = g_hash_table_lookup(e->open_disks, j->group);
     if (j->image != NULL)
         return true;
     if (!qm__rbd_connect(j->layer, &host, &image, error) ||
         !qm__rbd_may_blocklist(image, host.deadline, error))
         return false;
     j->image = g_steal_pointer(&image);
-    g_hash_table_insert(e->rbd_images, g_strdup(j->group), j->image);
+    g_hash_table_insert(e->open_disks, g_strdup(j->group), j->image);
     return true;
 }
 
@@ -460,6 +460,12 @@ rbd_check(qm_engine *e, uint64_t generation, int64_t deadline, GError **error)
     return true;
 }
 
+static bool
+rbd_changed(qm_engine *e, int64_t deadline, GError **error)
+{
+    return rbd_check(e, e->record.generation, deadline, error);
+}
+
 static void
 rbd_kill_stale(qm_engine *e)
 {
@@ -531,6 +537,7 @@ const qm_fencing_ops qm__fencing_rbd = {
     .needs_pause = rbd_needs_pause,
     .started = rbd_started,
     .repair = rbd_started,
+    .changed = rbd_changed,
     .check = rbd_check,
     .kill_stale = rbd_kill_stale,
     .release = rbd_release,

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/boot.h"
-#include "base/url.h"
 #include "engine/engine-private.h"
 #include "virt/disk-host.h"
 #include "rbd-note.h"
@@ -77,19 +76,9 @@ read_record(const char *address, const uint8_t *uuid, int64_t deadline,
             qm_record *ret_record, GError **error)
 {
     qm_disk_host host = qm__disk_host(NULL, deadline);
-    qm_vault_params params = {.url = address};
     g_autoptr(qm_vault) vault = NULL;
-    g_autoptr(qm_url) url = NULL;
-    char *secret = NULL;
-    bool ok;
+    bool ok = qm__host_open_vault(address, &host, &vault, error);
 
-    if (!qm_url_parse(address, &url, error) ||
-        (url->user != NULL &&
-         !host.secret(&host, qm__url_secret_name(url), &secret, error)))
-        return false;
-    params.chap_secret = secret;
-    ok = qm_vault_open(&params, deadline, &vault, error);
-    qm__secret_free(secret);
     if (!ok || memcmp(qm_vault_get_info(vault)->uuid, uuid, QM_UUID_LEN) != 0)
         return ok; /* another VM's vault says nothing */
     return qm_vault_read_record(vault, ret_record, error);

@@ -158,7 +158,7 @@ adapt_xml(qm_engine *e, const qm_node *target, GError **error)
         !qm__tpm_keep_text(*xml, &next, error))
         return false;
     replace(xml, &next);
-    if ((e->sources->direct[0] != NULL || qm__disk_move_has_links(e)) &&
+    if ((e->sources->ungated[0] != NULL || qm__disk_move_has_links(e)) &&
         !qm__engine_add_gates(e, *xml, &next, error))
         return false;
     replace(xml, &next);
@@ -405,8 +405,42 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     return ok;
 }
 
+/* An older release does not know the offer's flag, and waits for an image. */
+static bool
+target_accepts(qm_engine *e, GError **error)
+{
+    int64_t age;
+    const qm_job *target = qm__hints_other(e->hints, &age);
+
+    if (target != NULL && target->direct && target->phase == QM_PHASE_READY)
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s",
+                target == NULL ? "its quickmigd does not answer"
+                : qm__job_steps_aside(target)
+                    ? target->text
+                    : "its quickmig is too old for that");
+    return false;
+}
+
+static bool
+may_fall_back(qm_engine *e, const qm_node *target, GError **why)
+{
+    g_prefix_error(why, "direct migration to %s: ", target->name);
+    if (e->params.mode == QM_MODE_DIRECT ||
+        e->record.state != QM_STATE_RUNNING ||
+        g_error_matches(*why, QM_ERROR, QM_ERROR_CANCELLED))
+        return false;
+    e->params.migration_uri = NULL;
+    qm__engine_report(e, "mode", "%s; using the vault instead",
+                      (*why)->message);
+    return true;
+}
+
 const qm_transport qm__transport_direct = {
-    .direct = true,
+    .flag = true,
+    .fallback = &qm__transport_vault,
+    .may_fall_back = may_fall_back,
+    .accepted = target_accepts,
     .choose = choose,
     .transfer = transfer,
     .receive = qm__receive_direct,

@@ -118,7 +118,7 @@ qm__switchover_commit(qm_engine *e, qm_figures *figures, GError **error)
 {
     qm_decision d;
 
-    figures->direct = true;
+    figures->decide = qm__switchover_decide;
     figures->image_id = e->record.image_id;
     if (!drain(e, error) || !need_vault(e, error))
         return false;
@@ -151,7 +151,8 @@ bool
 qm__switchover_take_over(qm_engine *e, GError **error)
 {
     const qm_record committed = e->record;
-    qm_figures figures = {.direct = true, .image_id = committed.image_id};
+    qm_figures figures = {.decide = qm__switchover_decide,
+                          .image_id = committed.image_id};
     int64_t since = qm__engine_paused_since(e, &committed), pause;
     qm_decision d;
 

@@ -92,7 +92,7 @@ edit_xml(void *engine, const char *xml, char **ret_xml, GError **error)
 {
     qm_engine *e = engine;
 
-    if (e->adopted || e->sources->direct[0] != NULL ||
+    if (e->adopted || e->sources->ungated[0] != NULL ||
         qm__disk_move_has_links(e))
         return qm__engine_add_gates(e, xml, ret_xml, error);
     *ret_xml = g_strdup(xml);

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_ISCSI_LUN_SESSION_H
+#define QM_ISCSI_LUN_SESSION_H
+
+/*
+ * The engine's own sessions with the LUNs of gated disks.
+ */
+#include "engine/fencing/fencing.h"
+#include "storage/reservation.h"
+
+/* @writer false: on a nexus that never registers. */
+bool qm__disk_log_in(qm_engine *e, const qm_disk *disk, bool writer,
+                     int64_t deadline, qm_lun **ret, GError **error);
+/* qm_fencing_ops.rehearse of gates.  The disk notes have been read. */
+qm_fencing_step qm__gates_rehearse;
+
+#endif
