@@ -7,7 +7,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include <quickmig/names.h>
-#include "domain/netmap.h"
+#include "domain/edit/netmap.h"
 #include "param-value.h"
 
 #define DIGITS     "0123456789"

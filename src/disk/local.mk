@@ -6,16 +6,16 @@ src_libqmcore_la_SOURCES += \
 	src/disk/chain.c \
 	src/disk/disk.c \
 	src/disk/disk.h \
+	src/disk/file/path.c \
 	src/disk/fingerprint-format.c \
 	src/disk/fingerprint.c \
 	src/disk/fingerprint.h \
 	src/disk/image-header.c \
 	src/disk/image-header.h \
-	src/disk/iscsi.c \
+	src/disk/iscsi/iscsi.c \
 	src/disk/network.c \
-	src/disk/path.c \
-	src/disk/rbd-clients.c \
-	src/disk/rbd.c \
-	src/disk/rbd.h \
+	src/disk/rbd/rbd-clients.c \
+	src/disk/rbd/rbd.c \
+	src/disk/rbd/rbd.h \
 	src/disk/recent-writes.h \
 	$(NULL)

@@ -8,8 +8,8 @@
 #include <string.h>
 #include "ops/resource/resource-defaults.h"
 #include "doctor.h"
-#include "domain/marks.h"
-#include "domain/tpm.h"
+#include "domain/edit/marks.h"
+#include "domain/edit/tpm.h"
 #include "engine/guest/permit.h"
 #include "engine/definition/working-copy.h"
 #include "ops/diagnose/vm-problems.h"

@@ -9,7 +9,7 @@
 #include "ops/resource/resource-defaults.h"
 #include "doctor.h"
 #include "image/room.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "vault/vault-address.h"
 
 #define RATING_MAX 100 /* of an earlier quickmigd: at most that much score */

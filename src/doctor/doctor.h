@@ -15,7 +15,7 @@
 #include "ops/check/lvm.h"
 #include "ops/vault/pool.h"
 #include "ops/check/weak-locks.h"
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 #include "pacemaker/model/cib-model.h"
 #include "pacemaker/model/status-model.h"
 

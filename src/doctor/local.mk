@@ -5,9 +5,9 @@
 src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-all.c \
 	src/doctor/doctor-attached.c \
-	src/doctor/doctor-ceph.c \
+	src/doctor/rbd/doctor-ceph.c \
 	src/doctor/doctor-cluster.c \
-	src/doctor/doctor-direct.c \
+	src/doctor/direct/doctor-direct.c \
 	src/doctor/doctor-disks.c \
 	src/doctor/doctor-files.c \
 	src/doctor/doctor-gather.c \

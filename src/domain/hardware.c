@@ -10,7 +10,7 @@
 #include <string.h>
 #include "base/file-system.h"
 #include "domxml.h"
-#include "fit.h"
+#include "domain/edit/fit.h"
 #include "hardware.h"
 #include "domxml-internal.h"
 

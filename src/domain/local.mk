@@ -9,74 +9,74 @@ src_libqmvault_la_SOURCES += \
 	src/domain/cpu.h \
 	src/domain/cpuset.c \
 	src/domain/cpuset.h \
-	src/domain/devices.c \
-	src/domain/devices.h \
-	src/domain/disk-edit.c \
-	src/domain/disk-edit.h \
-	src/domain/disk-label.c \
-	src/domain/disk-label.h \
 	src/domain/disk-schema.c \
 	src/domain/disk-schema.h \
 	src/domain/disks.c \
 	src/domain/disks.h \
 	src/domain/domxml-bound.c \
-	src/domain/domxml-direct.h \
-	src/domain/domxml-gates.c \
 	src/domain/domxml-internal.h \
-	src/domain/domxml-leave.c \
-	src/domain/domxml-leave.h \
-	src/domain/domxml-queues.c \
-	src/domain/domxml-queues.h \
 	src/domain/domxml-text.c \
 	src/domain/domxml-text.h \
 	src/domain/domxml.c \
 	src/domain/domxml.h \
+	src/domain/edit/devices.c \
+	src/domain/edit/devices.h \
+	src/domain/edit/disk-edit.c \
+	src/domain/edit/disk-edit.h \
+	src/domain/edit/disk-label.c \
+	src/domain/edit/disk-label.h \
+	src/domain/edit/error-policy.c \
+	src/domain/edit/error-policy.h \
+	src/domain/edit/fit-internal.h \
+	src/domain/edit/fit-pins.c \
+	src/domain/edit/fit.c \
+	src/domain/edit/fit.h \
+	src/domain/edit/genid.c \
+	src/domain/edit/genid.h \
 	src/domain/edit/import-xml.c \
 	src/domain/edit/import-xml.h \
+	src/domain/edit/machine-type.c \
+	src/domain/edit/machine-type.h \
+	src/domain/edit/marks.c \
+	src/domain/edit/marks.h \
+	src/domain/edit/netmap.c \
+	src/domain/edit/netmap.h \
 	src/domain/edit/relocate.c \
 	src/domain/edit/relocate.h \
+	src/domain/edit/tpm.c \
+	src/domain/edit/tpm.h \
 	src/domain/elements.c \
-	src/domain/error-policy.c \
-	src/domain/error-policy.h \
 	src/domain/firmware.c \
 	src/domain/firmware.h \
-	src/domain/fit-internal.h \
-	src/domain/fit-pins.c \
-	src/domain/fit.c \
-	src/domain/fit.h \
-	src/domain/genid.c \
-	src/domain/genid.h \
 	src/domain/hardware.c \
 	src/domain/hardware.h \
+	src/domain/iscsi/gates.c \
+	src/domain/iscsi/gates.h \
 	src/domain/iscsi/lun-source.c \
 	src/domain/iscsi/lun-source.h \
-	src/domain/machine-type.c \
-	src/domain/machine-type.h \
-	src/domain/marks.c \
-	src/domain/marks.h \
+	src/domain/iscsi/remove-gates.c \
+	src/domain/iscsi/remove-gates.h \
+	src/domain/iscsi/vhost-disks.c \
+	src/domain/iscsi/vhost-disks.h \
 	src/domain/needs-copy.c \
 	src/domain/needs-copy.h \
 	src/domain/needs.c \
 	src/domain/needs.h \
-	src/domain/netmap.c \
-	src/domain/netmap.h \
 	src/domain/objects.c \
 	src/domain/objects.h \
 	src/domain/pending.c \
 	src/domain/pending.h \
 	src/domain/pins.c \
 	src/domain/pins.h \
-	src/domain/rbd-source.c \
-	src/domain/rbd-source.h \
+	src/domain/rbd/rbd-source.c \
+	src/domain/rbd/rbd-source.h \
 	src/domain/references.c \
 	src/domain/references.h \
-	src/domain/scratch-disks.c \
-	src/domain/scratch-internal.h \
-	src/domain/scratch-probe.c \
-	src/domain/scratch.c \
-	src/domain/scratch.h \
+	src/domain/scratch/scratch-disks.c \
+	src/domain/scratch/scratch-internal.h \
+	src/domain/scratch/scratch-probe.c \
+	src/domain/scratch/scratch.c \
+	src/domain/scratch/scratch.h \
 	src/domain/sources.c \
 	src/domain/sources.h \
-	src/domain/tpm.c \
-	src/domain/tpm.h \
 	$(NULL)

@@ -10,7 +10,7 @@
 #include "engine-private.h"
 #include "base/crash.h"
 #include "engine/definition/disk-sources.h"
-#include "engine/hotplug/ungated-luns.h"
+#include "engine/hotplug/iscsi/ungated-luns.h"
 
 bool
 qm__engine_has(const qm_engine *e, qm_engine_flag flag)

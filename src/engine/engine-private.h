@@ -284,7 +284,7 @@ bool qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
 
 /* --- guest/adapt-to-node.c: what this node has, and lacks ----------------- */
 
-/* @xml with what the guest can do without as it is here; see domain/fit.h.
+/* @xml with what the guest can do without as it is here; see domain/edit/fit.h.
  * @ret_xml NULL: it will do as it is.  e->fitted says what was changed. */
 bool qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
                         GError **error);

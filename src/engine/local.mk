@@ -88,8 +88,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/hotplug/disk-move-begin.c \
 	src/engine/hotplug/disk-move.c \
 	src/engine/hotplug/disk-move.h \
-	src/engine/hotplug/ungated-luns.c \
-	src/engine/hotplug/ungated-luns.h \
+	src/engine/hotplug/iscsi/ungated-luns.c \
+	src/engine/hotplug/iscsi/ungated-luns.h \
 	src/engine/integrity/disk-fingerprints.c \
 	src/engine/integrity/disk-fingerprints.h \
 	src/engine/integrity/disk-identity.c \

@@ -20,7 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "storage/portals.h"
+#include "storage/iscsi/portals.h"
 #include "keeper.h"
 #include "admit.h"
 #include "right.h"

@@ -13,8 +13,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "gate.h"
-#include "storage/alua.h"
-#include "storage/lun-watch.h"
+#include "storage/scsi/alua.h"
+#include "storage/scsi/lun-watch.h"
 #include "base/timeouts.h"
 
 #define SILENCE       (5 * QM_S)   /* a ping not answered: session lost … */

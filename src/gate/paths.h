@@ -10,7 +10,7 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include "storage/ways.h"
+#include "storage/iscsi/ways.h"
 
 struct gate;
 

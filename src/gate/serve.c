@@ -11,7 +11,7 @@
 #include <poll.h>
 #include "gate.h"
 #include "base/log.h"
-#include "storage/lun-watch.h"
+#include "storage/scsi/lun-watch.h"
 #include "base/timeouts.h"
 
 #define TICK        (1 * QM_S)

@@ -7,7 +7,7 @@
  * Logging in and acquiring, on a helper thread: one attempt is one job.  The
  * session belongs to the job from start to finish, to the loop afterwards.
  */
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "keeper.h"
 
 typedef struct session_job session_job;

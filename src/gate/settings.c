@@ -11,7 +11,7 @@
 #include <json-glib/json-glib.h>
 #include <uuid/uuid.h>
 #include "base/runtime.h"
-#include "storage/ways.h"
+#include "storage/iscsi/ways.h"
 #include "settings.h"
 
 #define INPUT_MAX         (64 * 1024) /* bytes */

@@ -8,7 +8,7 @@
  * restarts: they are kept until a flush that began after them has succeeded,
  * and written again after a reconnect, before anything else.
  */
-#include "storage/lun.h"
+#include "storage/scsi/lun.h"
 #include "request.h"
 
 #define UNFLUSHED_DEPTH 32 /* pieces written again at a time */

@@ -14,7 +14,7 @@
  */
 #include <quickmig/error.h>
 #include <quickmig/record.h>
-#include "domain/netmap.h"
+#include "domain/edit/netmap.h"
 
 /* Where one side of a move stands.  The order is that of time. */
 typedef enum {

@@ -33,7 +33,7 @@ src_node_quickmigd_SOURCES = \
 	src/node/rehearsals.h \
 	src/node/requests.c \
 	src/node/requests.h \
-	src/node/stale-guests.c \
+	src/node/rbd/stale-guests.c \
 	src/node/stop-retry.c \
 	src/node/stop-retry.h \
 	src/node/storage-retry.c \

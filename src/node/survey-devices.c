@@ -8,7 +8,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "domain/domxml.h"
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 #include "survey.h"
 #include "vault/disk-note.h"
 

@@ -29,7 +29,7 @@
 #include "pacemaker/cib.h"
 #include "engine/local.h"
 #include "domain/needs-copy.h"
-#include "domain/netmap.h"
+#include "domain/edit/netmap.h"
 #include "definitions.h"
 #include "engine/definition/definition-sync.h"
 #include "survey.h"

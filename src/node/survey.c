@@ -27,7 +27,7 @@
 #include "node.h"
 #include "base/runtime.h"
 #include "rehearsals.h"
-#include "storage/lun.h"
+#include "storage/scsi/lun.h"
 #include "survey-publish.h"
 #include "pacemaker/model/published.h"
 #include "metrics.h"

@@ -16,7 +16,7 @@
 #include "base/timeouts.h"
 #include "pacemaker/model/published.h"
 #include "rating/spread.h"
-#include "domain/netmap.h"
+#include "domain/edit/netmap.h"
 #include "virt/catalog.h"
 #include "rating/host.h"
 #include "pacemaker/model/cib-model.h"

@@ -181,7 +181,7 @@ check_free_pages(const qm_candidate *c)
                : NULL;
 }
 
-/* It is started all the same, on others: see domain/fit.h. */
+/* It is started all the same, on others: see domain/edit/fit.h. */
 static char *
 lacks_pins(const char *wanted, const char *here, const char *what)
 {

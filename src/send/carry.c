@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include "base/crash.h"
 #include "base/timeouts.h"
-#include "domain/genid.h"
+#include "domain/edit/genid.h"
 #include "memory.h"
 #include "send.h"
 #include "travel-xml.h"

@@ -3,6 +3,17 @@
 # The record, its state table, vault backends.
 
 src_libqmvault_la_SOURCES += \
+	src/vault/backends/vault-ceph-image.c \
+	src/vault/backends/vault-ceph-internal.h \
+	src/vault/backends/vault-ceph.c \
+	src/vault/backends/vault-dir-file.c \
+	src/vault/backends/vault-dir-image.c \
+	src/vault/backends/vault-dir-pool.c \
+	src/vault/backends/vault-dir.c \
+	src/vault/backends/vault-dir.h \
+	src/vault/backends/vault-lun-image.c \
+	src/vault/backends/vault-lun-internal.h \
+	src/vault/backends/vault-lun.c \
 	src/vault/change-xml.c \
 	src/vault/definition.c \
 	src/vault/definition.h \
@@ -22,21 +33,10 @@ src_libqmvault_la_SOURCES += \
 	src/vault/vault-address.c \
 	src/vault/vault-address.h \
 	src/vault/vault-backend.h \
-	src/vault/vault-ceph-image.c \
-	src/vault/vault-ceph-internal.h \
-	src/vault/vault-ceph.c \
 	src/vault/vault-create.c \
-	src/vault/vault-dir-file.c \
-	src/vault/vault-dir-image.c \
-	src/vault/vault-dir-pool.c \
-	src/vault/vault-dir.c \
-	src/vault/vault-dir.h \
 	src/vault/vault-format.c \
 	src/vault/vault-format.h \
 	src/vault/vault-internal.h \
-	src/vault/vault-lun-image.c \
-	src/vault/vault-lun-internal.h \
-	src/vault/vault-lun.c \
 	src/vault/vault-name.c \
 	src/vault/vault-name.h \
 	src/vault/vault-pool.c \

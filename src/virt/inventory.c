@@ -11,7 +11,7 @@
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 #include "base/bounded.h"
-#include "domain/scratch.h"
+#include "domain/scratch/scratch.h"
 #include "inventory.h"
 #include "descriptions.h"
 

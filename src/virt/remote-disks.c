@@ -3,7 +3,7 @@
 #include "config.h"
 #include "base/mounts.h"
 #include "disk-host.h"
-#include "domain/error-policy.h"
+#include "domain/edit/error-policy.h"
 #include "remote-disks.h"
 #include "storage/nfs-mount.h"
 #include "vm-busy.h"

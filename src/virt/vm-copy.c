@@ -7,9 +7,9 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include "domain/marks.h"
+#include "domain/edit/marks.h"
 #include "domain/sources.h"
-#include "domain/tpm.h"
+#include "domain/edit/tpm.h"
 #include "vm-copy.h"
 #include "vm-internal.h"
 

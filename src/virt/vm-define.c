@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
-#include "domain/marks.h"
-#include "domain/scratch.h"
-#include "domain/tpm.h"
+#include "domain/edit/marks.h"
+#include "domain/scratch/scratch.h"
+#include "domain/edit/tpm.h"
 #include "vm-define.h"
 #include "vm-tpm.h"
 

@@ -25,7 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
-#include "domain/scratch.h"
+#include "domain/scratch/scratch.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
 #include "base/runtime.h"

@@ -11,9 +11,10 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "domain/needs.h"
-#include "domain/scratch.h"
+#include "domain/scratch/scratch.h"
 #include "vm-scratch.h"
 #include "vm-tpm.h"
+#include "base/xml-walk.h"
 
 #define VALIDATE_TRIES    20
 #define VALIDATE_PAUSE_US 50000 /* at most, between two tries */

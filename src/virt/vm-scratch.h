@@ -5,7 +5,7 @@
 
 /*
  * Asking libvirt about a definition by means of a scratch domain
- * (domain/scratch.h).  Errors are those of vm.h.
+ * (domain/scratch/scratch.h).  Errors are those of vm.h.
  */
 #include "vm.h"
 

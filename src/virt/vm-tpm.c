@@ -9,7 +9,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include "domain/tpm.h"
+#include "domain/edit/tpm.h"
 #include "vm-tpm.h"
 
 #define URI  "urn:quickmig:ending:1"

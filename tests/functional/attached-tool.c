@@ -25,7 +25,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 
 #define BLOCKS  64
 #define BLOCK   4096

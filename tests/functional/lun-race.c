@@ -15,7 +15,7 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "base/timeouts.h"
 
 #define BLOCK 4096

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "base/timeouts.h"
 
 #define BLOCKS 256 /* of 4 KiB */

@@ -26,8 +26,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "storage/lun-internal.h"
-#include "storage/reservation.h"
+#include "storage/scsi/lun-internal.h"
+#include "storage/scsi/reservation.h"
 
 #define REGISTER 6 /* and ignore existing key */
 

@@ -16,7 +16,7 @@
 #include <netinet/in.h>
 #include <linux/tcp.h>
 #include <quickmig/vault.h>
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "base/timeouts.h"
 #include "../unit/unit.h"
 #include "vault/vault-backend.h"

@@ -9,7 +9,7 @@
 #include <libxml/xpath.h>
 #include "domain/domxml-internal.h"
 #include "domain/references.h"
-#include "domain/scratch.h"
+#include "domain/scratch/scratch.h"
 #include "fuzz.h"
 
 /* As libvirt finds them. */

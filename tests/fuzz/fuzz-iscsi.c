@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "fuzz.h"
-#include "storage/iscsi-wire.h"
+#include "storage/iscsi/iscsi-wire.h"
 #include "base/timeouts.h"
 
 #define TASKS 4

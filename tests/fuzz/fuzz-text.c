@@ -18,7 +18,7 @@
 #include "pacemaker/model/published.h"
 #include "rating/uplinks.h"
 #include "base/url.h"
-#include "disk/rbd.h"
+#include "disk/rbd/rbd.h"
 #include "vault/vault-backend.h"
 
 void

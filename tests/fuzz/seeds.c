@@ -13,7 +13,7 @@
 #include "vault/disk-note.h"
 #include "rating/facts.h"
 #include "image/image.h"
-#include "storage/iscsi-pdu.h"
+#include "storage/iscsi/iscsi-pdu.h"
 #include "hints/job.h"
 #include "vault/vault-format.h"
 #include "../unit/vhost_client.h"

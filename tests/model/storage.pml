@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * The target, and how a LUN is taken: src/storage/reservation.c, steps as in
+ * The target, and how a LUN is taken: src/storage/scsi/reservation.c, steps as in
  * doc/internals/protocol.md.  Keys are not modelled as numbers: "the key that I observed
  * is still the holder's" is the bit seen[], which every change of holder
  * clears.  "me" is the node that acts.

@@ -110,7 +110,7 @@ work=$(mktemp -d)
 trap 'rm -r "$work"' EXIT
 mkdir -p "$work/doc/internals" "$work"/src/{base,storage,domain,engine,node}
 cp doc/internals/architecture.md "$work/doc/internals"
-echo '#include "storage/lun.h"' >"$work/src/base/up.c"
+echo '#include "storage/scsi/lun.h"' >"$work/src/base/up.c"
 echo '#include "domain/cpu.h"' >"$work/src/storage/across.c"
 echo '#include <quickmig/vault.h>' >"$work/src/domain/public.c"
 echo '#include "resource-agents/agent.h"' >"$work/src/engine/agent.c"

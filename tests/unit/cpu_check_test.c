@@ -6,6 +6,7 @@
 #include "base/xml-walk.h"
 #include "domain/cpu-check.h"
 #include "unit.h"
+#include "domain/domxml-internal.h"
 
 /* Words of libvirt 9.0. */
 #define LACKS                                                                  \

@@ -6,8 +6,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include "domain/devices.h"
-#include "domain/disk-edit.h"
+#include "domain/edit/devices.h"
+#include "domain/edit/disk-edit.h"
 #include "unit.h"
 
 #define DOMAIN(cpus, devices)                                                  \

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "unit.h"
-#include "domain/disk-label.h"
+#include "domain/edit/disk-label.h"
 
 #define DOMAIN(label, below)                                                   \
     "<domain>" label "<devices><disk><source file='/a'/><backingStore>"        \

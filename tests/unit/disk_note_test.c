@@ -10,7 +10,7 @@
 #include "base/codec.h"
 #include "base/crc32c.h"
 #include "vault/disk-note.h"
-#include "storage/lun.h"
+#include "storage/scsi/lun.h"
 
 static const uint8_t vm[QM_UUID_LEN] = "ABCDEFGHIJKLMNO";
 static const uint8_t other_vm[QM_UUID_LEN] = "abcdefghijklmno";

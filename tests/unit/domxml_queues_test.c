@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "domain/domxml-queues.h"
+#include "domain/iscsi/vhost-disks.h"
 #include "domain/sources.h"
 #include "unit.h"
 

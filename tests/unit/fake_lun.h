@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
-#include "storage/lun-internal.h"
+#include "storage/scsi/lun-internal.h"
 
 #define FAKE_BLOCK 4096
 

@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "domain/fit.h"
+#include "domain/edit/fit.h"
 #include "unit.h"
 
 #define XML(devices, metadata)                                                 \

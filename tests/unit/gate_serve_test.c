@@ -13,7 +13,7 @@
 #include "unit.h"
 #include "gate.h"
 #include "base/timeouts.h"
-#include "storage/lun-internal.h"
+#include "storage/scsi/lun-internal.h"
 
 #define BLOCK 512u
 #define SIZE  (1u << 20)

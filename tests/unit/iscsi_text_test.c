@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "storage/iscsi-text.h"
+#include "storage/iscsi/iscsi-text.h"
 #include "unit.h"
 
 #define SECURITY_STAYS 0x00

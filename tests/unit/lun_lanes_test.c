@@ -7,7 +7,7 @@
 #include "config.h"
 #include "image_fixture.h"
 #include "fake_lun.h"
-#include "vault/vault-lun-internal.h"
+#include "vault/backends/vault-lun-internal.h"
 
 #define LENGTH  ((size_t) 56 * MIB + 12345) /* half of it compresses */
 #define SIZE    ((size_t) 64 * MIB)

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "unit.h"
-#include "storage/lun-internal.h"
+#include "storage/scsi/lun-internal.h"
 
 #define MIB UINT64_C(1048576)
 

@@ -4,7 +4,7 @@
  * What a target's answer means: to a holder, and to everybody else.
  */
 #include "config.h"
-#include "storage/lun-internal.h"
+#include "storage/scsi/lun-internal.h"
 #include "unit.h"
 
 #define CHECK SCSI_STATUS_CHECK_CONDITION

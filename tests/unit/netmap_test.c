@@ -6,7 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "domain/netmap.h"
+#include "domain/edit/netmap.h"
 #include "unit.h"
 
 #define MAP "n2:br5=br7  n3:br5=lan0\tn3:default=guests\n"

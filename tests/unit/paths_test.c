@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 #include "unit.h"
-#include "storage/alua.h"
-#include "storage/portals.h"
-#include "storage/ways.h"
+#include "storage/scsi/alua.h"
+#include "storage/iscsi/portals.h"
+#include "storage/iscsi/ways.h"
 
 #define IQN "iqn.2026-01.org.example:t"
 

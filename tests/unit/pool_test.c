@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/url.h"
-#include "disk/rbd.h"
+#include "disk/rbd/rbd.h"
 #include "image/room.h"
 #include "ops/vault/pool.h"
 #include "unit.h"

@@ -4,7 +4,7 @@
  * Reservation keys: whose they are, and that no two are the same.
  */
 #include "config.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "unit.h"
 
 static void

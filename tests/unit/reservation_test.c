@@ -10,9 +10,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include "unit.h"
-#include "storage/attached.h"
-#include "storage/lun-internal.h"
-#include "storage/reservation.h"
+#include "storage/scsi/attached.h"
+#include "storage/scsi/lun-internal.h"
+#include "storage/scsi/reservation.h"
 
 #define PATHS    2
 #define OURS     UINT64_C(0x514D000100000001)

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <quickmig/names.h>
 #include "domain/disks.h"
-#include "domain/machine-type.h"
-#include "domain/scratch.h"
+#include "domain/edit/machine-type.h"
+#include "domain/scratch/scratch.h"
 #include "unit.h"
 #include "vault/vm-disks.h"
 

@@ -6,7 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include <glib/gstdio.h>
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 #include "unit.h"
 
 /* "device/file=text": a file; without "=": a directory. */

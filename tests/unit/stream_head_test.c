@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
-#include "domain/domxml-leave.h"
+#include "domain/iscsi/remove-gates.h"
 #include "image/stream-head.h"
 #include "image/stream-internal.h"
 #include "unit.h"

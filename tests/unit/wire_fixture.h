@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "unit.h"
 #include "base/crc32c.h"
-#include "storage/iscsi-wire.h"
+#include "storage/iscsi/iscsi-wire.h"
 
 #define SN       1     /* first CmdSN and StatSN */
 #define WINDOW   32    /* commands */

@@ -20,7 +20,7 @@
 #include <uuid/uuid.h>
 #include "engine/engine-private.h"
 #include "engine/integrity/watermark.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "postpone.h"
 
 #define GATE_SUFFIX ".control"

@@ -18,13 +18,13 @@
 #include <string.h>
 #include "pacemaker/cib.h"
 #include "engine/definition/definition-sync.h"
-#include "engine/hotplug/ungated-luns.h"
+#include "engine/hotplug/iscsi/ungated-luns.h"
 #include "reclaim.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/integrity/watermark.h"
 #include "engine/firmware/firmware.h"
 #include "virt/vm-states.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "engine/engine-private.h"
 #include "engine/migrate/direct/switchover.h"
 

@@ -15,7 +15,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
 #include "virt/health.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "engine/integrity/watermark.h"
 #include "reclaim.h"

@@ -20,7 +20,7 @@
 #include <string.h>
 #include "base/fs-cache.h"
 #include "disk/fingerprint.h"
-#include "domain/domxml-direct.h"
+#include "domain/iscsi/gates.h"
 #include "disk-sources.h"
 #include "virt/disk-host.h"
 #include "engine/engine-private.h"

@@ -4,7 +4,7 @@
 #include <unistd.h>
 #include <uuid/uuid.h>
 #include "base/runtime.h"
-#include "domain/marks.h"
+#include "domain/edit/marks.h"
 #include "working-copy.h"
 #include "base/key-file.h"
 

@@ -12,7 +12,7 @@
 #include <net/if.h>
 #include <string.h>
 #include "base/topology.h"
-#include "domain/fit.h"
+#include "domain/edit/fit.h"
 #include "media.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/pools.h"

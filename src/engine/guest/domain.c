@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/crash.h"
-#include "domain/netmap.h"
+#include "domain/edit/netmap.h"
 #include "engine/definition/copy-edits.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/engine-private.h"

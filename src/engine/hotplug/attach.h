@@ -6,7 +6,7 @@
 /*
  * Disks that come, grow and go while the VM runs on this node.
  */
-#include "domain/disk-edit.h"
+#include "domain/edit/disk-edit.h"
 #include "engine/engine.h"
 
 /* Another disk, on @storage: behind a gate if it is a LUN, in the vault's XML,

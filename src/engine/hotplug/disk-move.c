@@ -10,10 +10,10 @@
 #include <unistd.h>
 #include "disk-journal.h"
 #include "disk-move.h"
-#include "domain/disk-edit.h"
-#include "domain/domxml-direct.h"
+#include "domain/edit/disk-edit.h"
+#include "domain/iscsi/gates.h"
 #include "attach.h"
-#include "ungated-luns.h"
+#include "engine/hotplug/iscsi/ungated-luns.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-block.h"
 #include "virt/vm-busy.h"

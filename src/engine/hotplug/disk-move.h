@@ -13,7 +13,7 @@
  * begin() and end().  If it dies, the next look at the VM completes or undoes
  * the move from a journal.
  */
-#include "domain/disk-edit.h"
+#include "domain/edit/disk-edit.h"
 #include "engine/engine.h"
 #include "virt/vm.h"
 

@@ -12,7 +12,7 @@
 #include <string.h>
 #include "vault/disk-note.h"
 #include "engine/engine-private.h"
-#include "storage/lun.h"
+#include "storage/scsi/lun.h"
 
 bool
 qm__disks_need_notes(qm_engine *e, GError **error)

@@ -16,7 +16,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "domain/domxml-direct.h"
+#include "domain/iscsi/gates.h"
 #include "trial.h"
 #include "virt/disk-host.h"
 #include "virt/disk-stand-in.h"

@@ -2,7 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A rehearsal takes the steps of a cold boot that need no ownership, and has
- * libvirt build the result as a paused scratch domain (domain/scratch.h).
+ * libvirt build the result as a paused scratch domain
+ * (domain/scratch/scratch.h).
  *
  * Invariant: it takes neither the VM's lock nor its vault, and writes only
  * below its own directory.  "Failed" needs an error about this VM on this node,

@@ -6,7 +6,7 @@
 /*
  * One rehearsal in progress; shared by engine-rehearse*.c.
  */
-#include "domain/scratch.h"
+#include "domain/scratch/scratch.h"
 #include "engine/engine-private.h"
 
 typedef struct {

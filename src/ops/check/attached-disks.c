@@ -7,7 +7,7 @@
 #include "base/timeouts.h"
 #include "ops/cluster/resource-wait.h"
 #include "rating/facts.h"
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 #include "vault/vault-storage.h"
 
 #define ATTRIBUTE "quickmig-facts" /* published by quickmigd */

@@ -9,8 +9,8 @@
 #include "base/timeouts.h"
 #include "definition-check.h"
 #include "domain/domxml.h"
-#include "domain/machine-type.h"
-#include "domain/marks.h"
+#include "domain/edit/machine-type.h"
+#include "domain/edit/marks.h"
 #include "virt/vm-scratch.h"
 #include "ops/vault/vault-access.h"
 

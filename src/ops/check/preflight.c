@@ -14,9 +14,9 @@
 #include "preflight.h"
 #include "domain/domxml-text.h"
 #include "image/room.h"
-#include "storage/lun.h"
+#include "storage/scsi/lun.h"
 #include "ops/vault/vault-access.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 #include "virt/vm.h"
 #include "vault/vault-storage.h"
 

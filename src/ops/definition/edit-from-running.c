@@ -6,8 +6,8 @@
 #include "config.h"
 #include <string.h>
 #include "disk-overrides.h"
-#include "domain/devices.h"
-#include "domain/disk-edit.h"
+#include "domain/edit/devices.h"
+#include "domain/edit/disk-edit.h"
 #include "engine/fencing/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-busy.h"

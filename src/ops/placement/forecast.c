@@ -3,7 +3,7 @@
 #include "config.h"
 #include <string.h>
 #include "pacemaker/cib.h"
-#include "domain/fit.h"
+#include "domain/edit/fit.h"
 #include "forecast.h"
 #include "base/timeouts.h"
 #include "virt/throttle-plan.h"

@@ -8,8 +8,8 @@
 #include <string.h>
 #include "ops/check/attached-disks.h"
 #include "ops/check/definition-check.h"
-#include "domain/fit.h"
-#include "domain/tpm.h"
+#include "domain/edit/fit.h"
+#include "domain/edit/tpm.h"
 #include "pacemaker/cib.h"
 #include "protect.h"
 #include "reprotect.h"

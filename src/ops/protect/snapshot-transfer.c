@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "domain/disk-edit.h"
+#include "domain/edit/disk-edit.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-checkpoints.h"
 #include "virt/vm-snapshots.h"

@@ -9,7 +9,7 @@
 #include "base/timeouts.h"
 #include "ops/check/lvm.h"
 #include "vm-report.h"
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 #include "vault/long-cause.h"
 
 #define AT_ONCE   8          /* vaults read in parallel */

@@ -4,8 +4,8 @@
 #include "virt/vm.h"
 #include "ops/registry.h"
 #include "release-disks.h"
-#include "storage/attached.h"
-#include "storage/reservation.h"
+#include "storage/scsi/attached.h"
+#include "storage/scsi/reservation.h"
 #include "ops/status/vm-report.h"
 
 static bool

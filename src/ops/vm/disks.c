@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "base/spawn.h"
 #include "disks.h"
-#include "domain/disk-edit.h"
+#include "domain/edit/disk-edit.h"
 #include "engine/hotplug/attach.h"
 #include "local-vm.h"
 #include "ops/check/preflight.h"

@@ -7,7 +7,7 @@
  * Attaches, detaches and resizes disks of a VM that runs or is off.
  */
 #include <quickmig/vault.h>
-#include "domain/disk-edit.h"
+#include "domain/edit/disk-edit.h"
 #include "domain/sources.h"
 #include "local-vm.h"
 #include "ops/remote/remote.h"

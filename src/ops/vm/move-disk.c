@@ -7,7 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/units.h"
-#include "domain/disk-edit.h"
+#include "domain/edit/disk-edit.h"
 #include "engine/hotplug/disk-journal.h"
 #include "engine/hotplug/disk-move.h"
 #include "move-disk.h"

@@ -16,7 +16,7 @@
 #include <unistd.h>
 #include "base/file-system.h"
 #include "base/share.h"
-#include "domain/disk-label.h"
+#include "domain/edit/disk-label.h"
 #include "file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/disk-host.h"

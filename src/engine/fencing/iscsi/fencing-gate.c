@@ -9,7 +9,7 @@
 #include <string.h>
 #include "base/crash.h"
 #include "base/patience.h"
-#include "engine/hotplug/ungated-luns.h"
+#include "engine/hotplug/iscsi/ungated-luns.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
 #include "engine/hotplug/disk-move.h"

@@ -5,8 +5,8 @@
 #include "base/url.h"
 #include "engine/engine-private.h"
 #include "engine/hotplug/attach.h"
-#include "engine/hotplug/ungated-luns.h"
-#include "storage/reservation.h"
+#include "engine/hotplug/iscsi/ungated-luns.h"
+#include "storage/scsi/reservation.h"
 
 /* Whoever uses the LUN next need not know of this VM. */
 bool

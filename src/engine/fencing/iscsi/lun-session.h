@@ -7,7 +7,7 @@
  * The engine's own sessions with the LUNs of gated disks.
  */
 #include "engine/fencing/fencing.h"
-#include "storage/reservation.h"
+#include "storage/scsi/reservation.h"
 
 /* @writer false: on a nexus that never registers. */
 bool qm__disk_log_in(qm_engine *e, const qm_disk *disk, bool writer,

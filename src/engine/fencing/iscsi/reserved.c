@@ -9,7 +9,7 @@
 #include "base/timeouts.h"
 #include "virt/vm.h"
 #include "reserved.h"
-#include "storage/attached.h"
+#include "storage/scsi/attached.h"
 
 #define NOTE "reserved"
 #define LOOK QM_S /* at one disk, at most */

@@ -8,7 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "domain/domxml-queues.h"
+#include "domain/iscsi/vhost-disks.h"
 #include "engine/engine-private.h"
 #include "pacemaker/model/published.h"
 #include "rating/facts.h"

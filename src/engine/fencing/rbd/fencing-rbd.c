@@ -2,8 +2,8 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Fencing of RBD disks, which QEMU opens itself.  Invariant: a guest runs only
- * after its QEMU's Ceph client is in the image's list (disk/rbd.h), and after
- * every client in that list that can still write is blocklisted.
+ * after its QEMU's Ceph client is in the image's list (disk/rbd/rbd.h), and
+ * after every client in that list that can still write is blocklisted.
  *
  * The list is changed like a reservation: read it, check the right in the
  * vault, then compare and swap.  So a former owner that wakes up can neither
@@ -18,7 +18,7 @@
 #include "base/cause.h"
 #include "base/crash.h"
 #include "base/patience.h"
-#include "disk/rbd.h"
+#include "disk/rbd/rbd.h"
 #include "engine/fencing/fencing.h"
 #include "virt/disk-host.h"
 #include "virt/vm-busy.h"

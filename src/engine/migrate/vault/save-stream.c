@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 #include "base/crash.h"
-#include "domain/domxml-direct.h"
+#include "domain/iscsi/gates.h"
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "hints/pace.h"

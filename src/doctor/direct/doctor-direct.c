@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Direct migration: can this node reach the others as each VM's parameters say?
+ * VMs with the same parameters share one test, and all tests run at once.
+ */
+#include "config.h"
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <gio/gio.h>
+#include "base/bounded.h"
+#include "doctor/doctor.h"
+#include "virt/virt-remote.h"
+#include "pacemaker/cluster.h"
+#include "base/timeouts.h"
+
+#define AT_MOST   (15 * QM_S)
+#define PORT_WAIT 3 /* seconds */
+/* libvirt's last migration port: a connection would disturb one that is in use.
+ */
+#define PORT      49215
+#define QEMU_CONF "/etc/libvirt/qemu.conf"
+#define PKI       "/etc/pki/qemu"
+
+typedef struct {
+    char *node, *uri;
+    char *address; /* "tcp://HOST"; NULL: libvirt chooses */
+} route;
+
+/* --- testing ------------------------------------------------------------- */
+
+static void
+clear_route(void *data)
+{
+    route *r = data;
+
+    g_free(r->node);
+    g_free(r->uri);
+    g_free(r->address);
+}
+
+/* Nothing listens there between migrations, so a refusal is the good answer. */
+static bool
+try_port(const char *address, GError **error)
+{
+    g_autoptr(GSocketClient) client = g_socket_client_new();
+    g_autoptr(GSocketConnection) connection = NULL;
+    g_autoptr(GError) why = NULL;
+
+    g_socket_client_set_timeout(client, PORT_WAIT);
+    g_socket_client_set_enable_proxy(client, FALSE);
+    connection =
+        g_socket_client_connect_to_uri(client, address, PORT, NULL, &why);
+    if (connection != NULL ||
+        g_error_matches(why, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                "QEMU cannot reach %s, ports 49152 to %d: %s", address, PORT,
+                why->message);
+    return false;
+}
+
+/* migration_host is in the other node's qemu.conf; this one's stands for it. */
+static bool
+qemu_conf_sets(const char *pattern)
+{
+    g_autofree char *conf = NULL;
+
+    return g_file_get_contents(QEMU_CONF, &conf, NULL, NULL) &&
+           g_regex_match_simple(pattern, conf, G_REGEX_MULTILINE | G_REGEX_RAW,
+                                0);
+}
+
+static bool
+try_route(void *data, GError **error)
+{
+    const route *r = data;
+    g_autofree char *address = g_strdup(r->address);
+    virConnectPtr conn;
+    char *host;
+
+    if (!qm__virt_connect(r->uri, false,
+                          qm__deadline_in(AT_MOST - PORT_WAIT * QM_S), &conn,
+                          error))
+        return false;
+    host = virConnectGetHostname(conn);
+    (void) virConnectClose(conn);
+    if (address == NULL && host != NULL &&
+        !qemu_conf_sets("^\\s*migration_host\\s*="))
+        address = g_strconcat("tcp://", host, NULL);
+    free(host);
+    return address == NULL || qemu_conf_sets("^\\s*migration_port_m") ||
+           try_port(address, error);
+}
+
+static void *
+test_route(void *data)
+{
+    GError *error = NULL;
+
+    (void) qm__bounded("testing the connection", try_route, data, clear_route,
+                       qm__deadline_in(AT_MOST), &error);
+    g_atomic_rc_box_release_full(data, clear_route);
+    return error;
+}
+
+static void
+free_problem(void *data)
+{
+    cli_direct_problem *d = data;
+
+    g_free(d->resource);
+    g_free(d->text);
+    g_free(d->fix);
+    g_free(d);
+}
+
+/* Takes @text and @fix. */
+static cli_direct_problem *
+problem_new(const qm_resource *r, char *text, char *fix)
+{
+    cli_direct_problem *d = g_new0(cli_direct_problem, 1);
+
+    *d = (cli_direct_problem){g_strdup(r->id), text, fix,
+                              r->params->mode == QM_MODE_DIRECT ||
+                                  !qm__params_need_image(r->params)};
+    return d;
+}
+
+static void
+test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
+{
+    g_autoptr(GPtrArray) routes = g_ptr_array_new(),
+                         threads = g_ptr_array_new();
+
+    QM_EACH (n, p->monitor->hosts) {
+        route *to;
+
+        if (!n->online || g_strcmp0(n->name, p->self) == 0)
+            continue;
+        to = g_atomic_rc_box_new0(route);
+        *to = (route){
+            g_strdup(n->name),
+            qm__migration_uri(r->params->migration_uri, n->name),
+            qm__migration_address(r->params->migration_address, n->name)};
+        g_ptr_array_add(routes, to);
+        g_ptr_array_add(threads, g_thread_new("route", test_route,
+                                              g_atomic_rc_box_acquire(to)));
+    }
+    for (guint i = 0; i < routes->len; i++) {
+        g_autoptr(GError) why = g_thread_join(threads->pdata[i]);
+        route *to = routes->pdata[i];
+        g_autofree char *quoted = g_shell_quote(to->uri);
+
+        if (why != NULL)
+            g_ptr_array_add(
+                problems,
+                problem_new(
+                    r,
+                    g_strdup_printf("direct migration to %s fails: %s",
+                                    to->node, why->message),
+                    g_strdup_printf(
+                        "virsh -c %s hostname   # must work without a password",
+                        quoted)));
+        g_atomic_rc_box_release_full(to, clear_route);
+    }
+}
+
+/* Returns why it cannot work towards any node; NULL: it may. */
+static char *
+check_parameters(const qm_resource *r)
+{
+    bool tls = r->params->image_secret != NULL || r->params->migration_tls;
+
+    if (r->params->migration_uri == NULL)
+        return g_strdup("mode=direct needs migration_uri");
+    if (r->params->image_secret != NULL &&
+        !qm__migration_uri_is_encrypted(r->params->migration_uri))
+        return g_strdup("with image_secret, migration_uri must use TLS or SSH");
+    if (tls &&
+        !qemu_conf_sets("^\\s*(default|migrate)_tls_x509_cert_dir\\s*=") &&
+        access(PKI "/ca-cert.pem", F_OK) != 0)
+        return g_strdup(
+            "it needs TLS, and this node has no certificates in " PKI);
+    return NULL;
+}
+
+/* Returns the problems of @r's connections, which belong to @tested. */
+static const GPtrArray *
+test_once(cli_patient *p, const qm_resource *r, GHashTable *tested)
+{
+    g_autofree char *key = g_strjoin(" ", r->params->migration_uri,
+                                     r->params->migration_address, NULL);
+    GPtrArray *problems = g_hash_table_lookup(tested, key);
+
+    if (problems == NULL) {
+        problems = g_ptr_array_new_with_free_func(free_problem);
+        test_nodes(p, r, problems);
+        g_hash_table_insert(tested, g_steal_pointer(&key), problems);
+    }
+    return problems;
+}
+
+void
+cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
+{
+    g_autoptr(GHashTable) tested = g_hash_table_new_full(
+        g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_ptr_array_unref);
+    g_autoptr(GPtrArray) resources = NULL;
+
+    p->direct = g_ptr_array_new_with_free_func(free_problem);
+    if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
+        return; /* the check "cluster" says so */
+    for (guint i = 0; i < resources->len; i++) {
+        const qm_resource *r = resources->pdata[i];
+        g_autofree char *wrong = NULL;
+        const GPtrArray *problems;
+
+        if (qm__params_transport(r->params)->uses_image)
+            continue;
+        wrong = check_parameters(r);
+        if (wrong != NULL) {
+            g_ptr_array_add(
+                p->direct,
+                problem_new(
+                    r, g_strconcat("direct migration fails: ", wrong, NULL),
+                    g_strdup_printf("quickmig set %s migration_uri=URI   # see "
+                                    "man ocf_quickmig_VirtualMachine",
+                                    r->id)));
+            continue;
+        }
+        problems = test_once(p, r, tested);
+        for (guint k = 0; k < problems->len; k++) {
+            const cli_direct_problem *d = problems->pdata[k];
+
+            g_ptr_array_add(
+                p->direct, problem_new(r, g_strdup(d->text), g_strdup(d->fix)));
+        }
+    }
+}
+
+/* --- the check ----------------------------------------------------------- */
+
+void
+cli_check_direct(cli_examination *x)
+{
+    const GPtrArray *problems = x->patient->direct;
+
+    for (guint i = 0; problems != NULL && i < problems->len; i++) {
+        const cli_direct_problem *d = problems->pdata[i];
+
+        cli_find(x, d->final ? CLI_ERROR : CLI_WARNING, d->resource,
+                 g_strconcat(d->text,
+                             d->final ? "" : "; the vault is used instead",
+                             NULL),
+                 g_strdup(d->fix));
+    }
+}

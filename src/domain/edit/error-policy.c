@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "error-policy.h"
+#include "domain/domxml-internal.h"
+
+static void
+set_default(xmlNode *node, const char *name, const char *value)
+{
+    if (xmlHasProp(node, BAD_CAST name) == NULL &&
+        xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
+        g_error("out of memory");
+}
+
+/* libvirt applies these to reads, too, unless rerror_policy is set. */
+static bool
+covers_reads(const xmlNode *driver)
+{
+    return qm__walk_has(driver, "error_policy", "report") ||
+           qm__walk_has(driver, "error_policy", "ignore");
+}
+
+xmlNode *
+qm__error_policy_add(xmlNode *disk)
+{
+    xmlNode *driver = qm__walk_child(disk, "driver");
+
+    if (driver == NULL) {
+        driver = xmlNewNode(NULL, BAD_CAST "driver");
+        if (driver == NULL ||
+            xmlAddPrevSibling(qm__walk_child(disk, "source"), driver) == NULL)
+            g_error("out of memory");
+        set_default(driver, "name", "qemu");
+        /* libvirt may take a volume's format from its pool. */
+        if (qm__walk_has(qm__xml_child(disk, "source"), "pool", NULL))
+            set_default(driver, "type", "raw");
+    }
+    set_default(driver, "error_policy", "stop");
+    if (!covers_reads(driver))
+        set_default(driver, "rerror_policy", "stop");
+    return driver;
+}
+
+char *
+qm__disk_pause_on_error(const char *xml, const char *target, bool bypass_cache)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *disk = qm__xml_open_disk(xml, target, &doc), *driver;
+
+    if (disk == NULL)
+        return g_strdup(xml);
+    driver = qm__error_policy_add(disk);
+    if (bypass_cache)
+        set_default(driver, "cache", "none");
+    return qm__walk_text(doc, xmlDocGetRootElement(doc));
+}
+
+void
+qm__error_policy_remove(xmlNode *disk, const xmlNode *own)
+{
+    static const char *const names[] = {"error_policy", "rerror_policy",
+                                        "cache"};
+    const xmlNode *wanted = qm__walk_child(own, "driver");
+
+    /* libxml2 accepts a missing driver. */
+    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
+        if (xmlHasProp(wanted, BAD_CAST names[i]) == NULL)
+            (void) xmlUnsetProp(qm__walk_child(disk, "driver"),
+                                BAD_CAST names[i]);
+}

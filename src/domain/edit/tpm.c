@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "tpm.h"
+#include "domain/domxml-internal.h"
+
+#define ATTRIBUTE "persistent_state"
+
+bool
+qm__tpm_keep(xmlNode *root)
+{
+    const xmlNode *devices = qm__walk_child(root, "devices");
+    bool changed = false;
+
+    for (xmlNode *n = devices != NULL ? devices->children : NULL; n != NULL;
+         n = n->next) {
+        xmlNode *backend =
+            qm__walk_is(n, "tpm") ? qm__walk_child(n, "backend") : NULL;
+
+        if (backend == NULL || !qm__walk_has(backend, "type", "emulator") ||
+            qm__walk_has(backend, ATTRIBUTE, "yes"))
+            continue;
+        qm__xml_set(backend, ATTRIBUTE, "yes");
+        changed = true;
+    }
+    return changed;
+}
+
+bool
+qm__tpm_keep_text(const char *xml, char **ret_xml, GError **error)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root;
+
+    if (!qm__walk_parse(xml, "the domain XML", &doc, error))
+        return false;
+    root = xmlDocGetRootElement(doc);
+    *ret_xml = qm__tpm_keep(root) ? qm__walk_text(doc, root) : NULL;
+    return true;
+}
