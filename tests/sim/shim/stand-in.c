@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The simulator's processes on a node.  Depending on its name, this program is
+ * the node's init, a QEMU, or one of Pacemaker's tools.
+ */
+#include "config.h"
+#include <err.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "wire.h"
+
+/* The reply has the files for input and output, NAME=VALUE..., and argv. */
+static _Noreturn void
+exec_job(const char *id)
+{
+    char **r = sim_call(FIELDS("sim.exec", id, NUMBER(getpid())));
+
+    if (setsid() < 0 || dup2(open(r[1], O_RDONLY | O_CLOEXEC), 0) < 0 ||
+        dup2(open(r[2], O_WRONLY | O_APPEND | O_CLOEXEC), 1) < 0 ||
+        dup2(1, 2) < 0)
+        err(127, "job %s", id);
+    for (r += 3; strchr(*r, '=') != NULL; r++)
+        (void) putenv(*r);
+    (void) execvp(r[0], r);
+    err(127, "%s", r[0]);
+}
+
+static _Noreturn void
+supervise(const char *id)
+{
+    int status;
+
+    (void) signal(SIGCHLD, SIG_DFL);
+    if (fork() == 0)
+        exec_job(id);
+    if (wait(&status) < 0)
+        err(1, "job %s", id);
+    _exit(sim_status(FIELDS("sim.exited", id, NUMBER(status))));
+}
+
+static int
+be_init(const char *node, const char *directory)
+{
+    int fd;
+
+    if (unshare(CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS) < 0)
+        err(1, "unshare");
+    if (fork() != 0)
+        return 0;
+    if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) <
+            0 ||
+        mount(directory, "/run/node", NULL, MS_BIND, NULL) < 0 ||
+        sethostname(node, strlen(node)) < 0)
+        err(1, "setting up %s", node);
+    (void) signal(SIGCHLD, SIG_IGN);
+    fd = sim_send(FIELDS("sim.init", node));
+    free(sim_receive(fd, true));
+    for (char **job; (job = sim_receive(fd, true)) != NULL; free(job))
+        if (fork() == 0)
+            supervise(job[0]);
+    return 0;
+}
+
+/* quickmig finds it by its arguments, and looks at its open files. */
+static _Noreturn void
+be_qemu(char **argv)
+{
+    for (; *argv != NULL; argv++)
+        if (strcmp(*argv, "-drive") == 0 &&
+            open(argv[1], O_RDWR | O_CLOEXEC) < 0)
+            err(1, "%s", argv[1]);
+    for (;;)
+        (void) pause();
+}
+
+static int
+be_tool(int argc, char **argv)
+{
+    const char *request[64] = {"tool", "", program_invocation_short_name};
+    char *input = NULL, **r;
+    size_t size = 0;
+
+    if (getdelim(&input, &size, '\0', stdin) > 0)
+        request[1] = input;
+    for (int i = 1; i < argc && i < 60; i++)
+        request[i + 2] = argv[i];
+    r = sim_call(request);
+    (void) fputs(r[1] ?: "", stderr);
+    if (r[1] != NULL && r[2] != NULL)
+        (void) fputs(r[2], stdout);
+    return atoi(r[0]);
+}
+
+int
+main(int argc, char **argv)
+{
+    if (strcmp(program_invocation_short_name, "init") == 0 && argc == 3)
+        return be_init(argv[1], argv[2]);
+    if (strcmp(program_invocation_short_name, "qemu") == 0)
+        be_qemu(argv);
+    return be_tool(argc, argv);
+}

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Pacemaker's controller and fencer.  The real scheduler makes each decision;
+this executes its transition graphs."""
+from .cib import parse
+from .executor import Action, Executor
+from .kernel import Failure
+
+SCHEDULER = ("crm_simulate --run --quiet --output-to=/dev/null --xml-pipe "
+             "--save-graph=/dev/stdout").split()
+INFINITY = 1000000
+DELAY, FENCE_TIME = 0.05, 6
+
+
+class Controller:
+    def __init__(self, world):
+        self.world, self.cib, self.kernel = world, world.cib, world.kernel
+        self.executors = {}
+        self.fenced_at = {}
+        self.active = False
+        self.kernel.start(self.run())
+
+    def idle(self):
+        return not (self.active or self.cib.changed or
+                    any(e.busy for e in self.executors.values()))
+
+    def set_membership(self, node, **state):
+        corosync = self.world.corosync
+        self.cib.state(node).attrib.update(state)
+        self.cib.root.set("have-quorum", str(int(corosync.quorate())))
+        self.cib.root.set("dc-uuid", str(min(corosync.members(), default=1)))
+        self.cib.changed = True
+
+    def joined(self, node):
+        self.executors[node.name] = Executor(self.world, node)
+        self.cib.remove(self.cib.state(node))
+        self.set_membership(node, in_ccm="true", crmd="online", join="member",
+                            expected="member")
+
+    def lost(self, node):
+        self.executors[node.name].monitors.clear()
+        self.cib.set_matching(node, "", None)
+        self.set_membership(node, in_ccm="false", crmd="offline", join="down")
+
+    def fence(self, node):
+        self.world.power_off(node)
+        yield FENCE_TIME
+        self.fenced_at[node.name] = self.kernel.wall
+        self.cib.remove(self.cib.state(node))
+        self.set_membership(node, expected="down")
+        self.world.event(f"{node.name} is fenced")
+
+    def run(self):
+        while True:
+            yield lambda: self.cib.changed
+            # The scheduler orders the actions of different nodes by seconds.
+            latest = max(map(int, self.cib.root.xpath("//@last-rc-change")),
+                         default=0)
+            yield max(DELAY, latest + 1 + DELAY - self.kernel.wall)
+            self.cib.changed, self.active = False, True
+            code, errors, graph = self.cib.read_with(SCHEDULER)
+            if code != 0:
+                raise Failure(f"crm_simulate: {errors}")
+            yield from self.transition(list(parse(graph)))
+            self.active = False
+
+    def transition(self, synapses):
+        """A change of the CIB aborts it, but running actions end first."""
+        done, running = set(), set()
+
+        def may_fire(synapse):
+            return (done.issuperset(synapse.xpath("inputs/trigger/*/@id")) and
+                    (not self.cib.changed or
+                     int(synapse.get("priority", 0)) >= INFINITY))
+
+        def fire(element):
+            running.add(element)
+            if (yield from self.perform(element)):
+                done.add(element.get("id"))
+            running.remove(element)
+
+        while (ready := list(filter(may_fire, synapses))) or running:
+            for synapse in ready:
+                synapses.remove(synapse)
+                self.kernel.start(fire(synapse.find("action_set")[0]))
+            if not ready:
+                count = len(running)
+                yield lambda: len(running) != count
+
+    def perform(self, element):
+        if element.tag == "pseudo_event":
+            return True
+        executor = self.executors[element.get("on_node")]
+        operation = element.get("operation")
+        if operation == "stonith":
+            yield from self.fence(executor.node)
+        elif operation == "clear_failcount":
+            executor.clear_failures(element.find("primitive").get("id"))
+        else:
+            return (yield from executor.execute(Action(element)))
+        return True

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Membership, quorum and process groups."""
+import itertools
+import types
+
+
+class Corosync:
+    def __init__(self, world):
+        self.world = world
+        self.clients = {}
+        self.numbers = itertools.count()
+
+    def members(self):
+        return [node.id for node in self.world.nodes.values() if node.up]
+
+    def votes_needed(self):
+        count = len(self.world.nodes)
+        return 1 if count == 2 else count // 2 + 1      # two_node
+
+    def quorate(self):
+        return len(self.members()) >= self.votes_needed()
+
+    def in_group(self, group):
+        return [c for c in self.clients.values() if group and c.group == group]
+
+    def broadcast(self, sender, *message):
+        for client in self.in_group(sender.group):
+            client.call.send(sender.call.node.id, sender.pid, *message)
+
+    def on_cmap(self, call):
+        pairs = ["runtime.votequorum.this_node_id", call.node.id]
+        for i, node in enumerate(self.world.nodes.values()):
+            pairs += [f"nodelist.node.{i}.nodeid", node.id,
+                      f"nodelist.node.{i}.name", node.name]
+        return pairs
+
+    def on_quorum(self, call):
+        pass
+
+    def on_members(self, call):
+        return [int(self.quorate()), *self.members()]
+
+    def on_cpg(self, call):
+        def leave():
+            yield call.abandoned
+            self.broadcast(self.clients.pop(number))
+        number = str(next(self.numbers))
+        self.clients[number] = types.SimpleNamespace(call=call, group=None)
+        self.world.kernel.start(leave())
+        return [number, call.node.id]
+
+    def on_join(self, call, number, group, pid):
+        if number in self.clients:
+            self.clients[number].group, self.clients[number].pid = group, pid
+
+    def on_group(self, call, group):
+        if group == "attrd":
+            return self.members()
+        return [client.call.node.id for client in self.in_group(group)]
+
+    def on_send(self, call, number, message):
+        if number in self.clients:
+            self.broadcast(self.clients[number], message)

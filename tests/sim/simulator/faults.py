@@ -1,0 +1,94 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Names the calls to the outside, and decides which of them get a fault.
+
+A call's name is NODE/PROGRAM/CALL/N, such as n1/start/virDomainResume/1.
+"""
+import collections
+import errno
+import fnmatch
+import os
+import re
+
+from .kernel import CallError
+
+ERR_RPC, EX_DISCONNECT = 39, 102
+FILE_HANG = 100                 # seconds; longer than any action's timeout
+# quickmigd's periodic work is not part of any step.
+BACKGROUND = re.compile(
+    "init|Node|quickmigd(?!-(send|receive|request|monitors))")
+VERBS = re.compile("--(query|update|delete|move|clear|refresh|cleanup|patch|"
+                   "set-parameter|delete-parameter)$")
+CHANGES = re.compile(
+    "virDomain(Create|Define|Undefine|Destroy|Suspend|Resume|Shutdown|Restore|"
+    "SnapshotCreate|Migrate3)|crm_resource|:(modify|patch|node-attribute)")
+
+
+def label(call):
+    if call.name.startswith("file."):
+        name = os.path.basename(call.args[0])
+        return f"{call.name}:{re.match('[a-z]*', name)[0]}"
+    if call.name != "tool":
+        return call.name
+    if call.args[0] == "quickmig-pcmk":
+        return f"pcmk:{call.args[1]}"
+    return ":".join([call.args[0], *(
+        word[2:] for word in call.args if VERBS.match(word))])
+
+
+def modes(name):
+    """lose: the call takes effect, but its caller gets an error."""
+    return ["fail", "hang"] + ["lose"] * bool(CHANGES.search(name))
+
+
+def error_for(call):
+    code = (EX_DISCONNECT if call.name == "tool" else
+            ERR_RPC if call.name.startswith("vir") else errno.EIO)
+    return CallError(code, "injected fault")
+
+
+class Faults:
+    def __init__(self, world):
+        self.world = world
+        self.rules = []                 # mode, pattern
+        self.counts = collections.Counter()
+        self.seen = []
+        self.injected = 0
+
+    def watch(self):
+        self.counts.clear()
+        self.seen, self.injected = [], 0
+        self.world.kernel.page.report_files = 1
+
+    def add(self, mode, pattern):
+        if not self.rules:
+            self.watch()
+        self.rules.append((mode, pattern))
+
+    def heal(self):
+        self.rules.clear()
+        self.world.kernel.page.report_files = 0
+
+    def mode_for(self, call):
+        if not self.world.kernel.page.report_files:
+            return None
+        kind = f"{call.node.name}/{call.program}/{label(call)}"
+        self.counts[kind] += 1
+        name = f"{kind}/{self.counts[kind]}"
+        if not BACKGROUND.match(call.program):
+            self.seen.append(name)
+            self.world.log(f"call {name}")
+        for mode, pattern in self.rules:
+            if fnmatch.fnmatchcase(name, pattern):
+                self.injected += 1
+                self.world.log(f"FAULT: {mode} {name}")
+                return mode
+        return None
+
+    def hang(self, call):
+        """A file server completes the call in the end; a daemon does not."""
+        if call.name.startswith("file."):
+            yield lambda: not self.rules, FILE_HANG
+        else:
+            yield lambda: not self.rules
+            raise error_for(call)

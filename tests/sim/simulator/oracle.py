@@ -1,0 +1,46 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Compares what quickmig reports with what the guests do.
+
+guest.py checks the invariants that concern a guest alone.
+"""
+from .kernel import Failure
+
+
+def check_action(world, node, action, code, ran_in):
+    """ran_in: where the guest ran when the action began."""
+    what = f"{action.name} of {action.resource} on {node.name}"
+    if code is None:
+        raise Failure(f"{what} exceeds its timeout")
+    if not action.is_vm:
+        return
+    qemu = world.qemu(action.resource, node.name)
+    runs = qemu is not None and qemu.runs()
+    if code == 7 and runs and qemu is ran_in:
+        raise Failure(f"{what} says 'not running' of a running guest")
+    if code != 0:
+        return
+    if action.name in ("start", "migrate_from") and not runs:
+        raise Failure(f"{what} succeeds, but the guest does not run")
+    if (action.name == "stop" and qemu or
+            action.name == "migrate_to" and runs):
+        raise Failure(f"{what} succeeds, but the guest is still there")
+
+
+def outcome(world):
+    """For each VM: where it runs, and whether Pacemaker manages it."""
+    def managed(name):
+        return bool(world.cib.root.xpath(
+            "//primitive[@id=$id][not(meta_attributes/nvpair["
+            "@name='is-managed' and @value='false' or "
+            "@name='maintenance' and @value='true'])]", id=name))
+    return {name: [world.guest(name).place(), managed(name)]
+            for name in world.vms}
+
+
+def check_no_leftovers(world):
+    for name in world.vms:
+        for node in world.nodes:
+            qemu = world.qemu(name, node)
+            if qemu and not qemu.runs():
+                raise Failure(f"a paused {name} is left on {node}")

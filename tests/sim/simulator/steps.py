@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""What the lines of a scenario do."""
+import os
+import re
+import uuid
+from pathlib import Path
+
+from .kernel import DIR, SHARED, Failure
+from .libvirt import MACHINE
+from .node import BUILD, SOURCE
+
+COMMAND_LIMIT, IDLE_LIMIT = 600, 600    # seconds
+QUIET = 1                               # for quickmigd to react
+DOMAIN = """<domain type='kvm'><name>{name}</name><uuid>{uuid}</uuid>
+<memory unit='KiB'>65536</memory><vcpu>1</vcpu>
+<os><type arch='x86_64' machine='{machine}'>hvm</type></os>
+<features><acpi/></features><devices>
+<disk type='file' device='disk'><driver name='qemu' type='raw' cache='none'/>
+<source file='{disk}'/><target dev='vda' bus='virtio'/></disk>
+</devices></domain>"""
+
+
+def pairs(owner, kind, settings):
+    return f"<{kind} id='{owner}-{kind}'>" + "".join(
+        f"<nvpair id='{owner}-{kind}-{name}' name='{name}' value='{value}'/>"
+        for name, value in (s.split("=", 1) for s in settings)) + f"</{kind}>"
+
+
+def primitive(name, agent, parameters, meta, intervals):
+    return (f"<primitive id='{name}' class='ocf' provider='quickmig' "
+            f"type='{agent}'>{pairs(name, 'instance_attributes', parameters)}"
+            f"{pairs(name, 'meta_attributes', meta)}<operations>" + "".join(
+                f"<op id='{name}-{op}' name='{op}' interval='{seconds}s' "
+                "timeout='60s'/>" for op, seconds in intervals.items()) +
+            "</operations></primitive>")
+
+
+def unordered_between_vms(events, vms):
+    return sorted(events, key=lambda e: [vm in e.split() for vm in vms])
+
+
+class Steps:
+    def __init__(self, world):
+        self.world, self.cib = world, world.cib
+        self.code, self.output = 0, ""
+
+    def perform(self, words):
+        self.world.log(" ".join(words))
+        self.code, self.output = 0, ""
+        if words[0].endswith(":"):
+            yield from self.command(words[0][:-1], *words[1:])
+        else:
+            yield from getattr(self, f"do_{words[0]}")(*words[1:]) or ()
+
+    def settle(self):
+        idle, kernel = self.world.controller.idle, self.world.kernel
+        limit = kernel.now + IDLE_LIMIT
+        while kernel.now < limit:
+            yield idle, limit - kernel.now
+            yield lambda: not idle(), QUIET
+            if idle():
+                return
+        raise Failure("the cluster does not become idle")
+
+    def check(self, step):
+        events, vms = self.world.events, self.world.vms
+        if self.code != step.code:
+            raise Failure(f"exit code {self.code}, not {step.code}: "
+                          f"{self.output}")
+        for pattern in step.patterns:
+            if not re.search(pattern, self.output, re.S):
+                raise Failure(f"no '{pattern}' in: {self.output}")
+        if (unordered_between_vms(events, vms) !=
+                unordered_between_vms(step.events, vms)):
+            raise Failure(f"the events are {events}, not {step.events}")
+
+    def command(self, node, *argv):
+        job = self.world.nodes[node].spawn(
+            [word.replace("$SRC", str(SOURCE)) for word in argv])
+        yield job.ended, COMMAND_LIMIT
+        self.code, self.output = job.code, job.output()
+        self.world.log(f"it exits with {job.code}: "
+                       f"{' '.join(self.output.split())}")
+        if not job.ended():
+            raise Failure(f"{' '.join(argv)} does not end")
+
+    def do_cluster(self, count, daemon=None):
+        for node in [self.world.add_node() for _ in range(int(count))]:
+            yield from self.world.boot(node)
+        if daemon:
+            self.cib.add("resources", "<clone id='node-clone'>" + primitive(
+                "node", "Node", ["verify_interval=0"], [], {"monitor": 600}) +
+                "</clone>")
+
+    def do_files(self, name):
+        disk = Path(SHARED, f"{name}.img")
+        disk.write_bytes(bytes(1 << 16))
+        os.utime(disk, (self.world.kernel.wall,) * 2)
+        Path(SHARED, f"{name}.xml").write_text(DOMAIN.format(
+            name=name, uuid=uuid.uuid5(uuid.NAMESPACE_DNS, name),
+            machine=MACHINE, disk=disk))
+        os.mkdir(f"{SHARED}/{name}", 0o700)
+        self.world.vms.append(name)
+
+    def do_domain(self, name, node):
+        self.do_files(name)
+        host = self.world.libvirt[node]
+        xml = Path(SHARED, f"{name}.xml").read_text()
+        host.virDomainDefineXML(None, xml)
+        yield from host.virDomainCreateXML(None, xml, 0)
+        self.world.events.clear()
+
+    def do_vm(self, name, place, *parameters):
+        self.do_files(name)
+        vault, node = f"{SHARED}/{name}", "n1" if place == "off" else place
+        yield from self.command(node, "quickmig", "vault", "create", vault,
+                                "--xml", f"{vault}.xml", "--json")
+        self.cib.add("resources", primitive(
+            name, "VirtualMachine", [f"vault={vault}", *parameters],
+            ["allow-migrate=true"] +
+            ["target-role=Stopped"] * (place == "off"),
+            dict(start=0, stop=0, migrate_to=0, migrate_from=0, monitor=30)))
+        if place == "off":
+            return
+        self.cib.add("constraints", f"<rsc_location id='first' rsc='{name}' "
+                     f"node='{node}' score='INFINITY'/>")
+        yield self.world.controller.idle, IDLE_LIMIT
+        self.cib.remove(self.cib.root.xpath("//rsc_location[@id='first']"))
+        if self.world.events != [f"{name} boots on {node}"]:
+            raise Failure(f"{name} does not boot: {self.world.events}")
+        self.world.events.clear()
+
+    def do_configure(self, section, *xml):
+        for element in xml:
+            self.cib.add(section, element)
+
+    def do_agent(self, node, action, name, *parameters):
+        yield from self.command(
+            node, *self.world.agent_environment,
+            f"OCF_RESOURCE_INSTANCE={name}", *(f"OCF_RESKEY_{p}" for p in (
+                f"vault={SHARED}/{name}", *parameters)),
+            f"{DIR}/bin/ocf/VirtualMachine", action)
+
+    def do_wait(self, seconds):
+        yield float(seconds)
+
+    def do_kill(self, name):
+        if name in self.world.nodes:
+            self.world.power_off(self.world.nodes[name])
+        else:
+            self.world.guest(name).runs_in.process.kill()
+
+    def do_boot(self, node):
+        yield from self.world.boot(self.world.nodes[node])
+
+    def do_halt(self, name):
+        yield from self.world.guest(name).runs_in.shut_down()
+
+    def do_fault(self, mode, pattern):
+        self.world.faults.add(mode, pattern)
+
+    def do_heal(self):
+        if not self.world.faults.injected:
+            raise Failure("no call has matched the fault")
+        self.world.faults.heal()
+
+    def do_when(self, event, *words):
+        def task():
+            yield lambda: event in self.world.events
+            yield from Steps(self.world).perform(words)
+        self.world.kernel.start(task())
+
+    def do_without(self, protection):
+        os.unlink(f"{DIR}/bin/VirtualMachine")
+        os.symlink(BUILD / "tests/sim/unsafe-agent",
+                   f"{DIR}/bin/VirtualMachine")
+        self.world.agent_environment = [f"SIM_WITHOUT={protection}"]

@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Pacemaker's tools and quickmig-pcmk.  The real ones run on a CIB file; only
+what they would ask a daemon is answered here.
+
+Each method returns the exit code, the errors and the output.
+"""
+from lxml import etree
+
+from .cib import run_tool, text_of
+from .kernel import SECOND
+
+NO_SUCH = 105, "No such device or address", ""
+
+
+def success(output=""):
+    return 0, "", output
+
+
+def option(argv, name, default=None):
+    return argv[argv.index(name) + 1] if name in argv else default
+
+
+class Tools:
+    def __init__(self, world):
+        self.world, self.cib = world, world.cib
+        self.controller = world.controller
+
+    def run(self, call):
+        return getattr(self, call.args[0].replace("-", "_"))(call, call.args)
+
+    def node(self, call):
+        return self.world.nodes[option(call.args, "--node", call.node.name)]
+
+    def crm_mon(self, call, argv):
+        return self.cib.read_with(argv)
+
+    def crm_simulate(self, call, argv):
+        return self.cib.read_with(argv, call.input)
+
+    def crm_diff(self, call, argv):
+        return run_tool.__wrapped__(argv, "", "", None)[:3]
+
+    def cibadmin(self, call, argv):
+        if "--query" not in argv:
+            return self.cib.edit_with(argv, call.input)
+        found = self.cib.root.xpath(option(argv, "--xpath", "/cib"))
+        return success("".join(map(text_of, found))) if found else NO_SUCH
+
+    def crm_attribute(self, call, argv):
+        if "--pattern" not in argv:
+            return self.cib.edit_with(argv)
+        self.cib.set_matching(self.node(call), option(argv, "--pattern"),
+                              option(argv, "--update"))
+        return success()
+
+    def crm_resource(self, call, argv):
+        if "--refresh" not in argv and "--cleanup" not in argv:
+            return self.cib.edit_with(argv)
+        operation = option(argv, "--operation", "")
+        for name, executor in self.controller.executors.items():
+            for history in list(self.cib.histories(executor.node)):
+                resource = history.get("id")
+                failed = history.xpath(
+                    "*[contains(@id, '_last_failure_') and @rc-code != 0 and "
+                    "starts-with(@operation, $name)]", name=operation)
+                if (option(argv, "--node", name) == name and
+                        option(argv, "--resource", resource) == resource):
+                    executor.clear_failures(resource, operation)
+                    if failed or "--refresh" in argv:
+                        executor.forget(resource)
+        return success()
+
+    def attrd_updater(self, call, argv):
+        node, name = self.node(call), option(argv, "--name")
+        if "--query" not in argv:
+            self.cib.set_attribute(node, name, option(argv, "--update"),
+                                   "--private" in argv)
+            return success()
+        result = etree.Element("pacemaker-result")
+        for (host, key), value in self.cib.attributes.items():
+            if key == name and ("--all" in argv or host == node.name):
+                etree.SubElement(result, "attribute", name=name, host=host,
+                                 value=value)
+        return success(text_of(result)) if len(result) else NO_SUCH
+
+    def corosync_quorumtool(self, call, argv):
+        members = self.world.corosync.members()
+        return success(f"\nExpected votes: {len(self.world.nodes)}\n"
+                       f"Total votes: {len(members)}\n"
+                       f"Quorum: {self.world.corosync.votes_needed()}\n" +
+                       "".join(f"{member} 1\n" for member in members))
+
+    def quickmig_pcmk(self, call, argv):
+        match argv[1:]:
+            case ["query"]:
+                return success(self.cib.text())
+            case ["query", section]:
+                return success(text_of(self.cib.root.find(f".//{section}")))
+            case ["dc-state"]:
+                return success("S_IDLE\n" if self.controller.idle()
+                               else "S_TRANSITION_ENGINE\n")
+            case ["fence-history", node]:
+                time = self.controller.fenced_at.get(node, 0)
+                return success(f"{int(time * SECOND)} 0\n")
+            case ["fence-devices", _]:
+                return success("fence\n")
+            case ["fail", node, resource]:
+                self.controller.executors[node].fail(resource)
+            case ["refresh", node, resource]:
+                self.controller.executors[node].forget(resource)
+            case ["delete", xpath] if xpath.startswith("/cib/status"):
+                self.cib.remove(self.cib.root.xpath(xpath)[:1])
+            case _:
+                return self.cib.edit_with(argv, call.input)
+        return success()

@@ -1,0 +1,10 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 900
+#
+# Each operation on the simulated cluster, with one call after another failing
+# or hanging.
+faults=20
+[[ ${QM_ALL:-no} == no ]] || faults=300
+exec "$(dirname "$0")/run" sweeps --sweep $faults

@@ -1,0 +1,8 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+#
+# Variations of logic, on the simulated cluster.
+cd "$(dirname "$0")" || exit
+mapfile -t names < <(basename -s .sim scenarios/*.sim | grep -vxE 'oracle|sweeps')
+exec ./run "${names[@]}"
