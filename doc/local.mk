@@ -72,6 +72,7 @@ dist_internals_DATA = \
 	doc/internals/lifecycle.md \
 	doc/internals/model.md \
 	doc/internals/protocol.md \
+	doc/internals/simulated-cluster.md \
 	$(NULL)
 
 decisionsdir = $(docdir)/internals/decisions
