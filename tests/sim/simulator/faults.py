@@ -37,8 +37,19 @@ def label(call):
 
 
 def modes(name):
-    """lose: the call takes effect, but its caller gets an error."""
-    return ["fail", "hang"] + ["lose"] * bool(CHANGES.search(name))
+    """lose: the call takes effect, but its caller gets an error.
+    outage: the whole file server hangs from this call on."""
+    return (["fail", "hang"] + ["lose"] * bool(CHANGES.search(name)) +
+            ["outage"] * ("/file." in name))
+
+
+def weight(name):
+    """How much a sample prefers the call: changes most, rereads least."""
+    if CHANGES.search(name):
+        return 100
+    if re.search(r"file\.(write|sync|rename|lock)", name):
+        return 3
+    return (1 if "/file." in name else 10) / int(name.rpartition("/")[2])
 
 
 def error_for(call):
@@ -53,7 +64,7 @@ class Faults:
         self.rules = []                 # mode, pattern
         self.counts = collections.Counter()
         self.seen = []
-        self.injected = 0
+        self.injected = self.outage_until = 0
 
     def watch(self):
         self.counts.clear()
@@ -67,6 +78,7 @@ class Faults:
 
     def heal(self):
         self.rules.clear()
+        self.outage_until = 0
         self.world.kernel.page.report_files = 0
 
     def mode_for(self, call):
@@ -85,10 +97,15 @@ class Faults:
                 return mode
         return None
 
-    def hang(self, call):
+    def delay(self, call, mode):
         """A file server completes the call in the end; a daemon does not."""
+        now = self.world.kernel.now
+        if mode == "outage":
+            self.outage_until = now + FILE_HANG
         if call.name.startswith("file."):
-            yield lambda: not self.rules, FILE_HANG
-        else:
+            seconds = FILE_HANG if mode == "hang" else self.outage_until - now
+            if seconds > 0:
+                yield lambda: not self.rules, seconds
+        elif mode == "hang":
             yield lambda: not self.rules
             raise error_for(call)

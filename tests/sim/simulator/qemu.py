@@ -212,4 +212,4 @@ class Qemu:
             to.host.notify(to, SUSPENDED)
             yield 0.002
             self.end(MIGRATED)
-            yield 0.002
+            yield 0.2                   # libvirt polls for the end of QEMU

@@ -12,6 +12,7 @@ from .steps import Steps
 from .world import World
 
 WORKER_GIVES_UP = 30            # seconds for which it waits for its source
+DAEMON_RETRIES = 20             # a postponed stop, within so many seconds
 
 
 @dataclasses.dataclass
@@ -79,6 +80,8 @@ class Trial:
         yield from steps.settle()
         world.faults.heal()
         yield from steps.settle()
+        if "-stop-postponed-" in world.cib.text():
+            yield from self.resume_stop()
         self.check_promises(step.sweep)
         if not succeeded or oracle.outcome(world) != self.goal:
             yield from self.retry(step.words if is_command else None)
@@ -86,11 +89,22 @@ class Trial:
         self.check_promises(step.sweep)
         oracle.check_no_leftovers(world)
 
+    def crm_resource(self, option):
+        node = next(n.name for n in self.world.nodes.values() if n.up)
+        yield from self.steps.perform([f"{node}:", "crm_resource", option])
+        yield from self.steps.settle()
+
+    def resume_stop(self):
+        """As doc/guides/file-server-outages.md describes it."""
+        if self.world.cib.root.xpath("//primitive[@type='Node']"):
+            yield DAEMON_RETRIES
+            yield from self.steps.settle()
+        else:
+            yield from self.crm_resource("--refresh")
+
     def retry(self, command):
         steps = self.steps
-        node = next(n.name for n in self.world.nodes.values() if n.up)
-        yield from steps.command(node, "crm_resource", "--cleanup")
-        yield from steps.settle()
+        yield from self.crm_resource("--cleanup")
         if command:
             yield from steps.perform(command)
             if steps.code != 0:

@@ -122,8 +122,7 @@ class World:
             return
         mode = not call.name.startswith("sim.") and self.faults.mode_for(call)
         try:
-            if mode == "hang":
-                yield from self.faults.hang(call)
+            yield from self.faults.delay(call, mode)
             if mode == "fail":
                 raise error_for(call)
             reply = self.dispatch(call)
