@@ -298,5 +298,5 @@ read_only_directory
 full_directory
 with_all short_timeout
 record_lost_while_running
-typo_in_the_cluster
+with_all typo_in_the_cluster
 say "ok"

@@ -255,7 +255,7 @@ ends_with_reader
 watch_no_more
 stops_and_starts
 reboots
-refuses
+with_all refuses
 names_silent_nodes
 with_all storage_elsewhere
 with_all costs_little

@@ -121,7 +121,7 @@ step_fallback() {
     say "without a connection mode=auto uses the vault, and mode=direct refuses"
     set_parameter vm1 migration_uri 'qemu+tcp://%n/system'
     move vm1 vault
-    with_all refused vm1 'cannot connect to qemu+tcp://' --mode direct
+    refused vm1 'cannot connect to qemu+tcp://' --mode direct
     set_parameter vm1 migration_uri "$MIGRATION_URI"
 }
 
@@ -374,8 +374,8 @@ step_doctor() {
 }
 
 STEPS=("$@")
-[[ $# -gt 0 ]] || STEPS=(move fallback)
-more=(no_network cancel paused doctor
+[[ $# -gt 0 ]] || STEPS=(move)
+more=(fallback no_network cancel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
     source_fails encrypted)
 [[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")

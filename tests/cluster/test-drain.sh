@@ -155,15 +155,19 @@ cluster_idle
 vm_same_boot d1
 on n1 quickmig start d2 >/dev/null
 
-say "--- undrain --stay"
-lab_wait_until 90 all_willing || die "a node refuses a VM"
-on n3 quickmig drain n2 --yes 2>&1 | tee "$QM_LAB_DIR/out"
-on n1 quickmig undrain n2 --stay
-cluster_idle
-expect_halves n1 n3
-out=$(on n1 quickmig undrain n2 --json)
-jq -e '.moved == 0' <<<"$out" >/dev/null || die "the note was kept: $out"
-expect_halves n1 n3
+undrain_stay() {
+    local out
+    say "--- undrain --stay"
+    lab_wait_until 90 all_willing || die "a node refuses a VM"
+    on n3 quickmig drain n2 --yes 2>&1 | tee "$QM_LAB_DIR/out"
+    on n1 quickmig undrain n2 --stay
+    cluster_idle
+    expect_halves n1 n3
+    out=$(on n1 quickmig undrain n2 --json)
+    jq -e '.moved == 0' <<<"$out" >/dev/null || die "the note was kept: $out"
+    expect_halves n1 n3
+}
+with_all undrain_stay
 
 evens_out() {
     local out vm memory

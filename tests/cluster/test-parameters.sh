@@ -208,8 +208,8 @@ step_old_node() {
     expect 0 '' set web downtime_limit=
 }
 
-steps=(after_protect set invalid)
-! wants_all after_probe rule later_vault small_vault old_node failover ||
+steps=(after_protect set)
+! wants_all after_probe rule later_vault invalid small_vault old_node failover ||
     steps=(after_protect set after_probe rule later_vault invalid small_vault old_node failover)
 [[ $# -eq 0 ]] || steps=("$@")
 cluster_up 3

@@ -99,7 +99,7 @@ vm_create vm2 lun -- --ip 10.77.0.102
 vm_start vm1
 vm_start vm2
 stopped_is_saved
-stopped_is_shut_down
+with_all stopped_is_shut_down
 with_all all_off
 with_all deleted_while_running
 say "ok"
