@@ -8,7 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include "domain/sources.h"
-#include "vault/source-note.h"
+#include "vault/vm-disks.h"
 #include "vault_fixture.h"
 
 #define GATE      "/run/quickmig/gate/x-vda.sock"
@@ -294,6 +294,41 @@ the_remedy_can_be_typed(void **state)
     assert_string_equal(odd, "virsh blockcommit 'a b' vda --active --pivot");
 }
 
+static void
+layers_are(const qm_source_note *note, qm_disk_scope scope,
+           const char *expected)
+{
+    g_autoptr(GString) names = g_string_new(NULL);
+    g_autoptr(GPtrArray) layers = NULL;
+
+    CHECK_OK(qm__vm_disks(STARTED, note, scope, &layers, &err));
+    for (guint i = 0; i < layers->len; i++) {
+        const qm_disk *l = layers->pdata[i];
+
+        g_string_append_printf(names, "%s:%u=%s ", l->target, l->depth,
+                               l->path != NULL ? l->path : l->kind);
+    }
+    assert_string_equal(names->str, expected);
+}
+
+static void
+a_boot_has_overlays_but_no_hot_plugged_disks(void **state)
+{
+    g_autoptr(qm_source_note) note = qm__source_note_new();
+    GPtrArray *plugged;
+
+    CHECK_OK(qm__sources_read(
+        HEAD "<disk><source file='/hot'/><target dev='vdc'/></disk>" TAIL,
+        &plugged, &err));
+    g_ptr_array_extend_and_steal(note->added, plugged);
+    g_ptr_array_extend_and_steal(note->disks, changed(STARTED, OVERLAY));
+    layers_are(NULL, QM_DISKS_BOOT, "vda:0=nbd vdb:0=/s/data.img ");
+    layers_are(note, QM_DISKS_BOOT,
+               "vdb:0=/s/data.img vda:0=/img/web.s1 vda:1=nbd ");
+    layers_are(note, QM_DISKS_PLUGGED,
+               "vdb:0=/s/data.img vda:0=/img/web.s1 vda:1=nbd vdc:0=/hot ");
+}
+
 #define TEST(name)                                                             \
     cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
 
@@ -309,6 +344,7 @@ main(void)
         cmocka_unit_test(what_was_attached_is_told),
         cmocka_unit_test(a_copy_is_no_snapshot),
         cmocka_unit_test(it_is_started_as_it_was),
+        cmocka_unit_test(a_boot_has_overlays_but_no_hot_plugged_disks),
         TEST(a_note_comes_back),
         cmocka_unit_test(others_are_refused),
         cmocka_unit_test(the_remedy_can_be_typed),

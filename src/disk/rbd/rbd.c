@@ -9,6 +9,7 @@
 #include "domain/rbd/rbd-source.h"
 #include "rbd.h"
 #include "disk/recent-writes.h"
+#include "base/refuse.h"
 
 bool
 qm__rbd_is_fenceable(const qm_disk *layer)
@@ -125,12 +126,11 @@ check_fencing(const qm_disk *layer, const qm_disk_host *host,
     (void) qm__rbd_count_blocklist(image, host->deadline, ret_blocked, NULL);
     if (owner->node == NULL || has_owner_client(clients, owner))
         return true;
-    if (qm__rbd_may_blocklist(image, host->deadline, error))
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s has not recorded its QEMU's Ceph client; it may run "
-                    "an earlier release, or lack librbd1",
-                    owner->node);
-    return false;
+    return qm__rbd_may_blocklist(image, host->deadline, error) &&
+           qm__refuse(error,
+                      "%s has not recorded its QEMU's Ceph client; it may run "
+                      "an earlier release, or lack librbd1",
+                      owner->node);
 }
 
 const qm_disk_ops qm__disk_rbd_ops = {

@@ -21,20 +21,7 @@
 #include "engine/integrity/shared-paths.h"
 #include "vault/vault-storage.h"
 #include "engine/migrate/transport.h"
-
-static bool refuse(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
-
-static bool
-refuse(GError **error, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    g_propagate_error(
-        error, g_error_new_valist(QM_ERROR, QM_ERROR_REFUSED, format, args));
-    va_end(args);
-    return false;
-}
+#include "base/refuse.h"
 
 /* Does @sources have this disk on the same storage? */
 static bool
@@ -102,10 +89,11 @@ check_room(const qm_engine *e, const qm_domxml *dom, GError **error)
     return !qm__params_need_image(&e->params) ||
            dom->memory <= e->dom->memory || qm__vault_path(e->url) != NULL ||
            capacity >= qm__room_to_save(dom->memory) ||
-           refuse(error,
-                  "the vault has space for %s of saved state, and this memory "
-                  "needs %s: enlarge the vault first",
-                  has, needs);
+           qm__refuse(
+               error,
+               "the vault has space for %s of saved state, and this memory "
+               "needs %s: enlarge the vault first",
+               has, needs);
 }
 
 /* @ret_new: the edit names storage that the vault's XML does not. */
@@ -126,22 +114,23 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
         *ret_new = true;
         if (qm__disks_find(stored, s->target) != NULL &&
             (running || e->sources->disks->len > 0))
-            return refuse(
+            return qm__refuse(
                 error,
                 "disk %s is in use: change its storage with quickmig "
                 "move-disk, or with quickmig edit while the VM is off",
                 s->target);
         if (!g_str_has_prefix(s->source, "/dev/") &&
             qm__place_of(s, qm__vault_path(e->url), e->xml) == QM_SOURCE_HOST)
-            return refuse(error, "disk %s (%s) is not on shared storage",
-                          s->target, s->source);
+            return qm__refuse(error, "disk %s (%s) is not on shared storage",
+                              s->target, s->source);
     }
     for (guint i = 0; i < e->sources->disks->len; i++) {
         const qm_disk *s = e->sources->disks->pdata[i];
 
         if (qm__disks_find(disks, s->target) == NULL)
-            return refuse(error, "disk %s has a snapshot, %s: merge it first",
-                          s->target, s->source);
+            return qm__refuse(error,
+                              "disk %s has a snapshot, %s: merge it first",
+                              s->target, s->source);
     }
     return true;
 }
@@ -166,10 +155,10 @@ check_added_luns(qm_engine *e, const qm_domxml *dom, const char *live,
             !qm__direct_follow(e, live, true, error))
             return false;
         if (!is_same_lun(disk, qm__gated_disk(e->dom, disk->target)))
-            return refuse(error,
-                          "disk %s is an iSCSI LUN: add or change it with "
-                          "quickmig attach and detach",
-                          disk->target);
+            return qm__refuse(error,
+                              "disk %s is an iSCSI LUN: add or change it with "
+                              "quickmig attach and detach",
+                              disk->target);
     }
     return true;
 }
@@ -183,10 +172,11 @@ check_removed_luns(const qm_engine *e, const qm_domxml *dom, const char *live,
         g_autofree char *plugged = qm__disk_text(live, disk->target);
 
         if (qm__gated_disk(dom, disk->target) == NULL && plugged != NULL)
-            return refuse(error,
-                          "the guest still has disk %s, an iSCSI LUN: remove "
-                          "it with quickmig detach",
-                          disk->target);
+            return qm__refuse(
+                error,
+                "the guest still has disk %s, an iSCSI LUN: remove "
+                "it with quickmig detach",
+                disk->target);
     }
     return true;
 }
@@ -202,7 +192,8 @@ qm__edit_check(qm_engine *e, const char *xml, const char *live, GError **error)
     if (!qm__domxml_parse(xml, &dom, error))
         return false;
     if (strcmp(dom->name, e->dom->name) != 0)
-        return refuse(error, "rename it with quickmig edit while it is off");
+        return qm__refuse(error,
+                          "rename it with quickmig edit while it is off");
     return check_room(e, dom, error) &&
            qm__vm_machine_type(e->vm, xml, qm__engine_call(e, e->t.end),
                                &machine, error) &&

@@ -14,6 +14,7 @@
 #include "watermark.h"
 #include "vault/vm-disks.h"
 #include "engine/engine-private.h"
+#include "base/key-file.h"
 
 #define ATTRIBUTE  "quickmig-watermark-"
 #define ATTRD_TIME (5 * QM_S)
@@ -122,7 +123,7 @@ publish(qm_engine *e, const char *text, bool outlive_node)
 void
 qm__watermark_raise(qm_engine *e)
 {
-    g_autofree char *path = file_path(e), *dir = g_path_get_dirname(path);
+    g_autofree char *path = file_path(e);
     g_autofree char *text = NULL, *old = read_file(e);
     watermark now = of_record(&e->record), before = {{0}};
     g_autoptr(GError) why = NULL;
@@ -134,9 +135,7 @@ qm__watermark_raise(qm_engine *e)
     text = g_strdup_printf("%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%" PRIu64,
                            now.field[IMAGE_ID], now.field[GENERATION],
                            now.field[SEQUENCE], disks_checksum(e));
-    (void) g_mkdir_with_parents(dir, 0700); /* the write reports a failure */
-    if (!g_file_set_contents_full(path, text, -1,
-                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+    if (!qm__store_text(path, text, &why))
         qm__engine_report(e, "watermark", "%s", why->message);
     /* A running VM gets a new one wherever it goes when this node leaves. */
     publish(e, text, e->record.state != QM_STATE_RUNNING);

@@ -14,6 +14,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "worker.h"
+#include "base/key-file.h"
 
 #define NAME          "worker"
 #define GO            "go"
@@ -62,17 +63,13 @@ qm__worker_register(const uint8_t *uuid, const char *target, const char *secret,
     g_autofree char *text =
         g_strdup_printf("%d %" G_GUINT64_FORMAT " %s\n", (int) getpid(),
                         start_time(getpid()), what);
-    g_autoptr(GError) why = NULL;
 
     (void) unlink(go); /* of a worker that was killed */
-    if (g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT,
-                                 0600, &why)) {
-        qm__worker_alive(uuid);
-        QM_CRASH_POINT("registered");
-        return true;
-    }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s", why->message);
-    return false;
+    if (!qm__store_text(path, text, error))
+        return false;
+    qm__worker_alive(uuid);
+    QM_CRASH_POINT("registered");
+    return true;
 }
 
 /* The file's time is that of the monotonic clock: nobody sets that one. */

@@ -5,7 +5,7 @@
 #include "ops/op.h"
 #include "domain/domxml-text.h"
 #include "virtual-domain.h"
-#include "base/xml-walk.h"
+#include "domain/objects.h"
 
 void
 qm__vd_free(qm_vd *vd)
@@ -22,16 +22,12 @@ char *
 qm__vd_name_of(const char *config)
 {
     g_autofree char *data = NULL, *xml = NULL;
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *name;
     gsize length;
 
     if (!g_file_get_contents(config, &data, &length, NULL) ||
-        !qm__domxml_decode(data, length, &xml, NULL) ||
-        !qm__walk_parse(xml, config, &doc, NULL))
+        !qm__domxml_decode(data, length, &xml, NULL))
         return NULL;
-    name = qm__walk_child(xmlDocGetRootElement(doc), "name");
-    return qm__walk_content(name);
+    return qm__object_name(xml);
 }
 
 /* "/etc/libvirt/qemu/web.xml": web, as people have it. */
