@@ -84,6 +84,8 @@ read_statuses(const qm_op_context *ctx, cli_patient *p)
 
     qm__snapshot_add_reports(ctx, &snapshot);
     p->statuses = qm__vm_statuses_read(ctx, &snapshot, p->looks);
+    snapshot.cib = NULL;
+    snapshot.monitor = NULL;
     qm__snapshot_clear(&snapshot);
 }
 
