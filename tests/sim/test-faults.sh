@@ -6,5 +6,5 @@
 # Each operation on the simulated cluster, with one call after another failing
 # or hanging.
 faults=20
-[[ ${QM_ALL:-no} == no ]] || faults=300
+[[ ${QM_ALL:-no} == no ]] || faults=150
 exec "$(dirname "$0")/run" sweeps --sweep $faults

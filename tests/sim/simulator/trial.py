@@ -12,7 +12,7 @@ from .steps import Steps
 from .world import World
 
 WORKER_GIVES_UP = 30            # seconds for which it waits for its source
-DAEMON_RETRIES = 20             # a postponed stop, within so many seconds
+DAEMON_RETRIES = 20             # a stop or start, within so many seconds
 
 
 @dataclasses.dataclass
@@ -80,8 +80,10 @@ class Trial:
         yield from steps.settle()
         world.faults.heal()
         yield from steps.settle()
-        if "-stop-postponed-" in world.cib.text():
-            yield from self.resume_stop()
+        if "-stop-postponed-" in world.cib.text() or (
+                self.fault[0] == "outage" and
+                any(event.startswith("start of") for event in world.events)):
+            yield from self.after_outage()
         self.check_promises(step.sweep)
         if not succeeded or oracle.outcome(world) != self.goal:
             yield from self.retry(step.words if is_command else None)
@@ -94,7 +96,7 @@ class Trial:
         yield from self.steps.perform([f"{node}:", "crm_resource", option])
         yield from self.steps.settle()
 
-    def resume_stop(self):
+    def after_outage(self):
         """As doc/guides/file-server-outages.md describes it."""
         if self.world.cib.root.xpath("//primitive[@type='Node']"):
             yield DAEMON_RETRIES
@@ -119,7 +121,8 @@ class Trial:
                     for name, (node, managed) in outcome.items()}
         outcome = oracle.outcome(self.world)
         if view(outcome) != view(self.goal):
-            raise Failure(f"{when}: the VMs are {outcome}, not {self.goal}")
+            raise Failure(f"{when}: the VMs are {outcome}, not {self.goal}"
+                          f"; {' '.join(self.steps.output.split())}")
 
     def check_promises(self, promises):
         events = self.world.events
