@@ -228,7 +228,9 @@ save_or_shut_down(qm_engine *e, GError **error)
         if (save_patiently(e, &why)) {
             if (queues)
                 qm__disks_bar(e);
-            return true;
+            /* A save succeeds even if it could not end QEMU. */
+            return qm__vm_started(qm__engine_uuid(e)) == 0 ||
+                   qm__engine_clear(e, e->t.end, error);
         }
         if (g_error_matches(why, QM_ERROR, QM_ERROR_LOST) &&
             e->record.state != QM_STATE_RUNNING) {
