@@ -383,6 +383,17 @@ commit(migration *m, int64_t began, GError **error)
     return true;
 }
 
+/* A history entry that timed out is no error, but the commit would wait behind
+ * it, when the guest has already left. */
+static bool
+vault_responds(qm_engine *e, GError **error)
+{
+    qm_record record;
+
+    qm__vault_set_deadline(e->vault, qm__engine_storage(e));
+    return qm_vault_read_record(e->vault, &record, error);
+}
+
 static bool
 transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 {
@@ -391,7 +402,7 @@ transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
     int64_t began = qm__now();
     bool ok;
 
-    if (!qm__sources_shelve_snapshots(e, error) ||
+    if (!vault_responds(e, error) || !qm__sources_shelve_snapshots(e, error) ||
         !qm__switchover_begin(e, QM_ROLE_SOURCE, e->record.image_id, error) ||
         !qm__transport_limit_pause(e, deadline, error) ||
         !qm__transport_steer(e, false, deadline, error) ||
