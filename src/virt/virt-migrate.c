@@ -18,7 +18,8 @@
 #include "virt-migrate.h"
 #include "vm-internal.h"
 
-#define ABORT_AT_MOST (2 * QM_S)
+#define ABORT_AT_MOST  (2 * QM_S)
+#define LISTEN_AT_MOST (5 * QM_S)
 
 struct qm_virt_migration {
     uint8_t uuid[QM_UUID_LEN];
@@ -27,11 +28,11 @@ struct qm_virt_migration {
     virTypedParameterPtr params;
     int n_params;
     unsigned flags;
-    int events_here, events_there; /* -1: not registered */
-    int statm;                     /* of the source's QEMU; -1: not known */
-    qm_migrate_state returned;     /* by the last wait */
-    gint lost;                     /* atomic */
-    GMutex mutex;                  /* for what follows */
+    _Atomic int events_here, events_there; /* -1: not registered */
+    int statm;                 /* of the source's QEMU; -1: not known */
+    qm_migrate_state returned; /* by the last wait */
+    gint lost;                 /* atomic */
+    GMutex mutex;              /* for what follows */
     GCond changed;
     qm_migrate_state state;
     GError *error;
@@ -95,6 +96,32 @@ listen_to(qm_virt_migration *m, virConnectPtr conn, virDomainPtr domain)
     return id;
 }
 
+static bool
+listen_here(void *data, GError **error)
+{
+    qm_virt_migration *m = data;
+
+    m->events_here = listen_to(m, virDomainGetConnect(m->domain), m->domain);
+    return true;
+}
+
+static bool
+listen_there(void *data, GError **error)
+{
+    qm_virt_migration *m = data;
+
+    m->events_there = listen_to(m, m->there, NULL);
+    return true;
+}
+
+/* A callback that is registered late may stay until the process ends. */
+static void
+start_listening(qm_virt_migration *m, qm_bounded_fn where)
+{
+    (void) qm__bounded("registering for events", where, m, clear,
+                       qm__deadline_in(LISTEN_AT_MOST), NULL);
+}
+
 qm_virt_migration *
 qm__virt_migration_expect(virConnectPtr here, const uint8_t *uuid)
 {
@@ -105,8 +132,8 @@ qm__virt_migration_expect(virConnectPtr here, const uint8_t *uuid)
     memcpy(m->uuid, uuid, sizeof m->uuid);
     (void) virConnectRef(here); /* it is valid */
     m->there = here;
-    m->statm = m->events_here = -1;
-    m->events_there = listen_to(m, here, NULL);
+    m->statm = m->events_here = m->events_there = -1;
+    start_listening(m, listen_there);
     return m;
 }
 
@@ -223,7 +250,7 @@ qm__virt_migrate(virDomainPtr domain, virConnectPtr there,
         return qm__virt_failed("migrating the VM", error);
     if (options->source_here)
         m->statm = open_statm(uuid);
-    m->events_here = listen_to(m, virDomainGetConnect(domain), domain);
+    start_listening(m, listen_here);
     if (!qm__vm_thread("migration", run, g_atomic_rc_box_acquire(m), error)) {
         release(m);
         return false;

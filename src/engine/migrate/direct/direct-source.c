@@ -41,6 +41,7 @@ struct qm_link {
     qm_migrate_options options;
     char *address, *xml_there; /* for options */
     qm_virt_migration *call;
+    int64_t end; /* of the action */
 };
 
 /* --- the connections ----------------------------------------------------- */
@@ -88,6 +89,7 @@ qm__link_free(qm_link *link)
 
     if (link == NULL)
         return;
+    until = MIN(until, link->end);
     while (link->call != NULL && !state.done && !qm__passed(until))
         qm__virt_migration_wait(link->call, until, &state);
     (void) qm__bounded("closing", close_link, link, clear_link,
@@ -122,6 +124,7 @@ open_link(qm_engine *e, const qm_node *target, GError **error)
     int64_t deadline = MIN(qm__deadline_in(CONNECT_AT_MOST), e->t.work);
     qm_link *link = g_atomic_rc_box_new0(qm_link);
 
+    link->end = e->t.end;
     memcpy(link->uuid, qm__engine_uuid(e), QM_UUID_LEN);
     if (qm__virt_connect(uri, false, deadline, &link->there, error) &&
         qm__virt_connect(e->params.hypervisor, false,
