@@ -403,7 +403,7 @@ qm__peer_next(qm_peer *p, qm_message *ret_message)
 
     g_mutex_lock(&p->mutex);
     m = g_queue_pop_head(&p->in);
-    if (m == NULL && !p->lost)
+    if (m == NULL)
         silence(p->in_fd);
     g_mutex_unlock(&p->mutex);
     if (m == NULL)

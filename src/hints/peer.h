@@ -22,7 +22,7 @@ qm__peer_open(bool daemon, int64_t deadline, qm_peer **ret, GError **error);
 void qm__peer_close(qm_peer *peer);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_peer, qm__peer_close)
 
-/* Readable when a message waits (or the seat is lost). */
+/* Readable when a message waits, and once when the seat is lost. */
 int qm__peer_fd(const qm_peer *peer);
 /* Takes the next message; own ones come back, too, after everybody's order.
  * false: none.  Messages that are not understood are left out. */
