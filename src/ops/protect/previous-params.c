@@ -113,8 +113,10 @@ read_params(const qm_vm_config *p, const qm_cib_rsc *resource)
 
     QM_EACH (a, resource->params)
         if (a->priority != QM_CONDITIONAL && !a->referenced &&
-            !is_given(p, a->name))
-            g_strv_builder_add_many(all, a->name, a->value, NULL);
+            !is_given(p, a->name)) {
+            g_strv_builder_add(all, a->name);
+            g_strv_builder_add(all, a->value);
+        }
     return g_strv_builder_end(all);
 }
 
