@@ -132,7 +132,9 @@ qm__virt_migration_expect(virConnectPtr here, const uint8_t *uuid)
     memcpy(m->uuid, uuid, sizeof m->uuid);
     (void) virConnectRef(here); /* it is valid */
     m->there = here;
-    m->statm = m->events_here = m->events_there = -1;
+    m->statm = -1;
+    m->events_here = -1;
+    m->events_there = -1;
     start_listening(m, listen_there);
     return m;
 }
