@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
 # timeout: 900
-# all: it has findings that are not resolved yet
 #
 # Static analysis; with --all, that of "make check-security".
 # shellcheck source=tests/lab/checks.sh
