@@ -171,6 +171,8 @@ state_follows_the_vm(void **state)
     qm_record r;
     g_autoptr(qm_vault) v = fixture_acquire(f, &r);
 
+    if (geteuid() != 0)
+        skip(); /* labels are trusted.* attributes */
     qm__fw_items(&files, items);
     assert_null(items[1].path);
     fetch(v, &items[0], 0, 0, false); /* nothing anywhere */
