@@ -7,6 +7,7 @@ dist_man_MANS = \
 	doc/ocf_quickmig_Node.7 \
 	doc/ocf_quickmig_VirtualMachine.7 \
 	doc/quickmig-gate.8 \
+	doc/quickmig-json.7 \
 	doc/quickmig-vault.5 \
 	doc/quickmig.8 \
 	doc/quickmigd.8 \

@@ -18,6 +18,39 @@
 static const cli_option help_option =
     CLI_OPTION("help", 'h', NONE, help, NULL, "print this help");
 
+/* The sections of --help, with the first word of each command.  A command
+ * that none of them names is listed last. */
+static const struct {
+    const char *title, *words;
+} tasks[] = {
+    {"Everyday commands",
+     "status protect move start stop shutdown reboot poweroff console"},
+    {"Checks and diagnosis", "doctor verify history jobs hosts plan capacity"},
+    {"A VM's settings", "show set edit uri"},
+    {"Disks and data",
+     "snapshot backup restore clone attach detach resize move-disk release"},
+    {"Maintenance", "drain undrain balance cancel cluster"},
+    {"Adding and removing VMs", "discover import send unprotect remove"},
+    {"Vaults and saved memory", "pool vault discard"},
+};
+
+/* What virsh, crm and pcs call our commands. */
+static const struct {
+    const char *word, *command;
+} synonyms[] = {
+    {"add", "protect"},       {"check", "doctor"},
+    {"delete", "remove"},     {"destroy", "poweroff"},
+    {"dominfo", "show"},      {"dumpxml", "vault show VM --xml"},
+    {"evacuate", "drain"},    {"help", "--help"},
+    {"info", "show"},         {"list", "status"},
+    {"log", "history"},       {"ls", "status"},
+    {"migrate", "move"},      {"nodes", "hosts"},
+    {"restart", "reboot"},    {"resume", "start"},
+    {"rm", "remove"},         {"save", "stop"},
+    {"standby", "drain"},     {"unstandby", "undrain"},
+    {"version", "--version"},
+};
+
 void
 cli_options_free(cli_options *options)
 {
@@ -95,12 +128,47 @@ subcommands(const cli_command *commands, size_t n_commands, const char *word)
     return list->len > 0 ? g_string_free(g_steal_pointer(&list), FALSE) : NULL;
 }
 
+/* Is one letter wrong, missing or extra, or are two swapped? */
+static bool
+is_typo(const char *a, const char *b)
+{
+    for (; *a != '\0' && *a == *b; a++)
+        b++;
+    if (*a == '\0' || *b == '\0')
+        return strlen(a) + strlen(b) == 1;
+    return strcmp(a + 1, b + 1) == 0 || strcmp(a + 1, b) == 0 ||
+           strcmp(a, b + 1) == 0 ||
+           (a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0);
+}
+
+static char *
+first_word(const cli_command *command)
+{
+    return g_strndup(command->name, strcspn(command->name, " "));
+}
+
+/* What may be meant by @word; NULL: nothing is close. */
+static char *
+suggest(const cli_command *commands, size_t n_commands, const char *word)
+{
+    for (size_t i = 0; i < G_N_ELEMENTS(synonyms); i++)
+        if (strcmp(synonyms[i].word, word) == 0)
+            return g_strdup(synonyms[i].command);
+    for (size_t i = 0; i < n_commands; i++) {
+        g_autofree char *first = first_word(&commands[i]);
+
+        if (is_typo(word, first))
+            return g_steal_pointer(&first);
+    }
+    return NULL;
+}
+
 bool
 cli_find_command(const cli_command *commands, size_t n_commands, char **argv,
                  const cli_command **ret_command, unsigned *ret_words,
                  GError **error)
 {
-    g_autofree char *subs = NULL;
+    g_autofree char *subs = NULL, *meant = NULL;
 
     for (size_t i = 0; i < n_commands; i++) {
         unsigned words = match_words(commands[i].name, argv);
@@ -119,8 +187,12 @@ cli_find_command(const cli_command *commands, size_t n_commands, char **argv,
     if (subs != NULL && argv[1] == NULL)
         return usage(error, "%s: one of %s is missing", argv[0], subs);
     if (subs != NULL)
-        return usage(error, "unknown command %s %s; %s knows %s", argv[0],
+        return usage(error, "unknown command %s %s; %s takes %s", argv[0],
                      argv[1], argv[0], subs);
+    meant = suggest(commands, n_commands, argv[0]);
+    if (meant != NULL)
+        return usage(error, "unknown command %s; did you mean quickmig %s?",
+                     argv[0], meant);
     return usage(error, "unknown command %s; see quickmig --help", argv[0]);
 }
 
@@ -261,22 +333,55 @@ cli_help_command(const cli_command *command, GString *out)
     help_options(command->options, out);
 }
 
+/* Moves the commands that begin with @word (NULL: all) from @rest to @t. */
+static void
+help_commands(GPtrArray *rest, const char *word, cli_table *t)
+{
+    for (guint i = 0; i < rest->len;) {
+        const cli_command *c = rest->pdata[i];
+        g_autofree char *first = first_word(c), *left = NULL;
+
+        if (word != NULL && strcmp(word, first) != 0) {
+            i++;
+            continue;
+        }
+        left = g_strdup_printf("  %s %s", c->name, c->args);
+        cli_table_row(t, left, c->summary, NULL);
+        g_ptr_array_remove_index(rest, i);
+    }
+}
+
+/* @words NULL: all of @rest. */
+static void
+help_section(GPtrArray *rest, const char *title, const char *words,
+             GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_auto(GStrv) list = g_strsplit(words != NULL ? words : "", " ", -1);
+    guint before = rest->len;
+
+    for (char **word = list; *word != NULL; word++)
+        help_commands(rest, *word, t);
+    if (words == NULL)
+        help_commands(rest, NULL, t);
+    if (rest->len < before)
+        g_string_append_printf(out, "\n%s:\n", title);
+    cli_table_print(t, out);
+}
+
 void
 cli_help(const cli_command *commands, size_t n_commands, GString *out)
 {
-    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_autoptr(GPtrArray) rest = g_ptr_array_new();
 
     g_string_append(out, "Usage: quickmig COMMAND [ARGUMENT]... [OPTION]...\n"
                          "\n"
-                         "Manages highly available virtual machines.\n"
-                         "\nCommands:\n");
-    for (size_t i = 0; i < n_commands; i++) {
-        g_autofree char *left =
-            g_strdup_printf("  %s %s", commands[i].name, commands[i].args);
-
-        cli_table_row(t, left, commands[i].summary, NULL);
-    }
-    cli_table_print(t, out);
+                         "Manages highly available virtual machines.\n");
+    for (size_t i = 0; i < n_commands; i++)
+        g_ptr_array_add(rest, (gpointer) &commands[i]);
+    for (size_t i = 0; i < G_N_ELEMENTS(tasks); i++)
+        help_section(rest, tasks[i].title, tasks[i].words, out);
+    help_section(rest, "Other commands", NULL, out);
     g_string_append(
         out, "\nVM is a resource, a VM's name or a vault's address:\n"
              "  iscsi://[user@]host[:port]/iqn/lun[?secret=NAME],\n"
@@ -286,5 +391,5 @@ cli_help(const cli_command *commands, size_t n_commands, GString *out)
              "  -h, --help     print this help; quickmig COMMAND --help for a "
              "command's\n"
              "      --version  print the version\n"
-             "\nSee quickmig(8).\n");
+             "\nSee quickmig(8), and quickmig-json(7) for --json.\n");
 }

@@ -68,9 +68,11 @@ quickmig=$QM_BUILD/src/cli/quickmig
 [[ -x $quickmig ]] || fail "not built: $quickmig"
 page "$QM_SRC/doc/quickmig.8" >"$work/quickmig"
 "$quickmig" --help |
-    sed -n '/^Commands:/,/^$/s/^  \([a-z].*[^ ]\)   *[A-Z].*/\1/p' |
+    sed -n '1,/^VM is/s/^  \([a-z].*[^ ]\)   *[A-Z].*/\1/p' |
     sort >"$work/commands.help"
 [[ $(wc -l <"$work/commands.help") -ge 6 ]] || fail "no commands in --help"
+[[ $("$quickmig" --help) != *"Other commands:"* ]] ||
+    fail "a command is missing from tasks[] in src/cli/options.c"
 section COMMANDS <"$work/quickmig" | tags |
     sed 's/  *[A-Z][a-z].*//' | sed 's/\.\.\..*/.../' | grep -v '^$' |
     sort >"$work/commands.man"
@@ -95,9 +97,9 @@ for code in 0 1 2 3 4 5 6; do
     grep -q "^       $code" <<<"$(section "EXIT STATUS" <"$work/quickmig")" ||
         fail "quickmig.8: no exit code $code"
 done
-section JSON <"$work/quickmig" >"$work/json"
+page "$QM_SRC/doc/quickmig-json.7" | section ERRORS >"$work/json"
 while read -r code; do
-    grep -qw -- "$code" "$work/json" || fail "quickmig.8: no error code $code"
+    grep -qw -- "$code" "$work/json" || fail "quickmig-json.7: no error code $code"
 done < <(sed -n 's/.*\[QM_ERROR_.*\] = "\(.*\)",/\1/p' "$QM_SRC/src/base/error.c")
 
 # --- quickmig-gate: options

@@ -76,7 +76,12 @@ static void
 refuses_unknown_commands(void **state)
 {
     static const char *const bad[][2] = {
-        {"statu", "unknown command statu"},
+        {"statu", "unknown command statu; did you mean quickmig status?"},
+        {"list", "did you mean quickmig status?"},
+        {"migrate web", "did you mean quickmig move?"},
+        {"mvoe", "did you mean quickmig move?"},
+        {"fault show", "did you mean quickmig vault?"},
+        {"mo", "unknown command mo; see"},
         {"status2", "unknown command status2"},
         {"vault", "create, show is missing"},
         {"vault creat x", "unknown command vault creat"},
@@ -268,6 +273,9 @@ help_lists_every_command(void **state)
     cli_help(table, G_N_ELEMENTS(table), out);
     for (size_t i = 0; i < G_N_ELEMENTS(table); i++)
         assert_non_null(strstr(out->str, table[i].name));
+    assert_non_null(strstr(out->str, "\nEveryday commands:\n  status "));
+    assert_true(strstr(out->str, "  move ") < strstr(out->str, "  vault "));
+    assert_null(strstr(out->str, "Disks")); /* an empty section */
 }
 
 int
