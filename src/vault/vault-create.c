@@ -14,6 +14,7 @@
 #include "vault-internal.h"
 #include "vault-relocate.h"
 
+#define CREATED        "vault created"
 #define HISTORY_LENGTH (QM_HISTORY_SLOTS * QM_HISTORY_SIZE)
 
 /* --- format -------------------------------------------------------------- */
@@ -101,16 +102,33 @@ qm__vault_check_replaceable(qm_vault *v, bool force, qm_record *ret_old,
 
 typedef struct {
     qm_vault *vault;
+    const uint8_t *uuid;
     bool force;
     qm_record old;
 } format_query;
+
+/* No superblock yet, and this VM's very first record: nothing can be lost. */
+static bool
+was_interrupted(format_query *q)
+{
+    qm_vault *v = q->vault;
+    uint8_t buf[QM_SUPERBLOCK_SIZE];
+
+    memcpy(v->info.uuid, q->uuid, QM_UUID_LEN);
+    return qm__vault_read_area(v, QM_AREA_SUPERBLOCK, 0, buf, sizeof buf,
+                               NULL) &&
+           is_zero(buf, sizeof buf) &&
+           qm__vault_read_copies(v, &q->old, NULL) &&
+           q->old.state == QM_STATE_OFF && strcmp(q->old.cause, CREATED) == 0;
+}
 
 static bool
 may_format(void *opaque, GError **error)
 {
     format_query *q = opaque;
 
-    return qm__vault_check_replaceable(q->vault, q->force, &q->old, error);
+    return was_interrupted(q) ||
+           qm__vault_check_replaceable(q->vault, q->force, &q->old, error);
 }
 
 /* Nothing of another VM stays; most vaults have none to clear. */
@@ -161,12 +179,12 @@ write_all(qm_vault *v, const qm_record *old, const char *xml, GError **error)
         .generation = old->generation,
         .time_us = g_get_real_time(),
         .key = v->ops->key(v->backend),
-        .cause = "vault created",
+        .cause = CREATED,
     };
     qm_history entry = {.time_us = record.time_us,
                         .sequence = record.sequence,
                         .generation = record.generation,
-                        .cause = "vault created"};
+                        .cause = CREATED};
 
     /* Ids of images never come back, not even on a vault made anew: what is
      * left of older images must never pass for one of a later save. */
@@ -187,7 +205,7 @@ qm_vault_format(const qm_vault_params *params, const uint8_t *vm_uuid,
                 int64_t deadline, GError **error)
 {
     g_autoptr(qm_vault) v = NULL;
-    format_query query = {.force = force};
+    format_query query = {.uuid = vm_uuid, .force = force};
 
     if (vm_name[0] == '\0' || strlen(vm_name) >= QM_NAME_MAX ||
         uuid_is_null(vm_uuid)) {

@@ -357,6 +357,23 @@ half_made_vault_is_none(void **state)
 }
 
 static void
+interrupted_format_is_repeated(void **state)
+{
+    static const uint8_t stranger[QM_UUID_LEN] = {0xee};
+    fixture *f = *state;
+
+    fixture_write(f, "superblock", "", 0);
+    CHECK_FAILS(qm_vault_format(&f->params, stranger, "vm2", FIXTURE_XML, false,
+                                FIXTURE_SOON, &err),
+                QM_ERROR_REFUSED);
+    CHECK_OK(qm_vault_format(&f->params, fixture_uuid, "vm1", FIXTURE_XML,
+                             false, FIXTURE_SOON, &err));
+    set_state(f, QM_STATE_SAVED);
+    fixture_write(f, "superblock", "", 0);
+    check_format_fails(f, false, QM_ERROR_REFUSED);
+}
+
+static void
 close_takes_null(void **state)
 {
     qm_vault_close(NULL);
@@ -408,6 +425,7 @@ main(void)
         ON_VAULT(newer_record_is_left_alone),
         ON_VAULT(image_ids_never_come_back),
         cmocka_unit_test(half_made_vault_is_none),
+        ON_VAULT(interrupted_format_is_repeated),
         cmocka_unit_test(close_takes_null),
     };
 
