@@ -52,6 +52,7 @@ struct qm_engine {
     bool mount_moves; /* to one node at a time */
     bool unmounted;   /* it is not here: why the engine could not be opened */
     bool storage_failed;     /* the vault or a LUN was waited for in vain */
+    bool locked_out;         /* so was its lock, in the last acquire */
     char *vault_secret;      /* CHAP; NULL: none */
     qm_image_key *image_key; /* NULL: not yet, or none */
     qm_vm *vm;
@@ -319,6 +320,9 @@ bool qm__engine_pause_again(qm_engine *e, GError **error);
 /* A monitor saw it in this @state, with the VM's lock: so that the vault tells.
  */
 void qm__engine_note_pause(qm_engine *e, qm_vm_state state);
+/* Resumes a RUNNING guest that a failed or killed action has left paused.
+ * Needs the VM's lock. */
+bool qm__engine_end_own_pause(qm_engine *e, qm_vm_state state, GError **error);
 /* Tells whoever watches that a monitor has changed the vault. */
 void qm__engine_changed(const qm_engine *e);
 /* After a restore: by its agent, if that answers.  The action is done: nothing

@@ -3,7 +3,7 @@
 /*
  * monitor: running, surely not running, or an error.  It only looks; where
  * the VM ended by itself it also writes that down, under the VM's lock, or
- * not at all.
+ * not at all.  It also resumes a guest that another action has left paused.
  */
 #include "config.h"
 #include <inttypes.h>
@@ -109,6 +109,20 @@ paused_itself(qm_engine *e, const qm_state_row *row)
            qm__vm_looks_crashed(e->vm, e->t.work);
 }
 
+/* A guest that cannot be resumed now keeps its memory until the next monitor.
+ */
+static void
+check_pause(qm_engine *e, const qm_state_row *row)
+{
+    g_autoptr(GError) why = NULL;
+
+    qm__engine_note_pause(e, row->kind);
+    if (qm__disk_move_may_resume(qm__engine_uuid(e), NULL) &&
+        !qm__engine_end_own_pause(e, row->kind, &why))
+        qm__engine_report(e, "resume", "the guest is still paused: %s",
+                          why->message);
+}
+
 /* What the record says is not so: write down how it ended. */
 static bool
 settle(qm_engine *e, GError **error)
@@ -181,7 +195,7 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
             return false;
         if (locked) {
             if (!paused_itself(e, row))
-                qm__engine_note_pause(e, row->kind);
+                check_pause(e, row);
             qm__firmware_watch(e);
             if (e->record.state == QM_STATE_RUNNING && !e->record.suspended)
                 qm__engine_seen(e);

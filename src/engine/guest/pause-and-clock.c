@@ -146,6 +146,34 @@ qm__engine_note_pause(qm_engine *e, qm_vm_state state)
         qm__engine_report(e, "pause", "not recorded: %s", why->message);
 }
 
+/* The action's last write may still be pending, so only the record after the
+ * barrier counts.  A note that is left over for a guest that runs would make an
+ * administrator's next pause look like ours. */
+bool
+qm__engine_end_own_pause(qm_engine *e, qm_vm_state state, GError **error)
+{
+    uint64_t sequence = e->record.sequence;
+
+    if (state == QM_VM_RUNNING)
+        qm__engine_pause_ended(e);
+    if (e->record.state != QM_STATE_RUNNING || state != QM_VM_PAUSED ||
+        is_suspended(e, state))
+        return true;
+    if (!qm__engine_acquire(e, qm__right_own, e->t.work, error))
+        return false;
+    if (e->record.sequence != sequence)
+        return true; /* the next monitor decides */
+    if (!qm__engine_need_xml(e, error) ||
+        !qm__engine_note(e, e->record.generation, error) ||
+        !qm__disks_mend(e, qm__engine_storage(e), error) ||
+        !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__engine_pause_ended(e);
+    qm__engine_report(e, "resume",
+                      "an interrupted action had left the guest paused");
+    return true;
+}
+
 /* --- the clock ----------------------------------------------------------- */
 
 static bool
