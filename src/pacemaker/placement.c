@@ -245,6 +245,7 @@ qm__placement_of_status(const qm_status *status, const char *resource,
     const qm_status_node *n = qm__status_host(status, node);
     const qm_status_rsc *r = qm__status_primitive(status, resource);
     g_autoptr(GStrvBuilder) nodes = g_strv_builder_new();
+    bool doomed = false; /* its node is about to be fenced */
 
     *ret_place = (qm_place){0};
     *ret_placement = (qm_placement){0};
@@ -256,12 +257,16 @@ qm__placement_of_status(const qm_status *status, const char *resource,
             .unusable = n->maintenance || n->pending || n->unclean};
     if (r == NULL)
         return;
-    QM_EACH (at, r->nodes)
+    QM_EACH (at, r->nodes) {
+        const qm_status_node *host = qm__status_host(status, at->name);
+
         g_strv_builder_add(nodes, at->name);
+        doomed |= host != NULL && host->unclean;
+    }
     *ret_placement = (qm_placement){.found = true,
                                     .ours = r->vm,
                                     .managed = r->managed,
-                                    .failed = r->failed,
+                                    .failed = r->failed || doomed,
                                     .blocked = r->blocked,
                                     .pending = g_strdup(r->doing),
                                     .nodes = g_strv_builder_end(nodes)};
