@@ -156,7 +156,7 @@ run_on_name(const qm_io_call *c, void *data)
     case STATFS:
         return statfs(n->name, &n->fs);
     case ACCESS:
-        return access(n->name, (int) c->number);
+        return faccessat(c->fd, n->name, (int) c->number, AT_EACCESS);
     case RENAME:
         return renameat(c->fd, n->name, c->fd, n->other);
     case UNLINK:
@@ -332,6 +332,37 @@ qm__path_access(const char *path, int mode)
     named n;
 
     return on_name(s, ACCESS, AT_FDCWD, path, "", mode, &n);
+}
+
+int
+qm__path_unlink(const char *path)
+{
+    g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
+
+    return qm__share_unlinkat(s, AT_FDCWD, path, 0);
+}
+
+int
+qm__path_try_open(const char *path, int flags)
+{
+    g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
+    int fd = qm__share_openat(s, AT_FDCWD, path, flags | O_NONBLOCK, 0600);
+
+    return fd < 0 ? -1 : qm__share_close(s, fd);
+}
+
+ssize_t
+qm__path_read(const char *path, void *buf, size_t length)
+{
+    g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
+    int fd = qm__share_openat(s, AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
+    ssize_t n = fd < 0 ? -1 : qm__share_pread(s, fd, buf, length, 0);
+    int code = errno;
+
+    if (fd >= 0)
+        (void) qm__share_close(s, fd); /* only read */
+    errno = code;
+    return n;
 }
 
 /* realpath() allocates memory, which a helper must not do. */

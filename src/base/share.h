@@ -90,6 +90,11 @@ int qm__path_stat(const char *path, struct stat *ret);
 int qm__path_lstat(const char *path, struct stat *ret);
 int qm__path_statfs(const char *path, struct statfs *ret);
 int qm__path_access(const char *path, int mode);
+int qm__path_unlink(const char *path);
+/* Opens and closes it; O_CREAT gives it mode 0600. */
+int qm__path_try_open(const char *path, int flags);
+/* Its first bytes. */
+ssize_t qm__path_read(const char *path, void *buf, size_t length);
 /* realpath(); the caller frees. */
 char *qm__path_resolve(const char *path);
 /* One request to the server of @path, if it has one.  Fails only with TIMEOUT.

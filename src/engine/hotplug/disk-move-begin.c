@@ -5,9 +5,11 @@
  * gate of its own, because the old one may still have the disk's.
  */
 #include "config.h"
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/share.h"
 #include "base/spawn.h"
 #include "disk-journal.h"
 #include "disk-move.h"
@@ -179,8 +181,10 @@ qm__disk_move_begin(qm_engine *e, const char *target, const qm_disk *to,
         !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
         !check_disk(e, live, target, error))
         return false;
-    if (to->file && g_file_test(to->source, G_FILE_TEST_EXISTS))
+    if (to->file && qm__path_access(to->source, F_OK) == 0)
         return refuse(target, "the new file exists already", error);
+    if (to->file && errno == ETIMEDOUT)
+        return refuse(target, "the new file's server does not respond", error);
     j->target = g_strdup(target);
     j->before = g_strdup(e->xml);
     j->after = qm__storage_apply(to, e->xml, target);

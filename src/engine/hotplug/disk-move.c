@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/share.h"
 #include "disk-journal.h"
 #include "disk-move.h"
 #include "domain/edit/disk-edit.h"
@@ -65,7 +66,7 @@ discard_copy(qm_engine *e, const qm_disk_journal *j)
     qm_gate_status status;
 
     if (j->created != NULL)
-        (void) unlink(j->created); /* libvirt may have done it */
+        (void) qm__path_unlink(j->created); /* libvirt may have done it */
     if (j->alias == NULL)
         return;
     if (!qm__gate_get_status(qm__engine_uuid(e), j->alias, deadline, &status,

@@ -45,11 +45,13 @@ refuse(GError **error, const char *name, const char *problem)
 static bool
 is_write_protected(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), read_only = 0;
+    int fd, read_only = 0;
+    struct stat st;
 
-    if (fd < 0)
+    if (qm__path_stat(path, &st) < 0 || !S_ISBLK(st.st_mode) ||
+        (fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) < 0)
         return false;
-    (void) ioctl(fd, BLKROGET, &read_only); /* it fails for a file */
+    (void) ioctl(fd, BLKROGET, &read_only); /* else it is writable */
     (void) close(fd);
     return read_only != 0;
 }
@@ -85,12 +87,7 @@ qm__trial_check_storage(qm_trial *t, GError **error)
 static bool
 rejects_direct_io(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_DIRECT);
-
-    if (fd < 0)
-        return errno == EINVAL;
-    (void) close(fd);
-    return false;
+    return qm__path_try_open(path, O_RDONLY | O_DIRECT) < 0 && errno == EINVAL;
 }
 
 static bool
@@ -102,7 +99,7 @@ check_path(const disk_job *j, const qm_disk *l, GError **error)
     if (!qm__trial_check_access(j->t, l->path, write, !j->disk->keeps_owner,
                                 error))
         return false;
-    if (!j->ended && l->type != NULL && stat(l->path, &st) == 0 &&
+    if (!j->ended && l->type != NULL && qm__path_stat(l->path, &st) == 0 &&
         (S_ISREG(st.st_mode) ? l->device : j->disk->writable && l->file))
         return refuse(error, l->path,
                       S_ISREG(st.st_mode) ? "type='block' needs a block device"
@@ -169,7 +166,7 @@ read_layers(disk_job *j, GError **error)
             !qm__disk_resolve(l, &j->host, error) ||
             (l->path != NULL && !qm__path_responds(l->path, error)))
             return false;
-        squashed |= l->path != NULL && access(l->path, R_OK) != 0;
+        squashed |= l->path != NULL && qm__path_access(l->path, R_OK) != 0;
     }
     if (squashed)
         qm__trial_as_qemu(j->t, complete_chains, j);

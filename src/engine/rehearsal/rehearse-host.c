@@ -13,12 +13,12 @@
 #include <pwd.h>
 #include <string.h>
 #include <sys/fsuid.h>
-#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
+#include "base/share.h"
 #include "base/topology.h"
 #include "base/units.h"
 #include "domain/needs.h"
@@ -83,9 +83,8 @@ run_probe(void *data)
 {
     probe *p = data;
 
-    p->reach_error = stat(p->path, &p->st) == 0 ? 0 : errno;
-    p->use_error =
-        faccessat(AT_FDCWD, p->path, p->mode, AT_EACCESS) == 0 ? 0 : errno;
+    p->reach_error = qm__path_stat(p->path, &p->st) == 0 ? 0 : errno;
+    p->use_error = qm__path_access(p->path, p->mode) == 0 ? 0 : errno;
 }
 
 /* Root cannot change an owner on a read-only mount, or with root_squash. */
@@ -95,7 +94,8 @@ gets_access(const qm_trial *t, const probe *p, bool write)
     mode_t wanted = write ? S_IRUSR | S_IWUSR : S_IRUSR;
 
     return t->scratch->relabel && qm__libvirt_changes_owners(t->e) &&
-           (p->st.st_mode & wanted) == wanted && access(p->path, W_OK) == 0;
+           (p->st.st_mode & wanted) == wanted &&
+           qm__path_access(p->path, W_OK) == 0;
 }
 
 bool
@@ -103,15 +103,15 @@ qm__trial_check_access(const qm_trial *t, const char *path, bool write,
                        bool relabel, GError **error)
 {
     probe p = {.path = path, .mode = write ? R_OK | W_OK : R_OK};
-    struct statvfs fs;
+    struct statfs fs;
 
     qm__trial_as_qemu(t, run_probe, &p);
     if (p.reach_error == EACCES)
         return lacks(error, path, "QEMU's user may not enter its directory");
     if (p.reach_error != 0)
         return lacks(error, path, g_strerror(p.reach_error));
-    if (write && S_ISREG(p.st.st_mode) && statvfs(path, &fs) == 0 &&
-        (fs.f_flag & ST_RDONLY))
+    if (write && S_ISREG(p.st.st_mode) && qm__path_statfs(path, &fs) == 0 &&
+        (fs.f_flags & ST_RDONLY))
         return lacks(error, path, "its file system is mounted read-only");
     if (p.use_error == 0 ||
         (p.use_error == EACCES && relabel && gets_access(t, &p, write)))
@@ -130,43 +130,53 @@ qm__trial_check_creatable(const char *path, GError **error)
     g_autofree char *parent = g_path_get_dirname(path);
     g_autofree char *dir = g_strconcat(parent, "/", NULL);
 
-    if (access(path, W_OK) == 0)
+    if (qm__path_access(path, W_OK) == 0)
         return true;
     if (errno != ENOENT)
         return lacks(error, path, g_strerror(errno));
-    return access(dir, W_OK) == 0 || lacks(error, dir, g_strerror(errno));
+    return qm__path_access(dir, W_OK) == 0 ||
+           lacks(error, dir, g_strerror(errno));
 }
 
 typedef struct {
     const char *path;
-    int fd;
-} opening;
-
-static void
-run_open(void *data)
-{
-    opening *o = data;
-
-    o->fd = open(o->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-}
+    int to;
+    bool content;
+    int code; /* errno; 0: it is copied */
+} copy_job;
 
 static bool
-copy_file(int from, int to, bool content)
+copy_file(qm_share *s, int from, const copy_job *j)
 {
+    g_autofree char *buf = g_malloc(QM_IO_DATA_MAX);
     struct statvfs fs;
     struct stat st;
-    off_t done = 0;
+    ssize_t n;
 
-    if (fstat(from, &st) != 0 || fstatvfs(to, &fs) != 0)
+    if (qm__share_fstatat(s, from, "", &st, AT_EMPTY_PATH) != 0 ||
+        fstatvfs(j->to, &fs) != 0)
         return false;
     errno = ENOSPC;
-    if (content &&
+    if (j->content &&
         (uint64_t) st.st_size > fs.f_bavail * fs.f_frsize / RUN_SHARE)
         return false;
-    while (content && done < st.st_size)
-        if (sendfile(to, from, &done, (size_t) (st.st_size - done)) <= 0)
+    for (off_t done = 0; j->content && done < st.st_size; done += n)
+        if ((n = qm__share_pread(s, from, buf, QM_IO_DATA_MAX, done)) <= 0 ||
+            (n = pwrite(j->to, buf, (size_t) n, done)) <= 0)
             return false;
-    return ftruncate(to, st.st_size) == 0;
+    return ftruncate(j->to, st.st_size) == 0;
+}
+
+static void
+run_copy(void *data)
+{
+    copy_job *j = data;
+    g_autoptr(qm_share) s = qm__share_new(j->path, QM_SHARE_BRIEFLY);
+    int from = qm__share_openat(s, AT_FDCWD, j->path, O_RDONLY | O_NONBLOCK, 0);
+
+    j->code = from >= 0 && copy_file(s, from, j) ? 0 : errno != 0 ? errno : EIO;
+    if (from >= 0)
+        (void) qm__share_close(s, from); /* only read */
 }
 
 /* BUSY: the rehearsal's own failure. */
@@ -175,19 +185,17 @@ qm__trial_copy(const qm_trial *t, const char *path, const char *stand_in,
                bool content, GError **error)
 {
     int to = open(stand_in, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    opening from = {.path = path};
-    bool ok;
+    bool ok = to >= 0 && fchown(to, t->uid, t->gid) == 0;
+    copy_job job = {path, to, content, errno};
 
-    run_open(&from);
-    if (from.fd < 0) /* root_squash */
-        qm__trial_as_qemu(t, run_open, &from);
-    ok = to >= 0 && from.fd >= 0 && fchown(to, t->uid, t->gid) == 0 &&
-         copy_file(from.fd, to, content);
+    if (ok)
+        run_copy(&job);
+    if (ok && (job.code == EACCES || job.code == EPERM)) /* root_squash */
+        qm__trial_as_qemu(t, run_copy, &job);
+    ok = ok && job.code == 0;
     if (!ok)
         g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "cannot copy %s to %s: %s",
-                    path, t->dir, g_strerror(errno));
-    if (from.fd >= 0)
-        (void) close(from.fd);
+                    path, t->dir, g_strerror(job.code));
     if (to >= 0)
         (void) close(to);
     g_hash_table_insert(t->names, g_strdup(stand_in), g_strdup(path));
@@ -284,7 +292,7 @@ run_check(qm_trial *t, const qm_scratch_check *c, GError **error)
     case QM_CHECK_NONE:
         break;
     case QM_CHECK_EXISTS:
-        return access(c->subject, F_OK) == 0 ||
+        return qm__path_access(c->subject, F_OK) == 0 ||
                lacks(error, c->subject, g_strerror(errno));
     case QM_CHECK_CREATABLE:
         return qm__trial_check_creatable(c->subject, error);

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
+#include "base/share.h"
 #include "base/reason.h"
 #include "rehearse.h"
 #include "engine/definition/disk-sources.h"
@@ -158,7 +159,7 @@ check_place(const char *path, GError **error)
 {
     g_autofree char *dir = g_path_get_dirname(path);
 
-    return access(dir, F_OK) != 0 && strcmp(dir, path) != 0
+    return qm__path_access(dir, F_OK) != 0 && strcmp(dir, path) != 0
                ? check_place(dir, error)
                : qm__trial_check_creatable(path, error);
 }
@@ -202,7 +203,7 @@ use_nvram(qm_trial *t, const qm_fw_item *item, GError **error)
         return g_file_set_contents(stand_in, blank, sizeof blank, error);
     if (!fetch_firmware(t, *item, stand_in, error))
         return false;
-    if (access(item->path, F_OK) != 0)
+    if (qm__path_access(item->path, F_OK) != 0)
         return true; /* the vault's copy, or libvirt's template */
     return qm__trial_check_access(t, item->path, true, true, error) &&
            (access(stand_in, F_OK) == 0 ||

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/share.h"
 #include "base/spawn.h"
 #include "disks.h"
 #include "domain/edit/disk-edit.h"
@@ -125,18 +126,14 @@ static bool
 create_file(const qm_local_vm *j, const qm_disk *storage, uint64_t size,
             GError **error)
 {
-    int fd;
-
     if (!storage->file)
         return qm__refuse(error, "--size creates only files");
-    fd = open(storage->source, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
+    if (qm__path_try_open(storage->source, O_WRONLY | O_CREAT | O_EXCL) < 0)
         return qm__refuse(error, "cannot create %s: %s", storage->source,
                           g_strerror(errno));
-    (void) close(fd);
     if (run_qemu_img(j, "create", storage, size, error))
         return true;
-    (void) unlink(storage->source);
+    (void) qm__path_unlink(storage->source);
     return false;
 }
 
@@ -147,17 +144,14 @@ check_file(const qm_disk_request *request, const qm_disk *storage,
            GError **error)
 {
     const char *path = storage->source;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     g_auto(qm_qcow2_header) header = {0};
     uint8_t data[512] = {0};
 
-    if (fd < 0)
+    if (qm__path_read(path, data, sizeof data) < 0)
         return qm__refuse(error, "cannot open %s: %s%s", path,
                           g_strerror(errno),
                           storage->file ? "; --size creates a file" : "");
-    if (read(fd, data, sizeof data) > 0)
-        qm__qcow2_parse(data, sizeof data, &header);
-    (void) close(fd);
+    qm__qcow2_parse(data, sizeof data, &header);
     return !header.qcow2 || request->address == NULL ||
            request->format != NULL || strcmp(storage->format, "qcow2") == 0 ||
            qm__refuse(error, "%s looks like a qcow2 image: give its --format",
