@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <sched.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -196,6 +197,19 @@ unlinkat(int dir, const char *name, int flags)
                : (int) syscall(SYS_unlinkat, dir, name, flags);
 }
 
+/* gcov locks its files at exit, and so do the processes of other simulations.
+ * If this one slept meanwhile, its clock would jump. */
+static int
+spin_for_lock(int fd, struct flock *lock)
+{
+    while (syscall(SYS_fcntl, fd, F_SETLK, lock) < 0) {
+        if (errno != EAGAIN && errno != EACCES)
+            return -1;
+        (void) sched_yield();
+    }
+    return 0;
+}
+
 int
 fcntl(int fd, int command, ...)
 {
@@ -205,6 +219,8 @@ fcntl(int fd, int command, ...)
     va_start(rest, command);
     argument = va_arg(rest, void *);
     va_end(rest);
+    if (command == F_SETLKW)
+        return spin_for_lock(fd, argument);
     return command == F_OFD_SETLK && fails("file.lock", fd, "")
                ? -1
                : (int) syscall(SYS_fcntl, fd, command, argument);
