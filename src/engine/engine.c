@@ -348,12 +348,18 @@ bool
 qm__engine_acquire(qm_engine *e, qm_right_fn right, int64_t deadline,
                    GError **error)
 {
+    GError *why = NULL;
+    bool ok;
+
     e->right = right;
     qm__vault_on_busy(e->vault, on_vault_busy, e);
-    if (!qm_vault_acquire(e->vault, right, e, deadline, &e->record, error))
-        return false;
-    give_vault_time(e);
-    return true;
+    ok = qm_vault_acquire(e->vault, right, e, deadline, &e->record, &why);
+    e->locked_out = g_error_matches(why, QM_ERROR, QM_ERROR_BUSY);
+    if (ok)
+        give_vault_time(e);
+    else
+        g_propagate_error(error, why);
+    return ok;
 }
 
 static bool

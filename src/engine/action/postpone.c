@@ -7,14 +7,19 @@
  * and fails.  Pacemaker then starts the VM nowhere else, and quickmigd clears
  * the failure when the server is back.
  *
- * /var/lib/quickmig/postponed/RESOURCE holds "UUID MOUNT", and is written
+ * A single request that hangs counts as an outage, too.  It keeps the vault
+ * locked, perhaps from another node, while the server answers all others.
+ *
+ * /var/lib/quickmig/postponed/RESOURCE holds "UUID PATH", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
- * null if there was no QEMU.
+ * null if there was no QEMU.  PATH is the mount, or the locked vault.
  */
 #include "config.h"
 #include <string.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "base/refuse.h"
+#include "engine/migrate/direct/switchover.h"
 #include "engine/engine-private.h"
 #include "virt/stall.h"
 #include "pacemaker/change.h"
@@ -43,6 +48,25 @@ lock_hold(const char *resource, int64_t deadline, qm_lock **ret, GError **error)
     return qm__lock_take(path, "a postponed stop", deadline, ret, error);
 }
 
+static bool
+decline(const qm_record *record, void *unused, GError **error)
+{
+    return qm__refuse(error, "only its lock was tested");
+}
+
+static bool
+is_locked_vault(const char *path)
+{
+    g_autoptr(qm_vault) vault = NULL;
+    g_autoptr(GError) why = NULL;
+    qm_record record;
+
+    return qm_vault_open(&(qm_vault_params){.url = path}, qm__deadline_in(POLL),
+                         &vault, NULL) &&
+           !qm_vault_acquire(vault, decline, NULL, qm__now(), &record, &why) &&
+           why->code == QM_ERROR_BUSY;
+}
+
 /* --- the stop ------------------------------------------------------------ */
 
 /* Only its UUID and generation.  False: this node has never seen the VM. */
@@ -61,7 +85,7 @@ identify(const qm_engine *e, qm_local *ret)
 }
 
 static bool
-write_marker(const char *resource, const uint8_t *uuid, const qm_mount *hung,
+write_marker(const char *resource, const uint8_t *uuid, const char *awaited,
              GError **error)
 {
     static const uuid_t none;
@@ -70,7 +94,7 @@ write_marker(const char *resource, const uint8_t *uuid, const qm_mount *hung,
     char id[UUID_STR_LEN];
 
     uuid_unparse_lower(qm__vm_started(uuid) != 0 ? uuid : none, id);
-    text = g_strconcat(id, " ", hung->dir, NULL);
+    text = g_strconcat(id, " ", awaited, NULL);
     (void) g_mkdir_with_parents(dir, 0700); /* else the write fails */
     return g_file_set_contents(path, text, -1, error);
 }
@@ -93,7 +117,8 @@ set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
         return false;
     }
     if (!lock_hold(e->resource, deadline, &lock, error) ||
-        !write_marker(e->resource, uuid, hung, error) ||
+        !write_marker(e->resource, uuid,
+                      e->locked_out ? e->params.vault : hung->dir, error) ||
         !qm__stop_hold_set(e->resource, qm__cluster_self(e->cluster), deadline,
                            error))
         return false;
@@ -110,7 +135,10 @@ postpone(qm_engine *e, const qm_local *vm, const qm_mount *hung, GError **error)
 
     if (hung == NULL || e->resource == NULL || e->cluster == NULL)
         return false;
-    outage = qm__mount_outage_text(hung);
+    outage = e->locked_out
+                 ? g_strdup_printf("its vault on %s (%s) is still locked",
+                                   hung->dir, hung->source)
+                 : qm__mount_outage_text(hung);
     if (!set_hold(e, vm->uuid, hung, &why)) {
         qm__engine_report(e, "stop", "%s, and the stop cannot be postponed: %s",
                           outage, why->message);
@@ -144,6 +172,8 @@ find_cause(const qm_engine *e, const uint8_t *uuid)
 {
     qm_mount *hung = qm__share_past_outage();
 
+    if (hung == NULL && e->locked_out)
+        hung = qm__remote_mount(e->params.vault);
     if (hung == NULL)
         hung = qm__outage_of_vm(uuid, e->params.vault);
     if (hung == NULL && is_libvirt_blocked(e, uuid))
@@ -193,6 +223,15 @@ qm__stop_await_server(qm_engine *e, GError **error)
     }
 }
 
+/* The source of a direct migration also answers for the guest that waits on the
+ * destination, until it has committed. */
+static bool
+has_memory_at_stake(const qm_local *vm)
+{
+    return qm__vm_started(vm->uuid) != 0 ||
+           qm__switchover_is_ours(vm->uuid, vm->generation);
+}
+
 /* A guest with working disks can shut down without its vault. */
 bool
 qm__stop_may_lose_memory(qm_engine *e, GError **error)
@@ -200,7 +239,7 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
     g_autoptr(qm_mount) hung = NULL;
     qm_local vm;
 
-    if (!identify(e, &vm) || qm__vm_started(vm.uuid) == 0)
+    if (!identify(e, &vm) || !has_memory_at_stake(&vm))
         return true;
     hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
                                                  : qm__outage_of_guest(vm.uuid);
@@ -209,6 +248,23 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
     /* If QEMU cannot exit, there has to be time left to postpone. */
     e->t.end = MIN(e->t.end, qm__deadline_in(MIN(PATIENCE, e->t.call)));
     return true;
+}
+
+bool
+qm__stop_may_drop_arrival(qm_engine *e, GError **error)
+{
+    qm_switchover_guest guest;
+    bool member;
+
+    if (e->record.state != QM_STATE_SAVING || !qm__vault_has_lock(e->vault) ||
+        e->record.target.id != qm__cluster_self(e->cluster)->id ||
+        !qm__switchover_see_guest(e, &guest, NULL) ||
+        guest != QM_GUEST_PAUSED ||
+        !qm__cluster_is_member(e->cluster, e->record.owner.id, &member, NULL) ||
+        !member)
+        return true;
+    e->locked_out = is_locked_vault(e->params.vault);
+    return !e->locked_out || qm__stop_may_lose_memory(e, error);
 }
 
 bool
@@ -250,7 +306,8 @@ can_succeed(const char *marker)
         strlen(text) <= UUID_STR_LEN)
         return true;
     text[UUID_STR_LEN - 1] = '\0';
-    return qm__path_responds(text + UUID_STR_LEN, NULL) ||
+    return (qm__path_responds(text + UUID_STR_LEN, NULL) &&
+            !is_locked_vault(text + UUID_STR_LEN)) ||
            (uuid_parse(text, uuid) == 0 && !uuid_is_null(uuid) &&
             qm__vm_started(uuid) == 0);
 }

@@ -15,6 +15,9 @@ bool qm__engine_outage_lasts(qm_engine *e);
 bool qm__stop_await_server(qm_engine *e, GError **error);
 /* Before a guest is ended without being saved.  False: as above. */
 bool qm__stop_may_lose_memory(qm_engine *e, GError **error);
+/* The same for a guest that has arrived directly, while its source's commit
+ * hangs. */
+bool qm__stop_may_drop_arrival(qm_engine *e, GError **error);
 /* Postpones a stop that has failed with @error, if an outage explains that.
  * Always false. */
 bool qm__stop_failed(qm_engine *e, GError **error);

@@ -334,7 +334,7 @@ acquire_vault(qm_engine *e, GError **error)
 
     if (qm__engine_acquire(e, right_to_start, qm__engine_storage(e), &why))
         return true;
-    if (g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
+    if (e->locked_out)
         return qm__engine_acquire(e, right_to_start, e->t.work, error);
     g_propagate_error(error, g_steal_pointer(&why));
     return false;

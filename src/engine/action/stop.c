@@ -352,6 +352,7 @@ stop_locked(qm_engine *e, GError **error)
     if (!end_unknown(e, error) ||
         !qm_vault_read_record(e->vault, &e->record, error) ||
         !qm__engine_reclaim(e, false, error) ||
+        !qm__stop_may_drop_arrival(e, error) ||
         !qm__tombstone_set(qm__engine_uuid(e), e->record.image_id, error) ||
         !needs_barrier(e, &barrier, error))
         return false;

@@ -148,7 +148,7 @@ is_outage(qm_engine *e, const GError *failure)
     g_autoptr(GError) why = NULL;
     uint64_t version;
 
-    if (e->unmounted)
+    if (e->unmounted || e->locked_out)
         return true;
     if (!may_be_outage(e, failure))
         return false;
