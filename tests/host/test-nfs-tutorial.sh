@@ -22,7 +22,9 @@ said() { # TEXT
 
 move_to() { # NODE
     follow $PAGE "4. Test live migration and failover" "s/n2/$1/"
-    said "web runs on $1; it was paused for"
+    said "web runs on $1" # these hosts' clocks are too coarse for its downtime
+    works "$1" grep -E ' resume: ' $LOG
+    [[ ${OUT##*$'\n'} == *' receive: resume: '* ]] || fail "it was not live: $OUT"
     same_boot "$1"
 }
 
