@@ -13,7 +13,7 @@
 #include "agent.h"
 #include "base/log.h"
 #include "base/plain.h"
-#include "engine/action/postpone.h"
+#include "engine/outage/share-outage.h"
 #include "pacemaker/placement.h"
 #include "engine/integrity/shared-disks.h"
 #include "engine/outage/start-failure.h"

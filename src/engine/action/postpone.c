@@ -28,7 +28,6 @@
 #include "engine/outage/share-outage.h"
 #include "stop-request.h"
 
-#define PATIENCE   (30 * QM_S) /* failovers wait for a running stop */
 #define POLL       (500 * QM_MS)
 #define RECORDED_S 10 /* until Pacemaker has recorded the failure */
 
@@ -68,21 +67,6 @@ is_locked_vault(const char *path)
 }
 
 /* --- the stop ------------------------------------------------------------ */
-
-/* Only its UUID and generation.  False: this node has never seen the VM. */
-static bool
-identify(const qm_engine *e, qm_local *ret)
-{
-    qm_local note;
-
-    *ret = (qm_local){0};
-    if (!qm__local_read(e->params.vault, &note, NULL))
-        return qm__address_vm(e->params.vault, ret->uuid);
-    uuid_copy(ret->uuid, note.uuid);
-    ret->generation = note.generation;
-    qm__local_clear(&note);
-    return true;
-}
 
 static bool
 write_marker(const char *resource, const uint8_t *uuid, const char *awaited,
@@ -181,24 +165,6 @@ find_cause(const qm_engine *e, const uint8_t *uuid)
     return hung;
 }
 
-static bool
-is_patient(const qm_engine *e)
-{
-    return e->params.stop_action != QM_STOP_POWEROFF &&
-           !qm__passed(e->began + MIN(PATIENCE, e->t.call));
-}
-
-bool
-qm__engine_outage_lasts(qm_engine *e)
-{
-    g_autoptr(qm_mount) hung = NULL;
-    qm_local vm;
-
-    if (!is_patient(e) && identify(e, &vm))
-        hung = qm__outage_of_vm(vm.uuid, e->params.vault);
-    return hung != NULL;
-}
-
 /* quickmig poweroff names the record's generation, which may be unreadable. */
 static bool
 is_poweroff(qm_engine *e, const qm_local *vm)
@@ -217,7 +183,7 @@ qm__stop_await_server(qm_engine *e, GError **error)
 
         if (hung == NULL)
             return true;
-        if (!is_patient(e))
+        if (!qm__engine_is_patient(e))
             return qm__stop_may_lose_memory(e, error);
         g_usleep(POLL);
     }
@@ -239,14 +205,15 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
     g_autoptr(qm_mount) hung = NULL;
     qm_local vm;
 
-    if (!identify(e, &vm) || !has_memory_at_stake(&vm))
+    if (!qm__engine_identify(e, &vm) || !has_memory_at_stake(&vm))
         return true;
     hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
                                                  : qm__outage_of_guest(vm.uuid);
     if (hung == NULL || !is_poweroff(e, &vm))
         return !postpone(e, &vm, hung, error);
     /* If QEMU cannot exit, there has to be time left to postpone. */
-    e->t.end = MIN(e->t.end, qm__deadline_in(MIN(PATIENCE, e->t.call)));
+    e->t.end =
+        MIN(e->t.end, qm__deadline_in(MIN(QM_OUTAGE_PATIENCE, e->t.call)));
     return true;
 }
 
@@ -273,7 +240,7 @@ qm__stop_failed(qm_engine *e, GError **error)
     g_autoptr(qm_mount) hung = NULL;
     qm_local vm;
 
-    if (!identify(e, &vm))
+    if (!qm__engine_identify(e, &vm))
         return false;
     hung = find_cause(e, vm.uuid);
     (void) postpone(e, &vm, hung, error); /* else the node is fenced */

@@ -8,10 +8,8 @@
  */
 #include "engine/engine.h"
 
-/* Has the action waited long enough for a server that still does not respond?
- */
-bool qm__engine_outage_lasts(qm_engine *e);
-/* Waits that long.  False: the stop is postponed, and has to fail. */
+/* Waits while the engine is patient.  False: the stop is postponed, and has to
+ * fail. */
 bool qm__stop_await_server(qm_engine *e, GError **error);
 /* Before a guest is ended without being saved.  False: as above. */
 bool qm__stop_may_lose_memory(qm_engine *e, GError **error);

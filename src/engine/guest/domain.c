@@ -12,7 +12,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/engine-private.h"
 #include "engine/fencing/file/fencing-file.h"
-#include "engine/action/postpone.h"
+#include "engine/outage/share-outage.h"
 
 #define PATIENCE (2 * QM_S) /* with libvirt's destroying */
 #define AGAIN    QM_S

@@ -4,7 +4,9 @@
  * Neither the vault nor libvirt is used: both may hang with the file server.
  */
 #include "config.h"
+#include <uuid/uuid.h>
 #include "domain/sources.h"
+#include "engine/engine-private.h"
 #include "virt/stall.h"
 #include "share-outage.h"
 #include "vault/definition.h"
@@ -72,4 +74,36 @@ qm__outage_of_node(void)
             hung = outage_at(m->dir);
     }
     return hung;
+}
+
+bool
+qm__engine_identify(const qm_engine *e, qm_local *ret)
+{
+    qm_local note;
+
+    *ret = (qm_local){0};
+    if (!qm__local_read(e->params.vault, &note, NULL))
+        return qm__address_vm(e->params.vault, ret->uuid);
+    uuid_copy(ret->uuid, note.uuid);
+    ret->generation = note.generation;
+    qm__local_clear(&note);
+    return true;
+}
+
+bool
+qm__engine_is_patient(const qm_engine *e)
+{
+    return e->params.stop_action != QM_STOP_POWEROFF &&
+           !qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call));
+}
+
+bool
+qm__engine_outage_lasts(qm_engine *e)
+{
+    g_autoptr(qm_mount) hung = NULL;
+    qm_local vm;
+
+    if (!qm__engine_is_patient(e) && qm__engine_identify(e, &vm))
+        hung = qm__outage_of_vm(vm.uuid, e->params.vault);
+    return hung != NULL;
 }

@@ -9,6 +9,9 @@
  */
 #include "base/share.h"
 #include "engine/engine.h"
+#include "engine/local.h"
+
+#define QM_OUTAGE_PATIENCE (30 * QM_S) /* failovers wait for a running stop */
 
 /* Among the files that the VM's QEMU has open. */
 qm_mount *qm__outage_of_guest(const uint8_t *uuid);
@@ -16,6 +19,14 @@ qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
 /* Among all mounts: any of them can block libvirtd. */
 qm_mount *qm__outage_of_node(void);
+
+/* Only the VM's UUID and generation.  False: this node has never seen the VM.
+ */
+bool qm__engine_identify(const qm_engine *e, qm_local *ret);
+/* May the action still wait for a server? */
+bool qm__engine_is_patient(const qm_engine *e);
+/* Has it waited long enough for one that still does not respond? */
+bool qm__engine_outage_lasts(qm_engine *e);
 
 /* action/without-vault.c.  Does the guest run here, as far as its note, its
  * process and its gates show, while a file server keeps it waiting?  @why: what
