@@ -107,48 +107,50 @@ expect_no huge n2 'interface: nwfilter f1 is not defined here'
 expect_doubt huge n1 'MiB of memory are free'
 on n3 ip link del up5
 
-say "--- no node can have it: one tries, and libvirt says why"
-vault_sed odd "s/bridge='br0'/bridge='br9'/"
-# Nodes that look at different moments may all refuse it until they look again.
-one_is_left() {
-    survey
-    [[ $(scores odd | grep -c -- -INFINITY) == 2 ]]
-}
-surveyed
-lab_wait_until 60 one_is_left || die "not one node is left: $(scores odd)"
-ask_cluster crm_resource -r odd --meta -p target-role -v Started
-cluster_idle
-# Another survey may have been between the last look and the start.
-says_why() {
-    grep -q "odd start on .*br9" <<<"$(on n1 crm_mon -1)"
-}
-soon says_why || die "not libvirt's error: $(on n1 crm_mon -1)"
-ask_cluster crm_resource -r odd --meta -p target-role -v Stopped
-ask_cluster crm_resource -r odd --cleanup
-cluster_idle
-# An alias, as earlier releases stored it: only libvirt could pin it.
-vault_sed odd "s/bridge='br9'/bridge='br0'/; s/machine='[^']*'/machine='q35'/" \
-    --connect 'qemu+unix:///system?socket=/run/no-libvirt'
+if wants_all "VMs that fit on no node"; then
+    say "--- no node can have it: one tries, and libvirt says why"
+    vault_sed odd "s/bridge='br0'/bridge='br9'/"
+    # Nodes that look at different moments may all refuse it until they look again.
+    one_is_left() {
+        survey
+        [[ $(scores odd | grep -c -- -INFINITY) == 2 ]]
+    }
+    surveyed
+    lab_wait_until 60 one_is_left || die "not one node is left: $(scores odd)"
+    ask_cluster crm_resource -r odd --meta -p target-role -v Started
+    cluster_idle
+    # Another survey may have been between the last look and the start.
+    says_why() {
+        grep -q "odd start on .*br9" <<<"$(on n1 crm_mon -1)"
+    }
+    soon says_why || die "not libvirt's error: $(on n1 crm_mon -1)"
+    ask_cluster crm_resource -r odd --meta -p target-role -v Stopped
+    ask_cluster crm_resource -r odd --cleanup
+    cluster_idle
+    # An alias, as earlier releases stored it: only libvirt could pin it.
+    vault_sed odd "s/bridge='br9'/bridge='br0'/; s/machine='[^']*'/machine='q35'/" \
+        --connect 'qemu+unix:///system?socket=/run/no-libvirt'
 
-say "--- every node is short of memory, and the VM runs"
-printf 'MemTotal: 8388608 kB\nMemFree: 9000 kB\nMemAvailable: 10240 kB\n' \
-    >"$QM_LAB_DIR/shared/meminfo"
-for n in $NODES; do on "$n" mount --bind "$SHARED/meminfo" /proc/meminfo; done
-surveyed
-for n in $NODES; do expect_doubt odd "$n" '10 MiB of memory are free'; done
-vm_start odd
-vm_remember odd
-from=$(vm_node odd)
-surveyed
-cluster_idle
-[[ $(vm_node odd) == "$from" ]] || die "odd has left $from"
-vm_same_boot odd
-# Its XML says q35, and others have to know which one that is.
-[[ $(on "$from" attrd_updater -n quickmig-machine-odd -Q) == *'"pc-q35-'* ]] ||
-    die "which machine type odd has is not told"
-for n in $NODES; do on "$n" umount /proc/meminfo; done
-ask_cluster crm_resource -r odd --meta -p target-role -v Stopped
-cluster_idle
+    say "--- every node is short of memory, and the VM runs"
+    printf 'MemTotal: 8388608 kB\nMemFree: 9000 kB\nMemAvailable: 10240 kB\n' \
+        >"$QM_LAB_DIR/shared/meminfo"
+    for n in $NODES; do on "$n" mount --bind "$SHARED/meminfo" /proc/meminfo; done
+    surveyed
+    for n in $NODES; do expect_doubt odd "$n" '10 MiB of memory are free'; done
+    vm_start odd
+    vm_remember odd
+    from=$(vm_node odd)
+    surveyed
+    cluster_idle
+    [[ $(vm_node odd) == "$from" ]] || die "odd has left $from"
+    vm_same_boot odd
+    # Its XML says q35, and others have to know which one that is.
+    [[ $(on "$from" attrd_updater -n quickmig-machine-odd -Q) == *'"pc-q35-'* ]] ||
+        die "which machine type odd has is not told"
+    for n in $NODES; do on "$n" umount /proc/meminfo; done
+    ask_cluster crm_resource -r odd --meta -p target-role -v Stopped
+    cluster_idle
+fi
 
 vm_start bridged
 [[ $(vm_node bridged) != n1 ]] || die "Pacemaker took n1"

@@ -179,6 +179,7 @@ refused_by_target() {
     say "to a node without the secret"
     refused n3 'image_secret: secret'
     with_all another_secret n3 'has another value here than on n1'
+    wants_all "a node without the secret and without quickmigd" || return 0
     say "the same, without quickmigd there: what its last probe found counts"
     on n3 pkill -x quickmigd
     lab_wait_until 20 eval '! daemon_runs n3' || die "quickmigd runs"

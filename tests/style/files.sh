@@ -5,6 +5,8 @@
 # For style tests, sourced: files REGEX prints ours whose path matches.
 set -u
 cd "${QM_SRC:?the source directory}" || exit 1
+# shellcheck source=tests/lab/checks.sh
+. "$QM_SRC/tests/lab/checks.sh"
 
 # As git knows them; from a release, all but build directories.
 files() {
@@ -22,4 +24,18 @@ need() {
         echo "SKIP: $1 is missing"
         exit 77
     }
+}
+
+# A commit whose files have all passed the slow static checks.  Advance it after --all.
+CHECKED=c577d34
+
+# Filters paths: without --all, those that are unchanged since then are left out.
+unchecked() {
+    local git=(git -c safe.directory='*') changed
+    if [[ -e .git ]] && changed=$("${git[@]}" diff --name-only $CHECKED 2>/dev/null) &&
+        ! wants_all "files that are unchanged since $CHECKED"; then
+        grep -xF -e "$changed" -e "$("${git[@]}" ls-files --others --exclude-standard)" || true
+    else
+        cat
+    fi
 }

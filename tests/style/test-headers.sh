@@ -21,7 +21,7 @@ compile() { # LANGUAGE HEADER
     }
 }
 
-for header in $(files '^(include|src|resource-agents|tests/unit)/.*\.h$'); do
+for header in $(files '^(include|src|resource-agents|tests/unit)/.*\.h$' | unchecked); do
     compile c "$header"
     [[ $header != include/* ]] || ! command -v g++ >/dev/null ||
         compile c++ "$header"

@@ -4,11 +4,8 @@
 # timeout: 400
 #
 # Shell scripts pass shellcheck: all .sh, and whatever begins with #! and sh.
-# Without --all, those that have passed it in the last release are left out.
 # shellcheck source=tests/style/files.sh
 . "$(dirname "$0")/files.sh"
-# shellcheck source=tests/lab/checks.sh
-. "$QM_SRC/tests/lab/checks.sh"
 need shellcheck
 
 scripts() {
@@ -16,16 +13,6 @@ scripts() {
     files '(^|/)[^.]*$' | while read -r file; do
         ! head -c 64 "$file" | grep -qaE '^#!.*(/| )(ba)?sh' || echo "$file"
     done
-}
-
-since_release() {
-    local changed
-    if changed=$(git -c safe.directory='*' diff --name-only ef9036d 2>/dev/null) &&
-        ! wants_all "scripts that are unchanged since the last release"; then
-        grep -xF "$changed"
-    else
-        cat
-    fi
 }
 
 check() {
@@ -49,6 +36,6 @@ check_all() {
 if [[ $# -gt 0 ]]; then
     check_all "$@"
 else
-    scripts | sort -u | since_release |
+    scripts | sort -u | unchecked |
         xargs -r -P "$(nproc)" -n 4 "$QM_SRC/tests/style/test-shell.sh"
 fi
