@@ -62,6 +62,7 @@ byte crashes; /* of this node, which then reboots */
 byte admins;  /* actions of an administrator */
 
 bit unprotect; /* the command */
+bit in_place;  /* no disk needs a gate, so the guest keeps its QEMU */
 bit vd;        /* VirtualDomain has the VM outside of quickmig */
 
 byte rec;
@@ -70,6 +71,7 @@ bit whole;    /* the record's image is complete */
 bit has_xml;  /* the vault has the definition */
 bit noted;    /* the takeover note names this image, or the next */
 bit reserved; /* quickmig holds the disks */
+bit spared;   /* the note that a deleted resource's stop looks for */
 bit locked;   /* the helper has the VM's lock */
 
 byte dom;
@@ -94,6 +96,7 @@ bit booted; /* by the administrator */
 #define OWNER_HERE  (UNOWNED -> 1 : (old_boot -> 4 : 2))
 #define OWNER_THERE (UNOWNED -> 1 : (old_boot -> 8 : 16))
 #define DOMAIN_HERE (dom == NONE -> 1 : (dom == RUNS -> 2 : 4))
+#define KEEPS_QEMU (in_place && dom != NONE && (rec == OFF || rec == RUNNING))
 #define HAS_DEFINITION (defined || vd || has_xml)
 #define MAY_START \
     (resource != NONE && !held && view == STOPPED && !there)
@@ -138,7 +141,8 @@ inline run_here()
     assert(!there);                  /* one copy */
     assert(dom != LOADED || fresh);  /* memory matches the disks */
     dom = RUNS;
-    fresh = fresh && gated && rec != RUNNING /* gates hold writes until then */
+    /* Gates hold writes until then. */
+    fresh = fresh && gated && !in_place && rec != RUNNING
 }
 
 inline boot_here(with_gates)
@@ -157,7 +161,9 @@ inline probe()
     printf("cluster probes\n");
     if
     :: resource == VIRTUAL_DOMAIN -> view = (dom == NONE -> STOPPED : ACTIVE)
-    :: resource == QUICKMIG ->
+    :: resource == QUICKMIG && spared && rec == OFF && dom != NONE &&
+       STEP(NO_LEFTOVER) -> view = FAILED /* action/reclaim.c */
+    :: else ->
         transition(EV_PROBE, OWNER_HERE, DOMAIN_HERE, 1);
         if
         :: action == DO_REFUSE -> view = FAILED
@@ -187,6 +193,9 @@ inline start_there()
         there = 1
     fi
 }
+
+/* A stop that succeeds without touching the guest. */
+#define SPARES (spared && (resource == NONE || !STEP(ONLY_DELETED)))
 
 inline pacemaker()
 {
@@ -232,6 +241,18 @@ inline administrator()
     :: !defined && !unprotect && resource != QUICKMIG ->
         printf("admin   virsh define\n");
         defined = 1
+    :: in_place && unprotect && resource == QUICKMIG && dom == RUNS ->
+        printf("admin   ends the maintenance, and moves the VM\n");
+        if
+        :: SPARES
+        :: else -> /* the main model has the stop's steps */
+            dom = NONE;
+            rec = SAVED;
+            whole = 1;
+            fresh = 1
+        fi;
+        start_there();
+        goto end
     :: resource != NONE ->
         printf("admin   crm_resource --refresh\n");
         view = UNPROBED
@@ -367,6 +388,59 @@ inline let_go()
     locked = 0
 }
 
+/* --- the helper: action/in-place.c ---------------------------------------- */
+
+/* Attached LUNs change hands with the guest paused. */
+inline set_reserved(value)
+{
+    if
+    :: dom == RUNS ->
+        dom = PAUSED;
+        happen();
+        reserved = value;
+        happen();
+        run_here()
+    :: else ->
+        reserved = value;
+        happen();
+        if
+        :: STEP(RESUME_ADOPTED) -> run_here()
+        :: else
+        fi
+    fi;
+    happen()
+}
+
+/* Here "gated" stands for the node's note of a guest that quickmig runs. */
+inline adopt_in_place()
+{
+    locked = 1;
+    if
+    :: (rec == OFF || old_boot) && STEP(OWN_FIRST) ->
+        record(EV_START, 0);
+        happen()
+    :: else
+    fi;
+    set_reserved(STEP(FENCE_ADOPTED));
+    gated = 1;
+    spared = 0;
+    locked = 0;
+    happen()
+}
+
+inline leave_in_place()
+{
+    locked = 1;
+    spared = STEP(SPARE_GUEST);
+    happen();
+    rec = OFF; /* past the table */
+    happen();
+    gated = 0;
+    happen();
+    set_reserved(0);
+    locked = 0
+}
+
 /* --- the commands --------------------------------------------------------- */
 
 inline hold()
@@ -393,6 +467,7 @@ active proctype World()
         c_code {
             without = model_option("without", 0);
             now.unprotect = model_option("unprotect", 0);
+            now.in_place = model_option("in_place", 0);
             now.kills = model_option("kills", 0);
             now.crashes = model_option("crashes", 0);
             now.admins = model_option("admins", 0);
@@ -483,7 +558,8 @@ take_over: /* cmd-protect.c, protect/protect-running.c */
     }
     atomic {
         if
-        :: live -> take_in()
+        :: live && KEEPS_QEMU -> adopt_in_place()
+        :: live && !KEEPS_QEMU -> take_in()
         :: else
         fi
     }
@@ -513,6 +589,7 @@ hand_back: /* cmd-unprotect.c, unprotect/unprotect-running.c */
         fi;
         hold();
         if
+        :: KEEPS_QEMU
         :: PLAIN && !IS_SAVED && (vd || view == STOPPED || !STEP(SAVE_AGAIN))
         :: else ->
             defined = defined && !STEP(UNDEFINE_OUT);
@@ -525,7 +602,13 @@ hand_back: /* cmd-unprotect.c, unprotect/unprotect-running.c */
         fi;
         reboot = dom == NONE && !IS_SAVED
     }
-    atomic { let_go(); happen() }
+    atomic {
+        if
+        :: KEEPS_QEMU -> leave_in_place()
+        :: else -> let_go()
+        fi;
+        happen()
+    }
     atomic {
         if
         :: vd -> resource = VIRTUAL_DOMAIN; happen(); goto finish
@@ -542,8 +625,8 @@ hand_back: /* cmd-unprotect.c, unprotect/unprotect-running.c */
         :: else
         fi;
         /* Pacemaker stops what it believes to be left of a deleted resource. */
-        assert(view == STOPPED);
         resource = NONE;
+        assert(view == STOPPED || SPARES);
         held = 0;
         happen()
     }
@@ -556,7 +639,7 @@ done:
         :: unprotect ->
             assert(rec == OFF && !reserved);
             assert(defined || vd)
-        :: else -> assert(!defined && (dom == NONE || gated))
+        :: else -> assert(!defined && (dom == NONE || (gated && reserved)))
         fi
     }
 end:

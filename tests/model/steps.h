@@ -58,21 +58,27 @@
 #define NO_AUTOSTART 92
 
 /* protect and unprotect: handover.pml. */
-#define VAULT_FIRST   100
-#define UNDEFINE_IN   101
-#define HOLD_FIRST    102
-#define DURABLE_NOTE  103
-#define UNGATED_IMAGE 104
-#define DEFINED_AGAIN 105
-#define UNDEFINE_OUT  106
-#define BACK_TO_SAVED 107
-#define PROBE_SAVED   108
-#define SAVE_AGAIN    109
-#define FREE_DISKS    110
-#define RECORD_FIRST  111
-#define BOOT_LOST     112
-#define DEFINE_FIRST  113
-#define FREE_IN_USE   114
+#define VAULT_FIRST    100
+#define UNDEFINE_IN    101
+#define HOLD_FIRST     102
+#define DURABLE_NOTE   103
+#define UNGATED_IMAGE  104
+#define DEFINED_AGAIN  105
+#define UNDEFINE_OUT   106
+#define BACK_TO_SAVED  107
+#define PROBE_SAVED    108
+#define SAVE_AGAIN     109
+#define FREE_DISKS     110
+#define RECORD_FIRST   111
+#define BOOT_LOST      112
+#define DEFINE_FIRST   113
+#define FREE_IN_USE    114
+#define OWN_FIRST      115
+#define FENCE_ADOPTED  116
+#define RESUME_ADOPTED 117
+#define SPARE_GUEST    118
+#define ONLY_DELETED   119
+#define NO_LEFTOVER    130
 
 /* Direct migration: direct.pml. */
 #define ARRIVES_PAUSED 120
