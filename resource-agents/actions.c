@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/plain.h"
 #include "engine/outage/share-outage.h"
+#include "engine/action/in-place.h"
 #include "pacemaker/placement.h"
 #include "engine/integrity/shared-disks.h"
 #include "engine/outage/start-failure.h"
@@ -340,7 +341,10 @@ qm__do_stop(qm_agent *a)
     g_autoptr(GError) why = NULL;
     ocf_code code = OCF_SUCCESS;
 
-    if (!open_patiently(a, NULL, &why)) {
+    if (qm__stop_spares_guest(a->resource,
+                              a->began + a->timeout_ms * QM_MS / 2)) {
+        qm__notice("%s was unprotected: its guest keeps running", a->resource);
+    } else if (!open_patiently(a, NULL, &why)) {
         qm__error("stop of %s: %s", a->resource, why->message);
         if (!qm__engine_stop_blind(a->engine, &error))
             code = qm__agent_failed(a, error);

@@ -6,12 +6,14 @@
  * What "quickmig protect" and "quickmig unprotect" do to a running guest, in a
  * process of its own: it goes on to its end when the command is interrupted,
  * or killed.  Without parameters it reads those of the resource.  Prints where
- * the guest is afterwards, also if it failed: plain (libvirt's), gated (behind
- * gates), saved (in its vault), nowhere.
+ * the guest is afterwards, also if it failed: plain (libvirt's), gated
+ * (quickmig's), saved (in its vault) or nowhere; and how long it was paused, in
+ * µs.
  *
  * A repeated command's helper waits until that of the killed one has ended.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +23,7 @@
 #include "base/log.h"
 #include "pacemaker/cib.h"
 #include "engine/action/adopt.h"
+#include "engine/action/in-place.h"
 
 #define GATES_AT_MOST (15 * QM_S)
 
@@ -28,6 +31,7 @@ typedef struct {
     const char *action, *resource;
     char **given; /* PARAMETER=VALUE */
     int64_t timeout_ms;
+    int64_t pause_us;
     qm_config *config;
     qm_engine *engine;
     qm_lock *lock; /* held across all steps; taken before the VM's lock */
@@ -81,7 +85,10 @@ open_engine(handover *h, GError **error)
 static bool
 step(handover *h, bool (*what)(qm_engine *, GError **), GError **error)
 {
-    return open_engine(h, error) && what(h->engine, error);
+    bool ok = open_engine(h, error) && what(h->engine, error);
+
+    h->pause_us += qm__engine_pause(h->engine);
+    return ok;
 }
 
 static bool
@@ -147,6 +154,18 @@ take_in(handover *h, GError **error)
 }
 
 static bool
+adopt(handover *h, GError **error)
+{
+    return step(h, qm__engine_adopt_in_place, error);
+}
+
+static bool
+leave(handover *h, GError **error)
+{
+    return step(h, qm__engine_leave_in_place, error);
+}
+
+static bool
 put_by(handover *h, GError **error)
 {
     qm_guest guest;
@@ -188,6 +207,7 @@ static const struct {
 } actions[] = {
     {"look", look},     {"take-in", take_in}, {"put-by", put_by},
     {"let-go", let_go}, {"release", release}, {"recover", recover},
+    {"adopt", adopt},   {"leave", leave},
 };
 
 static const char *
@@ -226,7 +246,7 @@ run(handover *h)
         (void) fprintf(stderr, "%s\n", error->message);
     }
     if (h->config != NULL)
-        (void) printf("%s\n", where(h));
+        (void) printf("%s %" PRIi64 "\n", where(h), h->pause_us);
     qm__engine_free(h->engine);
     g_clear_pointer(&h->lock, qm__lock_release);
     qm__config_unref(h->config);

@@ -10,6 +10,7 @@
 #include "ops/vault/pool-add.h"
 #include "ops/protect/protect-many.h"
 #include "ops/vault/vault-move.h"
+#include "handover-print.h"
 
 static void
 add_names(JsonBuilder *b, const char *key, const GPtrArray *names)
@@ -271,6 +272,7 @@ static const char *const outcomes[] = {
 static void
 print_item(const cli_options *o, const qm_protect_item *item, GString *out)
 {
+    cli_handover_print(item->vm, &item->handover, o->dry_run, out);
     if (item->reason != NULL)
         g_string_append_printf(out, "%s %s: %s\n", item->vm,
                                outcomes[item->outcome], item->reason);
@@ -308,6 +310,7 @@ cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
         cli_json_string(b, "vault", item->vault);
         cli_json_string(b, "node", item->node);
         cli_json_string(b, "reason", item->reason);
+        cli_handover_json(b, &item->handover);
         json_builder_end_object(b);
     }
     json_builder_end_array(b);

@@ -7,6 +7,7 @@
 #include "cli.h"
 #include "ops/protect/protect-anywhere.h"
 #include "ops/protect/protect-many.h"
+#include "handover-print.h"
 
 /* There is no command of crmsh's or pcs's that does it in one. */
 static void
@@ -49,6 +50,7 @@ print_text(const qm_protected *p, GString *out)
 {
     const char *name = p->completed ? p->resource : p->vm;
 
+    cli_handover_print(name, &p->handover, false, out);
     if (p->steps != NULL)
         print_dry_run(p, out);
     else if (p->off)
@@ -79,6 +81,7 @@ print_json(const qm_protected *p, GString *out)
     cli_json_bool(b, "dry_run", p->steps != NULL);
     cli_json_bool(b, "vault_there", p->vault_existed);
     cli_json_string(b, "node", p->node);
+    cli_handover_json(b, &p->handover);
     if (!p->completed) {
         cli_json_bool(b, "node_daemon_added", p->daemon_added);
         cli_json_number(b, "memory", p->memory);

@@ -7,12 +7,15 @@
 #include "cli.h"
 #include "cmd-vm.h"
 #include "ops/unprotect/unprotect-anywhere.h"
+#include "handover-print.h"
 
 static const char *
 fate(const cli_options *o, const qm_unprotected *r)
 {
     if (!r->running)
         return "stay off";
+    if (r->handover.in_place)
+        return "keep running in its QEMU";
     return o->restart || o->stopped ? "be shut down"
                                     : "resume from its saved memory";
 }
@@ -44,6 +47,7 @@ print_plan(const cli_options *o, const qm_unprotected *r, GString *out)
 static void
 print_text(const cli_options *o, const qm_unprotected *r, GString *out)
 {
+    cli_handover_print(r->vm, &r->handover, o->dry_run, out);
     if (r->vault == NULL)
         g_string_append_printf(out, "%s is VirtualDomain's again.\n", r->vm);
     else if (o->dry_run)
@@ -73,6 +77,7 @@ print_json(const cli_options *o, const qm_unprotected *r, GString *out)
     cli_json_bool(b, "dry_run", o->dry_run);
     cli_json_string(b, "node", r->node);
     cli_json_bool(b, "started", r->started);
+    cli_handover_json(b, &r->handover);
     cli_json_list(b, "constraints", r->constraints);
     cli_json_list(b, "storage", r->storage);
     json_builder_end_object(b);

@@ -41,6 +41,8 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/editor.h \
 	src/cli/effects.c \
 	src/cli/effects.h \
+	src/cli/handover-print.c \
+	src/cli/handover-print.h \
 	src/cli/moves.c \
 	src/cli/moves.h \
 	src/cli/options.c \

@@ -6,6 +6,7 @@
 #include "base/plain.h"
 #include "ops/definition/disk-overrides.h"
 #include "print.h"
+#include "cmd-vm.h"
 
 static void
 disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
@@ -90,9 +91,20 @@ pending_of(const qm_vm_report *look)
                : none;
 }
 
+static GStrv
+deferred_of(const qm_vm_report *look)
+{
+    static char *none[] = {NULL};
+
+    return qm__devices_are_current(look->sources, &look->record)
+               ? look->sources->deferred
+               : none;
+}
+
 void
 cli_pending_json(JsonBuilder *b, const qm_vm_report *look)
 {
+    cli_json_list(b, "deferred", deferred_of(look));
     json_builder_set_member_name(b, "pending");
     json_builder_begin_array(b);
     for (char *const *line = pending_of(look); *line != NULL; line++)
@@ -105,10 +117,16 @@ cli_pending_print(const qm_vm_report *look, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
 
-    if (pending_of(look)[0] == NULL)
+    if (pending_of(look)[0] == NULL && deferred_of(look)[0] == NULL)
         return;
-    print_line(
-        t, "%s has changes that wait for quickmig reboot:", look->info.name);
+    if (deferred_of(look)[0] != NULL)
+        print_line(t, "%s gets these settings at its next migration or start:",
+                   look->info.name);
+    for (char **line = deferred_of(look); *line != NULL; line++)
+        print_line(t, "  %s", *line);
+    if (pending_of(look)[0] != NULL)
+        print_line(t, "%s has changes that wait for quickmig reboot:",
+                   look->info.name);
     for (char *const *line = pending_of(look); *line != NULL; line++)
         print_line(t, "  %s", *line);
     g_string_append_c(out, '\n');

@@ -39,6 +39,12 @@ qm__engine_record(const qm_engine *e)
     return &e->record;
 }
 
+int64_t
+qm__engine_pause(const qm_engine *e)
+{
+    return e->pause_us;
+}
+
 const qm_timeouts *
 qm__engine_timeouts(const qm_engine *e)
 {

@@ -74,6 +74,7 @@ struct qm_engine {
     int64_t began;        /* the action, monotonic µs */
     int64_t fenced_us;    /* qm_record's; 0: not asked yet */
     int64_t paused_at;    /* the guest was suspended, monotonic µs; 0: no */
+    int64_t pause_us;     /* of the last pause that this action has ended */
     qm_hints *hints;      /* of a move; NULL: none */
     qm_live *live;        /* of a live save under way; NULL: none */
     qm_early *early;      /* a boot that is being prepared; NULL: none */
@@ -88,7 +89,7 @@ struct qm_engine {
     bool ran_on;    /* somebody resumed it before its save was committed */
     bool precopy;   /* a move that waits for migrate_to before its end */
     bool adopted;   /* it has no gates yet: what is saved gets them; adopt.h */
-    bool leaving;   /* what was saved goes on without gates */
+    bool leaving;   /* the guest returns to libvirt */
     bool rehearsal; /* the VM runs elsewhere: its files must not be touched */
     bool last_save_known;
     qm_history last_save; /* zero: there was none */
@@ -228,6 +229,7 @@ qm__disks_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error);
 bool qm__disks_rehearse(qm_engine *e, GError **error);
 void qm__disks_changed(qm_engine *e);
 bool qm__disks_hand_back(qm_engine *e, GError **error);
+bool qm__disks_hand_over(qm_engine *e, GError **error);
 bool qm__disks_need_pause(qm_engine *e);
 bool qm__disks_started(qm_engine *e, int64_t deadline, GError **error);
 bool qm__disks_open(qm_engine *e, int64_t deadline, GError **error);
@@ -313,6 +315,8 @@ void qm__engine_pause_ours(qm_engine *e);
 void qm__engine_pause_ended(qm_engine *e);
 /* Has a save or start paused it, and not ended yet? */
 bool qm__pause_is_ours(const uint8_t *uuid);
+/* Ends such a pause, unless somebody had paused the guest before. */
+bool qm__engine_resume_ours(qm_engine *e, GError **error);
 /* Has somebody else paused it? */
 bool qm__engine_see_pause(qm_engine *e, bool *ret_suspended, GError **error);
 /* A guest that was restored, and had been paused by somebody, is so again. */
@@ -377,6 +381,8 @@ typedef struct {
  * yet.  Failed: nothing of it is left here. */
 bool qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
                      GError **error);
+/* Waits until QEMU has the whole image, and is paused.  Fails like a load. */
+bool qm__engine_await_loaded(qm_engine *e, qm_load *load, GError **error);
 /* The vault is acquired: takes the disks, waits for QEMU, resumes. */
 bool qm__engine_take_over(qm_engine *e, qm_load *load, GError **error);
 void qm__engine_load_clear(qm_load *load);

@@ -39,14 +39,41 @@ path_of(const char *url)
     return g_build_filename(qm__run_dir(), "local", hash, NULL);
 }
 
+static char *
+handed_back_path(const char *resource)
+{
+    g_autofree char *name =
+        g_uri_escape_string(resource != NULL ? resource : "-", NULL, TRUE);
+
+    return g_build_filename(qm__run_dir(), "handed-back", name, NULL);
+}
+
+bool
+qm__handed_back_set(const char *resource, GError **error)
+{
+    g_autofree char *path = handed_back_path(resource);
+
+    return qm__store_text(path, "", error);
+}
+
+bool
+qm__handed_back_is_set(const char *resource)
+{
+    g_autofree char *path = handed_back_path(resource);
+
+    return g_file_test(path, G_FILE_TEST_EXISTS);
+}
+
 bool
 qm__local_write(const char *url, const qm_local *local, GError **error)
 {
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autofree char *path = path_of(url);
     g_autofree char *claim = qm__vm_path(local->uuid, CLAIM);
+    g_autofree char *handed_back = handed_back_path(local->resource);
 
-    (void) unlink(claim); /* usually there is none */
+    (void) unlink(claim);       /* usually there is none */
+    (void) unlink(handed_back); /* likewise */
     g_key_file_set_string(file, GROUP, "vault", url);
     qm__keys_put(file, GROUP, keys, local);
     return qm__store_key_file(path, file, error);

@@ -34,6 +34,11 @@ bool qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local);
 void qm__local_clear(qm_local *local);
 void qm__local_remove(const char *url);
 
+/* The guest of @resource was returned to libvirt in its running QEMU.  That
+ * holds until a note of the resource is written again. */
+bool qm__handed_back_set(const char *resource, GError **error);
+bool qm__handed_back_is_set(const char *resource);
+
 typedef enum { QM_FOUND_BY_MONITOR, QM_FOUND_BY_DAEMON } qm_finder;
 
 /* Pacemaker counts each report of a failure, so only the first to find one

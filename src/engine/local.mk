@@ -5,6 +5,8 @@
 src_libqmcore_la_SOURCES += \
 	src/engine/action/adopt.c \
 	src/engine/action/adopt.h \
+	src/engine/action/in-place.c \
+	src/engine/action/in-place.h \
 	src/engine/action/early-boot.c \
 	src/engine/action/monitor.c \
 	src/engine/action/postpone.c \

@@ -105,6 +105,7 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_U32, throttle),
     OF(qm_job, FIELD_U32, usage),
     OF(qm_job, FIELD_U32, qemu),
+    OF(qm_job, FIELD_U32, resets),
 };
 
 static const field offer_fields[] = {

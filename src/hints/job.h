@@ -61,6 +61,7 @@ typedef struct {
     uint32_t throttle; /* percent of its CPU time that the guest loses */
     uint32_t usage;    /* of its busiest vCPU, in thousandths of a CPU */
     uint32_t qemu;     /* target: a qm_qemu_stage */
+    uint32_t resets;   /* source, 1: its QEMU's exit will give files to root */
     qm_phase phase;
     uint64_t bytes;      /* source: written; target: read of the image */
     uint64_t total;      /* expected */

@@ -87,6 +87,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/placement/undrain.c \
 	src/ops/protect/firmware-transfer.c \
 	src/ops/protect/firmware-transfer.h \
+	src/ops/protect/handover-plan.c \
+	src/ops/protect/handover-plan.h \
 	src/ops/protect/handover.c \
 	src/ops/protect/handover.h \
 	src/ops/protect/previous-params.c \

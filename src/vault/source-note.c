@@ -25,6 +25,7 @@ static const qm_key head_keys[] = {
     QM_KEY("direct", qm_source_note, ungated, .sparse = true),
     QM_KEY("checkpoints", qm_source_note, checkpoints, .sparse = true),
     QM_KEY("pending", qm_source_note, pending, .sparse = true),
+    QM_KEY("deferred", qm_source_note, deferred, .sparse = true),
     QM_KEY("snapshots", qm_source_note, snapshots),
     QM_KEY("rejected", qm_source_note, rejected),
     QM_KEY("rejected_of", qm_source_note, rejected_of),
@@ -60,6 +61,7 @@ qm__source_note_new(void)
     note->ungated = g_new0(char *, 1);
     note->checkpoints = g_new0(char *, 1);
     note->pending = g_new0(char *, 1);
+    note->deferred = g_new0(char *, 1);
     return note;
 }
 
@@ -201,6 +203,7 @@ static bool
 same_edits(const qm_source_note *a, const qm_source_note *b)
 {
     return same_lines(a->pending, b->pending) &&
+           same_lines(a->deferred, b->deferred) &&
            g_strcmp0(a->rejected, b->rejected) == 0 &&
            g_strcmp0(a->unsized, b->unsized) == 0 && a->memory == b->memory &&
            a->sized.memory == b->sized.memory &&
@@ -238,7 +241,8 @@ qm__source_note_empty(const qm_source_note *note)
            note->checkpoints[0] == NULL && note->snapshots == NULL &&
            note->pending[0] == NULL && note->rejected == NULL &&
            note->unstored == NULL && note->unsized == NULL &&
-           note->memory == 0 && note->sized.memory == 0;
+           note->memory == 0 && note->sized.memory == 0 &&
+           note->deferred[0] == NULL;
 }
 
 const qm_disk *

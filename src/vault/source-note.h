@@ -31,6 +31,7 @@ typedef struct {
     char *snapshots;   /* see virt/vm-snapshots.h; NULL: none */
     uint64_t restored; /* generation in which libvirt was given both lists */
     GStrv pending;     /* edits that wait for a reboot; never NULL */
+    GStrv deferred;    /* settings that wait for a new QEMU; never NULL */
     char *rejected;    /* why the last edit was not stored; NULL: it was */
     char *rejected_of; /* checksum of the XML that it was to replace */
     char *unstored;    /* what this note has no space for; NULL: nothing */

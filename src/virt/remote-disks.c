@@ -67,6 +67,25 @@ qm__remote_disks_pause_on_error(const char *uri, const char *xml,
     return changed;
 }
 
+GStrv
+qm__remote_disks_deferred(const char *uri, const char *xml, int64_t deadline)
+{
+    g_autoptr(GStrvBuilder) lines = g_strv_builder_new();
+    g_autoptr(GPtrArray) disks = NULL;
+
+    if (!find_disks(xml, uri, deadline, &disks, NULL))
+        return g_strv_builder_end(lines);
+    for (guint i = 0; i < disks->len; i++) {
+        const qm_disk *d = disks->pdata[i];
+        g_autofree char *line =
+            qm__disk_missing_policies(xml, d->target, is_on_nfs(d->path));
+
+        if (line != NULL)
+            g_strv_builder_add(lines, line);
+    }
+    return g_strv_builder_end(lines);
+}
+
 bool
 qm__vm_remote_disks(qm_vm *vm, int64_t deadline, qm_remote_disks *ret,
                     GError **error)

@@ -13,6 +13,10 @@
 char *qm__remote_disks_pause_on_error(const char *uri, const char *xml,
                                       int64_t deadline);
 
+/* What that function would add to a running domain, a line for each disk. */
+GStrv
+qm__remote_disks_deferred(const char *uri, const char *xml, int64_t deadline);
+
 typedef struct {
     bool failed;    /* some have an I/O error, and no other disk has one */
     bool cached;    /* one is written through the host's page cache */

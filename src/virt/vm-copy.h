@@ -18,7 +18,7 @@ qm__vm_read_copy(qm_vm *vm, int64_t deadline, char **ret_xml, GError **error);
  * definition is not @expected (NULL: none). */
 bool qm__vm_write_copy(qm_vm *vm, const char *expected, const char *xml,
                        int64_t deadline, char **ret_xml, GError **error);
-/* Adds @mark (domain/edit/marks.h) to the running domain. */
+/* Adds @mark (domain/edit/marks.h) to the running domain; NULL removes it. */
 bool qm__vm_mark_running(qm_vm *vm, const char *mark, int64_t deadline,
                          GError **error);
 

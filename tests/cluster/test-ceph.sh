@@ -48,6 +48,7 @@ protect_it() {
     vm_remember web
     guide_shows n1 ceph "quickmig pool add"
     guide_shows n1 ceph "quickmig protect"
+    says "without a pause"
     guide n1 ceph "quickmig status"
     says "vda rbd "
     is_false grep UNFENCED <<<"$OUT" || die "$OUT"
@@ -76,6 +77,30 @@ direct() {
     says "direct migration"
     on n1 crm_resource -r web -d migration_uri
     cluster_idle
+}
+
+has_watchers() { # NUMBER
+    [[ $(rbd status vms/web | grep -c watcher=) == "$1" ]]
+}
+
+# The same QEMU leaves the image's list and enters it again, but not while it could
+# be mistaken for another client on its host.
+in_place() {
+    local here client
+    here=$(vm_node web) client=$(rbd_clients web)
+    vm_remember web
+    ends "$here" 0 quickmig unprotect web
+    [[ -z $(rbd_clients web) ]] || die "clients: $(rbd_clients web)"
+    exec 4> >(on "$here" env CEPH_CONF="$CEPH/ceph.conf" rbd watch vms/web)
+    lab_wait_until 30 has_watchers 2 || die "there is no second client"
+    ends "$here" 4 quickmig protect web
+    says "keeps running as before.*which of the image's 2 clients"
+    echo >&4
+    exec 4>&-
+    lab_wait_until 60 has_watchers 1 || die "the second client stays"
+    ends "$here" 0 quickmig protect web
+    [[ $(rbd_clients web) == "$client" ]] || die "clients: $(rbd_clients web)"
+    vm_same_boot web
 }
 
 # Sets OLD and CLIENT.  Afterwards the old guest's QEMU still exists.
@@ -334,6 +359,7 @@ if [[ $# -gt 0 ]]; then
     for name; do step "$name"; done
 else
     step migrate
+    with_all step in_place
     step false_fencing
     for name in rejoin direct unrecorded frozen rejoin frozen_long rejoin \
         lagging_osd rejoin no_monitor wrong_key rollback drain vault_moves \

@@ -110,8 +110,8 @@ step_own_policy() {
 
 step_unprotect() {
     on "$HOST" quickmig unprotect vm
-    on "$HOST" virsh dumpxml vm >"$QM_LAB_DIR/live.xml"
-    is_false grep error_policy "$QM_LAB_DIR/live.xml" || die "the policy was left behind"
+    on "$HOST" virsh dumpxml --inactive vm >"$QM_LAB_DIR/own.xml"
+    is_false grep error_policy "$QM_LAB_DIR/own.xml" || die "the policy was left behind"
     on "$HOST" quickmig protect vm --vault "${VM_VAULT[vm]}" --force
     cluster_idle
     lab share expire "$HOST"

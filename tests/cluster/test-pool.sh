@@ -65,11 +65,13 @@ node_in_standby() {
 }
 
 tutorial() {
+    local pid
+    pid=$(on n1 cat /run/libvirt/qemu/web.pid)
     vm_remember web
     guide_shows n1 tutorial "quickmig pool add"
     guide_shows n1 tutorial "quickmig protect"
     [[ $(vault_of web) == "$POOL"/web-* ]] || die "vault: $(vault_of web)"
-    lab_wait_until 20 has_no_image web || die "protect has left its image"
+    [[ $(on n1 cat /run/libvirt/qemu/web.pid) == "$pid" ]] || die "protect has replaced QEMU"
     guide n1 tutorial "quickmig doctor"
     guide n1 tutorial "quickmig move"
     [[ $(vm_node web) == n2 ]] || die "web has not moved"
@@ -158,6 +160,7 @@ protect_all() {
     on n1 virsh -q define "$QM_LAB_DIR/off.xml"
     on n1 virsh -q define "$QM_LAB_DIR/local.xml"
     guide n1 pools "quickmig protect --all"
+    says "^db was paused for [0-9]"
     says "^db is protected; it runs on n1"
     says "^off is protected; it is off"
     says "^local skipped: .*own file system"

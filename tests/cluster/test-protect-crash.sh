@@ -19,6 +19,7 @@ PATTERNS=("${@:-*}")
 CONFIG=$SHARED/web.xml
 OWNER=libvirt # or quickmig, or heartbeat
 CASES=0
+DISK=${DISK:-} # "file": cluster/in-place-crash
 
 wanted() { # CASE
     local pattern
@@ -117,7 +118,7 @@ belongs_to() { # libvirt|quickmig|heartbeat
         [[ $(vm_node web) == n1 ]] || die "Pacemaker does not see it on n1"
     fi
     if [[ $1 == quickmig ]]; then
-        [[ $live == */quickmig/gate/* ]] || die "it has no gate"
+        [[ -n $DISK || $live == */quickmig/gate/* ]] || die "it has no gate"
         [[ $(vm_record web state) == RUNNING ]] || die "$(vm_record web state)"
     else
         [[ $live != */quickmig/gate/* ]] || die "it still has a gate"
@@ -148,11 +149,12 @@ need() { # OWNER
 # --- the crash points
 
 crash_case() { # SCENARIO PROGRAM POINT KEEPER HOW
-    local command=${1%vd} from=$OUTSIDE to=quickmig boot=same
+    local command=${1%protect*}protect from=$OUTSIDE to=quickmig boot=same pid
     wanted "$1/$3/$5" || return 0
     [[ $command == protect ]] || from=quickmig to=$OUTSIDE
     [[ $5/$4 != node/source ]] || boot=other
     need "$from"
+    pid=$(on n1 cat /run/libvirt/qemu/web.pid)
     killed "$2" "$3" "$5" "$command"
     case $command/$3 in # after the last step nothing is left to do
     protect/resource-managed) refused "it is protected" protect ;;
@@ -161,6 +163,8 @@ crash_case() { # SCENARIO PROGRAM POINT KEEPER HOW
     *) succeeds "$command" ;;
     esac
     ends_well "$to" $boot
+    [[ $DISK/$5 != file/process || $(on n1 cat /run/libvirt/qemu/web.pid) == "$pid" ]] ||
+        die "QEMU was replaced"
 }
 
 cases_of() { # SCENARIO
@@ -250,6 +254,29 @@ refreshes_it() {
     ends_well libvirt same
 }
 
+# The probe must not take the paused guest for the leftover of a save.
+pauses_it() {
+    need quickmig
+    killed quickmig-handover disowned process unprotect
+    on n1 virsh -q suspend web
+    on n1 crm_resource --refresh --resource web
+    wait_for_cluster 60 has_failed_probe || die "no probe has found the guest"
+    on n1 virsh -q resume web
+    succeeds unprotect
+    ends_well libvirt same
+}
+
+# After the crash, only the vault has the edit.
+had_edited_it() {
+    need libvirt
+    on n1 virsh -q desc web --config --title pending
+    killed quickmig undefined process protect
+    succeeds protect
+    [[ $(on n1 quickmig vault show web --xml) == *'<title>pending<'* ]] ||
+        die "the edit is lost"
+    ends_well quickmig same
+}
+
 helpers() {
     on n1 pgrep -c -f '^[^ ]*/quickmig-handover ' || :
 }
@@ -298,10 +325,11 @@ admin_cases() { # FUNCTION...
 set_up() {
     LAB_UP_OPTIONS=(--auto-reboot)
     cluster_up 2
+    [[ -z $DISK ]] || on n1 quickmig pool add vms "$SHARED/vaults"
     on n1 cibadmin --create --scope constraints --xml-text \
         '<rsc_location id="stay" rsc-pattern="^we.$" node="n2" score="-INFINITY"/>'
-    lab vm-xml web --disk-url "$(lab lun create web-disk 64M)" \
-        >"$QM_LAB_DIR/shared/web.xml"
+    # shellcheck disable=SC2046 # an option and its value
+    lab vm-xml web $(vm_disk_create web "$DISK") >"$QM_LAB_DIR/shared/web.xml"
     VAULT=$(lab lun create web-vault 512M)
     on n1 virsh -q define "$CONFIG"
     on n1 virsh -q start web
@@ -327,12 +355,14 @@ give_to_virtual_domain() {
 build_crash_points
 set_up
 OUTSIDE=libvirt
-crash_cases protect unprotect
-admin_cases resumes_it left_a_definition defines_and_boots_it refreshes_it \
+crash_cases "protect$DISK" "unprotect$DISK"
+admin_cases had_edited_it refreshes_it
+[[ -z $DISK ]] || admin_cases pauses_it
+[[ -n $DISK ]] || admin_cases resumes_it left_a_definition defines_and_boots_it \
     repeats_it_at_once boots_it_on_a_reserved_disk
 give_to_virtual_domain
 OUTSIDE=heartbeat
-crash_cases protectvd unprotectvd
-admin_cases tries_to_undo_it
+crash_cases "protectvd$DISK" "unprotectvd$DISK"
+[[ -n $DISK ]] || admin_cases tries_to_undo_it
 [[ $CASES -gt 0 ]] || die "no case matches"
 echo "shown: protect and unprotect: killed in $CASES cases"

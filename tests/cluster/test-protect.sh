@@ -104,7 +104,7 @@ refusals_and_dry_run() {
     ends n1 0 quickmig protect vm1 --vault "$VAULT" --dry-run
     says "crm configure primitive vm1"
     says "timeouts for 100 MB/s (nothing is measured yet)"
-    says "save the guest, and resume it"
+    says "pause the guest for about [0-9.]* s, to save it"
     ends n1 3 quickmig protect nobody --vault "$VAULT"
     ends n1 2 quickmig protect vm1
     ends n1 4 quickmig protect vm2 --xml "$QM_LAB_DIR/vm2.xml" --vault "$VAULT"
@@ -159,6 +159,9 @@ it_stays_libvirts() {
 protect_it() {
     vm_remember vm1
     ends n1 0 quickmig protect vm1 --vault "$VAULT"
+    says "This will pause the guest for about"
+    says "vm1 was paused for [0-9]"
+    say "$ERR $OUT"
     says "vm1 is protected; it runs on n1"
     vm_same_boot vm1
     OUT=$(on n1 virsh dumpxml --inactive vm1) || die "virsh"
@@ -240,6 +243,7 @@ unprotect_refusals() {
     says "would be shut down"
     ends "$here" 0 quickmig unprotect vm1 --dry-run
     says "would resume from its saved memory"
+    says "vm1 would be paused for about [0-9]"
 }
 
 # Pacemaker begins nothing new for some seconds: what is changed meanwhile it
@@ -266,6 +270,7 @@ unprotect_it() {
     keep_cluster_busy
     vm_remember vm1
     ends "$here" 0 quickmig unprotect vm1
+    says "vm1 was paused for [0-9]"
     say "$(head -1 <<<"$(grep libvirt <<<"$OUT")")"
     vm_same_boot vm1
     vm1_is_libvirts "$here"

@@ -295,8 +295,9 @@ const steps = {
         await dialog.getByLabel("Vault address").fill(vault);
         await button(dialog, "Check only").click();
         await dialog.getByText("All checks passed").waitFor();
+        await dialog.getByText(`${vm} will be paused for about`).waitFor();
         await check(page, "protect");
-        await button(dialog, "Protect").click();
+        await button(dialog, "Pause and protect").click();
         const message = page.locator(".pf-v6-c-alert-group li").first();
         await message.waitFor({ timeout: LONG });
         say(await message.innerText());

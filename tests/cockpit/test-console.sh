@@ -226,7 +226,7 @@ protected() {
     guest_wait_ticks old 3 60 || die "old does not tick"
     before=$(guest_boot_id old)
     page protect old "$(lab lun create old-vault 256M)"
-    says "old is protected, and runs on n1"
+    says "old is protected, and runs on n1. It was paused for"
     [[ $(guest_boot_id old) == "$before" ]] || die "it was rebooted"
     [[ $(vm_copies old) == 1 ]] || die "$(vm_copies old) copies of old"
 }

@@ -81,7 +81,7 @@ json '.resource == "web" and .dry_run and .vault_there == false and
     .start_timeout == 180 and .stop_timeout == 300 and .vcpus == 2'
 expect 0 protect local --vault "$VAULT" --dry-run --force
 expect 0 protect busy --vault "$VAULT" --dry-run
-grep -q "save the guest, and resume it" out || fail "$(cat out)"
+grep -q "pause the guest for about .* s, to save it" out || fail "$(cat out)"
 expect 0 protect busy --vault "$VAULT" --dry-run --restart
 grep -q "shut the guest down" out || fail "$(cat out)"
 

@@ -25,8 +25,8 @@ plain_libvirt() {
 protect_it() {
     works n1 sh -c 'virsh dumpxml --inactive --security-info web >/root/web.xml'
     works n1 quickmig vault create "$VAULT" --xml /root/web.xml
-    works n1 quickmig protect web --vault "$VAULT"
-    echo "$OUT"
+    works n1 quickmig protect web --vault "$VAULT" --json
+    answers '.in_place and .expected_pause_ms > 0 and .pause_ms > 0'
     works n1 crm_resource --resource web --get-parameter reserve_disks
     [[ $OUT == true ]] || fail "its disk is not to be reserved: $OUT"
     settled

@@ -5,10 +5,13 @@
  */
 import { useState } from "react";
 import { Button, Checkbox, Modal, ModalBody, ModalFooter, ModalHeader } from "../patternfly.ts";
+import { useAnswer } from "../answers.ts";
 import { commandName, nameOf } from "../model/cluster.ts";
+import { duration } from "../model/format.ts";
 import type { StartResult, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import { begin } from "../tasks.ts";
+import { PauseWarning } from "./protect.tsx";
 
 export type Power = "start" | "stop" | "reboot" | "shutdown" | "poweroff" | "unprotect" | "remove";
 
@@ -65,14 +68,22 @@ function wordsOf(power: Power, name: string): Words {
     }
 }
 
-function resultOf(power: Power, name: string, result: StartResult & { disks?: string[] }): string {
+function resultOf(power: Power, name: string, result: StartResult & { disks?: string[]; pause_ms?: number }): string {
     if (power === "remove")
         return fill(_("$0 is removed. Its disks stay: $1"), name, (result.disks ?? []).join(", "));
+    if (power === "unprotect" && result.pause_ms)
+        return fill(_("$0 is a libvirt VM on $1. It was paused for $2."),
+            name, result.node ?? "", duration(result.pause_ms * 1000));
     if (power === "unprotect")
         return fill(_("$0 is a libvirt VM on $1"), name, result.node ?? "");
     if (result.node !== null)
         return fill(_("$0 runs on $1"), name, result.node);
     return result.state === "SAVED" ? fill(_("$0 is saved"), name) : fill(_("$0 is off"), name);
+}
+
+function UnprotectPause({ vm }: { vm: Vm }) {
+    const plan = useAnswer<{ expected_pause_ms?: number }>(["unprotect", "--dry-run", "--", commandName(vm)]);
+    return <PauseWarning name={nameOf(vm)} ms={plan.value?.expected_pause_ms} />;
 }
 
 export function PowerDialog({ vms, power, close }: { vms: Vm[]; power: Power; close: () => void }) {
@@ -91,6 +102,7 @@ export function PowerDialog({ vms, power, close }: { vms: Vm[]; power: Power; cl
             <ModalHeader title={words.title} labelId="power-title" />
             <ModalBody id="power-text" className="qm-content">
                 <p>{words.text}</p>
+                {power === "unprotect" && !restart && vms.map(vm => <UnprotectPause key={commandName(vm)} vm={vm} />)}
                 {power === "unprotect" && <Checkbox id="power-restart" isChecked={restart}
                     label={_("Restart the guest instead of keeping its memory")}
                     onChange={(_event, value) => { setRestart(value); }} />}

@@ -3,7 +3,7 @@
 /*
  * Hands a VM of this host's libvirt to the cluster.
  */
-import { useState } from "react";
+import { useEffect, useRef, useState } from "react";
 import {
     Alert, Button, Checkbox, Form, FormGroup, FormHelperText, FormSelect, FormSelectOption, HelperText, HelperTextItem,
     List, ListItem, Modal, ModalBody, ModalFooter, ModalHeader, TextInput,
@@ -11,7 +11,7 @@ import {
 import { useAnswer } from "../answers.ts";
 import { asError, run } from "../command.ts";
 import type { CommandError } from "../model/answer.ts";
-import { bytes } from "../model/format.ts";
+import { bytes, duration } from "../model/format.ts";
 import type { DiscoverReport, FoundVm, Obstacle, PoolsReport } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import { begin, useTasks } from "../tasks.ts";
@@ -38,9 +38,14 @@ interface ProtectResult {
     vm: string;
     resource: string;
     node: string | null;
+    expected_pause_ms?: number;
+    pause_ms?: number;
 }
 
 function told(result: ProtectResult): string {
+    if (result.node !== null && result.pause_ms)
+        return fill(_("$0 is protected, and runs on $1. It was paused for $2."),
+            result.vm, result.node, duration(result.pause_ms * 1000));
     return result.node !== null
         ? fill(_("$0 is protected, and runs on $1"), result.vm, result.node)
         : fill(_("$0 is protected"), result.vm);
@@ -49,6 +54,62 @@ function told(result: ProtectResult): string {
 function protect(vm: FoundVm, options: string[]): void {
     begin<ProtectResult>(`protect ${vm.uuid}`, fill(_("Protect $0"), vm.name),
         ["protect", ...options, "--", vm.name], told);
+}
+
+interface Checked {
+    key: string;
+    busy?: boolean;
+    pause?: number;
+    error?: CommandError;
+}
+
+/** A dry run comes first: a guest is paused only after the user has seen for how long. */
+function useProtection(vm: FoundVm | undefined, options: string[], begun?: () => void) {
+    const key = JSON.stringify([vm?.uuid, options]);
+    const [last, setLast] = useState<Checked>({ key });
+    const checked: Checked = last.key === key ? last : { key };
+    const wanted = useRef<string | null>(key);
+    useEffect(() => {
+        wanted.current = key;
+        return () => { wanted.current = null; };
+    }, [key]);
+    const start = () => {
+        if (vm === undefined || wanted.current !== key)
+            return;
+        protect(vm, options);
+        begun?.();
+    };
+    const check = (withoutPause?: () => void) => {
+        setLast({ key, busy: true });
+        run<ProtectResult>("protect", "--dry-run", ...options, "--", vm?.name ?? "").answer.then(
+            ({ expected_pause_ms: pause = 0 }) => {
+                setLast({ key, pause });
+                if (pause === 0)
+                    withoutPause?.();
+            },
+            (error: unknown) => { setLast({ key, error: asError(error) }); });
+    };
+    const submit = () => {
+        if (vm?.running && checked.pause === undefined)
+            check(start);
+        else
+            start();
+    };
+    return { checked, check, submit, label: checked.pause ? _("Pause and protect") : _("Protect") };
+}
+
+export function PauseWarning({ name, ms = 0 }: { name: string; ms: number | undefined }) {
+    return ms > 0 && <Alert isInline component="h2" variant="warning"
+        title={fill(_("$0 will be paused for about $1"), name, duration(ms * 1000))} />;
+}
+
+function Forecast({ name, checked: { pause, error } }: { name: string; checked: Checked }) {
+    return (
+        <>
+            <PauseWarning name={name} ms={pause} />
+            <Refusal title={_("It cannot be protected")} error={error ?? null} />
+        </>
+    );
 }
 
 function useHasPool(): boolean {
@@ -64,24 +125,12 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
     const [uuid, setUuid] = useState(vms[0]?.uuid ?? "");
     const [vault, setVault] = useState("");
     const [restart, setRestart] = useState(false);
-    const [checked, setChecked] = useState<{ busy: boolean; fine: boolean; error: CommandError | null }>(
-        { busy: false, fine: false, error: null });
     const vm = vms.find(v => v.uuid === uuid);
     const address = vault.trim();
     const blocked = vm === undefined || (address === "" && !hasPool) || vm.obstacles.some(o => o.severity === "blocks");
     const options = [...address !== "" ? ["--vault", address] : [], ...restart ? ["--restart"] : []];
-    const check = () => {
-        setChecked({ busy: true, fine: false, error: null });
-        run<ProtectResult>("protect", "--dry-run", ...options, "--", vm?.name ?? "").answer.then(
-            () => { setChecked({ busy: false, fine: true, error: null }); },
-            (error: unknown) => { setChecked({ busy: false, fine: false, error: asError(error) }); });
-    };
-    const submit = () => {
-        if (vm !== undefined)
-            protect(vm, options);
-        close();
-    };
-
+    const { checked, check, submit, label } = useProtection(vm, options, close);
+    const busy = checked.busy === true;
     return (
         <>
             <ModalBody className="qm-content">
@@ -103,13 +152,14 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                     <Checkbox id="protect-restart" label={_("Restart the guest if its memory cannot be kept")}
                         isChecked={restart} onChange={(_event, value) => { setRestart(value); }} />
                 </Form>
-                {checked.fine && <Alert isInline component="h2" variant="success" title={_("All checks passed")} />}
-                <Refusal title={_("It cannot be protected")} error={checked.error} />
+                {checked.pause !== undefined &&
+                    <Alert isInline component="h2" variant="success" title={_("All checks passed")} />}
+                <Forecast name={vm?.name ?? ""} checked={checked} />
             </ModalBody>
             <ModalFooter>
-                <Button variant="primary" isDisabled={blocked} onClick={submit}>{_("Protect")}</Button>
-                <Button variant="secondary" isDisabled={blocked || checked.busy} isLoading={checked.busy}
-                        onClick={check}>
+                <Button variant="primary" isDisabled={blocked || busy} onClick={submit}>{label}</Button>
+                <Button variant="secondary" isDisabled={blocked || busy} isLoading={busy}
+                        onClick={() => { check(); }}>
                     {_("Check only")}
                 </Button>
                 <Button variant="link" onClick={close}>{_("Cancel")}</Button>
@@ -140,21 +190,25 @@ export function ProtectDialog({ close }: { close: () => void }) {
     );
 }
 
-function Offers({ vms }: { vms: FoundVm[] }) {
-    const running = useTasks().filter(task => task.state === "running").map(task => task.key);
+function Offer({ vm }: { vm: FoundVm }) {
+    const running = useTasks().some(task => task.state === "running" && task.key === `protect ${vm.uuid}`);
+    const { checked, submit, label } = useProtection(vm, vm.running ? [] : ["--stopped"]);
+    return (
+        <ListItem>
+            {describe(vm)}{" "}
+            <Button variant="link" isInline isDisabled={running || checked.busy === true} onClick={submit}
+                    aria-label={fill(checked.pause ? _("Pause and protect $0") : _("Protect $0"), vm.name)}>
+                {label}
+            </Button>
+            <Forecast name={vm.name} checked={checked} />
+        </ListItem>
+    );
+}
 
+function Offers({ vms }: { vms: FoundVm[] }) {
     return useHasPool() && (
         <Alert isInline component="h2" variant="info" title={_("VMs of this host that are not protected")}>
-            <List isPlain>
-                {vms.map(vm => <ListItem key={vm.uuid}>
-                    {describe(vm)}{" "}
-                    <Button variant="link" isInline aria-label={fill(_("Protect $0"), vm.name)}
-                            isDisabled={running.includes(`protect ${vm.uuid}`)}
-                            onClick={() => { protect(vm, vm.running ? [] : ["--stopped"]); }}>
-                        {_("Protect")}
-                    </Button>
-                </ListItem>)}
-            </List>
+            <List isPlain>{vms.map(vm => <Offer key={vm.uuid} vm={vm} />)}</List>
         </Alert>
     );
 }

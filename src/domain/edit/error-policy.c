@@ -4,6 +4,8 @@
 #include "error-policy.h"
 #include "domain/domxml-internal.h"
 
+static const char *const names[] = {"error_policy", "rerror_policy", "cache"};
+
 static void
 set_default(xmlNode *node, const char *name, const char *value)
 {
@@ -55,11 +57,31 @@ qm__disk_pause_on_error(const char *xml, const char *target, bool bypass_cache)
     return qm__walk_text(doc, xmlDocGetRootElement(doc));
 }
 
+char *
+qm__disk_missing_policies(const char *xml, const char *target,
+                          bool bypass_cache)
+{
+    g_autofree char *next = qm__disk_pause_on_error(xml, target, bypass_cache);
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_autoptr(xmlDoc) before = NULL;
+    g_autoptr(xmlDoc) after = NULL;
+    const xmlNode *is = qm__xml_open_disk(xml, target, &before);
+    const xmlNode *will = qm__xml_open_disk(next, target, &after);
+
+    for (size_t i = 0; is != NULL && i < G_N_ELEMENTS(names); i++) {
+        g_autofree char *old = qm__xml_get(is, "driver", names[i]);
+        g_autofree char *value = qm__xml_get(will, "driver", names[i]);
+
+        if (old == NULL && value != NULL)
+            g_string_append_printf(text, " %s='%s'", names[i], value);
+    }
+    return text->len > 0 ? g_strdup_printf("disk %s:%s", target, text->str)
+                         : NULL;
+}
+
 void
 qm__error_policy_remove(xmlNode *disk, const xmlNode *own)
 {
-    static const char *const names[] = {"error_policy", "rerror_policy",
-                                        "cache"};
     const xmlNode *wanted = qm__walk_child(own, "driver");
 
     /* libxml2 accepts a missing driver. */

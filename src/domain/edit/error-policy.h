@@ -15,6 +15,9 @@ xmlNode *qm__error_policy_add(xmlNode *disk);
  * in the host's page cache cannot be retried.  The caller frees. */
 char *
 qm__disk_pause_on_error(const char *xml, const char *target, bool bypass_cache);
+/* What that would add: "disk vda: error_policy='stop'".  NULL: nothing. */
+char *qm__disk_missing_policies(const char *xml, const char *target,
+                                bool bypass_cache);
 /* Removes the settings that the user's <disk>, @own, does not have. */
 void qm__error_policy_remove(xmlNode *disk, const xmlNode *own);
 

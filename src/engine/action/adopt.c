@@ -112,28 +112,39 @@ note_path(const uint8_t *uuid)
     return g_build_filename(qm__state_dir(), "takeover", name, NULL);
 }
 
+static bool
+write_note(const uint8_t *uuid, uint64_t image_id, GError **error)
+{
+    g_autofree char *path = note_path(uuid);
+    g_autofree char *dir = g_path_get_dirname(path);
+    g_autofree char *text = g_strdup_printf("%" PRIu64 "\n", image_id);
+    g_autoptr(GError) why = NULL;
+
+    (void) g_mkdir_with_parents(dir, 0700); /* the write reports a failure */
+    if (g_file_set_contents_full(path, text, -1,
+                                 G_FILE_SET_CONTENTS_CONSISTENT |
+                                     G_FILE_SET_CONTENTS_DURABLE,
+                                 0600, &why))
+        return true;
+    g_set_error(error, QM_ERROR, QM_ERROR_IO,
+                "cannot record the start of the handover: %s", why->message);
+    return false;
+}
+
 /* The record does not show that the next image is of a guest without gates. */
 static bool
 note_takeover(qm_engine *e, GError **error)
 {
-    g_autofree char *path = note_path(qm__engine_uuid(e));
-    g_autofree char *dir = g_path_get_dirname(path);
-    g_autofree char *text =
-        g_strdup_printf("%" PRIu64 "\n", e->record.image_id + 1);
-    g_autoptr(GError) why = NULL;
-
-    (void) g_mkdir_with_parents(dir, 0700); /* the write reports a failure */
-    if (!g_file_set_contents_full(path, text, -1,
-                                  G_FILE_SET_CONTENTS_CONSISTENT |
-                                      G_FILE_SET_CONTENTS_DURABLE,
-                                  0600, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot record the start of the handover: %s",
-                    why->message);
+    if (!write_note(qm__engine_uuid(e), e->record.image_id + 1, error))
         return false;
-    }
     QM_CRASH_POINT("adopt-noted");
     return true;
+}
+
+bool
+qm__adopt_begin(const uint8_t *uuid, GError **error)
+{
+    return qm__adopt_image(uuid) != 0 || write_note(uuid, UINT64_MAX, error);
 }
 
 uint64_t
@@ -157,9 +168,8 @@ qm__adopt_forget(const uint8_t *uuid)
 
 /* --- parts --------------------------------------------------------------- */
 
-/* It is libvirt's alone.  Written past the table. */
-static bool
-disown(qm_engine *e, const char *cause, GError **error)
+bool
+qm__engine_disown(qm_engine *e, const char *cause, GError **error)
 {
     const qm_node *self = qm__cluster_self(e->cluster);
     qm_record next = e->record;
@@ -294,7 +304,8 @@ qm__engine_adopt(qm_engine *e, GError **error)
         return true;
     }
     if (e->record.state == QM_STATE_RUNNING &&
-        !disown(e, "not taken over: it keeps running under libvirt", &also))
+        !qm__engine_disown(e, "not taken over: it keeps running under libvirt",
+                           &also))
         qm__engine_report(e, "adopt", "%s", also->message);
     g_propagate_error(error, why);
     return false;
@@ -500,7 +511,8 @@ qm__engine_let_go(qm_engine *e, GError **error)
     if (!ok)
         return false;
     return e->record.state == QM_STATE_OFF ||
-           disown(e, "handed back to libvirt, with its memory", error);
+           qm__engine_disown(e, "handed back to libvirt, with its memory",
+                             error);
 }
 
 bool
@@ -515,5 +527,6 @@ qm__engine_release(qm_engine *e, GError **error)
     e->leaving = true; /* so the host's LUNs are released, not acquired */
     return begin(e, error) && qm__engine_clear(e, e->t.end, error) &&
            free_disks(e, false, error) && qm__disks_hand_back(e, error) &&
-           disown(e, "handed back to libvirt, without its memory", error);
+           qm__engine_disown(e, "handed back to libvirt, without its memory",
+                             error);
 }

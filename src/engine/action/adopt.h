@@ -14,6 +14,8 @@
 /* The ID of the image that this node saves from libvirt's guest, until the
  * guest is resumed; otherwise 0.  It survives a reboot. */
 uint64_t qm__adopt_image(const uint8_t *uuid);
+/* A protect has begun: until it saves the guest, that ID matches no image. */
+bool qm__adopt_begin(const uint8_t *uuid, GError **error);
 void qm__adopt_forget(const uint8_t *uuid);
 
 /* Where a guest is. */
@@ -48,5 +50,9 @@ bool qm__engine_put_by(qm_engine *e, GError **error);
 bool qm__engine_let_go(qm_engine *e, GError **error);
 /* Frees the disks of a VM that is OFF, so that libvirt can boot it. */
 bool qm__engine_release(qm_engine *e, GError **error);
+
+/* The guest is libvirt's alone: writes OFF, past the table, into the acquired
+ * vault. */
+bool qm__engine_disown(qm_engine *e, const char *cause, GError **error);
 
 #endif

@@ -285,6 +285,8 @@ adopt(qm_engine *e, GError **error)
 static bool
 is_foreign(const qm_engine *e, const qm_state_row *row, bool noted)
 {
+    if (e->record.state == QM_STATE_OFF && qm__handed_back_is_set(e->resource))
+        return true;
     if (row->kind == QM_VM_PAUSED)
         return !noted && row->reason == VIR_DOMAIN_PAUSED_USER;
     return !noted || e->record.state == QM_STATE_OFF;

@@ -247,15 +247,22 @@ qm__engine_load_clear(qm_load *load)
     g_clear_pointer(&load->job, qm__vm_job_free);
 }
 
-/* QEMU has the whole image, and is paused. */
+bool
+qm__engine_await_loaded(qm_engine *e, qm_load *load, GError **error)
+{
+    GError *why = NULL;
+
+    return qm__vm_job_wait(load->job, e->t.work, &why) ||
+           load_failed(e, load, why, error);
+}
+
 static bool
 await_loaded(qm_engine *e, qm_load *load, GError **error)
 {
-    GError *why = NULL;
     int64_t took;
 
-    if (!qm__vm_job_wait(load->job, e->t.work, &why))
-        return load_failed(e, load, why, error);
+    if (!qm__engine_await_loaded(e, load, error))
+        return false;
     QM_CRASH_POINT("loaded");
     took = qm__now() - load->began;
     qm__engine_report(e, "load",
@@ -408,6 +415,7 @@ qm__engine_take_over(qm_engine *e, qm_load *load, GError **error)
         return false;
     qm__firmware_resumed(e);
     e->restored = true;
+    e->pause_us = figures.pause_us;
     if (e->hints != NULL)
         qm__hints_job(e->hints)->pause_ms =
             (uint32_t) (figures.pause_us / QM_MS);

@@ -32,6 +32,7 @@
 #include "engine/firmware/firmware.h"
 #include "vault/vault-storage.h"
 #include "engine/hotplug/disk-move.h"
+#include "engine/fencing/file/fencing-file.h"
 
 /* --- the note ------------------------------------------------------------ */
 
@@ -115,6 +116,7 @@ follow_libvirt(qm_engine *e, const char *live, qm_source_note *now)
     bool done = qm__copy_refresh(e, live, now);
 
     drop_pending_devices(now);
+    qm__files_find_deferred(e, live, now);
     qm__size_look(e, live, now);
     return (strstr(live, "qcow2") == NULL || qm__checkpoints_look(e, now)) &&
            done;

@@ -49,6 +49,8 @@ typedef struct {
     /* A VM that is off leaves the cluster: frees what would block its writes.
      */
     qm_fencing_step *hand_back;
+    /* A running QEMU enters the cluster, or leaves it if e->leaving is set. */
+    qm_fencing_step *hand_over;
 } qm_fencing_ops;
 
 extern const qm_fencing_ops qm__fencing_gate;     /* fencing-gate.c */

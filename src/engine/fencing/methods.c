@@ -103,6 +103,12 @@ qm__disks_hand_back(qm_engine *e, GError **error)
 }
 
 bool
+qm__disks_hand_over(qm_engine *e, GError **error)
+{
+    return run_step(e, STEP(hand_over), qm__engine_call(e, e->t.work), error);
+}
+
+bool
 qm__disks_need_pause(qm_engine *e)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(methods); i++)

@@ -67,6 +67,24 @@ qm__pause_is_ours(const uint8_t *uuid)
     return note != NULL && strcmp(note, "no") != 0;
 }
 
+bool
+qm__engine_resume_ours(qm_engine *e, GError **error)
+{
+    g_autofree char *note = qm__note_read(qm__engine_uuid(e), NOTE);
+    qm_vm_state state;
+
+    if (g_strcmp0(note, "yes") != 0)
+        return true;
+    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+        (state == QM_VM_PAUSED &&
+         !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error)))
+        return false;
+    if (e->paused_at != 0)
+        e->pause_us = qm__now() - e->paused_at;
+    qm__engine_pause_ended(e);
+    return true;
+}
+
 static bool
 is_suspended(qm_engine *e, qm_vm_state state)
 {

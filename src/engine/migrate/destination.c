@@ -296,6 +296,31 @@ qm__receive_await_unlock(qm_engine *e, qm_right_fn right)
            qm__engine_acquire(e, right, qm__deadline_in(UNLOCK_AT_MOST), NULL);
 }
 
+/* See exit_first() in save.c.  If the source has died, the restore that follows
+ * its cleanup gives the files to QEMU again. */
+static bool
+await_source_exit(receiver *r, GError **error)
+{
+    qm_engine *e = r->e;
+    struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+    int64_t until, age;
+
+    if (!qm__engine_await_loaded(e, r->load, error))
+        return false;
+    qm__hints_phase(e->hints, QM_PHASE_LOADED, NULL);
+    until = MIN(qm__deadline_in(COMMIT_AT_MOST), e->t.work);
+    while (keep_going(r, error)) {
+        const qm_job *source = qm__hints_other(e->hints, &age);
+
+        if (source != NULL && !source->resets)
+            return true;
+        if (qm__passed(until))
+            return refuse(r, "the source's QEMU has not exited", error);
+        (void) poll(&p, 1, LOOK_EVERY / QM_MS);
+    }
+    return false;
+}
+
 static bool
 follow(receiver *r, qm_load *load, GError **error)
 {
@@ -305,7 +330,8 @@ follow(receiver *r, qm_load *load, GError **error)
     if (!await_record(r, QM_STATE_SAVING, BEGIN_EVERY, BEGIN_AT_MOST, error))
         return false;
     qm__hints_phase(r->e->hints, QM_PHASE_COPY, NULL);
-    if (!qm__engine_load(r->e, &following, load, error))
+    if (!qm__engine_load(r->e, &following, load, error) ||
+        (r->offer->job.resets && !await_source_exit(r, error)))
         return false;
     qm__hints_soon(r->e->hints, QM_PHASE_LOADED);
     QM_CRASH_POINT("followed");

@@ -11,13 +11,13 @@
 #include "base/crash.h"
 #include "base/patience.h"
 #include "base/urgent.h"
-#include "engine/fencing/file/file-owners.h"
 #include "engine/engine-private.h"
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
 #include "transport.h"
 
-#define TARGET_FIRST QM_S /* how long a target that is taking over has */
+#define TARGET_FIRST QM_S        /* how long a target that is taking over has */
+#define LOAD_AT_MOST (10 * QM_S) /* for its QEMU to read the last bytes */
 #define AGAIN_AFTER  (500 * QM_MS) /* a save that failed */
 #define TRIES_MAX    2             /* more, after errors that may not pass */
 
@@ -209,6 +209,27 @@ let_target_go_first(qm_engine *e)
     }
 }
 
+/* When a QEMU that quickmig did not start exits, its files belong to root for a
+ * moment.  The destination's must neither open them nor run then.  leave()
+ * reports a failure. */
+static void
+exit_first(qm_engine *e)
+{
+    int64_t until = MIN(qm__deadline_in(LOAD_AT_MOST), qm__engine_half(e)), age;
+    struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
+
+    while (!qm__passed(until)) {
+        (void) qm__hints_check(e->hints, NULL); /* too late to cancel */
+        if (qm__transport_follower(e, &age) == NULL)
+            break;
+        (void) poll(&p, 1, qm__remaining_ms(until));
+    }
+    if (!qm__engine_clear(e, e->t.end, NULL))
+        return;
+    qm__hints_job(e->hints)->resets = 0;
+    qm__hints_tell(e->hints);
+}
+
 /* Committed: a leftover here costs memory and is cleared by the stop that
  * follows; it is no reason to call the save a failure. */
 static void
@@ -285,7 +306,7 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
     GError *why = NULL;
     qm_decision d;
     bool resets = target != NULL && e->transport != NULL &&
-                  e->transport->leaves_qemu && qm__files_get_reset(e);
+                  e->transport->leaves_qemu && qm__hints_job(e->hints)->resets;
 
     /* Without the key nothing is begun: never in the clear instead. */
     if (!qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error) ||
@@ -298,10 +319,8 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
         !transfer(e, target, deadline, &why) &&
         !save_failed(e, target, &d.next, why, error))
         return false;
-    /* The guest must not run while its files belong to root.  leave() reports a
-     * failure. */
     if (resets)
-        (void) qm__engine_clear(e, e->t.end, NULL);
+        exit_first(e);
     /* The guest stays paused until the destination has the vault. */
     if (target != NULL)
         qm__vault_yield(e->vault);

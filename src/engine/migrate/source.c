@@ -20,6 +20,7 @@
 #include "engine/guest/health.h"
 #include "transport.h"
 #include "vault/switchover.h"
+#include "engine/fencing/file/file-owners.h"
 
 #define DAEMON_AT_MOST (10 * QM_S) /* for its quickmigd to start */
 #define DAEMON_EVERY   (50 * QM_MS)
@@ -268,6 +269,7 @@ try_save(qm_engine *e, const qm_node *target, GError **error)
              target, error)))
         return false;
     open_hints(e, target);
+    qm__hints_job(e->hints)->resets = qm__files_get_reset(e);
     queues = qm__engine_has_queues(e);
     if ((queues && !qm__engine_target_knows(e, target, error)) ||
         !invite_target(e, target, error) || !agree(e, target, error) ||

@@ -96,7 +96,7 @@ qm__firmware_import(const qm_op_context *ctx, const char *url,
     ok = (files.nvram == NULL && files.tpm == NULL) ||
          store_all(ctx, url, dom, items, error);
     if (!ok)
-        g_prefix_error(error, "%s is off, and was not protected: ", dom->name);
+        g_prefix_error(error, "%s was not protected: ", dom->name);
     qm__firmware_clear(&files);
     return ok;
 }

@@ -4,8 +4,7 @@
 #define QM_OPS_FIRMWARE_TRANSFER_H
 
 /*
- * UEFI variables and TPM state of a VM that enters or leaves the cluster.  The
- * guest is off.
+ * UEFI variables and TPM state of a VM that enters or leaves the cluster.
  */
 #include "domain/domxml.h"
 #include "image/image-crypt.h"

@@ -34,8 +34,8 @@ parse(const char *text)
 
 bool
 qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
-             const char *const *params, qm_handover_state *ret_guest,
-             GError **error)
+             const char *const *params, qm_handover_plan *plan,
+             qm_handover_state *ret_guest, GError **error)
 {
     g_autofree char *seconds = g_strdup_printf("%d", ctx->move_timeout);
     g_autoptr(GPtrArray) argv = g_ptr_array_new();
@@ -55,6 +55,8 @@ qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
                    qm__deadline_in(most * QM_S), &code, &out, &err, error))
         return false;
     *ret_guest = parse(out);
+    if (plan != NULL)
+        plan->pause_us += g_ascii_strtoull(out + strcspn(out, " "), NULL, 10);
     return code == 0 || qm__refuse(error, "%s", g_strstrip(err));
 }
 

@@ -10,6 +10,7 @@
  */
 #include "ops/op.h"
 #include "pacemaker/model/cib-model.h"
+#include "handover-plan.h"
 
 typedef enum {
     QM_HANDOVER_UNKNOWN, /* the query failed */
@@ -20,10 +21,12 @@ typedef enum {
 } qm_handover_state;
 
 /* @action: see resource-agents/handover.c.  @params: "NAME=VALUE"; NULL: those
- * of the resource.  @ret_guest: where it is afterwards, also if that failed. */
-bool qm__handover(const qm_op_context *ctx, const char *action,
-                  const char *resource, const char *const *params,
-                  qm_handover_state *ret_guest, GError **error);
+ * of the resource.  @ret_guest: where it is afterwards, also if that failed.
+ * The guest's pause is added to @plan, which may be NULL. */
+bool
+qm__handover(const qm_op_context *ctx, const char *action, const char *resource,
+             const char *const *params, qm_handover_plan *plan,
+             qm_handover_state *ret_guest, GError **error);
 
 /* --- its resource meanwhile ---------------------------------------------- */
 

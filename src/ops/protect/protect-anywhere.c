@@ -43,15 +43,18 @@ static GStrv
 list_steps(const qm_protect_result *p)
 {
     g_autofree char *speed = qm__speed(p->rate / 2, p->rate > 0 ? QM_S : 0);
+    g_autofree char *handover = qm__handover_plan_text(&p->handover);
     GPtrArray *steps = g_ptr_array_new();
 
     add(steps, "%s the vault %s", p->formatted ? "take" : "make", p->url->text);
     if (p->record.state == QM_STATE_SAVED)
         add(steps, "resume from the memory that is saved there");
-    if (p->defined & QM_DEFINED_ACTIVE)
+    if (handover != NULL)
+        add(steps, "%s", handover);
+    else if (p->defined & QM_DEFINED_ACTIVE)
         add(steps, p->request->restart || p->dom->bound != NULL
                        ? "shut the guest down"
-                       : "save the guest, and resume it behind gates");
+                       : "save the guest");
     if (qm__has_firmware_state(p->xml))
         add(steps, "keep its UEFI variables and its TPM's state in the vault");
     if (p->defined & QM_DEFINED_PERSISTENT)
@@ -77,6 +80,7 @@ summarize(const qm_protect_result *p, qm_protected *ret)
     *ret = (qm_protected){.vm = g_strdup(p->dom->name),
                           .resource = g_strdup(p->plan->id),
                           .off = p->off,
+                          .handover = p->handover,
                           .vault_existed = p->formatted,
                           .daemon_added = p->plan->daemon,
                           .memory = p->dom->memory,
@@ -135,7 +139,7 @@ const qm_remote_op qm__remote_protect = {
         QM_FIELD(TEXT, qm_protected, resource),
         QM_FIELD(TEXT, qm_protected, vault), QM_FIELD(TEXT, qm_protected, node),
         QM_FIELD(PLAIN, qm_protected, completed),
-        QM_FIELD(PLAIN, qm_protected, off),
+        QM_FIELD(PLAIN, qm_protected, off), QM_FIELDS_HANDOVER(qm_protected),
         QM_FIELD(PLAIN, qm_protected, vault_existed),
         QM_FIELD(PLAIN, qm_protected, daemon_added),
         QM_FIELD(PLAIN, qm_protected, memory),

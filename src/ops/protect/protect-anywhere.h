@@ -23,6 +23,7 @@ typedef struct {
     GStrv parameters;      /* chosen for that resource: name, value, … */
     GStrv steps;           /* of a dry run */
     char *xml, *crm, *pcs; /* its configuration */
+    qm_handover_plan handover;
 } qm_protected;
 
 bool qm__op_protect_anywhere(const qm_op_context *ctx,

@@ -186,8 +186,27 @@ check_libvirt(const protection *p, GError **error)
             "libvirt has a saved state of %s: start it and shut it "
             "down first, or: virsh managedsave-remove %s",
             name, quoted);
-    if (!(p->defined & QM_DEFINED_ACTIVE) || p->request->restart ||
-        p->dom->bound == NULL)
+    return true;
+}
+
+static bool
+plan_handover(protection *p, GError **error)
+{
+    const char *name = p->dom->name;
+    const qm_handover_guest guest = {.vm = p->vm,
+                                     .dom = p->dom,
+                                     .state = p->record.state,
+                                     .rate = p->rate,
+                                     .reserves = p->plan->reserve,
+                                     .dry_run = p->request->dry_run};
+
+    if (!(p->defined & QM_DEFINED_ACTIVE) ||
+        (p->request->restart && !p->resuming))
+        return true;
+    if (!p->request->stopped &&
+        !qm__handover_plan(p->ctx, &guest, &p->handover, error))
+        return false;
+    if (p->handover.in_place || p->dom->bound == NULL)
         return true;
     if (p->request->dry_run) {
         qm__op_warn(p->ctx, "%s runs and has to be restarted once: --restart",
@@ -328,5 +347,6 @@ qm__protect_check(protection *p, GError **error)
         return check_recovery(p, error);
     return inspect(p, p->request->vm, error) &&
            qm__protect_choose_vault(p, error) && make_plan(p, error) &&
-           check_libvirt(p, error) && check_storage(p, error);
+           check_libvirt(p, error) && check_storage(p, error) &&
+           plan_handover(p, error);
 }

@@ -59,6 +59,7 @@ protect_one(const qm_op_context *ctx, const qm_protect_request *request,
     item = add_item(items, request->vm, QM_OUTCOME_PROTECTED, NULL);
     item->vault = g_strdup(result.url->text);
     item->node = g_strdup(result.node);
+    item->handover = result.handover;
 }
 
 static bool

@@ -21,6 +21,7 @@ typedef struct {
     char *vault;  /* NULL: none */
     char *node;   /* where it runs; NULL: nowhere, or not known */
     char *reason; /* unless it is protected */
+    qm_handover_plan handover;
 } qm_protect_item;
 
 /* Every unprotected VM of this host's libvirt; one that is off stays off.

@@ -53,14 +53,15 @@ as_before(const qm_protect_result *p, const qm_cib *cib, const char *old_node,
                 why != NULL ? "" : old_node);
 }
 
-/* A running guest reaches the cluster by a save. */
+/* A running guest that needs gates reaches the cluster by a save. */
 static unsigned
 size_flags(const qm_protect_result *p, const char *uri)
 {
     g_autoptr(qm_config) config =
         qm__config_with(NULL, "stop_action", p->request->stop_action);
     qm_params params = *qm__config_params(config);
-    bool saved = (p->defined & QM_DEFINED_ACTIVE) && !p->request->restart;
+    bool saved = (p->defined & QM_DEFINED_ACTIVE) && !p->request->restart &&
+                 (p->request->stopped || p->dom->disks->len > 0);
 
     params.migration_uri = uri;
     return qm__preflight_flags(&params, saved);

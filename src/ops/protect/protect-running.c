@@ -18,6 +18,7 @@
 #include "ops/cluster/resource-wait.h"
 #include "protect-running.h"
 #include "snapshot-transfer.h"
+#include "ops/status/vm-report.h"
 
 static int64_t
 deadline_of(const qm_op_context *ctx)
@@ -147,7 +148,8 @@ hand_over(const qm_takeover *t, const char *action,
         params[n++] = "allow_unfenced=true";
     if (p->reserve)
         params[n++] = "reserve_disks=true";
-    return qm__handover(t->ctx, action, p->id, params, ret_guest, error);
+    return qm__handover(t->ctx, action, p->id, params, t->handover, ret_guest,
+                        error);
 }
 
 /* How it is after a failure, before the reason. */
@@ -158,6 +160,7 @@ tell(const qm_takeover *t, qm_handover_state guest, GError **error)
 
     if (guest == QM_HANDOVER_PLAIN) {
         define_again(t);
+        qm__adopt_forget(t->dom->uuid);
         g_prefix_error(
             error, "%s was not protected, and keeps running as before: ", vm);
     } else {
@@ -170,6 +173,19 @@ tell(const qm_takeover *t, qm_handover_state guest, GError **error)
     return false;
 }
 
+/* A guest that is half adopted looks like libvirt's. */
+static bool
+give_back(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
+{
+    if (!t->handover->in_place)
+        return hand_over(t, "let-go", ret_guest, error);
+    if (hand_over(t, "leave", ret_guest, error) &&
+        qm__takeover_undefine(t->ctx, t->vm, t->before, error))
+        return true;
+    *ret_guest = QM_HANDOVER_UNKNOWN;
+    return false;
+}
+
 /* Rolls back: the guest returns to libvirt. */
 static bool
 undo(const qm_takeover *t, qm_handover_state *ret_guest, GError *why,
@@ -177,7 +193,7 @@ undo(const qm_takeover *t, qm_handover_state *ret_guest, GError *why,
 {
     g_autoptr(GError) also = NULL;
 
-    if (t->live && !hand_over(t, "let-go", ret_guest, &also))
+    if (t->live && !give_back(t, ret_guest, &also))
         qm__op_warn(t->ctx, "%s", also->message);
     g_propagate_error(error, why);
     return tell(t, *ret_guest, error);
@@ -186,15 +202,21 @@ undo(const qm_takeover *t, qm_handover_state *ret_guest, GError *why,
 static bool
 take_guest(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
 {
+    GError *why = NULL;
+
     *ret_guest = QM_HANDOVER_PLAIN;
+    if (t->live && !qm__adopt_begin(t->dom->uuid, error))
+        return false;
     if (t->defined & QM_DEFINED_PERSISTENT &&
         !qm__takeover_undefine(t->ctx, t->vm, t->before, error))
         return false;
     if (!t->live)
         return true;
-    say(t, "Saving the guest, to resume it behind gates.  If this command is "
-           "interrupted, repeat it");
-    if (!hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error))
+    qm__handover_announce(t->ctx, t->handover);
+    if (t->handover->in_place && !hand_over(t, "adopt", ret_guest, &why))
+        return undo(t, ret_guest, why, error);
+    if (!t->handover->in_place &&
+        !hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error))
         return tell(t, *ret_guest, error);
     QM_CRASH_POINT("guest-taken");
     return true;
@@ -284,6 +306,20 @@ release(const char *id, bool maintenance, GError **error)
     return true;
 }
 
+/* Was only the reply lost?  Then it clears @why. */
+static bool
+has_arrived(const qm_takeover *t, GError **why)
+{
+    g_autoptr(qm_vm_ref) ref = NULL;
+
+    if (!qm__vm_ref_find(t->ctx, t->plan->id, &ref, NULL) ||
+        g_strcmp0(ref->resource, t->plan->id) != 0 ||
+        g_strcmp0(ref->vault, t->plan->vault) != 0)
+        return false;
+    g_clear_error(why);
+    return true;
+}
+
 /* Pacemaker must not act before all nodes have probed it. */
 static bool
 make_resource(const qm_takeover *t, GError **error)
@@ -297,7 +333,7 @@ make_resource(const qm_takeover *t, GError **error)
 
     if (!take_guest(t, &guest, error))
         return false;
-    if (!qm__cib_apply(xml, &why))
+    if (!qm__cib_apply(xml, &why) && !has_arrived(t, &why))
         return undo(t, &guest, why, error);
     QM_CRASH_POINT("resource-created");
     qm__adopt_forget(t->dom->uuid);
@@ -333,7 +369,7 @@ give_up(const qm_takeover *t, qm_handover_state guest)
 }
 
 static bool
-take_in_place(const qm_takeover *t, GError **error)
+convert_resource(const qm_takeover *t, GError **error)
 {
     const char *id = t->plan->id;
     qm_handover_state guest = QM_HANDOVER_PLAIN;
@@ -345,7 +381,7 @@ take_in_place(const qm_takeover *t, GError **error)
     if (!shut_down(t, error) || !hand_in_firmware(t, error) ||
         !take_guest(t, &guest, error))
         return give_up(t, guest);
-    if (!replace_resource(t, &why)) {
+    if (!replace_resource(t, &why) && !has_arrived(t, &why)) {
         (void) undo(t, &guest, why, error); /* it fails as this did */
         return give_up(t, guest);
     }
@@ -363,7 +399,7 @@ qm__take_over(const qm_takeover *t, GError **error)
     QM_CRASH_POINT("vault-prepared");
     if (!check_not_booted(t, error))
         return false;
-    return t->before != NULL ? take_in_place(t, error)
+    return t->before != NULL ? convert_resource(t, error)
                              : make_resource(t, error);
 }
 
@@ -407,7 +443,7 @@ qm__takeover_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
     if (id == NULL)
         return true; /* reported by the next step */
     if (!qm__this_node(&self, error) ||
-        !qm__handover(ctx, "look", id, NULL, &guest, error) ||
+        !qm__handover(ctx, "look", id, NULL, NULL, &guest, error) ||
         !qm__reprobe(ctx, id, "quickmig",
                      guest == QM_HANDOVER_GATED ? self.name : NULL,
                      deadline_of(ctx), error) ||

@@ -5,7 +5,7 @@
 
 /*
  * Protects a running guest.  Its resource is created or changed once the guest
- * runs behind its gates.  Repeating the command finishes an interrupted run.
+ * is quickmig's.  Repeating the command finishes an interrupted run.
  */
 #include "domain/domxml.h"
 #include "virt/vm-define.h"
@@ -13,6 +13,7 @@
 #include "ops/resource/resource-plan.h"
 #include "ops/vault/vault-access.h"
 #include "ops/resource/virtual-domain.h"
+#include "handover-plan.h"
 
 typedef struct {
     const qm_op_context *ctx;
@@ -25,6 +26,7 @@ typedef struct {
     const qm_vd *before;  /* its resource under VirtualDomain; NULL: none */
     bool live;            /* it has its memory, here or in its vault */
     bool stopped;         /* leave it saved */
+    qm_handover_plan *handover;
 } qm_takeover;
 
 /* Is VirtualDomain's VM here, or nowhere?  REFUSED: it is elsewhere, or

@@ -3,8 +3,8 @@
 /*
  * There are never two copies: the VM is off before libvirt's definition is
  * removed, and that is before the cluster learns of it.  A failure before the
- * last step leaves the VM defined in libvirt.  A running guest has no gates: it
- * is saved and resumed behind them (protect/protect-running.h), or restarted.
+ * last step leaves the VM defined in libvirt.  A running guest is handed
+ * over (protect/protect-running.h), or restarted.
  */
 #include "config.h"
 #include <string.h>
@@ -24,6 +24,7 @@
 #include "vault/vault-pool.h"
 #include "hints/hints.h"
 #include "snapshot-transfer.h"
+#include "engine/action/adopt.h"
 
 typedef qm_protect_result protection;
 
@@ -131,12 +132,21 @@ check_written(const protection *p, GError **error)
     return ok;
 }
 
+/* Then libvirt's XML is the running domain's, without the pending edits. */
+static bool
+was_undefined(const protection *p)
+{
+    return p->formatted && p->request->xml == NULL &&
+           !(p->defined & QM_DEFINED_PERSISTENT) &&
+           qm__adopt_image(p->dom->uuid) != 0;
+}
+
 static bool
 make_vault(const protection *p, GError **error)
 {
     uint16_t node_id = (uint16_t) p->self.id;
 
-    if (p->reprotect || p->resuming)
+    if (p->reprotect || p->resuming || was_undefined(p))
         return true; /* it is up to date */
     return (p->formatted ? update_vault(p, node_id, error)
                          : format_vault(p, node_id, error)) &&
@@ -217,7 +227,7 @@ is_live(const protection *p)
 }
 
 static bool
-take_over(const protection *p, GError **error)
+take_over(protection *p, GError **error)
 {
     const qm_takeover t = {.ctx = p->ctx,
                            .plan = p->plan,
@@ -228,6 +238,7 @@ take_over(const protection *p, GError **error)
                            .defined = p->defined,
                            .before = p->before,
                            .live = is_live(p),
+                           .handover = &p->handover,
                            .stopped = p->request->stopped};
 
     return qm__take_over(&t, error);
@@ -266,12 +277,15 @@ recreate_resource(const protection *p, const char *xml, GError **error)
 }
 
 static bool
-hand_over(const protection *p, GError **error)
+hand_over(protection *p, GError **error)
 {
     g_autofree char *xml = qm__vm_config_xml(p->plan, true);
 
     if (p->request->recover)
         return recreate_resource(p, xml, error);
+    /* A transient domain that ends loses its TPM's state. */
+    if (p->handover.in_place && !p->resuming && !import_firmware(p, error))
+        return false;
     if (is_live(p) || p->before != NULL)
         return take_over(p, error);
     if (!shut_down(p, error) || !import_firmware(p, error) ||
@@ -281,6 +295,7 @@ hand_over(const protection *p, GError **error)
         define_again(p);
         return false;
     }
+    qm__adopt_forget(p->dom->uuid);
     return start_managing(p, qm__deadline_in(p->ctx->move_timeout * QM_S),
                           error);
 }
@@ -315,8 +330,10 @@ finish(protection *p, GError **error)
                             error))
         return false;
     p->has_info = qm__vm_ref_open(p->ctx, target, 0, &vault, NULL);
-    if (p->has_info)
+    if (p->has_info) {
         p->info = *qm_vault_get_info(vault);
+        qm__adopt_forget(p->info.uuid);
+    }
     return true;
 }
 

@@ -11,6 +11,7 @@
 #include "ops/vault/pool.h"
 #include "ops/resource/virtual-domain.h"
 #include "pacemaker/model/cib-model.h"
+#include "handover-plan.h"
 
 typedef struct {
     const char *vm;    /* its name in libvirt */
@@ -53,6 +54,7 @@ typedef struct {
     bool reprotect;    /* its resource was deleted; only the vault is left */
     bool resuming;     /* an interrupted takeover is resumed */
     qm_record record;
+    qm_handover_plan handover;
     bool off;      /* it is not started */
     qm_vd *before; /* its VirtualDomain resource; NULL: none */
     qm_node self;

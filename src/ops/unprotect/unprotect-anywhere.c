@@ -49,6 +49,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         .constraints = g_strdupv(r.own),
         .storage = warn_of_storage(ctx, &r),
         .running = r.running,
+        .handover = r.handover,
         .started = r.started};
     memcpy(ret->uuid, r.info.uuid, QM_UUID_LEN);
     return true;
@@ -70,6 +71,7 @@ const qm_remote_op qm__remote_unprotect = {
                         QM_FIELD(LIST, qm_unprotected, constraints),
                         QM_FIELD(LIST, qm_unprotected, storage),
                         QM_FIELD(PLAIN, qm_unprotected, running),
+                        QM_FIELDS_HANDOVER(qm_unprotected),
                         QM_FIELD(PLAIN, qm_unprotected, started)),
     .request_size = sizeof(qm_unprotect_request),
     .result_size = sizeof(qm_unprotected),

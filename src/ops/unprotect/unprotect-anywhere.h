@@ -17,6 +17,7 @@ typedef struct {
     GStrv constraints; /* that are removed */
     GStrv storage;     /* resources that its disks depend on */
     bool running, started;
+    qm_handover_plan handover;
 } qm_unprotected;
 
 /* Clear @ret even on failure. */

@@ -6,6 +6,9 @@
  * A deleted resource must not appear active, or Pacemaker would stop the guest
  * that now belongs to libvirt.  So every node probes it while the guest is
  * saved.  libvirt has no definition to boot until the record is OFF.
+ *
+ * A guest without gates keeps its QEMU instead, and the agent ignores that stop
+ * (engine/action/in-place.h).
  */
 #include "config.h"
 #include <string.h>
@@ -18,6 +21,7 @@
 #include "ops/cluster/resource-wait.h"
 #include "ops/protect/protect-running.h"
 #include "ops/protect/snapshot-transfer.h"
+#include "pacemaker/rest.h"
 
 static int64_t
 deadline_of(const qm_hand_back *l)
@@ -146,8 +150,8 @@ static bool
 step(const qm_hand_back *l, const char *action, qm_handover_state *ret_guest,
      GError **error)
 {
-    return qm__handover(l->ctx, action, l->target->resource, NULL, ret_guest,
-                        error) ||
+    return qm__handover(l->ctx, action, l->target->resource, NULL, l->handover,
+                        ret_guest, error) ||
            tell(l, *ret_guest, error);
 }
 
@@ -175,6 +179,42 @@ put_by(const qm_hand_back *l, qm_handover_state *ret_guest, GError **error)
     return true;
 }
 
+static bool
+leave_by_vault(const qm_hand_back *l, qm_handover_state *ret_guest,
+               GError **error)
+{
+    if (!put_by(l, ret_guest, error))
+        return false;
+    if (*ret_guest != QM_HANDOVER_NOWHERE)
+        return step(l, "let-go", ret_guest, error);
+    qm__op_warn(l->ctx,
+                "%s is not running and has no saved memory: it will be booted",
+                l->name);
+    return step(l, "release", ret_guest, error);
+}
+
+/* Otherwise libvirt's definition replaces the working copy. */
+static bool
+leave_in_place(const qm_hand_back *l, qm_handover_state *ret_guest,
+               GError **error)
+{
+    return step(l, "leave", ret_guest, error) &&
+           (l->before == NULL || undefine(l, error) ||
+            tell(l, *ret_guest, error));
+}
+
+/* Pacemaker keeps listing a deleted resource that it may not stop.  The guest
+ * does not depend on either call. */
+static void
+await_forgotten(const qm_hand_back *l)
+{
+    const char *id = l->target->resource;
+
+    if (qm__cluster_await_rest(deadline_of(l), NULL) &&
+        !qm__await_resource(id, QM_AWAIT_STOPPED, qm__now(), NULL, NULL))
+        (void) qm__resource_reprobe(id, qm__op_deadline(l->ctx), NULL);
+}
+
 bool
 qm__hand_back(const qm_hand_back *l,
               bool (*forget)(void *opaque, GError **error), void *opaque,
@@ -186,18 +226,11 @@ qm__hand_back(const qm_hand_back *l,
     if (!qm__resource_hold(l->ctx, l->target->resource, deadline_of(l), error))
         return false;
     QM_CRASH_POINT("resource-held");
-    qm__op_progress(l->ctx, "Saving the guest, to resume it under libvirt.  If "
-                            "this command is interrupted, repeat it");
-    if (!put_by(l, &guest, error))
+    qm__handover_announce(l->ctx, l->handover);
+    if (!(l->handover->in_place ? leave_in_place : leave_by_vault)(l, &guest,
+                                                                   error))
         return false;
     lost = guest == QM_HANDOVER_NOWHERE;
-    if (lost)
-        qm__op_warn(
-            l->ctx,
-            "%s is not running and has no saved memory: it will be booted",
-            l->name);
-    if (!step(l, lost ? "release" : "let-go", &guest, error))
-        return false;
     QM_CRASH_POINT("guest-returned");
     if (l->before != NULL && !lost)
         qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
@@ -207,6 +240,8 @@ qm__hand_back(const qm_hand_back *l,
     if (!define(l, lost, error) || !forget(opaque, error))
         return tell(l, guest, error);
     QM_CRASH_POINT("resource-deleted");
+    if (l->handover->in_place)
+        await_forgotten(l);
     return true;
 }
 

@@ -11,6 +11,7 @@
 #include "ops/op.h"
 #include "ops/vault/vault-access.h"
 #include "ops/resource/virtual-domain.h"
+#include "ops/protect/handover-plan.h"
 
 typedef struct {
     const qm_op_context *ctx;
@@ -20,9 +21,10 @@ typedef struct {
     const uint8_t *uuid;
     const char *xml;     /* the vault's, with secrets */
     const qm_vd *before; /* what the resource was; NULL: there was none */
+    qm_handover_plan *handover;
 } qm_hand_back;
 
-/* Resumes the guest under libvirt and sets its record to OFF.  @forget removes
+/* Returns the guest to libvirt and sets its record to OFF.  @forget removes
  * the resource unless it was a VirtualDomain.  An error names the guest's
  * state. */
 bool qm__hand_back(const qm_hand_back *l,

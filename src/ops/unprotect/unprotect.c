@@ -4,7 +4,7 @@
  * There are never two copies.  Pacemaker stops the VM, and its record is OFF.
  * The resource is removed.  Acquiring the vault proves that nobody has started
  * the VM since.  Only then are its reservations released, and libvirt gets its
- * definition. A running guest is saved and resumed without gates
+ * definition. A running guest is handed over
  * (unprotect/unprotect-running.h), or restarted.
  */
 #include "config.h"
@@ -28,6 +28,7 @@
 #include "vault/vault-storage.h"
 #include "ops/vm/local-vm.h"
 #include "ops/protect/snapshot-transfer.h"
+#include "engine/fencing/iscsi/reserved.h"
 
 typedef qm_unprotect_result removal;
 
@@ -86,6 +87,7 @@ read_vault(removal *r, GError **error)
         return false;
     r->info = *qm_vault_get_info(vault);
     r->time = qm__vault_move_time(r->ctx, vault);
+    r->rate = qm__vault_rate(vault);
     return check_disks(r, vault, error);
 }
 
@@ -104,12 +106,7 @@ check_record(const removal *r, GError **error)
         if (r->record.owner.id != r->self.id)
             return qm__refuse(error, "%s runs on %s now: repeat the command",
                               name, r->record.owner.name);
-        return r->request->restart || r->dom->bound == NULL ||
-               qm__refuse(error,
-                          "%s cannot be saved (%s), and has to be restarted "
-                          "once: --restart shuts it down and lets libvirt "
-                          "start it here",
-                          name, r->dom->bound);
+        return true;
     case QM_STATE_SAVED:
         return qm__refuse(error,
                           "the memory of %s is in its vault: start the VM to "
@@ -203,6 +200,42 @@ check_placement(const removal *r, GError **error)
 }
 
 static bool
+open_vm(const removal *r, int64_t deadline, qm_vm **ret, GError **error)
+{
+    const char *uri =
+        r->ctx->connect != NULL ? r->ctx->connect : r->target->hypervisor;
+
+    return qm__vm_open(uri, r->info.uuid, deadline, ret, error);
+}
+
+static bool
+plan_handover(removal *r, GError **error)
+{
+    g_autoptr(GPtrArray) reserved = qm__reserved_read(r->info.uuid);
+    qm_handover_guest guest = {.dom = r->dom,
+                               .state = r->record.state,
+                               .rate = r->rate,
+                               .reserves = reserved->len > 0,
+                               .leaves = true};
+    g_autoptr(qm_vm) vm = NULL;
+    qm_vm_state state;
+
+    if (!open_vm(r, qm__op_deadline(r->ctx), &vm, error) ||
+        !qm__vm_get_state(vm, qm__op_deadline(r->ctx), &state, error))
+        return false;
+    if (state == QM_VM_NONE)
+        return true;
+    guest.vm = vm;
+    return qm__handover_plan(r->ctx, &guest, &r->handover, error) &&
+           (r->handover.in_place || r->held || r->dom->bound == NULL ||
+            qm__refuse(error,
+                       "%s cannot be saved (%s), and has to be restarted "
+                       "once: --restart shuts it down and lets libvirt "
+                       "start it here",
+                       r->info.name, r->dom->bound));
+}
+
+static bool
 inspect(removal *r, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
@@ -222,7 +255,8 @@ inspect(removal *r, GError **error)
         !qm__firmware_key(r->ctx, r->target, r->xml, &r->key, error))
         return false;
     r->running = r->held || r->record.state == QM_STATE_RUNNING;
-    return true;
+    return !r->running || r->request->restart || r->request->stopped ||
+           plan_handover(r, error);
 }
 
 /* --- changes ------------------------------------------------------------- */
@@ -366,12 +400,10 @@ release_storage(const removal *r, GError **error)
 static bool
 define_in_libvirt(removal *r, GError **error)
 {
-    const char *uri =
-        r->ctx->connect != NULL ? r->ctx->connect : r->target->hypervisor;
     int64_t deadline = qm__deadline_in(r->ctx->move_timeout * QM_S);
     g_autoptr(qm_vm) vm = NULL;
 
-    if (!qm__vm_open(uri, r->info.uuid, deadline, &vm, error) ||
+    if (!open_vm(r, deadline, &vm, error) ||
         !qm__vm_define(vm, r->xml, deadline, error)) {
         g_prefix_error(error,
                        "%s is no longer a resource, and not yet defined in "
@@ -392,7 +424,7 @@ define_in_libvirt(removal *r, GError **error)
 }
 
 static qm_hand_back
-hand_back_request(const removal *r)
+hand_back_request(removal *r)
 {
     return (qm_hand_back){.ctx = r->ctx,
                           .target = r->target,
@@ -400,7 +432,8 @@ hand_back_request(const removal *r)
                           .name = r->info.name,
                           .uuid = r->info.uuid,
                           .xml = r->xml,
-                          .before = r->before};
+                          .before = r->before,
+                          .handover = &r->handover};
 }
 
 static bool

@@ -36,7 +36,9 @@ typedef struct {
     qm_image_key *key; /* of its vault's encrypted data; or NULL */
     bool held;         /* an earlier run was interrupted */
     bool running, started;
-    int time; /* the time limit, seconds */
+    qm_handover_plan handover;
+    uint64_t rate; /* of its last save, bytes/s; 0: unknown */
+    int time;      /* the time limit, seconds */
 } qm_unprotect_result;
 
 /* Zero @ret before the call, and clear it even on failure. */

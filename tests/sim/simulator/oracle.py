@@ -22,7 +22,9 @@ def check_action(world, node, action, code, ran_in):
         return
     if action.name in ("start", "migrate_from") and not runs:
         raise Failure(f"{what} succeeds, but the guest does not run")
-    if (action.name == "stop" and qemu or
+    deleted = not world.cib.root.xpath("//primitive[@id=$id]",
+                                       id=action.resource)
+    if (action.name == "stop" and qemu and not deleted or
             action.name == "migrate_to" and runs):
         raise Failure(f"{what} succeeds, but the guest is still there")
 

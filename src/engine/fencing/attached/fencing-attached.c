@@ -274,6 +274,28 @@ attached_hand_back(qm_engine *e, int64_t deadline, GError **error)
     return attached_acquire(e, false, deadline, error);
 }
 
+/* Paths register and leave one by one, and the others' writes would fail. */
+static bool
+attached_hand_over(qm_engine *e, int64_t deadline, GError **error)
+{
+    g_autoptr(GPtrArray) held = qm__reserved_read(qm__engine_uuid(e));
+    qm_vm_state state;
+    bool ok;
+
+    if (e->dom->devices->len == 0 ||
+        (!e->params.reserve_disks && held->len == 0))
+        return true;
+    if (!qm__vm_get_state(e->vm, deadline, &state, error))
+        return false;
+    if (state == QM_VM_RUNNING) {
+        qm__engine_pause_ours(e);
+        e->paused_at = qm__now();
+    }
+    ok = (state != QM_VM_RUNNING || qm__vm_suspend(e->vm, deadline, error)) &&
+         attached_acquire(e, false, deadline, error);
+    return qm__engine_resume_ours(e, ok ? error : NULL) && ok;
+}
+
 /* What a saved guest has on its disks nobody shall touch before it goes on. */
 static void
 attached_release(qm_engine *e, int64_t deadline)
@@ -305,4 +327,5 @@ const qm_fencing_ops qm__fencing_attached = {
     .kill_stale = attached_kill_stale,
     .release = attached_release,
     .hand_back = attached_hand_back,
+    .hand_over = attached_hand_over,
 };

@@ -7,6 +7,7 @@
  * guest saw completed can have been lost with them.
  */
 #include "config.h"
+#include <inttypes.h>
 #include "engine/fencing/fencing.h"
 #include "fencing-file.h"
 #include "virt/qemu-locks.h"
@@ -15,6 +16,9 @@
 
 #define QUORUM_TIME (10 * QM_S) /* it may return later than the server */
 #define QUORUM_POLL (200 * QM_MS)
+
+#define ADOPTED                                                                \
+    "adopted" /* note: the generation of a QEMU that libvirt started */
 
 #define CACHE_LOST                                                             \
     "a disk file failed, and writes in the host's page cache may be lost; "    \
@@ -30,6 +34,29 @@ qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed)
         g_free(*changed);
         *changed = next;
     }
+}
+
+/* The note spares the monitors of all other VMs the work. */
+static bool
+files_hand_over(qm_engine *e, int64_t deadline, GError **error)
+{
+    g_autofree char *text = g_strdup_printf("%" PRIu64, e->record.generation);
+
+    return e->leaving ||
+           qm__note_write(qm__engine_uuid(e), ADOPTED, text, error);
+}
+
+void
+qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now)
+{
+    g_autofree char *text = qm__note_read(qm__engine_uuid(e), ADOPTED);
+
+    if (text == NULL ||
+        g_ascii_strtoull(text, NULL, 10) != e->record.generation)
+        return;
+    g_strfreev(now->deferred);
+    now->deferred = qm__remote_disks_deferred(e->params.hypervisor, live,
+                                              qm__engine_call(e, e->t.end));
 }
 
 static bool
@@ -162,5 +189,6 @@ files_describe_errors(qm_engine *e, int64_t deadline, GString *text)
 
 const qm_fencing_ops qm__fencing_file = {
     .repair = files_repair,
+    .hand_over = files_hand_over,
     .describe_errors = files_describe_errors,
 };

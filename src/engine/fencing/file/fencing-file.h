@@ -7,6 +7,7 @@
  * I/O errors of disk files on a shared file system.
  */
 #include "engine/engine.h"
+#include "vault/source-note.h"
 
 /* If the domain @xml has such disks, frees *@changed and stores there a copy in
  * which their errors pause the guest.  For QEMU only, never for the vault. */
@@ -18,5 +19,9 @@ bool qm__files_lost_locks(qm_engine *e);
 /* For a monitor that holds the VM's lock and finds the guest paused by an I/O
  * error.  True: it runs again, or waits for the next monitor. */
 bool qm__files_recover(qm_engine *e);
+
+/* Adds to @now the disk settings that an adopted QEMU, @live, lacks. */
+void
+qm__files_find_deferred(qm_engine *e, const char *live, qm_source_note *now);
 
 #endif

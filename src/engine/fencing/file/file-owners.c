@@ -326,15 +326,25 @@ hold(GArray *files, const GPtrArray *disks)
     }
 }
 
+static bool
+goes_on_elsewhere(const qm_engine *e)
+{
+    const qm_node *self = qm__cluster_self(e->cluster);
+
+    if (e->record.state == QM_STATE_RUNNING ||
+        e->record.state == QM_STATE_RESTORING)
+        return e->record.owner.id != self->id &&
+               qm__vm_started(qm__engine_uuid(e)) != 0;
+    return e->record.target.id != 0 && e->record.target.id != self->id;
+}
+
 GArray *
 qm__files_hold(qm_engine *e)
 {
     GArray *files = g_array_new(FALSE, FALSE, sizeof(held));
     g_autoptr(GPtrArray) disks = NULL;
 
-    if (e->record.state == QM_STATE_RUNNING || e->record.target.id == 0 ||
-        e->record.target.id == qm__cluster_self(e->cluster)->id ||
-        !qm__engine_need_xml(e, NULL) ||
+    if (!goes_on_elsewhere(e) || !qm__engine_need_xml(e, NULL) ||
         !qm__sources_read(e->xml, &disks, NULL))
         return files;
     hold(files, disks);

@@ -242,7 +242,7 @@ find_own(const job *j, GStrv *ret_own, GError **error)
     if (!is_starting(j) && !watching && fresh->len == 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
                     "cannot tell which of the image's %u clients on this host "
-                    "is QEMU",
+                    "is QEMU; close the others",
                     g_strv_length(local));
         return false;
     }
@@ -509,7 +509,8 @@ confirm_exit(job *j, GError **error)
     for (guint i = before; i-- > 0;) {
         const char *a = g_array_index(clients, qm_rbd_client, i).address;
 
-        if (contains(own, a) && !contains(watchers, a) && !contains(lockers, a))
+        if (contains(own, a) && (j->e->leaving || (!contains(watchers, a) &&
+                                                   !contains(lockers, a))))
             g_array_remove_index(clients, i);
     }
     return clients->len == before ||
@@ -531,6 +532,25 @@ rbd_release(qm_engine *e, int64_t deadline)
     qm__rbd_note_remove(qm__engine_uuid(e));
 }
 
+/* An entry that a leaving QEMU cannot remove is blocklisted only when the
+ * cluster runs the VM in another one. */
+static bool
+rbd_hand_over(qm_engine *e, int64_t deadline, GError **error)
+{
+    job j = {.e = e, .deadline = deadline, .opened = true};
+    g_autoptr(GPtrArray) disks = NULL;
+    g_autofree char *xml = NULL;
+
+    if (!qm__vm_live_xml(e->vm, deadline, &xml, error) ||
+        !qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &disks, error))
+        return false;
+    disks = only_rbd(disks);
+    if (e->leaving)
+        (void) for_each(&j, disks, has_own, confirm_exit, false, NULL);
+    qm__rbd_note_remove(qm__engine_uuid(e));
+    return e->leaving || for_each(&j, disks, NULL, take_image, true, error);
+}
+
 const qm_fencing_ops qm__fencing_rbd = {
     .prepare = rbd_prepare,
     .acquire = rbd_acquire,
@@ -541,4 +561,5 @@ const qm_fencing_ops qm__fencing_rbd = {
     .check = rbd_check,
     .kill_stale = rbd_kill_stale,
     .release = rbd_release,
+    .hand_over = rbd_hand_over,
 };

@@ -90,6 +90,8 @@ qm__link_free(qm_link *link)
     if (link == NULL)
         return;
     until = MIN(until, link->end);
+    if (link->call != NULL) /* its end may have been seen already */
+        qm__virt_migration_wait(link->call, qm__now(), &state);
     while (link->call != NULL && !state.done && !qm__passed(until))
         qm__virt_migration_wait(link->call, until, &state);
     (void) qm__bounded("closing", close_link, link, clear_link,
@@ -330,13 +332,16 @@ follow(migration *m)
 }
 
 /* A QEMU that has ended may have been resumed first, unless libvirt's reply can
- * still arrive, or has. */
+ * still arrive, or has.  Files whose owner libvirt may reset are safe only once
+ * its call has returned. */
 static bool
 has_left(migration *m)
 {
     qm_link *link = m->e->link;
 
-    if (m->state.left && !m->state.done && virConnectIsAlive(link->there) == 1)
+    if (m->state.left && !m->state.done &&
+        !qm__hints_job(m->e->hints)->resets &&
+        virConnectIsAlive(link->there) == 1)
         return true;
     while (!m->state.done && !qm__passed(m->e->t.end))
         qm__virt_migration_wait(link->call, m->e->t.end, &m->state);
@@ -373,6 +378,9 @@ commit(migration *m, int64_t began, GError **error)
     qm_live_view view;
 
     QM_CRASH_POINT("left");
+    /* libvirt spares only the file systems that it knows to be shared. */
+    if (job->resets)
+        qm__secret_free(qm__files_claim(e, e->link->xml));
     /* libvirt forgets its final figures with the domain. */
     qm__live_look(e->live, &view);
     figures.bytes = MAX(m->sent, view.progress.processed);

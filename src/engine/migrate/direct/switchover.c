@@ -288,6 +288,8 @@ qm__switchover_recover(qm_engine *e, bool wait, GError **error)
     }
     qm__engine_report(e, "switchover",
                       "finishing an interrupted direct migration");
+    if (step == QM_SWITCHOVER_COMMIT && qm__engine_need_xml(e, NULL))
+        g_free(qm__files_claim(e, e->xml)); /* libvirt may have reset owners */
     return step == QM_SWITCHOVER_COMMIT
                ? qm__switchover_commit(e, &(qm_figures){0}, error)
                : qm__switchover_take_over(e, error);
