@@ -75,6 +75,7 @@ struct qm_engine {
     int64_t fenced_us;    /* qm_record's; 0: not asked yet */
     int64_t paused_at;    /* the guest was suspended, monotonic µs; 0: no */
     int64_t pause_us;     /* of the last pause that this action has ended */
+    int64_t source_ahead; /* a worker's: the offset of its source's clock, µs */
     qm_hints *hints;      /* of a move; NULL: none */
     qm_live *live;        /* of a live save under way; NULL: none */
     qm_early *early;      /* a boot that is being prepared; NULL: none */
@@ -386,7 +387,8 @@ bool qm__engine_await_loaded(qm_engine *e, qm_load *load, GError **error);
 /* The vault is acquired: takes the disks, waits for QEMU, resumes. */
 bool qm__engine_take_over(qm_engine *e, qm_load *load, GError **error);
 void qm__engine_load_clear(qm_load *load);
-/* When the source paused the guest whose commit is @committed, wall clock. */
+/* When the source paused the guest whose commit is @committed, by this node's
+ * wall clock. */
 int64_t qm__engine_paused_since(qm_engine *e, const qm_record *committed);
 /* Writes this node's note; see local.h. */
 bool qm__engine_note(qm_engine *e, uint64_t generation, GError **error);

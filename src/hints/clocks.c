@@ -63,3 +63,9 @@ qm__clocks_ask(int64_t deadline, GArray **ret_clocks, GError **error)
     hear(peer, ask.time.question, asked, deadline, *ret_clocks);
     return true;
 }
+
+int64_t
+qm__clock_offset(const qm_clock *clock)
+{
+    return ABS(clock->ahead) > clock->within ? clock->ahead : 0;
+}

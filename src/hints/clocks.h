@@ -28,4 +28,7 @@ void qm__clocks_answer(qm_peer *peer, const qm_message *message);
  * here, µs. */
 qm_clock qm__clocks_judge(const qm_message *answer, int64_t asked, int64_t now);
 
+/* Pure: its @ahead, or 0 if the measurement cannot tell the clocks apart. */
+int64_t qm__clock_offset(const qm_clock *clock);
+
 #endif

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <poll.h>
 #include <string.h>
 #include "hints.h"
 #include "base/timeouts.h"
+#include "clocks.h"
 
 #define OPEN_AT_MOST (500 * QM_MS)
 #define JOIN_AT_MOST (10 * QM_S) /* without hints a migration is not live */
@@ -12,6 +14,9 @@
  * go around dozens of times, at real-time priority, on all nodes of the
  * cluster: sixty a second took a quarter of two processors. */
 #define TELL_PEOPLE (500 * QM_MS)
+
+#define CLOCK_SAMPLES 4
+#define CLOCK_PRECISE (2 * QM_MS)
 
 struct qm_hints {
     qm_peer *peer; /* NULL: nobody hears */
@@ -153,6 +158,46 @@ hear(qm_hints *h, const qm_message *m)
         h->other = m->job;
         h->heard = qm__now();
     }
+}
+
+/* Keeps the more precise one in @best. */
+static void
+sample_clock(qm_hints *h, int64_t deadline, qm_clock *best)
+{
+    struct pollfd p = {.fd = qm__hints_fd(h), .events = POLLIN};
+    uint64_t question = g_random_int();
+    qm_message m = {.kind = QM_MESSAGE_ASK_TIME, .time.question = question};
+    int64_t asked = g_get_real_time();
+
+    qm__peer_send(h->peer, &m);
+    while (!qm__passed(deadline) && !qm__peer_lost(h->peer)) {
+        if (!qm__peer_next(h->peer, &m)) {
+            (void) poll(&p, 1, qm__remaining_ms(deadline));
+        } else if (m.kind == QM_MESSAGE_TIME && m.time.question == question &&
+                   m.from == h->job.source) {
+            qm_clock clock = qm__clocks_judge(&m, asked, g_get_real_time());
+
+            if (clock.within < best->within)
+                *best = clock;
+            return;
+        } else {
+            hear(h, &m);
+        }
+    }
+}
+
+int64_t
+qm__hints_source_clock(qm_hints *h, int64_t deadline)
+{
+    qm_clock best = {.within = INT64_MAX};
+
+    if (!qm__hints_has_daemon(h, h->job.source))
+        return 0;
+    for (int i = 0; i < CLOCK_SAMPLES && best.within > CLOCK_PRECISE &&
+                    !qm__passed(deadline);
+         i++)
+        sample_clock(h, deadline, &best);
+    return qm__clock_offset(&best);
 }
 
 bool

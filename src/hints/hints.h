@@ -52,4 +52,8 @@ qm__hints_changed(const uint8_t *uuid, const char *name, const char *resource);
 void qm__hints_ask_to_finish(uint32_t source, const uint8_t *uuid,
                              const char *name, const char *resource);
 
+/* How far the source's wall clock is ahead of this node's, µs; 0 if its
+ * quickmigd does not answer before @deadline. */
+int64_t qm__hints_source_clock(qm_hints *h, int64_t deadline);
+
 #endif

@@ -23,8 +23,10 @@
 #include "engine/engine-private.h"
 #include "engine/fencing/file/fencing-file.h"
 #include "vault/switchover.h"
+#include "hints/clocks.h"
 
 #define DOMAIN_AGAIN_MS 5
+#define CLOCK_AT_MOST   (200 * QM_MS) /* the guest is paused meanwhile */
 
 /* A fencing method has to know QEMU before the guest's first write. */
 static bool
@@ -294,7 +296,7 @@ static bool
 is_commit(const qm_history *h)
 {
     return (h->to == QM_STATE_SAVED || qm__switchover_is_entry(h)) &&
-           h->from == QM_STATE_SAVING && h->time_us <= g_get_real_time();
+           h->from == QM_STATE_SAVING;
 }
 
 /* From the commit's history entry (which may have been cut off, and an older
@@ -374,12 +376,30 @@ paused_about(qm_engine *e, int64_t committed)
            (source != NULL ? (int64_t) source->pause_ms * QM_MS : 0);
 }
 
+/* A worker has measured it before the pause. */
+static int64_t
+clock_offset(const qm_engine *e, uint32_t node)
+{
+    g_autoptr(GArray) clocks = NULL;
+
+    if (e->hints != NULL)
+        return e->source_ahead;
+    if (node == qm__cluster_self(e->cluster)->id ||
+        !qm__clocks_ask(qm__deadline_in(CLOCK_AT_MOST), &clocks, NULL))
+        return 0;
+    for (guint i = 0; i < clocks->len; i++)
+        if (g_array_index(clocks, qm_clock, i).node == node)
+            return qm__clock_offset(&g_array_index(clocks, qm_clock, i));
+    return 0;
+}
+
 int64_t
 qm__engine_paused_since(qm_engine *e, const qm_record *committed)
 {
     int64_t since = paused_since(e, committed);
 
-    return since != 0 ? since : paused_about(e, committed->time_us);
+    return (since != 0 ? since : paused_about(e, committed->time_us)) -
+           clock_offset(e, committed->owner.id);
 }
 
 /* The record says that it is being restored here before QEMU has taken the

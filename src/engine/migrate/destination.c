@@ -33,6 +33,7 @@
 #define BEGIN_AT_MOST  (20 * QM_S)
 #define COMMIT_AT_MOST (30 * QM_S)
 #define UNLOCK_AT_MOST QM_S
+#define CLOCK_AT_MOST  QM_S
 #define CLEAR_EVERY    (500 * QM_MS)
 /* Each half of taking over: after a lost node a LUN alone may take seconds. */
 #define TAKE_AT_MOST   (10 * QM_S)
@@ -269,6 +270,8 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
         return false;
     qm__engine_need_fencing(e);
     qm__vault_prepare(e->vault);
+    e->source_ahead =
+        qm__hints_source_clock(e->hints, qm__deadline_in(CLOCK_AT_MOST));
     qm__hints_phase(e->hints, QM_PHASE_READY, NULL);
     QM_CRASH_POINT("ready");
     return true;
