@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <json-glib/json-glib.h>
 #include <libvirt/libvirt-qemu.h>
@@ -30,6 +31,7 @@ struct qm_virt_migration {
     unsigned flags;
     _Atomic int events_here, events_there; /* -1: not registered */
     int statm;                 /* of the source's QEMU; -1: not known */
+    int monitor;               /* O_PATH, of its monitor's socket; likewise */
     qm_migrate_state returned; /* by the last wait */
     gint lost;                 /* atomic */
     GMutex mutex;              /* for what follows */
@@ -45,6 +47,8 @@ clear(void *data)
 
     if (m->statm >= 0)
         (void) close(m->statm);
+    if (m->monitor >= 0)
+        (void) close(m->monitor);
     virTypedParamsFree(m->params, m->n_params);
     g_clear_pointer(&m->domain, virDomainFree);
     (void) virConnectClose(m->there);
@@ -133,6 +137,7 @@ qm__virt_migration_expect(virConnectPtr here, const uint8_t *uuid)
     (void) virConnectRef(here); /* it is valid */
     m->there = here;
     m->statm = -1;
+    m->monitor = -1;
     m->events_here = -1;
     m->events_there = -1;
     start_listening(m, listen_there);
@@ -220,18 +225,38 @@ run(void *data)
     return NULL;
 }
 
+/* libvirt makes the domain's private directory QEMU's home. */
 static int
-open_statm(const uint8_t *uuid)
+open_monitor(pid_t pid)
+{
+    g_autofree char *path = g_strdup_printf("/proc/%d/environ", (int) pid);
+    g_autofree char *text = NULL, *socket = NULL;
+    gsize length;
+
+    if (!g_file_get_contents(path, &text, &length, NULL))
+        return -1;
+    for (gsize at = 0; at < length && socket == NULL;
+         at += strlen(text + at) + 1)
+        if (g_str_has_prefix(text + at, "HOME=/"))
+            socket =
+                g_strconcat(text + at + strlen("HOME="), "/monitor.sock", NULL);
+    return socket != NULL ? open(socket, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
+}
+
+static void
+watch_qemu(qm_virt_migration *m, bool monitor)
 {
     char text[UUID_STR_LEN];
     g_autofree char *path = NULL;
     pid_t pid = 0;
 
-    uuid_unparse_lower(uuid, text);
+    uuid_unparse_lower(m->uuid, text);
     if (!qm__vm_process(text, &pid, NULL) || pid == 0)
-        return -1;
+        return;
     path = g_strdup_printf("/proc/%d/statm", (int) pid);
-    return open(path, O_RDONLY | O_CLOEXEC);
+    m->statm = open(path, O_RDONLY | O_CLOEXEC);
+    if (monitor)
+        m->monitor = open_monitor(pid);
 }
 
 bool
@@ -251,7 +276,7 @@ qm__virt_migrate(virDomainPtr domain, virConnectPtr there,
     if (!add_params(m, options))
         return qm__virt_failed("migrating the VM", error);
     if (options->source_here)
-        m->statm = open_statm(uuid);
+        watch_qemu(m, options->leaves_early);
     start_listening(m, listen_here);
     if (!qm__vm_thread("migration", run, g_atomic_rc_box_acquire(m), error)) {
         release(m);
@@ -275,13 +300,24 @@ has_exited(const qm_virt_migration *m)
     return n == 1 ? size == '0' : n < 0 && errno == ESRCH;
 }
 
+/* libvirt deletes the socket just before it kills QEMU.  Nothing can resume the
+ * guest then, and the migration has flushed and deactivated its disks. */
+static bool
+has_lost_monitor(const qm_virt_migration *m)
+{
+    struct stat st;
+
+    return m->monitor >= 0 && fstat(m->monitor, &st) == 0 && st.st_nlink == 0;
+}
+
 static bool
 has_changed(qm_virt_migration *m)
 {
     qm_migrate_state *s = &m->state;
 
     if (s->arrived && !s->left)
-        s->left = m->statm >= 0 ? has_exited(m) : s->done && s->error == NULL;
+        s->left = m->statm >= 0 ? has_lost_monitor(m) || has_exited(m)
+                                : s->done && s->error == NULL;
     return s->paused_at != m->returned.paused_at ||
            s->arrived != m->returned.arrived || s->left != m->returned.left ||
            s->done != m->returned.done;

@@ -22,6 +22,7 @@ typedef struct {
     bool tls;
     unsigned channels; /* parallel connections; 0: a single stream */
     bool source_here;  /* the source's QEMU is a process of this host */
+    bool leaves_early; /* … and has left once libvirt has closed its monitor */
 } qm_migrate_options;
 
 typedef struct {

@@ -57,6 +57,7 @@ bit job = 1;    /* libvirt's, on A */
 bit linked = 1; /* the connection to B's libvirt */
 bit agent = 1, worker = 1;
 bit confirmed; /* A's libvirt has been told to end its QEMU */
+bit ending;    /* it has closed the monitor, and QEMU has not exited yet */
 bit sent;      /* the copy is complete */
 
 /* Ghosts. */
@@ -156,6 +157,7 @@ proctype libvirt()
         :: else
         fi
     };
+    ending = confirmed;
     atomic { /* Confirm3 */
         dom[A] = (confirmed -> NONE : dom[A]);
         job = 0
@@ -164,7 +166,8 @@ proctype libvirt()
 
 /* --- the two sides -------------------------------------------------------- */
 
-#define LEFT (dom[B] >= PAUSED && (dom[A] == NONE || !STEP(SOURCE_GONE)))
+#define LEFT \
+    (dom[B] >= PAUSED && (dom[A] == NONE || ending || !STEP(SOURCE_GONE)))
 
 proctype source()
 {

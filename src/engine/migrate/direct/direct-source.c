@@ -221,6 +221,7 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         .live = why == NULL,
         .tls = e->params.migration_tls || e->params.image_secret != NULL,
         .channels = channels(e),
+        .leaves_early = true,
         .source_here = strstr(e->params.hypervisor, ":///") != NULL,
     };
     qm__engine_report(e, "mode", "direct%s%s%s",
