@@ -244,11 +244,12 @@ step_check_file_system() {
     e2fsck -fn "$raw?offset=1048576" || die "e2fsck found damage"
 }
 
+# The storage faults need the error policy, which the first migration brings.
 run_on() ( # STORAGE
     local step STORAGE_STEPS=()
     cluster_up 2
     "storage_$1"
-    for step in install protect "${STORAGE_STEPS[@]}" move standby stop_back_up_start \
+    for step in install protect move standby "${STORAGE_STEPS[@]}" stop_back_up_start \
         restore_backup $(with_all echo panics) node_failure check_database check_file_system; do
         say "--- $1: ${step//_/ }"
         "step_$step"
