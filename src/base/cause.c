@@ -20,6 +20,7 @@ static const struct {
     [QM_CAUSE_MIGRATED] = {"direct migration: ", false},
     [QM_CAUSE_UNPROTECTED] = {"unprotected", false},
     [QM_CAUSE_BOOTED] = {"booted", false},
+    [QM_CAUSE_STOPPING] = {"saving state for a stop", false},
 };
 
 const char *
@@ -56,4 +57,16 @@ qm__cause_throttle(const char *text)
             : 0;
 
     return percent < 100 ? (unsigned) percent : 0;
+}
+
+GStrv
+qm__cause_ejections(const char *text)
+{
+    g_autoptr(GStrvBuilder) found = g_strv_builder_new();
+    g_auto(GStrv) parts = g_strsplit(text, "; ", -1);
+
+    for (char **part = parts; *part != NULL; part++)
+        if (strstr(*part, QM_CAUSE_EJECTED) != NULL)
+            g_strv_builder_add(found, *part);
+    return g_strv_builder_end(found);
 }

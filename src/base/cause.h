@@ -19,10 +19,14 @@ typedef enum {
     QM_CAUSE_MIGRATED,       /* a direct migration's commit or takeover */
     QM_CAUSE_UNPROTECTED,    /* the VM was returned to libvirt */
     QM_CAUSE_BOOTED,         /* a cold boot */
+    QM_CAUSE_STOPPING,       /* a save that is not part of a migration */
 } qm_cause;
 
 /* In the cause of a commit, before the percentage. */
 #define QM_CAUSE_THROTTLED "; guest throttled by "
+
+/* In the cause of a boot or restore, after the name of a drive. */
+#define QM_CAUSE_EJECTED " ejected: "
 
 /* The words by which @cause is recognized; not for QM_CAUSE_OTHER. */
 const char *qm__cause_text(qm_cause cause);
@@ -30,6 +34,8 @@ const char *qm__cause_text(qm_cause cause);
 qm_cause qm__cause_of_record(const char *text);
 /* The throttle that it names, in percent; 0: none. */
 unsigned qm__cause_throttle(const char *text);
+/* Its parts that report an ejected medium.  The caller frees. */
+GStrv qm__cause_ejections(const char *text);
 /* The cause in the exit reason of a Pacemaker action. */
 qm_cause qm__cause_of_exit(const char *reason);
 

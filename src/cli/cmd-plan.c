@@ -99,7 +99,7 @@ origin(const qm_forecast *f)
     case QM_FROM_NODES:
         return "the rate of the last images on both nodes";
     case QM_FROM_LAST:
-        return "as in its last move";
+        return "as in its last save or migration";
     default:
         return "a guess: nothing was measured yet";
     }

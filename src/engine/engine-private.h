@@ -86,12 +86,13 @@ struct qm_engine {
     const qm_transport *transport; /* of a migration; NULL: the vault */
     qm_link *link;                 /* of a direct migration; NULL: none */
     bool restored;                 /* the guest goes on from a saved state */
-    bool found;     /* a start had nothing to do: it ran here already */
-    bool ran_on;    /* somebody resumed it before its save was committed */
-    bool precopy;   /* a move that waits for migrate_to before its end */
-    bool adopted;   /* it has no gates yet: what is saved gets them; adopt.h */
-    bool leaving;   /* the guest returns to libvirt */
-    bool rehearsal; /* the VM runs elsewhere: its files must not be touched */
+    bool found;      /* a start had nothing to do: it ran here already */
+    bool ran_on;     /* somebody resumed it before its save was committed */
+    bool precopy;    /* a move that waits for migrate_to before its end */
+    bool adopted;    /* it has no gates yet: what is saved gets them; adopt.h */
+    bool leaving;    /* the guest returns to libvirt */
+    bool rehearsal;  /* the VM runs elsewhere: its files must not be touched */
+    bool plain_stop; /* its save is not part of a move with its storage */
     bool last_save_known;
     qm_history last_save; /* zero: there was none */
 };

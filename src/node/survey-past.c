@@ -146,6 +146,7 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
 {
     g_autoptr(GArray) entries = NULL;
     survey_past past;
+    qm_history saving = {0};
     uint64_t newest = 0;
     int64_t boot = boot_time();
 
@@ -157,9 +158,13 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
     for (guint i = 0; i < entries->len; i++) {
         const qm_history *h = &g_array_index(entries, qm_history, i);
 
+        if (h->to == QM_STATE_SAVING)
+            saving = *h;
         if (h->sequence > past.sequence && h->node_id == node_id) {
-            const qm_history counted = as_counted(h);
+            qm_history counted = as_counted(h);
 
+            if (!qm__history_is_migration(&saving, h))
+                counted.pause_us = 0;
             note_rate(&past, &counted);
             if (h->time_us >= boot &&
                 !is_remark(h, i > 0 ? h[-1].generation : past.generation))

@@ -18,7 +18,7 @@ static const struct {
                             "copying what it has written: the VM runs"},
     [SEND_PHASE_MEMORY] = {"memory", "copying memory"},
     [SEND_PHASE_PAUSED] = {"paused", "the VM is paused"},
-    [SEND_PHASE_MERGE] = {"merge", "the VM runs there: merging its disks"},
+    [SEND_PHASE_MERGE] = {"merge", "the VM has arrived: finishing its disks"},
     [SEND_PHASE_OFF] = {"off", "copying disks: the VM is off"},
     [SEND_PHASE_LIVE] = {"live", "libvirt migrates it: the VM runs"},
     [SEND_PHASE_CLEAR] = {"clear", "cleaning up"},

@@ -37,6 +37,13 @@ qm__switchover_is_entry(const qm_history *entry)
            qm__cause_of_record(entry->cause) == QM_CAUSE_MIGRATED;
 }
 
+bool
+qm__history_is_migration(const qm_history *saving, const qm_history *resumed)
+{
+    return saving->node_id != resumed->node_id &&
+           qm__cause_of_record(saving->cause) != QM_CAUSE_STOPPING;
+}
+
 static bool
 is_owned(const qm_record *record, qm_state state, const qm_node *self)
 {

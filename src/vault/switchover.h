@@ -39,6 +39,11 @@ bool qm__switchover_is_committed(const qm_record *record);
 /* Is it the history entry of a commit or of a takeover? */
 bool qm__switchover_is_entry(const qm_history *entry);
 
+/* Of any transport: does @resumed end a migration, and not a stop and start?
+ * @saving: the last entry to SAVING before it; zeroed if there is none. */
+bool
+qm__history_is_migration(const qm_history *saving, const qm_history *resumed);
+
 /* What node @self has to do before anything else. */
 qm_switchover_step
 qm__switchover_next(const qm_record *record, const qm_node *self,

@@ -110,7 +110,7 @@ planned() {
     lab_wait_until 60 on "$HERE" quickmig plan vm1 "$there" || :
     ends 0 "$there" quickmig hosts vm1
     ends 0 "$there" quickmig plan vm1 "$there"
-    says "ok  *pacemaker  *would stop it, and start it there"
+    says "ok  *pacemaker  *no live migration"
     says "pause: .* save .*, fs_vm [0-9.]* m*s, restore"
     say "$(grep pause: <<<"$OUT")"
 }

@@ -51,7 +51,7 @@ look_around() { # VM NODE RESOURCE...
     on "$2" quickmig hosts "$1" >"$TMPDIR/said" || fail "no hosts for $1"
     says "$(other_of "$2") .* yes"
     on "$2" quickmig plan "$1" >"$TMPDIR/said" || fail "no plan: $(<"$TMPDIR/said")"
-    says "would stop it, and start it there"
+    says "no live migration"
     for resource in "${@:3}"; do says "pause: .*$resource"; done
     cat "$TMPDIR/said"
 }

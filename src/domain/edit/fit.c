@@ -8,6 +8,7 @@
 #include "config.h"
 #include <arpa/inet.h>
 #include <string.h>
+#include "base/cause.h"
 #include "base/xml-walk.h"
 #include "domain/domxml-internal.h"
 #include "fit-internal.h"
@@ -230,7 +231,7 @@ fit_drive(qm_fitting *f, xmlNode *drive)
         return;
     eject(drive, medium);
     f->changed = true;
-    line = g_strdup_printf("%s ejected: %s has no %s",
+    line = g_strdup_printf("%s" QM_CAUSE_EJECTED "%s has no %s",
                            medium->target != NULL ? medium->target : "medium",
                            f->host->node, medium->name);
     g_strv_builder_add(f->changes, line);

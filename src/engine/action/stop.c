@@ -158,8 +158,8 @@ copy_ahead(qm_engine *e, int64_t until)
         until, qm__engine_save_time(save_size(e), qm__engine_rate(e)));
 
     e->copy = QM_COPY_PAUSED;
-    if (ahead > 0 && e->params.mode != QM_MODE_QUICK &&
-        qm__engine_moves_along(e))
+    e->plain_stop = ahead > 0 && !qm__engine_moves_along(e);
+    if (ahead > 0 && e->params.mode != QM_MODE_QUICK && !e->plain_stop)
         qm__engine_choose_copy(e);
     return e->copy == QM_COPY_PAUSED ? 0 : ahead;
 }

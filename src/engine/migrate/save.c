@@ -8,6 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <poll.h>
+#include "base/cause.h"
 #include "base/crash.h"
 #include "base/patience.h"
 #include "base/urgent.h"
@@ -302,7 +303,9 @@ bool
 qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
                 GError **error)
 {
-    qm_figures figures = {.target = target};
+    qm_figures figures = {
+        .target = target,
+        .cause = e->plain_stop ? qm__cause_text(QM_CAUSE_STOPPING) : NULL};
     GError *why = NULL;
     qm_decision d;
     bool resets = target != NULL && e->transport != NULL &&

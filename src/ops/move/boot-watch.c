@@ -29,6 +29,15 @@ qm__boot_watch_add(qm_boot_watch *w, const qm_op_context *ctx,
                         g_memdup2(&r.sequence, sizeof r.sequence));
 }
 
+static void
+warn_of_media(const qm_op_context *ctx, const char *resource, const char *cause)
+{
+    g_auto(GStrv) ejections = qm__cause_ejections(cause);
+
+    for (char **text = ejections; *text != NULL; text++)
+        qm__op_warn(ctx, "%s: %s", resource, *text);
+}
+
 /* @ret_cause: of the boot, or of the stop before it; NULL: it was not booted.
  */
 static bool
@@ -51,6 +60,7 @@ find_boot(const qm_op_context *ctx, const char *resource, uint64_t since,
             return false;
         if (h.sequence <= since)
             continue;
+        warn_of_media(ctx, resource, cause);
         if (qm__cause_of_record(cause) == QM_CAUSE_BOOTED) {
             *ret_cause = g_strdup(off != NULL ? off : cause);
             break;

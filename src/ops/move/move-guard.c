@@ -14,6 +14,7 @@
 #include "ops/diagnose/share-status.h"
 
 #define CALL     (20 * QM_S)
+#define MONITOR  (60 * QM_S)
 #define TRIES    3
 #define RETRY_MS 700
 
@@ -34,6 +35,25 @@ check_place(const qm_place *place, const char *node, GError **error)
            qm__refuse(error, "%s is in maintenance, or not usable now", node);
 }
 
+/* A probe or first monitor ends by itself, and leaves the VM where it is. */
+static bool
+look_after_monitor(const qm_op_context *ctx, const char *resource,
+                   const char *node, qm_placement *at, qm_place *place,
+                   GError **error)
+{
+    int64_t until = qm__deadline_in(MONITOR);
+
+    while (qm__placement_look(resource, node, qm__deadline_in(CALL), at, place,
+                              error)) {
+        if (!qm__same(at->pending, "Monitoring") || qm__passed(until) ||
+            qm__op_cancelled(ctx))
+            return true;
+        qm__placement_clear_look(at);
+        (void) poll(NULL, 0, RETRY_MS); /* a sleep: no descriptors */
+    }
+    return false;
+}
+
 bool
 qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
                const char *resource, const char *node, qm_job *job,
@@ -45,8 +65,7 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
     bool ok = false;
 
     if (!qm__require_file_server(ctx, resource, error) ||
-        !qm__placement_look(resource, node, qm__deadline_in(CALL), &at, &place,
-                            error))
+        !look_after_monitor(ctx, resource, node, &at, &place, error))
         return false;
     if (!at.found || !at.ours)
         (void) qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
@@ -57,10 +76,14 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
         (void) qm__refuse(error, "Pacemaker does not manage %s now", resource);
     else if (at.nodes == NULL || at.nodes[0] == NULL)
         (void) qm__refuse(error, "%s does not run", resource);
-    else if (at.nodes[1] != NULL || at.pending != NULL)
-        (void) qm__refuse(error, "%s cannot be moved now: %s", resource,
-                          at.pending != NULL ? at.pending
-                                             : "it runs on two nodes");
+    else if (at.pending != NULL)
+        (void) qm__refuse(error,
+                          "%s cannot be moved now: Pacemaker is busy with it "
+                          "(%s); see quickmig jobs",
+                          resource, at.pending);
+    else if (at.nodes[1] != NULL)
+        (void) qm__refuse(error, "%s cannot be moved now: it runs on two nodes",
+                          resource);
     else
         ok = check_place(&place, node, error) &&
              qm__cluster_node(cluster, at.nodes[0], &from, error) &&

@@ -67,7 +67,8 @@ check_pacemaker(qm_move_plan *p, GError **error)
     add_check(p, "pacemaker", harm == NULL, "%s",
               harm != NULL ? harm
               : own != NULL && own->kind == QM_EFFECT_MOVE
-                  ? "would stop it, and start it there"
+                  ? "no live migration: it is down between its stop here and "
+                    "its start there"
                   : "would migrate it there");
     return true;
 }

@@ -27,6 +27,8 @@ take_mode(qm_move_survey *l)
 static bool
 take_history(qm_move_survey *l, GStrv history, GError **error)
 {
+    qm_history saving = {0};
+
     for (; history != NULL && *history != NULL; history++) {
         g_autofree char *cause = NULL;
         qm_history entry;
@@ -34,6 +36,8 @@ take_history(qm_move_survey *l, GStrv history, GError **error)
 
         if (!qm__vault_history_entry(*history, &entry, &cause, error))
             return false;
+        if (h->to == QM_STATE_SAVING)
+            saving = *h;
         if (h->from == QM_STATE_SAVING && h->to == QM_STATE_SAVED &&
             h->duration_us > 0 && h->bytes > 0) {
             l->bytes = h->bytes;
@@ -46,7 +50,8 @@ take_history(qm_move_survey *l, GStrv history, GError **error)
         }
         if ((h->from == QM_STATE_RESTORING || qm__switchover_is_entry(h)) &&
             h->to == QM_STATE_RUNNING && h->pause_us > 0) {
-            l->pause_us = h->pause_us;
+            if (qm__history_is_migration(&saving, h))
+                l->pause_us = h->pause_us;
             l->restore_us = (uint64_t) h->duration_us;
         }
     }
