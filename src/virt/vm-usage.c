@@ -9,24 +9,28 @@
 #include "vm-usage.h"
 
 #define SAMPLE    (250 * QM_MS)
+#define FRESH_S   30
 #define ASK_AGENT (2 * QM_S) /* it may be silent */
 
+/* Without a statistics period, the balloon reports only once, at boot. */
 static uint64_t
 used_memory(virDomainPtr domain)
 {
     virDomainMemoryStatStruct stats[VIR_DOMAIN_MEMORY_STAT_NR];
     uint64_t kib[VIR_DOMAIN_MEMORY_STAT_NR] = {0};
     int n = virDomainMemoryStats(domain, stats, G_N_ELEMENTS(stats), 0);
-    uint64_t all, usable;
+    uint64_t all, usable, now = (uint64_t) (g_get_real_time() / QM_S);
 
     for (int i = 0; i < n; i++)
         if ((unsigned) stats[i].tag < G_N_ELEMENTS(kib))
             kib[stats[i].tag] = stats[i].val;
     all = kib[VIR_DOMAIN_MEMORY_STAT_AVAILABLE];
     usable = kib[VIR_DOMAIN_MEMORY_STAT_USABLE];
-    return 1024 * (usable > 0 && all > usable
-                       ? all - usable
-                       : kib[VIR_DOMAIN_MEMORY_STAT_RSS]);
+    return 1024 *
+           (usable > 0 && all > usable &&
+                    kib[VIR_DOMAIN_MEMORY_STAT_LAST_UPDATE] + FRESH_S >= now
+                ? all - usable
+                : kib[VIR_DOMAIN_MEMORY_STAT_RSS]);
 }
 
 /* As "VCPUS PERCENT MEMORY USED". */
