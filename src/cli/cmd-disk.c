@@ -51,7 +51,7 @@ parse_size(const char *text, uint64_t *ret, GError **error)
         return true;
     }
     g_set_error(error, QM_USAGE_ERROR, 0,
-                "\"%s\" is no size: 20G, 20480M or bytes", text);
+                "\"%s\" is not a size such as 20G, 20480M or bytes", text);
     return false;
 }
 
@@ -130,13 +130,17 @@ cli_resize(const cli_options *o, GString *out, GError **error)
     qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
     g_autofree char *text = NULL;
     g_auto(qm_disk_change) r = {0};
+    bool relative = o->args[2] != NULL && o->args[2][0] == '+';
+    g_autofree char *size = NULL;
 
-    if ((o->args[2] != NULL && !parse_size(o->args[2], &request.size, error)) ||
-        !run(o, &qm__remote_resize, &request, &r, error))
+    if ((o->args[2] != NULL &&
+         !parse_size(o->args[2] + relative, &request.size, error)) ||
+        !run(o, relative ? &qm__remote_grow : &qm__remote_resize, &request, &r,
+             error))
         return false;
-    text =
-        g_strdup_printf("the guest sees %" G_GUINT64_FORMAT " bytes of disk %s",
-                        r.size, request.disk);
+    size = qm__bytes(r.size > 0 ? r.size : request.size);
+    text = g_strdup_printf("disk %s %s %s", request.disk,
+                           r.size > 0 ? "now has" : "has grown by", size);
     report(o, &r, request.disk, text, out);
     return true;
 }

@@ -31,15 +31,25 @@
 #define PROCESSES_MAX 128
 
 static const qm_remote_op *const operations[] = {
-    &qm__remote_attach,     &qm__remote_cancel_disk_move,
-    &qm__remote_console,    &qm__remote_detach,
-    &qm__remote_details,    &qm__remote_discard,
-    &qm__remote_edit,       &qm__remote_move_disk,
-    &qm__remote_protect,    &qm__remote_rebuild,
-    &qm__remote_release,    &qm__remote_remove,
-    &qm__remote_resize,     &qm__remote_set_cpu,
-    &qm__remote_unprotect,  &qm__remote_vault_contents,
-    &qm__remote_vault_move, NULL,
+    &qm__remote_attach,
+    &qm__remote_cancel_disk_move,
+    &qm__remote_console,
+    &qm__remote_detach,
+    &qm__remote_details,
+    &qm__remote_discard,
+    &qm__remote_edit,
+    &qm__remote_grow,
+    &qm__remote_move_disk,
+    &qm__remote_protect,
+    &qm__remote_rebuild,
+    &qm__remote_release,
+    &qm__remote_remove,
+    &qm__remote_resize,
+    &qm__remote_set_cpu,
+    &qm__remote_unprotect,
+    &qm__remote_vault_contents,
+    &qm__remote_vault_move,
+    NULL,
 };
 
 static unsigned processes;

@@ -38,7 +38,8 @@ disks() {
     say "--- attach, resize and detach"
     elsewhere quickmig attach web --disk "$SHARED/more.qcow2" --size 8M
     refuses 4 'File exists' elsewhere quickmig attach web --disk "$SHARED/other-vault" --size 8M
-    elsewhere quickmig resize web vdb 24M
+    elsewhere quickmig resize web vdb 20M
+    elsewhere quickmig resize web vdb +4M
     refuses 4 'larger SIZE' elsewhere quickmig resize web vdb 16M
     elsewhere quickmig attach web --disk "$(lab lun create web-lun 16M)"
     shows '[.disks[].size] == [67108864, 25165824, 16777216] and .memory_used > 0'

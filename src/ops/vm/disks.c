@@ -21,6 +21,7 @@
 #include "engine/integrity/shared-paths.h"
 #include "vault/vault-address.h"
 #include "disk/image-header.h"
+#include "virt/vm-block.h"
 
 static bool
 may_take(const qm_disk_request *request, const qm_disk_check *check,
@@ -108,9 +109,10 @@ qm__disk_request_storage(const qm_disk_request *request, qm_disk **ret,
 
 static bool
 run_qemu_img(const qm_local_vm *j, const char *command, const qm_disk *file,
-             uint64_t size, GError **error)
+             uint64_t size, bool relative, GError **error)
 {
-    g_autofree char *bytes = g_strdup_printf("%" G_GUINT64_FORMAT, size),
+    g_autofree char *bytes = g_strdup_printf("%s%" G_GUINT64_FORMAT,
+                                             relative ? "+" : "", size),
                     *said = NULL;
     const char *const argv[] = {"qemu-img",   command,      "-q",  "-f",
                                 file->format, file->source, bytes, NULL};
@@ -131,7 +133,7 @@ create_file(const qm_local_vm *j, const qm_disk *storage, uint64_t size,
     if (qm__path_try_open(storage->source, O_WRONLY | O_CREAT | O_EXCL) < 0)
         return qm__refuse(error, "cannot create %s: %s", storage->source,
                           g_strerror(errno));
-    if (run_qemu_img(j, "create", storage, size, error))
+    if (run_qemu_img(j, "create", storage, size, false, error))
         return true;
     (void) qm__path_unlink(storage->source);
     return false;
@@ -197,7 +199,7 @@ detach(qm_local_vm *j, const char *target, GError **error)
 
 /* QEMU's image lock keeps a start and qemu-img apart. */
 static bool
-resize_stopped(qm_local_vm *j, const char *target, uint64_t size,
+resize_stopped(qm_local_vm *j, const char *target, uint64_t size, bool relative,
                GError **error)
 {
     g_autofree char *element = qm__disk_text(j->xml, target);
@@ -217,20 +219,41 @@ resize_stopped(qm_local_vm *j, const char *target, uint64_t size,
                           "%s is off: its next start sees the disk as "
                           "large as its storage is then",
                           j->info.name);
-    return size > 0 ? run_qemu_img(j, "resize", storage, size, error)
+    return size > 0 ? run_qemu_img(j, "resize", storage, size, relative, error)
                     : qm__refuse(error, "disk %s is a file: give its new SIZE",
                                  target);
 }
 
 static bool
-resize(qm_local_vm *j, const char *target, uint64_t size, uint64_t *ret_size,
-       GError **error)
+current_size(const qm_local_vm *j, const char *target, uint64_t *ret,
+             GError **error)
 {
-    *ret_size = size;
+    int64_t deadline = qm__op_deadline(j->ctx);
+    g_autofree char *defined = qm__disk_text(j->xml, target);
+    g_autoptr(qm_vm) vm = NULL;
+
+    if (defined == NULL) {
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
+                    target);
+        return false;
+    }
+    return qm__vm_open(j->target->hypervisor, j->info.uuid, deadline, &vm,
+                       error) &&
+           qm__vm_disk_size(vm, target, deadline, ret, NULL, error);
+}
+
+static bool
+resize(qm_local_vm *j, const char *target, uint64_t size, bool relative,
+       uint64_t *ret_size, GError **error)
+{
+    uint64_t base = 0;
+
+    *ret_size = relative ? 0 : size;
     if (j->record.state == QM_STATE_OFF)
-        return resize_stopped(j, target, size, error);
-    return qm__local_vm_engine(j, "resize", error) &&
-           qm__engine_resize(j->engine, target, size, ret_size, error);
+        return resize_stopped(j, target, size, relative, error);
+    return (!relative || current_size(j, target, &base, error)) &&
+           qm__local_vm_engine(j, "resize", error) &&
+           qm__engine_resize(j->engine, target, base + size, ret_size, error);
 }
 
 /* Clears @j, and returns @ok. */
@@ -274,18 +297,33 @@ run_detach(const qm_op_context *ctx, const void *in, void *out, GError **error)
 }
 
 static bool
-run_resize(const qm_op_context *ctx, const void *in, void *out, GError **error)
+open_and_resize(const qm_op_context *ctx, const void *in, bool relative,
+                void *out, GError **error)
 {
     const qm_disk_request *request = in;
     g_autoptr(qm_op_entry) entry = qm__op_register("resize", request->vm);
     qm_local_vm j = {.ctx = ctx};
     qm_disk_change *ret = out;
-    bool ok = qm__local_vm_open(&j, request->vm, error) &&
-              resize(&j, request->disk, request->size, &ret->size, error);
+    bool ok =
+        qm__local_vm_open(&j, request->vm, error) &&
+        resize(&j, request->disk, request->size, relative, &ret->size, error);
 
     return finish(&j, ok, ret);
 }
 
+static bool
+run_resize(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    return open_and_resize(ctx, in, false, out, error);
+}
+
+static bool
+run_grow(const qm_op_context *ctx, const void *in, void *out, GError **error)
+{
+    return open_and_resize(ctx, in, true, out, error);
+}
+
+const qm_remote_op qm__remote_grow = QM_DISK_OP("resize +SIZE", run_grow);
 const qm_remote_op qm__remote_attach = QM_DISK_OP("attach", run_attach);
 const qm_remote_op qm__remote_detach = QM_DISK_OP("detach", run_detach);
 const qm_remote_op qm__remote_resize = QM_DISK_OP("resize", run_resize);

@@ -29,7 +29,7 @@ typedef struct {
     char *attached; /* attach: the new disk's name */
     char *from;     /* move-disk: the old storage */
     bool moving;    /* cancel: a disk was being moved */
-    uint64_t size;  /* resize: bytes that the guest sees */
+    uint64_t size;  /* resize: bytes that the guest sees; 0: unknown */
 } qm_disk_change;
 
 #define QM_DISK_OP(op_name, function)                                          \
@@ -56,6 +56,8 @@ typedef struct {
 /* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_attach, qm__remote_detach,
     qm__remote_resize;
+/* A resize by the size instead of to it.  An older node would ignore a flag. */
+extern const qm_remote_op qm__remote_grow;
 void qm__disk_change_clear(qm_disk_change *change);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_disk_change, qm__disk_change_clear)
 
