@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -23,6 +24,7 @@
 #define DROP_IN     "/etc/systemd/system/" NEEDED ".d"
 #define ABSTRACTION QM_SYSCONFDIR "/apparmor.d/abstractions/libvirt-qemu"
 #define ADDITION    ABSTRACTION ".d/quickmig"
+#define SPACE_MIB   16
 #define PASS        0001u /* mode bit: QEMU's user may pass through */
 
 /* --- looking ------------------------------------------------------------- */
@@ -107,6 +109,24 @@ find_closed(void)
     return NULL;
 }
 
+/* Pacemaker does not write as root, so reserved blocks do not count. */
+static const char *
+find_full(void)
+{
+    const char *dirs[] = {QM_LOCALSTATEDIR "/lib", qm__state_dir(),
+                          QM_LOCALSTATEDIR "/lib/pacemaker",
+                          QM_LOCALSTATEDIR "/log", qm__run_dir()};
+    struct statvfs fs;
+
+    for (size_t i = 0; i < G_N_ELEMENTS(dirs); i++)
+        if (statvfs(dirs[i], &fs) == 0 &&
+            ((fs.f_blocks > 0 &&
+              ((uint64_t) fs.f_bavail * fs.f_frsize) >> 20 < SPACE_MIB) ||
+             (fs.f_files > 0 && fs.f_favail == 0)))
+            return dirs[i];
+    return NULL;
+}
+
 void
 cli_patient_setup(cli_setup *s)
 {
@@ -116,6 +136,8 @@ cli_patient_setup(cli_setup *s)
     }
     s->selinux = cli_selinux_of_host();
     s->closed = find_closed();
+    s->full = find_full();
+    s->no_hook = !g_file_test(CLI_HOOK, G_FILE_TEST_IS_EXECUTABLE);
     s->no_rule = apparmor_runs() &&
                  g_file_test(ABSTRACTION, G_FILE_TEST_EXISTS) &&
                  !g_file_test(ADDITION, G_FILE_TEST_EXISTS);
@@ -129,6 +151,20 @@ cli_setup_clear(cli_setup *s)
     g_free(s->closed);
     cli_selinux_free(s->selinux);
     memset(s, 0, sizeof *s);
+}
+
+void
+cli_check_local_space(cli_examination *x)
+{
+    const char *full = x->patient->setup.full;
+
+    if (full != NULL)
+        cli_find(x, CLI_ERROR, cli_self_name(x->patient),
+                 g_strdup_printf("%s has less than %d MiB or no inodes left: "
+                                 "starts and migrations can fail on this node",
+                                 full, SPACE_MIB),
+                 g_strdup_printf("df -h %s; df -i %s   # then free some space",
+                                 full, full));
 }
 
 /* --- the order at shutdown ----------------------------------------------- */

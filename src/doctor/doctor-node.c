@@ -265,8 +265,16 @@ check_definition(cli_examination *x, const qm_vm_report *look,
 {
     const char *self = cli_self_name(x->patient), *id = look->target->resource;
 
+    if (d->active && x->patient->setup.no_hook)
+        cli_find(x, CLI_WARNING, id,
+                 g_strdup_printf("libvirt's tools cannot edit it safely: the "
+                                 "hook %s is missing or not executable on %s",
+                                 CLI_HOOK, self),
+                 g_strdup("apt-get install --reinstall -o "
+                          "Dpkg::Options::=--force-confmiss quickmig   # or "
+                          "dnf reinstall; then restart libvirt"));
     if (!d->persistent) {
-        if (d->active && !qm__hook_is_active())
+        if (d->active && !x->patient->setup.no_hook && !qm__hook_is_active())
             cli_find(x, CLI_INFO, id,
                      g_strdup_printf("libvirt's tools cannot edit it: libvirt "
                                      "on %s has not run quickmig's hook",

@@ -14,7 +14,6 @@
 #include <unistd.h>
 #include "doctor-selinux.h"
 
-#define HOOK       QM_SYSCONFDIR "/libvirt/hooks/qemu.d/quickmig"
 #define VIRTQEMUD  "system_u:system_r:virtqemud_t:s0"
 #define PERMISSIVE 1u /* flag of a decision: the domain is not enforced */
 
@@ -110,7 +109,8 @@ cli_selinux *
 cli_selinux_of_host(void)
 {
     char label[256] = "";
-    bool hook = getxattr(HOOK, "security.selinux", label, sizeof label - 1) > 0;
+    bool hook =
+        getxattr(CLI_HOOK, "security.selinux", label, sizeof label - 1) > 0;
 
     return cli_selinux_read("/sys/fs/selinux", "/proc/self/mounts",
                             hook ? label : NULL);
@@ -165,9 +165,10 @@ cli_check_selinux(cli_examination *x, const cli_selinux *s, bool virtqemud)
     for (guint i = 0; vms != NULL && i < vms->len; i++)
         check_files(x, s, vms->pdata[i]);
     if (virtqemud && s->hook_denied)
-        cli_find(x, CLI_ERROR, cli_self_name(x->patient),
-                 g_strdup("SELinux does not let virtqemud run the hook " HOOK
-                          ": no VM can start here"),
-                 g_strdup("semanage permissive -a virtqemud_t   # or allow "
-                          "the hook with audit2allow -M"));
+        cli_find(
+            x, CLI_ERROR, cli_self_name(x->patient),
+            g_strdup("SELinux does not let virtqemud run the hook " CLI_HOOK
+                     ": no VM can start here"),
+            g_strdup("semanage permissive -a virtqemud_t   # or allow "
+                     "the hook with audit2allow -M"));
 }

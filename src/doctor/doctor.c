@@ -115,6 +115,8 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_NOTHING, cli_check_shutdown_order},
     {"runtime-directory", "QEMU's user can reach the gates' sockets",
      CLI_NEEDS_NOTHING, cli_check_runtime_directory},
+    {"local-space", "this node has free space for state and logs",
+     CLI_NEEDS_NOTHING, cli_check_local_space},
     {"security-module", "AppArmor and SELinux let VMs have what they need",
      CLI_NEEDS_NOTHING, cli_check_security_module},
     {"clock", "this node's clock is synchronized", CLI_NEEDS_NOTHING,

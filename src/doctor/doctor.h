@@ -83,6 +83,8 @@ typedef struct {
     GError *error; /* NULL: it can be used */
 } cli_image_secret;
 
+#define CLI_HOOK QM_SYSCONFDIR "/libvirt/hooks/qemu.d/quickmig"
+
 /* How the distribution runs this host; see doctor-host.c. */
 typedef struct {
     char *
@@ -91,6 +93,8 @@ typedef struct {
     char *closed; /* directory that QEMU's user cannot pass; NULL: none */
     bool no_rule; /* AppArmor has none for the gates */
     struct cli_selinux *selinux; /* NULL: it is not enforcing */
+    bool no_hook;                /* it is missing, or not executable */
+    const char *full; /* a local directory without free space; NULL: none */
 } cli_setup;
 
 typedef struct {
@@ -318,6 +322,7 @@ void cli_check_direct(cli_examination *x);
 /* doctor-host.c */
 void cli_check_daemons(cli_examination *x);
 void cli_check_shutdown_order(cli_examination *x);
+void cli_check_local_space(cli_examination *x);
 void cli_check_runtime_directory(cli_examination *x);
 void cli_check_security_module(cli_examination *x);
 

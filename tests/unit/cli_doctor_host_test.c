@@ -198,6 +198,14 @@ locks_that_do_not_hold(void **state)
     }
 }
 
+static void
+a_full_file_system(void **state)
+{
+    g_autofree char *found = findings(&(cli_setup){.full = "/var/lib"});
+
+    assert_string_equal(found, "local-space@n1 ");
+}
+
 int
 main(void)
 {
@@ -205,6 +213,7 @@ main(void)
         cmocka_unit_test(order_at_shutdown),
         cmocka_unit_test(a_daemon_that_leaves_early),
         cmocka_unit_test(daemons_of_libvirt),
+        cmocka_unit_test(a_full_file_system),
         cmocka_unit_test(way_to_the_gates),
         cmocka_unit_test(locks_that_do_not_hold),
     };
