@@ -199,6 +199,24 @@ forgive(const qm_agent *a)
         qm__warning("%s: %s", a->resource, why->message);
 }
 
+/* Resources that are ordered after the VM wait for this action.  The VM's lock
+ * and its turn are released first. */
+static void
+await_boot(qm_agent *a)
+{
+    int64_t wait = MIN(a->params.boot_time_s * QM_S,
+                       qm__remaining(qm__engine_timeouts(a->engine)->work));
+
+    if (wait == 0 || qm__is_later() ||
+        qm__engine_has(a->engine, QM_ENGINE_RESTORED) ||
+        qm__engine_has(a->engine, QM_ENGINE_TOO_LATE))
+        return;
+    qm__engine_report(a->engine, "boot_time",
+                      "waiting %" PRIi64 " s for the guest", wait / QM_S);
+    end_engine(a);
+    g_usleep((gulong) wait);
+}
+
 static bool
 start_step(qm_agent *a, GError **error)
 {
@@ -209,6 +227,8 @@ start_step(qm_agent *a, GError **error)
     qm__engine_start_ended(a->engine, NULL);
     if (qm__engine_has(a->engine, QM_ENGINE_WAS_RUNNING))
         forgive(a);
+    else
+        await_boot(a);
     return true;
 }
 

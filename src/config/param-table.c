@@ -214,6 +214,21 @@ static const qm_parameter parameters[] = {
          "enough to leave this much time for a shutdown, up to half of the "
          "stop timeout.",
      NUMBER(shutdown_timeout_s)},
+    {.name = "boot_time",
+     .type = "integer",
+     .default_value = "0",
+     .min = 0,
+     .max = 3600,
+     .reloadable = true,
+     .unit = QM_UNIT_SECONDS,
+     .since = QM_RELEASE_LENIENT,
+     .shortdesc = "seconds that later VMs wait after a cold boot",
+     .longdesc =
+         "After a cold boot, the start action takes this much longer, so that "
+         "resources that are ordered after the VM wait for its guest. The "
+         "start timeout limits it. A restore or migration is not delayed. "
+         "Pacemaker handles no further failure meanwhile.",
+     NUMBER(boot_time_s)},
     {.name = "mode",
      .type = "select",
      .default_value = "auto",

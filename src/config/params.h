@@ -35,6 +35,7 @@ typedef struct {
     qm_failure on_lost_snapshot;
     unsigned restore_attempts;
     unsigned shutdown_timeout_s;
+    unsigned boot_time_s;
     qm_codec compress;
     unsigned threads; /* for a saved state; 0: as many as there are to spare */
     unsigned reconnect_limit_s;
