@@ -21,6 +21,7 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "pacemaker/model/cib-model.h"
+#include "pacemaker/stop-all.h"
 
 #define DAEMON     QM_SBINDIR "/quickmigd"
 #define LOOK_MS    50
@@ -166,8 +167,11 @@ start(void)
             err != NULL && *err != '\0' ? g_strstrip(err) : "see its log");
         return failed(error);
     }
-    if (code == OCF_SUCCESS)
-        tell_spread(until);
+    if (code != OCF_SUCCESS)
+        return code;
+    tell_spread(until);
+    /* This start may be the end of quickmig cluster stop --for. */
+    (void) qm__stop_all_expire(until, NULL); /* else another node does */
     return code;
 }
 

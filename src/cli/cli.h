@@ -61,6 +61,8 @@ bool cli_poweroff(const cli_options *o, GString *out, GError **error);
 bool cli_reboot(const cli_options *o, GString *out, GError **error);
 bool cli_drain(const cli_options *o, GString *out, GError **error);
 bool cli_undrain(const cli_options *o, GString *out, GError **error);
+bool cli_cluster_stop(const cli_options *o, GString *out, GError **error);
+bool cli_cluster_start(const cli_options *o, GString *out, GError **error);
 bool cli_balance(const cli_options *o, GString *out, GError **error);
 bool cli_hosts(const cli_options *o, GString *out, GError **error);
 bool cli_verify(const cli_options *o, GString *out, GError **error);

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include <unistd.h>
 #include "cli.h"
 #include "doctor/finding-json.h"
 
@@ -123,6 +124,8 @@ print_text(const cli_options *o, const cli_patient *p,
            GString *out)
 {
     g_autofree char *total = summary(findings, skipped);
+    /* Scripts may rely on the list that --all prints. */
+    bool passed = o->verbose || (o->all && !isatty(STDOUT_FILENO));
 
     for (int s = CLI_ERROR; s >= CLI_INFO; s--)
         for (guint i = 0; i < findings->len; i++) {
@@ -132,7 +135,7 @@ print_text(const cli_options *o, const cli_patient *p,
                 print_finding(f, nodes, out);
         }
     print_silent(nodes, out);
-    for (size_t i = 0; o->all && i < cli_n_checks; i++)
+    for (size_t i = 0; passed && i < cli_n_checks; i++)
         if (worst_of(findings, &cli_checks[i]) == CLI_FINE) {
             g_autofree char *text = g_strdup_printf(
                 "%s: %s", cli_checks[i].name, cli_checks[i].meaning);

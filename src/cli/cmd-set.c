@@ -119,13 +119,14 @@ set_parameters(const cli_options *o, GString *out, GError **error)
 bool
 cli_set_any(const cli_options *o, GString *out, GError **error)
 {
-    bool placement = o->priority != NULL || o->home != NULL || o->apart != NULL;
+    bool placement = o->priority != NULL || o->home != NULL ||
+                     o->apart != NULL || o->after != NULL;
 
     if (placement + (o->args[1] != NULL) + o->list != 1 ||
         (placement && o->dry_run)) {
         g_set_error(error, QM_USAGE_ERROR, 0,
-                    "set: give --priority, --home or --apart; or NAME=VALUE "
-                    "[--dry-run]; or --list");
+                    "set: give --priority, --home, --apart or --after; or "
+                    "NAME=VALUE [--dry-run]; or --list");
         return false;
     }
     return placement ? cli_set(o, out, error) : set_parameters(o, out, error);

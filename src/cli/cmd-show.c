@@ -50,6 +50,7 @@ policy_text(const qm_policy *p, cli_table *t)
     add_row(t, "Priority", "%d", p->priority);
     cli_table_row(t, "Home node", p->home != NULL ? p->home : "-", NULL);
     add_list(t, "Apart from", p->apart);
+    add_list(t, "Starts after", p->after);
 }
 
 static void
@@ -59,6 +60,7 @@ policy_json(const qm_policy *p, JsonBuilder *b)
     json_builder_add_int_value(b, p->priority);
     cli_json_string(b, "home", p->home);
     cli_json_list(b, "apart", p->apart);
+    cli_json_list(b, "after", p->after);
 }
 
 static uint64_t
@@ -181,14 +183,10 @@ cli_set(const cli_options *o, GString *out, GError **error)
                                        .priority = o->priority,
                                        .home = o->home,
                                        .apart = o->apart,
+                                       .after = o->after,
                                        .force = o->force};
     g_auto(qm_policy) policy = {0};
 
-    if (o->priority == NULL && o->home == NULL && o->apart == NULL) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "set: give --priority, --home or --apart");
-        return false;
-    }
     if (!qm__op_set_policy(&o->op, &request, &policy, error))
         return false;
     print(o, NULL, NULL, &policy, out);

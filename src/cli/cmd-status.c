@@ -513,6 +513,17 @@ warn_of_problems(const qm_vm_report *look, const qm_vm_status *status)
     }
 }
 
+/* At once, so that the warnings follow it. */
+static void
+print_brief(const qm_status_result *result)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+
+    cli_brief_cluster(&result->cluster, text);
+    cli_brief_vms(result, text);
+    (void) cli_finish(text, NULL); /* it reports its own failure */
+}
+
 bool
 cli_status(const cli_options *o, GString *out, GError **error)
 {
@@ -526,6 +537,8 @@ cli_status(const cli_options *o, GString *out, GError **error)
     looks = result.vms;
     if (o->json)
         print_json(looks, result.statuses, out);
+    else if (cli_status_is_brief(o))
+        print_brief(&result);
     else
         cli_status_text(looks, result.statuses, out);
     for (guint i = 0; i < looks->len; i++) {

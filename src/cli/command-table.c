@@ -127,13 +127,16 @@ const cli_command cli_commands[] = {
      "started; a guest that is still running is not disturbed.",
      0, 1, CLI_OPTIONS(DRY_RUN, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      cli_pool_recover},
-    {"status", "[VM]...", "Show every VM, its state and its owner",
-     "Reads the vaults of all cluster resources, or of the named VMs. Exit\n"
-     "code 1: a vault could not be read; its line shows the error.",
+    {"status", "[VM]...", "Show the state of the cluster and its VMs",
+     "On a terminal it shows the cluster's condition and the main columns.\n"
+     "With --wide, or in a pipe, it prints one table with all columns. Exit\n"
+     "code 1: a vault could not be read.",
      0, G_MAXUINT,
-     CLI_OPTIONS(CLI_TEXT("vault", vault, "VAULT",
-                          "show this vault instead of the cluster's resources"),
-                 SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_WATCH, CLI_OPT_JSON),
+     CLI_OPTIONS(
+         CLI_TEXT("vault", vault, "VAULT",
+                  "show this vault instead of the cluster's resources"),
+         CLI_FLAG("wide", wide, "print all columns, also on a terminal"),
+         SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_WATCH, CLI_OPT_JSON),
      cli_status},
     {"history", "[VM]", "Show what happened to a VM, or to all",
      "Without VM: all VMs of the cluster, in chronological order. Exit code\n"
@@ -202,7 +205,8 @@ const cli_command cli_commands[] = {
      cli_plan},
     {"show", "VM", "Show a VM's hardware, usage and placement policy", NULL, 1,
      1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_show},
-    {"set", "VM [NAME=VALUE]...", "Set a VM's parameters or placement",
+    {"set", "VM [NAME=VALUE]...",
+     "Set a VM's parameters, placement or start order",
      "Validates resource parameters, such as downtime_limit=500ms, and "
      "applies\n"
      "them without a restart. After --priority, --home or --apart, Pacemaker\n"
@@ -217,6 +221,8 @@ const cli_command cli_commands[] = {
          CLI_TEXT("home", home, "NODE", "the node to run on and return to"),
          CLI_TEXT("apart", apart, "VMS",
                   "the VMs to avoid, separated by commas"),
+         CLI_TEXT("after", after, "VMS",
+                  "the VMs that start first, separated by commas"),
          SECRETS, CLI_OPT_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
      cli_set_any},
     {"edit", "VM", "Change a VM's domain XML",
@@ -256,9 +262,9 @@ const cli_command cli_commands[] = {
      "guest first. Its data is kept, and a LUN's reservation is released.",
      2, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_detach},
     {"resize", "VM DISK [SIZE]", "Grow a disk, also while the VM runs",
-     "An image grows to SIZE (20G). Enlarge a LUN or device on the storage\n"
-     "first; SIZE then only checks that. With libvirt older than 9.1, the\n"
-     "guest is paused briefly for a LUN.",
+     "An image grows to SIZE (20G), or by it (+5G). Enlarge a LUN or device\n"
+     "on the storage first; SIZE then only checks that. With libvirt older\n"
+     "than 9.1, the guest is paused briefly for a LUN.",
      2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_resize},
     {"move-disk", "VM DISK [ADDRESS]",
      "Move a running VM's disk to other storage",
@@ -296,6 +302,21 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, DRY_RUN, PARALLEL,
                  OVERRIDE, CLI_OPT_JSON),
      cli_balance},
+    {"cluster stop", "", "Stop all resources, before all nodes are shut down",
+     "Each VM is saved once, on its node, unless its stop_action says\n"
+     "otherwise. Several nodes may run this at once, as for a UPS:\n"
+     "  quickmig cluster stop --yes --for 10min; systemctl poweroff\n"
+     "Exit code 4: a resource is still active.",
+     0, 0,
+     CLI_OPTIONS(
+         CLI_TEXT("for", hold, "TIME", "start again after TIME, such as 10min"),
+         CLI_OPT_YES, SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_cluster_stop},
+    {"cluster start", "", "Start the resources again after cluster stop",
+     "VMs that had been stopped before stay stopped. Exit code 4: a VM did\n"
+     "not start.",
+     0, 0, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_cluster_start},
     {"jobs", "[VM]...", "Show the migrations and operations in progress",
      "Lists the migrations on all nodes, and the operations (drain, protect,\n"
      "stop and others) that were started on this node.",
@@ -363,8 +384,8 @@ const cli_command cli_commands[] = {
      "code 5: warnings; 6: errors.",
      0, 0,
      CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT,
-                 CLI_OPTION("all", 'a', NONE, all, NULL,
-                            "check all nodes, and list passed checks, too"),
+                 CLI_OPTION("all", 'a', NONE, all, NULL, "check all nodes"),
+                 CLI_FLAG("verbose", verbose, "list the passed checks, too"),
                  CLI_OPT_JSON),
      cli_doctor},
     {"discover", "[URI]...", "List hypervisors and VMs, protected or not",

@@ -8,6 +8,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cli.h \
 	src/cli/cmd-balance.c \
 	src/cli/cmd-capacity.c \
+	src/cli/cmd-cluster.c \
 	src/cli/cmd-console.c \
 	src/cli/cmd-discard.c \
 	src/cli/cmd-discover.c \
@@ -51,6 +52,7 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/print.h \
 	src/cli/privileges.c \
 	src/cli/privileges.h \
+	src/cli/status-brief.c \
 	src/cli/status.h \
 	src/cli/watch-status.c \
 	$(NULL)

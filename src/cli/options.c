@@ -65,6 +65,8 @@ cli_options_free(cli_options *options)
     g_free(options->priority);
     g_free(options->home);
     g_free(options->apart);
+    g_free(options->after);
+    g_free(options->hold);
     g_free(options->transport);
     g_free(options->op.secret_file);
     g_free(options->mode);
@@ -231,13 +233,14 @@ check_values(const cli_command *command, const cli_options *options,
              GError **error)
 {
     unsigned n = g_strv_length(options->args);
+    g_auto(GStrv) names = g_strsplit(command->args, " ", -1);
 
     if (options->help)
         return true;
     if (n < command->min_args)
-        return usage(error, "%s: %.*s is missing; see quickmig %s --help",
-                     command->name, (int) strcspn(command->args, " "),
-                     command->args, command->name);
+        return usage(
+            error, "%s: %s is missing; see quickmig %s --help", command->name,
+            n < g_strv_length(names) ? names[n] : "an argument", command->name);
     if (n > command->max_args)
         return usage(error, "%s: one argument too many: %s", command->name,
                      options->args[command->max_args]);

@@ -73,8 +73,8 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
         print_line(t, "  its memory is kept");
     else if (state == QM_STATE_SAVED)
         print_line(t,
-                   "  its memory is kept; to boot it without: quickmig discard "
-                   "%s, then the same",
+                   "  its memory is kept; for a cold boot, first run: quickmig "
+                   "discard %s",
                    down->resource != NULL ? down->resource : vm);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);

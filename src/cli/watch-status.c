@@ -10,9 +10,10 @@
 #include "status.h"
 
 typedef struct {
-    bool json;
-    GHashTable *vms; /* resource to its last JSON, without counters */
-    char *cluster;   /* likewise */
+    bool json, brief;
+    GString *condition; /* of the cluster, if @brief */
+    GHashTable *vms;    /* resource to its last JSON, without counters */
+    char *cluster;      /* likewise */
 } printed;
 
 static bool
@@ -90,6 +91,22 @@ show_json(JsonBuilder *b)
 }
 
 static void
+show_brief(printed *p, const qm_status_update *u, bool vms_changed)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+
+    if (u->snapshot != NULL)
+        cli_brief_cluster(u->snapshot, text);
+    else
+        g_string_assign(text, p->condition->str);
+    if (!vms_changed && g_string_equal(text, p->condition))
+        return;
+    g_string_assign(p->condition, text->str);
+    cli_brief_vms(&u->all, text);
+    cli_watch_show(text->str, false);
+}
+
+static void
 print_update(void *opaque, const qm_status_update *u)
 {
     g_autoptr(JsonBuilder) b = json_builder_new();
@@ -114,6 +131,8 @@ print_update(void *opaque, const qm_status_update *u)
         add_removed(b, u->removed);
     if (p->json && (vms || cluster)) {
         show_json(b);
+    } else if (p->brief) {
+        show_brief(p, u, vms);
     } else if (vms) {
         cli_status_text(u->all.vms, u->all.statuses, text);
         cli_watch_show(text->str, false);
@@ -125,7 +144,11 @@ cli_status_watch(const cli_options *o, GError **error)
 {
     g_autoptr(GHashTable) vms =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
-    printed p = {.json = o->json, .vms = vms};
+    g_autoptr(GString) condition = g_string_new(NULL);
+    printed p = {.json = o->json,
+                 .brief = cli_status_is_brief(o),
+                 .condition = condition,
+                 .vms = vms};
     const qm_status_watch_request request = {.vault = o->vault,
                                              .names = o->args,
                                              .hangup_fd = STDOUT_FILENO,

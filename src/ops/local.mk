@@ -20,6 +20,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/check/verify.h \
 	src/ops/check/weak-locks.c \
 	src/ops/check/weak-locks.h \
+	src/ops/cluster/cluster-power.c \
+	src/ops/cluster/cluster-power.h \
 	src/ops/cluster/cluster-retry.c \
 	src/ops/cluster/cluster-retry.h \
 	src/ops/cluster/cluster-state.c \

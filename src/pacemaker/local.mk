@@ -87,6 +87,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/simulate/schedule.h \
 	src/pacemaker/simulate/simulation.c \
 	src/pacemaker/simulate/simulation.h \
+	src/pacemaker/stop-all.c \
+	src/pacemaker/stop-all.h \
 	src/pacemaker/tool.c \
 	$(NULL)
 

@@ -116,6 +116,84 @@ column_width(const cli_table *t, unsigned column)
     return width;
 }
 
+/* Names tend to differ at either end, so the middle is left out. */
+static void
+shorten(char **cell, glong width)
+{
+    g_autofree char *whole = g_strdup(*cell);
+    glong length = g_utf8_strlen(whole, -1);
+
+    for (glong keep = MIN(length, width);
+         keep >= 0 && text_width(*cell) > width; keep--) {
+        g_autofree char *head = g_utf8_substring(whole, 0, keep - keep / 2);
+
+        g_free(*cell);
+        *cell = g_strconcat(head, "~",
+                            g_utf8_offset_to_pointer(whole, length - keep / 2),
+                            NULL);
+    }
+}
+
+void
+cli_table_fit(cli_table *t, unsigned width)
+{
+    unsigned n = t->rows->len > 0 ? g_strv_length(t->rows->pdata[0]) : 0;
+    g_autofree glong *widths = g_new0(glong, n + 1);
+    glong excess = -GAP - (glong) width;
+
+    for (unsigned i = 0; i < n; i++) {
+        widths[i] = column_width(t, i);
+        excess += widths[i] + GAP;
+    }
+    for (; excess > 0; excess--) {
+        unsigned widest = 0;
+
+        for (unsigned i = 1; i < n; i++)
+            if (widths[i] >= widths[widest])
+                widest = i;
+        widths[widest]--;
+    }
+    for (guint k = 0; k < t->rows->len; k++) {
+        GStrv row = t->rows->pdata[k];
+
+        for (unsigned i = 0; i < n && row[i] != NULL; i++)
+            shorten(&row[i], widths[i]);
+    }
+}
+
+static void
+wrap_line(const char *line, glong width, GString *out)
+{
+    g_autofree char *text = clean(line);
+    g_auto(GStrv) words = g_strsplit(text, " ", -1);
+    int indent = (int) strspn(text, " ") + GAP;
+    glong column = 0;
+
+    for (char **word = words; *word != NULL; word++) {
+        if (column > indent && column + 1 + text_width(*word) > width) {
+            g_string_append_printf(out, "\n%*s", indent, "");
+            column = indent;
+        } else if (word != words) {
+            g_string_append_c(out, ' ');
+            column++;
+        }
+        g_string_append(out, *word);
+        column += text_width(*word);
+    }
+}
+
+void
+cli_wrap(const char *text, unsigned width, GString *out)
+{
+    g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
+
+    for (char **line = lines; *line != NULL; line++) {
+        wrap_line(*line, width, out);
+        if (line[1] != NULL)
+            g_string_append_c(out, '\n');
+    }
+}
+
 static void
 print_row(const cli_table *t, GStrv row, const glong *width, GString *out)
 {

@@ -25,9 +25,14 @@ cli_table *cli_table_new(const char *header);
 /* One row; ends with NULL.  Missing cells are empty.  Control characters are
  * shown as '?': a cell never breaks the table or the terminal. */
 void cli_table_row(cli_table *t, ...) G_GNUC_NULL_TERMINATED;
+/* Shortens the widest columns until the table fits into @width. */
+void cli_table_fit(cli_table *t, unsigned width);
 void cli_table_print(const cli_table *t, GString *out);
 void cli_table_free(cli_table *t);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_table, cli_table_free)
+
+/* Appends @text, and breaks lines that are longer than @width at spaces. */
+void cli_wrap(const char *text, unsigned width, GString *out);
 
 /* --- JSON --- */
 

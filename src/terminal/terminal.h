@@ -33,7 +33,10 @@ typedef struct {
     char *disk;              /* address of a disk to attach */
     char *format, *size;     /* of a new disk */
     char *priority, *home, *apart; /* of set */
-    char *transport;               /* of a libvirt URI */
+    char *after;                   /* likewise */
+    char *hold;                    /* how long a cluster stays stopped */
+    gboolean wide, verbose;
+    char *transport;       /* of a libvirt URI */
     gboolean new_firmware; /* the vault's UEFI variables and TPM are dropped */
     char *xml;             /* file with a domain XML */
     char *vault;         /* vault address instead of the cluster's resources */

@@ -61,12 +61,13 @@ offers() {
 
 cd "$work/dir" || exit 1
 offers "quickmig " vault status history start stop shutdown poweroff \
-    reboot move jobs cancel drain \
+    reboot move jobs cancel cluster drain \
     verify undrain balance hosts plan pool protect unprotect attach detach resize capacity \
     console edit move-disk release remove set show uri \
     doctor discover discard send import --help --version
 offers "quickmig sta" status start
-offers "quickmig status --w" --watch
+offers "quickmig status --w" --watch --wide
+offers "quickmig cluster " start stop
 offers "quickmig reboot w" web
 offers "quickmig set web " mode=
 offers "quickmig set web mode = m"

@@ -148,12 +148,12 @@ again() {
 after() {
     CIB=start.cib.$1
     simulate -u n1 -u n2 -u n3
-    sed -n 's/.*Resource action: *\(web\|db\|db-needs-time\) *start on.*/\1/p' \
+    sed -n 's/.*Resource action: *\(web\|db\) *start on.*/\1/p' \
         simulated | xargs >order
     if [[ $1 == no ]]; then
-        is_false grep -q needs-time order || fail "$HEAD: $(<order)"
+        grep -qx "web db" order || fail "$HEAD: $(<order)"
     else
-        grep -qx "db db-needs-time web" order ||
+        grep -qx "db web" order ||
             fail "$HEAD, $TOOL: the order is: $(<order): $(<simulated)"
     fi
 }

@@ -6,6 +6,7 @@
 #include "config.h"
 #include <string.h>
 #include "cli/print.h"
+#include "cli/status.h"
 #include "ops/diagnose/outage.h"
 #include "unit.h"
 #include "models.h"
@@ -152,8 +153,58 @@ what_helps(void **state)
         "\nweb?[1m is down:\n  start on n2: no room\n"
         "  fix: crm_resource --cleanup --resource web   # when the cause is "
         "fixed\n"
-        "  its memory is kept; to boot it without: quickmig discard web, "
-        "then the same\n");
+        "  its memory is kept; for a cold boot, first run: quickmig discard "
+        "web\n");
+}
+
+static void
+brief_status_names_nodes(void **state)
+{
+    const qm_snapshot cluster = {
+        .cib = cib_of(CIB),
+        .monitor = status_of(
+            "<r><current_dc present='true' "
+            "with_quorum='false'/><cluster_options/><nodes>"
+            "<node name='n1' online='true' standby='true'/><node name='n2' "
+            "unclean='true'/><node name='n3'/></nodes></r>")};
+    g_autoptr(GString) out = g_string_new(NULL);
+
+    cli_brief_cluster(&cluster, out);
+    assert_true(g_str_has_prefix(out->str,
+                                 "Cluster: 1 of 3 nodes online, NO QUORUM\n"
+                                 "  n1 is in standby\n"
+                                 "  n2 is UNREACHABLE, and not fenced yet\n"
+                                 "  n3 is OFFLINE\n"
+                                 "  no VM can start: "));
+}
+
+static void
+brief_status_fits(void **state)
+{
+    g_autofree char *name = g_strnfill(70, 'v');
+    g_autoptr(GString) out = g_string_new(NULL);
+    g_auto(qm_status_result)
+        r = {.vms = g_ptr_array_new(),
+             .statuses = g_array_new(FALSE, FALSE, sizeof(qm_vm_status))};
+    qm_vm_status status = {.stall = (char *) "server filer does not respond"};
+    qm_vm_ref ref = {.resource = name};
+    qm_vm_report vm = {.target = &ref, .error = &(GError){0}};
+    g_auto(GStrv) lines = NULL;
+
+    name[69] = '7';
+    for (int i = 0; i < 3; i++) {
+        g_ptr_array_add(r.vms, &vm);
+        g_array_append_val(r.statuses, status);
+    }
+    cli_brief_vms(&r, out);
+    lines = g_strsplit(out->str, "\n", -1);
+    for (char **l = lines; *l != NULL; l++)
+        assert_in_range(strlen(*l), 0, 100);
+    assert_string_equal(lines[0], "Storage: PROBLEMS");
+    assert_non_null(strstr(out->str, "v~v"));
+    assert_non_null(strstr(out->str, "v7  UNKNOWN"));
+    assert_non_null(strstr(out->str, "filer"));
+    assert_ptr_equal(strstr(out->str, "filer"), g_strrstr(out->str, "filer"));
 }
 
 int
@@ -164,6 +215,8 @@ main(void)
         cmocka_unit_test(boots),
         cmocka_unit_test(in_a_cluster),
         cmocka_unit_test(what_helps),
+        cmocka_unit_test(brief_status_names_nodes),
+        cmocka_unit_test(brief_status_fits),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -153,10 +153,10 @@ qm__blocker_of_cluster(const qm_cib *cib, const qm_status *monitor)
                                "the cluster is in maintenance mode",
                                "maintenance-mode");
     if (monitor->stop_all)
-        return property_is_set(
+        return qm__blocker_new(
             QM_BLOCKER_STOP_ALL,
-            "the cluster property stop-all-resources is true",
-            "stop-all-resources");
+            g_strdup("the cluster is stopped (stop-all-resources)"),
+            g_strdup("quickmig cluster start"));
     if (!monitor->fencing)
         return NULL;
     if (!has_fence_device(cib, monitor))

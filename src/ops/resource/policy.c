@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * Both constraints are preferences, so neither keeps a VM from running after a
+ * All constraints are preferences, so none keeps a VM from running after a
  * node has failed.  Their scores outweigh the stickiness that protect sets.
+ * A mandatory order would restart a VM whenever its predecessor does.
  */
 #include "config.h"
 #include <string.h>
@@ -20,7 +21,7 @@ typedef struct {
     const qm_policy_request *request;
     const char *resource;
     const qm_cib *cib;
-    GStrv apart; /* resources */
+    GStrv apart, after; /* resources */
 } change;
 
 /* The resource that @c keeps apart from @resource; or NULL. */
@@ -35,11 +36,19 @@ partner(const qm_cib_constraint *c, const char *resource)
     return qm__same(c->with_rsc, resource) ? c->rsc : NULL;
 }
 
+static bool
+orders(const qm_cib_constraint *c, const char *then)
+{
+    return c->type == QM_ORDER && c->id != NULL && c->first != NULL &&
+           g_str_has_prefix(c->id, QM_ORDER_PREFIX) && qm__same(c->then, then);
+}
+
 bool
 qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
                 GError **error)
 {
     g_autoptr(GStrvBuilder) apart = g_strv_builder_new();
+    g_autoptr(GStrvBuilder) after = g_strv_builder_new();
     g_autofree char *home = g_strconcat(QM_HOME_PREFIX, resource, NULL);
     g_autoptr(qm_cib) cib = NULL;
     const qm_cib_rsc *r;
@@ -54,7 +63,10 @@ qm__policy_read(const qm_op_context *ctx, const char *resource, qm_policy *ret,
             ret->home = g_strdup(c->node);
         if (partner(c, resource) != NULL)
             g_strv_builder_add(apart, partner(c, resource));
+        if (orders(c, resource))
+            g_strv_builder_add(after, c->first);
     }
+    ret->after = g_strv_builder_end(after);
     ret->apart = g_strv_builder_end(apart);
     return true;
 }
@@ -76,6 +88,20 @@ edit_apart(qm_draft *d, const change *c)
 }
 
 static void
+edit_after(qm_draft *d, const change *c)
+{
+    QM_EACH (old, c->cib->constraints)
+        if (orders(old, c->resource))
+            qm__draft_drop_constraint(d, old->id);
+    for (char **first = c->after; *first != NULL; first++) {
+        g_autofree char *id =
+            g_strconcat(QM_ORDER_PREFIX, *first, ".then.", c->resource, NULL);
+
+        qm__draft_order(d, id, *first, c->resource);
+    }
+}
+
+static void
 edit(qm_draft *d, const change *c)
 {
     g_autofree char *id = g_strconcat(QM_HOME_PREFIX, c->resource, NULL);
@@ -90,6 +116,8 @@ edit(qm_draft *d, const change *c)
         qm__draft_drop_constraint(d, id);
     if (c->request->apart != NULL)
         edit_apart(d, c);
+    if (c->request->after != NULL)
+        edit_after(d, c);
 }
 
 static bool
@@ -132,6 +160,69 @@ find_resource(const qm_op_context *ctx, const char *vm, char **ret,
            qm__refuse(error, "%s is not a resource of this cluster", vm);
 }
 
+/* Replaces the names in @vms by those of their resources. */
+static bool
+find_resources(const qm_op_context *ctx, GStrv vms, GError **error)
+{
+    for (; *vms != NULL; vms++) {
+        g_autofree char *resource = NULL;
+
+        if (!find_resource(ctx, *vms, &resource, error))
+            return false;
+        g_free(*vms);
+        *vms = g_steal_pointer(&resource);
+    }
+    return true;
+}
+
+/* Does @c order the start of @then directly after that of @first? */
+static bool
+precedes(const qm_cib_constraint *c, const qm_cib_rsc *first,
+         const qm_cib_rsc *then)
+{
+    if (c->type != QM_ORDER || qm__same(c->first_action, "stop") ||
+        qm__same(c->then_action, "stop"))
+        return false;
+    QM_EACH (a, c->refs)
+        QM_EACH (b, qm__rsc_within(first, a->id) ? a->next : NULL)
+            if (qm__rsc_within(then, b->id) &&
+                (a->set != b->set || a->sequential))
+                return true;
+    return qm__rsc_within(first, c->first) && qm__rsc_within(then, c->then);
+}
+
+/* Adds @first, and all that start after it, to @found. */
+static void
+find_successors(const qm_cib *cib, const qm_cib_rsc *first, GHashTable *found)
+{
+    if (first == NULL || !g_hash_table_add(found, (gpointer) first->id))
+        return;
+    QM_EACH (then, cib->primitives) {
+        bool follows = then->earlier == first;
+
+        QM_EACH (c, cib->constraints)
+            follows = follows || precedes(c, first, then);
+        if (follows)
+            find_successors(cib, then, found);
+    }
+}
+
+/* Pacemaker accepts a cycle, and then starts none of its members. */
+static bool
+check_order(const qm_cib *cib, const change *c, GError **error)
+{
+    g_autoptr(GHashTable) later = g_hash_table_new(g_str_hash, g_str_equal);
+
+    find_successors(cib, qm__cib_primitive(cib, c->resource), later);
+    for (char **first = c->after; *first != NULL; first++)
+        if (g_hash_table_contains(later, *first))
+            return qm__refuse(
+                error,
+                "%s cannot start after %s: the start order would be a cycle",
+                c->resource, *first);
+    return true;
+}
+
 static bool
 check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
               GError **error)
@@ -150,18 +241,13 @@ check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
                     "the cluster has no node %s", home);
         return false;
     }
-    for (char **other = c->apart; *other != NULL; other++) {
-        g_autofree char *resource = NULL;
-
-        if (!find_resource(ctx, *other, &resource, error))
-            return false;
-        if (strcmp(resource, c->resource) == 0)
-            return qm__refuse(error, "%s cannot be kept apart from itself",
-                              *other);
-        g_free(*other);
-        *other = g_steal_pointer(&resource);
-    }
-    return true;
+    if (!find_resources(ctx, c->apart, error) ||
+        !find_resources(ctx, c->after, error))
+        return false;
+    if (g_strv_contains((const char *const *) c->apart, c->resource))
+        return qm__refuse(error, "%s cannot be kept apart from itself",
+                          c->request->vm);
+    return check_order(cib, c, error);
 }
 
 bool
@@ -170,9 +256,11 @@ qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
 {
     g_auto(GStrv) apart =
         g_strsplit(request->apart != NULL ? request->apart : "", ",", -1);
+    g_auto(GStrv) after =
+        g_strsplit(request->after != NULL ? request->after : "", ",", -1);
     g_autofree char *resource = NULL;
     g_autoptr(qm_draft) d = NULL;
-    change c = {.request = request, .apart = apart};
+    change c = {.request = request, .apart = apart, .after = after};
     g_autoptr(qm_cib) cib = NULL;
 
     if (!find_resource(ctx, request->vm, &resource, error) ||
@@ -194,4 +282,5 @@ qm__policy_clear(qm_policy *policy)
 {
     g_free(policy->home);
     g_strfreev(policy->apart);
+    g_strfreev(policy->after);
 }

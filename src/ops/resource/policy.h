@@ -4,18 +4,20 @@
 #define QM_OPS_POLICY_H
 
 /*
- * A VM's priority, home node and the VMs that it is kept apart from.  They are
- * an ordinary meta attribute and ordinary constraints.
+ * A VM's priority, home node, start order and the VMs that it is kept apart
+ * from.  They are an ordinary meta attribute and ordinary constraints.
  */
 #include "ops/op.h"
 
 #define QM_HOME_PREFIX  "quickmig-home-" /* constraint IDs */
 #define QM_APART_PREFIX "quickmig-apart-"
+#define QM_ORDER_PREFIX "quickmig-order-"
 
 typedef struct {
     int priority;
     char *home;  /* NULL: none */
     GStrv apart; /* resources */
+    GStrv after; /* likewise */
 } qm_policy;
 
 /* NULL leaves a setting as it is; empty removes it. */
@@ -24,6 +26,7 @@ typedef struct {
     const char *priority;
     const char *home;
     const char *apart; /* VMs, separated by commas */
+    const char *after; /* likewise */
     bool force;        /* even if resources would stop or restart */
 } qm_policy_request;
 

@@ -273,7 +273,7 @@ publish(watch *w, const qm_snapshot *snapshot)
     g_autoptr(GArray) touched = g_array_new(FALSE, FALSE, sizeof(guint));
     const qm_status_update update = {.recovered =
                                          w->failing && snapshot != NULL,
-                                     .all = {vms, statuses},
+                                     .all = {.vms = vms, .statuses = statuses},
                                      .touched = touched,
                                      .removed = w->removed,
                                      .snapshot = snapshot};

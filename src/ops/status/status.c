@@ -38,29 +38,20 @@ qm__status_select(const qm_op_context *ctx, const char *vault, char **names,
             return false;
     if (vault != NULL || names[0] != NULL)
         return true;
-    if (!qm__vm_reports_all(ctx, &all, error)) {
-        g_prefix_error(error, "no vault was named, and: ");
+    if (!qm__vm_reports_all(ctx, &all, error))
         return false;
-    }
     g_ptr_array_extend_and_steal(vms, all);
     return true;
 }
 
-static GArray *
-read_statuses(const qm_op_context *ctx, const GPtrArray *vms)
+/* Of VMs that were named by their addresses, only the vaults count. */
+static bool
+concerns_cluster(const GPtrArray *vms)
 {
-    qm_snapshot snapshot = {0};
-    GArray *statuses;
-    bool any = false;
-
     for (guint i = 0; i < vms->len; i++)
-        any |= ((const qm_vm_report *) vms->pdata[i])->target->resource != NULL;
-    /* Otherwise only the vaults count. */
-    if (any && qm__snapshot_read(ctx, &snapshot, NULL))
-        qm__snapshot_add_reports(ctx, &snapshot);
-    statuses = qm__vm_statuses_read(ctx, &snapshot, vms);
-    qm__snapshot_clear(&snapshot);
-    return statuses;
+        if (((const qm_vm_report *) vms->pdata[i])->target->resource != NULL)
+            return true;
+    return vms->len == 0;
 }
 
 bool
@@ -72,7 +63,10 @@ qm__op_status(const qm_op_context *ctx, const char *vault, char **names,
     if (!qm__status_select(ctx, vault, names, ret->vms, error))
         return false;
     qm__vm_reports_read(ctx, ret->vms);
-    ret->statuses = read_statuses(ctx, ret->vms);
+    if (concerns_cluster(ret->vms) &&
+        qm__snapshot_read(ctx, &ret->cluster, NULL))
+        qm__snapshot_add_reports(ctx, &ret->cluster);
+    ret->statuses = qm__vm_statuses_read(ctx, &ret->cluster, ret->vms);
     return true;
 }
 
@@ -81,4 +75,5 @@ qm__status_result_clear(qm_status_result *result)
 {
     g_clear_pointer(&result->statuses, g_array_unref);
     g_clear_pointer(&result->vms, g_ptr_array_unref);
+    qm__snapshot_clear(&result->cluster);
 }

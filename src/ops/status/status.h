@@ -9,8 +9,9 @@
 #include "cluster-status.h"
 
 typedef struct {
-    GPtrArray *vms;   /* qm_vm_report */
-    GArray *statuses; /* qm_vm_status, one for each */
+    GPtrArray *vms;      /* qm_vm_report */
+    GArray *statuses;    /* qm_vm_status, one for each */
+    qm_snapshot cluster; /* empty: not asked, or it does not answer */
 } qm_status_result;
 
 /* Of the VM at address @vault (may be NULL) and those in @names; without

@@ -52,6 +52,7 @@ is_own(const char *constraint, const char *id)
            g_str_has_prefix(constraint, ban) ||
            g_str_has_prefix(constraint, QM_HOME_PREFIX) ||
            g_str_has_prefix(constraint, QM_APART_PREFIX) ||
+           g_str_has_prefix(constraint, QM_ORDER_PREFIX) ||
            qm__is_storage_dep(constraint, id);
 }
 

@@ -196,6 +196,17 @@ qm__draft_colocate(qm_draft *d, const char *id, const char *resource,
 }
 
 void
+qm__draft_order(qm_draft *d, const char *id, const char *first,
+                const char *then)
+{
+    qm__draft_drop_constraint(d, id);
+    (void) qm__edit_add(constraints(d), "rsc_order", "id", id, "first", first,
+                        "first-action", "start", "then", then, "then-action",
+                        "start", "kind", "Optional", "symmetrical", "false",
+                        NULL);
+}
+
+void
 qm__draft_release(qm_draft *d, const char *resource)
 {
     g_autofree char *real = g_strconcat(QM_MOVE_PREFIX, resource, NULL);

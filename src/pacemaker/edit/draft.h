@@ -34,11 +34,14 @@ void qm__draft_set_param(qm_draft *d, const char *resource, const char *name,
 void qm__draft_set_meta(qm_draft *d, const char *resource, const char *name,
                         const char *value);
 
-/* These two replace a constraint with the same @id. */
+/* These three replace a constraint with the same @id. */
 void qm__draft_locate(qm_draft *d, const char *id, const char *resource,
                       const char *node, const char *score);
 void qm__draft_colocate(qm_draft *d, const char *id, const char *resource,
                         const char *with, const char *score);
+/* An optional order of starts. */
+void qm__draft_order(qm_draft *d, const char *id, const char *first,
+                     const char *then);
 void qm__draft_drop_constraint(qm_draft *d, const char *id);
 
 /* As crm_resource --move.  @prefix: of the constraint's id. */

@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig cluster stop and cluster start.
+ */
+#include "config.h"
+#include "cli.h"
+#include "ops/cluster/cluster-power.h"
+#include "pacemaker/model/cib-model.h"
+
+#define HOLD_MIN 10 /* seconds */
+#define HOLD_MAX 86400
+
+static bool
+run(const cli_options *o, const qm_cluster_power_request *request, GString *out,
+    GError **error)
+{
+    g_autoptr(cli_table) t = cli_table_new("VM|STATE|NODE");
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(GArray) vms = NULL;
+
+    if (!qm__op_cluster_power(&o->op, request, &vms, error))
+        return false;
+    json_builder_begin_object(b);
+    json_builder_set_member_name(b, "vms");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < vms->len; i++) {
+        const qm_cluster_power_vm *vm =
+            &g_array_index(vms, qm_cluster_power_vm, i);
+
+        json_builder_begin_object(b);
+        cli_json_string(b, "resource", vm->resource);
+        cli_json_string(b, "state", vm->state);
+        cli_json_string(b, "node", vm->node);
+        json_builder_end_object(b);
+        cli_table_row(t, vm->resource,
+                      vm->state != NULL  ? vm->state
+                      : vm->node != NULL ? "RUNNING"
+                                         : "STOPPED",
+                      vm->node != NULL ? vm->node : "-", NULL);
+    }
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    if (o->json)
+        cli_json_print(b, out);
+    else if (vms->len > 0)
+        cli_table_print(t, out);
+    return true;
+}
+
+bool
+cli_cluster_stop(const cli_options *o, GString *out, GError **error)
+{
+    int64_t hold = o->hold != NULL ? qm__cib_time(o->hold) / 1000 : 0;
+    const qm_cluster_power_request request = {true, (unsigned) hold};
+
+    if (o->hold != NULL && (hold < HOLD_MIN || hold > HOLD_MAX)) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "cluster stop: --for takes a time from 10s to 24h");
+        return false;
+    }
+    if (!run(o, &request, out, error))
+        return false;
+    if (!o->json)
+        g_string_append_printf(
+            out,
+            "All resources are stopped, and the nodes can be shut down.\n"
+            "To start them%s%s%s: quickmig cluster start\n",
+            hold > 0 ? " before " : "", hold > 0 ? o->hold : "",
+            hold > 0 ? " have passed" : "");
+    return true;
+}
+
+bool
+cli_cluster_start(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, &(qm_cluster_power_request){.stop = false}, out, error);
+}
