@@ -76,3 +76,15 @@ export function useNow(everyMs: number): number {
     }, [everyMs]);
     return now;
 }
+
+/** Counts how often the user has come back to the page. */
+export function useVisits(): number {
+    const [visits, setVisits] = useState(0);
+
+    useEffect(() => {
+        const changed = () => { setVisits(n => cockpit.hidden ? n : n + 1); };
+        cockpit.addEventListener("visibilitychange", changed);
+        return () => { cockpit.removeEventListener("visibilitychange", changed); };
+    }, []);
+    return visits;
+}

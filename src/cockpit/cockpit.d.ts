@@ -34,6 +34,8 @@ interface Cockpit {
     ngettext(one: string, many: string, n: number): string;
     jump(path: string, host?: string): void;
     location: CockpitLocation;
+    /** of the installed pages, by name */
+    manifests?: { machines?: object };
     language?: string;
     hidden: boolean;
     addEventListener(event: "locationchanged" | "visibilitychange", listener: () => void): void;

@@ -125,7 +125,7 @@ const steps = {
     async details(page, vm) {
         await button(row(page, vm), `${vm} Details`).click();
         await row(page, vm).getByText(/MiB: \d+ % in use/).waitFor();
-        await button(row(page, vm), /^Console, hardware and snapshots on n/).waitFor();
+        say(await row(page, vm).getByRole("link", { name: /^Console, hardware and snapshots on n/ }).getAttribute("href"));
         await check(page, "details");
         say(await row(page, vm).innerText());
     },
@@ -134,7 +134,8 @@ const steps = {
         const dialog = await act(page, vm, "Placement");
         await dialog.getByLabel("Priority").fill("5");
         await dialog.getByLabel("Home node").selectOption(home);
-        await dialog.getByLabel(other, { exact: true }).check();
+        for (const name of ["Keep apart from", "Start after"])
+            await dialog.getByRole("group", { name }).getByLabel(other, { exact: true }).check();
         await check(page, "placement");
         await button(dialog, "Apply").click();
         say(await outcome(page).innerText());
@@ -166,6 +167,8 @@ const steps = {
     /** @moved: one whose pause is there, too. */
     async row(page, vm, moved) {
         await row(page, vm).getByText("Running").waitFor();
+        await row(page, vm).getByText(/CPU \d+ %/).waitFor();
+        await page.getByText(/^\d of 3 nodes online/).waitFor();
         if (moved)
             await row(page, moved).locator("td[data-label='Last downtime']").getByText(/[0-9]/).waitFor();
         await picture(page, "vms", 480);
@@ -251,7 +254,7 @@ const steps = {
         await button(page.getByRole("dialog"), "Drain").click();
         await node(page, name).getByText("Draining").waitFor();
         await node(page, name).getByText("Safe to switch off").waitFor();
-        await picture(page, "nodes", 320);
+        await picture(page, "nodes", 380);
         say(await node(page, name).innerText());
     },
 
@@ -284,6 +287,8 @@ const steps = {
         writeFileSync(ready, "");
         await node(page, name).getByText(/^(Unreachable|Offline)/).waitFor();
         say(String(Date.now()));
+        await go(page, "Virtual machines");
+        await page.getByRole("region", { name: "Condition of the cluster" }).getByText(`: ${name}`).waitFor();
     },
 
     /** A VM of this host's libvirt. */
@@ -325,6 +330,10 @@ const steps = {
         await page.goto(new URL("/quickmig", PAGE_URL).href);
         const ours = page.frameLocator("iframe[name$='/quickmig']");
         const theirs = page.frameLocator("iframe[name$='/machines']");
+        await button(ours, "Create a VM").click();
+        await button(ours, "Open cockpit-machines").click();
+        await button(theirs, "Create VM").waitFor();
+        await page.goBack();
         await button(ours.locator(`tbody[data-vm="${vm}"]`), `${vm} Details`).click();
         await button(ours, /^Console, hardware and snapshots on /).click();
         await button(theirs.locator(`#vm-${vm}-memory-count`), "edit").click();
@@ -374,7 +383,7 @@ const steps = {
         await go(page, "Jobs and history");
         await page.getByRole("searchbox", { name: "VM" }).or(page.getByRole("textbox", { name: "VM" })).fill(vm);
         await page.getByRole("img", { name: /median/ }).waitFor();
-        await picture(page, "history", 560);
+        await picture(page, "history", 600);
         say(await page.locator("table").innerText());
     },
 

@@ -25,7 +25,8 @@ page place web n2 db
 says "The placement of web is changed"
 vm_wait_node web n2
 page details web
-for text in "1 vCPU" "vda: " "Priority 5" "Home node n2" "Keep apart from db" "snapshots on n2"; do
+for text in "1 vCPU" "vda: " "Priority 5" "Home node n2" "Keep apart from db" "Start after db" \
+    "snapshots on n2" "http://n2:$PORT/machines#/vm?name=web"; do
     says "$text"
 done
 url=$(lab lun create other "$(stat -c %s "$(lab lun path web-disk)")")

@@ -8,7 +8,7 @@ import { nameOf } from "./cluster.ts";
 import type { ClusterNode, Host, Job, NodeRoom, Vm } from "./report.ts";
 import type { Judgement } from "./vm.ts";
 import { failoverOf, nodeOf } from "./vm.ts";
-import { _, fill } from "./text.ts";
+import { _, count, fill } from "./text.ts";
 
 export interface NodeView {
     node: ClusterNode;
@@ -85,4 +85,36 @@ export function judgeNode(view: NodeView): Judgement {
     if (node.standby)
         return { level: "info", text: _("In standby") };
     return { level: "success", text: _("Online") };
+}
+
+/** The cluster's condition, for every tab. */
+export function conditionOf({ nodes, vms }: Cluster): Judgement[] {
+    const online = nodes.filter(n => n.online).length;
+    const about = (level: Judgement["level"], text: string, which: (n: ClusterNode) => boolean) => nodes.some(which)
+        ? [{ level, text: fill(text, nodes.filter(which).map(n => n.node).join(", ")) }]
+        : [];
+    const stalled = vms.filter(vm => Boolean(vm.stalled) || vm.storage === "reconnecting" ||
+        vm.down?.cause === "storage" || (vm.error !== null && vm.away === undefined)).length;
+    const down = vms.filter(vm => vm.down).length;
+    const danger = (n: number, text: string): Judgement[] => n > 0 ? [{ level: "danger", text }] : [];
+
+    return [
+        { level: online === nodes.length ? "success" : "warning",
+            text: fill(_("$0 of $1 nodes online"), online, nodes.length) },
+        ...about("danger", _("Unreachable, not fenced yet: $0"), n => n.lost),
+        ...about("danger", _("Offline: $0"), n => !n.online && !n.lost),
+        ...about("warning", _("In maintenance mode: $0"), n => n.online && n.maintenance),
+        ...about("info", _("In standby: $0"), n => n.online && n.standby),
+        ...danger(stalled, count("$0 VM has a storage problem", "$0 VMs have storage problems", stalled)),
+        ...danger(down, count("$0 VM is down", "$0 VMs are down", down)),
+    ];
+}
+
+/** Percent in use, as measured; null: unknown.  A rating's parts are scores, with 50 for unknown. */
+export function loadOf(host: Host): Record<"cpu" | "memory" | "network", number | null> {
+    return {
+        cpu: host.cpus ? host.load_percent ?? null : null,
+        memory: host.memory_mib ? 100 - (host.memory_free_mib ?? 0) / host.memory_mib * 100 : null,
+        network: host.link_mb_per_s ? (host.network_mb_per_s ?? 0) / host.link_mb_per_s * 100 : null,
+    };
 }

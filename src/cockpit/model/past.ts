@@ -44,7 +44,11 @@ interface Saving {
     beganUs: number;
     node: string | null;
     bytes: number;
+    stop: boolean;
 }
+
+/* A stored format: see src/base/cause.c. */
+const STOPPING = "saving state for a stop";
 
 /* A boot is recorded before it is tried.  If it fails, a later entry has the reason,
  * and the stop that cleans up is no event. */
@@ -60,7 +64,7 @@ function kindOf(entry: HistoryEntry, before: HistoryEntry | undefined, runsOn: s
     if (entry.direct)
         return runs(entry.to) ? "moved" : null;
     if (entry.from === "RESTORING" && runs(entry.to))
-        return saving !== null && saving.node !== entry.node ? "moved" : "restored";
+        return saving !== null && !saving.stop && saving.node !== entry.node ? "moved" : "restored";
     if (entry.from === "SAVING" && runs(entry.to) && entry.node === runsOn)
         return "stayed";
     if (runs(entry.to))
@@ -95,7 +99,7 @@ function eventsOf(history: VmHistory): PastEvent[] {
     for (const [i, entry] of history.entries.entries()) {
         const kind = kindOf(entry, history.entries[i - 1], runsOn, saving);
         if (entry.to === "SAVING")
-            saving = { beganUs: entry.time_us, node: entry.node, bytes: 0 };
+            saving = { beganUs: entry.time_us, node: entry.node, bytes: 0, stop: entry.cause === STOPPING };
         else if ((entry.to === "SAVED" || (entry.direct && entry.to === "OFF")) && saving !== null)
             saving.bytes = entry.bytes;
         if (kind !== null)

@@ -227,6 +227,10 @@ export interface Host {
     load_percent?: number;
     memory_mib?: number;
     memory_free_mib?: number;
+    /** 0: unknown, here and below */
+    storage_us?: number;
+    link_mb_per_s?: number;
+    network_mb_per_s?: number;
 }
 
 export interface HostsReport {
@@ -358,6 +362,7 @@ export interface Policy {
     home: string | null;
     /** resources */
     apart: string[];
+    after?: string[];
 }
 
 /** Of "quickmig show".  The usage is there only while it runs. */

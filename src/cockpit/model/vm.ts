@@ -201,7 +201,7 @@ function storageElsewhere(vm: Vm): Judgement | null {
     if ((vm.lvm_disks ?? 0) > 0)
         return { level: "info", text: _("Fenced per host") };
     if ((vm.ungated_disks ?? 0) > 0)
-        return { level: "info", text: _("Protected by fencing alone") };
+        return { level: "unknown", text: _("Fencing only") };
     return (vm.reserved_disks ?? 0) > 0 ? { level: "success", text: _("Reserved") } : null;
 }
 

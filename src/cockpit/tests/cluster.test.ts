@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { apply, nameOf } from "../model/cluster.ts";
-import { judgeNode, viewNodes } from "../model/node.ts";
+import { conditionOf, judgeNode, loadOf, viewNodes } from "../model/node.ts";
 import { abilitiesOf, healthOf, problemsOf, stateOf, storageOf } from "../model/vm.ts";
 import { aGate, aJob, aNode, aVm } from "./samples.ts";
 
@@ -49,7 +49,7 @@ test("storage is as good as its worst disk", () => {
     assert.equal(text(aGate("open"), aGate("open", { unfenced: true })), "Open, without a reservation");
     assert.equal(text(aGate("open"), aGate("reconnecting")), "Reconnecting: guest I/O is blocked");
     assert.equal(text(aGate("fenced"), aGate("open")), "Taken over by another node");
-    assert.equal(storageOf(aVm({ ungated_disks: 1 }), nodes)?.text, "Protected by fencing alone");
+    assert.equal(storageOf(aVm({ ungated_disks: 1 }), nodes)?.text, "Fencing only");
     assert.equal(storageOf(aVm({ reserved_disks: 1 }), nodes)?.text, "Reserved");
 });
 
@@ -93,4 +93,20 @@ test("a node is safe to switch off when nothing can be there", () => {
     assert.match(unsure ? judgeNode(unsure).text : "", /db may be there/);
     const safe = view({ vms: [there], nodes: away });
     assert.equal(safe && judgeNode(safe).text, "Safe to switch off");
+});
+
+test("the cluster's condition names failed nodes", () => {
+    assert.deepEqual(conditionOf(apply(null, { vms: [aVm()], nodes })), [{ level: "success", text: "2 of 2 nodes online" }]);
+    const troubled = apply(null, { vms: [aVm({ stalled: "no space" })],
+        nodes: [aNode("n1"), aNode("n2", { online: false }), aNode("n3", { online: false, lost: true })] });
+    assert.deepEqual(conditionOf(troubled).map(j => j.text),
+        ["1 of 3 nodes online", "Unreachable, not fenced yet: n3", "Offline: n2", "1 VM has a storage problem"]);
+});
+
+test("an unknown link speed is no load", () => {
+    assert.deepEqual(loadOf({
+        node: "n1", online: true, here: false, eligible: true, reason: null, first_choice: false, doubt: false,
+        expected_pause_us: 0, known: true, cpus: 2, load_percent: 7, memory_mib: 400, memory_free_mib: 100,
+        link_mb_per_s: 0,
+    }), { cpu: 7, memory: 75, network: null });
 });

@@ -49,13 +49,16 @@ test("a direct migration is a move, and no stop and boot", () => {
     assert.deepEqual(past.map(e => [e.kind, e.from, e.to, e.bytes, e.pauseUs]), [["moved", "n1", "n2", 97, 49_000]]);
 });
 
-test("a stop that saves, and a start on the same node, are no move", () => {
+test("a stop that saves, and a start, are no move", () => {
     const saved = [entry("n1", "RUNNING", "SAVING"), entry("n1", "SAVING", "SAVED")];
     const kinds = (entries: typeof saved) =>
         pastOf([{ vm: "web", vault: "v", error: null, entries }]).map(e => e.kind);
     assert.deepEqual(kinds(saved), ["saved"]);
     assert.deepEqual(kinds([...saved, entry("n1", "SAVED", "RESTORING"), entry("n1", "RESTORING", "RUNNING")]),
         ["restored"]);
+    assert.deepEqual(kinds([entry("n1", "RUNNING", "SAVING", { cause: "saving state for a stop" }),
+        entry("n1", "SAVING", "SAVED"), entry("n2", "SAVED", "RESTORING"), entry("n2", "RESTORING", "RUNNING")]),
+    ["restored"]);
 });
 
 test("jobs: whose, how far, and whether they can be cancelled", () => {

@@ -10,6 +10,7 @@ import {
 import { useCluster, useJobs } from "../feed.ts";
 import { mayForce } from "../model/answer.ts";
 import type { Cluster } from "../model/cluster.ts";
+import { conditionOf } from "../model/node.ts";
 import type { Job } from "../model/report.ts";
 import { _ } from "../model/text.ts";
 import { usePlace } from "../place.ts";
@@ -17,7 +18,7 @@ import { dismiss, useTasks } from "../tasks.ts";
 import { DoctorPage } from "./doctor.tsx";
 import { JobsPage } from "./jobs.tsx";
 import { NodesPage } from "./nodes.tsx";
-import { Command, Loading, Reason, Trouble } from "./parts.tsx";
+import { Command, Loading, Reason, Status, Trouble } from "./parts.tsx";
 import { VmsPage } from "./vms.tsx";
 
 interface Part {
@@ -71,6 +72,9 @@ function Content({ part }: { part: Part }) {
                 <Alert isInline component="h2" variant="danger" title={_("The cluster is not responding: showing its last known state")}>
                     {error.message}
                 </Alert>}
+            {error === null && <section className="qm-names" aria-label={_("Condition of the cluster")}>
+                {conditionOf(cluster.state).map(judged => <Status key={judged.text} judged={judged} />)}
+            </section>}
             {error === null && blocked !== null &&
                 <Alert isInline component="h2" variant="danger" title={_("The cluster starts no VMs")}>
                     <p>{blocked.text}</p><Command>{blocked.fix}</Command>

@@ -14,7 +14,8 @@ import { commandName, nameOf } from "../model/cluster.ts";
 import { bytes, duration, speed } from "../model/format.ts";
 import { jobOf } from "../model/job.ts";
 import { networksIn } from "../model/network.ts";
-import type { Host, HostsReport, Job, MoveResult, Part, Plan, VaultReport, Vm } from "../model/report.ts";
+import { loadOf } from "../model/node.ts";
+import type { Host, HostsReport, Job, MoveResult, Plan, VaultReport, Vm } from "../model/report.ts";
 import { _, fill } from "../model/text.ts";
 import type { SendResult } from "../model/leave.ts";
 import { begin, beginSend, useTasks, watch } from "../tasks.ts";
@@ -22,13 +23,6 @@ import { Leaving, Outside } from "./outside.tsx";
 import { Command, JobProgress, Loading, Meter, Refusal, scrollTo, Status, Trouble } from "./parts.tsx";
 
 const STARS = 5;
-
-const PARTS: Record<Part, () => string> = {
-    cpu: () => _("CPU"),
-    memory: () => _("Memory"),
-    disk: () => _("Storage"),
-    network: () => _("Network"),
-};
 
 function Stars({ stars }: { stars: number }) {
     return (
@@ -38,11 +32,18 @@ function Stars({ stars }: { stars: number }) {
     );
 }
 
-function Parts({ parts }: { parts: Record<Part, number> }) {
+function Load({ host }: { host: Host }) {
+    const { cpu, memory, network } = loadOf(host);
+
     return (
         <div className="qm-parts">
-            {(Object.keys(PARTS) as Part[]).map(part =>
-                <Meter key={part} label={PARTS[part]()} used={100 - parts[part]} />)}
+            {cpu !== null && <Meter label={_("CPU")} used={cpu} />}
+            {memory !== null && <Meter label={_("Memory")} used={memory} />}
+            {network !== null && <Meter label={_("Network")} used={network} />}
+            {host.storage_us !== undefined && host.storage_us > 0 &&
+                <span className="qm-meter">
+                    {fill(_("Storage latency: $0"), host.storage_us < 1000 ? "< 1 ms" : duration(host.storage_us))}
+                </span>}
         </div>
     );
 }
@@ -85,7 +86,7 @@ function Targets({ name, hosts, chosen, choose }: TargetsProps) {
                     </Td>
                     <Td dataLabel={_("Rating")}>{host.known ? <Stars stars={host.stars ?? 0} /> : "–"}</Td>
                     <Td dataLabel={_("Resources")}>
-                        {host.parts && <Parts parts={host.parts} />}
+                        <Load host={host} />
                     </Td>
                     <Td dataLabel={_("Downtime")} modifier="nowrap">
                         {host.expected_pause_us > 0 ? duration(host.expected_pause_us) : "–"}

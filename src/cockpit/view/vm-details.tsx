@@ -25,10 +25,15 @@ function MachinesLink({ vm }: { vm: Vm }) {
     const where = useAnswer<{ uri: string; node: string }>(["uri", "--", commandName(vm)], nodeOf(vm) ?? "").value;
     const path = `/machines#/vm?name=${encodeURIComponent(nameOf(vm))}&connection=system`;
 
-    return where && <Button variant="link" isInline
-            onClick={() => { cockpit.jump(path, where.uri.includes(":///") ? undefined : where.node); }}>
-        {fill(_("Console, hardware and snapshots on $0"), where.node)}
-    </Button>;
+    if (where === null)
+        return null;
+    const text = fill(_("Console, hardware and snapshots on $0"), where.node);
+    if (where.uri.includes(":///"))
+        return <Button variant="link" isInline onClick={() => { cockpit.jump(path); }}>{text}</Button>;
+    /* That node's own Cockpit: this one reaches only hosts that the user has added to it. */
+    const url = new URL(path, window.location.origin);
+    url.hostname = where.node;
+    return <Button variant="link" isInline component="a" href={url.href} target="_blank" rel="noopener">{text}</Button>;
 }
 
 function factsOf(d: VmDetails): Fact[] {
@@ -46,6 +51,7 @@ function factsOf(d: VmDetails): Fact[] {
         [_("Priority"), d.priority],
         [_("Home node"), d.home],
         [_("Keep apart from"), d.apart.join(", ")],
+        [_("Start after"), d.after?.join(", ")],
     ];
 }
 

@@ -45,14 +45,28 @@ function Fields({ action, submit, close, children }: FieldsProps) {
     );
 }
 
+function VmChoice({ name, label, vms, chosen, choose }: {
+    name: string; label: string; vms: Vm[]; chosen: string[]; choose: (ids: string[]) => void;
+}) {
+    return vms.length > 0 && <FormGroup label={label} role="group" fieldId={`set-${name}`} isStack>
+        {vms.map(vm => {
+            const id = commandName(vm);
+            return <Checkbox key={id} id={`set-${name}-${id}`} label={nameOf(vm)} isChecked={chosen.includes(id)}
+                onChange={(_event, on) => { choose(on ? [...chosen, id] : chosen.filter(c => c !== id)); }} />;
+        })}
+    </FormGroup>;
+}
+
 function Placement({ vm, cluster, close, details }: Props & { details: VmDetails }) {
     const [priority, setPriority] = useState(String(details.priority));
     const [home, setHome] = useState(details.home ?? "");
     const [apart, setApart] = useState(details.apart);
+    const [after, setAfter] = useState(details.after ?? []);
     const others = cluster.vms.filter(other => other.resource !== null && other.resource !== vm.resource);
     const submit = () => {
         begin(`set ${commandName(vm)}`, fill(_("Placement of $0"), nameOf(vm)),
-            ["set", "--priority", priority, "--home", home, "--apart", apart.join(), "--", commandName(vm)],
+            ["set", "--priority", priority, "--home", home, "--apart", apart.join(),
+                ...details.after ? ["--after", after.join()] : [], "--", commandName(vm)],
             () => fill(_("The placement of $0 is changed"), nameOf(vm)));
     };
 
@@ -68,14 +82,9 @@ function Placement({ vm, cluster, close, details }: Props & { details: VmDetails
                     {cluster.nodes.map(({ node }) => <FormSelectOption key={node} value={node} label={node} />)}
                 </FormSelect>
             </FormGroup>
-            {others.length > 0 && <FormGroup label={_("Keep apart from")} role="group" fieldId="set-apart" isStack>
-                {others.map(other => {
-                    const id = commandName(other);
-                    return <Checkbox key={id} id={`set-apart-${id}`} label={nameOf(other)}
-                        isChecked={apart.includes(id)}
-                        onChange={(_event, on) => { setApart(on ? [...apart, id] : apart.filter(a => a !== id)); }} />;
-                })}
-            </FormGroup>}
+            <VmChoice name="apart" label={_("Keep apart from")} vms={others} chosen={apart} choose={setApart} />
+            {details.after &&
+                <VmChoice name="after" label={_("Start after")} vms={others} chosen={after} choose={setAfter} />}
         </Fields>
     );
 }

@@ -10,9 +10,9 @@ import {
     SearchInput, Table, Tbody, Td, Th, Thead, Toolbar, ToolbarContent, ToolbarItem, Tr,
 } from "../patternfly.ts";
 import type { IAction } from "../patternfly.ts";
-import { useAnswer, useNow } from "../answers.ts";
+import { useAnswer, useNow, useVisits } from "../answers.ts";
 import type { Cluster } from "../model/cluster.ts";
-import { keyOf, nameOf } from "../model/cluster.ts";
+import { commandName, keyOf, nameOf } from "../model/cluster.ts";
 import { ago, duration } from "../model/format.ts";
 import { jobOf } from "../model/job.ts";
 import { lastPauses, pastOf } from "../model/past.ts";
@@ -22,16 +22,18 @@ import type { Abilities } from "../model/vm.ts";
 import { _, count, fill } from "../model/text.ts";
 import { open } from "../place.ts";
 import { JobProgress, Status } from "./parts.tsx";
+import { CreateDialog } from "./create.tsx";
 import { FailoverCell } from "./failover.tsx";
 import { MoveDialog } from "./move.tsx";
 import { PowerDialog } from "./power.tsx";
 import type { Power } from "./power.tsx";
 import { ProtectDialog, Unprotected } from "./protect.tsx";
+import { Usage } from "./usage.tsx";
 import { Details } from "./vm-details.tsx";
 import { SettingsDialog } from "./vm-settings.tsx";
 
 type Dialog = { kind: "move" | "placement" | "disk"; vm: Vm } | { kind: "power"; vms: Vm[]; power: Power } |
-    { kind: "protect" } | null;
+    { kind: "protect" | "create" } | null;
 
 interface Shown {
     cluster: Cluster;
@@ -88,6 +90,7 @@ function Row(props: RowProps) {
     const job = jobOf(jobs, vm);
     const storage = storageOf(vm, cluster.nodes);
     const health = healthOf(vm, cluster.nodes);
+    const can = abilitiesOf(vm, cluster.nodes, job);
     const toggle = () => { expand(!isExpanded); };
 
     return (
@@ -113,23 +116,31 @@ function Row(props: RowProps) {
                 <Td dataLabel={_("Health")}>{health !== null
                     ? <Status judged={health} {...health.level !== "success" && health.level !== "unknown" && { onClick: toggle }} />
                     : "–"}</Td>
+                <Td dataLabel={_("Usage")} modifier="nowrap">
+                    {can.move && !vm.stalled ? <Usage key={nodeOf(vm)} vm={commandName(vm)} /> : "–"}
+                </Td>
                 <Td dataLabel={_("Failover")}><FailoverCell vm={vm} now={now} explain={toggle} /></Td>
                 <Td dataLabel={_("Storage")}>{storage !== null ? <Status judged={storage} /> : "–"}</Td>
                 <Td dataLabel={_("Last downtime")}>{pause !== undefined ? duration(pause) : "–"}</Td>
                 <Td modifier="fitContent" className="qm-last"><div className="qm-actions">
-                    <Button variant="secondary" size="sm" isDisabled={!abilitiesOf(vm, cluster.nodes, job).move}
-                            aria-label={fill(_("Move $0"), name)} onClick={() => { show({ kind: "move", vm }); }}>
-                        {_("Move")}
-                    </Button>
+                    {can.start && nodeOf(vm) === null
+                        ? <Button variant="secondary" size="sm" aria-label={fill(_("Start $0"), name)}
+                                onClick={() => { show({ kind: "power", vms: [vm], power: "start" }); }}>
+                            {_("Start")}
+                        </Button>
+                        : <Button variant="secondary" size="sm" isDisabled={!can.move}
+                                aria-label={fill(_("Move $0"), name)} onClick={() => { show({ kind: "move", vm }); }}>
+                            {_("Move")}
+                        </Button>}
                     <ActionsColumn items={actionsOf(props)} actionsToggle={toggle =>
                         <MenuToggle ref={toggle.toggleRef as Ref<HTMLButtonElement>} variant="plain"
                             icon={<EllipsisVIcon />} isExpanded={toggle.isOpen} onClick={toggle.onToggle}
                             aria-label={fill(_("More for $0"), name)} />} />
                 </div></Td>
             </Tr>
-            {job !== undefined && <Tr><Td colSpan={10}><JobProgress job={job} /></Td></Tr>}
+            {job !== undefined && <Tr><Td colSpan={11}><JobProgress job={job} /></Td></Tr>}
             <Tr isExpanded={isExpanded}>
-                <Td colSpan={10}>{isExpanded && <Details vm={vm} cluster={cluster} />}</Td>
+                <Td colSpan={11}>{isExpanded && <Details vm={vm} cluster={cluster} />}</Td>
             </Tr>
         </Tbody>
     );
@@ -159,6 +170,7 @@ export function VmsPage({ cluster, jobs }: Shown) {
     const [search, setSearch] = useState("");
     const [dialog, show] = useState<Dialog>(null);
     const now = useNow(30_000);
+    const visits = useVisits();
     const history = useAnswer<HistoryReport>(["history", "--limit", "50"], turnOf(jobs));
     const pauses = lastPauses(pastOf(history.value?.vms ?? []));
     const wanted = search.trim().toLowerCase();
@@ -187,7 +199,10 @@ export function VmsPage({ cluster, jobs }: Shown) {
                                 {fill(_("$0 selected"), selected.length)}
                             </MenuToggle>} />
                     </ToolbarItem>}
-                    <ToolbarItem align={{ default: "alignEnd" }}>
+                    <ToolbarItem align={{ default: "alignEnd" }} gap={{ default: "gapSm" }}>
+                        <Button variant="secondary" onClick={() => { show({ kind: "create" }); }}>
+                            {_("Create a VM")}
+                        </Button>
                         <Button variant="primary" onClick={() => { show({ kind: "protect" }); }}>
                             {_("Protect a VM")}
                         </Button>
@@ -195,7 +210,8 @@ export function VmsPage({ cluster, jobs }: Shown) {
                 </ToolbarContent>
             </Toolbar>
             {vms.length === 0 && <Nobody filtered={wanted !== ""} />}
-            {vms.length > 0 && <Table variant="compact" aria-label={_("VMs of the cluster")} gridBreakPoint="grid-lg">
+            {vms.length > 0 && <Table variant="compact" aria-label={_("VMs of the cluster")} gridBreakPoint="grid-lg"
+                    className="qm-vms">
                 <Thead>
                     <Tr>
                         <Th screenReaderText={_("Details")} />
@@ -208,7 +224,8 @@ export function VmsPage({ cluster, jobs }: Shown) {
                                 sortBy, columnIndex,
                                 onSort: (_event, index, direction) => { setSortBy({ index, direction }); },
                             }}>{title}</Th>)}
-                        <Th width={20}>{_("Failover")}</Th><Th>{_("Storage")}</Th>
+                        <Th modifier="nowrap">{_("Usage")}</Th>
+                        <Th modifier="nowrap">{_("Failover")}</Th><Th modifier="nowrap">{_("Storage")}</Th>
                         <Th modifier="wrap">{_("Last downtime")}</Th>
                         <Th screenReaderText={_("Actions")} />
                     </Tr>
@@ -217,7 +234,8 @@ export function VmsPage({ cluster, jobs }: Shown) {
                     now={now} pause={pauses.get(nameOf(vm))} show={show} selected={keys.includes(keyOf(vm))}
                     select={on => { setKeys(on ? [...keys, keyOf(vm)] : keys.filter(key => key !== keyOf(vm))); }} />)}
             </Table>}
-            <Unprotected turn={String(cluster.vms.length)} />
+            <Unprotected turn={[cluster.vms.length, visits].join()} />
+            {dialog?.kind === "create" && <CreateDialog close={close} />}
             {dialog?.kind === "move" && <MoveDialog vm={dialog.vm} jobs={jobs} close={close} />}
             {dialog?.kind === "power" && <PowerDialog vms={dialog.vms} power={dialog.power} close={close} />}
             {(dialog?.kind === "placement" || dialog?.kind === "disk") &&
