@@ -76,6 +76,7 @@ elif [[ ${1:-} == crash ]]; then
 elif [[ ${1:-} == programs ]]; then
     configure_in "$QM_BUILD"
     install_programs "$QM_DEST"
+    make DESTDIR="$QM_DEST" install-data-hook # the libvirt hook
 else
     configure_in "$QM_BUILD"
     make -j"$JOBS" all
