@@ -31,9 +31,11 @@ both_run() {
 }
 
 migration() {
-    say "--- a drain migrates both"
+    say "--- a standby migrates both in one transition"
     both_on n3
-    on n1 quickmig drain n3 --yes
+    on n1 crm_standby -N n3 -v on
+    cluster_idle
+    [[ $(vm_node app) == n[12] && $(vm_node db) == n[12] ]] || die "they have not left n3"
     on n1 quickmig undrain n3 --stay
     [[ $(saves app stop) == 0 && $(saves db stop) == 0 ]] || die "a VM was stopped"
 }
@@ -49,8 +51,9 @@ power_failure() {
     done
     for pid in "${pids[@]}"; do wait "$pid" || die "a node has not stopped"; done
     for node in $NODES; do lab kill "$node"; done
-    for node in $NODES; do lab start "$node"; done
-    LAB_POLL=2 lab_wait_until 120 both_run || die "the VMs do not resume"
+    for node in $NODES; do lab start "$node" --no-wait; done
+    wait_for_cluster 40 all_online || die "the nodes do not return"
+    LAB_POLL=2 lab_wait_until 60 both_run || die "the VMs do not resume"
     cluster_idle
     vm_same_boot app
     vm_same_boot db
@@ -78,7 +81,9 @@ failover() {
 cluster_up 3
 on n1 quickmig pool add vms "$SHARED/vaults"
 for vm in app db; do
-    qcow2_define n1 $vm --live-safe --memory 96 --fill 8
+    read -ra disk <<<"$(vm_disk_create $vm file)"
+    lab vm-xml $vm "${disk[@]}" --live-safe --memory 96 --fill 8 >"$QM_LAB_DIR/$vm.xml"
+    on n1 virsh -q define "$QM_LAB_DIR/$vm.xml"
     on n1 quickmig protect $vm
     guest_wait_ticks $vm 3 60 || die "$vm does not tick"
     vm_remember $vm
