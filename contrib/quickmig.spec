@@ -67,7 +67,7 @@ Recommends:     pcs
 
 %description
 quickmig runs QEMU/KVM virtual machines of libvirt in a Corosync/Pacemaker
-cluster, on shared iSCSI storage. A running machine moves to another host
+cluster, on shared storage. A running machine moves to another host
 within a pause of tens of milliseconds. When a host dies its machines are
 booted elsewhere, while the storage refuses what the dead host still writes.
 
