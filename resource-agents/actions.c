@@ -361,8 +361,7 @@ qm__do_stop(qm_agent *a)
     g_autoptr(GError) why = NULL;
     ocf_code code = OCF_SUCCESS;
 
-    if (qm__stop_spares_guest(a->resource,
-                              a->began + a->timeout_ms * QM_MS / 2)) {
+    if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
     } else if (!open_patiently(a, NULL, &why)) {
         qm__error("stop of %s: %s", a->resource, why->message);

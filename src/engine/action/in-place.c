@@ -123,15 +123,17 @@ qm__engine_leave_in_place(qm_engine *e, GError **error)
 
 /* While the resource exists, a start elsewhere may follow its stop. */
 bool
-qm__stop_spares_guest(const char *resource, int64_t deadline)
+qm__stop_spares_guest(const char *resource, int64_t timeout_ms)
 {
     g_autoptr(qm_cib) cib = NULL;
+    qm_timeouts t;
 
     if (!qm__handed_back_is_set(resource))
         return false;
-    while (
-        !qm__cib_load(MIN(deadline, qm__deadline_in(CIB_TIME)), &cib, NULL)) {
-        if (qm__passed(deadline))
+    qm__timeouts_for(timeout_ms / 2, qm__now(),
+                     &t); /* the rest is for a save */
+    while (!qm__cib_load(MIN(t.work, qm__deadline_in(CIB_TIME)), &cib, NULL)) {
+        if (qm__passed(t.work))
             return false;
         g_usleep(CIB_AGAIN);
     }

@@ -17,6 +17,6 @@ bool qm__engine_adopt_in_place(qm_engine *e, GError **error);
 bool qm__engine_leave_in_place(qm_engine *e, GError **error);
 /* Has @resource been deleted after its guest left in place?  Pacemaker then
  * stops it once more, which must not affect the guest. */
-bool qm__stop_spares_guest(const char *resource, int64_t deadline);
+bool qm__stop_spares_guest(const char *resource, int64_t timeout_ms);
 
 #endif
