@@ -98,3 +98,16 @@ class Postgres(LabGuest):
     def boot(self, lab, name):
         return self.sql(
             lab, "SELECT pg_read_file('/proc/sys/kernel/random/boot_id')")
+
+
+class FullCache(Postgres):
+    """Idle, after its programs and libraries have filled the page cache."""
+
+    def wait_ready(self, lab, name):
+        self.sql(lab, "SELECT 1")
+        lab.on("sw", "psql", "-Xq", "-d", DATABASE, "-c",
+               "COPY (SELECT WHERE false) TO PROGRAM "
+               "'find /usr -type f -readable -exec cat {} + >/dev/null; true'")
+
+    def wait_running(self, lab, name):
+        self.sql(lab, "SELECT 1")

@@ -8,24 +8,28 @@ import time
 import gluster
 from benchlab import (BROKEN, BenchError, PingWatch, TickWatch, say,
                       wait_until)
-from guests import IP, LabGuest, Postgres
+from guests import IP, FullCache, LabGuest, Postgres
 from peers import ALL, Quickmig, VirtualDomainSnapshot
 
-LIVE = ("virtualdomain_parallel", "live", "direct")
+LIVE = ("virtualdomain_parallel", "virtualdomain_brief", "live", "direct")
+# Not for limited links: no network leads to the lab's shared directory.
+FILES = (*LIVE, "files", "files_direct")
 # A single connection leaves more CPU time to a guest that works.
 WORKING = ("virtualdomain_live", *LIVE)
 # name: (guest, rate of every link, peers)
 CASES = {
-    "m300_d0": (LabGuest(fill=300), None, LIVE),
+    "m300_d0": (LabGuest(fill=300), None, FILES),
     "m300_d50": (LabGuest(fill=300, dirty=50), None, WORKING),
     "m700_d0": (LabGuest(fill=700), None,
                 (*LIVE, "directory", "quick", "virtualdomain_snapshot")),
     "m700_d50": (LabGuest(fill=700, dirty=50), None, WORKING),
     "m700_d0_1gbit": (LabGuest(fill=700), "1gbit", LIVE),
+    "m3500_d0": (LabGuest(memory=4096, fill=3500), None, FILES),
     "busy": (LabGuest(fill=500, dirty=120), "500mbit",
              ("virtualdomain_converge", "virtualdomain_tuned", "live",
               "direct")),
     "pgbench": (Postgres(), None, WORKING),
+    "cache_1gbit": (FullCache(), "1gbit", WORKING),
 }
 QUICK_CASES = ["m300_d50", "m700_d0", "m700_d0_1gbit"]
 OTHER = {"n1": "n2", "n2": "n1", "n3": "n1"}

@@ -49,6 +49,16 @@ class Peer:
         path.write_text(self.guest.xml(self.lab, self.name, *disk))
         return f"{SHARED}/{self.name}.xml"
 
+    def file_xml(self):
+        """With a new disk file, self.disk."""
+        self.disk = self.lab.dir / f"shared/{self.name}.img"
+        subprocess.run(["truncate", "-s", self.guest.disk_size, self.disk],
+                       check=True)
+        self.guest.fill_disk(self.disk)
+        os.chmod(self.disk, 0o666)
+        os.chmod(self.disk.parent, 0o777)
+        return self.xml("--disk-file", f"{SHARED}/{self.name}.img")
+
     def primitive(self, agent, params, meta):
         self.lab.crm("configure", "primitive", self.name, agent,
                      "params", *params, *OPERATIONS,
@@ -93,13 +103,7 @@ class VirtualDomain(Peer):
     meta = ["allow-migrate=true"]
 
     def define(self):
-        self.disk = self.lab.dir / f"shared/{self.name}.img"
-        subprocess.run(["truncate", "-s", self.guest.disk_size, self.disk],
-                       check=True)
-        self.guest.fill_disk(self.disk)
-        os.chmod(self.disk, 0o666)
-        os.chmod(self.disk.parent, 0o777)
-        config = self.xml("--disk-file", f"{SHARED}/{self.name}.img")
+        config = self.file_xml()
         self.primitive(self.agent, [f"config={config}",
                                     "hypervisor=qemu:///system",
                                     *self.params], self.meta)
@@ -130,6 +134,13 @@ class VirtualDomainParallel(VirtualDomainLive):
               "migrate_options=--unsafe --parallel"]
 
 
+class VirtualDomainBrief(VirtualDomainParallel):
+    """Its agent sets the limit two seconds into the migration."""
+    key = "virtualdomain_brief"
+    label = "VirtualDomain parallel, 20 ms"
+    params = [*VirtualDomainParallel.params, "migration_downtime=20"]
+
+
 class VirtualDomainConverge(VirtualDomainLive):
     key = "virtualdomain_converge"
     label = "VirtualDomain auto-converge"
@@ -157,12 +168,15 @@ class Quickmig(Peer):
     def remove_vault(self):
         self.lab.lab("lun", "delete", f"{self.name}-vault")
 
-    def define(self):
+    def make_disk(self):
         disk = self.lab.lab("lun", "create", f"{self.name}-disk",
                             self.guest.disk_size)
         self.guest.fill_disk(self.lab.lab("lun", "path", f"{self.name}-disk"))
+        return self.xml("--disk-url", disk)
+
+    def define(self):
+        config = self.make_disk()
         self.vault = self.make_vault()
-        config = self.xml("--disk-url", disk)
         self.lab.on("n1", "quickmig", "vault", "create", self.vault,
                     "--xml", config)
         self.primitive(self.agent, [f"vault={self.vault}", *self.params],
@@ -206,7 +220,27 @@ class QuickmigDirect(Quickmig):
     params = ["mode=direct", "migration_uri=qemu+tcp://%n/system"]
 
 
+class QuickmigFiles(QuickmigDirectory):
+    key = "files"
+    label = "quickmig live, files"
+
+    def make_disk(self):
+        return self.file_xml()
+
+    def clean(self, node):
+        self.disk.unlink(missing_ok=True)
+        self.remove_vault()
+
+
+class QuickmigFilesDirect(QuickmigFiles):
+    key = "files_direct"
+    label = "quickmig direct, files"
+    net = "cluster"
+    params = QuickmigDirect.params
+
+
 ALL = {peer.key: peer for peer in (
     VirtualDomainSnapshot, VirtualDomainLive, VirtualDomainParallel,
     VirtualDomainConverge, VirtualDomainTuned, QuickmigQuick, QuickmigLive,
-    QuickmigDirectory, QuickmigDirect)}
+    QuickmigDirectory, QuickmigDirect, VirtualDomainBrief, QuickmigFiles,
+    QuickmigFilesDirect)}
