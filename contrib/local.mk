@@ -5,6 +5,7 @@
 
 EXTRA_DIST += \
 	contrib/libvirt-hook.in \
+	contrib/quickmig-backup.service.in \
 	contrib/quickmig.apparmor.in \
 	contrib/quickmig.logrotate.in \
 	contrib/quickmig.spec \
@@ -28,8 +29,18 @@ substitute_dirs = \
 if WITH_SYSTEMD
 orderdir = $(systemdsystemunitdir)/resource-agents-deps.target.d
 dist_order_DATA = contrib/resource-agents-deps.target.d/quickmig.conf
+backupunitdir = $(systemdsystemunitdir)
+backupunit_DATA = contrib/quickmig-backup.service
+dist_backupunit_DATA = contrib/quickmig-backup.timer
 endif
 
+CLEANFILES += contrib/quickmig-backup.service
+contrib/quickmig-backup.service: contrib/quickmig-backup.service.in Makefile
+	$(AM_V_GEN)$(MKDIR_P) contrib && \
+	sed 's|@sbindir[@]|$(sbindir)|' \
+	    $(srcdir)/contrib/quickmig-backup.service.in > $@
+
+dist_helper_SCRIPTS = contrib/qemu-nbd
 helper_SCRIPTS = contrib/set-up
 CLEANFILES += contrib/set-up
 contrib/set-up: contrib/set-up.in Makefile

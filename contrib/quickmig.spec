@@ -147,6 +147,8 @@ fi
 %{_libexecdir}/quickmig
 %{ocfdir}/quickmig
 %{_unitdir}/quickmigd.service
+%{_unitdir}/quickmig-backup.service
+%{_unitdir}/quickmig-backup.timer
 %dir %{_unitdir}/resource-agents-deps.target.d
 %{_unitdir}/resource-agents-deps.target.d/quickmig.conf
 %{_sysusersdir}/quickmig.conf

@@ -41,6 +41,7 @@ dist_guides_DATA = \
 	doc/guides/iscsi.md \
 	doc/guides/nfs.md \
 	doc/guides/pools.md \
+	doc/guides/snapshots.md \
 	doc/guides/storage.md \
 	doc/guides/troubleshooting.md \
 	doc/guides/tutorial.md \
@@ -66,6 +67,7 @@ dist_reference_DATA = \
 internalsdir = $(docdir)/internals
 dist_internals_DATA = \
 	doc/internals/admin-test.md \
+	doc/internals/data-test.md \
 	doc/internals/architecture.md \
 	doc/internals/chaos-tests.md \
 	doc/internals/crash-tests.md \

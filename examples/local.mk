@@ -2,7 +2,6 @@
 # Copyright (C) 2026 the quickmig authors
 
 EXTRA_DIST += \
-	examples/backup-vm \
 	examples/demo \
 	examples/cluster.crm \
 	examples/cluster.pcs.sh \

@@ -35,7 +35,8 @@ put(GKeyFile *file, const char *group, const qm_key *k, const void *at)
         g_key_file_set_string(file, group, k->name, uuid);
         break;
     case QM_KEY_BOOL:
-        g_key_file_set_boolean(file, group, k->name, *(const bool *) at);
+        if (*(const bool *) at || !k->sparse)
+            g_key_file_set_boolean(file, group, k->name, *(const bool *) at);
         break;
     case QM_KEY_UINT:
     case QM_KEY_UINT64:
@@ -45,7 +46,8 @@ put(GKeyFile *file, const char *group, const qm_key *k, const void *at)
             g_key_file_set_uint64(file, group, k->name, number);
         break;
     case QM_KEY_INT64:
-        g_key_file_set_int64(file, group, k->name, *(const int64_t *) at);
+        if (*(const int64_t *) at != 0 || !k->sparse)
+            g_key_file_set_int64(file, group, k->name, *(const int64_t *) at);
         break;
     }
 }

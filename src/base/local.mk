@@ -45,6 +45,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/runtime.c \
 	src/base/runtime.h \
 	src/base/share-calls.c \
+	src/base/share-files.c \
+	src/base/share-files.h \
 	src/base/share.c \
 	src/base/share.h \
 	src/base/socket-label.c \

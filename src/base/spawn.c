@@ -6,6 +6,8 @@
  * waited for past the deadline.
  */
 #include "config.h"
+#include <sys/stat.h>
+#include <sys/prctl.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -125,8 +127,8 @@ need_exit_codes(void)
 }
 
 static bool
-start(const char *const *argv, const char *input, pid_t *ret_pid,
-      stream streams[2], GError **error)
+start(const char *const *argv, const char *input, GSpawnChildSetupFunc setup,
+      pid_t *ret_pid, stream streams[2], GError **error)
 {
     /* Both pipes, and the child's standard input. */
     int fds[5] = {-1, -1, -1, -1, -1};
@@ -141,7 +143,7 @@ start(const char *const *argv, const char *input, pid_t *ret_pid,
     }
     if (!g_spawn_async_with_fds(NULL, (char **) argv, NULL,
                                 G_SPAWN_SEARCH_PATH | G_SPAWN_DO_NOT_REAP_CHILD,
-                                NULL, NULL, ret_pid, fds[4], fds[1], fds[3],
+                                setup, NULL, ret_pid, fds[4], fds[1], fds[3],
                                 &cause)) {
         g_set_error(error, QM_ERROR,
                     g_error_matches(cause, G_SPAWN_ERROR, G_SPAWN_ERROR_NOENT)
@@ -200,7 +202,7 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
     pid_t pid;
 
     need_exit_codes();
-    if (!start(argv, input, &pid, streams, error))
+    if (!start(argv, input, NULL, &pid, streams, error))
         return false;
     for (int i = 0; i < 2; i++)
         streams[i].text = g_string_new(NULL);
@@ -217,6 +219,38 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
             *ret = text;
     }
     return ok;
+}
+
+static void
+tie_to_parent(void *unused)
+{
+    (void) prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void) setpgid(0, 0); /* Ctrl-C is the caller's business */
+    (void) umask(077);
+}
+
+bool
+qm__spawn_polled(const char *const *argv, qm_spawn_poll keep_going,
+                 void *opaque, int *ret_exit, char **ret_output, GError **error)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+    stream streams[2] = {{-1, text}, {-1, text}};
+    bool ended;
+    pid_t pid;
+
+    need_exit_codes();
+    if (!start(argv, NULL, tie_to_parent, &pid, streams, error))
+        return false;
+    while (!(ended = collect(streams, qm__deadline_in(QM_S / 2))) &&
+           keep_going(opaque, text->str, error))
+        if (text->len > OUTPUT_MAX / 64) /* progress bars */
+            g_string_erase(text, OUTPUT_MAX / 512, OUTPUT_MAX / 128);
+    close_all((int[]){streams[0].fd, streams[1].fd}, 2);
+    if (!finish(argv[0], pid, ended, qm__deadline_in(600 * QM_S), ret_exit,
+                ended ? error : NULL))
+        return false;
+    *ret_output = g_utf8_make_valid(text->str, -1);
+    return true;
 }
 
 bool

@@ -26,4 +26,13 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
 bool qm__spawn_failed(const char *tool, const char *what, int code,
                       const char *text, GError **error);
 
+/* Gets the program's output so far, twice a second.  False kills it. */
+typedef bool (*qm_spawn_poll)(void *opaque, const char *output, GError **error);
+
+/* For a program that may take hours.  It dies with this process, and creates
+ * private files.  @ret_output has both of its streams. */
+bool qm__spawn_polled(const char *const *argv, qm_spawn_poll keep_going,
+                      void *opaque, int *ret_exit, char **ret_output,
+                      GError **error);
+
 #endif

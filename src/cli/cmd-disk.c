@@ -9,6 +9,8 @@
 #include "cmd-vm.h"
 #include "ops/vm/move-disk.h"
 #include "ops/unprotect/release-disks.h"
+#include "ops/data/holder.h"
+#include "vault/vault-backend.h"
 
 static void
 report(const cli_options *o, const qm_disk_change *r, const char *disk,
@@ -91,7 +93,8 @@ static bool
 run(const cli_options *o, const qm_remote_op *op,
     const qm_disk_request *request, qm_disk_change *ret, GError **error)
 {
-    return qm__remote_run(&o->op, op, request->vm, request, ret, error);
+    return (op == &qm__remote_move_disk ? qm__data_run : qm__remote_run)(
+        &o->op, op, request->vm, request, ret, error);
 }
 
 bool

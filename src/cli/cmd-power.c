@@ -7,6 +7,7 @@
 #include "base/timeouts.h"
 #include "cli.h"
 #include "ops/vm/power.h"
+#include "ops/data/holder.h"
 
 static char *
 describe(qm_power_action action, const qm_power_result *r)
@@ -53,9 +54,13 @@ run(const cli_options *o, qm_power_action action, GString *out, GError **error)
     const qm_power_request request = {
         .vm = o->args[0], .action = action, .force = o->force};
     g_auto(qm_power_result) result = {0};
+    g_autofree char *holder = NULL;
 
     if (!qm__op_power(&o->op, &request, &result, error))
         return false;
+    /* Otherwise quickmigd does it a little later. */
+    if (result.has_record && result.record.state == QM_STATE_OFF)
+        (void) qm__op_hold(&o->op, result.resource, &holder, NULL);
     if (o->json) {
         print_json(&result, out);
     } else {

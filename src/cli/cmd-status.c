@@ -167,6 +167,7 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
                                  : or_dash(look->target->resource),
                              look->record.state, out);
         cli_pending_print(look, out);
+        cli_backup_print(look, out);
     }
 }
 
@@ -359,6 +360,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
                         qm__fencing_reports_fenced(look->fencing));
         cli_disks_now_json(b, look->sources);
         cli_pending_json(b, look);
+        cli_backup_json(b, look);
         if (!steady)
             print_age(b, look);
     }

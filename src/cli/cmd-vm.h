@@ -16,6 +16,13 @@ bool cli_remove(const cli_options *o, GString *out, GError **error);
 bool cli_set_any(const cli_options *o, GString *out, GError **error);
 bool cli_set(const cli_options *o, GString *out, GError **error);
 bool cli_show(const cli_options *o, GString *out, GError **error);
+bool cli_snapshot_create(const cli_options *o, GString *out, GError **error);
+bool cli_snapshot_list(const cli_options *o, GString *out, GError **error);
+bool cli_snapshot_revert(const cli_options *o, GString *out, GError **error);
+bool cli_snapshot_delete(const cli_options *o, GString *out, GError **error);
+bool cli_backup(const cli_options *o, GString *out, GError **error);
+bool cli_restore(const cli_options *o, GString *out, GError **error);
+bool cli_clone(const cli_options *o, GString *out, GError **error);
 bool cli_uri(const cli_options *o, GString *out, GError **error);
 /* False without an error: no disk of that VM is being moved. */
 bool cli_cancel_disk_move(const cli_options *o, GString *out, GError **error);

@@ -39,6 +39,12 @@
                  "image format (default: qcow2 for *.qcow2, or raw)"),         \
         CLI_FLAG("force", force,                                               \
                  "accept storage that seems to be in use or local")
+#define NEW_VM                                                                 \
+    CLI_OPTION("to", 0, FILENAME, to, "DIR",                                   \
+               "directory for the new VM's disks"),                            \
+        CLI_TEXT("pool", pool, "POOL",                                         \
+                 "its vault pool, if there are several"),                      \
+        CLI_TEXT("vault", vault, "VAULT", "its vault, without a pool")
 #define OVERRIDE                                                               \
     CLI_FLAG("force", force, "proceed even if resources would stop or restart")
 
@@ -232,9 +238,9 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT,
                  CLI_OPT_JSON),
      cli_vault_edit},
-    {"uri", "VM", "Print the libvirt URI of the node that runs a VM",
-     "For virsh, virt-viewer and backup programs. Exit code 4: the VM does\n"
-     "not run.",
+    {"uri", "VM", "Print the libvirt URI of the node that has a VM",
+     "For virsh, virt-viewer and backup programs. A VM that is off is defined\n"
+     "on one node. Exit code 4: the VM is saved, or is being migrated.",
      1, 1,
      CLI_OPTIONS(CLI_TEXT("transport", transport, "NAME",
                           "libvirt transport, such as tls (default: ssh)"),
@@ -266,14 +272,75 @@ const cli_command cli_commands[] = {
      "on the storage first; SIZE then only checks that. With libvirt older\n"
      "than 9.1, the guest is paused briefly for a LUN.",
      2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_resize},
-    {"move-disk", "VM DISK [ADDRESS]",
-     "Move a running VM's disk to other storage",
+    {"move-disk", "VM DISK [ADDRESS]", "Move a VM's disk to other storage",
      "ADDRESS is a new file or iscsi://host/iqn/lun. Describe other storage,\n"
      "such as Ceph RBD, with --xml. The guest is paused briefly at the end,\n"
      "and the old disk is kept. Ctrl-C or quickmig cancel cancels the copy.",
      2, 3,
      CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, UNFENCED, NEW_STORAGE, CLI_OPT_JSON),
      cli_move_disk},
+    {"snapshot create", "VM [NAME]", "Take a snapshot",
+     "It is internal, with a running guest's memory, if the VM has qcow2\n"
+     "disks and no UEFI. Otherwise it is external: disks only, quiesced by\n"
+     "the guest agent. NAME defaults to the time.",
+     1, 2,
+     CLI_OPTIONS(
+         CLI_TEXT("description", description, "TEXT", "shown in the list"),
+         CLI_FLAG("no-memory", no_memory,
+                  "disks only: pause the guest only briefly"),
+         CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_snapshot_create},
+    {"snapshot list", "VM", "List a VM's snapshots",
+     "Includes those taken with libvirt's tools.", 1, 1,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_snapshot_list},
+    {"snapshot revert", "VM NAME", "Return to a snapshot",
+     "What the guest has written since is lost. A running guest resumes from\n"
+     "the snapshot's memory, or else is powered off and booted.",
+     2, 2,
+     CLI_OPTIONS(
+         CLI_FLAG("force", force, "delete later snapshots if necessary"),
+         CLI_FLAG("no-memory", no_memory,
+                  "boot the guest instead of resuming it"),
+         CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_snapshot_revert},
+    {"snapshot delete", "VM NAME", "Delete a snapshot",
+     "The VM keeps its current data, and a running guest keeps running.", 2, 2,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_snapshot_delete},
+    {"backup", "VM DIR", "Back up VMs with virtnbdbackup",
+     "Writes to DIR/VM on each VM's node, so all nodes should share DIR. The\n"
+     "backup is incremental if possible; otherwise a new chain begins.\n"
+     "VM may be repeated, or replaced by --all.",
+     1, 1000,
+     CLI_OPTIONS(
+         CLI_OPTION("all", 'a', NONE, all, NULL, "every protected VM"),
+         CLI_FLAG("local", local, "only those that this node has, for a timer"),
+         CLI_FLAG("forget", forget,
+                  "without DIR: stop reporting the last backup"),
+         CLI_FLAG("full", full, "begin a new chain"),
+         CLI_FLAG("no-compress", no_compress, "no lz4, as virtnbdmap requires"),
+         CLI_OPTION("keep", 0, INT, keep, "N",
+                    "afterwards, delete all but the newest N chains"),
+         CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     cli_backup},
+    {"restore", "VM [DIR]", "Restore a VM from a backup",
+     "Replaces all of its disks and its firmware state, or nothing, and keeps\n"
+     "the old files. A running guest is powered off and booted: on a terminal\n"
+     "it asks first; a script needs --yes.",
+     1, 2,
+     CLI_OPTIONS(
+         CLI_FLAG("list", list, "only list the backups"),
+         CLI_TEXT("point", point, "ID", "this backup instead of the newest"),
+         CLI_TEXT("as", as, "NAME", "make a new VM instead"), NEW_VM,
+         CLI_FLAG("delete-old", delete_old,
+                  "delete replaced files; without DIR, do only that"),
+         CLI_FLAG("force", force,
+                  "accept a backup with other disks, or of another VM"),
+         CLI_OPT_YES, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     cli_restore},
+    {"clone", "VM NAME", "Copy a VM, also while it runs",
+     "The clone has the current data, and its own UUID and MAC addresses. It\n"
+     "is protected, and off.",
+     2, 2, CLI_OPTIONS(NEW_VM, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON), cli_clone},
     {"release", "VM", "Release the LUNs of a VM that is off",
      "Afterwards another program can write to them, to restore a backup. The\n"
      "VM's next start reserves them again.",

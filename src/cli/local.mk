@@ -6,6 +6,7 @@
 noinst_LTLIBRARIES += src/cli/libqmcli.la
 src_cli_libqmcli_la_SOURCES = \
 	src/cli/cli.h \
+	src/cli/cmd-backup.c \
 	src/cli/cmd-balance.c \
 	src/cli/cmd-capacity.c \
 	src/cli/cmd-cluster.c \
@@ -25,9 +26,11 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-power.c \
 	src/cli/cmd-protect.c \
 	src/cli/cmd-remove.c \
+	src/cli/cmd-restore.c \
 	src/cli/cmd-send.c \
 	src/cli/cmd-set.c \
 	src/cli/cmd-show.c \
+	src/cli/cmd-snapshot.c \
 	src/cli/cmd-status.c \
 	src/cli/cmd-unprotect.c \
 	src/cli/cmd-vault-cpu.c \

@@ -76,6 +76,10 @@ cli_options_free(cli_options *options)
     g_free(options->node);
     g_free(options->pool);
     g_free(options->from);
+    g_free(options->description);
+    g_free(options->point);
+    g_free(options->as);
+    g_free(options->to);
     g_strfreev(options->networks);
     g_strfreev(options->args);
     g_free(options);

@@ -7,6 +7,7 @@
 #include "ops/definition/disk-overrides.h"
 #include "print.h"
 #include "cmd-vm.h"
+#include "base/timeouts.h"
 
 static void
 disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
@@ -142,4 +143,36 @@ cli_watch_show(const char *text, bool json)
     (void) printf("%s%s%s", terminal ? "\033[H\033[J" : "",
                   terminal ? qm__plain_lines(plain) : plain, json ? "\n" : "");
     (void) fflush(stdout);
+}
+
+void
+cli_backup_json(JsonBuilder *b, const qm_vm_report *look)
+{
+    const qm_data_note *d = look->sources != NULL ? &look->sources->data : NULL;
+
+    json_builder_set_member_name(b, "backup");
+    if (d == NULL || (d->backup_us == 0 && d->backup_error == NULL)) {
+        json_builder_add_null_value(b);
+        return;
+    }
+    json_builder_begin_object(b);
+    cli_json_time(b, "time", d->backup_us);
+    cli_json_string(b, "directory", d->backup_dir);
+    cli_json_string(b, "error", d->backup_error);
+    json_builder_end_object(b);
+}
+
+void
+cli_backup_print(const qm_vm_report *look, GString *out)
+{
+    const qm_data_note *d = look->sources != NULL ? &look->sources->data : NULL;
+    g_autofree char *time = NULL;
+
+    if (d == NULL || d->backup_us == 0 || d->backup_dir == NULL)
+        return;
+    time = qm__local_time(d->backup_us);
+    g_string_append_printf(
+        out, "%s: last backup %s (%d h ago), in %s\n", look->info.name, time,
+        (int) (MAX(g_get_real_time() - d->backup_us, 0) / (3600 * QM_S)),
+        d->backup_dir);
 }

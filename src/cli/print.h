@@ -22,4 +22,8 @@ void cli_watch_show(const char *text, bool json);
 void cli_pending_json(JsonBuilder *b, const qm_vm_report *look);
 void cli_pending_print(const qm_vm_report *look, GString *out);
 
+/* Its last backup: the member "backup", or a line of text. */
+void cli_backup_json(JsonBuilder *b, const qm_vm_report *look);
+void cli_backup_print(const qm_vm_report *look, GString *out);
+
 #endif

@@ -251,6 +251,7 @@ cli_brief_vms(const qm_status_result *r, GString *out)
         if (s->down != NULL && !is_explained(s->down))
             cli_outage_print(s->down, name_of(vm), vm->record.state, notes);
         cli_pending_print(vm, notes);
+        cli_backup_print(vm, notes);
     }
     g_string_append_c(out, '\n');
     cli_table_fit(t, WIDTH);

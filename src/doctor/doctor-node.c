@@ -13,6 +13,7 @@
 #include "engine/guest/permit.h"
 #include "engine/definition/working-copy.h"
 #include "ops/diagnose/vm-problems.h"
+#include "engine/data/idle-copy.h"
 
 #define ATTRIBUTE      "quickmig-initiator" /* set by quickmigd */
 #define KNOWS_KEEP_TPM 8009000 /* virsh, as libvirt counts versions */
@@ -286,7 +287,10 @@ check_definition(cli_examination *x, const qm_vm_report *look,
                                  "start would run it a second time",
                                  self, d->autostart ? ", with autostart" : ""),
                  undefine_command(x->patient, d));
-    } else if (!d->active) {
+    } else if (!d->active &&
+               (look->sources == NULL ||
+                g_strcmp0(qm__idle_holder(&look->record, look->sources),
+                          self) != 0)) {
         cli_find(
             x, CLI_INFO, id,
             g_strdup_printf("libvirt on %s still has its working copy, "

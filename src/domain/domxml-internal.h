@@ -69,4 +69,7 @@ xmlNode *qm__xml_copy(xmlNode *parent, xmlNode *node);
 /* Removes all children with these names. */
 void qm__xml_drop(xmlNode *parent, ...) G_GNUC_NULL_TERMINATED;
 
+/* edit/disk-edit.c: qm__disk_set_file() for the element @disk. */
+void qm__xml_set_file(xmlNode *disk, const char *path, const char *format);
+
 #endif

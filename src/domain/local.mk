@@ -33,6 +33,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/edit/fit.h \
 	src/domain/edit/genid.c \
 	src/domain/edit/genid.h \
+	src/domain/edit/identity.c \
+	src/domain/edit/identity.h \
 	src/domain/edit/import-xml.c \
 	src/domain/edit/import-xml.h \
 	src/domain/edit/machine-type.c \
@@ -77,6 +79,8 @@ src_libqmvault_la_SOURCES += \
 	src/domain/scratch/scratch-probe.c \
 	src/domain/scratch/scratch.c \
 	src/domain/scratch/scratch.h \
+	src/domain/snapshots.c \
+	src/domain/snapshots.h \
 	src/domain/sources.c \
 	src/domain/sources.h \
 	$(NULL)

@@ -22,6 +22,18 @@ src_libqmcore_la_SOURCES += \
 	src/engine/action/validate.c \
 	src/engine/action/without-vault.c \
 	src/engine/context.c \
+	src/engine/data/data-job.c \
+	src/engine/data/data-job.h \
+	src/engine/data/disk-state.c \
+	src/engine/data/disk-state.h \
+	src/engine/data/idle-copy.c \
+	src/engine/data/idle-copy.h \
+	src/engine/data/image-stamps.c \
+	src/engine/data/image-stamps.h \
+	src/engine/data/journal.c \
+	src/engine/data/journal.h \
+	src/engine/data/snapshot-check.c \
+	src/engine/data/snapshot-check.h \
 	src/engine/definition/allowed-edits.c \
 	src/engine/definition/checkpoints.c \
 	src/engine/definition/copy-edits.c \

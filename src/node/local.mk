@@ -10,6 +10,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/events.c \
 	src/node/events.h \
 	src/node/examine.c \
+	src/node/idle-copies.c \
+	src/node/idle-copies.h \
 	src/node/main.c \
 	src/node/measure.c \
 	src/node/metrics-failover.c \

@@ -22,6 +22,7 @@
 #include "base/timeouts.h"
 #include "base/harden.h"
 #include "requests.h"
+#include "idle-copies.h"
 
 #define EXIT_BAD_USE 2
 /* One that was killed may have left it to a child that it had just forked. */
@@ -75,6 +76,7 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__requests_handle(n->self, &m);
         if (m.kind == QM_MESSAGE_CHANGED) {
             (void) qm__definitions_expire(m.job.uuid); /* a new VM is due */
+            qm__idle_copies_expire(m.job.uuid);
             n->survey_due = true;
         }
     }

@@ -272,6 +272,14 @@ virtual_machines(GString *out, const GArray *vms)
                    "Restores of its saved state that failed.");
     plain(out, vms, "vm_failed_restores", "",
           offsetof(survey_past, failed_restores));
+    metrics_family(out, "vm_backup_timestamp_seconds", "gauge", "seconds",
+                   "Its last good backup, since 1970; 0: none.");
+    plain(out, vms, "vm_backup_timestamp_seconds", "",
+          offsetof(survey_past, backup_s));
+    metrics_family(out, "vm_backup_failed", "gauge", NULL,
+                   "1: its last backup has failed.");
+    plain(out, vms, "vm_backup_failed", "",
+          offsetof(survey_past, backup_failed));
     health(out, vms);
     guest_health(out, vms);
     stalls(out, vms);

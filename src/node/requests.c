@@ -25,6 +25,11 @@
 #include "ops/vault/vault-rebuild.h"
 #include "ops/status/vm-details.h"
 #include "requests.h"
+#include "ops/data/backup.h"
+#include "ops/data/clone.h"
+#include "ops/data/holder.h"
+#include "ops/data/restore.h"
+#include "ops/data/snapshot.h"
 
 #define CHANNEL       "QM_CHANNEL" /* its ID and the caller's node */
 #define ACCEPT_WITHIN (30 * QM_S)
@@ -49,6 +54,11 @@ static const qm_remote_op *const operations[] = {
     &qm__remote_unprotect,
     &qm__remote_vault_contents,
     &qm__remote_vault_move,
+    &qm__remote_backup,
+    &qm__remote_clone,
+    &qm__remote_hold,
+    &qm__remote_restore,
+    &qm__remote_snapshot,
     NULL,
 };
 

@@ -14,6 +14,7 @@
 #include "survey.h"
 #include "vault/switchover.h"
 #include "base/key-file.h"
+#include "vault/source-note.h"
 
 #define GROUP "past"
 
@@ -29,6 +30,8 @@ static const qm_key keys[] = {
     QM_KEY("restored_bytes", survey_past, restored_bytes),
     QM_KEY("rate", survey_past, rate),
     QM_KEY("rate_at", survey_past, rate_at),
+    QM_KEY("backup_s", survey_past, backup_s),
+    QM_KEY("backup_failed", survey_past, backup_failed),
     {0},
 };
 
@@ -144,6 +147,7 @@ void
 survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
                  const char *path)
 {
+    g_autoptr(qm_source_note) note = NULL;
     g_autoptr(GArray) entries = NULL;
     survey_past past;
     qm_history saving = {0};
@@ -176,6 +180,10 @@ survey_past_read(qm_vault *vault, const qm_record *record, uint32_t node_id,
     past.generation = record->generation;
     past.state = record->state;
     past.failed_restores = record->failed_restores;
+    if (qm__source_note_read(vault, &note, NULL)) {
+        past.backup_s = (uint64_t) (note->data.backup_us / QM_S);
+        past.backup_failed = note->data.backup_error != NULL;
+    }
     save(path, &past);
 }
 

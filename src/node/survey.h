@@ -122,8 +122,9 @@ typedef struct {
     uint64_t steps[QM_STATE_COUNT][QM_STATE_COUNT]; /* from, to */
     uint64_t pauses, pause_us, last_pause_us;
     uint64_t saved_bytes, restored_bytes;
-    uint64_t rate;   /* of the last image, bytes/s; 0: none */
-    int64_t rate_at; /* µs since 1970 */
+    uint64_t rate;                    /* of the last image, bytes/s; 0: none */
+    int64_t rate_at;                  /* µs since 1970 */
+    uint64_t backup_s, backup_failed; /* since 1970, and 0 or 1 */
 } survey_past;
 
 /* Adds what is new in the vault's history to what is kept at @path. */

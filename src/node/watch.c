@@ -30,6 +30,8 @@
 #include "resource-agents/agent.h"
 #include "storage-retry.h"
 #include "stop-retry.h"
+#include "engine/data/data-job.h"
+#include "idle-copies.h"
 
 #define URI      "qemu:///system"
 #define EVERY_MS 2000
@@ -116,6 +118,8 @@ is_due(virDomainPtr domain, const uint8_t *uuid, sighting *last)
 
     if (now == NULL || (qm__lock_holder(lock, &holder, NULL) && holder != 0))
         return false;
+    if (qm__data_job_is_orphaned(uuid))
+        now[0] = '!'; /* differs from any recorded summary */
     changed = strcmp(last->summary, now) != 0;
     g_strlcpy(last->summary, now, sizeof last->summary);
     if (recorded != NULL ? strcmp(recorded, now) == 0 ||
@@ -171,6 +175,7 @@ look_at_all(virConnectPtr conn, GHashTable *known)
         (void) virDomainFree(domains[i]);
     }
     free(domains);
+    qm__idle_copies_poll(conn);
     if (!gates)
         return;
     qm__storage_tell();
@@ -217,6 +222,7 @@ qm__watch_main(void)
     }
     qm__storage_end();
     qm__health_withdraw();
+    qm__idle_copies_end();
     if (conn != NULL)
         (void) virConnectClose(conn);
     return EXIT_SUCCESS;

@@ -38,6 +38,32 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster/storage-owner.h \
 	src/ops/cluster/target-role.c \
 	src/ops/cluster/target-role.h \
+	src/ops/data/backup-extract.c \
+	src/ops/data/backup-point.c \
+	src/ops/data/backup-point.h \
+	src/ops/data/backup.c \
+	src/ops/data/backup.h \
+	src/ops/data/clone.c \
+	src/ops/data/clone.h \
+	src/ops/data/holder.c \
+	src/ops/data/holder.h \
+	src/ops/data/move-file.c \
+	src/ops/data/move-file.h \
+	src/ops/data/new-vm.c \
+	src/ops/data/new-vm.h \
+	src/ops/data/restore.c \
+	src/ops/data/restore.h \
+	src/ops/data/session-checks.c \
+	src/ops/data/session-guest.c \
+	src/ops/data/session.c \
+	src/ops/data/session.h \
+	src/ops/data/snapshot-delete.c \
+	src/ops/data/snapshot-layers.c \
+	src/ops/data/snapshot-revert.c \
+	src/ops/data/snapshot.c \
+	src/ops/data/snapshot.h \
+	src/ops/data/tools.c \
+	src/ops/data/tools.h \
 	src/ops/definition/baseline-cpu.c \
 	src/ops/definition/baseline-cpu.h \
 	src/ops/definition/disk-overrides.c \

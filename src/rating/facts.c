@@ -48,7 +48,7 @@ static const struct {
 } features[] = {
     {"yields", QM_FEATURE_YIELDS},     {"vhost", QM_FEATURE_VHOST},
     {"reserves", QM_FEATURE_RESERVES}, {"direct", QM_FEATURE_DIRECT},
-    {"lenient", QM_FEATURE_LENIENT},
+    {"lenient", QM_FEATURE_LENIENT},   {"idle", QM_FEATURE_IDLE},
 };
 
 static uint64_t

@@ -19,10 +19,11 @@ typedef enum {
     QM_FEATURE_DIRECT =
         1 << 3, /* migrates directly, and measures dirty rates */
     QM_FEATURE_LENIENT = 1 << 4, /* runs VMs whose parameters are invalid */
+    QM_FEATURE_IDLE = 1 << 8,    /* has working copies of VMs that are off */
 } qm_feature;
 #define QM_FEATURES                                                            \
     (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
-     QM_FEATURE_DIRECT | QM_FEATURE_LENIENT)
+     QM_FEATURE_DIRECT | QM_FEATURE_IDLE | QM_FEATURE_LENIENT)
 
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */

@@ -59,7 +59,13 @@ typedef struct {
     gboolean verify; /* read back what was copied */
     gboolean to_cluster;  /* protect it there */
     gboolean target_lost; /* the other host never comes back */
-    GStrv args;           /* what is no option */
+    char *description;    /* of a snapshot */
+    gboolean no_memory;
+    gboolean full, no_compress, local, forget; /* of a backup */
+    gint keep;
+    char *point, *as, *to; /* of a restore */
+    gboolean delete_old;
+    GStrv args; /* what is no option */
 } cli_options;
 
 /* Connects @o->op to standard error, standard input and Ctrl-C.  --json

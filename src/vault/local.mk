@@ -15,6 +15,8 @@ src_libqmvault_la_SOURCES += \
 	src/vault/backends/vault-lun-internal.h \
 	src/vault/backends/vault-lun.c \
 	src/vault/change-xml.c \
+	src/vault/data-note.c \
+	src/vault/data-note.h \
 	src/vault/definition.c \
 	src/vault/definition.h \
 	src/vault/disk-note.c \

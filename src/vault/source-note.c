@@ -11,9 +11,11 @@
 #include "base/key-file.h"
 
 #define NOTE_VERSION 1
-#define HEAD         "quickmig"
-#define DISK         "disk "  /* groups of disks begin so */
-#define ADDED        "added " /* … that are not in the XML */
+/* Only while it has a journal, so that no earlier release starts the VM. */
+#define JOURNAL_VERSION 2
+#define HEAD            "quickmig"
+#define DISK            "disk "  /* groups of disks begin so */
+#define ADDED           "added " /* … that are not in the XML */
 
 static const qm_key head_keys[] = {
     QM_KEY("node", qm_source_note, node),
@@ -73,6 +75,7 @@ qm__source_note_free(qm_source_note *note)
     g_ptr_array_unref(note->disks);
     g_ptr_array_unref(note->added);
     qm__keys_clear(head_keys, note);
+    qm__data_note_clear(&note->data);
     g_free(note);
 }
 
@@ -96,8 +99,11 @@ qm__source_note_out(const qm_source_note *note)
 {
     g_autoptr(GKeyFile) file = g_key_file_new();
 
-    g_key_file_set_integer(file, HEAD, "version", NOTE_VERSION);
+    g_key_file_set_integer(file, HEAD, "version",
+                           note->data.journal != NULL ? JOURNAL_VERSION
+                                                      : NOTE_VERSION);
     qm__keys_put(file, HEAD, head_keys, note);
+    qm__data_note_put(file, &note->data);
     disks_out(file, DISK, note->disks);
     disks_out(file, ADDED, note->added);
     return g_key_file_to_data(file, NULL, NULL);
@@ -133,14 +139,15 @@ head_in(GKeyFile *file, qm_source_note *note, GError **error)
 {
     int version = g_key_file_get_integer(file, HEAD, "version", NULL);
 
-    if (version != NOTE_VERSION) {
+    if (version != NOTE_VERSION && version != JOURNAL_VERSION) {
         g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
                     "the list of disk sources has version %d, this quickmig "
                     "supports %d: upgrade it",
-                    version, NOTE_VERSION);
+                    version, JOURNAL_VERSION);
         return false;
     }
     g_strlcpy(note->node, "?", sizeof note->node);
+    qm__data_note_get(file, &note->data);
     return qm__keys_get(file, HEAD, head_keys, note);
 }
 
@@ -226,7 +233,7 @@ qm__source_note_same(const qm_source_note *a, const qm_source_note *b)
            same_lines(a->devices, b->devices) &&
            same_lines(a->ungated, b->ungated) &&
            same_lines(a->checkpoints, b->checkpoints) && same_edits(a, b) &&
-           same_snapshots(a, b) &&
+           same_snapshots(a, b) && qm__data_note_same(&a->data, &b->data) &&
            ((a->checkpoints[0] == NULL && a->ungated[0] == NULL) ||
             a->looked == b->looked) &&
            (a->disks->len == 0 ||
@@ -242,7 +249,8 @@ qm__source_note_empty(const qm_source_note *note)
            note->pending[0] == NULL && note->rejected == NULL &&
            note->unstored == NULL && note->unsized == NULL &&
            note->memory == 0 && note->sized.memory == 0 &&
-           note->deferred[0] == NULL;
+           note->deferred[0] == NULL &&
+           qm__data_note_same(&note->data, &(qm_data_note){0});
 }
 
 const qm_disk *

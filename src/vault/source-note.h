@@ -13,6 +13,7 @@
  */
 #include "domain/sources.h"
 #include "vault-backend.h"
+#include "data-note.h"
 
 /* Of a VM; all zero: not set. */
 typedef struct {
@@ -47,6 +48,7 @@ typedef struct {
     uint64_t ended; /* generation of the record in which the guest had ended:
                        as long as that is the record's, no disk was written
                        since; 0: it had not */
+    qm_data_note data;
 } qm_source_note;
 
 qm_source_note *qm__source_note_new(void);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <string.h>
 #include "vm-disks.h"
 
 static bool
@@ -67,5 +68,56 @@ qm__vm_disks(const char *xml, const qm_source_note *note, qm_disk_scope scope,
     if (scope & QM_DISKS_READ_ONLY)
         add_defined(defined, false, layers);
     *ret_layers = g_steal_pointer(&layers);
+    return true;
+}
+
+qm_disk *
+qm__layer_at_depth(const GPtrArray *layers, const char *target, unsigned depth)
+{
+    for (guint i = 0; i < layers->len; i++) {
+        qm_disk *l = layers->pdata[i];
+
+        if (l->depth == depth && strcmp(l->target, target) == 0 &&
+            (depth > 0) == (l->use == QM_USE_BACKING))
+            return l;
+    }
+    return NULL;
+}
+
+qm_disk *
+qm__layer_with_path(const GPtrArray *layers, const char *target,
+                    const char *path)
+{
+    for (guint i = 0; path != NULL && i < layers->len; i++) {
+        qm_disk *l = layers->pdata[i];
+
+        if (strcmp(l->target, target) == 0 && g_strcmp0(l->path, path) == 0)
+            return l;
+    }
+    return NULL;
+}
+
+/* The definition is needed most when the rest of the vault is damaged. */
+bool
+qm__vault_current_xml(qm_vault *vault, bool definable, char **ret_xml,
+                      GError **error)
+{
+    g_autoptr(qm_source_note) note = NULL;
+    g_autofree char *xml = NULL;
+
+    if (!qm_vault_read_xml(vault, &xml, error))
+        return false;
+    if (!qm__source_note_read(vault, &note, NULL))
+        note = qm__source_note_new();
+    for (guint i = note->disks->len; definable && i-- > 0;) {
+        const qm_disk *s = note->disks->pdata[i];
+        g_autoptr(qm_disk) defined = qm__disk_named(xml, s->target);
+
+        if (defined != NULL && defined->gated)
+            g_ptr_array_remove_index(note->disks, i);
+    }
+    if (note->disks->len > 0)
+        return qm__sources_apply(xml, note->disks, ret_xml, error);
+    *ret_xml = g_steal_pointer(&xml);
     return true;
 }

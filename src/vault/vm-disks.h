@@ -22,4 +22,16 @@ typedef enum {
 bool qm__vm_disks(const char *xml, const qm_source_note *note,
                   qm_disk_scope scope, GPtrArray **ret_layers, GError **error);
 
+/* The image of disk @target at @depth in its backing chain; NULL: none. */
+qm_disk *
+qm__layer_at_depth(const GPtrArray *layers, const char *target, unsigned depth);
+/* The same by its path. */
+qm_disk *qm__layer_with_path(const GPtrArray *layers, const char *target,
+                             const char *path);
+
+/* The vault's XML with the disks that are in use.  @definable: except overlays
+ * on a gate, which no definition may name.  The caller frees. */
+bool qm__vault_current_xml(qm_vault *vault, bool definable, char **ret_xml,
+                           GError **error);
+
 #endif

@@ -58,6 +58,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/vm-copy.h \
 	src/virt/vm-crash.c \
 	src/virt/vm-crash.h \
+	src/virt/vm-data.c \
+	src/virt/vm-data.h \
 	src/virt/vm-define.c \
 	src/virt/vm-define.h \
 	src/virt/vm-devices.c \

@@ -62,13 +62,14 @@ qm__vm_read_copy(qm_vm *vm, int64_t deadline, char **ret_xml, GError **error)
 static bool
 run_write(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "defining it", error);
+    g_autoptr(virDomain) domain = NULL;
     g_autoptr(virDomain) defined = NULL;
     g_auto(GStrv) texts = g_strsplit(args->in, BETWEEN, 2);
     char *now = NULL;
     bool same;
 
-    if (domain == NULL || !read_definition(vm, domain, &now, error))
+    if (!qm__vm_lookup(vm, conn, &domain, error) ||
+        (domain != NULL && !read_definition(vm, domain, &now, error)))
         return false;
     same = strcmp(now != NULL ? now : "", texts[0]) == 0;
     qm__secret_free(now);

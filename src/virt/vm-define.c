@@ -36,6 +36,13 @@ is_working_copy(virDomainPtr domain)
     return xml != NULL && qm__mark_is_set(xml, QM_MARK_COPY);
 }
 
+/* That of a VM that is off stands for its vault, not for a VM of this host. */
+static bool
+is_idle_copy(const qm_vm *vm, virDomainPtr domain)
+{
+    return !is_active(vm, domain) && is_working_copy(domain);
+}
+
 static unsigned
 look(const qm_vm *vm, virDomainPtr domain)
 {
@@ -64,7 +71,8 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     uint8_t uuid[QM_UUID_LEN];
     char *xml;
 
-    if (domain == NULL && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN) {
+    if (domain != NULL ? is_idle_copy(vm, domain)
+                       : virGetLastErrorCode() == VIR_ERR_NO_DOMAIN) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
                     "libvirt on this host has no domain called %s", args->in);
         return false;
@@ -107,7 +115,8 @@ run_defined(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 
     if (!qm__vm_lookup(vm, conn, &domain, error))
         return false;
-    args->number = domain != NULL ? look(vm, domain) : 0;
+    args->number =
+        domain != NULL && !is_idle_copy(vm, domain) ? look(vm, domain) : 0;
     return true;
 }
 

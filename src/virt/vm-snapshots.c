@@ -12,9 +12,9 @@
 #include "base/xml-walk.h"
 #include "vm-internal.h"
 #include "vm-snapshots.h"
+#include "base/spawn.h"
 
-#define BETWEEN      "\x1e"             /* in no XML */
-#define CURRENT      "<!-- current -->" /* after the current snapshot's XML */
+#define BETWEEN      "\x1e" /* in no XML */
 #define UNPACKED_MAX (64 * 1024 * 1024)
 
 /* --- packing ------------------------------------------------------------- */
@@ -52,6 +52,16 @@ pack(const GString *text)
     if (data == NULL)
         g_error("out of memory");
     return g_base64_encode((const guchar *) data->str, data->len);
+}
+
+char *
+qm__snapshots_pack(const GPtrArray *snapshots)
+{
+    g_auto(GStrv) list = qm__snapshots_texts(snapshots);
+    g_autofree char *joined = g_strjoinv(BETWEEN, list);
+    g_autoptr(GString) text = g_string_new(joined);
+
+    return text->len > 0 ? pack(text) : NULL;
 }
 
 GStrv
@@ -93,9 +103,11 @@ run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
             list[i], VIR_DOMAIN_SNAPSHOT_XML_SECURE);
 
         if (xml != NULL)
-            g_string_append_printf(
-                text, "%s%s%s", text->len > 0 ? BETWEEN : "", xml,
-                virDomainSnapshotIsCurrent(list[i], 0) == 1 ? CURRENT : "");
+            g_string_append_printf(text, "%s%s%s", text->len > 0 ? BETWEEN : "",
+                                   xml,
+                                   virDomainSnapshotIsCurrent(list[i], 0) == 1
+                                       ? QM_SNAPSHOT_CURRENT
+                                       : "");
         else if (ok)
             ok = qm__vm_failed(vm, "listing snapshots", error);
         (void) virDomainSnapshotFree(list[i]);
@@ -131,7 +143,7 @@ run_know(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         snapshot = virDomainSnapshotCreateXML(
             domain, args->in,
             VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE |
-                (strstr(args->in, CURRENT) != NULL
+                (strstr(args->in, QM_SNAPSHOT_CURRENT) != NULL
                      ? VIR_DOMAIN_SNAPSHOT_CREATE_CURRENT
                      : 0));
     if (snapshot == NULL)
@@ -257,17 +269,13 @@ read_node(JsonNode *node, qm_images *images)
         g_ptr_array_add(images->snapshots, text_member(one, "name"));
     for (guint i = 0; (one = element(bitmaps, i)) != NULL; i++) {
         JsonNode *flag = member(one, "inconsistent");
-        qm_bitmap *bitmap;
+        qm_bitmap *bitmap = g_new0(qm_bitmap, 1);
+        bool broken = flag != NULL && JSON_NODE_HOLDS_VALUE(flag) &&
+                      json_node_get_boolean(flag);
 
-        if (flag == NULL || !JSON_NODE_HOLDS_VALUE(flag) ||
-            !json_node_get_boolean(flag)) {
-            g_ptr_array_add(images->bitmaps, text_member(one, "name"));
-            continue;
-        }
-        bitmap = g_new0(qm_bitmap, 1);
         bitmap->node = text_member(node, "node-name");
         bitmap->name = text_member(one, "name");
-        g_ptr_array_add(images->broken, bitmap);
+        g_ptr_array_add(broken ? images->broken : images->bitmaps, bitmap);
     }
 }
 
@@ -283,11 +291,68 @@ qm__vm_images(qm_vm *vm, int64_t deadline, qm_images *ret, GError **error)
                   deadline, &reply, error))
         return false;
     ret->snapshots = g_ptr_array_new_with_free_func(g_free);
-    ret->bitmaps = g_ptr_array_new_with_free_func(g_free);
+    ret->bitmaps = g_ptr_array_new_with_free_func(free_bitmap);
     ret->broken = g_ptr_array_new_with_free_func(free_bitmap);
     for (guint i = 0; (node = element(member(reply, "return"), i)) != NULL; i++)
         read_node(node, ret);
     return true;
+}
+
+static GStrv
+text_members(JsonNode *array, const char *name)
+{
+    GPtrArray *texts = g_ptr_array_new();
+    JsonNode *one;
+
+    for (guint i = 0; (one = element(array, i)) != NULL; i++)
+        g_ptr_array_add(texts, text_member(one, name));
+    g_ptr_array_add(texts, NULL);
+    return (GStrv) g_ptr_array_free(texts, FALSE);
+}
+
+static uint64_t
+number_member(JsonNode *node, const char *name)
+{
+    JsonNode *value = member(node, name);
+
+    return value != NULL && JSON_NODE_HOLDS_VALUE(value)
+               ? (uint64_t) json_node_get_int(value)
+               : 0;
+}
+
+bool
+qm__image_inspect(const char *path, const char *format, int64_t deadline,
+                  qm_image_facts *ret, GError **error)
+{
+    const char *const argv[] = {
+        "qemu-img", "info", "--output=json",
+        "-U",       "-f",   format != NULL ? format : "raw",
+        path,       NULL};
+    g_autofree char *out = NULL, *said = NULL;
+    g_autoptr(JsonNode) root = NULL;
+    int code;
+
+    if (!qm__spawn(argv, deadline, &code, &out, &said, error))
+        return false;
+    if (code != 0 || (root = json_from_string(out, NULL)) == NULL) {
+        (void) qm__spawn_failed("qemu-img", "read an image", code, said, error);
+        return false;
+    }
+    ret->size = number_member(root, "virtual-size");
+    ret->snapshots = text_members(member(root, "snapshots"), "name");
+    ret->snapshot_ids = text_members(member(root, "snapshots"), "id");
+    ret->bitmaps = text_members(
+        member(member(member(root, "format-specific"), "data"), "bitmaps"),
+        "name");
+    return true;
+}
+
+void
+qm__image_facts_clear(qm_image_facts *facts)
+{
+    g_strfreev(facts->snapshots);
+    g_strfreev(facts->snapshot_ids);
+    g_strfreev(facts->bitmaps);
 }
 
 void

@@ -16,7 +16,7 @@ export LC_ALL=C
 # The lab's shared directory looks like local storage, and nobody can confirm.
 # shellcheck disable=SC2016 # for the node's shell
 PRELUDE='quickmig() {
-    case $1 in protect) set -- "$@" --force ;; remove) set -- "$@" --yes ;; esac
+    case $1 in protect) set -- "$@" --force ;; remove | restore) set -- "$@" --yes ;; esac
     command quickmig "$@"
 }'
 
@@ -74,31 +74,40 @@ backup() {
     move_away db
     task "Back up" 2
     sql "INSERT INTO ledger VALUES (8, 'after the backup')"
-    task "Restore" 4
+    task "Restore" 1
     answers 'SELECT sum(id) FROM ledger' 5
 }
 
-scheduled_backup() {
-    local node round
-    say "--- examples/backup-vm, on every node"
-    for round in full inc; do
-        for node in $NODES; do
-            on "$node" "$QM_SRC/examples/backup-vm" db "$SHARED/scheduled" \
-                2>>"$QM_LAB_DIR/backup.log" || die "backup-vm: $(tail "$QM_LAB_DIR/backup.log")"
-        done
-        [[ $(find "$QM_LAB_DIR/shared/scheduled" -name "vda.$round*data" | wc -l) == 1 ]] ||
-            die "not exactly one $round backup"
-    done
+# As a UEFI guest would have it, with the guest agent's freeze.
+external_snapshot() {
+    say "--- an external snapshot, and the timer's command"
+    LAB_POLL=1 lab_wait_until 90 at db virsh domtime db || die "no guest agent"
+    refuses 0 'external.*quiesced' on n1 quickmig snapshot create db brief --no-memory
+    sql "INSERT INTO ledger VALUES (16, 'in the overlay')"
+    refuses 0 'full backup.*quiesced' at db quickmig backup --local --all "$SHARED/backup"
+    move_away db
+    task "Clone" 1
+    on n1 quickmig snapshot delete db brief
+    answers 'SELECT sum(id) FROM ledger' 21
 }
 
-clone() {
-    on n1 quickmig pool add vms "$SHARED/vaults"
-    task "Clone" 4
-    [[ $(vm_record db2 state) == RUNNING ]] || die "the clone does not run"
-    on n1 quickmig poweroff db2 # it has the address of db
+check_file_system() { # IMAGE
+    qemu-img convert -O raw "$QM_LAB_DIR/shared/$1" "$QM_LAB_DIR/disk.raw"
+    e2fsck -fn "$QM_LAB_DIR/disk.raw?offset=1048576" || die "e2fsck found damage in $1"
+}
+
+# The clone was frozen, so its file system needs no recovery.
+check_data() {
+    local programs=(/usr/lib/postgresql/*/bin/pg_amcheck)
+    [[ $(vm_record db2 state) == OFF ]] || die "the clone is not off"
     task "Remove" 2
     is_false prints db2 on n1 cibadmin --query --scope configuration || die "db2 is left"
-    [[ -e $QM_LAB_DIR/shared/db2.qcow2 ]] || die "its disk is gone"
+    check_file_system db2-vda.qcow2
+    grep -qa 'in the overlay' "$QM_LAB_DIR/disk.raw" || die "the clone has old data"
+    on sw "${programs[-1]}" --heapallindexed --parent-check \
+        'host=10.77.0.101 user=postgres dbname=postgres' || die "pg_amcheck found damage"
+    on n1 quickmig shutdown db
+    check_file_system db.qcow2
 }
 
 disk_and_console() {
@@ -124,11 +133,12 @@ qemu-img convert -f raw -O qcow2 "$IMAGE" "$QM_LAB_DIR/shared/db.qcow2"
 on n1 env XDG_CACHE_HOME=/var/cache virt-install --quiet --name db --memory 384 --vcpus 1 \
     --osinfo debian11 --import --disk "$SHARED/db.qcow2" --network bridge=br0 --noautoconsole
 protect n1 db
+on n1 quickmig pool add vms "$SHARED/vaults"
 answers 'SELECT count(*) FROM ledger' 0
 hardware
 snapshot
 backup
-clone
 disk_and_console
-scheduled_backup
+external_snapshot
+check_data
 say "ok"

@@ -63,7 +63,7 @@ cd "$work/dir" || exit 1
 offers "quickmig " vault status history start stop shutdown poweroff \
     reboot move jobs cancel cluster drain \
     verify undrain balance hosts plan pool protect unprotect attach detach resize capacity \
-    console edit move-disk release remove set show uri \
+    console edit move-disk release remove set show uri snapshot backup restore clone \
     doctor discover discard send import --help --version
 offers "quickmig sta" status start
 offers "quickmig status --w" --watch --wide
@@ -113,6 +113,9 @@ offers "quickmig attach web --d" --disk
 offers "quickmig detach we" web
 offers "quickmig jobs --u" --until-done
 offers "quickmig cancel d" db
+offers "quickmig snapshot " create delete list revert
+offers "quickmig clone web "
+offers "quickmig backup web $work/di" "$work/dir"
 offers "quickmig send w" web-plain
 offers "quickmig send web-plain q" qemu+ssh:// qemu+tls://
 offers "quickmig send web-plain x --und" --undefine

@@ -30,6 +30,7 @@ void fuzz_request(const uint8_t *data, size_t size);
 void fuzz_settings(const uint8_t *data, size_t size);
 void fuzz_superblock(const uint8_t *data, size_t size);
 void fuzz_told(const uint8_t *data, size_t size);
+void fuzz_snapshots(const uint8_t *data, size_t size);
 void fuzz_clients(const uint8_t *data, size_t size);
 void fuzz_url(const uint8_t *data, size_t size);
 void fuzz_vhost(const uint8_t *data, size_t size);

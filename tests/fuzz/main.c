@@ -15,16 +15,27 @@ static const struct {
     const char *name;
     void (*run)(const uint8_t *data, size_t size);
 } formats[] = {
-    {"agent", fuzz_agent},       {"clients", fuzz_clients},
-    {"control", fuzz_control},   {"disks", fuzz_disks},
-    {"domxml", fuzz_domxml},     {"history", fuzz_history},
-    {"image", fuzz_image},       {"iscsi", fuzz_iscsi},
-    {"login", fuzz_login},       {"message", fuzz_message},
-    {"nbd", fuzz_nbd},           {"params", fuzz_params},
-    {"record", fuzz_record},     {"request", fuzz_request},
-    {"settings", fuzz_settings}, {"superblock", fuzz_superblock},
-    {"told", fuzz_told},         {"url", fuzz_url},
-    {"vhost", fuzz_vhost},       {"xmlcopy", fuzz_xmlcopy},
+    {"agent", fuzz_agent},
+    {"clients", fuzz_clients},
+    {"snapshots", fuzz_snapshots},
+    {"control", fuzz_control},
+    {"disks", fuzz_disks},
+    {"domxml", fuzz_domxml},
+    {"history", fuzz_history},
+    {"image", fuzz_image},
+    {"iscsi", fuzz_iscsi},
+    {"login", fuzz_login},
+    {"message", fuzz_message},
+    {"nbd", fuzz_nbd},
+    {"params", fuzz_params},
+    {"record", fuzz_record},
+    {"request", fuzz_request},
+    {"settings", fuzz_settings},
+    {"superblock", fuzz_superblock},
+    {"told", fuzz_told},
+    {"url", fuzz_url},
+    {"vhost", fuzz_vhost},
+    {"xmlcopy", fuzz_xmlcopy},
 };
 
 static void (*chosen)(const uint8_t *data, size_t size);

@@ -143,6 +143,10 @@ TESTS += tests/unit/cli_outage_test
 tests_unit_cli_outage_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)
 tests_unit_cli_outage_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/snapshots_test
+TESTS += tests/unit/snapshots_test
+tests_unit_snapshots_test_LDADD = $(tests_unit_cli_outage_test_LDADD)
+
 check_PROGRAMS += tests/unit/cli_advice_test
 TESTS += tests/unit/cli_advice_test
 tests_unit_cli_advice_test_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)

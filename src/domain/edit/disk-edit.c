@@ -227,6 +227,35 @@ qm__disk_with_storage(const char *xml, const char *from, const char *target)
     return qm__storage_apply(storage, xml, target);
 }
 
+void
+qm__xml_set_file(xmlNode *disk, const char *path, const char *format)
+{
+    xmlNode *source = qm__xml_child(disk, "source");
+
+    if (source == NULL)
+        return;
+    qm__xml_drop(disk, "backingStore", NULL);
+    if (path == NULL)
+        return;
+    while (source->properties != NULL &&
+           xmlHasProp(source, BAD_CAST "file") == NULL)
+        (void) xmlRemoveProp(source->properties);
+    qm__xml_set(disk, "type", "file");
+    qm__xml_set(source, "file", path);
+    qm__xml_set(qm__xml_ensure(disk, "driver"), "type",
+                format != NULL ? format : "raw");
+}
+
+char *
+qm__disk_set_file(const char *xml, const char *target, const char *path,
+                  const char *format)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+
+    qm__xml_set_file(qm__xml_open_disk(xml, target, &doc), path, format);
+    return doc != NULL ? qm__domxml_text(doc) : g_strdup(xml);
+}
+
 bool
 qm__storage_parse(const char *element, qm_disk **ret, GError **error)
 {

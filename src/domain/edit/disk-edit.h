@@ -41,4 +41,9 @@ qm__disk_with_storage(const char *xml, const char *from, const char *target);
  * The caller frees. */
 char *qm__snapshot_release(const char *snapshot, const char *xml);
 
+/* @xml with disk @target in the file @path (NULL: where it is), and with the
+ * backing chain left to the image's header.  The caller frees. */
+char *qm__disk_set_file(const char *xml, const char *target, const char *path,
+                        const char *format);
+
 #endif

@@ -21,6 +21,7 @@
 #include "engine/hotplug/disk-move.h"
 #include "virt/stall.h"
 #include "engine/outage/share-outage.h"
+#include "engine/data/idle-copy.h"
 
 #define SETTLE_TIME (3 * QM_S) /* for an action to get past a contradiction */
 #define LOOK_AGAIN  (100 * QM_MS) /* meanwhile */
@@ -235,7 +236,7 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
             if (*ret_running && !probe)
                 qm__sources_watch(e);
             else if (!*ret_running && e->lock != NULL)
-                qm__copy_remove(e, qm__engine_uuid(e), e->t.end);
+                qm__idle_sync(e);
             return true;
         }
         *ret_running = qm__engine_is_stalled(e, why);

@@ -19,6 +19,7 @@
 #include "engine/migrate/direct/switchover.h"
 #include "engine/hotplug/disk-move.h"
 #include "engine/migrate/worker.h"
+#include "engine/data/idle-copy.h"
 
 #define MAX_ROUNDS 8
 
@@ -366,6 +367,10 @@ start_locked(qm_engine *e, bool migrating, GError **error)
         return true;
     if (!has_turn(e, error))
         return false;
+    if (qm__idle_exists(qm__engine_uuid(e))) {
+        qm__idle_sync(e);
+        qm__idle_withdraw(e);
+    }
     qm__early_begin(e);
     qm__engine_need_fencing(e);
     if (!wait_for_owner(e, error) || !acquire_vault(e, error))

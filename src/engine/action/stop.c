@@ -25,6 +25,7 @@
 #include "engine/guest/health.h"
 #include "engine/hotplug/disk-move.h"
 #include "postpone.h"
+#include "engine/data/image-stamps.h"
 
 /* Off, disks flushed, and written so. */
 static bool
@@ -402,6 +403,7 @@ stop_with_fallbacks(qm_engine *e, GError **error)
         return stop_without_vault(e, why, error);
     }
     qm__fingerprint_store(e);
+    qm__stamps_seal(e);
     qm__watermark_raise(e);
     qm__engine_done(e);
     qm__local_remove(qm_vault_get_url(e->vault));

@@ -113,7 +113,9 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
             continue;
         *ret_new = true;
         if (qm__disks_find(stored, s->target) != NULL &&
-            (running || e->sources->disks->len > 0))
+            (running || (e->sources->disks->len > 0 &&
+                         (e->record.state != QM_STATE_OFF ||
+                          qm__gated_disk(e->dom, s->target) != NULL))))
             return qm__refuse(
                 error,
                 "disk %s is in use: change its storage with quickmig "

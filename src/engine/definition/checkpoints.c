@@ -18,6 +18,8 @@
 #include "virt/vm-checkpoints.h"
 #include "virt/vm-snapshots.h"
 #include "engine/engine-private.h"
+#include "base/key-file.h"
+#include "engine/data/snapshot-check.h"
 
 /* Bytes of the vault's note.  Of a longer list the vault keeps an older one. */
 #define CHECKPOINTS_ROOM 24576
@@ -42,18 +44,6 @@ has(GStrv list, const char *name)
             return true;
     }
     return false;
-}
-
-/* In the log and in the history.  Takes @text. */
-static void
-report_loss(qm_engine *e, char *text)
-{
-    qm__engine_report(e, "disks", "%s", text);
-    if (qm__vault_acquired(e->vault) ||
-        qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), NULL))
-        (void) qm__vault_amend(e->vault, qm__cluster_self(e->cluster),
-                               &e->record, text, NULL); /* the log has it */
-    g_free(text);
 }
 
 /* Has libvirt refused, rather than not answered? */
@@ -115,10 +105,18 @@ restore_checkpoints(qm_engine *e, unsigned *lost, GError **error)
     return true;
 }
 
-/* libvirt would end the guest for a revert before it finds the snapshot gone.
- */
+/* As they are now: a snapshot may have been taken since the look began. */
 static bool
-restore_snapshots(qm_engine *e, const qm_images *images, GError **error)
+read_layers(qm_engine *e, GPtrArray **ret, GError **error)
+{
+    g_autofree char *live = NULL;
+
+    return qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) &&
+           qm__engine_layers(e, live, ret, error);
+}
+
+static bool
+restore_snapshots(qm_engine *e, GError **error)
 {
     g_auto(GStrv) list = qm__snapshots_unpack(e->sources->snapshots);
 
@@ -126,20 +124,14 @@ restore_snapshots(qm_engine *e, const qm_images *images, GError **error)
         g_autofree char *name = name_of(*s);
         g_autoptr(GError) why = NULL;
 
-        if (strstr(*s, "<memory snapshot='internal'") != NULL &&
-            !g_ptr_array_find_with_equal_func(images->snapshots, name,
-                                              g_str_equal, NULL)) {
-            report_loss(e, g_strdup_printf(
-                               "snapshot %s is no longer in the disks", name));
-        } else if (!qm__vm_know_snapshot(e->vm, *s,
-                                         qm__engine_call(e, e->t.end), &why)) {
-            if (!is_refusal(e, why)) {
-                g_propagate_error(error, g_steal_pointer(&why));
-                return false;
-            }
-            report_loss(e, g_strdup_printf("libvirt rejects snapshot %s: %s",
-                                           name, qm__engine_reason(why)));
+        if (qm__vm_know_snapshot(e->vm, *s, qm__engine_call(e, e->t.end), &why))
+            continue;
+        if (!is_refusal(e, why)) {
+            g_propagate_error(error, g_steal_pointer(&why));
+            return false;
         }
+        qm__engine_add_history(e, "libvirt rejects snapshot %s: %s", name,
+                               qm__engine_reason(why));
     }
     return true;
 }
@@ -152,6 +144,7 @@ restore(qm_engine *e, GError **error)
     g_autofree char *generation =
         g_strdup_printf("%" PRIu64, e->record.generation);
     g_auto(qm_images) images = {0};
+    g_autoptr(GPtrArray) layers = NULL;
     unsigned broken, lost = 0;
 
     if (e->sources->restored == e->record.generation ||
@@ -160,15 +153,23 @@ restore(qm_engine *e, GError **error)
         return true;
     if (!qm__vm_images(e->vm, qm__engine_call(e, e->t.end), &images, error))
         return false;
+    if (e->sources->snapshots != NULL) {
+        if (!read_layers(e, &layers, error))
+            return false;
+        if (qm__snapshots_check(e, layers, images.snapshots,
+                                &e->sources->snapshots) &&
+            !qm__sources_write(e, e->sources, error))
+            return false;
+    }
     broken = remove_broken(e, &images);
-    if (!restore_checkpoints(e, &lost, error) ||
-        !restore_snapshots(e, &images, error))
+    if (!restore_checkpoints(e, &lost, error) || !restore_snapshots(e, error))
         return false;
     if (broken + lost > 0)
-        report_loss(e, g_strdup_printf(
-                           "the next backup must be a full one: checkpoints "
-                           "lost: %u, broken bitmaps removed: %u",
-                           lost, broken));
+        qm__engine_add_history(
+            e,
+            "the next backup must be a full one: checkpoints "
+            "lost: %u, broken bitmaps removed: %u",
+            lost, broken);
     (void) qm__note_write(qm__engine_uuid(e), CHECKED, generation, NULL);
     return true;
 }
@@ -181,9 +182,9 @@ is_dangling(const char *checkpoint, const qm_images *images)
 {
     g_auto(GStrv) bitmaps = qm__checkpoint_bitmaps(checkpoint);
 
-    for (char **b = bitmaps; *b != NULL; b++)
-        if (g_ptr_array_find_with_equal_func(images->bitmaps, *b, g_str_equal,
-                                             NULL))
+    for (guint i = 0; i < images->bitmaps->len; i++)
+        if (g_strv_contains((const char *const *) bitmaps,
+                            ((qm_bitmap *) images->bitmaps->pdata[i])->name))
             return false;
     return bitmaps[0] != NULL;
 }
@@ -232,6 +233,52 @@ qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots)
     return length > CHECKPOINTS_ROOM ? "checkpoints" : NULL;
 }
 
+/* A merge leaves the metadata of external snapshots behind.  The vault gets the
+ * corrected list before libvirt loses its own. */
+static bool
+list_snapshots(qm_engine *e, char **ret, GError **error)
+{
+    g_autoptr(GPtrArray) layers = NULL;
+
+    if (!qm__vm_snapshots(e->vm, qm__engine_call(e, e->t.end), ret, error))
+        return false;
+    if (*ret == NULL || strlen(*ret) > SNAPSHOTS_ROOM)
+        return true;
+    if (!read_layers(e, &layers, error))
+        return false;
+    if (!qm__snapshots_check(e, layers, NULL, ret))
+        return true;
+    g_free(e->sources->snapshots);
+    e->sources->snapshots = g_strdup(*ret);
+    e->sources->restored = 0;
+    return qm__sources_write(e, e->sources, error) &&
+           qm__vm_forget_snapshots(e->vm, qm__engine_call(e, e->t.end),
+                                   error) &&
+           restore_snapshots(e, error);
+}
+
+/* QEMU reverts no image that has bitmaps, and libvirt has ended the guest by
+ * then.  Its hook runs in between. */
+static void
+tell_hook(qm_engine *e, bool needed)
+{
+    g_autofree char *path = qm__vm_path(qm__engine_uuid(e), QM_NOTE_BITMAPS);
+    g_autoptr(GString) text = g_string_new(NULL);
+    g_autoptr(GPtrArray) layers = NULL;
+
+    if (!needed || !read_layers(e, &layers, NULL))
+        return;
+    for (guint i = 0; i < layers->len; i++) {
+        const qm_disk *l = layers->pdata[i];
+
+        if (l->use == QM_USE_EXCLUSIVE && l->path != NULL &&
+            g_strcmp0(l->format, "qcow2") == 0)
+            g_string_append_printf(text, "%s\n", l->path);
+    }
+    (void) qm__store_text(path, text->str,
+                          NULL); /* the next look tries again */
+}
+
 static void
 set_lists(qm_source_note *now, GStrv checkpoints, const char *snapshots)
 {
@@ -250,13 +297,13 @@ qm__checkpoints_look(qm_engine *e, qm_source_note *now)
     g_autofree char *snapshots = NULL;
 
     if (!restore(e, &why) || !list_checkpoints(e, &checkpoints, &why) ||
-        !qm__vm_snapshots(e->vm, qm__engine_call(e, e->t.end), &snapshots,
-                          &why)) {
+        !list_snapshots(e, &snapshots, &why)) {
         qm__engine_report(e, "snapshots", "%s", why->message);
         set_lists(now, was->checkpoints, was->snapshots);
         now->restored = was->restored;
         return false;
     }
+    tell_hook(e, snapshots != NULL || checkpoints[0] != NULL);
     now->restored = e->record.generation;
     now->unstored = g_strdup(qm__checkpoints_overflow(checkpoints, snapshots));
     set_lists(now,

@@ -9,6 +9,7 @@
  * ever stored.  Any other edit ends in a file, never in the vault.
  */
 #include "config.h"
+#include <unistd.h>
 #include <string.h>
 #include "definition-sync.h"
 #include "domain/iscsi/gates.h"
@@ -85,7 +86,8 @@ store(qm_engine *e, const char *xml, GError **error)
     for (guint i = 0; i < before->disks->len; i++) {
         const qm_disk *disk = before->disks->pdata[i];
 
-        if (qm__gated_disk(e->dom, disk->target) == NULL)
+        if (e->record.state != QM_STATE_OFF &&
+            qm__gated_disk(e->dom, disk->target) == NULL)
             qm__disk_retire(e, disk);
     }
     return true;
@@ -242,15 +244,16 @@ define(qm_engine *e, const char *xml, const char *copy, qm_copy_state *state,
         return false;
     }
     state->generation = e->record.generation;
+    state->claim = 0;
     replace(&state->stored, checksum(e->xml));
     replace(&state->wanted, checksum(xml));
     replace(&state->seen, g_steal_pointer(&seen));
     return qm__copy_state_write(uuid, state, error);
 }
 
-static bool
-update(qm_engine *e, const qm_source_note *now, qm_copy_state *state,
-       GError **error)
+bool
+qm__copy_update(qm_engine *e, const qm_source_note *now, qm_copy_state *state,
+                GError **error)
 {
     g_autofree char *copy = NULL, *overridden = NULL, *wanted = NULL;
     g_autofree char *stored = checksum(e->xml);
@@ -299,7 +302,7 @@ qm__copy_refresh(qm_engine *e, const char *live, qm_source_note *now)
     if (!qm__copy_state_read(qm__engine_uuid(e), &state) &&
         !qm__hook_is_active())
         return true;
-    if (update(e, now, &state, &why) &&
+    if (qm__copy_update(e, now, &state, &why) &&
         (state.seen == NULL || find_pending(e, state.seen, live, now, &why)))
         return true;
     qm__engine_report(e, "definition", "cannot update libvirt's copy: %s",
@@ -310,10 +313,12 @@ qm__copy_refresh(qm_engine *e, const char *live, qm_source_note *now)
 void
 qm__copy_remove(qm_engine *e, const uint8_t *uuid, int64_t deadline)
 {
+    g_autofree char *bitmaps = qm__vm_path(uuid, QM_NOTE_BITMAPS);
     g_auto(qm_copy_state) state = {0};
     g_autofree char *copy = NULL;
     g_autoptr(GError) why = NULL;
 
+    (void) unlink(bitmaps); /* most VMs have none */
     if (!qm__copy_state_read(uuid, &state))
         return;
     if (qm__vm_read_copy(e->vm, qm__engine_call(e, deadline), &copy, &why) &&

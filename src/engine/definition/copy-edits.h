@@ -10,6 +10,7 @@
  */
 #include "engine/engine.h"
 #include "vault/source-note.h"
+#include "working-copy.h"
 
 /* Stores an edit of the copy in the vault, or rejects it into @now.  @running:
  * the domain is active.  False: the edit is still waiting. */
@@ -19,6 +20,10 @@ void qm__copy_commit_last(qm_engine *e);
 /* Makes the copy what the next boot would use, with the disks of @now, and adds
  * the changes that wait for it to @now.  False: that has failed. */
 bool qm__copy_refresh(qm_engine *e, const char *live, qm_source_note *now);
+/* Only the first half of that, for the copy that @state describes. */
+bool qm__copy_update(qm_engine *e, const qm_source_note *now,
+                     qm_copy_state *state, GError **error);
+
 /* The domain is gone.  An edit that is not in the vault is kept in a file. */
 void qm__copy_remove(qm_engine *e, const uint8_t *uuid, int64_t deadline);
 

@@ -33,19 +33,10 @@
 #include "vault/vault-storage.h"
 #include "engine/hotplug/disk-move.h"
 #include "engine/fencing/file/fencing-file.h"
-
-/* --- the note ------------------------------------------------------------ */
-
-static bool
-write_note(qm_engine *e, const qm_source_note *note, GError **error)
-{
-    if ((!qm__vault_acquired(e->vault) &&
-         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error)) ||
-        !qm__source_note_write(e->vault, note, error))
-        return false;
-    QM_CRASH_POINT("disks-noted");
-    return true;
-}
+#include "engine/data/data-job.h"
+#include "engine/data/image-stamps.h"
+#include "engine/data/journal.h"
+#include "base/refuse.h"
 
 /* --- looking ------------------------------------------------------------- */
 
@@ -118,7 +109,8 @@ follow_libvirt(qm_engine *e, const char *live, qm_source_note *now)
     drop_pending_devices(now);
     qm__files_find_deferred(e, live, now);
     qm__size_look(e, live, now);
-    return (strstr(live, "qcow2") == NULL || qm__checkpoints_look(e, now)) &&
+    return ((strstr(live, "qcow2") == NULL && e->sources->snapshots == NULL) ||
+            qm__checkpoints_look(e, now)) &&
            done;
 }
 
@@ -181,6 +173,18 @@ qm__sources_age(const uint8_t *uuid)
                0);
 }
 
+/* The rest concerned the VM while it was off. */
+static void
+carry_data(qm_engine *e, const GPtrArray *layers, qm_data_note *now)
+{
+    qm__data_note_copy(&e->sources->data, now);
+    g_clear_pointer(&now->holder, g_free);
+    g_clear_pointer(&now->tops, g_free);
+    now->held_in = now->claim = 0;
+    g_strfreev(now->bases);
+    now->bases = qm__stamps_take(e, layers, false);
+}
+
 /* @plugged: see qm__direct_follow(). */
 static bool
 compare(qm_engine *e, bool plugged, GError **error)
@@ -188,24 +192,29 @@ compare(qm_engine *e, bool plugged, GError **error)
     g_autoptr(qm_source_note) now = qm__source_note_new();
     uint64_t sequence = e->record.sequence;
     g_autofree char *live = NULL, *summary = NULL;
+    g_autoptr(GPtrArray) layers = NULL;
     bool done;
 
     if (!qm__disk_move_recover(e, error) || !qm__engine_need_xml(e, error) ||
         !qm__vm_summary(e->vm, qm__engine_call(e, e->t.end), &summary, error))
         return false;
+    qm__data_job_cancel(e);
     done = qm__copy_commit(e, true, now);
     if (!qm__engine_need_xml(e, error) ||
         !qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, error) ||
         !qm__direct_follow(e, live, plugged, error) ||
+        !qm__engine_layers(e, live, &layers, error) ||
+        !qm__stamps_follow_merges(e, layers, error) ||
         !find_changed(e, live, now, error))
         return false;
     done &= follow_libvirt(e, live, now);
+    carry_data(e, layers, &now->data);
     sign(e, now);
     if (e->record.sequence != sequence ||
         !qm__source_note_same(now, e->sources) ||
         (!qm__source_note_empty(now) &&
          e->sources->generation < now->generation)) {
-        if (!write_note(e, now, error))
+        if (!qm__sources_write(e, now, error))
             return false;
         tell(e, now);
         qm__definition_publish(e->vault, e->resource);
@@ -213,6 +222,8 @@ compare(qm_engine *e, bool plugged, GError **error)
             return false;
         qm__disks_standby_direct(e);
     }
+    if (!qm__data_job_recover(e, error))
+        return false;
     touch(qm__engine_uuid(e));
     if (done) /* without it, quickmigd runs another monitor */
         (void) qm__note_write(qm__engine_uuid(e), QM_NOTE_SUMMARY, summary,
@@ -266,7 +277,15 @@ may_leave(qm_engine *e, const GPtrArray *disks,
 bool
 qm__sources_may_move(qm_engine *e, GError **error)
 {
+    if (qm__data_job_is_locked(qm__engine_uuid(e)))
+        return qm__refuse(
+            error,
+            "an operation on the disks of %s is in progress: see quickmig jobs",
+            qm_vault_get_info(e->vault)->name);
+    if (qm__data_job_is_orphaned(qm__engine_uuid(e)))
+        qm__sources_watch(e);
     return qm__busy_wait(e, error) && qm__sources_adopt(e, error) &&
+           qm__stamps_check(e, error) &&
            may_leave(e, e->sources->disks, qm__source_remedy, error) &&
            may_leave(e, e->sources->added, qm__source_added_remedy, error);
 }
@@ -277,7 +296,7 @@ qm__sources_shelve_snapshots(qm_engine *e, GError **error)
     if (e->sources->snapshots == NULL || e->sources->unstored != NULL)
         return true;
     e->sources->restored = 0;
-    return write_note(e, e->sources, error) &&
+    return qm__sources_write(e, e->sources, error) &&
            qm__vm_forget_snapshots(e->vm, qm__engine_call(e, e->t.end), error);
 }
 
@@ -312,7 +331,7 @@ qm__sources_ended(qm_engine *e)
         return;
     if (all_hold(e, &hold, &why) && hold) {
         e->sources->ended = e->record.generation;
-        (void) write_note(e, e->sources, &why);
+        (void) qm__sources_write(e, e->sources, &why);
     }
     if (why != NULL)
         qm__engine_report(e, "disks", "%s", why->message);
@@ -326,7 +345,7 @@ qm__sources_keep(qm_engine *e, GError **error)
     if (e->sources->disks->len == 0)
         return true;
     e->sources->generation = e->record.generation + 1;
-    return write_note(e, e->sources, error);
+    return qm__sources_write(e, e->sources, error);
 }
 
 bool
@@ -347,7 +366,7 @@ qm__sources_taken(qm_engine *e, GError **error)
     }
     e->sources->node_id = self->id;
     g_strlcpy(e->sources->node, self->name, sizeof e->sources->node);
-    return write_note(e, e->sources, error);
+    return qm__sources_write(e, e->sources, error);
 }
 
 /* From now on the disks are what the vault's XML names. */
@@ -359,7 +378,8 @@ forget(qm_engine *e, GError **error)
     none->generation = e->record.generation;
     none->snapshots = g_strdup(e->sources->snapshots);
     none->sized = e->sources->sized;
-    return write_note(e, none, error) && qm__sources_reload(e, error);
+    qm__data_note_copy(&e->sources->data, &none->data);
+    return qm__sources_write(e, none, error) && qm__sources_reload(e, error);
 }
 
 /* A server that hangs has not lost the file. */
@@ -380,6 +400,8 @@ check_base(qm_engine *e, const qm_disk *s, char **ret_why,
         e->sources->ended != 0 && e->sources->ended == e->record.generation;
     g_autofree char *base = NULL;
 
+    if (e->sources->data.rewriting)
+        return true;
     if (!qm__proof_changed_base(e, s, &base, error) ||
         (!newest && !qm__proof_holds(e, s, &newest, error)))
         return false;
@@ -464,6 +486,21 @@ judge(qm_engine *e, bool boot, GError **error)
 }
 
 bool
+qm__sources_are_sound(qm_engine *e, GError **error)
+{
+    g_autofree char *why = NULL;
+    const char *choice;
+
+    if (!find_obstacle(e, e->record.state == QM_STATE_OFF, &why, &choice,
+                       error))
+        return false;
+    return why == NULL
+               ? qm__stamps_check(e, error)
+               : qm__refuse(error, "%s: %s: quickmig vault edit %s --old-disks",
+                            why, choice, e->dom->name);
+}
+
+bool
 qm__sources_would_start(qm_engine *e, GError **error)
 {
     bool boot = e->record.state != QM_STATE_SAVED;
@@ -471,7 +508,7 @@ qm__sources_would_start(qm_engine *e, GError **error)
     const char *choice;
 
     if (e->sources->disks->len == 0)
-        return true;
+        return e->record.state == QM_STATE_SAVED || qm__stamps_check(e, error);
     if (e->sources->generation >= e->record.generation) {
         if (!find_obstacle(e, boot, &why, &choice, error))
             return false;
@@ -486,6 +523,20 @@ qm__sources_would_start(qm_engine *e, GError **error)
     return true;
 }
 
+static bool
+concerns_boot(const qm_data_note *d)
+{
+    return d->journal != NULL || d->bases != NULL || d->tops != NULL;
+}
+
+static bool
+follow_images(qm_engine *e, GError **error)
+{
+    return (e->sources->data.journal == NULL ||
+            qm__engine_await_locks(e, true, error)) &&
+           qm__journal_run(e, error) && qm__stamps_follow_images(e, error);
+}
+
 bool
 qm__sources_may_start(qm_engine *e, bool boot, GError **error)
 {
@@ -496,16 +547,16 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
         return false;
     }
     if (now->disks->len == 0 && now->added->len == 0 &&
+        !(boot && concerns_boot(&now->data)) &&
         (e->sources == NULL || e->sources->disks->len == 0))
         return true;
     /* What was prepared knows nothing of it. */
     if (!qm__early_drop(e, error) || !qm__sources_reload(e, error) ||
-        (boot && !qm__direct_before_boot(e, now, error)))
+        (boot &&
+         (!qm__direct_before_boot(e, now, error) || !follow_images(e, error))))
         return false;
-    if (now->disks->len == 0)
-        return true;
-    if (now->generation >= e->record.generation)
-        return judge(e, boot, error);
+    if (e->sources->disks->len == 0 || now->generation >= e->record.generation)
+        return judge(e, boot, error) && (!boot || qm__stamps_check(e, error));
     qm__engine_report(e, "disks",
                       "a node with an older quickmig has run the VM since a "
                       "snapshot was recorded: using the disks of its XML");

@@ -25,6 +25,10 @@ bool qm__sources_adopt(qm_engine *e, GError **error);
 /* The note (base/runtime.h) with the domain's summary (virt/vm-copy.h) at the
  * last look that left nothing to do. */
 #define QM_NOTE_SUMMARY "summary"
+/* The file in the same directory that lists the images from which libvirt's
+ * hook removes the bitmaps before a revert. */
+#define QM_NOTE_BITMAPS "bitmaps"
+
 /* Since the last look at a VM that runs on this node, µs; -1: not known. */
 int64_t qm__sources_age(const uint8_t *uuid);
 
@@ -46,6 +50,9 @@ void qm__sources_ended(qm_engine *e);
 bool qm__sources_may_start(qm_engine *e, bool boot, GError **error);
 /* The same for a rehearsal, which has read the XML: writes nothing. */
 bool qm__sources_would_start(qm_engine *e, GError **error);
+/* Are the disks of a stopped VM what its guest last saw?  REFUSED: no. */
+bool qm__sources_are_sound(qm_engine *e, GError **error);
+
 /* The note goes on counting when the record's generation rises. */
 bool qm__sources_keep(qm_engine *e, GError **error);
 /* The disks are taken, and the guest does not run yet. */

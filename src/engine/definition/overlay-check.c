@@ -24,6 +24,7 @@
 #include "disk-sources.h"
 #include "virt/disk-host.h"
 #include "engine/engine-private.h"
+#include "engine/data/disk-state.h"
 
 #define SAMPLE_TIME (3 * QM_S) /* it delays recording the overlay */
 
@@ -47,20 +48,6 @@ add_file(GString *proof, const char *path, GError **outage)
     return true;
 }
 
-/* The path of the disk that the vault's XML names; NULL: it has none. */
-static char *
-defined_path(qm_engine *e, const char *target)
-{
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
-    g_autoptr(qm_disk) top = qm__disk_named(e->xml, target);
-
-    if (top == NULL || !qm__source_is_tracked(top) || top->name == NULL)
-        return NULL;
-    (void) qm__disk_resolve(top, &host, NULL); /* else it has no path */
-    return g_steal_pointer(&top->path);
-}
-
 /* The disk that the vault's XML names may lie below or, where it was copied
  * from, beside. */
 static bool
@@ -68,7 +55,8 @@ add_files(qm_engine *e, const qm_disk *source, bool gated, GString *proof,
           GError **outage)
 {
     g_auto(GStrv) below = qm__source_below(source);
-    g_autofree char *own = gated ? NULL : defined_path(e, source->target);
+    g_autofree char *own =
+        gated ? NULL : qm__engine_defined_path(e, source->target);
     bool ok = gated || own != NULL;
 
     if (own != NULL && !g_strv_contains((const char *const *) below, own))
@@ -216,7 +204,7 @@ qm__proof_changed_base(qm_engine *e, const qm_disk *source, char **ret_name,
     *ret_name = NULL;
     if (source->proof == NULL)
         return true;
-    own = source->snapshot ? defined_path(e, source->target) : NULL;
+    own = source->snapshot ? qm__engine_defined_path(e, source->target) : NULL;
     if (own != NULL && !check_file(source, own, ret_name, error))
         return false;
     for (char **path = below; *ret_name == NULL && *path != NULL; path++)

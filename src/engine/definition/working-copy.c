@@ -15,6 +15,7 @@ static const qm_key keys[] = {
     QM_KEY("stored", qm_copy_state, stored),
     QM_KEY("wanted", qm_copy_state, wanted),
     QM_KEY("seen", qm_copy_state, seen),
+    QM_KEY("claim", qm_copy_state, claim, .sparse = true),
     {0},
 };
 

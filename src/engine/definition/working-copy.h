@@ -16,10 +16,11 @@
 
 typedef struct {
     uint64_t generation; /* of the record; a copy of another one is stale */
-    char *stored; /* checksum of the vault's XML that the copy stands for */
-    char *wanted; /* checksum of the XML that was last defined */
-    char *seen;   /* the copy when it last agreed with the vault; NULL: it is
-                     being replaced */
+    char *stored;   /* checksum of the vault's XML that the copy stands for */
+    char *wanted;   /* checksum of the XML that was last defined */
+    char *seen;     /* the copy when it last agreed with the vault; NULL: it is
+                       being replaced */
+    uint64_t claim; /* of a VM that is off (data/idle-copy.h); else 0 */
 } qm_copy_state;
 
 /* False: this node has no working copy of the VM. */

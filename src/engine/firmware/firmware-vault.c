@@ -112,6 +112,18 @@ put(const qm_fw_fetch *f, const qm_fw_item *item, GBytes *packed, bool aside,
     return qm__state_write(item->path, data, uid, gid, aside, error);
 }
 
+bool
+qm__fw_write(const qm_fw_item *item, GBytes *data, GError **error)
+{
+    uid_t uid = 0; /* libvirt gives the variables to QEMU */
+    gid_t gid = 0;
+
+    if (item->part == QM_PART_TPM)
+        qm__state_swtpm_user(&uid, &gid);
+    return is_same(&(qm_fw_fetch){0}, item, data) ||
+           qm__state_write(item->path, data, uid, gid, true, error);
+}
+
 static char *
 describe(const qm_fw_item *item, qm_fw_source source, const qm_fw_facts *facts,
          bool changed, bool doubt)

@@ -56,6 +56,9 @@ bool qm__fw_fetch(const qm_fw_fetch *f, const qm_fw_item *item, bool *ret_doubt,
 /* Would it leave them as they are, since the guest wrote them last? */
 bool qm__fw_is_latest(const qm_fw_fetch *f, const qm_fw_item *item, bool *ret,
                       GError **error);
+/* Makes @data the contents of its file on this node. */
+bool qm__fw_write(const qm_fw_item *item, GBytes *data, GError **error);
+
 /* Writes what was read from @item's file into the vault, which is acquired.
  * NO_SPACE: it is too large. */
 bool qm__fw_store(qm_vault *vault, const qm_fw_item *item, GBytes *data,

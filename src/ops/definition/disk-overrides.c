@@ -5,6 +5,7 @@
 #include "base/units.h"
 #include "disk-overrides.h"
 #include "ops/vault/vault-access.h"
+#include "engine/data/image-stamps.h"
 
 /* --- showing ------------------------------------------------------------- */
 
@@ -85,19 +86,6 @@ may_settle(const qm_record *record, void *opaque, GError **error)
                              "disks: quickmig discard first");
 }
 
-/* The next start records the base images as they are then. */
-static void
-accept_bases(qm_source_note *note, uint64_t generation)
-{
-    note->ended = generation;
-    for (guint i = 0; i < note->disks->len; i++) {
-        qm_disk *s = note->disks->pdata[i];
-
-        g_clear_pointer(&s->proof, g_free);
-        g_clear_pointer(&s->sample, g_free);
-    }
-}
-
 static bool
 change(const qm_op_context *ctx, qm_vault *vault, qm_source_note *note,
        bool old, GError **error)
@@ -114,8 +102,10 @@ change(const qm_op_context *ctx, qm_vault *vault, qm_source_note *note,
         g_ptr_array_set_size(note->disks, 0);
         g_strfreev(note->checkpoints);
         note->checkpoints = g_new0(char *, 1);
-    } else
-        accept_bases(note, record.generation);
+    } else {
+        qm__stamps_accept(note, record.generation);
+        g_clear_pointer(&note->data.journal, g_strfreev);
+    }
     note->generation = record.generation;
     return qm__source_note_write(vault, note, error);
 }
@@ -135,7 +125,8 @@ qm__disk_overrides_resolve(const qm_op_context *ctx, qm_vault *vault, bool old,
         }
         note = qm__source_note_new(); /* replaces a damaged one */
     }
-    any = note->disks->len > 0 || why != NULL;
+    any = (!old && (note->data.bases != NULL || note->data.journal != NULL)) ||
+          note->disks->len > 0 || why != NULL;
     if (any && !change(ctx, vault, note, old, error))
         return false;
     *ret_changed = any;

@@ -20,6 +20,7 @@
 #include "xml-change.h"
 #include "vault/vault-address.h"
 #include "ops/vm/local-vm.h"
+#include "domain/edit/disk-edit.h"
 
 /* The editor runs on the caller's node, between two of these. */
 typedef struct {
@@ -95,6 +96,26 @@ forget_disks(const qm_op_context *ctx, qm_vault *vault, GError **error)
            qm__disk_notes_write(vault, none, error);
 }
 
+/* "vault show --xml" prints the disks in use, and that is no edit. */
+static void
+undo_overrides(qm_vault *vault, const char *stored, char **xml)
+{
+    g_autoptr(qm_source_note) note = NULL;
+
+    if (stored == NULL || !qm__source_note_read(vault, &note, NULL))
+        return;
+    for (guint i = 0; i < note->disks->len; i++) {
+        const qm_disk *s = note->disks->pdata[i];
+        g_autoptr(qm_disk) given = qm__disk_named(*xml, s->target);
+
+        if (given != NULL && g_strcmp0(given->source, s->source) == 0) {
+            g_autofree char *last = *xml;
+
+            *xml = qm__disk_with_storage(last, stored, s->target);
+        }
+    }
+}
+
 static bool
 replace_xml(const qm_op_context *ctx, const step *request, qm_vault *vault,
             bool needs_image, qm_node *self, outcome *ret, GError **error)
@@ -116,6 +137,7 @@ replace_xml(const qm_op_context *ctx, const step *request, qm_vault *vault,
         return true;
     }
     old = repair ? stored : request->old;
+    undo_overrides(vault, stored, &new);
     ret->rejected = !qm__domxml_parse(new, &dom, error) ||
                     !check_new_xml(request, vault, dom, needs_image, error) ||
                     !qm__definition_check(ctx, request->no_check, &new, error);

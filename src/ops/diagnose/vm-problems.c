@@ -10,11 +10,14 @@
 /* Rehearsals are repeated daily, and within minutes of a change. */
 #define OVERDUE (25 * 3600 * QM_S)
 
+#define DAY         (24 * 3600 * QM_S)
+#define BACKUP_DAYS 8 /* a weekly one is never late */
+
 const char *
 qm__problem_topic_name(qm_problem_topic topic)
 {
     static const char *const names[] = {"health", "network", "failover",
-                                        "definition"};
+                                        "definition", "backup"};
 
     return names[topic];
 }
@@ -140,7 +143,7 @@ add_definition(GArray *problems, const qm_vm_report *vm)
     if (vm->error != NULL || note == NULL)
         return;
     add_memory(problems, vm);
-    if (note->rejected != NULL && vm->record.state == QM_STATE_RUNNING)
+    if (note->rejected != NULL && vm->record.state != QM_STATE_SAVED)
         add(problems, QM_PROBLEM_DEFINITION, false, g_strdup(note->rejected),
             g_strdup(
                 "repeat the edit without that change, or delete the file"));
@@ -156,6 +159,38 @@ add_definition(GArray *problems, const qm_vm_report *vm)
                             "forgets the newest at its next move",
                             note->unstored),
             g_strdup_printf("delete old %s", note->unstored));
+}
+
+/* A VM that quickmig has never backed up may have other backups. */
+static void
+add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
+{
+    const qm_data_note *d =
+        vm->error == NULL && vm->sources != NULL ? &vm->sources->data : NULL;
+    const char *name = vm->info.name;
+
+    if (d == NULL || d->job != NULL)
+        return;
+    if (d->backup_error != NULL ||
+        (d->backup_us != 0 && now - d->backup_us > BACKUP_DAYS * DAY))
+        add(problems, QM_PROBLEM_BACKUP, false,
+            d->backup_error != NULL
+                ? g_strconcat("its last backup has failed: ", d->backup_error,
+                              NULL)
+                : g_strdup_printf("its last backup is %d days old",
+                                  (int) ((now - d->backup_us) / DAY)),
+            g_strdup_printf(
+                "quickmig backup %s %s   # or: quickmig backup --forget %s",
+                name, d->backup_dir != NULL ? d->backup_dir : "DIR", name));
+    if (d->deleting != NULL)
+        add(problems, QM_PROBLEM_BACKUP, false,
+            g_strdup_printf("snapshot %s is partly deleted", d->deleting),
+            g_strdup_printf("quickmig snapshot delete %s %s", name,
+                            d->deleting));
+    if (d->journal != NULL)
+        add(problems, QM_PROBLEM_BACKUP, true,
+            g_strdup("a restore or revert of its disks is incomplete"),
+            g_strdup_printf("quickmig start %s   # completes it first", name));
 }
 
 GArray *
@@ -184,6 +219,7 @@ qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status, int64_t now)
     if (f != NULL && !f->general && status->doing == NULL)
         add_failover(problems, vm, f, now);
     add_definition(problems, vm);
+    add_backup(problems, vm, now);
     return problems;
 }
 
@@ -194,5 +230,6 @@ qm__definition_problems(const qm_vm_report *vm)
 
     g_array_set_clear_func(problems, clear_problem);
     add_definition(problems, vm);
+    add_backup(problems, vm, g_get_real_time());
     return problems;
 }

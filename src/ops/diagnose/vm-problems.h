@@ -14,6 +14,7 @@ typedef enum {
     QM_PROBLEM_NETWORK,
     QM_PROBLEM_FAILOVER,
     QM_PROBLEM_DEFINITION,
+    QM_PROBLEM_BACKUP,
 } qm_problem_topic;
 
 typedef struct {
@@ -22,13 +23,13 @@ typedef struct {
     char *text, *fix;
 } qm_vm_problem;
 
-/* "health", "network", "failover" or "definition" */
+/* "health", "network", "failover", "definition" or "backup" */
 const char *qm__problem_topic_name(qm_problem_topic topic);
 /* GArray of qm_vm_problem.  Without what prevents the failover of all VMs.
  * @now: µs since 1970. */
 GArray *qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status,
                         int64_t now);
-/* Only those of the topic "definition". */
+/* Only those of the topics "definition" and "backup". */
 GArray *qm__definition_problems(const qm_vm_report *vm);
 
 #endif

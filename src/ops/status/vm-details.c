@@ -6,6 +6,7 @@
 #include "vm-details.h"
 #include "vm-report.h"
 #include "engine/outage/share-outage.h"
+#include "vault/vm-disks.h"
 
 static bool
 ask_libvirt(const qm_op_context *ctx, const qm_vm_ref *ref, qm_details *ret,
@@ -46,7 +47,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     if (!qm__vm_ref_find(ctx, request->vm, &ref, error) ||
         !qm__vm_ref_open(ctx, ref, 0, &vault, error) ||
         !qm_vault_read_record(vault, &record, error) ||
-        !qm_vault_read_xml(vault, &ret->xml, error))
+        !qm__vault_current_xml(vault, false, &ret->xml, error))
         return false;
     ret->info = *qm_vault_get_info(vault);
     ret->resource = g_strdup(ref->resource);

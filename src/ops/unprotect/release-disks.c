@@ -7,6 +7,7 @@
 #include "storage/scsi/attached.h"
 #include "storage/scsi/reservation.h"
 #include "ops/status/vm-report.h"
+#include "vault/vm-disks.h"
 
 static bool
 release_lun(const qm_op_context *ctx, const qm_vm_ref *target,
@@ -80,9 +81,8 @@ qm__release_vm(const qm_op_context *ctx, const qm_vm_ref *target,
         !qm__domxml_parse(xml, &dom, error) ||
         !qm__release_disks(ctx, target, dom, (uint16_t) self.id, error))
         return false;
-    if (ret_xml != NULL)
-        *ret_xml = g_steal_pointer(&xml);
-    return true;
+    return ret_xml == NULL ||
+           qm__vault_current_xml(vault, false, ret_xml, error);
 }
 
 static bool

@@ -17,6 +17,7 @@
 #include "vault/vault-storage.h"
 #include "ops/status/vm-report.h"
 #include "vault/vault-address.h"
+#include "ops/data/holder.h"
 
 /* A vault that is named by its address may have a resource, too. */
 static bool
@@ -114,6 +115,7 @@ remove_vault(const qm_op_context *ctx, const qm_vm_ref *ref,
     g_autofree char *xml = NULL;
     qm_node self;
 
+    qm__holder_release(ctx, ref);
     if (!qm__release_vm(ctx, ref, &ret->info, &xml, error) ||
         !qm__this_node(&self, error) ||
         !qm__vault_login(ctx, ref->vault, ref->hypervisor, (uint16_t) self.id,

@@ -29,6 +29,7 @@
 #include "ops/vm/local-vm.h"
 #include "ops/protect/snapshot-transfer.h"
 #include "engine/fencing/iscsi/reserved.h"
+#include "ops/data/holder.h"
 
 typedef qm_unprotect_result removal;
 
@@ -56,6 +57,11 @@ check_disks(const removal *r, qm_vault *vault, GError **error)
 
     if (!qm__source_note_read(vault, &note, error))
         return false;
+    if (note->data.journal != NULL)
+        return qm__refuse(error,
+                          "a restore or revert of %s is incomplete: quickmig "
+                          "start completes it",
+                          r->info.name);
     if (note->disks->len == 0)
         return true;
     text = qm__disk_override_text(note, note->disks->pdata[0], r->info.name);
@@ -382,6 +388,7 @@ release_storage(const removal *r, GError **error)
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
+    qm__holder_release(r->ctx, r->target);
     if (!qm__lock_vm(r->ctx, r->info.uuid, &lock, error) ||
         !qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
                          error) ||

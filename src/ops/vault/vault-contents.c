@@ -10,6 +10,7 @@
 #include "vault-contents.h"
 #include "vault/long-cause.h"
 #include "vault/source-note.h"
+#include "vault/vm-disks.h"
 
 typedef struct {
     const char *resource, *vault, *hypervisor;
@@ -106,7 +107,7 @@ read_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     c->info = *qm_vault_get_info(vault);
     c->url = g_strdup(qm_vault_get_url(vault));
     return (!(r->parts & QM_CONTENTS_XML) ||
-            qm_vault_read_xml(vault, &c->xml, error)) &&
+            qm__vault_current_xml(vault, true, &c->xml, error)) &&
            (!(r->parts & QM_CONTENTS_RECORD) || read_record(vault, c, error)) &&
            (!(r->parts & QM_CONTENTS_HOLDER) ||
             qm_vault_read_holder(vault, &c->holder, error)) &&

@@ -6,6 +6,7 @@
 #include "virt/vm-console.h"
 #include "local-vm.h"
 #include "ops/status/vm-report.h"
+#include "ops/data/holder.h"
 
 #define READ_MS  100
 #define RETRY_MS 500
@@ -117,8 +118,8 @@ qm__op_uri(const qm_op_context *ctx, const char *vm, const char *transport,
     if (!qm__vm_ref_find(ctx, vm, &ref, error) || !qm__this_node(&self, error))
         return false;
     node = qm__active_node(ctx, ref->resource);
-    if (node == NULL)
-        return qm__refuse(error, "%s does not run, or is being moved", vm);
+    if (node == NULL && !qm__op_hold(ctx, vm, &node, error))
+        return false;
     local = ref->hypervisor != NULL ? ref->hypervisor : "qemu:///system";
     path = strstr(local, ":///");
     if (path == NULL ||

@@ -7,6 +7,7 @@
 #include "local-vm.h"
 #include "ops/definition/xml-change.h"
 #include "engine/definition/disk-sources.h"
+#include "ops/data/holder.h"
 
 #define ACTION_MS 60000
 
@@ -101,6 +102,8 @@ qm__local_vm_sync(const qm_op_context *ctx, const qm_vm_ref *target)
         if (!qm__this_node(&j.self, &why) || !sync_running(&j, &why))
             qm__op_warn(ctx, "cannot compare %s with libvirt's definition: %s",
                         note.name, why->message);
+    } else {
+        qm__holder_sync(&quiet, target);
     }
     qm__local_clear(&note);
     qm__local_vm_clear(&j);

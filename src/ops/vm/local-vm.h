@@ -29,9 +29,9 @@ bool qm__local_vm_open(qm_local_vm *j, const char *vm, GError **error);
 bool qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error);
 void qm__local_vm_clear(qm_local_vm *j);
 
-/* If the VM runs on this node: brings its vault and libvirt's working copy in
- * step now, instead of at the next monitor.  A failure is only a warning.  The
- * caller holds neither the VM's lock nor its vault. */
+/* If the VM runs on this node, or is off: brings its vault and libvirt's
+ * working copy in step now, instead of at the next monitor.  A failure is only
+ * a warning.  The caller holds neither the VM's lock nor its vault. */
 void qm__local_vm_sync(const qm_op_context *ctx, const qm_vm_ref *target);
 
 #endif

@@ -13,6 +13,8 @@
 #include "move-disk.h"
 #include "ops/registry.h"
 #include "disk/disk.h"
+#include "engine/data/data-job.h"
+#include "ops/data/move-file.h"
 
 #define POLL_EVERY   (200 * QM_MS)
 #define REPORT_EVERY (2 * QM_S)
@@ -25,12 +27,6 @@ check_destination(const qm_disk_request *request, const qm_local_vm *j,
     g_autofree char *xml = qm__storage_apply(to, j->xml, request->disk);
     const char *source = to->source;
 
-    if (j->record.state != QM_STATE_RUNNING)
-        return qm__refuse(
-            error,
-            "%s is off: start it, or copy the disk and change its "
-            "source with quickmig edit",
-            j->info.name);
     if (user != NULL)
         return qm__refuse(error, "disk %s is on this storage already", user);
     if (to->device)
@@ -99,6 +95,11 @@ move(const qm_disk_request *request, qm_local_vm *j, const qm_disk *to,
 
     qm__local_vm_sync(j->ctx, j->target); /* settles an interrupted move */
     qm__op_begin_changes(j->ctx);
+    if (qm__data_job_is_locked(j->info.uuid))
+        return qm__refuse(error,
+                          "another operation on the disks of %s is in "
+                          "progress: see quickmig jobs",
+                          j->info.name);
     if (!qm__disk_move_lock(j->info.uuid, &lock, error) ||
         !qm__local_vm_engine(j, "move-disk", error) ||
         !qm__disk_move_begin(j->engine, request->disk, to, request->force,
@@ -150,8 +151,16 @@ run_move(const qm_op_context *ctx, const void *in, void *out, GError **error)
                     "%s has no hard disk %s", j.info.name, request->disk);
         ok = false;
     }
-    ok = ok && check_destination(request, &j, to, error) &&
-         move(request, &j, to, error);
+    ok = ok && check_destination(request, &j, to, error);
+    if (ok && j.record.state == QM_STATE_OFF) {
+        g_clear_pointer(&entry, qm__op_unregister);
+        g_clear_pointer(&j.vault, qm_vault_close);
+        g_clear_pointer(&ret->from, g_free);
+        ok = qm__move_file(ctx, request->vm, request->disk, to, &ret->from,
+                           error);
+    } else {
+        ok = ok && move(request, &j, to, error);
+    }
     ret->info = j.info;
     qm__local_vm_clear(&j);
     return ok;

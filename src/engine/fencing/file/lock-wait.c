@@ -14,6 +14,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/engine-private.h"
 #include "base/share.h"
+#include "engine/data/disk-state.h"
 
 /* Bytes on which QEMU has a lock when it writes, and when it lets nobody else
  * do so.  Disks that are read only, or shared on purpose, have one of them. */
@@ -34,23 +35,43 @@ has_lock(qm_share *s, int fd, off_t at)
 
 /* QEMU reports any error but a server that hangs. */
 static bool
-is_locked(const char *path, int64_t deadline, bool *ret_locked, GError **error)
+is_locked(const char *path, bool readers, int64_t deadline, bool *ret_locked,
+          GError **error)
 {
     g_autoptr(qm_share) s = qm__share_new_for_disk(path, deadline);
     int fd = qm__share_openat(s, AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
 
-    *ret_locked = fd >= 0 && has_lock(s, fd, WRITES) && has_lock(s, fd, ALONE);
+    *ret_locked = fd >= 0 && (readers || has_lock(s, fd, WRITES)) &&
+                  has_lock(s, fd, ALONE);
     return (fd >= 0 && qm__share_close(s, fd) == 0) || errno != ETIMEDOUT ||
            qm__share_failed(s, "checking the locks of", path, error);
+}
+
+/* A backup of the stopped VM ends when it sees this start in the record. */
+static bool
+may_have_reader(qm_engine *e, const char *path)
+{
+    g_autoptr(GPtrArray) layers = NULL;
+
+    if (e->sources->data.job == NULL ||
+        !qm__engine_layers(e, NULL, &layers, NULL))
+        return false;
+    for (guint i = 0; i < layers->len; i++) {
+        const qm_disk *l = layers->pdata[i];
+
+        if (l->use == QM_USE_EXCLUSIVE && g_strcmp0(l->path, path) == 0)
+            return true;
+    }
+    return false;
 }
 
 static bool
 await_file(qm_engine *e, const char *path, GError **error)
 {
     int64_t began = qm__now();
-    bool locked, waited = false;
+    bool readers = may_have_reader(e, path), locked, waited = false;
 
-    while (is_locked(path, e->t.work, &locked, error)) {
+    while (is_locked(path, readers, e->t.work, &locked, error)) {
         if (!locked) {
             if (waited)
                 qm__engine_report(e, "disks", "%s is free after %" PRIi64 " s",

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "share-files.h"
+#include <errno.h>
+#include <fcntl.h>
+#include <quickmig/error.h>
+#include <stdlib.h>
+#include <string.h>
+#include "fs-cache.h"
+#include "share.h"
+#include "timeouts.h"
+
+#define WAIT (30 * QM_S)
+
+static qm_share *
+share_of(const char *path)
+{
+    qm_share *s = qm__share_new(path, qm__deadline_in(WAIT));
+
+    qm__fs_revalidate(s, path);
+    return s;
+}
+
+bool
+qm__file_stat(const char *path, struct stat *ret, GError **error)
+{
+    g_autoptr(qm_share) s = share_of(path);
+
+    if (qm__share_fstatat(s, AT_FDCWD, path, ret, 0) == 0)
+        return true;
+    *ret = (struct stat){0};
+    return errno == ENOENT || qm__share_failed(s, "cannot check", path, error);
+}
+
+bool
+qm__file_may_exist(const char *path)
+{
+    struct stat st;
+
+    return !qm__file_stat(path, &st, NULL) || st.st_mode != 0;
+}
+
+/* Closes @fd, which may be -1, and reports errno unless @ok. */
+static bool
+finish(qm_share *s, int fd, bool ok, const char *what, const char *path,
+       GError **error)
+{
+    if (!ok)
+        (void) qm__share_failed(s, what, path, error);
+    if (fd >= 0)
+        (void) qm__share_close(s, fd); /* writers have synced */
+    return ok;
+}
+
+bool
+qm__file_read(const char *path, size_t most, GBytes **ret, GError **error)
+{
+    g_autoptr(qm_share) s = share_of(path);
+    g_autoptr(GString) data = g_string_new(NULL);
+    int fd = qm__share_openat(s, AT_FDCWD, path,
+                              O_RDONLY | O_CLOEXEC | O_NONBLOCK, 0);
+    char buf[32768];
+    ssize_t n = -1;
+
+    while (fd >= 0 && data->len <= most &&
+           (n = qm__share_pread(s, fd, buf, sizeof buf, (off_t) data->len)) > 0)
+        g_string_append_len(data, buf, n);
+    if (!finish(s, fd, n >= 0, "cannot read", path, error))
+        return false;
+    if (data->len > most) {
+        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
+                    "%s is larger than %zu bytes", path, most);
+        return false;
+    }
+    *ret = g_string_free_to_bytes(g_steal_pointer(&data));
+    return true;
+}
+
+bool
+qm__file_write(const char *path, const void *data, size_t length,
+               GError **error)
+{
+    g_autofree char *draft = g_strconcat(path, ".new", NULL);
+    g_autoptr(qm_share) s = share_of(draft);
+    int fd = qm__share_openat(
+        s, AT_FDCWD, draft,
+        O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    size_t done = 0;
+    ssize_t n;
+
+    while (fd >= 0 && done < length &&
+           (n = qm__share_pwrite(s, fd, (const char *) data + done,
+                                 length - done, (off_t) done)) > 0)
+        done += (size_t) n;
+    return finish(s, fd,
+                  fd >= 0 && done == length && qm__share_fsync(s, fd) == 0,
+                  "cannot write", path, error) &&
+           qm__file_rename(draft, path, error);
+}
+
+bool
+qm__file_rename(const char *from, const char *to, GError **error)
+{
+    g_autofree char *dir = g_path_get_dirname(to);
+    g_autoptr(qm_share) s = share_of(from);
+    int fd = qm__share_openat(s, AT_FDCWD, dir,
+                              O_RDONLY | O_DIRECTORY | O_CLOEXEC, 0);
+
+    return finish(s, fd,
+                  fd >= 0 && qm__share_renameat(s, AT_FDCWD, from, to) == 0 &&
+                      (qm__share_fsync(s, fd) == 0 || errno == EINVAL),
+                  "cannot rename", from, error);
+}
+
+bool
+qm__file_remove(const char *path, GError **error)
+{
+    g_autoptr(qm_share) s = share_of(path);
+    g_auto(GStrv) names = NULL;
+
+    if (qm__share_unlinkat(s, AT_FDCWD, path, 0) == 0 || errno == ENOENT)
+        return true;
+    if (errno != EISDIR || (names = qm__share_list(s, AT_FDCWD, path)) == NULL)
+        return qm__share_failed(s, "cannot delete", path, error);
+    for (char **name = names; *name != NULL; name++) {
+        g_autofree char *child = g_build_filename(path, *name, NULL);
+
+        if (!qm__file_remove(child, error))
+            return false;
+    }
+    return qm__share_unlinkat(s, AT_FDCWD, path, AT_REMOVEDIR) == 0 ||
+           qm__share_failed(s, "cannot delete", path, error);
+}
+
+bool
+qm__dir_make(const char *path, GError **error)
+{
+    g_autoptr(qm_share) s = share_of(path);
+
+    return qm__share_mkdir(s, path, 0700) == 0 || errno == EEXIST ||
+           qm__share_failed(s, "cannot create", path, error);
+}
+
+static int
+by_name(const void *a, const void *b)
+{
+    return strverscmp(*(char *const *) a, *(char *const *) b);
+}
+
+bool
+qm__dir_list(const char *path, GStrv *ret, GError **error)
+{
+    g_autoptr(qm_share) s = share_of(path);
+    GStrv names = qm__share_list(s, AT_FDCWD, path);
+
+    if (names == NULL) {
+        (void) qm__share_failed(s, "cannot list", path, error);
+        return false;
+    }
+    qsort(names, g_strv_length(names), sizeof *names, by_name);
+    *ret = names;
+    return true;
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig restore and clone.
+ */
+#include "config.h"
+#include "cli.h"
+#include "cmd-vm.h"
+#include "ops/data/backup-point.h"
+#include "ops/data/clone.h"
+#include "ops/data/holder.h"
+#include "ops/data/restore.h"
+#include "ops/remote/fields.h"
+#include "ops/remote/remote.h"
+
+/* Another node has another working directory. */
+static char *
+absolute(const char *path)
+{
+    return path != NULL ? g_canonicalize_filename(path, NULL) : NULL;
+}
+
+static void
+print_paths(const char *title, GStrv paths, GString *out)
+{
+    if (paths != NULL)
+        g_string_append_printf(out, "%s\n", title);
+    for (; paths != NULL && *paths != NULL; paths++)
+        g_string_append_printf(out, "  %s\n", *paths);
+}
+
+static JsonBuilder *
+begin_json(const qm_vault_info *info, GStrv disks)
+{
+    JsonBuilder *b = json_builder_new();
+
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", info->name);
+    cli_json_uuid(b, "uuid", info->uuid);
+    cli_json_list(b, "disks", disks);
+    return b;
+}
+
+static bool
+list(const cli_options *o, const char *dir, GString *out, GError **error)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_autoptr(GPtrArray) points = NULL;
+
+    if (!qm__points_find(dir, o->args[0], &points, error))
+        return false;
+    cli_table_row(t, "POINT", "TAKEN", "LEVEL", NULL);
+    json_builder_begin_object(b);
+    json_builder_set_member_name(b, "backups");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < points->len; i++) {
+        const qm_backup_point *p = points->pdata[i];
+        const char *level = p->number > 0 ? "incremental" : "full";
+        g_autofree char *time = qm__local_time(p->time_us);
+
+        cli_table_row(t, p->id, time, level, NULL);
+        json_builder_begin_object(b);
+        cli_json_string(b, "point", p->id);
+        cli_json_time(b, "time", p->time_us);
+        cli_json_string(b, "level", level);
+        json_builder_end_object(b);
+    }
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    if (o->json)
+        cli_json_print(b, out);
+    else if (points->len > 0)
+        cli_table_print(t, out);
+    else
+        g_string_append_printf(out, "%s has no backup of %s\n", dir,
+                               o->args[0]);
+    return true;
+}
+
+static void
+print_restore(const cli_options *o, const qm_restore_result *r, GString *out)
+{
+    g_autoptr(JsonBuilder) b = begin_json(&r->info, r->disks);
+    g_autofree char *time = qm__local_time(r->time_us);
+    g_autofree char *kept = g_strdup_printf(
+        "Kept until quickmig restore %s --delete-old:", r->info.name);
+
+    if (o->json) {
+        cli_json_string(b, "point", r->point);
+        cli_json_time(b, "time", r->time_us);
+        cli_json_bool(b, "started", r->started);
+        cli_json_list(b, "kept", r->kept);
+        cli_json_list(b, "deleted", r->deleted);
+        json_builder_end_object(b);
+        cli_json_print(b, out);
+        return;
+    }
+    if (r->point != NULL)
+        g_string_append_printf(
+            out, "%s is restored from the backup of %s, and %s\n", r->info.name,
+            time, r->started ? "was booted" : "is off");
+    else if (r->deleted == NULL)
+        g_string_append_printf(out, "%s has no replaced files to delete\n",
+                               r->info.name);
+    print_paths("Disks:", r->disks, out);
+    print_paths(kept, r->kept, out);
+    print_paths("Deleted:", r->deleted, out);
+}
+
+static const char *
+find_misuse(const cli_options *o)
+{
+    if (o->args[1] == NULL &&
+        (!o->delete_old || o->list || o->as != NULL || o->point != NULL))
+        return "DIR is missing";
+    if (o->as == NULL && (o->to != NULL || o->pool != NULL || o->vault != NULL))
+        return "--to, --pool and --vault need --as";
+    return o->as != NULL && o->delete_old ? "--as replaces no files" : NULL;
+}
+
+bool
+cli_restore(const cli_options *o, GString *out, GError **error)
+{
+    g_autofree char *dir = absolute(o->args[1]), *to = absolute(o->to);
+    const qm_restore_request request = {.vm = o->args[0],
+                                        .dir = dir,
+                                        .point = o->point,
+                                        .as = {o->as, to, o->pool, o->vault},
+                                        .force = o->force,
+                                        .delete_old = o->delete_old};
+    qm_restore_result r;
+    bool ok;
+
+    if (find_misuse(o) != NULL) {
+        g_set_error(error, QM_USAGE_ERROR, 0,
+                    "restore: %s; see quickmig restore --help", find_misuse(o));
+        return false;
+    }
+    if (o->list)
+        return list(o, dir, out, error);
+    ok = o->as != NULL ? qm__remote_run_on(&o->op, &qm__remote_restore, NULL,
+                                           &request, &r, error)
+                       : qm__data_run(&o->op, &qm__remote_restore, request.vm,
+                                      &request, &r, error);
+    if (ok)
+        print_restore(o, &r, out);
+    qm__fields_clear(qm__remote_restore.result, &r);
+    return ok;
+}
+
+bool
+cli_clone(const cli_options *o, GString *out, GError **error)
+{
+    g_autofree char *to = absolute(o->to);
+    const qm_clone_request request = {
+        .vm = o->args[0], .as = {o->args[1], to, o->pool, o->vault}};
+    qm_clone_result r;
+    bool ok = qm__data_run(&o->op, &qm__remote_clone, request.vm, &request, &r,
+                           error);
+
+    if (ok && o->json) {
+        g_autoptr(JsonBuilder) b = begin_json(&r.info, r.disks);
+
+        cli_json_bool(b, "quiesced", r.quiesced);
+        json_builder_end_object(b);
+        cli_json_print(b, out);
+    } else if (ok) {
+        g_string_append_printf(
+            out,
+            "%s is protected, and off. Its guest still has the host name, keys "
+            "and static addresses of %s.\n",
+            r.info.name, request.vm);
+        print_paths("Disks:", r.disks, out);
+    }
+    qm__fields_clear(qm__remote_clone.result, &r);
+    return ok;
+}

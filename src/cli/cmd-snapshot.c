@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * quickmig snapshot create, list, revert and delete.
+ */
+#include "config.h"
+#include "cli.h"
+#include "cmd-vm.h"
+#include "base/timeouts.h"
+#include "domain/snapshots.h"
+#include "ops/data/holder.h"
+#include "ops/data/snapshot.h"
+#include "ops/remote/fields.h"
+#include "virt/vm-snapshots.h"
+
+static const char *
+kind_of(const qm_vm_snapshot *s)
+{
+    return s->overlays->len > 0 ? "external" : "internal";
+}
+
+static void
+add_json(JsonBuilder *b, const qm_vm_snapshot *s, const char *deleting)
+{
+    json_builder_begin_object(b);
+    cli_json_string(b, "name", s->name);
+    cli_json_time(b, "time", s->time_s * QM_S);
+    cli_json_string(b, "kind", kind_of(s));
+    cli_json_bool(b, "memory", s->memory);
+    cli_json_bool(b, "current", s->current);
+    cli_json_bool(b, "deleting", g_strcmp0(s->name, deleting) == 0);
+    cli_json_string(b, "parent", s->parent);
+    cli_json_string(b, "description", s->description);
+    json_builder_end_object(b);
+}
+
+static void
+print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
+           GString *out)
+{
+    g_autoptr(JsonBuilder) b = json_builder_new();
+
+    json_builder_begin_object(b);
+    cli_json_string(b, "vm", r->info.name);
+    cli_json_uuid(b, "uuid", r->info.uuid);
+    cli_json_string(b, "snapshot", r->name);
+    cli_json_bool(b, "quiesced", r->quiesced);
+    cli_json_string(b, "guest",
+                    r->resumed  ? "resumed"
+                    : r->booted ? "booted"
+                                : NULL);
+    json_builder_set_member_name(b, "snapshots");
+    json_builder_begin_array(b);
+    for (guint i = 0; i < snapshots->len; i++)
+        add_json(b, snapshots->pdata[i], r->deleting);
+    json_builder_end_array(b);
+    json_builder_end_object(b);
+    cli_json_print(b, out);
+}
+
+static void
+print_list(const qm_snapshot_result *r, const GPtrArray *snapshots,
+           GString *out)
+{
+    g_autoptr(cli_table) t = cli_table_new(NULL);
+
+    cli_table_row(t, "NAME", "TAKEN", "KIND", "MEMORY", "PARENT", "DESCRIPTION",
+                  NULL);
+    for (guint i = 0; i < snapshots->len; i++) {
+        const qm_vm_snapshot *s = snapshots->pdata[i];
+        g_autofree char *time = qm__local_time(s->time_s * QM_S);
+        g_autofree char *name = g_strconcat(s->name,
+                                            g_strcmp0(s->name, r->deleting) == 0
+                                                ? " (partly deleted)"
+                                            : s->current ? " (current)"
+                                                         : "",
+                                            NULL);
+
+        cli_table_row(t, name, time, kind_of(s), s->memory ? "yes" : "no",
+                      s->parent != NULL ? s->parent : "-",
+                      s->description != NULL ? s->description : "-", NULL);
+    }
+    if (snapshots->len > 0)
+        cli_table_print(t, out);
+    else
+        g_string_append_printf(out, "%s has no snapshots\n", r->info.name);
+}
+
+static void
+print(const cli_options *o, qm_snapshot_action action,
+      const qm_snapshot_result *r, GString *out)
+{
+    g_auto(GStrv) list = qm__snapshots_unpack(r->snapshots);
+    g_autoptr(GPtrArray) snapshots = qm__snapshots_parse(list);
+    const qm_vm_snapshot *s = qm__snapshots_find(snapshots, r->name);
+
+    if (o->json)
+        print_json(r, snapshots, out);
+    else if (action == QM_SNAPSHOT_LIST)
+        print_list(r, snapshots, out);
+    else if (action == QM_SNAPSHOT_CREATE && s != NULL)
+        g_string_append_printf(out, "%s: snapshot %s created (%s, %s%s)\n",
+                               r->info.name, r->name, kind_of(s),
+                               s->memory ? "with memory" : "disks only",
+                               r->quiesced ? ", quiesced" : "");
+    else if (action == QM_SNAPSHOT_REVERT)
+        g_string_append_printf(out, "%s: reverted to snapshot %s; %s\n",
+                               r->info.name, r->name,
+                               r->resumed  ? "the guest has resumed"
+                               : r->booted ? "the guest was booted"
+                                           : "it is off");
+    else
+        g_string_append_printf(out, "%s: snapshot %s deleted\n", r->info.name,
+                               r->name);
+}
+
+static bool
+run(const cli_options *o, qm_snapshot_action action, GString *out,
+    GError **error)
+{
+    const qm_snapshot_request request = {.vm = o->args[0],
+                                         .action = action,
+                                         .name = o->args[1],
+                                         .description = o->description,
+                                         .no_memory = o->no_memory,
+                                         .force = o->force};
+    qm_snapshot_result r;
+    bool ok = qm__data_run(&o->op, &qm__remote_snapshot, request.vm, &request,
+                           &r, error);
+
+    if (ok)
+        print(o, action, &r, out);
+    qm__fields_clear(qm__remote_snapshot.result, &r);
+    return ok;
+}
+
+bool
+cli_snapshot_create(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, QM_SNAPSHOT_CREATE, out, error);
+}
+
+bool
+cli_snapshot_list(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, QM_SNAPSHOT_LIST, out, error);
+}
+
+bool
+cli_snapshot_revert(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, QM_SNAPSHOT_REVERT, out, error);
+}
+
+bool
+cli_snapshot_delete(const cli_options *o, GString *out, GError **error)
+{
+    return run(o, QM_SNAPSHOT_DELETE, out, error);
+}

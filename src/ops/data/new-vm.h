@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A protected VM that is made from another one's definition and data.
+ */
+#ifndef QM_NEW_VM_H
+#define QM_NEW_VM_H
+
+#include "backup-point.h"
+
+typedef struct {
+    const char *name;
+    const char *dir;          /* for its disks; NULL: beside the original's */
+    const char *pool, *vault; /* as for protect */
+} qm_new_vm_request;
+
+#define QM_FIELDS_NEW_VM(type)                                                 \
+    QM_FIELD(TEXT, type, as.name), QM_FIELD(TEXT, type, as.dir),               \
+        QM_FIELD(TEXT, type, as.pool), QM_FIELD(TEXT, type, as.vault)
+
+typedef struct {
+    const qm_new_vm_request *request;
+    const qm_config *config; /* the original's parameters; may be NULL */
+    bool keep_identity;
+    /* Set by qm__new_vm_plan(): */
+    char *xml;
+    GPtrArray *disks;     /* qm_disk: the original's */
+    GStrv paths, partial; /* for each; the caller writes the second */
+} qm_new_vm;
+
+/* Checks all that can be known before the data is copied. */
+bool qm__new_vm_plan(qm_session *s, qm_new_vm *vm, const char *definition,
+                     GPtrArray *disks, uint64_t bytes, GError **error);
+bool qm__new_vm_create(qm_session *s, qm_new_vm *vm,
+                       const qm_firmware_state *firmware,
+                       qm_vault_info *ret_info, GError **error);
+/* Deletes the partial files. */
+void qm__new_vm_clear(qm_new_vm *vm);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_new_vm, qm__new_vm_clear)
+
+#endif

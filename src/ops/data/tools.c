@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "tools.h"
+#include <string.h>
+#include "base/share-files.h"
+#include "base/spawn.h"
+
+#define REPORT_EVERY (3 * QM_S)
+
+typedef struct {
+    qm_session *session;
+    const char *doing;
+    int64_t due;
+} progress;
+
+void
+qm__report_percent(const qm_session *s, const char *doing, uint64_t percent,
+                   int64_t *due)
+{
+    if (*due != 0 && !qm__passed(*due))
+        return;
+    if (*due != 0 && percent == 0)
+        qm__op_progress(s->ctx, "%s: in progress", doing);
+    else if (*due != 0)
+        qm__op_progress(s->ctx, "%s: %u %%", doing,
+                        (unsigned) MIN(percent, 100));
+    *due = qm__deadline_in(REPORT_EVERY);
+}
+
+/* qemu-img prints "(12.34/100%)", and virtnbdbackup " 12%|". */
+static bool
+on_poll(void *opaque, const char *output, GError **error)
+{
+    const char *at = strrchr(output, '%');
+    progress *p = opaque;
+
+    while (at != NULL && at > output && strchr("0123456789./", at[-1]) != NULL)
+        at--;
+    if (at != NULL)
+        qm__report_percent(p->session, p->doing, g_ascii_strtoull(at, NULL, 10),
+                           &p->due);
+    return qm__session_poll(p->session, error);
+}
+
+/* The first error of a log, or else the last line. */
+static char *
+find_reason(const char *output)
+{
+    g_auto(GStrv) lines = g_strsplit_set(output, "\r\n", 0);
+    const char *reason = "no reason given";
+
+    for (char **line = lines; *line != NULL; line++) {
+        const char *text = strstr(*line, "]: ");
+
+        if (text != NULL && (strstr(*line, "ERROR") != NULL ||
+                             strstr(*line, "CRITICAL") != NULL))
+            return g_strstrip(g_strdup(text + 2));
+        if (*g_strstrip(*line) != '\0')
+            reason = *line;
+    }
+    return g_strdup(reason);
+}
+
+bool
+qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
+             char **ret_output, GError **error)
+{
+    g_autofree char *output = NULL, *reason = NULL;
+    progress p = {.session = s, .doing = doing};
+    int code;
+
+    if (!qm__spawn_polled(argv, on_poll, &p, &code, &output, error))
+        return false;
+    if (code != 0) {
+        reason = find_reason(output);
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s has failed: %s", doing,
+                    reason);
+    } else if (ret_output != NULL) {
+        *ret_output = g_steal_pointer(&output);
+    }
+    return code == 0;
+}
+
+bool
+qm__tool_offers(qm_session *s, const char *program, const char *word, bool *ret,
+                GError **error)
+{
+    g_autofree char *help = NULL;
+
+    if (!qm__run_tool(s, program, QM_ARGV(program, "--help"), &help, error))
+        return false;
+    *ret = strstr(help, word) != NULL;
+    return true;
+}
+
+bool
+qm__need_tool(const char *program, const char *package, GError **error)
+{
+    g_autofree char *path = g_find_program_in_path(program);
+
+    if (path == NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
+                    "%s is missing on %s: install %s on every node", program,
+                    g_get_host_name(), package);
+    return path != NULL;
+}
+
+/* Without a lock on @from: it must not keep the VM from starting. */
+bool
+qm__image_copy(qm_session *s, const qm_disk *from, const char *to,
+               const char *format, GError **error)
+{
+    g_autofree char *doing = g_strconcat("copying disk ", from->target, NULL);
+
+    qm__session_fills(s, to);
+    return qm__run_tool(s, doing,
+                        QM_ARGV("qemu-img", "convert", "-p", "-U", "-f",
+                                from->format, "-O", format, from->path, to),
+                        NULL, error);
+}
+
+bool
+qm__image_finish(qm_session *s, const char *path, const char *model,
+                 GError **error)
+{
+    static const char doing[] = "completing a new image";
+    struct stat want = {0}, is;
+
+    if ((model != NULL && !qm__file_stat(model, &want, error)) ||
+        !qm__file_stat(path, &is, error))
+        return false;
+    if (!S_ISREG(want.st_mode))
+        want = is;
+    return (is.st_mode == want.st_mode ||
+            qm__run_tool(s, doing, QM_ARGV("chmod", "--reference", model, path),
+                         NULL, error)) &&
+           ((is.st_uid == want.st_uid && is.st_gid == want.st_gid) ||
+            qm__run_tool(s, doing, QM_ARGV("chown", "--reference", model, path),
+                         NULL, error)) &&
+           qm__run_tool(s, doing, QM_ARGV("sync", path), NULL, error);
+}
+
+char *
+qm__unused_path(const char *dir, const char *stem, const char *extension)
+{
+    char *path = g_strdup_printf("%s/%s.%s", dir, stem, extension);
+    struct stat st;
+
+    for (unsigned n = 2; qm__file_stat(path, &st, NULL) && st.st_mode != 0;
+         n++) {
+        g_free(path);
+        path = g_strdup_printf("%s/%s-%u.%s", dir, stem, n, extension);
+    }
+    return path;
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#include "config.h"
+#include "vm-data.h"
+#include "vm-internal.h"
+
+static const char *const doing[] = {
+    [QM_VM_SNAPSHOT_INTERNAL] = "taking a snapshot",
+    [QM_VM_SNAPSHOT_EXTERNAL] = "taking a snapshot",
+    [QM_VM_SNAPSHOT_REVERT] = "reverting to a snapshot",
+    [QM_VM_SNAPSHOT_DELETE] = "deleting a snapshot",
+    [QM_VM_CHECKPOINT_DELETE] = "deleting a checkpoint",
+    [QM_VM_FREEZE] = "freezing its file systems",
+    [QM_VM_THAW] = "thawing its file systems",
+    [QM_VM_COMMIT] = "merging an overlay",
+    [QM_VM_BACKUP] = "copying its disks",
+};
+
+static bool
+commit(virDomainPtr domain, const char *argument)
+{
+    g_auto(GStrv) words = g_strsplit(argument, " ", 2);
+
+    return virDomainBlockCommit(
+               domain, words[0], NULL, words[1], 0,
+               VIR_DOMAIN_BLOCK_COMMIT_SHALLOW |
+                   (words[1] == NULL ? VIR_DOMAIN_BLOCK_COMMIT_ACTIVE : 0)) ==
+           0;
+}
+
+/* The caller frees @snapshot and @checkpoint: that resets libvirt's error. */
+static bool
+make(virDomainPtr domain, qm_vm_change change, const char *argument,
+     virDomainSnapshotPtr *snapshot, virDomainCheckpointPtr *checkpoint)
+{
+    switch (change) {
+    case QM_VM_SNAPSHOT_INTERNAL:
+    case QM_VM_SNAPSHOT_EXTERNAL:
+        *snapshot = virDomainSnapshotCreateXML(
+            domain, argument,
+            VIR_DOMAIN_SNAPSHOT_CREATE_ATOMIC |
+                (change == QM_VM_SNAPSHOT_EXTERNAL
+                     ? VIR_DOMAIN_SNAPSHOT_CREATE_DISK_ONLY
+                     : 0));
+        return *snapshot != NULL;
+    case QM_VM_SNAPSHOT_REVERT:
+        *snapshot = virDomainSnapshotLookupByName(domain, argument, 0);
+        return *snapshot != NULL &&
+               virDomainRevertToSnapshot(
+                   *snapshot, VIR_DOMAIN_SNAPSHOT_REVERT_RUNNING |
+                                  VIR_DOMAIN_SNAPSHOT_REVERT_FORCE) == 0;
+    case QM_VM_SNAPSHOT_DELETE:
+        *snapshot = virDomainSnapshotLookupByName(domain, argument, 0);
+        return *snapshot != NULL && virDomainSnapshotDelete(*snapshot, 0) == 0;
+    case QM_VM_CHECKPOINT_DELETE:
+        *checkpoint = virDomainCheckpointLookupByName(domain, argument, 0);
+        return *checkpoint != NULL &&
+               virDomainCheckpointDelete(*checkpoint, 0) == 0;
+    case QM_VM_FREEZE:
+        return virDomainFSFreeze(domain, NULL, 0, 0) >= 0;
+    case QM_VM_THAW:
+        return virDomainFSThaw(domain, NULL, 0, 0) >= 0;
+    case QM_VM_COMMIT:
+        return commit(domain, argument);
+    case QM_VM_BACKUP:
+        return virDomainBackupBegin(domain, argument, NULL, 0) == 0;
+    }
+    g_assert_not_reached();
+}
+
+/* As a letter for the change, followed by its argument. */
+static bool
+run_change(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    qm_vm_change change = (qm_vm_change) (args->in[0] - 'a');
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, doing[change], error);
+    virDomainCheckpointPtr checkpoint = NULL;
+    virDomainSnapshotPtr snapshot = NULL;
+    bool ok = domain != NULL &&
+              (make(domain, change, args->in + 1, &snapshot, &checkpoint) ||
+               qm__vm_failed(vm, doing[change], error));
+
+    if (snapshot != NULL)
+        (void) virDomainSnapshotFree(snapshot);
+    if (checkpoint != NULL)
+        (void) virDomainCheckpointFree(checkpoint);
+    return ok;
+}
+
+bool
+qm__vm_change(qm_vm *vm, qm_vm_change change, const char *argument,
+              int64_t deadline, GError **error)
+{
+    static const qm__vm_op op = {"working on its disks", run_change, true};
+    g_autofree char *text =
+        g_strdup_printf("%c%s", 'a' + (int) change, argument);
+
+    return qm__vm_query(vm, &op, text, deadline, NULL, NULL, error);
+}
+
+static bool
+run_percent(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+{
+    const char *what = doing[QM_VM_BACKUP], *why = "it was cancelled";
+    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
+    int type = VIR_DOMAIN_JOB_NONE, n = 0, operation = 0;
+    unsigned long long done = 0, total = 0;
+    virTypedParameterPtr params = NULL;
+    bool ok;
+
+    if (domain == NULL)
+        return false;
+    if (virDomainGetJobStats(domain, &type, &params, &n, 0) < 0 ||
+        (type == VIR_DOMAIN_JOB_NONE &&
+         virDomainGetJobStats(domain, &type, &params, &n,
+                              VIR_DOMAIN_JOB_STATS_COMPLETED |
+                                  VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0))
+        return qm__vm_failed(vm, what, error);
+    (void) virTypedParamsGetInt(params, n, VIR_DOMAIN_JOB_OPERATION,
+                                &operation);
+    (void) virTypedParamsGetULLong(params, n, VIR_DOMAIN_JOB_DISK_PROCESSED,
+                                   &done);
+    (void) virTypedParamsGetULLong(params, n, VIR_DOMAIN_JOB_DISK_TOTAL,
+                                   &total);
+    (void) virTypedParamsGetString(params, n, VIR_DOMAIN_JOB_ERRMSG, &why);
+    args->number = type == VIR_DOMAIN_JOB_COMPLETED
+                       ? 100
+                       : MIN(done * 100 / MAX(total, 1), 99);
+    ok = operation == VIR_DOMAIN_JOB_OPERATION_BACKUP &&
+         type != VIR_DOMAIN_JOB_FAILED && type != VIR_DOMAIN_JOB_CANCELLED;
+    if (!ok)
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s has failed: %s", what,
+                    why);
+    virTypedParamsFree(params, n);
+    return ok;
+}
+
+bool
+qm__vm_backup_percent(qm_vm *vm, int64_t deadline, uint64_t *ret,
+                      GError **error)
+{
+    static const qm__vm_op op = {"querying a copy", run_percent, false};
+
+    return qm__vm_query(vm, &op, NULL, deadline, NULL, ret, error);
+}
