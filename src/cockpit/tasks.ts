@@ -73,7 +73,7 @@ function follow<T>(id: number, key: string, title: string, running: Running<T>, 
 export function begin<T>(key: string, title: string, command: string[], told: (result: T) => string): number {
     const id = follow(++lastId, key, title, run<T>(...command), told);
 
-    update(id, { force: () => begin(key, title, command.toSpliced(1, 0, "--force"), told) });
+    update(id, { force: () => begin(key, title, command.toSpliced(Math.max(command.indexOf("--"), 1), 0, "--force"), told) });
     return id;
 }
 

@@ -152,6 +152,27 @@ const steps = {
         say(refusal);
     },
 
+    /** Takes a snapshot, reverts to it, deletes it; backs up, restores and clones. */
+    async data(page, vm, directory) {
+        const submit = async (dialog, action, result) => {
+            await button(dialog, action).click({ timeout: LONG });
+            await page.locator(".pf-v6-c-alert-group").getByText(result).waitFor({ timeout: LONG });
+            say(result);
+        };
+        const dialog = await act(page, vm, "Snapshots");
+        await dialog.getByLabel("Name of a new").fill("first");
+        await submit(dialog, "Take a snapshot", "The snapshot is taken");
+        for (const [action, result] of [["Revert", "Reverted to first"], ["Delete", "first is deleted"]]) {
+            await button(await act(page, vm, "Snapshots"), action).click({ timeout: LONG });
+            await submit(dialog, action, result);
+        }
+        await (await act(page, vm, "Back up")).getByLabel("Backup directory").fill(directory);
+        await submit(dialog, "Back up", "is backed up");
+        await (await act(page, vm, "Restore")).getByLabel("Backup directory").fill(directory);
+        await submit(dialog, "Restore", "is restored");
+        await submit(await act(page, vm, "Clone"), "Clone", "is protected, and off");
+    },
+
     /** Sorts by name, descending, and acts on all VMs. */
     async all(page, what) {
         await button(page, "Name").click();

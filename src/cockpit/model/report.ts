@@ -68,7 +68,7 @@ export interface Failover {
 }
 
 export interface VmProblem {
-    topic: "health" | "network" | "failover" | "definition";
+    topic: "health" | "network" | "failover" | "definition" | "backup";
     severity: "warning" | "error";
     text: string;
     fix: string | null;
@@ -111,6 +111,7 @@ export interface Vm {
     devices_changed?: string[];
     /** edits that wait for a reboot */
     pending?: string[];
+    backup?: { time_us: number; directory: string | null; error: string | null } | null;
     /** false: somebody has stopped it */
     wanted?: boolean | null;
     /** what Pacemaker does with it now */
@@ -374,4 +375,16 @@ export interface VmDetails extends Policy {
     memory_used?: number;
     disks: { disk: string; kind: string; source: string | null; drive: boolean; size: number }[];
     addresses: string[];
+}
+
+export interface Snapshot {
+    name: string;
+    time_us: number;
+    memory: boolean;
+    deleting: boolean;
+}
+
+export interface BackupPoint {
+    point: string;
+    time_us: number;
 }

@@ -148,7 +148,7 @@ export function healthOf(vm: Vm, nodes: ClusterNode[]): Judgement | null {
     if (vm.stalled)
         return { level: "danger", text: vm.stalled };
     const only = problems.length === 1 ? problems[0]?.topic : undefined;
-    if (only !== undefined && only !== "definition")
+    if (only !== undefined && only !== "definition" && only !== "backup")
         return { level, text: only === "network" ? _("No carrier") : UNHEALTHY[vm.health ?? ""]?.() ?? _("Unknown") };
     if (problems.length > 0)
         return { level, text: count("$0 problem", "$0 problems", problems.filter(p => p.level === level).length) };

@@ -62,6 +62,7 @@ export function Details({ vm, cluster }: { vm: Vm; cluster: Cluster }) {
     const facts: Fact[] = [
         ...details.value ? factsOf(details.value) : [],
         [_("Failover"), vm.failover && <FailoverNodes failover={vm.failover} />],
+        [_("Last backup"), vm.backup?.time_us ? moment(vm.backup.time_us) : null],
         [_("Resource"), vm.resource],
         [_("Vault"), vm.vault],
         [_("Last change"), vm.since_us ? `${moment(vm.since_us)}: ${vm.cause ?? ""}` : null],
@@ -84,7 +85,7 @@ export function Details({ vm, cluster }: { vm: Vm; cluster: Cluster }) {
                         <DescriptionListDescription>{fact}</DescriptionListDescription>
                     </DescriptionListGroup>)}
             </DescriptionList>
-            {nodeOf(vm) !== null && <MachinesLink vm={vm} />}
+            {(nodeOf(vm) !== null || vm.state === "OFF") && <MachinesLink vm={vm} />}
         </ExpandableRowContent>
     );
 }

@@ -31,7 +31,7 @@ interface FieldsProps {
     children: ReactNode;
 }
 
-function Fields({ action, submit, close, children }: FieldsProps) {
+export function Fields({ action, submit, close, children }: FieldsProps) {
     return (
         <>
             <ModalBody><Form onSubmit={event => { event.preventDefault(); }}>{children}</Form></ModalBody>

@@ -29,11 +29,13 @@ import { PowerDialog } from "./power.tsx";
 import type { Power } from "./power.tsx";
 import { ProtectDialog, Unprotected } from "./protect.tsx";
 import { Usage } from "./usage.tsx";
+import { DataDialog, dataTitles } from "./vm-data.tsx";
+import type { DataTask } from "./vm-data.tsx";
 import { Details } from "./vm-details.tsx";
 import { SettingsDialog } from "./vm-settings.tsx";
 
 type Dialog = { kind: "move" | "placement" | "disk"; vm: Vm } | { kind: "power"; vms: Vm[]; power: Power } |
-    { kind: "protect" | "create" } | null;
+    { kind: "data"; vm: Vm; task: DataTask; title: string } | { kind: "protect" | "create" } | null;
 
 interface Shown {
     cluster: Cluster;
@@ -76,8 +78,11 @@ function actionsOf(props: RowProps): IAction[] {
     return [
         ...powersOf([vm], props, show),
         { isSeparator: true },
+        ...dataTitles().map(([task, title]) =>
+            ({ title, isDisabled: vm.resource === null, onClick: () => { show({ kind: "data", vm, task, title }); } })),
+        { isSeparator: true },
         { title: _("Placement"), isDisabled: vm.resource === null, onClick: () => { show({ kind: "placement", vm }); } },
-        { title: _("Move a disk"), isDisabled: !abilitiesOf(vm, cluster.nodes, jobOf(jobs, vm)).move,
+        { title: _("Move a disk"), isDisabled: vm.state !== "OFF" && !abilitiesOf(vm, cluster.nodes, jobOf(jobs, vm)).move,
             onClick: () => { show({ kind: "disk", vm }); } },
         { title: _("History"), onClick: () => { open(["jobs"], { vm: nameOf(vm) }); } },
     ];
@@ -240,6 +245,8 @@ export function VmsPage({ cluster, jobs }: Shown) {
             {dialog?.kind === "power" && <PowerDialog vms={dialog.vms} power={dialog.power} close={close} />}
             {(dialog?.kind === "placement" || dialog?.kind === "disk") &&
                 <SettingsDialog kind={dialog.kind} vm={dialog.vm} cluster={cluster} close={close} />}
+            {dialog?.kind === "data" &&
+                <DataDialog vm={dialog.vm} task={dialog.task} title={dialog.title} close={close} />}
             {dialog?.kind === "protect" && <ProtectDialog close={close} />}
         </>
     );
