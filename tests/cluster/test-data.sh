@@ -1,0 +1,18 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 1800
+#
+# A short form of tests/data/run (doc/internals/data-test.md).
+set -euo pipefail
+# shellcheck source=tests/lab/checks.sh
+. "$(dirname "$0")/../lab/checks.sh"
+rounds=(--steps 3 6 --do "qcow2 backup:full snapshot:memory migrate zero backup:incremental
+    virsh-revert poweroff half-revert snapshot:disks clone poweroff overwrite-base restore:1")
+if wants_all "firmware state" "failover" "more seeds"; then
+    rounds=(--steps 25 1 2 3 4 5 "${rounds[@]:3}"
+        --do "uefi snapshot snapshot delete:0 revert replace-base delete restore-firmware"
+        --do "chain backup:full poweroff virt-xml start backup:incremental failover
+            backup:full move-disk:vdb restore:1 virsh-overlay poweroff old-clone")
+fi
+exec "$(dirname "$0")/../data/run" "${rounds[@]}"
