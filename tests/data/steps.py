@@ -302,7 +302,7 @@ def interrupt(vm, length, *args):
     snapshots, at a random time.  Afterwards the guest runs."""
     node, began = vm.node(), time.monotonic()
     vm.listed()
-    delay = vm.dice.uniform(1, length) * (time.monotonic() - began)
+    delay = vm.dice.uniform(0.7, length) * (time.monotonic() - began)
     vm.lab.attempt(node, "timeout", "--foreground", "-s", "KILL",
                    f"{delay:.2f}", "quickmig", *args)
     vm.lab.wait_idle()
@@ -329,7 +329,7 @@ def kill_snapshot(vm):
 @step(1, LIVE, lambda vm: vm.snapshots)
 def kill_delete(vm):
     name = some_snapshot(vm)
-    interrupt(vm, 5, "snapshot", "delete", vm.name, name)
+    interrupt(vm, 3, "snapshot", "delete", vm.name, name)
     if vm.listed().get(name, {}).get("deleting"):
         vm.quickmig("snapshot", "delete", vm.name, name)
     if name not in vm.listed():
@@ -339,20 +339,20 @@ def kill_delete(vm):
 @step(1, LIVE, lambda vm: vm.snapshots)
 def kill_revert(vm):
     name = some_snapshot(vm)
-    interrupt(vm, 8, "snapshot", "revert", vm.name, name, "--force")
+    interrupt(vm, 5, "snapshot", "revert", vm.name, name, "--force")
     old_or_new(vm, vm.snapshots[name])
 
 
 @step(1, LIVE)
 def kill_backup(vm):
-    interrupt(vm, 8, "backup", vm.name, f"{vm.dir}/backup0")
+    interrupt(vm, 4, "backup", vm.name, f"{vm.dir}/backup0")
     backup(vm)
 
 
 @step(1, LIVE, lambda vm: vm.backups)
 def kill_restore(vm):
     moment = some_backup(vm)
-    interrupt(vm, 20, "restore", vm.name, *moment.point, "--yes", "--force")
+    interrupt(vm, 14, "restore", vm.name, *moment.point, "--yes", "--force")
     old_or_new(vm, moment)
 
 

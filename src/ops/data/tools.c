@@ -43,23 +43,31 @@ on_poll(void *opaque, const char *output, GError **error)
     return qm__session_poll(p->session, error);
 }
 
-/* The first error of a log, or else the last line. */
+/* The first errors of a log, or else the last line. */
 static char *
 find_reason(const char *output)
 {
-    g_auto(GStrv) lines = g_strsplit_set(output, "\r\n", 0);
-    const char *reason = "no reason given";
+    g_autoptr(GRegex) colors = g_regex_new("\\e\\[[0-9;]*m", 0, 0, NULL);
+    g_autofree char *plain =
+        g_regex_replace_literal(colors, output, -1, 0, "", 0, NULL);
+    g_auto(GStrv) lines =
+        g_strsplit_set(plain != NULL ? plain : output, "\r\n", 0);
+    GString *errors = g_string_new(NULL);
+    const char *last = "no reason given";
 
-    for (char **line = lines; *line != NULL; line++) {
-        const char *text = strstr(*line, "]: ");
+    for (char **line = lines; *line != NULL && errors->len < 300; line++) {
+        char *text = strstr(*line, "]: ");
 
-        if (text != NULL && (strstr(*line, "ERROR") != NULL ||
-                             strstr(*line, "CRITICAL") != NULL))
-            return g_strstrip(g_strdup(text + 2));
-        if (*g_strstrip(*line) != '\0')
-            reason = *line;
+        if (*g_strchomp(*line) != '\0')
+            last = *line;
+        if (text != NULL && strstr(text, "CMD: ") == NULL &&
+            (strstr(*line, "ERROR") != NULL ||
+             strstr(*line, "CRITICAL") != NULL))
+            g_string_append_printf(errors, "%s%s", errors->len > 0 ? "; " : "",
+                                   g_strchug(text + 2));
     }
-    return g_strdup(reason);
+    return g_string_free(
+        errors->len > 0 ? errors : g_string_append(errors, last), FALSE);
 }
 
 bool
