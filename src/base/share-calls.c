@@ -195,7 +195,7 @@ int
 qm__share_fstatat(qm_share *s, int dir, const char *name, struct stat *ret,
                   int flags)
 {
-    named n;
+    named n = {0};
 
     if (on_name(s, STAT, dir, name, "", flags, &n) < 0)
         return -1;
@@ -206,7 +206,7 @@ qm__share_fstatat(qm_share *s, int dir, const char *name, struct stat *ret,
 int
 qm__share_statfs(qm_share *s, const char *path, struct statfs *ret)
 {
-    named n;
+    named n = {0};
 
     if (on_name(s, STATFS, AT_FDCWD, path, "", 0, &n) < 0)
         return -1;
@@ -217,7 +217,7 @@ qm__share_statfs(qm_share *s, const char *path, struct statfs *ret)
 int
 qm__share_renameat(qm_share *s, int dir, const char *from, const char *to)
 {
-    named n;
+    named n = {0};
 
     return on_name(s, RENAME, dir, from, to, 0, &n);
 }
@@ -225,7 +225,7 @@ qm__share_renameat(qm_share *s, int dir, const char *from, const char *to)
 int
 qm__share_unlinkat(qm_share *s, int dir, const char *name, int flags)
 {
-    named n;
+    named n = {0};
 
     return on_name(s, UNLINK, dir, name, "", flags, &n);
 }
@@ -233,7 +233,7 @@ qm__share_unlinkat(qm_share *s, int dir, const char *name, int flags)
 int
 qm__share_mkdir(qm_share *s, const char *path, mode_t mode)
 {
-    named n;
+    named n = {0};
 
     return on_name(s, MKDIR, AT_FDCWD, path, "", mode, &n);
 }
@@ -250,7 +250,7 @@ static ssize_t
 get_attribute(qm_share *s, int what, const char *path, const char *name,
               void *value, size_t size)
 {
-    named n;
+    named n = {0};
     int length;
 
     g_assert(size > 0 && size <= VALUE_MAX);
@@ -264,7 +264,7 @@ static int
 set_attribute(qm_share *s, int what, const char *path, const char *name,
               const void *value, size_t size)
 {
-    named n;
+    named n = {0};
 
     g_assert(size <= VALUE_MAX);
     memcpy(n.value, value, size);
@@ -329,7 +329,7 @@ int
 qm__path_access(const char *path, int mode)
 {
     g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
-    named n;
+    named n = {0};
 
     return on_name(s, ACCESS, AT_FDCWD, path, "", mode, &n);
 }
@@ -372,7 +372,7 @@ qm__path_resolve(const char *path)
     g_autoptr(qm_share) s = qm__share_new(path, QM_SHARE_BRIEFLY);
     int fd = qm__share_openat(s, AT_FDCWD, path, O_PATH, 0), length;
     char link[32];
-    named n;
+    named n = {0};
 
     if (fd < 0)
         return NULL;

@@ -73,3 +73,9 @@ g_atomic_rc_box_release_full(gpointer box, GDestroyNotify clear)
     __tsan_acquire(box);
     real(box, clear);
 }
+
+void
+g_atomic_rc_box_release(gpointer box)
+{
+    g_atomic_rc_box_release_full(box, NULL);
+}

@@ -111,7 +111,7 @@ static bool
 some_fail(void)
 {
     static const char *const resources[] = {"good", "bad", "good", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     return goes(resources, NULL, &batch) && batch.failed == 1 &&
            qm__batch_moved(&batch) == 2;
@@ -123,7 +123,7 @@ static bool
 typed_once(void)
 {
     static const char *const resources[] = {"ctrl-c", "good", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     return !goes(resources, NULL, &batch) && batch.failed == 0 &&
            qm__batch_moved(&batch) == 1;
@@ -133,7 +133,7 @@ static bool
 told_alone(void)
 {
     static const char *const resources[] = {"told", "good", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     return !goes(resources, NULL, &batch) && qm__batch_moved(&batch) == 1;
 }
@@ -149,7 +149,7 @@ static bool
 while_planning(void)
 {
     static const char *const resources[] = {"good", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     return !goes(resources, choose_and_interrupt, &batch) &&
            batch.failed == 0 && qm__batch_moved(&batch) == 0;
@@ -159,7 +159,7 @@ static bool
 without_terminal(void)
 {
     static const char *const resources[] = {"nohup", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     (void) signal(SIGHUP, SIG_IGN);
     return goes(resources, NULL, &batch) && qm__batch_moved(&batch) == 1;
@@ -179,7 +179,7 @@ static bool
 typed_for_all(void)
 {
     static const char *const resources[] = {"group", "good", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     return !goes(resources, NULL, &batch) && batch.failed == 0 &&
            qm__batch_moved(&batch) == 1;
@@ -189,7 +189,7 @@ static bool
 one_crashes(void)
 {
     static const char *const resources[] = {"crash", "good", NULL};
-    qm_batch batch;
+    g_auto(qm_batch) batch = {0};
 
     return goes(resources, NULL, &batch) && batch.failed == 1 &&
            qm__batch_moved(&batch) == 1;
