@@ -30,8 +30,9 @@ qm__capacity_is_ours(const char *cpu, const char *memory, const char *ours,
                      const char *now)
 {
     const char *before = ours != NULL ? strchr(ours, ' ') : NULL;
-    g_autofree char *is = g_strdup_printf("cpu=%s memory=%s", cpu,
-                                          memory != NULL ? memory : "none");
+    g_autofree char *is =
+        g_strdup_printf("cpu=%s memory=%s", cpu != NULL ? cpu : "none",
+                        memory != NULL ? memory : "none");
     g_autofree char *begun =
         g_strdup_printf("%.*s%s", (int) strcspn(now, " "), now,
                         before != NULL ? before : " memory=none");
