@@ -405,7 +405,7 @@ check_base(qm_engine *e, const qm_disk *s, char **ret_why,
     if (!qm__proof_changed_base(e, s, &base, error) ||
         (!newest && !qm__proof_holds(e, s, &newest, error)))
         return false;
-    if (base != NULL && (newest || e->record.state != QM_STATE_RUNNING)) {
+    if (base != NULL && (newest || e->record.state == QM_STATE_SAVED)) {
         *ret_why = g_strdup_printf("disk %s: the base image %s has changed "
                                    "under the overlay %s",
                                    s->target, base, s->source);
