@@ -53,6 +53,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/socket-label.h \
 	src/base/spawn.c \
 	src/base/spawn.h \
+	src/base/strv.c \
+	src/base/strv.h \
 	src/base/timeouts.c \
 	src/base/timeouts.h \
 	src/base/topology.c \

@@ -20,7 +20,6 @@
 #include "snapshot-check.h"
 #include "virt/vm-checkpoints.h"
 #include "virt/vm-copy.h"
-#include "virt/vm-scratch.h"
 #include "virt/vm-snapshots.h"
 #include "domain/objects.h"
 #include "vault/switchover.h"
@@ -226,18 +225,6 @@ check_images(qm_engine *e, GError **error)
 /* --- from the vault to the copy --------------------------------------------
  */
 
-/* After a reboot, only the start of some domain shows that libvirt has it. */
-static bool
-has_hook(qm_engine *e)
-{
-    g_autoptr(GPtrArray) none = qm__disks_new();
-
-    if (!qm__hook_is_active())
-        (void) qm__probe_disks(e->params.hypervisor, e->xml, none, e->t.work,
-                               NULL);
-    return qm__hook_is_active();
-}
-
 static bool
 define(qm_engine *e, GError **error)
 {
@@ -253,7 +240,7 @@ define(qm_engine *e, GError **error)
         qm__idle_withdraw(e);
         qm__copy_state_clear(&state);
         state = (qm_copy_state){0};
-        if (!has_hook(e))
+        if (!qm__hook_activate(e->params.hypervisor, e->xml, e->t.work))
             return qm__refuse(error, "libvirt has not loaded quickmig's hook");
         if (!qm__firmware_fetch(e, true, error))
             return false;

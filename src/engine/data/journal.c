@@ -12,6 +12,7 @@
 #include "virt/vm-snapshots.h"
 #include "domain/edit/identity.h"
 #include "engine/definition/disk-sources.h"
+#include "base/strv.h"
 
 #define BETWEEN "\x1f" /* in no XML, so in no path or name */
 #define QEMU_IMG(e, error, ...)                                                \
@@ -167,12 +168,11 @@ void
 qm__journal_add(GStrv *journal, qm_step_kind kind, const char *a, const char *b,
                 const char *c)
 {
-    guint n = *journal != NULL ? g_strv_length(*journal) : 0;
+    g_autofree char *step =
+        g_strjoin(BETWEEN, steps[kind].name, a, b != NULL ? b : "",
+                  c != NULL ? c : "", NULL);
 
-    *journal = g_renew(char *, *journal, n + 2);
-    (*journal)[n] = g_strjoin(BETWEEN, steps[kind].name, a, b != NULL ? b : "",
-                              c != NULL ? c : "", NULL);
-    (*journal)[n + 1] = NULL;
+    qm__strv_append(journal, step);
 }
 
 static bool

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include "base/runtime.h"
 #include "permit.h"
+#include "virt/vm-scratch.h"
 
 #define PERMIT "permit"
 
@@ -31,4 +32,14 @@ qm__hook_is_active(void)
 
     return g_file_get_contents(path, &hook, NULL, NULL) &&
            access(g_strchomp(hook), X_OK) == 0;
+}
+
+bool
+qm__hook_activate(const char *uri, const char *xml, int64_t deadline)
+{
+    g_autoptr(GPtrArray) none = g_ptr_array_new();
+
+    if (!qm__hook_is_active()) /* only the attempt matters */
+        (void) qm__probe_disks(uri, xml, none, deadline, NULL);
+    return qm__hook_is_active();
 }

@@ -18,5 +18,8 @@ void qm__permit_revoke(const uint8_t *uuid);
 
 /* Has libvirt run the hook in this boot, and is it still installed? */
 bool qm__hook_is_active(void);
+/* The same, after starting a scratch domain like @xml if necessary: libvirt
+ * runs the hook only when some domain starts. */
+bool qm__hook_activate(const char *uri, const char *xml, int64_t deadline);
 
 #endif

@@ -23,12 +23,11 @@
 static bool
 read_firmware(qm_backup_contents *c, GError **error)
 {
-    g_autofree char *stem = qm__point_file(c->point, "quickmig.", ".");
     g_autofree char *nvram =
         qm__xml_query(c->xml, "/*/os/nvram[starts-with(., '/')]");
 
     for (int i = 0; i < QM_FW_ITEMS; i++) {
-        g_autofree char *path = g_strconcat(stem, qm__firmware_names[i], NULL);
+        g_autofree char *path = qm__point_firmware(c->point, i);
 
         if (i == 0 && nvram != NULL && !qm__file_may_exist(path)) {
             g_autofree char *name = g_path_get_basename(nvram);

@@ -54,6 +54,14 @@ qm__point_file(const qm_backup_point *p, const char *prefix, const char *suffix)
 }
 
 char *
+qm__point_firmware(const qm_backup_point *p, int item)
+{
+    g_autofree char *stem = qm__point_file(p, LABEL, ".");
+
+    return g_strconcat(stem, qm__firmware_names[item], NULL);
+}
+
+char *
 qm__point_data(const qm_backup_point *p, const qm_disk *disk, unsigned number)
 {
     if (number > 0)
@@ -169,8 +177,7 @@ qm__point_complete(const qm_backup_point *p, const char *xml, GError **error)
     if (!qm__firmware_state_read(xml, &state, error))
         return false;
     for (int i = 0; i < QM_FW_ITEMS; i++) {
-        g_autofree char *stem = qm__point_file(p, LABEL, ".");
-        g_autofree char *path = g_strconcat(stem, qm__firmware_names[i], NULL);
+        g_autofree char *path = qm__point_firmware(p, i);
         GBytes *data = state.items[i];
 
         if (data != NULL && !qm__file_write(path, g_bytes_get_data(data, NULL),

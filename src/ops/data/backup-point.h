@@ -40,6 +40,7 @@ char *
 qm__point_data(const qm_backup_point *p, const qm_disk *disk, unsigned number);
 char *qm__point_file(const qm_backup_point *p, const char *prefix,
                      const char *suffix);
+char *qm__point_firmware(const qm_backup_point *p, int item);
 
 /* Stores this node's firmware state of the domain @xml, and then the label. */
 bool

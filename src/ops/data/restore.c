@@ -12,6 +12,7 @@
 #include "domain/domxml.h"
 #include "tools.h"
 #include "vault/vm-disks.h"
+#include "base/strv.h"
 
 #define KEPT_MAX 4096 /* bytes of paths in the vault */
 #define ALTERNATIVE                                                            \
@@ -28,16 +29,6 @@ typedef struct {
     GStrv staged; /* files that are not the journal's yet */
     GStrv kept;
 } restore;
-
-static void
-append(GStrv *list, const char *text)
-{
-    guint n = *list != NULL ? g_strv_length(*list) : 0;
-
-    *list = g_renew(char *, *list, n + 2);
-    (*list)[n] = g_strdup(text);
-    (*list)[n + 1] = NULL;
-}
 
 static bool
 open_backup(restore *r, const char *vm, GError **error)
@@ -175,11 +166,8 @@ check(restore *r, GError **error)
                           "earlier restores have kept too many files: first "
                           "run quickmig restore %s --delete-old",
                           s->name);
-    if (s->running && note->added->len > 0)
-        return qm__refuse(error,
-                          "%s has a disk that its definition lacks: first run "
-                          "quickmig vault edit %s --from-running",
-                          s->name, s->name);
+    if (!qm__session_need_defined_disks(s, error))
+        return false;
     qm__session_leave(s);
     if (!qm__session_need_files(s, ALTERNATIVE, error) ||
         !open_backup(r, s->name, error) ||
@@ -213,7 +201,7 @@ keep_bases(restore *r, const char *target)
 
         if (qm__disks_find(snapshot->overlays, target) != NULL &&
             frozen->path != NULL)
-            append(&r->kept, frozen->path);
+            qm__strv_append(&r->kept, frozen->path);
     }
 }
 
@@ -226,10 +214,10 @@ stage_disk(restore *r, const qm_disk *disk, const qm_disk *saved,
     g_autofree char *staged = g_strconcat(disk->path, QM_PARTIAL, NULL);
     g_autofree char *kept = qm__unused_path(dir, name, "replaced");
 
-    append(&r->staged, staged);
-    append(&r->result->disks, disk->path);
+    qm__strv_append(&r->staged, staged);
+    qm__strv_append(&r->result->disks, disk->path);
     if (qm__file_may_exist(disk->path))
-        append(&r->kept, kept);
+        qm__strv_append(&r->kept, kept);
     keep_bases(r, disk->target);
     qm__journal_add(&r->journal, QM_STEP_REPLACE, staged, disk->path, kept);
     qm__journal_add(&r->journal, QM_STEP_SOURCE, disk->target, disk->path,
@@ -252,7 +240,7 @@ stage_firmware(restore *r, GError **error)
 
         if (data == NULL)
             continue;
-        append(&r->staged, path);
+        qm__strv_append(&r->staged, path);
         qm__journal_add(&r->journal, QM_STEP_FIRMWARE, qm__firmware_names[i],
                         path, NULL);
         qm__journal_add(&r->journal, QM_STEP_REMOVE, path, NULL, NULL);
@@ -314,7 +302,7 @@ swap(restore *r, GError **error)
                         s->name);
     g_ptr_array_set_size(s->snapshots, 0);
     for (char **path = r->kept; path != NULL && *path != NULL; path++)
-        append(&qm__session_note(s)->data.kept, *path);
+        qm__strv_append(&qm__session_note(s)->data.kept, *path);
     qm__journal_add(&r->journal, QM_STEP_GENID, genid, NULL, NULL);
     g_clear_pointer(&r->staged, g_strfreev);
     return qm__session_commit(s, g_steal_pointer(&r->journal), error);
@@ -340,7 +328,7 @@ delete_old(restore *r, GError **error)
         if (used || !qm__session_need_own(s, &file, NULL))
             qm__op_warn(s->ctx, "%s is in use, and stays", *path);
         else if (qm__file_remove(*path, error))
-            append(&r->result->deleted, *path);
+            qm__strv_append(&r->result->deleted, *path);
         else
             return false;
     }

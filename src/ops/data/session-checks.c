@@ -82,6 +82,16 @@ qm__session_need_sound_disks(qm_session *s, GError **error)
 }
 
 bool
+qm__session_need_defined_disks(qm_session *s, GError **error)
+{
+    return !s->running || qm__session_note(s)->added->len == 0 ||
+           qm__refuse(error,
+                      "%s has a disk that its definition lacks: first run "
+                      "quickmig vault edit %s --from-running",
+                      s->name, s->name);
+}
+
+bool
 qm__session_need_own(const qm_session *s, const qm_disk *layer, GError **error)
 {
     g_autofree char *xml =

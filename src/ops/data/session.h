@@ -76,6 +76,8 @@ bool qm__session_need_files(const qm_session *s, const char *alternative,
                             GError **error);
 /* REFUSED: libvirt has another job, or a base image has changed. */
 bool qm__session_need_sound_disks(qm_session *s, GError **error);
+/* REFUSED: the running guest has a disk that its definition lacks. */
+bool qm__session_need_defined_disks(qm_session *s, GError **error);
 /* REFUSED: another VM uses @layer, if only as its base. */
 bool
 qm__session_need_own(const qm_session *s, const qm_disk *layer, GError **error);

@@ -217,11 +217,8 @@ check_change(qm_session *s, const qm_snapshot_request *request, GError **error)
                           "%s has saved memory, which would be lost: run "
                           "quickmig start or quickmig shutdown first",
                           s->name);
-    if (s->running && note->added->len > 0)
-        return qm__refuse(error,
-                          "%s has a disk that its definition lacks: first run "
-                          "quickmig vault edit %s --from-running",
-                          s->name, s->name);
+    if (!qm__session_need_defined_disks(s, error))
+        return false;
     return qm__session_need_files(s, ALTERNATIVE, error) &&
            qm__session_need_sound_disks(s, error);
 }

@@ -14,24 +14,10 @@
 #include "handover-plan.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-load.h"
-#include "virt/vm-scratch.h"
 
 #define ASSUMED_RATE 100000000     /* bytes/s, as for the timeouts */
 #define RESTART_TIME (2 * QM_S)    /* of QEMU, with the gates */
 #define RESERVE_TIME (200 * QM_MS) /* for one attached LUN */
-
-/* A node makes working copies once libvirt has run the hook, which takes the
- * start of some domain. */
-static bool
-activate_hook(const qm_op_context *ctx, const char *xml)
-{
-    g_autoptr(GPtrArray) none = g_ptr_array_new();
-
-    if (!qm__hook_is_active()) /* only the attempt matters */
-        (void) qm__probe_disks(ctx->connect, xml, none, qm__op_deadline(ctx),
-                               NULL);
-    return qm__hook_is_active();
-}
 
 /* Without a working copy the domain is transient. */
 static bool
@@ -40,7 +26,9 @@ may_enter(const qm_op_context *ctx, const char *live, bool dry_run)
     g_autofree char *kept = NULL;
     bool keeps_tpm = qm__tpm_keep_text(live, &kept, NULL) && kept == NULL;
 
-    return (dry_run && keeps_tpm) || activate_hook(ctx, live) || keeps_tpm;
+    return (dry_run && keeps_tpm) ||
+           qm__hook_activate(ctx->connect, live, qm__op_deadline(ctx)) ||
+           keeps_tpm;
 }
 
 /* The definition may have lost a disk that QEMU still has. */
