@@ -310,16 +310,6 @@ text_members(JsonNode *array, const char *name)
     return (GStrv) g_ptr_array_free(texts, FALSE);
 }
 
-static uint64_t
-number_member(JsonNode *node, const char *name)
-{
-    JsonNode *value = member(node, name);
-
-    return value != NULL && JSON_NODE_HOLDS_VALUE(value)
-               ? (uint64_t) json_node_get_int(value)
-               : 0;
-}
-
 bool
 qm__image_inspect(const char *path, const char *format, int64_t deadline,
                   qm_image_facts *ret, GError **error)
@@ -338,7 +328,6 @@ qm__image_inspect(const char *path, const char *format, int64_t deadline,
         (void) qm__spawn_failed("qemu-img", "read an image", code, said, error);
         return false;
     }
-    ret->size = number_member(root, "virtual-size");
     ret->snapshots = text_members(member(root, "snapshots"), "name");
     ret->snapshot_ids = text_members(member(root, "snapshots"), "id");
     ret->bitmaps = text_members(

@@ -41,7 +41,6 @@ bool qm__vm_remove_bitmap(qm_vm *vm, const qm_bitmap *bitmap, int64_t deadline,
 
 /* What qemu-img finds in one image file, which may be in use. */
 typedef struct {
-    uint64_t size; /* bytes that the guest sees */
     GStrv snapshots, snapshot_ids, bitmaps;
 } qm_image_facts;
 

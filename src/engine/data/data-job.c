@@ -82,8 +82,10 @@ remove_marker(const qm_engine *e)
 }
 
 void
-qm__data_job_end(qm_engine *e, qm_data_note *data)
+qm__data_job_end(qm_engine *e)
 {
+    qm_data_note *data = &e->sources->data;
+
     g_clear_pointer(&data->job, g_free);
     data->job_in = data->job_pid = 0;
     data->rewriting = data->paused = false;
@@ -168,6 +170,6 @@ qm__data_job_recover(qm_engine *e, GError **error)
     }
     if (d->rewriting && e->record.state != QM_STATE_RUNNING)
         qm__stamps_accept(e->sources, e->record.generation);
-    qm__data_job_end(e, d);
+    qm__data_job_end(e);
     return qm__sources_write(e, e->sources, error);
 }

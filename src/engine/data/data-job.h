@@ -20,7 +20,7 @@ bool qm__data_job_is_orphaned(const uint8_t *uuid);
 /* These need the VM's lock.  The first two leave writing the note to the
  * caller. */
 void qm__data_job_begin(qm_engine *e, const char *name);
-void qm__data_job_end(qm_engine *e, qm_data_note *data);
+void qm__data_job_end(qm_engine *e);
 bool qm__data_job_is_alive(const qm_engine *e);
 /* A guest that is paused already stays so. */
 bool qm__data_job_pause(qm_engine *e, GError **error);

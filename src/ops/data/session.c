@@ -261,7 +261,7 @@ qm__session_begin(qm_session *s, GError **error)
 bool
 qm__session_end(qm_session *s, const char *history, GError **error)
 {
-    qm__data_job_end(s->local.engine, &qm__session_note(s)->data);
+    qm__data_job_end(s->local.engine);
     if (!qm__session_store(s, error))
         return false;
     s->begun = false;
