@@ -176,6 +176,17 @@ restore(qm_engine *e, GError **error)
 
 /* --- at every look ------------------------------------------------------- */
 
+/* Leaves @ret empty during a job, which may be changing them. */
+static bool
+read_idle_images(qm_engine *e, qm_images *ret, GError **error)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autofree char *job = NULL;
+
+    return qm__vm_busy(e->vm, deadline, &job, error) &&
+           (job != NULL || qm__vm_images(e->vm, deadline, ret, error));
+}
+
 /* Does it name bitmaps, and none of them exists? */
 static bool
 is_dangling(const char *checkpoint, const qm_images *images)
@@ -199,17 +210,14 @@ list_checkpoints(qm_engine *e, GStrv *ret, GError **error)
     g_autoptr(GStrvBuilder) sound = g_strv_builder_new();
     g_auto(qm_images) images = {0};
     g_auto(GStrv) all = NULL;
-    g_autofree char *job = NULL;
 
     if (!qm__vm_checkpoints(e->vm, deadline, &all, error) ||
-        (all[0] != NULL &&
-         (!qm__vm_busy(e->vm, deadline, &job, error) ||
-          (job == NULL && !qm__vm_images(e->vm, deadline, &images, error)))))
+        (all[0] != NULL && !read_idle_images(e, &images, error)))
         return false;
     for (char **c = all; *c != NULL; c++) {
         g_autofree char *name = name_of(*c);
 
-        if (job != NULL || !is_dangling(*c, &images))
+        if (images.bitmaps == NULL || !is_dangling(*c, &images))
             g_strv_builder_add(sound, *c);
         else if (qm__vm_forget_checkpoint(e->vm, name, deadline, error))
             qm__engine_report(e, "checkpoint", "%s has no bitmap: removed",
@@ -233,20 +241,22 @@ qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots)
     return length > CHECKPOINTS_ROOM ? "checkpoints" : NULL;
 }
 
-/* A merge leaves the metadata of external snapshots behind.  The vault gets the
- * corrected list before libvirt loses its own. */
+/* A merge leaves the metadata of external snapshots behind, and of internal
+ * ones in the overlay.  The vault gets the corrected list before libvirt loses
+ * its own. */
 static bool
 list_snapshots(qm_engine *e, char **ret, GError **error)
 {
+    g_auto(qm_images) images = {0};
     g_autoptr(GPtrArray) layers = NULL;
 
     if (!qm__vm_snapshots(e->vm, qm__engine_call(e, e->t.end), ret, error))
         return false;
     if (*ret == NULL || strlen(*ret) > SNAPSHOTS_ROOM)
         return true;
-    if (!read_layers(e, &layers, error))
+    if (!read_layers(e, &layers, error) || !read_idle_images(e, &images, error))
         return false;
-    if (!qm__snapshots_check(e, layers, NULL, ret))
+    if (!qm__snapshots_check(e, layers, images.snapshots, ret))
         return true;
     g_free(e->sources->snapshots);
     e->sources->snapshots = g_strdup(*ret);
