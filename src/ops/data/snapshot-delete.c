@@ -198,14 +198,20 @@ delete_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
         const qm_disk *overlay =
             qm__layer_with_path(layers, o->target, o->path);
         g_autofree char *doing = g_strconcat("merging disk ", o->target, NULL);
+        const qm_disk *base;
 
         if (overlay == NULL)
             continue;
-        if (qm__layer_at_depth(layers, o->target, overlay->depth + 1) == NULL)
+        base = qm__layer_at_depth(layers, o->target, overlay->depth + 1);
+        if (base == NULL)
             return qm__refuse(error,
                               "%s no longer has a base image: use virsh "
                               "snapshot-delete --metadata",
                               o->path);
+        /* libvirt cannot delete a checkpoint that has lost a bitmap. */
+        if (s->running && g_strcmp0(base->format, "qcow2") != 0 &&
+            !qm__session_drop_checkpoints(s, "", error))
+            return false;
         qm__session_note(s)->data.rewriting = true;
         if (!qm__session_store(s, error))
             return false;
