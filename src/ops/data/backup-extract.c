@@ -169,7 +169,7 @@ verify(qm_session *s, const char *links, const char *log, GError **error)
 {
     bool able;
 
-    return qm__tool_offers(s, "virtnbdrestore", "verify", &able, error) &&
+    return qm__program_offers(s, "virtnbdrestore", "verify", &able, error) &&
            (!able || qm__run_tool(s, "verifying the backup",
                                   QM_ARGV("virtnbdrestore", "-i", links, "-o",
                                           "verify", "--logfile", log),

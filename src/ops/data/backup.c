@@ -158,7 +158,7 @@ run_tool(backup *b, const qm_backup_point *p, GError **error)
     if (raw || !b->request->no_compress)
         argv[n++] = raw ? "--raw" : "--compress";
     if (p->number > 0 &&
-        !qm__tool_offers(s, "virtnbdbackup", WITH_ZEROS, &sparse, error))
+        !qm__program_offers(s, "virtnbdbackup", WITH_ZEROS, &sparse, error))
         return false;
     if (sparse)
         argv[n++] = WITH_ZEROS;

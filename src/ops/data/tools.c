@@ -91,8 +91,8 @@ qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
 }
 
 bool
-qm__tool_offers(qm_session *s, const char *program, const char *word, bool *ret,
-                GError **error)
+qm__program_offers(qm_session *s, const char *program, const char *word,
+                   bool *ret, GError **error)
 {
     g_autofree char *help = NULL;
 

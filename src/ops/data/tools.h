@@ -16,8 +16,8 @@
 bool qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
                   char **ret_output, GError **error);
 /* Does the --help of @program mention @word? */
-bool qm__tool_offers(qm_session *s, const char *program, const char *word,
-                     bool *ret, GError **error);
+bool qm__program_offers(qm_session *s, const char *program, const char *word,
+                        bool *ret, GError **error);
 /* NOT_FOUND, naming the package. */
 bool qm__need_tool(const char *program, const char *package, GError **error);
 
