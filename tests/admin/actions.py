@@ -547,7 +547,11 @@ def revert_image(s):
 
 
 def commit_image(s):
-    return _qemu_img(s, "commit")
+    """The base changes, which the administrator has to accept."""
+    if not _qemu_img(s, "commit"):
+        return False
+    s.run("quickmig", "vault", "edit", s.name, "--noted-disks")
+    return True
 
 
 def grow_image(s):

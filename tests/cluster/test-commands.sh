@@ -69,6 +69,7 @@ streams() {
     told status ".vms[0] | .state == \"RUNNING\" and .owner == \"$to\""
     told jobs ".jobs[0] | .to == \"$to\" and .phase == \"done\""
     told jobs '.jobs == []'
+    is_silent # or one line would report both VMs
     say "a resource comes and goes"
     configure "$(primitive other VirtualMachine vault=/nowhere -- \
         target-role=Stopped -- start=20s stop=20s monitor=20s)"

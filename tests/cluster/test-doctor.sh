@@ -73,7 +73,10 @@ plant() {
         '<op id="vm1-stop-0" timeout="5s"/>'
     on n1 crm_standby -N n3 -v on
     on n1 chmod 666 $NAME_FILE
-    on "$here" virsh -q define "$QM_LAB_DIR/vm2.xml" >/dev/null
+    # On the node that has its working copy, this would be an edit.
+    STRAY=n1
+    [[ $(on n1 quickmig uri vm2 --json | jq -r .node) != n1 ]] || STRAY=n2
+    on "$STRAY" virsh -q define "$QM_LAB_DIR/vm2.xml" >/dev/null
     on n1 crm_resource -r vm1 --utilization -p memory -v 160
     for n in $NODES; do
         on n1 crm_attribute --node "$n" --utilization --name memory --update 100
@@ -98,6 +101,10 @@ plant() {
 
 all_are_found() {
     local here=$1
+    doctor "$STRAY" 6
+    found definitions vm2 error
+    mend "$STRAY" definitions vm2
+    is_false on "$STRAY" virsh -q dominfo vm2 || die "vm2 is still defined on $STRAY"
     doctor "$here" 6
     found initiator-name n3 error
     found operations vm1 error
@@ -108,7 +115,6 @@ all_are_found() {
     found allow-migrate vm1 error
     found timeouts vm1 warning
     found nodes n3 warning
-    found definitions vm2 error
     found capacity "$here" warning
     found reservations vm2 error
     found vault-size vm2 error
@@ -126,7 +132,6 @@ mend_all() {
         # shellcheck disable=SC2086 # two words
         mend "$here" $check
     done
-    mend "$here" definitions vm2
     mend n1 permissions $NAME_FILE
     on n3 tee $NAME_FILE <"$QM_LAB_DIR/n3.name" >/dev/null
     for n in $NODES; do

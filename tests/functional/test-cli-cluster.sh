@@ -145,7 +145,8 @@ left() {
 }
 refuse 1 "timed out .* become idle" "$QUICKMIG" unprotect web --restart --timeout $IN_VAIN
 ! left || fail "a setting is left"
-refuse 1 "timed out .* become idle" "$QUICKMIG" unprotect web --timeout $IN_VAIN
+refuse 1 "timed out .* become idle" "$QUICKMIG" unprotect web --timeout $IN_VAIN \
+    --connect test:///default
 ! left || fail "a setting is left"
 
 step "a drain that does not end"

@@ -267,7 +267,7 @@ others_are_refused(void **state)
     } cases[] = {
         {"", QM_ERROR_FORMAT},
         {"garbage", QM_ERROR_CORRUPT},
-        {"[quickmig]\nversion=2\n", QM_ERROR_FORMAT},
+        {"[quickmig]\nversion=3\n", QM_ERROR_FORMAT},
         {"[quickmig]\nversion=1\n[disk vda]\nsource=/x\n", QM_ERROR_CORRUPT},
     };
     /* What a later version adds is left out. */
