@@ -161,29 +161,28 @@ qm__vm_know_snapshot(qm_vm *vm, const char *snapshot, int64_t deadline,
     return qm__vm_query(vm, &op, snapshot, deadline, NULL, NULL, error);
 }
 
+/* Leaves first: libvirtd 9.0 crashes when it deletes a branched tree itself. */
 static bool
 run_forget(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     static const char what[] = "removing its snapshots' metadata";
     g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
-    virDomainSnapshotPtr *roots = NULL;
+    g_autofree virDomainSnapshotPtr *list = NULL;
     bool ok;
     int n;
 
     if (domain == NULL)
         return false;
-    n = virDomainListAllSnapshots(domain, &roots,
-                                  VIR_DOMAIN_SNAPSHOT_LIST_ROOTS);
+    n = virDomainListAllSnapshots(domain, &list,
+                                  VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
     ok = n >= 0 || qm__vm_failed(vm, what, error);
-    for (int i = 0; i < n; i++) {
-        ok = ok && (virDomainSnapshotDelete(
-                        roots[i],
-                        VIR_DOMAIN_SNAPSHOT_DELETE_CHILDREN |
-                            VIR_DOMAIN_SNAPSHOT_DELETE_METADATA_ONLY) == 0 ||
-                    qm__vm_failed(vm, what, error));
-        (void) virDomainSnapshotFree(roots[i]);
+    while (n-- > 0) {
+        ok = ok &&
+             (virDomainSnapshotDelete(
+                  list[n], VIR_DOMAIN_SNAPSHOT_DELETE_METADATA_ONLY) == 0 ||
+              qm__vm_failed(vm, what, error));
+        (void) virDomainSnapshotFree(list[n]);
     }
-    free(roots);
     return ok;
 }
 

@@ -12,6 +12,8 @@ rounds=(--steps 3 6 --do "qcow2 backup:full snapshot:memory migrate zero backup:
 if wants_all "firmware state" "failover" "more seeds"; then
     rounds=(--steps 25 1 2 3 4 5 "${rounds[@]:3}"
         --do "qcow2 virsh-overlay virsh-snapshot virsh-commit migrate"
+        --do "qcow2 snapshot:memory snapshot:memory revert:0 snapshot:memory virsh-overlay
+            virsh-commit migrate"
         --do "raw move-disk:vda snapshot:disks backup:full delete snapshot:disks virtnbdbackup"
         --do "uefi snapshot snapshot delete:0 revert replace-base delete restore-firmware"
         --do "chain backup:full poweroff virt-xml start backup:incremental failover
