@@ -82,14 +82,6 @@ qemu\-guest\-agent:
 &lt;/channel&gt;
 .fi
 .PP
-A guest that is restarted for failed checks is not saved, whatever
-.B stop_action
-says: it would hang again after the restore.
-It is asked to shut down, powered off after
-.BR shutdown_timeout ,
-and booted.
-Failed checks do not count while the VM is paused, saved or migrating.
-.PP
 A second monitor operation, at level 10 and with an interval of its own, also checks the
 guest, and restarts it unless
 .B health_check
@@ -253,37 +245,10 @@ Log of actions and gates, also in syslog.
 .I /etc/iscsi/initiatorname.iscsi
 This node's initiator name; every node needs its own.
 .SH EXAMPLES
-Create the vault, then the resource with all its operations:
+This prints a complete resource, for crmsh and for pcs:
 .PP
 .nf
-# quickmig vault create iscsi://192.0.2.10/iqn.2026\-01.org.example:web\-vault/1 \e
-      \-\-xml web.xml
-.fi
-.PP
-With crmsh:
-.PP
-.nf
-# crm configure primitive web ocf:quickmig:VirtualMachine \e
-      params vault=iscsi://192.0.2.10/iqn.2026\-01.org.example:web\-vault/1 \e
-      op start timeout=180s interval=0 \e
-      op stop timeout=300s interval=0 \e
-      op monitor timeout=30s interval=10s \e
-      op migrate_to timeout=300s interval=0 \e
-      op migrate_from timeout=180s interval=0 \e
-      meta allow\-migrate=true
-# crm resource move web node2
-.fi
-.PP
-With pcs:
-.PP
-.nf
-# pcs resource create web ocf:quickmig:VirtualMachine \e
-      vault=iscsi://192.0.2.10/iqn.2026\-01.org.example:web\-vault/1 \e
-      op start timeout=180s stop timeout=300s \e
-      monitor interval=10s timeout=30s \e
-      migrate_to timeout=300s migrate_from timeout=180s \e
-      meta allow\-migrate=true
-# pcs resource move web node2
+# quickmig protect web \-\-dry\-run
 .fi
 .SH "SEE ALSO"
 .BR quickmig (8),
