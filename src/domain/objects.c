@@ -58,6 +58,12 @@ qm__checkpoint_bitmaps(const char *xml)
     return qm__xml_query_all(xml, "//disk/@bitmap");
 }
 
+GStrv
+qm__checkpoint_disks(const char *xml)
+{
+    return qm__xml_query_all(xml, "//disk[@bitmap]/@name");
+}
+
 char *
 qm__encryption_secret(const char *xml, bool *ret_uuid)
 {

@@ -16,6 +16,8 @@ char *qm__object_name(const char *xml);
  * uses it.  Only path, pool, volume and format are set.  CORRUPT. */
 bool qm__object_files(const char *xml, GPtrArray *files, GError **error);
 GStrv qm__checkpoint_bitmaps(const char *xml);
+/* The targets of the disks that have those bitmaps. */
+GStrv qm__checkpoint_disks(const char *xml);
 /* The secret of an <encryption>.  @ret_uuid false: the result is its usage. */
 char *qm__encryption_secret(const char *xml, bool *ret_uuid);
 

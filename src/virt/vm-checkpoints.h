@@ -10,6 +10,9 @@
  */
 #include "vm.h"
 
+/* The prefix of the checkpoints and bitmaps of backups. */
+#define QM_CHECKPOINT "virtnbdbackup."
+
 /* Each as XML, parents first; never NULL. */
 bool
 qm__vm_checkpoints(qm_vm *vm, int64_t deadline, GStrv *ret, GError **error);

@@ -14,6 +14,10 @@ if wants_all "firmware state" "failover" "more seeds"; then
         --do "qcow2 virsh-overlay virsh-snapshot virsh-commit migrate"
         --do "qcow2 snapshot:memory snapshot:memory revert:0 snapshot:memory virsh-overlay
             virsh-commit migrate"
+        --do "qcow2 backup:full poweroff snapshot:disks start virtnbdbackup"
+        --do "uefi backup:full poweroff snapshot:disks start delete virtnbdbackup"
+        --do "raw move-disk:vda virsh-overlay backup:full virsh-commit snapshot:disks
+            virtnbdbackup"
         --do "raw move-disk:vda snapshot:disks backup:full delete snapshot:disks virtnbdbackup"
         --do "uefi snapshot snapshot delete:0 revert replace-base delete restore-firmware"
         --do "chain backup:full poweroff virt-xml start backup:incremental failover

@@ -14,6 +14,7 @@
 #include <string.h>
 #include "domain/objects.h"
 #include "disk-sources.h"
+#include "vault/vm-disks.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-checkpoints.h"
 #include "virt/vm-snapshots.h"
@@ -24,6 +25,7 @@
 /* Bytes of the vault's note.  Of a longer list the vault keeps an older one. */
 #define CHECKPOINTS_ROOM 24576
 #define SNAPSHOTS_ROOM   28672
+#define SWEPT            "bitmaps-swept" /* note: what sweep_bitmaps() saw last */
 #define CHECKED          "images" /* note: generation of the last check */
 
 static char *
@@ -187,12 +189,20 @@ read_idle_images(qm_engine *e, qm_images *ret, GError **error)
            (job != NULL || qm__vm_images(e->vm, deadline, ret, error));
 }
 
-/* Does it name bitmaps, and none of them exists? */
+/* Have all its bitmaps gone, or was one merged into a raw image? */
 static bool
-is_dangling(const char *checkpoint, const qm_images *images)
+is_dangling(const char *checkpoint, const GPtrArray *layers,
+            const qm_images *images)
 {
     g_auto(GStrv) bitmaps = qm__checkpoint_bitmaps(checkpoint);
+    g_auto(GStrv) disks = qm__checkpoint_disks(checkpoint);
 
+    for (char **target = disks; *target != NULL; target++) {
+        const qm_disk *top = qm__layer_at_depth(layers, *target, 0);
+
+        if (top != NULL && g_strcmp0(top->format, "raw") == 0)
+            return true;
+    }
     for (guint i = 0; i < images->bitmaps->len; i++)
         if (g_strv_contains((const char *const *) bitmaps,
                             ((qm_bitmap *) images->bitmaps->pdata[i])->name))
@@ -209,15 +219,17 @@ list_checkpoints(qm_engine *e, GStrv *ret, GError **error)
     int64_t deadline = qm__engine_call(e, e->t.end);
     g_autoptr(GStrvBuilder) sound = g_strv_builder_new();
     g_auto(qm_images) images = {0};
+    g_autoptr(GPtrArray) layers = NULL;
     g_auto(GStrv) all = NULL;
 
     if (!qm__vm_checkpoints(e->vm, deadline, &all, error) ||
-        (all[0] != NULL && !read_idle_images(e, &images, error)))
+        (all[0] != NULL && (!read_idle_images(e, &images, error) ||
+                            !read_layers(e, &layers, error))))
         return false;
     for (char **c = all; *c != NULL; c++) {
         g_autofree char *name = name_of(*c);
 
-        if (images.bitmaps == NULL || !is_dangling(*c, &images))
+        if (images.bitmaps == NULL || !is_dangling(*c, layers, &images))
             g_strv_builder_add(sound, *c);
         else if (qm__vm_forget_checkpoint(e->vm, name, deadline, error))
             qm__engine_report(e, "checkpoint", "%s has no bitmap: removed",
@@ -226,6 +238,54 @@ list_checkpoints(qm_engine *e, GStrv *ret, GError **error)
             return false;
     }
     *ret = g_strv_builder_end(sound);
+    return true;
+}
+
+/* The checkpoints are listed after the bitmaps, so a new one's is kept. */
+static bool
+remove_orphans(qm_engine *e, const qm_images *images, GError **error)
+{
+    g_auto(GStrv) checkpoints = NULL;
+
+    if (!qm__vm_checkpoints(e->vm, qm__engine_call(e, e->t.end), &checkpoints,
+                            error))
+        return false;
+    for (guint i = 0; i < images->bitmaps->len; i++) {
+        const qm_bitmap *b = images->bitmaps->pdata[i];
+
+        if (g_str_has_prefix(b->name, QM_CHECKPOINT) &&
+            !has(checkpoints, b->name) &&
+            qm__vm_remove_bitmap(e->vm, b, qm__engine_call(e, e->t.end), NULL))
+            qm__engine_report(e, "checkpoint",
+                              "bitmap %s has no checkpoint: removed", b->name);
+    }
+    return true;
+}
+
+/* virtnbdbackup reuses its names, so the bitmap of a dropped checkpoint fails
+ * the next backup. One in a base image is read-only until a merge.  Checkpoints
+ * that did not fit into the vault are not dropped: virtnbdbackup defines them
+ * again. */
+static bool
+sweep_bitmaps(qm_engine *e, const GPtrArray *layers, GStrv checkpoints,
+              GError **error)
+{
+    g_autofree char *swept = qm__note_read(qm__engine_uuid(e), SWEPT);
+    g_autofree char *now =
+        g_strdup_printf("%" PRIu64 " %u %u", e->record.generation, layers->len,
+                        g_strv_length(checkpoints));
+    g_auto(qm_images) images = {0};
+
+    if (g_strcmp0(swept, now) == 0)
+        return true;
+    if (!read_idle_images(e, &images, error))
+        return false;
+    if (images.bitmaps == NULL)
+        return true;
+    if (e->sources->unstored == NULL && !remove_orphans(e, &images, error))
+        return false;
+    (void) qm__note_write(qm__engine_uuid(e), SWEPT, now,
+                          NULL); /* or it is repeated */
     return true;
 }
 
@@ -270,14 +330,11 @@ list_snapshots(qm_engine *e, char **ret, GError **error)
 /* QEMU reverts no image that has bitmaps, and libvirt has ended the guest by
  * then.  Its hook runs in between. */
 static void
-tell_hook(qm_engine *e, bool needed)
+tell_hook(qm_engine *e, const GPtrArray *layers)
 {
     g_autofree char *path = qm__vm_path(qm__engine_uuid(e), QM_NOTE_BITMAPS);
     g_autoptr(GString) text = g_string_new(NULL);
-    g_autoptr(GPtrArray) layers = NULL;
 
-    if (!needed || !read_layers(e, &layers, NULL))
-        return;
     for (guint i = 0; i < layers->len; i++) {
         const qm_disk *l = layers->pdata[i];
 
@@ -298,7 +355,7 @@ set_lists(qm_source_note *now, GStrv checkpoints, const char *snapshots)
 }
 
 bool
-qm__checkpoints_look(qm_engine *e, qm_source_note *now)
+qm__checkpoints_look(qm_engine *e, const GPtrArray *layers, qm_source_note *now)
 {
     static char *none[] = {NULL};
     const qm_source_note *was = e->sources;
@@ -307,13 +364,15 @@ qm__checkpoints_look(qm_engine *e, qm_source_note *now)
     g_autofree char *snapshots = NULL;
 
     if (!restore(e, &why) || !list_checkpoints(e, &checkpoints, &why) ||
+        !sweep_bitmaps(e, layers, checkpoints, &why) ||
         !list_snapshots(e, &snapshots, &why)) {
         qm__engine_report(e, "snapshots", "%s", why->message);
         set_lists(now, was->checkpoints, was->snapshots);
         now->restored = was->restored;
         return false;
     }
-    tell_hook(e, snapshots != NULL || checkpoints[0] != NULL);
+    if (snapshots != NULL || checkpoints[0] != NULL)
+        tell_hook(e, layers);
     now->restored = e->record.generation;
     now->unstored = g_strdup(qm__checkpoints_overflow(checkpoints, snapshots));
     set_lists(now,

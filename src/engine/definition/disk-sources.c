@@ -102,15 +102,17 @@ drop_pending_devices(qm_source_note *now)
 
 /* False: some of it has to be tried again. */
 static bool
-follow_libvirt(qm_engine *e, const char *live, qm_source_note *now)
+follow_libvirt(qm_engine *e, const char *live, const GPtrArray *layers,
+               qm_source_note *now)
 {
     bool done = qm__copy_refresh(e, live, now);
 
     drop_pending_devices(now);
     qm__files_find_deferred(e, live, now);
     qm__size_look(e, live, now);
-    return ((strstr(live, "qcow2") == NULL && e->sources->snapshots == NULL) ||
-            qm__checkpoints_look(e, now)) &&
+    return ((strstr(live, "qcow2") == NULL && e->sources->snapshots == NULL &&
+             e->sources->checkpoints[0] == NULL) ||
+            qm__checkpoints_look(e, layers, now)) &&
            done;
 }
 
@@ -207,7 +209,7 @@ compare(qm_engine *e, bool plugged, GError **error)
         !qm__stamps_follow_merges(e, layers, error) ||
         !find_changed(e, live, now, error))
         return false;
-    done &= follow_libvirt(e, live, now);
+    done &= follow_libvirt(e, live, layers, now);
     carry_data(e, layers, &now->data);
     sign(e, now);
     if (e->record.sequence != sequence ||

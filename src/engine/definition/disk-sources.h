@@ -63,7 +63,8 @@ bool qm__sources_taken(qm_engine *e, GError **error);
 /* @now gets the checkpoints and snapshots of a domain with disks that can have
  * some.  Those that were lost in a start come back first.  False: libvirt has
  * not answered, and @now has the vault's. */
-bool qm__checkpoints_look(qm_engine *e, qm_source_note *now);
+bool qm__checkpoints_look(qm_engine *e, const GPtrArray *layers,
+                          qm_source_note *now);
 /* Which list is too long for a vault: "snapshots", "checkpoints" or NULL. */
 const char *qm__checkpoints_overflow(GStrv checkpoints, const char *snapshots);
 

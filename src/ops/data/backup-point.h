@@ -10,9 +10,8 @@
 
 #include "engine/firmware/firmware.h"
 #include "session.h"
-
-#define QM_CHECKPOINT "virtnbdbackup."
-#define QM_PARTIAL    ".partial" /* ends the name of what is being written */
+#include "virt/vm-checkpoints.h"
+#define QM_PARTIAL ".partial" /* ends the name of what is being written */
 
 typedef struct {
     char *dir;       /* of its chain */
