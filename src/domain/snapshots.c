@@ -201,6 +201,29 @@ qm__snapshots_relink(GPtrArray *snapshots, const char *overlay,
 }
 
 char *
+qm__snapshot_with_paths(const qm_vm_snapshot *snapshot, const GPtrArray *layers)
+{
+    g_autoptr(xmlDoc) doc = NULL;
+    bool changed = false;
+    xmlNode *root;
+
+    if (!qm__walk_parse(snapshot->xml, "a snapshot", &doc, NULL))
+        return NULL;
+    root = xmlDocGetRootElement(doc);
+    for (guint i = 0; i < snapshot->disks->len; i++) {
+        const qm_disk *d = snapshot->disks->pdata[i];
+        const qm_disk *layer = qm__disks_find(layers, d->target);
+
+        if (d->volume == NULL || layer == NULL)
+            continue;
+        qm__xml_set_file(find_disk(qm__xml_child(root, "domain"), d->target),
+                         layer->path, layer->format);
+        changed = true;
+    }
+    return changed ? qm__walk_text(doc, root) : NULL;
+}
+
+char *
 qm__snapshot_request(const char *name, const char *description, const char *xml,
                      const GPtrArray *disks, GStrv overlays)
 {

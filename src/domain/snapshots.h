@@ -34,6 +34,10 @@ void qm__snapshots_remove(GPtrArray *snapshots, qm_vm_snapshot *snapshot);
 /* @overlay has been merged into @base.  False: no snapshot named it. */
 bool qm__snapshots_relink(GPtrArray *snapshots, const char *overlay,
                           const qm_disk *base);
+/* Its XML with the paths of @layers in place of pool volumes; the caller frees.
+ * NULL: it has no volumes. */
+char *qm__snapshot_with_paths(const qm_vm_snapshot *snapshot,
+                              const GPtrArray *layers);
 
 /* The XML for a new snapshot of @disks in the domain @xml.  @overlays: a path
  * for each; NULL: it is internal.  The caller frees. */

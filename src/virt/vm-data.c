@@ -7,6 +7,7 @@
 static const char *const doing[] = {
     [QM_VM_SNAPSHOT_INTERNAL] = "taking a snapshot",
     [QM_VM_SNAPSHOT_EXTERNAL] = "taking a snapshot",
+    [QM_VM_SNAPSHOT_REDEFINE] = "updating a snapshot's metadata",
     [QM_VM_SNAPSHOT_REVERT] = "reverting to a snapshot",
     [QM_VM_SNAPSHOT_DELETE] = "deleting a snapshot",
     [QM_VM_CHECKPOINT_DELETE] = "deleting a checkpoint",
@@ -42,6 +43,10 @@ make(virDomainPtr domain, qm_vm_change change, const char *argument,
                 (change == QM_VM_SNAPSHOT_EXTERNAL
                      ? VIR_DOMAIN_SNAPSHOT_CREATE_DISK_ONLY
                      : 0));
+        return *snapshot != NULL;
+    case QM_VM_SNAPSHOT_REDEFINE:
+        *snapshot = virDomainSnapshotCreateXML(
+            domain, argument, VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE);
         return *snapshot != NULL;
     case QM_VM_SNAPSHOT_REVERT:
         *snapshot = virDomainSnapshotLookupByName(domain, argument, 0);

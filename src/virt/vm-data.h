@@ -12,6 +12,7 @@
 typedef enum {
     QM_VM_SNAPSHOT_INTERNAL, /* a <domainsnapshot> */
     QM_VM_SNAPSHOT_EXTERNAL, /* likewise */
+    QM_VM_SNAPSHOT_REDEFINE, /* likewise */
     QM_VM_SNAPSHOT_REVERT,   /* its name */
     QM_VM_SNAPSHOT_DELETE,   /* likewise */
     QM_VM_CHECKPOINT_DELETE, /* likewise */

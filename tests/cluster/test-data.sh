@@ -16,6 +16,8 @@ if wants_all "firmware state" "failover" "more seeds"; then
             virsh-commit migrate"
         --do "qcow2 backup:full poweroff snapshot:disks start virtnbdbackup"
         --do "uefi backup:full poweroff snapshot:disks start delete virtnbdbackup"
+        --do "volume snapshot:memory delete snapshot:memory migrate delete snapshot:memory
+            snapshot:disks revert:0 delete"
         --do "raw move-disk:vda virsh-overlay backup:full virsh-commit snapshot:disks
             virtnbdbackup"
         --do "raw move-disk:vda snapshot:disks backup:full delete snapshot:disks virtnbdbackup"

@@ -17,6 +17,21 @@
 #define POLL_EVERY (100 * QM_MS)
 #define PIVOT_TIME (30 * QM_S)
 
+/* libvirt compares the snapshot's disks with the VM's, but does not resolve its
+ * pool volumes. */
+static bool
+delete_in_qemu(qm_session *s, const qm_vm_snapshot *snapshot,
+               const GPtrArray *layers, const char *name, GError **error)
+{
+    g_autofree char *xml = qm__snapshot_with_paths(snapshot, layers);
+
+    qm__session_leave(s);
+    return (xml == NULL ||
+            qm__session_change(s, QM_VM_SNAPSHOT_REDEFINE, xml, error)) &&
+           qm__session_change(s, QM_VM_SNAPSHOT_DELETE, name, error) &&
+           qm__session_enter(s, error);
+}
+
 static bool
 delete_internal(qm_session *s, qm_vm_snapshot *snapshot, const char *name,
                 GError **error)
@@ -39,11 +54,8 @@ delete_internal(qm_session *s, qm_vm_snapshot *snapshot, const char *name,
     }
     if (!qm__session_begin(s, error))
         return false;
-    if (s->running) {
-        qm__session_leave(s);
-        return qm__session_change(s, QM_VM_SNAPSHOT_DELETE, name, error) &&
-               qm__session_enter(s, error);
-    }
+    if (s->running)
+        return delete_in_qemu(s, snapshot, layers, name, error);
     for (guint i = 0; i < layers->len; i++)
         qm__journal_add(&journal, QM_STEP_FORGET,
                         ((qm_disk *) layers->pdata[i])->path, name, NULL);
