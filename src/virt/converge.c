@@ -14,7 +14,7 @@
 #define ROOM_MARGIN (UINT64_C(16) << 20) /* bytes: devices, padding */
 #define WINDOW      (500 * QM_MS) /* over which the bandwidth is measured */
 /* Of what goes out in a second: */
-#define SLOW_LEFT   5  /* with one part of it left the copy slows down */
+#define SLOW_LEFT   10 /* with one part of it left the copy slows down */
 #define SLOW_SPEED  4  /* to one part of it, */
 #define SLOW_WRITES 16 /* if the guest writes no more than this part */
 #define SLOW_PASSES 5  /* then it was no good idea */

@@ -140,8 +140,8 @@ test_copied_once(void **state)
 static void
 test_slow_speed(void **state)
 {
-    assert_int_equal(qm__converge_slow(800 * MIB, 160 * MIB, 0), 200 * MIB);
-    assert_int_equal(qm__converge_slow(800 * MIB, 161 * MIB, 0), 0);
+    assert_int_equal(qm__converge_slow(800 * MIB, 80 * MIB, 0), 200 * MIB);
+    assert_int_equal(qm__converge_slow(800 * MIB, 81 * MIB, 0), 0);
     assert_int_equal(qm__converge_slow(800 * MIB, MIB, 50 * MIB), 200 * MIB);
     assert_int_equal(qm__converge_slow(800 * MIB, MIB, 51 * MIB), 0);
     assert_int_equal(qm__converge_slow(MIB, 1, 0), 16 * MIB);
