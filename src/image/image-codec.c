@@ -8,6 +8,8 @@
 #define FIRST_CHUNKS 12 /* of the first round: 12 MiB */
 #define TRIAL_CHUNKS 6
 #define USE_CHUNKS   128 /* until it is looked at again */
+#define PLAIN_CHUNKS 16  /* the same, where another look costs nothing */
+#define TELL_MAX     8   /* decisions in the log */
 #define BOUND_SHARE  2   /* half of the time for the storage: it is the limit */
 #define WORTH        1.1 /* how much faster it has to be */
 
@@ -39,11 +41,11 @@ go(qm_codec_choice *c, qm_codec_phase phase, unsigned chunks)
 static void
 tell(qm_codec_choice *c, bool use, char *text, char **ret_text)
 {
-    if (c->told && c->used == use) {
+    if ((c->told > 0 && c->used == use) || c->told == TELL_MAX) {
         g_free(text);
         return;
     }
-    c->told = true;
+    c->told++;
     c->used = use;
     *ret_text = text;
 }
@@ -52,11 +54,11 @@ static void
 judge_plain(qm_codec_choice *c, const qm_codec_round *r, char **ret_text)
 {
     if (r->waited >= r->elapsed / BOUND_SHARE) {
-        c->link_rate = (uint64_t) per_second(r->stored, r->elapsed);
+        c->link_rate = (uint64_t) per_second(r->landed, r->elapsed);
         go(c, QM_TRY_LZ4, TRIAL_CHUNKS);
         return;
     }
-    go(c, QM_TRY_PLAIN, USE_CHUNKS);
+    go(c, QM_TRY_PLAIN, PLAIN_CHUNKS);
     tell(c, false,
          g_strdup_printf("not compressed: the storage writes %.0f MB/s and is "
                          "not the bottleneck",
@@ -73,7 +75,8 @@ judge_lz4(qm_codec_choice *c, const qm_codec_round *r, char **ret_text)
     double with = MIN(cpu, link / MAX(ratio, 0.001));
     bool use = with > link * WORTH;
 
-    go(c, use ? QM_USE_LZ4 : QM_TRY_PLAIN, USE_CHUNKS);
+    go(c, use ? QM_USE_LZ4 : QM_TRY_PLAIN,
+       use || cpu < link ? USE_CHUNKS : PLAIN_CHUNKS);
     tell(c, use,
          g_strdup_printf("%s: the storage writes %.0f MB/s, lz4 compresses to "
                          "%.0f %% at %.0f MB/s",

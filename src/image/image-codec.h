@@ -17,8 +17,9 @@
 /* What one round of chunks took. */
 typedef struct {
     uint64_t raw, stored; /* bytes */
+    uint64_t landed;      /* bytes whose writes have completed */
     int64_t elapsed;      /* µs */
-    int64_t waited;       /* µs of it for the storage */
+    int64_t waited;       /* µs of it in which the storage was behind */
     int64_t compressing;  /* µs of it */
     unsigned chunks;
 } qm_codec_round;
@@ -35,7 +36,8 @@ typedef struct {
     unsigned chunks;    /* in this round, at most; 0: not begun */
     uint64_t link_rate; /* bytes/s of the way to the storage, when it was the
                            bottleneck */
-    bool told, used;    /* the last decision */
+    unsigned told;      /* decisions so far */
+    bool used;          /* the last one */
 } qm_codec_choice;
 
 /* Is it compressed in the round that begins? */

@@ -218,6 +218,7 @@ on_written(void *opaque, const GError *error)
         i++;
     w->on_way[i] = w->on_way[--w->n_on_way];
     w->in_flight--;
+    w->round.landed += p->span;
     qm__depth_answer(&w->depth, p->span, qm__now());
     note_failure(w, error);
     qm__intake_return(w->intake, p);
@@ -294,6 +295,17 @@ is_flush_due(const qm_image_writer *w)
     return w->offset - w->flushed >= w->flush_every / (beside ? 2 : 1);
 }
 
+/* Behind a page cache, only this shows how slow the storage is. */
+static bool
+flush_and_wait(qm_image_writer *w, int64_t deadline, GError **error)
+{
+    int64_t before = qm__now();
+    bool ok = w->store->ops->flush(w->store, deadline, error);
+
+    w->round.waited += qm__now() - before;
+    return ok;
+}
+
 /* What is in flight need not be part of it: the last flush is. */
 static bool
 flush_on_the_way(qm_image_writer *w, int64_t deadline, GError **error)
@@ -304,7 +316,7 @@ flush_on_the_way(qm_image_writer *w, int64_t deadline, GError **error)
         return true;
     w->flushed = w->offset;
     if (ops->begin_flush == NULL)
-        return ops->flush(w->store, deadline, error);
+        return flush_and_wait(w, deadline, error);
     w->flushing = true;
     w->in_flight++;
     if (ops->begin_flush(w->store, on_flushed, w, error))
@@ -363,8 +375,8 @@ allow(qm_image_writer *w)
 static bool
 pump(qm_image_writer *w, int64_t deadline, bool *ret_end, GError **error)
 {
-    bool ready, pending, storage, full;
-    qm_parcel *p;
+    bool ready, pending, storage, full, backlog, ok;
+    qm_parcel *p = NULL;
     int64_t before;
 
     if (is_held_back(w, &storage))
@@ -374,19 +386,17 @@ pump(qm_image_writer *w, int64_t deadline, bool *ret_end, GError **error)
     /* Behind a flush the stream goes on, but not for ever. */
     full = w->flushing && is_flush_due(w);
     pending = !full && qm__intake_is_pending(w->intake);
+    backlog = full || w->n_on_way > w->depth.depth / 2;
     before = qm__now();
-    if (!wait_for(w, full ? -1 : qm__intake_fd(w->intake),
-                  pending ? 0 : LOOK_AROUND_MS, &ready, error))
-        return false;
-    if (full || w->n_on_way >= w->depth.depth)
+    ok =
+        wait_for(w, full ? -1 : qm__intake_fd(w->intake),
+                 pending ? 0 : LOOK_AROUND_MS, &ready, error) &&
+        check_failed(w, error) &&
+        (!(ready || pending) || qm__intake_next(w->intake, &p, ret_end, error));
+    if (backlog)
         w->round.waited += qm__now() - before;
-    if (!check_failed(w, error))
-        return false;
-    if (!ready && !pending)
-        return true;
-    return qm__intake_next(w->intake, &p, ret_end, error) &&
-           (p == NULL ||
-            (take(w, p, error) && flush_on_the_way(w, deadline, error)));
+    return ok && (p == NULL ||
+                  (take(w, p, error) && flush_on_the_way(w, deadline, error)));
 }
 
 /* A flush that is under way at its end is waited for later, when there was

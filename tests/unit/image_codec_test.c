@@ -31,6 +31,7 @@ run_round(const qm_codec_choice *c, const world *w)
         r.chunks++;
         r.raw += MB;
         r.stored += stored;
+        r.landed += stored;
         r.compressing += cpu;
         r.elapsed += MAX(link, cpu);
         r.waited += w->bound ? MAX(link - cpu, 0) : 0;

@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <sys/time.h>
 #include <sys/wait.h>
+#include "image/image-depth.h"
 #include "image_fixture.h"
 
 #define LENGTH (6 * MIB + 777)
@@ -381,6 +382,63 @@ waiting_counts_where_it_is_for_the_storage(void **state)
     assert_non_null(strstr(not_ready, "is not the bottleneck"));
 }
 
+static const qm_store_ops *fast_ops;
+static _Atomic int64_t link_time;
+
+static int64_t
+link_clock(void)
+{
+    return link_time;
+}
+
+/* Its writes complete only once the queue is full, and each takes 10 ms. */
+static bool
+slow_service(qm_store *s, short revents, GError **error)
+{
+    fake_store *f = (fake_store *) s;
+    guint before = f->pending.length;
+    bool ok = (before < QM_DEPTH_MIN && f->writes < 30) ||
+              fast_ops->service(s, revents, error);
+
+    link_time += 10 * QM_MS * (before - f->pending.length);
+    return ok;
+}
+
+static bool
+slow_flush(qm_store *s, int64_t deadline, GError **error)
+{
+    link_time += 40 * QM_MS;
+    return fast_ops->flush(s, deadline, error);
+}
+
+static void
+slow_storage_turns_compression_on(void **state)
+{
+    const size_t length = 36 * MIB;
+    g_autofree uint8_t *data = stream_new(length, STREAM_SOFT);
+
+    for (int queued = 0; queued <= 1; queued++) {
+        g_autoptr(fake_store) f = fake_store_new(40 * MIB, MIB);
+        qm_store_ops ops = *(fast_ops = f->base.ops);
+        g_autoptr(qm_image_writer) w =
+            qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_AUTO);
+        g_autofree char *decision = NULL;
+
+        ops.service = slow_service;
+        ops.flush = slow_flush;
+        if (!queued)
+            qm__image_writer_flush_every(w, 4 * MIB);
+        f->base.ops = &ops;
+        f->delayed = queued;
+        link_time = qm__now();
+        qm__set_clock(link_clock);
+        write_part(w, data, length);
+        qm__set_clock(NULL);
+        decision = qm__image_writer_decision(w);
+        assert_true(decision != NULL && g_str_has_prefix(decision, "lz4: "));
+    }
+}
+
 static void
 on_alarm(int number)
 {
@@ -420,6 +478,7 @@ main(void)
         cmocka_unit_test(answers_taken_elsewhere_are_not_awaited),
         cmocka_unit_test(end_is_told_before_the_last_chunk),
         cmocka_unit_test(waiting_counts_where_it_is_for_the_storage),
+        cmocka_unit_test(slow_storage_turns_compression_on),
         cmocka_unit_test(signals_do_no_harm),
     };
 
