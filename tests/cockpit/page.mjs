@@ -330,6 +330,23 @@ const steps = {
         await row(page, vm).getByText("Running").waitFor();
     },
 
+    /** The only unprotected VM cannot be saved: both the offer and the dialog warn. */
+    async restartOnly(page) {
+        const warning = where => where.locator(".pf-v6-c-label.pf-m-warning", { hasText: "RESTARTS ONLY" });
+        await warning(page).waitFor();
+        await check(page, "offer with a warning");
+        await button(page, "Protect a VM").click();
+        say(await warning(page.getByRole("dialog")).innerText());
+    },
+
+    /** Of a running guest with gates. */
+    async unprotect(page, vm) {
+        const dialog = await act(page, vm, "Unprotect");
+        await dialog.getByText(`${vm} will be paused for about`).waitFor();
+        await button(dialog, "Unprotect").click();
+        say(await outcome(page).innerText({ timeout: LONG }));
+    },
+
     /** Into the vault pool. */
     async oneClick(page, vm) {
         const offer = button(page, `Protect ${vm}`);

@@ -5,7 +5,8 @@
 # timeout: 900
 #
 # The page shows a VM of another node, changes its placement, moves its disk, and acts
-# on several VMs.
+# on several VMs.  It states the pauses of protect and unprotect, and warns of a VM that
+# cannot be saved.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
@@ -17,6 +18,21 @@ set -euo pipefail
 cluster_up 2
 page_built
 node_daemons_up
+on n1 quickmig pool add vms "$SHARED/vaults"
+cat >"$QM_LAB_DIR/bound.xml" <<XML
+<domain type='qemu'>
+  <name>bound</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
+  <cpu><model>qemu64</model><feature policy='require' name='invtsc'/></cpu>
+  <devices>
+    <disk type='file'><source file='$SHARED/bound.img'/><target dev='vda'/></disk>
+  </devices>
+</domain>
+XML
+on n1 truncate -s 1M "$SHARED/bound.img"
+on n1 virsh -q define "$QM_LAB_DIR/bound.xml"
+page restartOnly
+says "invtsc"
+on n1 virsh -q undefine bound
 vm_create web lun -- --live-safe --memory 96
 vm_create db lun -- --live-safe --memory 96
 vm_start web
@@ -41,4 +57,10 @@ says "web is off"
 says "db is off"
 page power web Unprotect
 says "web is a libvirt VM on n1"
+on n1 virsh -q start web
+guest_wait_ticks web 3 60 || die "web does not tick"
+page protect web "$(lab lun create new-vault 256M)"
+says "web is protected, and runs on n1. It was paused for"
+page unprotect web
+says "web is a libvirt VM on n1. It was paused for"
 say "ok"

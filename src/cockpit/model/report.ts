@@ -322,7 +322,7 @@ export interface DoctorReport {
 }
 
 export interface Obstacle {
-    severity: "blocks" | "doubt" | "note";
+    severity: "blocks" | "restart" | "doubt" | "note";
     text: string;
 }
 

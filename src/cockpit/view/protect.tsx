@@ -17,10 +17,10 @@ import { _, fill } from "../model/text.ts";
 import { begin, useTasks } from "../tasks.ts";
 import { Loading, Refusal, Status, Trouble } from "./parts.tsx";
 
-const LEVELS = { blocks: "danger", doubt: "warning", note: "info" } as const;
+const LEVELS = { blocks: "danger", restart: "warning", doubt: "warning", note: "info" } as const;
 
 function Obstacles({ obstacles }: { obstacles: Obstacle[] }) {
-    return (
+    return obstacles.length > 0 && (
         <List isPlain aria-label={_("Obstacles")}>
             {obstacles.map(o => <ListItem key={o.text}>
                 <Status judged={{ level: LEVELS[o.severity], text: o.text }} />
@@ -140,7 +140,7 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                             {vms.map(v => <FormSelectOption key={v.uuid} value={v.uuid} label={describe(v)} />)}
                         </FormSelect>
                     </FormGroup>
-                    {vm !== undefined && vm.obstacles.length > 0 && <Obstacles obstacles={vm.obstacles} />}
+                    {vm !== undefined && <Obstacles obstacles={vm.obstacles} />}
                     <FormGroup label={_("Vault address")} isRequired={!hasPool} fieldId="protect-vault">
                         <TextInput id="protect-vault" isRequired={!hasPool} value={vault} aria-describedby="protect-vault-help"
                             placeholder={hasPool ? _("In the vault pool") : ""}
@@ -149,7 +149,7 @@ function ProtectForm({ vms, close }: { vms: FoundVm[]; close: () => void }) {
                             {_("A small LUN of its own, iscsi://HOST/IQN/LUN, or a directory on shared storage")}
                         </HelperTextItem></HelperText></FormHelperText>
                     </FormGroup>
-                    <Checkbox id="protect-restart" label={_("Restart the guest if its memory cannot be kept")}
+                    <Checkbox id="protect-restart" label={_("Restart the guest instead of keeping its memory")}
                         isChecked={restart} onChange={(_event, value) => { setRestart(value); }} />
                 </Form>
                 {checked.pause !== undefined &&
@@ -176,7 +176,7 @@ export function ProtectDialog({ close }: { close: () => void }) {
     return (
         <Modal isOpen variant="medium" onClose={close} aria-labelledby="protect-title">
             <ModalHeader title={_("Protect a VM")} labelId="protect-title"
-                description={_("The cluster runs it from then on. A running guest keeps running.")} />
+                description={_("The cluster runs it from then on. A running guest keeps its memory.")} />
             {found.value !== null && vms.length > 0
                 ? <ProtectForm vms={vms} close={close} />
                 : <ModalBody>
@@ -200,6 +200,7 @@ function Offer({ vm }: { vm: FoundVm }) {
                     aria-label={fill(checked.pause ? _("Pause and protect $0") : _("Protect $0"), vm.name)}>
                 {label}
             </Button>
+            <Obstacles obstacles={vm.obstacles.filter(o => o.severity === "restart")} />
             <Forecast name={vm.name} checked={checked} />
         </ListItem>
     );
