@@ -258,7 +258,8 @@ static const qm_parameter parameters[] = {
      .unit = QM_UNIT_MS,
      .shortdesc = "maximum live migration downtime in milliseconds",
      .longdesc = "The maximum downtime of a live migration, in milliseconds. A "
-                 "migration starts with a goal of 20 ms. If the guest dirties "
+                 "migration starts with a goal of 20 ms, or 3 ms if it is "
+                 "direct. If the guest dirties "
                  "memory as fast as it can be copied, the guest is throttled "
                  "and the goal is raised up to this limit. If the migration "
                  "still does not converge, on_downtime_exceeded applies.",

@@ -194,6 +194,15 @@ throttle_pass(qm_converge *c, const qm_converge_sample *s, uint64_t sent)
 
 /* --- passes -------------------------------------------------------------- */
 
+unsigned
+qm__converge_first(const qm_converge_limits *limits)
+{
+    unsigned first =
+        limits->first_ms != 0 ? limits->first_ms : QM_CONVERGE_FIRST_MS;
+
+    return CLAMP(limits->downtime_limit_ms, 1, first);
+}
+
 /* A new pass begins: did the last one help? */
 static qm_converge_verdict
 judge_pass(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
@@ -244,9 +253,8 @@ qm__converge(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
         return QM_CONVERGE_SUSPEND;
     }
     if (c->downtime_ms == 0)
-        return allow(
-            c, MIN(QM_CONVERGE_FIRST_MS, MAX(c->limits.downtime_limit_ms, 1)),
-            "to begin with", ret_why);
+        return allow(c, qm__converge_first(&c->limits), "to begin with",
+                     ret_why);
     if (c->speed != 0)
         return glide(c, s, ret_why);
     if (s->iteration <= c->iteration)

@@ -25,7 +25,11 @@ typedef struct {
     bool once;                  /* one pass, and the rest paused */
     unsigned max_throttle;      /* percent of its CPU time; 0: no throttling */
     bool never_suspend;         /* give up instead */
+    unsigned first_ms;          /* 0: QM_CONVERGE_FIRST_MS */
 } qm_converge_limits;
+
+/* The pause that QEMU is allowed at first, in ms. */
+unsigned qm__converge_first(const qm_converge_limits *limits);
 
 typedef struct {
     int64_t now;

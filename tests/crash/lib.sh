@@ -265,7 +265,7 @@ _suspends() { # COUNT
 }
 
 suspends() {
-    grep -cE 'migrate_to: (suspend: guest paused|live: a pause of 20 ms)' \
+    grep -cE 'migrate_to: (suspend: guest paused|live: a pause of .*: to begin with)' \
         "$QM_LAB_DIR/nodes/$SOURCE/log/quickmig/quickmig.log" || true
 }
 

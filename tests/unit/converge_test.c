@@ -43,6 +43,10 @@ test_begins_with_a_short_pause(void **state)
     c = fresh(5);
     assert_int_equal(qm__converge(&c, &s, &why), QM_CONVERGE_ALLOW);
     assert_int_equal(c.downtime_ms, 5);
+    c = fresh(300);
+    c.limits.first_ms = 3;
+    assert_int_equal(qm__converge(&c, &s, &why), QM_CONVERGE_ALLOW);
+    assert_int_equal(c.downtime_ms, 3);
 }
 
 static void

@@ -84,30 +84,39 @@ qm__transport_follower(const qm_engine *e, int64_t *ret_age)
     return follows ? target : NULL;
 }
 
-/* QEMU ends the copy by itself as soon as what is left fits into the allowed
- * pause; its default is longer than anybody wants to begin with. */
-bool
-qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error)
-{
-    unsigned ms = CLAMP(e->params.downtime_limit_ms, 1, QM_CONVERGE_FIRST_MS);
-
-    if (e->precopy) /* not before it was asked for */
-        ms = 1;
-    return qm__vm_set_downtime(e->vm, ms, qm__engine_call(e, deadline), error);
-}
-
-bool
-qm__transport_steer(qm_engine *e, bool held, int64_t deadline, GError **error)
+static qm_converge_limits
+limits_of(const qm_engine *e, int64_t deadline)
 {
     int64_t time = qm__remaining(deadline);
     bool once = e->copy == QM_COPY_ONCE;
-    qm_converge_limits limits = {
+
+    return (qm_converge_limits){
         .downtime_limit_ms = e->params.downtime_limit_ms,
+        .first_ms = e->transport != NULL ? e->transport->first_pause_ms : 0,
         .until = deadline - time + time / 4 * (once ? ONCE_SHARE : LIVE_SHARE),
         .once = once,
         .max_throttle = e->params.max_throttle,
         .never_suspend = must_keep_limit(e),
     };
+}
+
+/* QEMU ends the copy by itself as soon as what is left fits into the allowed
+ * pause; its default is longer than anybody wants to begin with.  A pre-copy
+ * must not end before Pacemaker asks. */
+bool
+qm__transport_limit_pause(qm_engine *e, int64_t deadline, GError **error)
+{
+    qm_converge_limits limits = limits_of(e, deadline);
+
+    return qm__vm_set_downtime(e->vm,
+                               e->precopy ? 1 : qm__converge_first(&limits),
+                               qm__engine_call(e, deadline), error);
+}
+
+bool
+qm__transport_steer(qm_engine *e, bool held, int64_t deadline, GError **error)
+{
+    qm_converge_limits limits = limits_of(e, deadline);
 
     return qm__live_start(e->params.hypervisor, qm__engine_uuid(e), &limits,
                           held, qm__engine_call(e, deadline), &e->live, error);

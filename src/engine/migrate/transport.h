@@ -11,8 +11,9 @@
 #include "engine/engine-private.h"
 
 struct qm_transport {
-    bool flag;        /* see qm_transport_kind */
-    bool leaves_qemu; /* the source's still exists after the commit */
+    bool flag;               /* see qm_transport_kind */
+    bool leaves_qemu;        /* the source's still exists after the commit */
+    unsigned first_pause_ms; /* see qm_converge_limits */
     /* What is tried after a failure, if may_fall_back agrees; NULL: nothing. */
     const qm_transport *fallback;
     /* Adds to @why.  False: the failure is final. */

@@ -31,6 +31,9 @@
 #define STALLED         (30 * QM_S) /* no memory has gone out for so long */
 #define CALL_ENDS       (5 * QM_S)  /* after the commit */
 #define CHANNELS_MAX    8
+/* A few more short passes cost less than sending their pages during the pause.
+ */
+#define FIRST_PAUSE_MS 3
 
 struct qm_link {
     uint8_t uuid[QM_UUID_LEN];
@@ -461,6 +464,7 @@ may_fall_back(qm_engine *e, const qm_node *target, GError **why)
 
 const qm_transport qm__transport_direct = {
     .flag = true,
+    .first_pause_ms = FIRST_PAUSE_MS,
     .fallback = &qm__transport_vault,
     .may_fall_back = may_fall_back,
     .accepted = target_accepts,
