@@ -18,6 +18,8 @@ if wants_all "firmware state" "failover" "more seeds"; then
         --do "uefi backup:full poweroff snapshot:disks start delete virtnbdbackup"
         --do "volume snapshot:memory delete snapshot:memory migrate delete snapshot:memory
             snapshot:disks revert:0 delete"
+        --do "volume snapshot:disks virsh-commit migrate poweroff start"
+        --do "volume snapshot:disks delete virsh-overlay migrate virsh-commit move-disk:vda failover"
         --do "raw move-disk:vda virsh-overlay backup:full virsh-commit snapshot:disks
             virtnbdbackup"
         --do "raw move-disk:vda snapshot:disks backup:full delete snapshot:disks virtnbdbackup"

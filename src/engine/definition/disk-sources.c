@@ -31,6 +31,7 @@
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "vault/vault-storage.h"
+#include "vault/vm-disks.h"
 #include "engine/hotplug/disk-move.h"
 #include "engine/fencing/file/fencing-file.h"
 #include "engine/data/data-job.h"
@@ -48,10 +49,26 @@ complete(qm_engine *e, qm_disk *s)
     s->sample = qm__proof_sample(e, s);
 }
 
+/* After a merge, libvirt and the definition may name one file in two ways: as a
+ * pool volume, and by its path. */
+static void
+drop_same_files(qm_engine *e, const GPtrArray *layers, GPtrArray *changed)
+{
+    for (guint i = changed->len; i-- > 0;) {
+        const qm_disk *s = changed->pdata[i];
+        const qm_disk *top = qm__layer_at_depth(layers, s->target, 0);
+        g_autofree char *defined = qm__engine_defined_path(e, s->target);
+
+        if (!s->merging && top != NULL && defined != NULL &&
+            g_strcmp0(top->path, defined) == 0)
+            g_ptr_array_remove_index(changed, i);
+    }
+}
+
 /* @now: empty so far. */
 static bool
-find_changed(qm_engine *e, const char *live, qm_source_note *now,
-             GError **error)
+find_changed(qm_engine *e, const char *live, const GPtrArray *layers,
+             qm_source_note *now, GError **error)
 {
     g_autoptr(GPtrArray) started = NULL;
     g_autoptr(GPtrArray) disks = NULL;
@@ -64,6 +81,7 @@ find_changed(qm_engine *e, const char *live, qm_source_note *now,
         return false;
     g_ptr_array_unref(now->disks);
     now->disks = qm__sources_changed(started, disks);
+    drop_same_files(e, layers, now->disks);
     for (guint i = 0; i < now->disks->len; i++)
         complete(e, now->disks->pdata[i]);
     g_ptr_array_unref(now->added);
@@ -207,7 +225,7 @@ compare(qm_engine *e, bool plugged, GError **error)
         !qm__direct_follow(e, live, plugged, error) ||
         !qm__engine_layers(e, live, &layers, error) ||
         !qm__stamps_follow_merges(e, layers, error) ||
-        !find_changed(e, live, now, error))
+        !find_changed(e, live, layers, now, error))
         return false;
     done &= follow_libvirt(e, live, layers, now);
     carry_data(e, layers, &now->data);
