@@ -40,6 +40,7 @@ src_libqmcore_la_SOURCES += \
 	src/engine/definition/copy-edits.h \
 	src/engine/definition/definition-sync.c \
 	src/engine/definition/definition-sync.h \
+	src/engine/definition/start-disks.c \
 	src/engine/definition/disk-sources.c \
 	src/engine/definition/disk-sources.h \
 	src/engine/definition/overlay-check.c \
