@@ -11,7 +11,8 @@
 #include "share.h"
 #include "timeouts.h"
 
-#define WAIT (30 * QM_S)
+#define WAIT     (30 * QM_S)
+#define LOAD_MAX (16 * 1024 * 1024)
 
 static qm_share *
 share_of(const char *path)
@@ -74,6 +75,31 @@ qm__file_read(const char *path, size_t most, GBytes **ret, GError **error)
         return false;
     }
     *ret = g_string_free_to_bytes(g_steal_pointer(&data));
+    return true;
+}
+
+bool
+qm__file_load(const char *path, char **ret, size_t *ret_length, GError **error)
+{
+    g_autoptr(qm_mount) mount = qm__remote_mount(path);
+    g_autoptr(GBytes) data = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (mount == NULL) {
+        if (g_file_get_contents(path, ret, ret_length, &why))
+            return true;
+        g_set_error_literal(error, QM_ERROR,
+                            why->code == G_FILE_ERROR_NOENT ? QM_ERROR_NOT_FOUND
+                                                            : QM_ERROR_IO,
+                            why->message);
+        return false;
+    }
+    if (!qm__path_responds(path, error) ||
+        !qm__file_read(path, LOAD_MAX, &data, error))
+        return false;
+    *ret = g_memdup2(g_bytes_get_data(data, NULL), g_bytes_get_size(data) + 1);
+    if (ret_length != NULL)
+        *ret_length = g_bytes_get_size(data);
     return true;
 }
 

@@ -17,6 +17,10 @@ bool qm__file_stat(const char *path, struct stat *ret, GError **error);
 bool qm__file_may_exist(const char *path);
 /* The data is followed by a NUL.  INVALID: it has more than @most bytes. */
 bool qm__file_read(const char *path, size_t most, GBytes **ret, GError **error);
+/* For a file that a user names: it may be a pipe, and a server that already
+ * hangs is not waited for.  @ret_length may be NULL. */
+bool
+qm__file_load(const char *path, char **ret, size_t *ret_length, GError **error);
 /* Atomic, durable and private. */
 bool qm__file_write(const char *path, const void *data, size_t length,
                     GError **error);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "cli.h"
 #include "cmd-vm.h"
+#include "base/share-files.h"
 #include "ops/vm/move-disk.h"
 #include "ops/unprotect/release-disks.h"
 #include "ops/data/holder.h"
@@ -63,7 +64,6 @@ static bool
 name_storage(const cli_options *o, const char *address,
              qm_disk_request *request, char **ret_element, GError **error)
 {
-    g_autoptr(GError) why = NULL;
     gsize length;
 
     if ((address == NULL) == (o->xml == NULL)) {
@@ -77,8 +77,7 @@ name_storage(const cli_options *o, const char *address,
                                          &length, error))
             return false;
     } else if (o->xml != NULL &&
-               !g_file_get_contents(o->xml, ret_element, NULL, &why)) {
-        g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
+               !qm__file_load(o->xml, ret_element, NULL, error)) {
         return false;
     }
     request->address = address;

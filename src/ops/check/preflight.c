@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "attached-disks.h"
+#include "base/share-files.h"
 #include "base/units.h"
 #include "base/url.h"
 #include "preflight.h"
@@ -51,15 +52,10 @@ qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
                     GError **error)
 {
     g_autofree char *data = NULL;
-    g_autoptr(GError) e = NULL;
     gsize length;
 
-    if (!g_file_get_contents(file, &data, &length, &e)) {
-        g_set_error(error, QM_ERROR,
-                    g_error_matches(e, G_FILE_ERROR, G_FILE_ERROR_NOENT)
-                        ? QM_ERROR_NOT_FOUND
-                        : QM_ERROR_IO,
-                    "cannot read the domain XML: %s", e->message);
+    if (!qm__file_load(file, &data, &length, error)) {
+        g_prefix_error(error, "cannot read the domain XML: ");
         return false;
     }
     return qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/share-files.h"
 #include "ops/op.h"
 #include "domain/domxml-text.h"
 #include "virtual-domain.h"
@@ -24,7 +25,7 @@ qm__vd_name_of(const char *config)
     g_autofree char *data = NULL, *xml = NULL;
     gsize length;
 
-    if (!g_file_get_contents(config, &data, &length, NULL) ||
+    if (!qm__file_load(config, &data, &length, NULL) ||
         !qm__domxml_decode(data, length, &xml, NULL))
         return NULL;
     return qm__object_name(xml);

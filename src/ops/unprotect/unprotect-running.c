@@ -12,6 +12,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/share-files.h"
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "engine/action/adopt.h"
@@ -70,10 +71,9 @@ need_config(const qm_hand_back *l)
     const char *config = l->before->config;
     g_autoptr(GError) why = NULL;
 
-    if (config == NULL || g_file_test(config, G_FILE_TEST_EXISTS))
+    if (config == NULL || qm__file_may_exist(config))
         return;
-    if (g_file_set_contents_full(config, l->xml, -1,
-                                 G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+    if (qm__file_write(config, l->xml, strlen(l->xml), &why))
         qm__op_warn(
             l->ctx,
             "%s was missing and has been recreated: copy it to the other nodes",

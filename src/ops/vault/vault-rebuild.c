@@ -7,9 +7,10 @@
  * is never SAVED.
  */
 #include "config.h"
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include "base/share-files.h"
+#include "base/share.h"
 #include "base/url.h"
 #include "ops/cluster/cluster-retry.h"
 #include "engine/definition/definition-sync.h"
@@ -110,6 +111,15 @@ read_intact(const rebuild *r)
         (r->copy != NULL && memcmp(now->uuid, r->copy->uuid, QM_UUID_LEN) != 0))
         return NULL;
     return g_steal_pointer(&now);
+}
+
+/* A vault is not lost just because its server hangs. */
+static bool
+is_reachable(const rebuild *r, GError **error)
+{
+    const char *dir = qm__vault_directory(r->url);
+
+    return dir == NULL || qm__path_responds(dir, error);
 }
 
 static bool
@@ -313,31 +323,33 @@ may_replace(const qm_record *old, void *opaque, GError **error)
 
 /* An empty mount point looks like a deleted vault. */
 static bool
-make_directory(const rebuild *r, GError **error)
+check_file_system(const rebuild *r, const char *existing, GError **error)
 {
-    const char *dir = qm__vault_directory(r->url);
-    g_autofree char *existing = g_strdup(dir), *file_system = NULL;
+    g_autofree char *file_system = qm__definition_file_system(existing);
+
+    return r->request->force || strcmp(r->copy->vault, r->url->text) != 0 ||
+           strcmp(file_system, r->copy->file_system) == 0 ||
+           qm__refuse(error,
+                      "%s is not on the file system that held the vault: "
+                      "mount that, or use --force",
+                      qm__vault_directory(r->url));
+}
+
+/* With its parents.  @dir NULL: the vault needs none. */
+static bool
+make_directory(const rebuild *r, const char *dir, GError **error)
+{
+    g_autofree char *parent = NULL;
+    struct stat st;
 
     if (dir == NULL)
         return true;
-    while (!g_file_test(existing, G_FILE_TEST_EXISTS)) {
-        char *parent = g_path_get_dirname(existing);
-
-        g_free(existing);
-        existing = parent;
-    }
-    file_system = qm__definition_file_system(existing);
-    if (!r->request->force && strcmp(r->copy->vault, r->url->text) == 0 &&
-        strcmp(file_system, r->copy->file_system) != 0)
-        return qm__refuse(error,
-                          "%s is not on the file system that held the vault: "
-                          "mount that, or use --force",
-                          dir);
-    if (g_mkdir_with_parents(dir, 0700) == 0)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot create %s: %s", dir,
-                g_strerror(errno));
-    return false;
+    if (!qm__file_stat(dir, &st, error))
+        return false;
+    if (st.st_mode != 0)
+        return check_file_system(r, dir, error);
+    parent = g_path_get_dirname(dir);
+    return make_directory(r, parent, error) && qm__dir_make(dir, error);
 }
 
 static bool
@@ -351,7 +363,7 @@ check_storage(const rebuild *r, GError **error)
     if (!qm__preflight_disks(r->ctx, flags, r->dom, r->url, &checks, error) ||
         (!r->request->no_check &&
          !qm__check_owner(r->ctx, r->copy->xml, r->url->text, true, error)) ||
-        !make_directory(r, error) ||
+        !make_directory(r, qm__vault_directory(r->url), error) ||
         !qm__preflight_size(r->ctx, flags, r->dom, r->url, &warning, error))
         return false;
     if (warning != NULL)
@@ -437,7 +449,7 @@ run(rebuild *r, qm_vault_rebuild_result *ret, GError **error)
     bool managed = false;
 
     /* First: only the node that runs the guest notices every rollback. */
-    if (!check_cluster(r, &managed, error))
+    if (!check_cluster(r, &managed, error) || !is_reachable(r, error))
         return false;
     intact = read_intact(r);
     if (intact != NULL) {
