@@ -102,6 +102,17 @@ check_PROGRAMS += tests/unit/engine_blind_test
 TESTS += tests/unit/engine_blind_test
 tests_unit_engine_blind_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/lock_renewal_test
+TESTS += tests/unit/lock_renewal_test
+tests_unit_lock_renewal_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_lock_renewal_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__engine_uuid -Wl,--wrap=qm__cluster_quorate \
+	-Wl,--wrap=qm__vault_acquired -Wl,--wrap=qm__fencing_right \
+	-Wl,--wrap=qm__qemu_locks_find_lost -Wl,--wrap=qm__qemu_locks_renew \
+	-Wl,--wrap=qm__vm_remote_disks -Wl,--wrap=qm__vm_get_state \
+	-Wl,--wrap=qm__vm_wake -Wl,--wrap=qm__vm_suspend \
+	-Wl,--wrap=qm__vm_resume -Wl,--wrap=qm__disks_all_gated
+
 check_PROGRAMS += tests/unit/engine_facts_test
 TESTS += tests/unit/engine_facts_test
 tests_unit_engine_facts_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

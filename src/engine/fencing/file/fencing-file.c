@@ -90,15 +90,21 @@ confirm_ownership(qm_engine *e, int64_t deadline, GError **error)
 }
 
 /* A guest without I/O since the loss still runs.  It must not while its files
- * are unlocked. */
+ * are unlocked.  The pause is marked as ours, unless a save has done that, so
+ * that a monitor ends it if the renewal is interrupted. */
 static bool
 renew(qm_engine *e, const GPtrArray *lost, int64_t deadline, GError **error)
 {
     qm_vm_state state;
+    bool marks;
 
     if (!confirm_ownership(e, deadline, error) ||
-        !qm__vm_get_state(e->vm, deadline, &state, error) ||
-        (state == QM_VM_RUNNING && (!qm__vm_wake(e->vm, deadline, error) ||
+        !qm__vm_get_state(e->vm, deadline, &state, error))
+        return false;
+    marks = state == QM_VM_RUNNING && !qm__pause_is_ours(qm__engine_uuid(e));
+    if (marks)
+        qm__engine_pause_ours(e);
+    if ((state == QM_VM_RUNNING && (!qm__vm_wake(e->vm, deadline, error) ||
                                     !qm__vm_suspend(e->vm, deadline, error))) ||
         !qm__qemu_locks_renew(lost, error) ||
         !confirm_ownership(e, deadline, error))
@@ -106,8 +112,12 @@ renew(qm_engine *e, const GPtrArray *lost, int64_t deadline, GError **error)
     qm__engine_report(e, "disk",
                       "the file server had dropped this node's locks: the disk "
                       "files are locked again");
-    return (state != QM_VM_RUNNING && state != QM_VM_IO_ERROR) ||
-           qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error);
+    if ((state == QM_VM_RUNNING || state == QM_VM_IO_ERROR) &&
+        !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        return false;
+    if (marks)
+        qm__engine_pause_ended(e);
+    return true;
 }
 
 /* What is not repaired here is left to QEMU, which saves a guest only after a
