@@ -25,6 +25,17 @@ start_impatient() { # NAME
     vm_remember "$1"
 }
 
+# Its vault is a LUN.
+create_with_disk_only() { # NAME
+    local disk
+    read -ra disk <<<"$(vm_disk_create "$1" file)"
+    lab vm-xml "$1" "${disk[@]}" --agent >"$QM_LAB_DIR/$1.xml"
+    vm_vault_create "$1" lun
+    configure "$(primitive "$1" VirtualMachine vault="${VM_VAULT[$1]}" \
+        health_check=restart -- allow-migrate=true target-role=Stopped -- \
+        start=180s stop=300s monitor=30s migrate_to=300s migrate_from=180s)"
+}
+
 shared_cluster_up() {
     MONITOR_INTERVAL=5s
     cluster_up 3
@@ -33,10 +44,12 @@ shared_cluster_up() {
     ends n1 0 quickmig pool add main "$SHARED/pool"
 }
 
-# The command and its output pipe end within 10 s on a typical machine.
+# The command and its output pipe end within 10 s on a typical machine, plus the WAITS
+# seconds for which it waits for the server.
 answers() { # NODE TEXT ARGUMENT...
     local node=$1 text=$2 began=$SECONDS file=$QM_LAB_DIR/answer
     local limit=$((LAB_PATIENCE > 3 ? 20 : 10))
+    limit=$((limit + ${WAITS:-0}))
     shift 2
     timeout "$limit" cat <(on "$node" quickmig "$@" 2>&1) >"$file" ||
         die "quickmig $* hangs on $node"

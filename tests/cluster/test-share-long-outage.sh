@@ -15,17 +15,6 @@ set -euo pipefail
 # shellcheck source=tests/cluster/share-outage.sh
 . "$(dirname "$0")/share-outage.sh"
 
-# Its vault is a LUN.
-create_with_disk_only() { # NAME
-    local disk
-    read -ra disk <<<"$(vm_disk_create "$1" file)"
-    lab vm-xml "$1" "${disk[@]}" --agent >"$QM_LAB_DIR/$1.xml"
-    vm_vault_create "$1" lun
-    configure "$(primitive "$1" VirtualMachine vault="${VM_VAULT[$1]}" \
-        health_check=restart -- allow-migrate=true target-role=Stopped -- \
-        start=180s stop=300s monitor=30s migrate_to=300s migrate_from=180s)"
-}
-
 shared_cluster_up
 vm_create both file
 vm_create vault dir

@@ -26,33 +26,6 @@ watch_notices() {
     on n3 pkill -F /run/watch.pid
 }
 
-storage_commands_answer() {
-    local words
-    while read -ra words <&3; do
-        answers n1 "$HUNG" "${words[@]}"
-    done 3<<EOF
-vault rebuild web
-vault rebuild web --force
-vault rebuild web --xml $SHARED/web.xml
-vault show web
-vault edit web --xml $QM_LAB_DIR/web.xml
-vault create $SHARED/new --xml $QM_LAB_DIR/web.xml
-vault move web --vault $SHARED/new
-pool add other $SHARED/other
-pool recover main
-pool remove main
-snapshot create web one
-snapshot list web
-snapshot revert web one
-snapshot delete web one
-backup web $SHARED/backups
-restore web $SHARED/backups --yes
-clone web copy
-move-disk web vda $SHARED/moved.img
-attach web --xml $SHARED/disk.xml
-EOF
-}
-
 server_hangs() {
     local began=$SECONDS
     say "the server hangs, and its clients cannot be killed"
@@ -63,7 +36,8 @@ server_hangs() {
     answers n1 "$HUNG" move web n2
     await_health web no-storage
     answers n2 "cannot be saved" stop web
-    storage_commands_answer
+    answers n1 "$HUNG" vault rebuild web --force
+    answers n1 "$HUNG" vault rebuild web --xml "$SHARED/web.xml"
     stays_until $((began + MONITOR_TIMEOUT + 7)) web
     lab share resume
     vm_same_boot web

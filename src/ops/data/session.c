@@ -190,6 +190,7 @@ qm__session_open(qm_session *s, const qm_op_context *ctx, const char *job,
     s->entry = qm__op_register(job, vm);
     return qm__vm_ref_find(ctx, vm, &j->target, error) &&
            qm__this_node(&j->self, error) && take_state(s, error) &&
+           qm__local_vm_need_storage(j, error) &&
            qm__vm_open(j->target->hypervisor, j->info.uuid,
                        qm__op_deadline(ctx), &s->vm, error) &&
            qm__data_job_lock(j->info.uuid, &s->lock, error) &&

@@ -70,6 +70,8 @@ qm__disk_check_storage(const qm_disk_request *request, const qm_local_vm *j,
 
     if (storage->gated)
         return check_lun(request, j, xml, target, error);
+    if (storage->file && !qm__path_responds(storage->source, error))
+        return false;
     if (storage->file && !request->force &&
         qm__place_of(storage, qm__vault_in_file_system(vault) ? vault : NULL,
                      j->xml) == QM_SOURCE_HOST)
@@ -306,6 +308,7 @@ open_and_resize(const qm_op_context *ctx, const void *in, bool relative,
     qm_disk_change *ret = out;
     bool ok =
         qm__local_vm_open(&j, request->vm, error) &&
+        qm__local_vm_need_storage(&j, error) &&
         resize(&j, request->disk, request->size, relative, &ret->size, error);
 
     return finish(&j, ok, ret);

@@ -5,6 +5,7 @@
 #include "ops/op.h"
 #include "pacemaker/cib.h"
 #include "local-vm.h"
+#include "engine/outage/share-outage.h"
 #include "ops/definition/xml-change.h"
 #include "engine/definition/disk-sources.h"
 #include "ops/data/holder.h"
@@ -32,6 +33,14 @@ qm__local_vm_open(qm_local_vm *j, const char *vm, GError **error)
         return false;
     j->info = *qm_vault_get_info(j->vault);
     return qm__xml_may_change(&j->record, &j->self, error);
+}
+
+bool
+qm__local_vm_need_storage(const qm_local_vm *j, GError **error)
+{
+    g_autoptr(qm_mount) hung = qm__outage_of_vm(j->info.uuid, j->target->vault);
+
+    return hung == NULL || qm__path_responds(hung->dir, error);
 }
 
 /* --- with the engine ----------------------------------------------------- */

@@ -25,6 +25,8 @@ typedef struct {
 
 /* Finds the VM that is named first.  REFUSED: it is elsewhere. */
 bool qm__local_vm_open(qm_local_vm *j, const char *vm, GError **error);
+/* TIMEOUT: a file server of its disks hangs, and would block QEMU or a tool. */
+bool qm__local_vm_need_storage(const qm_local_vm *j, GError **error);
 /* Opens @j->engine, which reads the VM's state again under its lock. */
 bool qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error);
 void qm__local_vm_clear(qm_local_vm *j);

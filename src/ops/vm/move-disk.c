@@ -144,7 +144,8 @@ run_move(const qm_op_context *ctx, const void *in, void *out, GError **error)
     qm_local_vm j = {.ctx = ctx};
     qm_disk_change *ret = out;
     bool ok = qm__disk_request_storage(request, &to, error) &&
-              qm__local_vm_open(&j, request->vm, error);
+              qm__local_vm_open(&j, request->vm, error) &&
+              qm__local_vm_need_storage(&j, error);
 
     if (ok && (ret->from = old_storage(j.xml, request->disk)) == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
