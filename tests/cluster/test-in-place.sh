@@ -50,6 +50,10 @@ protect() { # [OPTION...]
 boot_plain() { # [OPTION...] of vm-xml
     lab vm-xml web --disk-file "$SHARED/web.img" --memory 96 --fill 8 --live-safe "$@" \
         >"$QM_LAB_DIR/shared/web.xml"
+    boot_xml
+}
+
+boot_xml() {
     on n1 virsh -q define "$SHARED/web.xml"
     on n1 virsh -q start web
     guest_wait_ticks web 5 60 || die "web does not tick"
@@ -173,6 +177,27 @@ step_tpm() {
     retire
 }
 
+# As for a logical volume, each node has its own device file.
+step_block_device() {
+    local loop node xml=$QM_LAB_DIR/shared/web.xml
+    loop=$(losetup --find --show "$QM_LAB_DIR/shared/web.img")
+    exec 9<"$loop" # the kernel frees it at the last close
+    losetup --detach "$loop"
+    for node in n1 n2; do
+        on $node mknod -m 600 /run/lv b "$(stat -c %Hr "$loop")" "$(stat -c %Lr "$loop")"
+    done
+    lab vm-xml web --disk-file /run/lv --memory 96 --fill 8 --live-safe |
+        sed "s/<disk type='file'/<disk type='block'/; s|file='/run/lv'|dev='/run/lv'|" >"$xml"
+    boot_xml
+    protect --force
+    vm_move web n2
+    vm_move web n1
+    in_place unprotect web
+    unharmed
+    discard_from n1
+    exec 9<&-
+}
+
 step_failover() {
     boot_plain
     protect
@@ -186,7 +211,8 @@ on n1 quickmig pool add vms "$SHARED/vaults"
 VM_VAULT[web]=$(lab lun create web-vault 512M)
 vm_disk_create web file >/dev/null
 chmod 600 "$QM_LAB_DIR/shared/web.img"
-[[ $# -gt 0 ]] || set -- there_and_back first_migration killed_source direct tpm failover
+[[ $# -gt 0 ]] ||
+    set -- there_and_back first_migration killed_source direct tpm block_device failover
 for step; do
     say "--- ${step//_/ }"
     "step_$step"
