@@ -11,26 +11,33 @@ from benchlab import (BROKEN, BenchError, PingWatch, TickWatch, say,
 from guests import IP, FullCache, LabGuest, Postgres
 from peers import ALL, Quickmig, VirtualDomainSnapshot
 
-LIVE = ("virtualdomain_parallel", "virtualdomain_brief", "live", "direct")
+LUNS = ("live", "direct")
 # Not for limited links: no network leads to the lab's shared directory.
-FILES = (*LIVE, "files", "files_direct")
+FILES = ("files", "files_direct")
 # A single connection leaves more CPU time to a guest that works.
-WORKING = ("virtualdomain_live", *LIVE)
+SHORT = ("virtualdomain_live", "virtualdomain_parallel")
+# migration_downtime acts only on migrations of more than two seconds.
+LONG = ("virtualdomain_brief",)
 # name: (guest, rate of every link, peers)
 CASES = {
-    "m300_d0": (LabGuest(fill=300), None, FILES),
-    "m300_d50": (LabGuest(fill=300, dirty=50), None, WORKING),
-    "m700_d0": (LabGuest(fill=700), None,
-                (*LIVE, "directory", "quick", "virtualdomain_snapshot")),
-    "m700_d50": (LabGuest(fill=700, dirty=50), None, WORKING),
-    "m700_d0_1gbit": (LabGuest(fill=700), "1gbit", LIVE),
-    "m3500_d0": (LabGuest(memory=4096, fill=3500), None, FILES),
+    "m300_d0": (LabGuest(fill=300), None,
+                ("virtualdomain_parallel", *LUNS, *FILES)),
+    "m300_d50": (LabGuest(fill=300, dirty=50), None, (*SHORT, *LUNS)),
+    "cache_1gbit": (FullCache(), "1gbit",
+                    ("virtualdomain_live", *LONG, *LUNS)),
+    "m3500_d0": (LabGuest(memory=4096, fill=3500), None,
+                 (*LONG, "live", *FILES)),
     "busy": (LabGuest(fill=500, dirty=120), "500mbit",
-             ("virtualdomain_converge", "virtualdomain_tuned", "live",
-              "direct")),
-    "pgbench": (Postgres(), None, WORKING),
-    "cache_1gbit": (FullCache(), "1gbit", WORKING),
+             ("virtualdomain_tuned", *LUNS)),
+    "pgbench": (Postgres(), None, (*SHORT, *LUNS)),
+    "m700_d0": (LabGuest(fill=700), None,
+                (*LONG, *LUNS, "directory", "quick",
+                 "virtualdomain_snapshot")),
+    "m700_d50": (LabGuest(fill=700, dirty=50), None, (*SHORT, *LONG, *LUNS)),
+    "m700_d0_1gbit": (LabGuest(fill=700), "1gbit", (*LONG, *LUNS)),
 }
+# Those of performance.md.
+DEFAULT_CASES = [name for name in CASES if not name.startswith("m700")]
 QUICK_CASES = ["m300_d50", "m700_d0", "m700_d0_1gbit"]
 OTHER = {"n1": "n2", "n2": "n1", "n3": "n1"}
 

@@ -141,13 +141,6 @@ class VirtualDomainBrief(VirtualDomainParallel):
     params = [*VirtualDomainParallel.params, "migration_downtime=20"]
 
 
-class VirtualDomainConverge(VirtualDomainLive):
-    key = "virtualdomain_converge"
-    label = "VirtualDomain auto-converge"
-    params = ["migration_transport=tcp",
-              "migrate_options=--unsafe --auto-converge"]
-
-
 class VirtualDomainTuned(VirtualDomainLive):
     """For an administrator who knows beforehand that the guest is busy."""
     key = "virtualdomain_tuned"
@@ -241,6 +234,6 @@ class QuickmigFilesDirect(QuickmigFiles):
 
 ALL = {peer.key: peer for peer in (
     VirtualDomainSnapshot, VirtualDomainLive, VirtualDomainParallel,
-    VirtualDomainConverge, VirtualDomainTuned, QuickmigQuick, QuickmigLive,
+    VirtualDomainTuned, QuickmigQuick, QuickmigLive,
     QuickmigDirectory, QuickmigDirect, VirtualDomainBrief, QuickmigFiles,
     QuickmigFilesDirect)}

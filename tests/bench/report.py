@@ -9,7 +9,7 @@ import statistics
 MOVE_KEYS = ("pause_ms", "ping_gap_ms", "tick_gap_ms", "total_ms", "bytes",
              "image_bytes")
 # What quickmig is compared with, by the best of these peers in each figure.
-COMPARED = ("ping_gap_ms", "total_ms", "bytes")
+COMPARED = ("pause_ms", "ping_gap_ms", "total_ms", "bytes")
 
 
 def median_of(samples, key):
@@ -102,7 +102,8 @@ def to_best(peers, peer, key):
 
 def move_table(moves):
     rows = [("median (worst)", "downtime ms", "silence ms", "total ms", "MB",
-             "silence ÷ peer", "total ÷ peer", "bytes ÷ peer")]
+             "downtime ÷ peer", "silence ÷ peer", "total ÷ peer",
+             "bytes ÷ peer")]
     for case, peers in moves.items():
         rows += [(f"{case} {peer}", both(m, "pause_ms"),
                   both(m, "ping_gap_ms"), both(m, "total_ms"),
