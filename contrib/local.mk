@@ -48,7 +48,7 @@ contrib/set-up: contrib/set-up.in Makefile
 	$(substitute_dirs) $(srcdir)/contrib/set-up.in > $@ && chmod +x $@
 
 # Only root may read the log.
-install-data-hook:
+install-data-hook: install-collection
 	$(INSTALL) -d -m 700 "$(DESTDIR)$(logdir)"
 	$(MKDIR_P) "$(DESTDIR)$(logrotatedir)" "$(DESTDIR)$(apparmordir)"
 	$(substitute_dirs) $(srcdir)/contrib/quickmig.logrotate.in \
@@ -71,10 +71,60 @@ endif
 		$(SHELL) contrib/set-up
 
 # A log that was written stays, and so do the user and the initiator name.
-uninstall-hook:
+uninstall-hook: uninstall-collection
 	rm -f "$(DESTDIR)$(logrotatedir)/quickmig" \
 		"$(DESTDIR)$(apparmordir)/quickmig" \
 		"$(DESTDIR)$(libvirthooksdir)/quickmig" \
 		"$(DESTDIR)$(sysusersdir)/quickmig.conf" \
 		"$(DESTDIR)$(tmpfilesdir)/quickmig.conf"
 	-rmdir "$(DESTDIR)$(logdir)" 2>/dev/null
+
+# The Ansible collection, where ansible-core looks for it.
+collectiondir = $(datadir)/ansible/collections/ansible_collections/quickmig/cluster
+collection_files = \
+	contrib/ansible/README.md \
+	contrib/ansible/galaxy.yml \
+	contrib/ansible/inventory.yml \
+	contrib/ansible/meta/runtime.yml \
+	contrib/ansible/playbooks/setup.yml \
+	contrib/ansible/playbooks/update.yml \
+	contrib/ansible/plugins/modules/node_facts.py \
+	contrib/ansible/roles/quickmig/defaults/main.yml \
+	contrib/ansible/roles/quickmig/handlers/main.yml \
+	contrib/ansible/roles/quickmig/tasks/bridge.yml \
+	contrib/ansible/roles/quickmig/tasks/ceph.yml \
+	contrib/ansible/roles/quickmig/tasks/check.yml \
+	contrib/ansible/roles/quickmig/tasks/cluster.yml \
+	contrib/ansible/roles/quickmig/tasks/directory.yml \
+	contrib/ansible/roles/quickmig/tasks/doctor.yml \
+	contrib/ansible/roles/quickmig/tasks/drain.yml \
+	contrib/ansible/roles/quickmig/tasks/empty.yml \
+	contrib/ansible/roles/quickmig/tasks/fence-test.yml \
+	contrib/ansible/roles/quickmig/tasks/fencing.yml \
+	contrib/ansible/roles/quickmig/tasks/main.yml \
+	contrib/ansible/roles/quickmig/tasks/nfs.yml \
+	contrib/ansible/roles/quickmig/tasks/node.yml \
+	contrib/ansible/roles/quickmig/tasks/online.yml \
+	contrib/ansible/roles/quickmig/tasks/package-files.yml \
+	contrib/ansible/roles/quickmig/tasks/packages.yml \
+	contrib/ansible/roles/quickmig/tasks/pcs.yml \
+	contrib/ansible/roles/quickmig/tasks/peers.yml \
+	contrib/ansible/roles/quickmig/tasks/sbd.yml \
+	contrib/ansible/roles/quickmig/tasks/update-node.yml \
+	contrib/ansible/roles/quickmig/tasks/update.yml \
+	contrib/ansible/roles/quickmig/tasks/upgrade.yml \
+	contrib/ansible/roles/quickmig/vars/main.yml \
+	$(NULL)
+EXTRA_DIST += $(collection_files)
+
+.PHONY: install-collection uninstall-collection
+install-collection:
+	for file in $(collection_files); do \
+	    to="$(DESTDIR)$(collectiondir)/$${file#*/*/}"; \
+	    $(MKDIR_P) "$${to%/*}" && $(INSTALL_DATA) $(srcdir)/$$file "$$to" || exit; \
+	done
+
+uninstall-collection:
+	for file in $(collection_files); do \
+	    rm -f "$(DESTDIR)$(collectiondir)/$${file#*/*/}"; \
+	done

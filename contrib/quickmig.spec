@@ -85,6 +85,15 @@ Requires:       libquickmig0%{?_isa} = %{version}-%{release}
 %description devel
 What programs need that are built with libquickmig.
 
+%package ansible
+Summary:        Ansible playbooks for quickmig clusters
+BuildArch:      noarch
+Requires:       ansible-core >= 2.14
+
+%description ansible
+The collection quickmig.cluster, which sets up and updates a cluster of Debian
+hosts.
+
 %package doc
 Summary:        Documentation of quickmig
 BuildArch:      noarch
@@ -175,6 +184,10 @@ fi
 %{_includedir}/quickmig
 %{_libdir}/libquickmig.so
 %{_libdir}/pkgconfig/quickmig.pc
+
+%files ansible
+%license COPYING
+%{_datadir}/ansible/collections/ansible_collections/quickmig
 
 %files doc
 %license COPYING

@@ -15,6 +15,7 @@ dist_man_MANS = \
 
 guidesdir = $(docdir)/guides
 dist_guides_DATA = \
+	doc/guides/ansible.md \
 	doc/guides/backup.md \
 	doc/guides/cluster-setup.md \
 	doc/guides/console-history.png \

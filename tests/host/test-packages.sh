@@ -34,6 +34,7 @@ has quickmig usr/sbin/quickmig usr/sbin/quickmigd \
 has libquickmig-dev usr/include/quickmig/vault.h
 ! command -v npm >/dev/null ||
     has cockpit-quickmig usr/share/cockpit/quickmig/{manifest.json,index.html,index.js.gz,index.css.gz}
+has quickmig-ansible usr/share/ansible/collections/ansible_collections/quickmig/cluster/playbooks/setup.yml
 has quickmig-doc usr/share/doc/quickmig/guides/tutorial.md
 rpmspec --parse "$QM_SRC/contrib/quickmig.spec" >/dev/null || fail "the spec"
 echo "ok"

@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+---
+# Nothing in this file changes a host.
+- name: Require the whole cluster
+  ansible.builtin.assert:
+    that:
+      - quickmig_names | length >= 2
+      - quickmig_arbiters | length <= 1
+      - quickmig_arbiters | intersect(quickmig_names) | length == 0
+      - (quickmig_names + quickmig_arbiters) | difference(ansible_play_hosts) | length == 0
+      - not ansible_check_mode
+    fail_msg: >-
+      The set-up needs at least two quickmig_nodes, and at most one other host in quickmig_quorum.
+      It does not support --limit or --check.
+    quiet: true
+
+- name: Read the host's release and network
+  ansible.builtin.setup:
+    gather_subset: ["!all", "!min", distribution, network]
+
+- name: Read the host's state
+  quickmig.cluster.node_facts:
+
+# A role's defaults are not visible in hostvars.
+- name: Publish the host's settings
+  ansible.builtin.set_fact:
+    quickmig_ip: "{{ quickmig_address }}"
+    quickmig_fencing:
+      bmc: "{{ quickmig_bmc }}"
+      agent: "{{ quickmig_bmc_agent }}"
+      options: "{{ {'ip': quickmig_bmc, 'username': quickmig_bmc_user} | combine(quickmig_bmc_options) }}"
+      sbd: "{{ quickmig_sbd_device }}"
+      watchdog: "{{ quickmig_watchdog }}"
+
+- name: Tell members from new nodes
+  vars:
+    quickmig_found: >-
+      {{ quickmig_names | map('extract', hostvars) | selectattr('ansible_facts.quickmig_node.configured')
+         | map(attribute='inventory_hostname') | list }}
+    quickmig_first: "{{ (quickmig_found + quickmig_names) | first }}"
+    quickmig_its_state: "{{ hostvars[quickmig_first].ansible_facts.quickmig_node }}"
+  ansible.builtin.set_fact:
+    quickmig_new: "{{ quickmig_names | reject('in', quickmig_found) | list }}"
+    quickmig_leader: "{{ quickmig_first }}"
+    quickmig_existing: "{{ quickmig_its_state }}"
+    quickmig_needs_arbiter: "{{ quickmig_arbiters | length > 0 and quickmig_its_state.quorum_device == '' }}"
+
+- name: Check the host's address
+  ansible.builtin.assert:
+    that: quickmig_address in ansible_facts.all_ipv4_addresses + ansible_facts.all_ipv6_addresses
+    fail_msg: "{{ quickmig_address }} is not an IP address of {{ inventory_hostname }}. Set quickmig_address."
+    quiet: true
+
+- name: Check the nodes
+  when: inventory_hostname in quickmig_names
+  block:
+    - name: Refuse another cluster
+      ansible.builtin.assert:
+        that:
+          - quickmig_node.ours
+          - quickmig_node.cluster_name == quickmig_cluster_name
+          - quickmig_node.cluster_uuid == quickmig_existing.cluster_uuid
+        fail_msg: >-
+          {{ inventory_hostname }} belongs to another cluster. Nothing was changed.
+          If that cluster is obsolete, run "pcs cluster destroy" on this node.
+        quiet: true
+      when: quickmig_node.configured
+
+    - name: Compare the members with the inventory
+      vars:
+        quickmig_lost: "{{ quickmig_existing.members | difference(quickmig_names | difference(quickmig_new)) }}"
+      ansible.builtin.assert:
+        that: quickmig_lost | length == 0
+        fail_msg: >-
+          These members are missing from the inventory, or were reinstalled: {{ quickmig_lost | join(', ') }}.
+          List them, or run "pcs cluster node remove" first.
+        quiet: true
+
+    - name: Check the host name
+      ansible.builtin.assert:
+        that: inventory_hostname in [quickmig_node.hostname, quickmig_node.hostname.split('.')[0]]
+        fail_msg: "{{ inventory_hostname }} has the host name {{ quickmig_node.hostname }}. Use that in the inventory."
+        quiet: true
+
+    - name: Require fencing
+      ansible.builtin.assert:
+        that: (quickmig_bmc_password != '' if quickmig_bmc else quickmig_sbd_device != '')
+        fail_msg: Set quickmig_bmc and quickmig_bmc_password, or quickmig_sbd_device.
+        quiet: true
+
+    - name: Refuse a BMC that is listed twice
+      ansible.builtin.assert:
+        that: >-
+          quickmig_names | map('extract', hostvars, ['quickmig_fencing', 'options'])
+          | select('eq', quickmig_fencing.options) | list | length == 1
+        fail_msg: Several nodes have the BMC {{ quickmig_bmc }}, so fencing would reset the wrong one.
+        quiet: true
+      when: quickmig_bmc != ''
+
+    - name: Check the SBD setting
+      ansible.builtin.assert:
+        that:
+          - quickmig_sbd_device == hostvars[quickmig_leader].quickmig_fencing.sbd
+          - not quickmig_existing.has_resources or quickmig_existing.sbd == (quickmig_sbd_device != '')
+        fail_msg: >-
+          quickmig_sbd_device must be the same on all nodes. Turning SBD on or off in an existing
+          cluster needs a restart, which this playbook does not do; see guides/sbd.md.
+        quiet: true
+
+    - name: Require the bridge
+      ansible.builtin.assert:
+        that: quickmig_bridge in ansible_facts.interfaces or quickmig_bridge_port in ansible_facts.interfaces
+        fail_msg: >-
+          {{ inventory_hostname }} has no bridge {{ quickmig_bridge }}.
+          Create it, or set quickmig_bridge_port to an unused interface.
+        quiet: true
+      when: quickmig_bridge != ''
+
+    - name: Check the bridge's port
+      when: quickmig_bridge != '' and quickmig_bridge not in ansible_facts.interfaces
+      block:
+        - name: List the interfaces
+          ansible.builtin.command: ip -json address
+          register: quickmig_links
+          changed_when: false
+
+        - name: Refuse a port that is in use
+          vars:
+            quickmig_all: "{{ quickmig_links.stdout | from_json }}"
+            quickmig_port: "{{ quickmig_all | selectattr('ifname', 'eq', quickmig_bridge_port) | first }}"
+          ansible.builtin.assert:
+            that:
+              - quickmig_port.master is undefined
+              - quickmig_port.addr_info | rejectattr('scope', 'eq', 'link') | list | length == 0
+              - quickmig_bridge_port not in quickmig_all | map(attribute='link', default='')
+            fail_msg: "{{ quickmig_bridge_port }} is in use, and bridging it could disconnect the host. Create the bridge yourself."
+            quiet: true

@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+---
+- name: Record that this playbook manages the node
+  ansible.builtin.copy:
+    dest: "{{ quickmig_state_dir }}/cluster"
+    content: "{{ quickmig_cluster_name }}"
+    mode: "0600"
+
+- name: Configure Corosync
+  when: inventory_hostname == quickmig_leader
+  block:
+    # Without --force, pcs also refuses the nodes of another cluster.
+    - name: Create the cluster
+      ansible.builtin.command: >-
+        pcs cluster setup {{ quickmig_cluster_name | quote }}
+        {% for host in quickmig_names %} {{ host }} addr={{ hostvars[host].quickmig_ip }} {% endfor %}
+      when: not quickmig_existing.configured
+      changed_when: true
+
+    - name: Set up SBD
+      ansible.builtin.include_tasks: sbd.yml
+      when: quickmig_sbd_device != '' and not (quickmig_existing.configured and quickmig_existing.sbd)
+
+    - name: Add the new nodes
+      ansible.builtin.command: >-
+        pcs cluster node add {{ item }} addr={{ hostvars[item].quickmig_ip }}
+        {% if quickmig_sbd_device %}
+        device={{ quickmig_sbd_device | quote }} watchdog={{ hostvars[item].quickmig_fencing.watchdog | quote }} --no-watchdog-validation
+        {% endif %}
+      loop: "{{ quickmig_new if quickmig_existing.configured else [] }}"
+      changed_when: true
+
+- name: Start the cluster
+  ansible.builtin.systemd:
+    name: "{{ item }}"
+    enabled: true
+    state: started
+  loop: "{{ ['corosync', 'pacemaker'] + (['corosync-qdevice'] if quickmig_existing.quorum_device else []) }}"
+
+- name: Wait for the nodes
+  ansible.builtin.import_tasks: online.yml
+
+- name: Add the quorum device
+  ansible.builtin.command: pcs quorum device add model net host={{ quickmig_arbiters | first }} algorithm=ffsplit
+  when: inventory_hostname == quickmig_leader and quickmig_needs_arbiter
+  changed_when: true

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+---
+# A new node needs its network and storage before it joins: it may get VMs at once.
+- name: Connect the nodes
+  ansible.builtin.import_tasks: peers.yml
+
+- name: Create the bridge
+  ansible.builtin.include_tasks: bridge.yml
+  when: quickmig_bridge != '' and quickmig_bridge not in ansible_facts.interfaces
+
+- name: Set up the shared directory
+  ansible.builtin.include_tasks: directory.yml
+  when: quickmig_uses_directory
+
+- name: Store the Ceph key
+  ansible.builtin.include_tasks: ceph.yml
+  when: quickmig_ceph != ''
+
+- name: Store the BMCs' passwords outside the CIB
+  ansible.builtin.copy:
+    dest: "{{ quickmig_state_dir }}/bmc-{{ item }}"
+    content: |
+      #!/bin/sh
+      printf '%s\n' {{ hostvars[item].quickmig_bmc_password | string | quote }}
+    mode: "0700"
+  loop: "{{ quickmig_names }}"
+  when: hostvars[item].quickmig_fencing.bmc != ''
+  no_log: true
+  diff: false
+
+# A device that fails to start would stay failed after the inventory is corrected.
+- name: Log in to the node's BMC from another node
+  ansible.builtin.command:
+    cmd: "{{ quickmig_bmc_agent }}"
+    stdin: |
+      action=status
+      password_script={{ quickmig_state_dir }}/bmc-{{ inventory_hostname }}
+      {% for name, value in quickmig_fencing.options.items() %}
+      {{ name }}={{ value }}
+      {% endfor %}
+  delegate_to: "{{ quickmig_peer }}"
+  when: quickmig_bmc != ''
+  changed_when: false
+
+- name: Form the cluster
+  ansible.builtin.import_tasks: cluster.yml
+
+- name: Configure fencing
+  ansible.builtin.include_tasks: fencing.yml
+  when: inventory_hostname == quickmig_leader
+
+# Each item is included separately, so only one node is down at a time.
+- name: Test fencing
+  ansible.builtin.include_tasks: fence-test.yml
+  loop: "{{ quickmig_names }}"
+  loop_control:
+    loop_var: quickmig_target
+  when:
+    - inventory_hostname == quickmig_target
+    - quickmig_node.tested_fencing != quickmig_fencing_digest
+
+- name: Finish on one node
+  when: inventory_hostname == quickmig_leader
+  block:
+    - name: Add the vault pool, and test it on every node
+      ansible.builtin.command:
+        argv: [quickmig, pool, add, --json, "{{ quickmig_pool }}", "{{ quickmig_ceph or quickmig_directory ~ '/vaults' }}"]
+      register: quickmig_added
+      changed_when: quickmig_added.rc == 0 and (quickmig_added.stdout | from_json).added
+
+    - name: Check the cluster
+      ansible.builtin.import_tasks: doctor.yml
+
+- name: Report untested fencing
+  ansible.builtin.debug:
+    msg: >-
+      Fencing of {{ inventory_hostname }} is NOT TESTED, because it runs {{ quickmig_busy | join(', ') }}.
+      Move that elsewhere, and repeat this playbook.
+  when: quickmig_busy | default([]) | length > 0

@@ -1,0 +1,20 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+---
+quickmig_node: "{{ ansible_facts.quickmig_node }}"
+quickmig_names: "{{ groups.quickmig_nodes }}"
+quickmig_arbiters: "{{ groups.quickmig_quorum | default([]) }}"
+quickmig_peer: "{{ quickmig_names | reject('eq', inventory_hostname) | first }}"
+quickmig_state_dir: /var/lib/quickmig-ansible
+quickmig_uses_directory: "{{ quickmig_nfs != '' or quickmig_ceph == '' }}"
+
+# quickmig comes before cockpit-quickmig, which depends on it.
+quickmig_package_files: >-
+  {{ query('fileglob', quickmig_package_dir ~ '/quickmig_*.deb')
+     + (query('fileglob', quickmig_package_dir ~ '/cockpit-quickmig_*.deb') if quickmig_cockpit | bool else [])
+     if quickmig_package_dir else [] }}
+
+quickmig_is_controller: >-
+  {{ quickmig_node.boot_id == lookup('file', '/proc/sys/kernel/random/boot_id', errors='ignore') }}
+quickmig_fencing_digest: "{{ quickmig_fencing | to_json(sort_keys=true) | hash('sha256') }}"
+quickmig_package_names: "{{ quickmig_package_files | map('basename') | map('split', '_') | map('first') | list }}"
