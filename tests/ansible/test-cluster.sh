@@ -149,6 +149,22 @@ step_update_resumes() {
     on n1 quickmig doctor --all || fail "doctor is not clean"
 }
 
+step_later_mistakes() {
+    sed -i 's/ n3:/ # n3:/' inventory.yml
+    stops "missing from the inventory, or were reinstalled: n3" setup
+    sed -i 's/# n3:/n3:/' inventory.yml
+    stops "Check the BMC's address, user and password" setup -e quickmig_bmc_password=typo
+    changed_nothing
+}
+
+step_fencing_fails() {
+    on n3 rm /var/lib/quickmig-ansible/tested-fencing
+    on n1 pcs stonith disable bmc-n3 || fail "cannot disable the fence device"
+    stops "The fencing test of n3 failed" setup
+    on n1 crm_mon --one-shot | grep 'Online: . n1 n2 n3' || fail "n3 is left in standby"
+    guest_survived web
+}
+
 step_secrets() {
     is_secret "${BMC_PASSWORD#*\$}" n1
     is_secret "$(on n2 base64 /var/lib/quickmig-ansible/token)" n1
@@ -160,7 +176,7 @@ requires node npm chromium
     fail "cannot install the browser's driver"
 hosts_prepare "$@"
 for name in mistakes first_run second_run first_vm console_link foreign_cluster new_node \
-    update_stops update_verifies update_resumes secrets; do
+    update_stops update_verifies update_resumes later_mistakes fencing_fails secrets; do
     step "$name"
     "step_$name"
 done

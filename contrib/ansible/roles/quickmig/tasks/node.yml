@@ -17,6 +17,32 @@
   ansible.builtin.include_tasks: ceph.yml
   when: quickmig_ceph != ''
 
+# A typo in the inventory must not replace settings that work.
+- name: Log in to the node's BMC from another node
+  ansible.builtin.command:
+    cmd: "{{ quickmig_bmc_agent }}"
+    stdin: |
+      action=status
+      password={{ quickmig_bmc_password }}
+      {% for name, value in quickmig_fencing.options.items() %}
+      {{ name }}={{ value }}
+      {% endfor %}
+  delegate_to: "{{ quickmig_peer }}"
+  when: quickmig_bmc != ''
+  changed_when: false
+  failed_when: false
+  register: quickmig_login
+  no_log: true
+
+- name: Require a BMC whose host is on
+  ansible.builtin.assert:
+    that: quickmig_login.rc == 0
+    fail_msg: >-
+      {{ quickmig_bmc_agent }} on {{ quickmig_peer }} does not get the status "on" from {{ quickmig_bmc }}.
+      Check the BMC's address, user and password.
+    quiet: true
+  when: quickmig_bmc != ''
+
 - name: Store the BMCs' passwords outside the CIB
   ansible.builtin.copy:
     dest: "{{ quickmig_state_dir }}/bmc-{{ item }}"
@@ -28,20 +54,6 @@
   when: hostvars[item].quickmig_fencing.bmc != ''
   no_log: true
   diff: false
-
-# A device that fails to start would stay failed after the inventory is corrected.
-- name: Log in to the node's BMC from another node
-  ansible.builtin.command:
-    cmd: "{{ quickmig_bmc_agent }}"
-    stdin: |
-      action=status
-      password_script={{ quickmig_state_dir }}/bmc-{{ inventory_hostname }}
-      {% for name, value in quickmig_fencing.options.items() %}
-      {{ name }}={{ value }}
-      {% endfor %}
-  delegate_to: "{{ quickmig_peer }}"
-  when: quickmig_bmc != ''
-  changed_when: false
 
 - name: Form the cluster
   ansible.builtin.import_tasks: cluster.yml
