@@ -189,6 +189,14 @@ check_libvirt(const protection *p, GError **error)
     return true;
 }
 
+/* For the first VM, the nodes are asked only once quickmigd runs. */
+static bool
+will_reserve(const protection *p)
+{
+    return p->plan->reserve ||
+           (p->plan->daemon && qm__attached_disks_count(p->dom) > 0);
+}
+
 static bool
 plan_handover(protection *p, GError **error)
 {
@@ -197,7 +205,7 @@ plan_handover(protection *p, GError **error)
                                      .dom = p->dom,
                                      .state = p->record.state,
                                      .rate = p->rate,
-                                     .reserves = p->plan->reserve,
+                                     .reserves = will_reserve(p),
                                      .dry_run = p->request->dry_run};
 
     if (!(p->defined & QM_DEFINED_ACTIVE) ||
