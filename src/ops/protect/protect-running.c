@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/crash.h"
+#include "base/share-files.h"
 #include "base/timeouts.h"
 #include "pacemaker/placement.h"
 #include "ops/check/preflight.h"
@@ -100,12 +101,11 @@ qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
     gsize length;
 
     if (config != NULL)
-        (void) g_file_get_contents(config, &text, &length, NULL);
+        (void) qm__file_load(config, &text, &length, NULL);
     if (!qm__vm_undefine(vm, qm__op_deadline(ctx), error))
         return false;
-    if (text != NULL && !g_file_test(config, G_FILE_TEST_EXISTS) &&
-        !g_file_set_contents_full(config, text, (gssize) length,
-                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+    if (text != NULL && !qm__file_may_exist(config) &&
+        !qm__file_write(config, text, length, &why))
         qm__op_warn(ctx, "%s was deleted with libvirt's definition: %s", config,
                     why->message);
     QM_CRASH_POINT("undefined");

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <string.h>
 #include <sys/stat.h>
+#include "base/share.h"
 #include "reprotect.h"
 #include "base/timeouts.h"
 #include "domain/sources.h"
@@ -56,7 +57,7 @@ touched(const qm_disk *s, const qm_disk_check *check, int64_t saved_us)
         return check->held || check->disk->read_only
                    ? NULL
                    : "quickmig does not hold it any more";
-    if (!s->local || stat(s->source, &st) != 0 || !S_ISREG(st.st_mode))
+    if (!s->local || qm__path_stat(s->source, &st) != 0 || !S_ISREG(st.st_mode))
         return "this cannot be determined";
     return st.st_mtim.tv_sec * QM_S > saved_us + CLOCK_SKEW ? "it was changed"
                                                             : NULL;
