@@ -46,8 +46,8 @@ assert report.ratios(result) == [
 # What was not measured has no ratio.
 assert report.ratios({}) == []
 rows = [line.split() for line in report.text(result).splitlines()]
-# Median and worst; the silence is compared with VirtualDomain's best.
-assert "m700_d0 live 50 (60) 90 (90) - - 0.9 - -".split() in rows, rows
+# Median and worst; downtime and silence are compared with VirtualDomain's best.
+assert "m700_d0 live 50 (60) 90 (90) - - 1.667 0.9 - -".split() in rows, rows
 assert ["quickmig", "-", "-", "400", "-", "-"] in rows, rows
 assert ["load,", "to", "raw", "SCSI", "0.69"] in rows, rows
 PY
