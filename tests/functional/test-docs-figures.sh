@@ -3,31 +3,12 @@
 # Copyright (C) 2026 the quickmig authors
 # quick
 #
-# Each figure under "## Figures" in the README equals its source in
-# doc/reference/performance.md.
+# Each range under "## Figures" in the README covers all cases of the table of migrations
+# in doc/reference/performance.md, against VirtualDomain's best result in that case.
 set -eu -o pipefail
 cd "${QM_SRC:?the source directory}"
 
-# README row; README column; first cells of the row in performance.md; its column,
-# or a sum of columns.  There, an empty first cell repeats the one above it.
-sources() {
-    cat <<'TABLE'
-live migration downtime, idle guest; VirtualDomain; 700 MB | VirtualDomain, parallel; downtime
-live migration downtime, idle guest; quickmig; 700 MB | vault; downtime
-downtime of a direct migration; VirtualDomain; 700 MB | VirtualDomain, parallel; downtime
-downtime of a direct migration; quickmig; 700 MB | direct; downtime
-total migration time, idle guest; VirtualDomain; 700 MB | VirtualDomain, parallel; total
-total migration time, idle guest; quickmig; 700 MB | vault; total
-total time of a direct migration; VirtualDomain; 700 MB | VirtualDomain, parallel; total
-total time of a direct migration; quickmig; 700 MB | direct; total
-total time, guest dirties memory faster than the link; VirtualDomain; busy | VirtualDomain, auto-converge; total
-total time, guest dirties memory faster than the link; quickmig; busy | vault; total
-failover, from fencing to the guest's first reply; VirtualDomain; VirtualDomain; QEMU starts + guest answers
-failover, from fencing to the guest's first reply; quickmig;      quickmig;      QEMU starts + guest answers
-TABLE
-}
-
-python3 - <(sources) <<'PYTHON'
+python3 - <<'PYTHON'
 import re
 import sys
 from decimal import Decimal
@@ -56,40 +37,32 @@ def milliseconds(cell):
     return Decimal(match[1]) * (1000 if match[2] == "s" else 1)
 
 
-def read(path):
+def section(path, heading):
     with open(path, encoding="utf-8") as file:
-        return file.read()
+        text = file.read().partition(f"\n## {heading}\n")[2]
+    return [dict(zip(*row)) for row in rows(text.split("\n#")[0])]
 
 
-section = read("README.md").partition("\n## Figures\n")[2].split("\n## ")[0]
-measured = list(rows(read(PAGE)))
-sources = {}
-for line in read(sys.argv[1]).splitlines():
-    label, column, start, columns = (part.strip() for part in line.split(";"))
-    sources[label, column] = start, columns.split(" + ")
+def ratios(measured, method, figure):
+    for row in measured:
+        if row["method"].startswith(method):
+            yield milliseconds(row[figure]) / min(
+                milliseconds(peer[figure]) for peer in measured
+                if peer["case"] == row["case"]
+                and peer["method"].startswith("VirtualDomain"))
 
+
+measured = [row for row in section(PAGE, "Migration") if "downtime" in row]
+claims = {row["quickmig ÷ VirtualDomain"]: row
+          for row in section("README.md", "Figures")}
 errors = []
-checked = 0
-for header, (label, *figures) in rows(section):
-    for column, figure in zip(header[1:], figures):
-        where = f'README.md, "{label}", column {column}'
-        if (label, column) not in sources:
-            errors.append(f"{where}: this test lists no source for it")
-            continue
-        start, columns = sources.pop((label, column))
-        key = start.split(" | ")
-        found = [dict(zip(names, row)) for names, row in measured
-                 if row[:len(key)] == key and set(columns) <= set(names)]
-        if len(found) != 1:
-            errors.append(f'{PAGE} has {len(found)} rows "{start}" with {columns}')
-            continue
-        cells = [found[0][name] for name in columns]
-        if milliseconds(figure) != sum(map(milliseconds, cells)):
-            errors.append(f"{where}: {figure}, but {PAGE} has {' + '.join(cells)}")
-        checked += 1
-errors += [f'README.md lacks "{label}", column {n}' for label, n in sources]
-
+for figure in ("downtime", "network outage", "total time"):
+    for column, method in (("through the vault", "vault"), ("direct", "direct")):
+        found = list(ratios(measured, method, figure))
+        expected = f"{min(found):.1f} to {max(found):.1f}"
+        if claims[figure][column] != expected:
+            errors.append(f"FAIL: README.md, {figure}, {column}: not {expected}")
 if errors:
-    sys.exit("\n".join(f"FAIL: {error}" for error in errors))
-print(f"PASS: {checked} figures")
+    sys.exit("\n".join(errors))
+print(f"PASS: {len(measured)} measurements")
 PYTHON
