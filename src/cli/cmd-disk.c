@@ -64,6 +64,7 @@ static bool
 name_storage(const cli_options *o, const char *address,
              qm_disk_request *request, char **ret_element, GError **error)
 {
+    g_autoptr(GError) why = NULL;
     gsize length;
 
     if ((address == NULL) == (o->xml == NULL)) {
@@ -77,7 +78,8 @@ name_storage(const cli_options *o, const char *address,
                                          &length, error))
             return false;
     } else if (o->xml != NULL &&
-               !qm__file_load(o->xml, ret_element, NULL, error)) {
+               !qm__file_load(o->xml, ret_element, NULL, &why)) {
+        g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
         return false;
     }
     request->address = address;

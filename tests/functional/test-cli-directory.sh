@@ -91,6 +91,8 @@ refuse 2 "neither iscsi:// nor an absolute path" \
     "$QUICKMIG" vault create dir/web --xml web.xml
 refuse 2 "--xml FILE is missing" "$QUICKMIG" vault create $V
 refuse 2 "DISK is missing" "$QUICKMIG" resize web
+refuse 1 "No such file" "$QUICKMIG" attach web --xml none.xml --json
+json '.error.code == "io"'
 refuse 2 "VM is missing" "$QUICKMIG" discard
 refuse 2 "no command given" "$QUICKMIG"
 refuse 2 "VM is missing" "$QUICKMIG" discard --json
