@@ -375,7 +375,7 @@ allow(qm_image_writer *w)
 static bool
 pump(qm_image_writer *w, int64_t deadline, bool *ret_end, GError **error)
 {
-    bool ready, pending, storage, full, backlog, ok;
+    bool ready, pending, storage, full, backlog;
     qm_parcel *p = NULL;
     int64_t before;
 
@@ -388,15 +388,16 @@ pump(qm_image_writer *w, int64_t deadline, bool *ret_end, GError **error)
     pending = !full && qm__intake_is_pending(w->intake);
     backlog = full || w->n_on_way > w->depth.depth / 2;
     before = qm__now();
-    ok =
-        wait_for(w, full ? -1 : qm__intake_fd(w->intake),
-                 pending ? 0 : LOOK_AROUND_MS, &ready, error) &&
-        check_failed(w, error) &&
-        (!(ready || pending) || qm__intake_next(w->intake, &p, ret_end, error));
+    if (!wait_for(w, full ? -1 : qm__intake_fd(w->intake),
+                  pending ? 0 : LOOK_AROUND_MS, &ready, error) ||
+        !check_failed(w, error))
+        return false;
+    if ((ready || pending) && !qm__intake_next(w->intake, &p, ret_end, error))
+        return false;
     if (backlog)
         w->round.waited += qm__now() - before;
-    return ok && (p == NULL ||
-                  (take(w, p, error) && flush_on_the_way(w, deadline, error)));
+    return p == NULL ||
+           (take(w, p, error) && flush_on_the_way(w, deadline, error));
 }
 
 /* A flush that is under way at its end is waited for later, when there was
