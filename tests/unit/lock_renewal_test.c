@@ -5,15 +5,13 @@
  * administrator's, and an administrator's never for ours.
  */
 #include "config.h"
-#include <stdlib.h>
-#include "unit.h"
+#include "scratch_dir.h"
 #include "engine/fencing/fencing.h"
 #include "virt/qemu-locks.h"
 #include "virt/remote-disks.h"
 #include "virt/vm-states.h"
 
 static const uint8_t uuid[QM_UUID_LEN] = {0xb2};
-static char dir[] = "/tmp/qm-renewal.XXXXXX";
 static qm_engine engine = {.record.state = QM_STATE_RUNNING};
 static qm_vm_state guest;
 static bool hangs;
@@ -158,6 +156,13 @@ during_a_save(void **state)
     assert_true(qm__pause_is_ours(uuid));
 }
 
+static int
+set_up(void **state)
+{
+    return scratch_enter(state) == 0 && qm__runtime_prepare(uuid, NULL) ? 0
+                                                                        : -1;
+}
+
 int
 main(void)
 {
@@ -166,16 +171,6 @@ main(void)
         cmocka_unit_test(completed_and_then_paused),
         cmocka_unit_test(during_a_save),
     };
-    int failed;
 
-    if (mkdtemp(dir) == NULL || setenv("QM_RUN_DIR", dir, 1) != 0 ||
-        !qm__runtime_prepare(uuid, NULL))
-        return EXIT_FAILURE;
-    failed = cmocka_run_group_tests(tests, NULL, NULL);
-    {
-        g_autofree char *command = g_strdup_printf("rm -rf %s", dir);
-
-        (void) !system(command);
-    }
-    return failed;
+    return cmocka_run_group_tests(tests, set_up, scratch_leave);
 }
