@@ -54,6 +54,18 @@ protect_it() {
     is_false grep UNFENCED <<<"$OUT" || die "$OUT"
 }
 
+data_refusals() {
+    ends n1 4 quickmig snapshot create web
+    says "not a file.*on its storage"
+    ends n1 4 quickmig clone web web2
+    says "not a file.*virt-clone"
+    ends n1 4 quickmig backup web "$SHARED/backups"
+    says "not a file.*backup-begin"
+    ends n1 4 quickmig restore web "$SHARED/backups"
+    says "not a file.*qemu-img"
+    vm_same_boot web
+}
+
 # The source confirms its exit, so nothing is blocklisted.
 migrate() { # [OPTION...]
     local before
@@ -358,6 +370,7 @@ protect_it
 if [[ $# -gt 0 ]]; then
     for name; do step "$name"; done
 else
+    step data_refusals
     step migrate
     with_all step in_place
     step false_fencing
