@@ -96,8 +96,8 @@ find_xml(protection *p, const char *name, GError **error)
         return false;
     }
     if (p->before != NULL)
-        p->xml = qm__takeover_xml(p->ctx, p->before,
-                                  p->url != NULL ? p->url->text : "", name);
+        p->xml = qm__protect_find_xml(p->ctx, p->before,
+                                      p->url != NULL ? p->url->text : "", name);
     if (p->xml != NULL)
         return true;
     if (p->url == NULL) {
@@ -124,7 +124,7 @@ read_cluster(protection *p, const char *name, GError **error)
             p->pools = qm__pools_of(cib);
     }
     return p->before == NULL ||
-           qm__takeover_check(p->ctx, p->before, p->self.name, error);
+           qm__protect_check_vd(p->ctx, p->before, p->self.name, error);
 }
 
 /* Warns of displays that listen on an address of this host. */
@@ -253,9 +253,9 @@ check_vault(protection *p, GError **error)
                           p->url->text, qm_vault_get_info(vault)->name);
     if (!qm_vault_read_record(vault, &p->record, error))
         return false;
-    /* A takeover that was interrupted here. */
+    /* A protect that was interrupted here. */
     p->resuming = p->record.owner.id == p->self.id &&
-                  qm__takeover_begun(&p->record, p->dom->uuid);
+                  qm__protect_was_interrupted(&p->record, p->dom->uuid);
     if (p->record.state != QM_STATE_OFF && !p->resuming &&
         !(p->reprotect && p->record.state == QM_STATE_SAVED))
         return qm__refuse(error,

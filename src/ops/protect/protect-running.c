@@ -21,23 +21,19 @@
 #include "snapshot-transfer.h"
 #include "ops/status/vm-report.h"
 
+typedef qm_protect_result protection;
+
 static int64_t
 deadline_of(const qm_op_context *ctx)
 {
     return qm__deadline_in(ctx->move_timeout * QM_S);
 }
 
-static void
-say(const qm_takeover *t, const char *what)
-{
-    qm__op_progress(t->ctx, "%s", what);
-}
-
 /* --- before -------------------------------------------------------------- */
 
 bool
-qm__takeover_check(const qm_op_context *ctx, const qm_vd *before,
-                   const char *node, GError **error)
+qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
+                     const char *node, GError **error)
 {
     qm_placement at = {0};
     qm_place place = {0};
@@ -61,7 +57,7 @@ qm__takeover_check(const qm_op_context *ctx, const qm_vd *before,
 /* For saved memory the node's marker decides: a stopped VM whose resource was
  * deleted is a different case (reprotect.h). */
 bool
-qm__takeover_begun(const qm_record *record, const uint8_t *uuid)
+qm__protect_was_interrupted(const qm_record *record, const uint8_t *uuid)
 {
     return record->state != QM_STATE_OFF &&
            (record->state != QM_STATE_SAVED ||
@@ -69,8 +65,8 @@ qm__takeover_begun(const qm_record *record, const uint8_t *uuid)
 }
 
 char *
-qm__takeover_xml(const qm_op_context *ctx, const qm_vd *before,
-                 const char *vault, const char *name)
+qm__protect_find_xml(const qm_op_context *ctx, const qm_vd *before,
+                     const char *vault, const char *name)
 {
     g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, vault, ctx->connect);
     g_autoptr(qm_vault) opened = NULL;
@@ -92,8 +88,8 @@ qm__takeover_xml(const qm_op_context *ctx, const qm_vd *before,
 
 /* libvirt removes the file of a definition, which may be VirtualDomain's. */
 bool
-qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
-                      GError **error)
+qm__protect_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
+                     GError **error)
 {
     const char *config = before != NULL ? before->config : NULL;
     g_autofree char *text = NULL;
@@ -113,54 +109,54 @@ qm__takeover_undefine(const qm_op_context *ctx, qm_vm *vm, const qm_vd *before,
 }
 
 static void
-define_again(const qm_takeover *t)
+define_again(const protection *p)
 {
     g_autoptr(GError) why = NULL;
 
-    if (t->defined & QM_DEFINED_PERSISTENT &&
-        !qm__vm_define_again(t->vm, t->xml, t->defined, qm__op_deadline(t->ctx),
+    if (p->defined & QM_DEFINED_PERSISTENT &&
+        !qm__vm_define_again(p->vm, p->xml, p->defined, qm__op_deadline(p->ctx),
                              &why))
-        qm__op_warn(t->ctx,
+        qm__op_warn(p->ctx,
                     "cannot define it in libvirt again (%s): its XML is in the "
                     "vault, quickmig vault show %s --xml",
-                    why->message, t->plan->vault);
-    if (t->defined & QM_DEFINED_SNAPSHOTS)
-        qm__snapshots_export(t->ctx, t->plan->vault, NULL);
+                    why->message, p->plan->vault);
+    if (p->defined & QM_DEFINED_SNAPSHOTS)
+        qm__snapshots_export(p->ctx, p->plan->vault, NULL);
 }
 
 /* --- the guest ----------------------------------------------------------- */
 
 static bool
-hand_over(const qm_takeover *t, const char *action,
-          qm_handover_state *ret_guest, GError **error)
+hand_over(protection *p, const char *action, qm_handover_state *ret_guest,
+          GError **error)
 {
-    const qm_vm_config *p = t->plan;
-    g_autofree char *vault = g_strconcat("vault=", p->vault, NULL);
+    g_autofree char *vault = g_strconcat("vault=", p->plan->vault, NULL);
     g_autofree char *hypervisor =
-        p->hypervisor != NULL ? g_strconcat("hypervisor=", p->hypervisor, NULL)
-                              : NULL;
+        p->plan->hypervisor != NULL
+            ? g_strconcat("hypervisor=", p->plan->hypervisor, NULL)
+            : NULL;
     const char *params[5] = {vault};
     size_t n = 1;
 
     if (hypervisor != NULL)
         params[n++] = hypervisor;
-    if (p->unfenced)
+    if (p->plan->unfenced)
         params[n++] = "allow_unfenced=true";
-    if (p->reserve)
+    if (p->plan->reserve)
         params[n++] = "reserve_disks=true";
-    return qm__handover(t->ctx, action, p->id, params, t->handover, ret_guest,
-                        error);
+    return qm__handover(p->ctx, action, p->plan->id, params, &p->handover,
+                        ret_guest, error);
 }
 
 /* How it is after a failure, before the reason. */
 static bool
-tell(const qm_takeover *t, qm_handover_state guest, GError **error)
+tell(const protection *p, qm_handover_state guest, GError **error)
 {
-    const char *vm = t->before != NULL ? t->before->vm : t->plan->id;
+    const char *vm = p->before != NULL ? p->before->vm : p->plan->id;
 
     if (guest == QM_HANDOVER_PLAIN) {
-        define_again(t);
-        qm__adopt_forget(t->dom->uuid);
+        define_again(p);
+        qm__adopt_forget(p->dom->uuid);
         g_prefix_error(
             error, "%s was not protected, and keeps running as before: ", vm);
     } else {
@@ -175,12 +171,12 @@ tell(const qm_takeover *t, qm_handover_state guest, GError **error)
 
 /* A guest that is half adopted looks like libvirt's. */
 static bool
-give_back(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
+give_back(protection *p, qm_handover_state *ret_guest, GError **error)
 {
-    if (!t->handover->in_place)
-        return hand_over(t, "let-go", ret_guest, error);
-    if (hand_over(t, "leave", ret_guest, error) &&
-        qm__takeover_undefine(t->ctx, t->vm, t->before, error))
+    if (!p->handover.in_place)
+        return hand_over(p, "let-go", ret_guest, error);
+    if (hand_over(p, "leave", ret_guest, error) &&
+        qm__protect_undefine(p->ctx, p->vm, p->before, error))
         return true;
     *ret_guest = QM_HANDOVER_UNKNOWN;
     return false;
@@ -188,36 +184,36 @@ give_back(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
 
 /* Rolls back: the guest returns to libvirt. */
 static bool
-undo(const qm_takeover *t, qm_handover_state *ret_guest, GError *why,
-     GError **error)
+undo(protection *p, qm_handover_state *ret_guest, GError *why, GError **error)
 {
     g_autoptr(GError) also = NULL;
 
-    if (t->live && !give_back(t, ret_guest, &also))
-        qm__op_warn(t->ctx, "%s", also->message);
+    if (p->live && !give_back(p, ret_guest, &also))
+        qm__op_warn(p->ctx, "%s", also->message);
     g_propagate_error(error, why);
-    return tell(t, *ret_guest, error);
+    return tell(p, *ret_guest, error);
 }
 
 static bool
-take_guest(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
+take_guest(protection *p, qm_handover_state *ret_guest, GError **error)
 {
     GError *why = NULL;
 
     *ret_guest = QM_HANDOVER_PLAIN;
-    if (t->live && !qm__adopt_begin(t->dom->uuid, error))
+    if (p->live && !qm__adopt_begin(p->dom->uuid, error))
         return false;
-    if (t->defined & QM_DEFINED_PERSISTENT &&
-        !qm__takeover_undefine(t->ctx, t->vm, t->before, error))
+    if (p->defined & QM_DEFINED_PERSISTENT &&
+        !qm__protect_undefine(p->ctx, p->vm, p->before, error))
         return false;
-    if (!t->live)
+    if (!p->live)
         return true;
-    qm__handover_announce(t->ctx, t->handover);
-    if (t->handover->in_place && !hand_over(t, "adopt", ret_guest, &why))
-        return undo(t, ret_guest, why, error);
-    if (!t->handover->in_place &&
-        !hand_over(t, t->stopped ? "put-by" : "take-in", ret_guest, error))
-        return tell(t, *ret_guest, error);
+    qm__handover_announce(p->ctx, &p->handover);
+    if (p->handover.in_place && !hand_over(p, "adopt", ret_guest, &why))
+        return undo(p, ret_guest, why, error);
+    if (!p->handover.in_place &&
+        !hand_over(p, p->request->stopped ? "put-by" : "take-in", ret_guest,
+                   error))
+        return tell(p, *ret_guest, error);
     QM_CRASH_POINT("guest-taken");
     return true;
 }
@@ -225,20 +221,20 @@ take_guest(const qm_takeover *t, qm_handover_state *ret_guest, GError **error)
 /* Before the save, the definition was removed and VirtualDomain was put into
  * maintenance.  Whoever has undone that may have booted the VM as well. */
 static bool
-check_not_booted(const qm_takeover *t, GError **error)
+check_not_booted(protection *p, GError **error)
 {
-    bool defined = t->defined & QM_DEFINED_PERSISTENT;
+    bool defined = p->defined & QM_DEFINED_PERSISTENT;
     g_autoptr(qm_cib) cib = NULL;
     qm_handover_state guest;
 
-    if (!t->live || qm__adopt_image(t->dom->uuid) == 0)
+    if (!p->live || qm__adopt_image(p->dom->uuid) == 0)
         return true;
-    if (!qm__cib_load(qm__op_deadline(t->ctx), &cib, error))
+    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
         return false;
     if (!defined &&
-        (t->before == NULL || qm__resource_is_held(cib, t->before->id)))
+        (p->before == NULL || qm__resource_is_held(cib, p->before->id)))
         return true;
-    if (!hand_over(t, "recover", &guest, error))
+    if (!hand_over(p, "recover", &guest, error))
         return false;
     return guest != QM_HANDOVER_SAVED ||
            qm__refuse(
@@ -246,47 +242,47 @@ check_not_booted(const qm_takeover *t, GError **error)
                "an interrupted protect has saved the memory of %s, but "
                "%s may have booted the VM since.  If it has, run "
                "quickmig discard %s; if not, %s.  Then repeat this command",
-               t->dom->name, defined ? "libvirt" : "VirtualDomain",
-               t->plan->vault,
+               p->dom->name, defined ? "libvirt" : "VirtualDomain",
+               p->plan->vault,
                defined ? "undefine the VM in libvirt"
                        : "put its resource into maintenance");
 }
 
 static bool
-shut_down(const qm_takeover *t, GError **error)
+shut_down(const protection *p, GError **error)
 {
-    if (t->live || !(t->defined & QM_DEFINED_ACTIVE))
+    if (p->live || !(p->defined & QM_DEFINED_ACTIVE))
         return true;
-    say(t, "Asking the guest to shut down");
-    return qm__vm_shutdown(t->vm, deadline_of(t->ctx), error);
+    qm__op_progress(p->ctx, "Asking the guest to shut down");
+    return qm__vm_shutdown(p->vm, deadline_of(p->ctx), error);
 }
 
 /* Those of a guest that is saved go into the vault with its memory. */
 static bool
-hand_in_firmware(const qm_takeover *t, GError **error)
+hand_in_firmware(const protection *p, GError **error)
 {
-    if (t->live)
+    if (p->live)
         return true;
-    if (!(t->defined & QM_DEFINED_ACTIVE) && qm__has_firmware_state(t->xml))
-        qm__op_warn(t->ctx,
+    if (!(p->defined & QM_DEFINED_ACTIVE) && qm__has_firmware_state(p->xml))
+        qm__op_warn(p->ctx,
                     "%s is off: it gets the UEFI variables and the TPM that %s "
                     "has.  If it ran on another node last, they may be old: "
                     "unprotect it, and protect it there",
-                    t->before->vm, t->node);
-    return qm__firmware_import(t->ctx, t->plan->vault, t->dom, t->xml, error);
+                    p->before->vm, p->self.name);
+    return qm__firmware_import(p->ctx, p->plan->vault, p->dom, p->xml, error);
 }
 
 /* Where Pacemaker has to find it. */
 static const char *
-place(const qm_takeover *t)
+place(const protection *p)
 {
-    return t->live && !t->stopped ? t->node : NULL;
+    return p->live && !p->request->stopped ? p->self.name : NULL;
 }
 
 /* --- its resource -------------------------------------------------------- */
 
 bool
-qm__takeover_later(const char *id, GError **error)
+qm__protect_fail_unmanaged(const char *id, GError **error)
 {
     g_prefix_error(error,
                    "resource %s exists, but Pacemaker does not manage it; fix "
@@ -308,13 +304,13 @@ release(const char *id, bool maintenance, GError **error)
 
 /* Was only the reply lost?  Then it clears @why. */
 static bool
-has_arrived(const qm_takeover *t, GError **why)
+has_arrived(const protection *p, GError **why)
 {
     g_autoptr(qm_vm_ref) ref = NULL;
 
-    if (!qm__vm_ref_find(t->ctx, t->plan->id, &ref, NULL) ||
-        g_strcmp0(ref->resource, t->plan->id) != 0 ||
-        g_strcmp0(ref->vault, t->plan->vault) != 0)
+    if (!qm__vm_ref_find(p->ctx, p->plan->id, &ref, NULL) ||
+        g_strcmp0(ref->resource, p->plan->id) != 0 ||
+        g_strcmp0(ref->vault, p->plan->vault) != 0)
         return false;
     g_clear_error(why);
     return true;
@@ -322,88 +318,88 @@ has_arrived(const qm_takeover *t, GError **why)
 
 /* Pacemaker must not act before all nodes have probed it. */
 static bool
-make_resource(const qm_takeover *t, GError **error)
+make_resource(protection *p, GError **error)
 {
-    const char *id = t->plan->id;
+    const char *id = p->plan->id;
     const qm_expected_probe sight = {
-        .id = id, .provider = "quickmig", .node = place(t)};
-    g_autofree char *xml = qm__vm_config_xml(t->plan, true);
+        .id = id, .provider = "quickmig", .node = place(p)};
+    g_autofree char *xml = qm__vm_config_xml(p->plan, true);
     GError *why = NULL;
     qm_handover_state guest;
 
-    if (!take_guest(t, &guest, error))
+    if (!take_guest(p, &guest, error))
         return false;
-    if (!qm__cib_apply(xml, &why) && !has_arrived(t, &why))
-        return undo(t, &guest, why, error);
+    if (!qm__cib_apply(xml, &why) && !has_arrived(p, &why))
+        return undo(p, &guest, why, error);
     QM_CRASH_POINT("resource-created");
-    qm__adopt_forget(t->dom->uuid);
-    return (qm__await_expected(t->ctx, &sight, deadline_of(t->ctx), error) &&
+    qm__adopt_forget(p->dom->uuid);
+    return (qm__await_expected(p->ctx, &sight, deadline_of(p->ctx), error) &&
             release(id, false, error)) ||
-           qm__takeover_later(id, error);
+           qm__protect_fail_unmanaged(id, error);
 }
 
 static bool
-replace_resource(const qm_takeover *t, GError **error)
+replace_resource(const protection *p, GError **error)
 {
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
 
-    if (!qm__cib_load(qm__op_deadline(t->ctx), &cib, error))
+    if (!qm__cib_load(qm__op_deadline(p->ctx), &cib, error))
         return false;
     d = qm__draft_new(cib);
-    return qm__vd_replace(d, t->plan, error) && qm__draft_commit(d, error);
+    return qm__vd_replace(d, p->plan, error) && qm__draft_commit(d, error);
 }
 
 /* VirtualDomain would boot a guest whose memory is in its vault. */
 static bool
-give_up(const qm_takeover *t, qm_handover_state guest)
+give_up(const protection *p, qm_handover_state guest)
 {
     g_autoptr(GError) why = NULL;
 
-    if (guest == QM_HANDOVER_PLAIN && !qm__resource_release(t->plan->id, &why))
-        qm__op_warn(t->ctx,
+    if (guest == QM_HANDOVER_PLAIN && !qm__resource_release(p->plan->id, &why))
+        qm__op_warn(p->ctx,
                     "Pacemaker does not manage %s until you run: crm_resource "
                     "--resource %s --meta --delete-parameter maintenance (%s)",
-                    t->plan->id, t->plan->id, why->message);
+                    p->plan->id, p->plan->id, why->message);
     return false;
 }
 
 static bool
-convert_resource(const qm_takeover *t, GError **error)
+convert_resource(protection *p, GError **error)
 {
-    const char *id = t->plan->id;
+    const char *id = p->plan->id;
     qm_handover_state guest = QM_HANDOVER_PLAIN;
     GError *why = NULL;
 
-    if (!qm__resource_hold(t->ctx, id, deadline_of(t->ctx), error))
-        return give_up(t, guest);
+    if (!qm__resource_hold(p->ctx, id, deadline_of(p->ctx), error))
+        return give_up(p, guest);
     QM_CRASH_POINT("resource-held");
-    if (!shut_down(t, error) || !hand_in_firmware(t, error) ||
-        !take_guest(t, &guest, error))
-        return give_up(t, guest);
-    if (!replace_resource(t, &why) && !has_arrived(t, &why)) {
-        (void) undo(t, &guest, why, error); /* it fails as this did */
-        return give_up(t, guest);
+    if (!shut_down(p, error) || !hand_in_firmware(p, error) ||
+        !take_guest(p, &guest, error))
+        return give_up(p, guest);
+    if (!replace_resource(p, &why) && !has_arrived(p, &why)) {
+        (void) undo(p, &guest, why, error); /* it fails as this did */
+        return give_up(p, guest);
     }
     QM_CRASH_POINT("resource-replaced");
-    qm__adopt_forget(t->dom->uuid);
-    return (qm__reprobe(t->ctx, id, "quickmig", place(t), deadline_of(t->ctx),
+    qm__adopt_forget(p->dom->uuid);
+    return (qm__reprobe(p->ctx, id, "quickmig", place(p), deadline_of(p->ctx),
                         error) &&
             release(id, true, error)) ||
-           qm__takeover_later(id, error);
+           qm__protect_fail_unmanaged(id, error);
 }
 
 bool
-qm__take_over(const qm_takeover *t, GError **error)
+qm__protect_guest(protection *p, GError **error)
 {
     QM_CRASH_POINT("vault-prepared");
-    if (!check_not_booted(t, error))
+    if (!check_not_booted(p, error))
         return false;
-    return t->before != NULL ? convert_resource(t, error)
-                             : make_resource(t, error);
+    return p->before != NULL ? convert_resource(p, error)
+                             : make_resource(p, error);
 }
 
-/* --- finishing an interrupted takeover ------------------------------------ */
+/* --- finishing an interrupted protect ------------------------------------ */
 
 static char *
 find_held(const qm_op_context *ctx, const char *vault, GError **error)
@@ -430,8 +426,8 @@ find_held(const qm_op_context *ctx, const char *vault, GError **error)
 }
 
 bool
-qm__takeover_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
-                    GError **error)
+qm__protect_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
+                   GError **error)
 {
     g_autofree char *id = NULL;
     g_autoptr(GError) why = NULL;

@@ -206,7 +206,7 @@ start_managing(const protection *p, int64_t deadline, GError **error)
     if (qm__await_probes(p->ctx, id, deadline, error) &&
         qm__resource_unset(id, "is-managed", error))
         return true;
-    return qm__takeover_later(id, error);
+    return qm__protect_fail_unmanaged(id, error);
 }
 
 /* Pacemaker's status is not enough: the vault must agree. */
@@ -217,31 +217,6 @@ confirm_start(const protection *p, GError **error)
         qm__vm_ref_new(p->plan->id, p->url->text, p->ctx->connect);
 
     return qm__arrival_confirm(p->ctx, target, p->node, error);
-}
-
-static bool
-is_live(const protection *p)
-{
-    return p->resuming ||
-           ((p->defined & QM_DEFINED_ACTIVE) && !p->request->restart);
-}
-
-static bool
-take_over(protection *p, GError **error)
-{
-    const qm_takeover t = {.ctx = p->ctx,
-                           .plan = p->plan,
-                           .node = p->self.name,
-                           .vm = p->vm,
-                           .xml = p->xml,
-                           .dom = p->dom,
-                           .defined = p->defined,
-                           .before = p->before,
-                           .live = is_live(p),
-                           .handover = &p->handover,
-                           .stopped = p->request->stopped};
-
-    return qm__take_over(&t, error);
 }
 
 /* This host's firmware state is the newest if its libvirt had the VM last;
@@ -286,8 +261,10 @@ hand_over(protection *p, GError **error)
     /* A transient domain that ends loses its TPM's state. */
     if (p->handover.in_place && !p->resuming && !import_firmware(p, error))
         return false;
-    if (is_live(p) || p->before != NULL)
-        return take_over(p, error);
+    p->live = p->resuming ||
+              ((p->defined & QM_DEFINED_ACTIVE) && !p->request->restart);
+    if (p->live || p->before != NULL)
+        return qm__protect_guest(p, error);
     if (!shut_down(p, error) || !import_firmware(p, error) ||
         !qm__vm_undefine(p->vm, qm__op_deadline(p->ctx), error))
         return false;
@@ -360,7 +337,7 @@ run(protection *p, qm_op_context *timed, GError **error)
     timed->move_timeout = qm__move_time(asked, 0, 0);
     if (!qm__protect_find_vault(p, error) ||
         (!request->dry_run && p->url != NULL &&
-         !qm__takeover_finish(timed, p->url->text, &p->completed, error)))
+         !qm__protect_finish(timed, p->url->text, &p->completed, error)))
         return false;
     if (p->completed != NULL)
         return finish(p, error);

@@ -52,7 +52,8 @@ typedef struct {
     GPtrArray *checks; /* qm_disk_check */
     bool formatted;    /* the vault was already this VM's */
     bool reprotect;    /* its resource was deleted; only the vault is left */
-    bool resuming;     /* an interrupted takeover is resumed */
+    bool resuming;     /* an interrupted protect is resumed */
+    bool live;         /* it keeps its memory, here or in its vault */
     qm_record record;
     qm_handover_plan handover;
     bool off;      /* it is not started */

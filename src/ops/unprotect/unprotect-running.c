@@ -47,7 +47,7 @@ undefine(const qm_hand_back *l, GError **error)
     g_autoptr(qm_vm) vm = NULL;
 
     return open_vm(l, &vm, error) &&
-           qm__takeover_undefine(l->ctx, vm, l->before, error);
+           qm__protect_undefine(l->ctx, vm, l->before, error);
 }
 
 static bool
@@ -256,7 +256,7 @@ qm__hand_back_off(const qm_hand_back *l, GError **error)
 /* An interrupted protect leaves a VirtualDomain in maintenance, too.  It would
  * boot a guest whose memory is in the vault. */
 static bool
-check_no_takeover(const qm_vd *vd, GError **error)
+check_no_protect(const qm_vd *vd, GError **error)
 {
     g_autoptr(qm_domxml) dom = NULL;
     char *xml = NULL;
@@ -293,7 +293,7 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
     vd = qm__vd_find(cib, name, qm__vd_name_of);
     if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(cib, vd->id))
         return true;
-    if (!check_no_takeover(vd, error) || !qm__this_node(&self, error) ||
+    if (!check_no_protect(vd, error) || !qm__this_node(&self, error) ||
         !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))
         return false;
     if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))
