@@ -31,7 +31,7 @@ print_plan(const cli_options *o, const qm_unprotected *r, GString *out)
                            r->vm, fate(o, r));
     if (r->config != NULL)
         g_string_append_printf(out,
-                               "resource %s be ocf:heartbeat:VirtualDomain's "
+                               "resource %s use ocf:heartbeat:VirtualDomain "
                                "again, with config=%s.\n",
                                r->resource, r->config);
     else
@@ -49,15 +49,16 @@ print_text(const cli_options *o, const qm_unprotected *r, GString *out)
 {
     cli_handover_print(r->vm, &r->handover, o->dry_run, out);
     if (r->vault == NULL)
-        g_string_append_printf(out, "%s is VirtualDomain's again.\n", r->vm);
+        g_string_append_printf(out, "%s is managed by VirtualDomain again.\n",
+                               r->vm);
     else if (o->dry_run)
         print_plan(o, r, out);
     else
         g_string_append_printf(
             out,
-            "%s is %s again, on %s%s.\nIts vault stays, and is not needed any "
-            "more: %s\n",
-            r->vm, r->config != NULL ? "VirtualDomain's" : "libvirt's", r->node,
+            "%s is managed by %s again, on %s%s.\n"
+            "Its vault stays, and is not needed any more: %s\n",
+            r->vm, r->config != NULL ? "VirtualDomain" : "libvirt", r->node,
             r->started ? ", and runs" : "", r->vault);
 }
 

@@ -105,7 +105,7 @@ unprotect() {
     local node
     say "--- unprotect leaves it on its node"
     node=$(vm_node web)
-    prints "libvirt's again, on $node, and runs" elsewhere quickmig unprotect web ||
+    prints "by libvirt again, on $node, and runs" elsewhere quickmig unprotect web ||
         die "not unprotected"
     is_false prints 'quickmig-apart' on n1 cibadmin -Q || die "a constraint is left"
 }

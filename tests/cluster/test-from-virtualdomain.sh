@@ -113,7 +113,7 @@ and_back() {
     say "--- unprotect"
     vm_remember web
     ends n1 0 quickmig unprotect vm-web
-    says "VirtualDomain's again"
+    says "managed by VirtualDomain again"
     vm_same_boot web
     is_of heartbeat
     same_neighbours

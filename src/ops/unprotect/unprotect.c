@@ -422,8 +422,9 @@ define_in_libvirt(removal *r, GError **error)
     if (!r->running || r->request->stopped)
         return true;
     if (!qm__vm_start_defined(vm, deadline, error)) {
-        g_prefix_error(
-            error, "%s is libvirt's again, but does not start: ", r->info.name);
+        g_prefix_error(error,
+                       "%s is defined in libvirt again, but does not start: ",
+                       r->info.name);
         return false;
     }
     r->started = true;
