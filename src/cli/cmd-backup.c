@@ -110,7 +110,7 @@ cli_backup(const cli_options *o, GString *out, GError **error)
     json_builder_set_member_name(b, "backups");
     json_builder_begin_array(b);
     for (guint i = 0; i < vms->len && !qm__op_cancelled(&o->op); i++) {
-        qm_backup_result r;
+        g_auto(qm_backup_result) r = {0};
 
         g_clear_error(&why);
         request.vm = vms->pdata[i];
@@ -119,7 +119,6 @@ cli_backup(const cli_options *o, GString *out, GError **error)
         if (why != NULL && vms->len > 1)
             cli_warn("%s was not backed up: %s", request.vm, why->message);
         report(request.vm, &r, why, b, out);
-        qm__fields_clear(qm__remote_backup.result, &r);
     }
     json_builder_end_array(b);
     json_builder_end_object(b);

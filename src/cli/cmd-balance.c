@@ -114,12 +114,12 @@ confirm(const qm_balance_result *b, GError **error)
         g_strdup_printf("Move %u VMs?", b->plan->shifts->len);
 
     if (!cli_can_ask())
-        return cli_refuse(error,
+        return qm__refuse(error,
                           "not confirmed; without a terminal use --yes, or "
                           "--dry-run");
     print_plan(b, text);
     g_printerr("%s\n", text->str);
-    return cli_ask(question) || cli_refuse(error, "nothing was moved");
+    return cli_ask(question) || qm__refuse(error, "nothing was moved");
 }
 
 bool

@@ -351,7 +351,8 @@ cli_vault_move(const cli_options *o, GString *out, GError **error)
                     "vault move: give --vault or --pool, not both");
         return false;
     }
-    if (!qm__op_vault_move(&o->op, &request, &r, error))
+    if (!qm__remote_run(&o->op, &qm__remote_vault_move, request.vm, &request,
+                        &r, error))
         return false;
     if (!o->json) {
         g_string_append_printf(out, "the vault of %s is %s %s\n", r.resource,

@@ -129,7 +129,7 @@ cli_restore(const cli_options *o, GString *out, GError **error)
                                         .as = {o->as, to, o->pool, o->vault},
                                         .force = o->force,
                                         .delete_old = o->delete_old};
-    qm_restore_result r;
+    g_auto(qm_restore_result) r = {0};
     bool ok;
 
     if (find_misuse(o) != NULL) {
@@ -145,7 +145,6 @@ cli_restore(const cli_options *o, GString *out, GError **error)
                                       &request, &r, error);
     if (ok)
         print_restore(o, &r, out);
-    qm__fields_clear(qm__remote_restore.result, &r);
     return ok;
 }
 
@@ -155,7 +154,7 @@ cli_clone(const cli_options *o, GString *out, GError **error)
     g_autofree char *to = absolute(o->to);
     const qm_clone_request request = {
         .vm = o->args[0], .as = {o->args[1], to, o->pool, o->vault}};
-    qm_clone_result r;
+    g_auto(qm_clone_result) r = {0};
     bool ok = qm__data_run(&o->op, &qm__remote_clone, request.vm, &request, &r,
                            error);
 
@@ -173,6 +172,5 @@ cli_clone(const cli_options *o, GString *out, GError **error)
             r.info.name, request.vm);
         print_paths("Disks:", r.disks, out);
     }
-    qm__fields_clear(qm__remote_clone.result, &r);
     return ok;
 }

@@ -124,13 +124,12 @@ run(const cli_options *o, qm_snapshot_action action, GString *out,
                                          .description = o->description,
                                          .no_memory = o->no_memory,
                                          .force = o->force};
-    qm_snapshot_result r;
+    g_auto(qm_snapshot_result) r = {0};
     bool ok = qm__data_run(&o->op, &qm__remote_snapshot, request.vm, &request,
                            &r, error);
 
     if (ok)
         print(o, action, &r, out);
-    qm__fields_clear(qm__remote_snapshot.result, &r);
     return ok;
 }
 

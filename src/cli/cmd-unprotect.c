@@ -94,7 +94,8 @@ cli_unprotect(const cli_options *o, GString *out, GError **error)
                                           .dry_run = o->dry_run};
     g_auto(qm_unprotected) result = {0};
 
-    if (!qm__op_unprotect_anywhere(&o->op, &request, &result, error))
+    if (!qm__remote_run(&o->op, &qm__remote_unprotect, request.vm, &request,
+                        &result, error))
         return false;
     if (o->json)
         print_json(o, &result, out);

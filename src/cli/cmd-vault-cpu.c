@@ -51,7 +51,8 @@ cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
                     "set-cpu --help");
         return false;
     }
-    if (!qm__op_set_cpu(&o->op, &request, &result, error))
+    if (!qm__remote_run(&o->op, &qm__remote_set_cpu, request.vm, &request,
+                        &result, error))
         return false;
     report(o, &result, out);
     return true;

@@ -23,52 +23,28 @@ struct cli_edit {
     bool ran;
 };
 
-static bool
-fail(GError **error, const char *what, const char *path, int err)
-{
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s %s: %s", what, path,
-                g_strerror(err));
-    return false;
-}
-
-static bool
-write_all(int fd, const char *text)
-{
-    size_t length = strlen(text);
-
-    while (length > 0) {
-        ssize_t n = write(fd, text, length);
-
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return false;
-        text += n;
-        length -= (size_t) n;
-    }
-    return true;
-}
-
 bool
 cli_edit_begin(const char *text, cli_edit **ret, GError **error)
 {
     g_autoptr(cli_edit) edit = g_new0(cli_edit, 1);
-    bool ok;
-    int fd, err;
+    g_autoptr(GError) why = NULL;
+    int fd;
 
     edit->path = g_build_filename(g_get_tmp_dir(), "quickmig-XXXXXX.xml", NULL);
     edit->done = true; /* nothing to keep yet */
     fd = g_mkstemp_full(edit->path, O_RDWR | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return fail(error, "cannot create", edit->path, errno);
-    ok = write_all(fd, text);
-    err = errno;
-    if (close(fd) != 0 && ok) {
-        ok = false;
-        err = errno;
+    if (fd < 0) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot create %s: %s",
+                    edit->path, g_strerror(errno));
+        return false;
     }
-    if (!ok)
-        return fail(error, "cannot write", edit->path, err);
+    if (!g_close(fd, &why) ||
+        !g_file_set_contents_full(edit->path, text, -1,
+                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why)) {
+        g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot write %s: %s",
+                    edit->path, why->message);
+        return false;
+    }
     edit->done = false;
     *ret = g_steal_pointer(&edit);
     return true;

@@ -56,31 +56,12 @@ cli_options_free(cli_options *options)
 {
     if (options == NULL)
         return;
-    g_free(options->xml);
-    g_free(options->op.connect);
-    g_free(options->vault);
-    g_free(options->disk);
-    g_free(options->format);
-    g_free(options->size);
-    g_free(options->priority);
-    g_free(options->home);
-    g_free(options->apart);
-    g_free(options->after);
-    g_free(options->hold);
-    g_free(options->transport);
-    g_free(options->op.secret_file);
-    g_free(options->mode);
-    g_free(options->health_check);
-    g_free(options->migration_uri);
-    g_free(options->stop_action);
-    g_free(options->node);
-    g_free(options->pool);
-    g_free(options->from);
-    g_free(options->description);
-    g_free(options->point);
-    g_free(options->as);
-    g_free(options->to);
-    g_strfreev(options->networks);
+    for (const cli_option *o = options->table; o->name != NULL; o++) {
+        if (o->type == G_OPTION_ARG_STRING || o->type == G_OPTION_ARG_FILENAME)
+            g_free(G_STRUCT_MEMBER(char *, options, o->at));
+        else if (o->type == G_OPTION_ARG_STRING_ARRAY)
+            g_strfreev(G_STRUCT_MEMBER(GStrv, options, o->at));
+    }
     g_strfreev(options->args);
     g_free(options);
 }
@@ -276,6 +257,7 @@ cli_parse_options(const cli_command *command, char **argv,
     g_autoptr(GPtrArray) args = g_ptr_array_new();
     g_auto(GStrv) rest = NULL;
 
+    options->table = command->options;
     options->op.timeout = CLI_DEFAULT_TIMEOUT;
     options->op.move_timeout = NOT_SET;
     g_option_context_set_help_enabled(context, FALSE);

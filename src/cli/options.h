@@ -15,7 +15,7 @@
 void cli_options_free(cli_options *options);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(cli_options, cli_options_free)
 
-typedef struct {
+typedef struct cli_option {
     const char *name; /* NULL ends a table */
     char letter;      /* 0: none */
     GOptionArg type;

@@ -62,21 +62,6 @@ ask_fencing(cli_patient *p)
 /* --- vaults and LUNs ----------------------------------------------------- */
 
 static void
-look_at_vaults(const qm_op_context *ctx, cli_patient *p)
-{
-    g_autoptr(GPtrArray) targets = NULL;
-
-    if (!qm__vm_refs_all(ctx, &targets, &p->looks_error))
-        return;
-    p->looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
-    while (targets->len > 0)
-        g_ptr_array_add(p->looks,
-                        qm__vm_report_new(g_ptr_array_steal_index(targets, 0)));
-    qm__vm_reports_read(ctx, p->looks);
-}
-
-static void
 read_statuses(const qm_op_context *ctx, cli_patient *p)
 {
     /* It borrows the documents. */
@@ -302,7 +287,8 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
     ask_corosync(p);
     if (ask_cluster(ctx, p, &p->cluster_error)) {
         ask_fencing(p);
-        look_at_vaults(ctx, p);
+        if (qm__vm_reports_all(ctx, &p->looks, &p->looks_error))
+            qm__vm_reports_read(ctx, p->looks);
         cli_patient_secrets(ctx, p);
         cli_patient_direct(ctx, p);
     }

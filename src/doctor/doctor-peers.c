@@ -64,12 +64,7 @@ cli_check_clocks(cli_examination *x)
 static qm_node_facts *
 facts_of(const cli_patient *p, const char *node)
 {
-    const char *text = qm__cib_transient(p->cib, node, FACTS);
-    qm_node_facts *facts = NULL;
-
-    if (text != NULL)
-        (void) qm__facts_from_json(text, &facts, NULL);
-    return facts;
+    return qm__facts_published(qm__cib_transient(p->cib, node, FACTS));
 }
 
 static void

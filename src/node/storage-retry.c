@@ -67,7 +67,7 @@ static bool
 is_good_moment(const qm_storage_wait *wait, const char *node, bool files_change,
                bool *ret_good, GError **error)
 {
-    qm_placement at = {0};
+    g_auto(qm_placement) at = {0};
     qm_place place = {0};
     guint active;
 
@@ -78,7 +78,6 @@ is_good_moment(const qm_storage_wait *wait, const char *node, bool files_change,
     *ret_good = at.managed && !at.failed && !at.blocked && at.pending == NULL &&
                 !place.unusable && active <= 1 &&
                 (active == 1 || !files_change);
-    qm__placement_clear_look(&at);
     return true;
 }
 

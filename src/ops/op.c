@@ -27,6 +27,12 @@ qm__op_deadline(const qm_op_context *ctx)
     return qm__deadline_in(ctx->timeout * QM_S);
 }
 
+int64_t
+qm__op_move_deadline(const qm_op_context *ctx)
+{
+    return qm__deadline_in(ctx->move_timeout * QM_S);
+}
+
 static void report(const qm_op_context *ctx, qm_op_event event,
                    const char *format, va_list ap) G_GNUC_PRINTF(3, 0);
 

@@ -70,6 +70,8 @@ typedef struct {
 
 /* The deadline for one call that begins now. */
 int64_t qm__op_deadline(const qm_op_context *ctx);
+/* The same for a wait for a VM.  Requires a move_timeout. */
+int64_t qm__op_move_deadline(const qm_op_context *ctx);
 
 void qm__op_progress(const qm_op_context *ctx, const char *format, ...)
     G_GNUC_PRINTF(2, 3);

@@ -97,6 +97,15 @@ qm__cib_remove(const char *element, const char *id, GError **error)
 }
 
 bool
+qm__resource_delete(const char *id, GStrv constraints, GError **error)
+{
+    for (; *constraints != NULL; constraints++)
+        if (!qm__cib_remove("constraints/*", *constraints, error))
+            return false;
+    return qm__cib_remove("primitive", id, error);
+}
+
+bool
 qm__resource_set(const char *id, bool meta, const char *name, const char *value,
                  GError **error)
 {

@@ -17,6 +17,8 @@ bool qm__cib_apply(const char *xml, GError **error);
 bool qm__cib_patch(const char *before, const char *after, GError **error);
 /* Removes one element of the configuration; succeeds if it is missing. */
 bool qm__cib_remove(const char *element, const char *id, GError **error);
+/* Removes the @constraints (IDs) of a primitive, and then the primitive. */
+bool qm__resource_delete(const char *id, GStrv constraints, GError **error);
 
 /* Sets a parameter or a meta attribute of a resource. */
 bool qm__resource_set(const char *id, bool meta, const char *name,

@@ -101,8 +101,8 @@ qm__attribute_value(const char *xml, char **ret_value)
     return true;
 }
 
-/* @ret_value NULL: not set.  @node NULL: this node, for an agent; whom else
- * attrd_updater means then depends on its release. */
+/* @ret_value NULL: not set, or empty.  @node NULL: this node, for an agent;
+ * whom else attrd_updater means then depends on its release. */
 static bool
 query_transient(const char *name, const char *node, int64_t deadline,
                 char **ret_value, GError **error)
@@ -119,8 +119,8 @@ query_transient(const char *name, const char *node, int64_t deadline,
 
     if (!run_tool(argv, "query a node attribute", deadline, &out, error))
         return false;
-    if (out != NULL && !qm__attribute_value(out, &value))
-        g_clear_pointer(&value, g_free); /* printed nothing: not set */
+    if (out != NULL && qm__attribute_value(out, &value) && *value == '\0')
+        g_clear_pointer(&value, g_free);
     *ret_value = g_steal_pointer(&value);
     return true;
 }
@@ -147,9 +147,9 @@ qm__attribute_hosts(const char *xml, GHashTable **ret_hosts, GError **error)
 
 /* With what Pacemaker tells an agent, and so quickmigd, of its node, "all" is
  * this node only. */
-static bool
-query_hosts(const char *name, int64_t deadline, GHashTable **ret_hosts,
-            GError **error)
+bool
+qm__cluster_get_told(const char *name, int64_t deadline, GHashTable **ret_hosts,
+                     GError **error)
 {
     const char *argv[] = {"env",
                           "--unset=OCF_RESKEY_CRM_meta_on_node",
@@ -172,7 +172,7 @@ query_hosts(const char *name, int64_t deadline, GHashTable **ret_hosts,
 bool
 qm__attribute_boots(int64_t deadline, GHashTable **ret_boots, GError **error)
 {
-    return query_hosts(ATTRIBUTE_BOOT, deadline, ret_boots, error);
+    return qm__cluster_get_told(ATTRIBUTE_BOOT, deadline, ret_boots, error);
 }
 
 static char *
@@ -380,13 +380,6 @@ qm__cluster_change(const char *node, const char *prefix, GStrv names,
     return run_tool(argv, "change node attributes", deadline, NULL, error);
 }
 
-bool
-qm__cluster_get_told(const char *name, int64_t deadline,
-                     GHashTable **ret_values, GError **error)
-{
-    return query_hosts(name, deadline, ret_values, error);
-}
-
 static bool
 set_private(const char *node, const char *name, const char *value,
             int64_t deadline, GError **error)
@@ -441,14 +434,8 @@ qm__cluster_get_mode(const char *resource, int64_t deadline, char **ret_mode,
                      GError **error)
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_MODE, resource, NULL);
-    g_autofree char *value = NULL;
 
-    if (!query_transient(name, NULL, deadline, &value, error))
-        return false;
-    if (value != NULL && *value == '\0')
-        g_clear_pointer(&value, g_free);
-    *ret_mode = g_steal_pointer(&value);
-    return true;
+    return query_transient(name, NULL, deadline, ret_mode, error);
 }
 
 /* --- failures --- */
@@ -471,7 +458,7 @@ qm__cluster_get_failures(const char *resource, int64_t deadline,
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_FAILURE, resource, NULL);
 
-    return query_hosts(name, deadline, ret_reasons, error);
+    return qm__cluster_get_told(name, deadline, ret_reasons, error);
 }
 
 /* --- secrets --- */
@@ -493,14 +480,8 @@ qm__cluster_get_secret(const char *secret, const char *node, int64_t deadline,
                        char **ret_mark, GError **error)
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_SECRET, secret, NULL);
-    g_autofree char *value = NULL;
 
-    if (!query_transient(name, node, deadline, &value, error))
-        return false;
-    if (value != NULL && *value == '\0')
-        g_clear_pointer(&value, g_free);
-    *ret_mark = g_steal_pointer(&value);
-    return true;
+    return query_transient(name, node, deadline, ret_mark, error);
 }
 
 /* --- shutdown --- */
@@ -514,7 +495,6 @@ qm__cluster_shutting_down(qm_cluster *c, int64_t deadline,
     if (!query_transient(ATTRIBUTE_SHUTDOWN, qm__cluster_self(c)->name,
                          deadline, &value, error))
         return false;
-    *ret_shutting_down =
-        value != NULL && *value != '\0' && strcmp(value, "0") != 0;
+    *ret_shutting_down = value != NULL && strcmp(value, "0") != 0;
     return true;
 }

@@ -247,9 +247,10 @@ qm__placement_of_status(const qm_status *status, const char *resource,
     g_autoptr(GStrvBuilder) nodes = g_strv_builder_new();
     bool doomed = false; /* its node is about to be fenced */
 
-    *ret_place = (qm_place){0};
+    if (ret_place != NULL)
+        *ret_place = (qm_place){0};
     *ret_placement = (qm_placement){0};
-    if (n != NULL)
+    if (ret_place != NULL && n != NULL)
         *ret_place = (qm_place){
             .found = true,
             .online = n->online,
@@ -299,4 +300,10 @@ qm__placement_clear_look(qm_placement *placement)
 {
     g_clear_pointer(&placement->pending, g_free);
     g_clear_pointer(&placement->nodes, g_strfreev);
+}
+
+const char *
+qm__placement_node(const qm_placement *placement)
+{
+    return placement->nodes != NULL ? placement->nodes[0] : NULL;
 }

@@ -79,7 +79,8 @@ typedef struct {
 
 /* The status of nodes and resources only. */
 bool qm__placement_query(int64_t deadline, qm_status **ret, GError **error);
-/* One look at the cluster's state, as Pacemaker knows it. */
+/* One look at the cluster's state, as Pacemaker knows it.  @ret_place may
+ * be NULL. */
 bool qm__placement_look(const char *resource, const char *node,
                         int64_t deadline, qm_placement *ret_placement,
                         qm_place *ret_place, GError **error);
@@ -88,5 +89,8 @@ void qm__placement_of_status(const qm_status *status, const char *resource,
                              const char *node, qm_placement *ret_placement,
                              qm_place *ret_place);
 void qm__placement_clear_look(qm_placement *placement);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_placement, qm__placement_clear_look)
+/* The first node on which it is active; NULL: none. */
+const char *qm__placement_node(const qm_placement *placement);
 
 #endif

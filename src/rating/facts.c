@@ -221,3 +221,12 @@ qm__facts_worth_telling(const qm_node_facts *told, const qm_node_facts *now,
     after = qm__facts_to_json(now);
     return age >= SELDOM && strcmp(before, after) != 0;
 }
+
+qm_node_facts *
+qm__facts_published(const char *text)
+{
+    qm_node_facts *facts = NULL;
+
+    return text != NULL && qm__facts_from_json(text, &facts, NULL) ? facts
+                                                                   : NULL;
+}

@@ -44,6 +44,8 @@ char *qm__facts_to_json(const qm_node_facts *facts);
 /* CORRUPT: not such a text.  Fields that it does not know are left out, and
  * what is missing is 0. */
 bool qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error);
+/* The same for what a node has published.  NULL: @text is NULL, or invalid. */
+qm_node_facts *qm__facts_published(const char *text);
 /* Do the published facts @text (may be NULL or unreadable) list @feature? */
 bool qm__facts_have(const char *text, qm_feature feature);
 void qm__facts_free(qm_node_facts *facts);

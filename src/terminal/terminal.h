@@ -65,7 +65,8 @@ typedef struct {
     gint keep;
     char *point, *as, *to; /* of a restore */
     gboolean delete_old;
-    GStrv args; /* what is no option */
+    GStrv args;                     /* what is no option */
+    const struct cli_option *table; /* the options that were parsed */
 } cli_options;
 
 /* Connects @o->op to standard error, standard input and Ctrl-C.  --json
@@ -74,7 +75,6 @@ void cli_connect_terminal(cli_options *o);
 
 /* "quickmig: warning: …" on standard error. */
 void cli_warn(const char *format, ...) G_GNUC_PRINTF(1, 2);
-#define cli_refuse qm__refuse
 /* Asks on standard error, reads standard input: does it begin with y? */
 bool cli_ask(const char *question);
 /* Can anybody answer? */

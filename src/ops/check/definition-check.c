@@ -51,7 +51,6 @@ bool
 qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
                      GError **error)
 {
-    static const uint8_t no_vm[QM_UUID_LEN];
     g_autoptr(qm_vm) vm = NULL;
     g_autofree char *machine = NULL;
     g_autoptr(GError) why = NULL;
@@ -59,7 +58,7 @@ qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
 
     qm__secret_free(*xml);
     *xml = unmarked;
-    if (qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, &why) &&
+    if (qm__op_open_vm(ctx, NULL, NULL, &vm, &why) &&
         ask_libvirt(ctx, vm, *xml, &machine, &why)) {
         pinned = machine != NULL ? qm__machine_type_set(*xml, machine) : NULL;
         if (pinned == NULL)

@@ -269,19 +269,15 @@ qm__preflight_size(const qm_op_context *ctx, unsigned flags,
                    const qm_domxml *dom, const qm_url *vault,
                    char **ret_warning, GError **error)
 {
-    qm_vault_params params = {.url = vault->text};
+    g_auto(qm_vault_login) login = {0};
     qm_vault_space space;
-    char *secret = NULL;
-    bool ok;
 
     *ret_warning = NULL;
     if (flags & (QM_PREFLIGHT_SKIP | QM_PREFLIGHT_NO_IMAGE))
         return true;
-    ok = qm__chap_secret(ctx, vault, NULL, true, &secret, error);
-    params.chap_secret = secret;
-    ok = ok && qm__vault_inspect(&params, qm__op_deadline(ctx), &space, error);
-    qm__secret_free(secret);
-    if (!ok) {
+    if (!qm__vault_login_url(ctx, vault, NULL, 0, &login, error) ||
+        !qm__vault_inspect(&login.params, qm__op_deadline(ctx), &space,
+                           error)) {
         g_prefix_error(error, "vault %s: ", vault->text);
         return false;
     }

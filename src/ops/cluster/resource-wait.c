@@ -110,15 +110,6 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
     return done;
 }
 
-bool
-qm__await_probes(const qm_op_context *ctx, const char *id, int64_t deadline,
-                 GError **error)
-{
-    const qm_expected_probe sight = {.id = id};
-
-    return qm__await_expected(ctx, &sight, deadline, error);
-}
-
 /* --- waiting ------------------------------------------------------------- */
 
 /* 1: it is there.  0: not yet.  -1: it will not be. */
@@ -148,15 +139,13 @@ qm__await_resource(const char *id, qm_await what, int64_t deadline,
     int result = 0;
 
     do {
-        qm_placement at = {0};
-        qm_place place = {0};
+        g_auto(qm_placement) at = {0};
 
-        if (!qm__placement_poll(id, "", &at, &place, error))
+        if (!qm__placement_poll(id, "", &at, NULL, error))
             return false;
         result = judge(&at, what, id, error);
         if (result > 0 && what == QM_AWAIT_STARTED && ret_node != NULL)
             *ret_node = g_strdup(at.nodes[0]);
-        qm__placement_clear_look(&at);
     } while (result == 0 && !qm__passed(deadline) &&
              poll(NULL, 0, LOOK_MS) == 0);
     if (result == 0)

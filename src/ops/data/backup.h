@@ -25,5 +25,6 @@ typedef struct {
 
 /* For qm__data_run(). */
 extern const qm_remote_op qm__remote_backup;
+QM_DEFINE_RESULT_CLEANUP(qm_backup_result, qm__remote_backup)
 
 #endif

@@ -22,5 +22,6 @@ typedef struct {
 
 /* For qm__data_run(). */
 extern const qm_remote_op qm__remote_clone;
+QM_DEFINE_RESULT_CLEANUP(qm_clone_result, qm__remote_clone)
 
 #endif

@@ -28,5 +28,6 @@ typedef struct {
 
 /* For qm__data_run().  A new VM can be made on any node. */
 extern const qm_remote_op qm__remote_restore;
+QM_DEFINE_RESULT_CLEANUP(qm_restore_result, qm__remote_restore)
 
 #endif

@@ -36,6 +36,7 @@ typedef struct {
 
 /* For qm__data_run(). */
 extern const qm_remote_op qm__remote_snapshot;
+QM_DEFINE_RESULT_CLEANUP(qm_snapshot_result, qm__remote_snapshot)
 
 /* Its parts.  Each ends the session. */
 bool qm__snapshot_revert(qm_session *s, const qm_snapshot_request *request,

@@ -171,18 +171,3 @@ const qm_remote_op qm__remote_set_cpu = {
     .request_size = sizeof(qm_set_cpu_request),
     .result_size = sizeof(qm_set_cpu_result),
 };
-
-bool
-qm__op_set_cpu(const qm_op_context *ctx, const qm_set_cpu_request *request,
-               qm_set_cpu_result *ret, GError **error)
-{
-    return qm__remote_run(ctx, &qm__remote_set_cpu, request->vm, request, ret,
-                          error);
-}
-
-void
-qm__set_cpu_result_clear(qm_set_cpu_result *result)
-{
-    g_free(result->cpu_xml);
-    g_strfreev(result->nodes);
-}

@@ -21,12 +21,8 @@ typedef struct {
     bool changed;
 } qm_set_cpu_result;
 
-/* Zero @ret before the call, and clear it even on failure. */
-bool qm__op_set_cpu(const qm_op_context *ctx, const qm_set_cpu_request *request,
-                    qm_set_cpu_result *ret, GError **error);
-void qm__set_cpu_result_clear(qm_set_cpu_result *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_set_cpu_result, qm__set_cpu_result_clear)
-
+/* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_set_cpu;
+QM_DEFINE_RESULT_CLEANUP(qm_set_cpu_result, qm__remote_set_cpu)
 
 #endif

@@ -60,16 +60,12 @@ bool
 qm__arrival_poll(const qm_op_context *ctx, const qm_vm_ref *target,
                  qm_arrival *ret, GError **error)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
-    bool ok;
+    g_auto(qm_placement) at = {0};
 
     memset(ret, 0, sizeof *ret);
-    if (!qm__placement_poll(target->resource, "", &at, &place, error))
+    if (!qm__placement_poll(target->resource, "", &at, NULL, error))
         return false;
-    ok = judge(ctx, target, &at, ret, error);
-    qm__placement_clear_look(&at);
-    return ok;
+    return judge(ctx, target, &at, ret, error);
 }
 
 void

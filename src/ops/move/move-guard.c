@@ -59,37 +59,33 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
                const char *resource, const char *node, qm_job *job,
                GError **error)
 {
-    qm_placement at = {0};
+    g_auto(qm_placement) at = {0};
     qm_place place = {0};
     qm_node from, to;
-    bool ok = false;
 
     if (!qm__require_file_server(ctx, resource, error) ||
         !look_after_monitor(ctx, resource, node, &at, &place, error))
         return false;
     if (!at.found || !at.ours)
-        (void) qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
+        return qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
                           resource);
-    else if (!at.managed)
-        (void) qm__refuse_unmanaged(ctx, resource, error);
-    else if (at.blocked)
-        (void) qm__refuse(error, "Pacemaker does not manage %s now", resource);
-    else if (at.nodes == NULL || at.nodes[0] == NULL)
-        (void) qm__refuse(error, "%s does not run", resource);
-    else if (at.pending != NULL)
-        (void) qm__refuse(error,
+    if (!at.managed)
+        return qm__refuse_unmanaged(ctx, resource, error);
+    if (at.blocked)
+        return qm__refuse(error, "Pacemaker does not manage %s now", resource);
+    if (qm__placement_node(&at) == NULL)
+        return qm__refuse(error, "%s does not run", resource);
+    if (at.pending != NULL)
+        return qm__refuse(error,
                           "%s cannot be moved now: Pacemaker is busy with it "
                           "(%s); see quickmig jobs",
                           resource, at.pending);
-    else if (at.nodes[1] != NULL)
-        (void) qm__refuse(error, "%s cannot be moved now: it runs on two nodes",
+    if (at.nodes[1] != NULL)
+        return qm__refuse(error, "%s cannot be moved now: it runs on two nodes",
                           resource);
-    else
-        ok = check_place(&place, node, error) &&
-             qm__cluster_node(cluster, at.nodes[0], &from, error) &&
-             qm__cluster_node(cluster, node, &to, error);
-    qm__placement_clear_look(&at);
-    if (!ok)
+    if (!check_place(&place, node, error) ||
+        !qm__cluster_node(cluster, at.nodes[0], &from, error) ||
+        !qm__cluster_node(cluster, node, &to, error))
         return false;
     g_strlcpy(job->resource, resource, sizeof job->resource);
     job->source = from.id;

@@ -75,13 +75,11 @@ time_limit(const storage_move *a)
 static bool
 poll_node(const storage_move *a, char **ret_node, GError **error)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
+    g_auto(qm_placement) at = {0};
 
-    if (!qm__placement_poll(a->target->resource, a->to, &at, &place, error))
+    if (!qm__placement_poll(a->target->resource, a->to, &at, NULL, error))
         return false;
     *ret_node = at.nodes != NULL && !at.failed ? g_strdup(at.nodes[0]) : NULL;
-    qm__placement_clear_look(&at);
     return true;
 }
 

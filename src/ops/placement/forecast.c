@@ -171,12 +171,8 @@ qm__move_survey_rehearsal(const qm_move_survey *l, const char *node)
 qm_node_facts *
 qm__move_survey_facts(const qm_move_survey *l, const char *node)
 {
-    const char *text = qm__told_get(l->told, node, QM_TOLD_FACTS, NULL);
-    qm_node_facts *facts = NULL;
-
-    if (text != NULL)
-        (void) qm__facts_from_json(text, &facts, NULL);
-    return facts;
+    return qm__facts_published(
+        qm__told_get(l->told, node, QM_TOLD_FACTS, NULL));
 }
 
 void

@@ -40,7 +40,7 @@ typedef struct {
 static bool
 is_up(const undrain *u, const qm_status *state)
 {
-    qm_placement at = {0};
+    g_auto(qm_placement) at = {0};
     qm_place place = {0};
 
     qm__placement_of_status(state, NULL, u->node, &at, &place);

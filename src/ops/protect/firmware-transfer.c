@@ -55,18 +55,9 @@ store(const qm_op_context *ctx, qm_vault *vault, const qm_record *record,
 }
 
 static bool
-is_off(const qm_record *record, void *opaque, GError **error)
-{
-    return record->state == QM_STATE_OFF ||
-           qm__refuse(error, "its vault says %s on %s",
-                      qm_state_name(record->state), record->owner.name);
-}
-
-static bool
 store_all(const qm_op_context *ctx, const char *url, const qm_domxml *dom,
           const qm_fw_item items[QM_FW_ITEMS], GError **error)
 {
-    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, url, ctx->connect);
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
@@ -74,9 +65,8 @@ store_all(const qm_op_context *ctx, const char *url, const qm_domxml *dom,
 
     return qm__this_node(&self, error) &&
            qm__lock_vm(ctx, dom->uuid, &lock, error) &&
-           qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error) &&
-           qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), &record,
-                            error) &&
+           qm__vault_open_at(ctx, url, (uint16_t) self.id, &vault, error) &&
+           qm__vault_acquire_off(ctx, vault, &record, error) &&
            set_last(vault, &record, &self, error) &&
            store(ctx, vault, &record, &items[0], error) &&
            store(ctx, vault, &record, &items[1], error);
@@ -145,8 +135,6 @@ bool
 qm__image_key_fetch(const qm_op_context *ctx, const qm_vm_ref *target,
                     const char *name, qm_image_key **ret, GError **error)
 {
-    static const uint8_t nobody[QM_UUID_LEN];
-    const char *uri = ctx->connect != NULL ? ctx->connect : target->hypervisor;
     g_autoptr(qm_vm) vm = NULL;
     char *secret = NULL;
     bool ok;
@@ -154,7 +142,7 @@ qm__image_key_fetch(const qm_op_context *ctx, const qm_vm_ref *target,
     *ret = NULL;
     if (name == NULL)
         return true;
-    ok = qm__vm_open(uri, nobody, qm__op_deadline(ctx), &vm, error) &&
+    ok = qm__op_open_vm(ctx, target->hypervisor, NULL, &vm, error) &&
          qm__vm_secret(vm, name, qm__op_deadline(ctx), &secret, error) &&
          qm__image_key_new(secret, ret, error);
     qm__secret_free(secret);

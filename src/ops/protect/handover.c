@@ -76,7 +76,6 @@ bool
 qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
                   GError **error)
 {
-    g_autoptr(GError) why = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
     if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
@@ -88,11 +87,7 @@ qm__resource_hold(const qm_op_context *ctx, const char *id, int64_t deadline,
     if (qm__cluster_await_rest(deadline, error))
         return true;
     /* Otherwise the guest would stay unmonitored. */
-    if (!qm__resource_release(id, &why))
-        qm__op_warn(ctx,
-                    "Pacemaker does not manage %s until you run: crm_resource "
-                    "--resource %s --meta --delete-parameter maintenance (%s)",
-                    id, id, why->message);
+    qm__resource_release_or_warn(ctx, id);
     return false;
 }
 
@@ -100,6 +95,18 @@ bool
 qm__resource_release(const char *id, GError **error)
 {
     return qm__resource_unset(id, "maintenance", error);
+}
+
+void
+qm__resource_release_or_warn(const qm_op_context *ctx, const char *id)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__resource_release(id, &why))
+        qm__op_warn(ctx,
+                    "Pacemaker does not manage %s until you run: crm_resource "
+                    "--resource %s --meta --delete-parameter maintenance (%s)",
+                    id, id, why->message);
 }
 
 /* While a resource's state is unknown, Pacemaker stops those that depend on it

@@ -37,6 +37,7 @@ bool qm__resource_is_held(const qm_cib *cib, const char *id);
 bool qm__resource_hold(const qm_op_context *ctx, const char *id,
                        int64_t deadline, GError **error);
 bool qm__resource_release(const char *id, GError **error);
+void qm__resource_release_or_warn(const qm_op_context *ctx, const char *id);
 /* Clears its history and has every node probe it with the agent of @provider.
  * It must be found on @node only; NULL: nowhere. */
 bool qm__reprobe(const qm_op_context *ctx, const char *id, const char *provider,

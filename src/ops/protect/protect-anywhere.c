@@ -185,9 +185,3 @@ qm__op_protect_anywhere(const qm_op_context *ctx,
     return qm__remote_run_on(ctx, &qm__remote_protect, node, request, ret,
                              error);
 }
-
-void
-qm__protected_clear(qm_protected *result)
-{
-    qm__fields_clear(qm__remote_protect.result, result);
-}

@@ -29,9 +29,8 @@ typedef struct {
 bool qm__op_protect_anywhere(const qm_op_context *ctx,
                              const qm_protect_request *request,
                              qm_protected *ret, GError **error);
-void qm__protected_clear(qm_protected *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_protected, qm__protected_clear)
 
 extern const qm_remote_op qm__remote_protect;
+QM_DEFINE_RESULT_CLEANUP(qm_protected, qm__remote_protect)
 
 #endif

@@ -24,11 +24,10 @@ typedef qm_protect_result protection;
 static bool
 read_libvirt_xml(protection *p, const char *name, GError **error)
 {
-    static const uint8_t no_vm[QM_UUID_LEN];
     int64_t deadline = qm__op_deadline(p->ctx);
     g_autoptr(qm_vm) vm = NULL;
 
-    return qm__vm_open(p->ctx->connect, no_vm, deadline, &vm, error) &&
+    return qm__op_open_vm(p->ctx, NULL, NULL, &vm, error) &&
            qm__vm_find(vm, name, deadline, &p->xml, &p->defined, error);
 }
 
@@ -232,13 +231,11 @@ plan_handover(protection *p, GError **error)
 static bool
 check_vault(protection *p, GError **error)
 {
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
     uint64_t own_rate;
 
-    if (!qm__vm_ref_open(p->ctx, target, 0, &vault, &why)) {
+    if (!qm__vault_open_at(p->ctx, p->url->text, 0, &vault, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED) ||
             (p->pool != NULL &&
              g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)))
@@ -330,11 +327,9 @@ make_plan(protection *p, GError **error)
 static bool
 check_recovery(protection *p, GError **error)
 {
-    g_autoptr(qm_vm_ref) ref =
-        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
 
-    if (!qm__vm_ref_open(p->ctx, ref, 0, &vault, error) ||
+    if (!qm__vault_open_at(p->ctx, p->url->text, 0, &vault, error) ||
         !qm_vault_read_record(vault, &p->record, error) ||
         !qm_vault_read_xml(vault, &p->xml, error) ||
         !qm__domxml_parse(p->xml, &p->dom, error) ||

@@ -32,11 +32,10 @@ matches(const search *s, const qm_vault_info *info, const qm_record *record)
 static void
 consider(const protection *p, const char *address, search *s)
 {
-    g_autoptr(qm_vm_ref) ref = qm__vm_ref_new(NULL, address, p->ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
-    if (!qm__vm_ref_open(p->ctx, ref, 0, &vault, NULL) ||
+    if (!qm__vault_open_at(p->ctx, address, 0, &vault, NULL) ||
         !qm_vault_read_record(vault, &record, NULL) ||
         !matches(s, qm_vault_get_info(vault), &record) ||
         (s->address != NULL && !qm__record_is_later(&record, &s->record)))
@@ -71,7 +70,6 @@ find(protection *p, const uint8_t *uuid, GError **error)
 static qm_domxml *
 read_from_libvirt(const protection *p)
 {
-    static const uint8_t no_vm[QM_UUID_LEN];
     int64_t deadline = qm__op_deadline(p->ctx);
     g_autoptr(qm_vm) vm = NULL;
     qm_domxml *dom = NULL;
@@ -79,7 +77,7 @@ read_from_libvirt(const protection *p)
     unsigned defined;
 
     /* The checks report what fails here. */
-    if (qm__vm_open(p->ctx->connect, no_vm, deadline, &vm, NULL) &&
+    if (qm__op_open_vm(p->ctx, NULL, NULL, &vm, NULL) &&
         qm__vm_find(vm, p->request->vm, deadline, &xml, &defined, NULL))
         (void) qm__domxml_parse(xml, &dom, NULL);
     qm__secret_free(xml);

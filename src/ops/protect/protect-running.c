@@ -23,35 +23,26 @@
 
 typedef qm_protect_result protection;
 
-static int64_t
-deadline_of(const qm_op_context *ctx)
-{
-    return qm__deadline_in(ctx->move_timeout * QM_S);
-}
-
 /* --- before -------------------------------------------------------------- */
 
 bool
 qm__protect_check_vd(const qm_op_context *ctx, const qm_vd *before,
                      const char *node, GError **error)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
-    bool ok = true;
+    g_auto(qm_placement) at = {0};
 
-    if (!qm__placement_look(before->id, node, qm__op_deadline(ctx), &at, &place,
+    if (!qm__placement_look(before->id, node, qm__op_deadline(ctx), &at, NULL,
                             error))
         return false;
     if (at.pending != NULL)
-        ok = qm__refuse(error, "%s is busy: %s", before->id, at.pending);
-    for (char **n = at.nodes; ok && n != NULL && *n != NULL; n++)
+        return qm__refuse(error, "%s is busy: %s", before->id, at.pending);
+    for (char **n = at.nodes; n != NULL && *n != NULL; n++)
         if (strcmp(*n, node) != 0)
-            ok = qm__refuse(error,
-                            "%s runs on %s: run quickmig protect there, or "
-                            "move it here first",
-                            before->vm, *n);
-    qm__placement_clear_look(&at);
-    return ok;
+            return qm__refuse(error,
+                              "%s runs on %s: run quickmig protect there, or "
+                              "move it here first",
+                              before->vm, *n);
+    return true;
 }
 
 /* For saved memory the node's marker decides: a stopped VM whose resource was
@@ -68,13 +59,12 @@ char *
 qm__protect_find_xml(const qm_op_context *ctx, const qm_vd *before,
                      const char *vault, const char *name)
 {
-    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, vault, ctx->connect);
     g_autoptr(qm_vault) opened = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     char *xml = NULL;
     qm_record record;
 
-    if (qm__vm_ref_open(ctx, target, 0, &opened, NULL) &&
+    if (qm__vault_open_at(ctx, vault, 0, &opened, NULL) &&
         strcmp(qm_vault_get_info(opened)->name, name) == 0 &&
         qm_vault_read_record(opened, &record, NULL) &&
         record.state != QM_STATE_OFF && qm_vault_read_xml(opened, &xml, NULL))
@@ -254,7 +244,7 @@ shut_down(const protection *p, GError **error)
     if (p->live || !(p->defined & QM_DEFINED_ACTIVE))
         return true;
     qm__op_progress(p->ctx, "Asking the guest to shut down");
-    return qm__vm_shutdown(p->vm, deadline_of(p->ctx), error);
+    return qm__vm_shutdown(p->vm, qm__op_move_deadline(p->ctx), error);
 }
 
 /* Those of a guest that is saved go into the vault with its memory. */
@@ -333,7 +323,8 @@ make_resource(protection *p, GError **error)
         return undo(p, &guest, why, error);
     QM_CRASH_POINT("resource-created");
     qm__adopt_forget(p->dom->uuid);
-    return (qm__await_expected(p->ctx, &sight, deadline_of(p->ctx), error) &&
+    return (qm__await_expected(p->ctx, &sight, qm__op_move_deadline(p->ctx),
+                               error) &&
             release(id, false, error)) ||
            qm__protect_fail_unmanaged(id, error);
 }
@@ -354,13 +345,8 @@ replace_resource(const protection *p, GError **error)
 static bool
 give_up(const protection *p, qm_handover_state guest)
 {
-    g_autoptr(GError) why = NULL;
-
-    if (guest == QM_HANDOVER_PLAIN && !qm__resource_release(p->plan->id, &why))
-        qm__op_warn(p->ctx,
-                    "Pacemaker does not manage %s until you run: crm_resource "
-                    "--resource %s --meta --delete-parameter maintenance (%s)",
-                    p->plan->id, p->plan->id, why->message);
+    if (guest == QM_HANDOVER_PLAIN)
+        qm__resource_release_or_warn(p->ctx, p->plan->id);
     return false;
 }
 
@@ -371,7 +357,7 @@ convert_resource(protection *p, GError **error)
     qm_handover_state guest = QM_HANDOVER_PLAIN;
     GError *why = NULL;
 
-    if (!qm__resource_hold(p->ctx, id, deadline_of(p->ctx), error))
+    if (!qm__resource_hold(p->ctx, id, qm__op_move_deadline(p->ctx), error))
         return give_up(p, guest);
     QM_CRASH_POINT("resource-held");
     if (!shut_down(p, error) || !hand_in_firmware(p, error) ||
@@ -383,8 +369,8 @@ convert_resource(protection *p, GError **error)
     }
     QM_CRASH_POINT("resource-replaced");
     qm__adopt_forget(p->dom->uuid);
-    return (qm__reprobe(p->ctx, id, "quickmig", place(p), deadline_of(p->ctx),
-                        error) &&
+    return (qm__reprobe(p->ctx, id, "quickmig", place(p),
+                        qm__op_move_deadline(p->ctx), error) &&
             release(id, true, error)) ||
            qm__protect_fail_unmanaged(id, error);
 }
@@ -442,7 +428,7 @@ qm__protect_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
         !qm__handover(ctx, "look", id, NULL, NULL, &guest, error) ||
         !qm__reprobe(ctx, id, "quickmig",
                      guest == QM_HANDOVER_GATED ? self.name : NULL,
-                     deadline_of(ctx), error) ||
+                     qm__op_move_deadline(ctx), error) ||
         !qm__resource_release(id, error) ||
         !qm__resource_unset(id, "is-managed", error))
         return false;

@@ -56,14 +56,6 @@ check_cluster(const qm_op_context *ctx, GError **error)
 }
 
 static bool
-is_off(const qm_record *record, void *opaque, GError **error)
-{
-    return record->state == QM_STATE_OFF ||
-           qm__refuse(error, "it was changed meanwhile: its vault says %s",
-                      qm_state_name(record->state));
-}
-
-static bool
 mark_protected(const protection *p, qm_vault *vault, qm_record *record,
                GError **error)
 {
@@ -78,16 +70,13 @@ mark_protected(const protection *p, qm_vault *vault, qm_record *record,
 static bool
 update_vault(const protection *p, uint16_t node_id, GError **error)
 {
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
     qm_record record;
 
     return qm__lock_vm(p->ctx, p->dom->uuid, &lock, error) &&
-           qm__vm_ref_open(p->ctx, target, node_id, &vault, error) &&
-           qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(p->ctx),
-                            &record, error) &&
+           qm__vault_open_at(p->ctx, p->url->text, node_id, &vault, error) &&
+           qm__vault_acquire_off(p->ctx, vault, &record, error) &&
            qm_vault_write_xml(vault, p->xml, error) &&
            qm__vault_rename(vault, p->dom->name, error) &&
            mark_protected(p, vault, &record, error);
@@ -96,32 +85,24 @@ update_vault(const protection *p, uint16_t node_id, GError **error)
 static bool
 format_vault(const protection *p, uint16_t node_id, GError **error)
 {
-    qm_vault_params params = {.url = p->url->text, .node_id = node_id};
-    char *secret = NULL;
-    bool ok;
+    g_auto(qm_vault_login) login = {0};
 
-    if (!qm__chap_secret(p->ctx, p->url, p->ctx->connect, true, &secret, error))
-        return false;
-    params.chap_secret = secret;
-    ok = (p->pool == NULL ||
-          qm__vault_make(&params, qm__op_deadline(p->ctx), error)) &&
-         qm_vault_format(&params, p->dom->uuid, p->dom->name, p->xml,
-                         p->request->force, qm__op_deadline(p->ctx), error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__vault_login_url(p->ctx, p->url, NULL, node_id, &login, error) &&
+           (p->pool == NULL ||
+            qm__vault_make(&login.params, qm__op_deadline(p->ctx), error)) &&
+           qm_vault_format(&login.params, p->dom->uuid, p->dom->name, p->xml,
+                           p->request->force, qm__op_deadline(p->ctx), error);
 }
 
 /* Reads the XML back, because libvirt's definition is removed next. */
 static bool
 check_written(const protection *p, GError **error)
 {
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(NULL, p->url->text, p->ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
     char *back = NULL;
     bool ok;
 
-    if (!qm__vm_ref_open(p->ctx, target, 0, &vault, error) ||
+    if (!qm__vault_open_at(p->ctx, p->url->text, 0, &vault, error) ||
         !qm_vault_read_xml(vault, &back, error))
         return false;
     ok = strcmp(back, p->xml) == 0 ||
@@ -163,8 +144,7 @@ shut_down(const protection *p, GError **error)
     if (!(p->defined & QM_DEFINED_ACTIVE))
         return true;
     qm__op_progress(p->ctx, "Asking the guest to shut down");
-    if (!qm__vm_shutdown(p->vm, qm__deadline_in(p->ctx->move_timeout * QM_S),
-                         error)) {
+    if (!qm__vm_shutdown(p->vm, qm__op_move_deadline(p->ctx), error)) {
         g_prefix_error(
             error, "%s was not protected, it stays as it is: ", p->dom->name);
         return false;
@@ -203,7 +183,8 @@ start_managing(const protection *p, int64_t deadline, GError **error)
 {
     const char *id = p->plan->id;
 
-    if (qm__await_probes(p->ctx, id, deadline, error) &&
+    if (qm__await_expected(p->ctx, &(qm_expected_probe){.id = id}, deadline,
+                           error) &&
         qm__resource_unset(id, "is-managed", error))
         return true;
     return qm__protect_fail_unmanaged(id, error);
@@ -233,7 +214,7 @@ import_firmware(const protection *p, GError **error)
 static bool
 recreate_resource(const protection *p, const char *xml, GError **error)
 {
-    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+    int64_t deadline = qm__op_move_deadline(p->ctx);
     const char *id = p->plan->id;
 
     if (!qm__cib_apply(xml, error))
@@ -273,14 +254,13 @@ hand_over(protection *p, GError **error)
         return false;
     }
     qm__adopt_forget(p->dom->uuid);
-    return start_managing(p, qm__deadline_in(p->ctx->move_timeout * QM_S),
-                          error);
+    return start_managing(p, qm__op_move_deadline(p->ctx), error);
 }
 
 static bool
 await_start(protection *p, GError **error)
 {
-    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+    int64_t deadline = qm__op_move_deadline(p->ctx);
 
     /* A VM that was stopped under VirtualDomain stays stopped. */
     p->off = p->request->stopped || (p->before != NULL && !p->resuming &&
@@ -297,7 +277,7 @@ await_start(protection *p, GError **error)
 static bool
 finish(protection *p, GError **error)
 {
-    int64_t deadline = qm__deadline_in(p->ctx->move_timeout * QM_S);
+    int64_t deadline = qm__op_move_deadline(p->ctx);
     g_autoptr(qm_vm_ref) target =
         qm__vm_ref_new(p->completed, p->url->text, p->ctx->connect);
     g_autoptr(qm_vault) vault = NULL;

@@ -20,11 +20,10 @@ qm__reprotect_read_xml(const qm_op_context *ctx, const qm_url *url,
                        const char *name, const GError *missing, char **ret_xml,
                        GError **error)
 {
-    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, url->text, ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (qm__vm_ref_open(ctx, target, 0, &vault, &why) &&
+    if (qm__vault_open_at(ctx, url->text, 0, &vault, &why) &&
         strcmp(qm_vault_get_info(vault)->name, name) == 0)
         return qm_vault_read_xml(vault, ret_xml, error);
     if (why != NULL && !g_error_matches(why, QM_ERROR, QM_ERROR_UNFORMATTED))

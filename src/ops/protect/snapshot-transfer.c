@@ -8,19 +8,10 @@
 #include "virt/vm-snapshots.h"
 #include "snapshot-transfer.h"
 
-static bool
-is_off(const qm_record *record, void *opaque, GError **error)
-{
-    return record->state == QM_STATE_OFF ||
-           qm__refuse(error, "it was changed meanwhile: its vault says %s",
-                      qm_state_name(record->state));
-}
-
 bool
 qm__snapshots_import(const qm_op_context *ctx, qm_vm *vm, const char *address,
                      GError **error)
 {
-    g_autoptr(qm_vm_ref) target = qm__vm_ref_new(NULL, address, ctx->connect);
     g_autoptr(qm_source_note) note = NULL;
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
@@ -40,7 +31,7 @@ qm__snapshots_import(const qm_op_context *ctx, qm_vm *vm, const char *address,
                           "ones first",
                           overflow);
     if (!qm__this_node(&self, error) ||
-        !qm__vm_ref_open(ctx, target, (uint16_t) self.id, &vault, error) ||
+        !qm__vault_open_at(ctx, address, (uint16_t) self.id, &vault, error) ||
         !qm__source_note_read(vault, &note, error))
         return false;
     if (snapshots == NULL && checkpoints[0] == NULL &&
@@ -52,8 +43,7 @@ qm__snapshots_import(const qm_op_context *ctx, qm_vm *vm, const char *address,
     note->snapshots = g_steal_pointer(&snapshots);
     note->restored = 0;
     return qm__lock_vm(ctx, qm_vault_get_info(vault)->uuid, &lock, error) &&
-           qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), &record,
-                            error) &&
+           qm__vault_acquire_off(ctx, vault, &record, error) &&
            qm__source_note_write(vault, note, error);
 }
 
@@ -95,9 +85,8 @@ qm__snapshots_export(const qm_op_context *ctx, const char *address,
         qm__source_note_read(vault, &note, &why) &&
         (note->snapshots != NULL || note->checkpoints[0] != NULL) &&
         qm_vault_read_xml(vault, &xml, &why) &&
-        qm__vm_open(ctx->connect != NULL ? ctx->connect : hypervisor,
-                    qm_vault_get_info(vault)->uuid, qm__op_deadline(ctx), &vm,
-                    &why))
+        qm__op_open_vm(ctx, hypervisor, qm_vault_get_info(vault)->uuid, &vm,
+                       &why))
         define_all(ctx, vm, note, xml);
     if (why != NULL)
         qm__op_warn(ctx,

@@ -186,18 +186,15 @@ qm__remote_run_on(const qm_op_context *ctx, const qm_remote_op *op,
 char *
 qm__active_node(const qm_op_context *ctx, const char *resource)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
-    char *node = NULL;
+    g_auto(qm_placement) at = {0};
 
     if (resource == NULL ||
-        !qm__placement_look(resource, "", qm__op_deadline(ctx), &at, &place,
+        !qm__placement_look(resource, "", qm__op_deadline(ctx), &at, NULL,
                             NULL))
         return NULL;
-    if (at.nodes != NULL && g_strv_length(at.nodes) == 1)
-        node = g_strdup(at.nodes[0]);
-    qm__placement_clear_look(&at);
-    return node;
+    return at.nodes != NULL && g_strv_length(at.nodes) == 1
+               ? g_strdup(at.nodes[0])
+               : NULL;
 }
 
 static bool

@@ -32,6 +32,14 @@ typedef struct {
     unsigned flags; /* qm_remote_flag */
 } qm_remote_op;
 
+/* Lets g_auto() clear the result of @op by its table. */
+#define QM_DEFINE_RESULT_CLEANUP(type, op)                                     \
+    static inline void type##_clear(type *result)                              \
+    {                                                                          \
+        qm__fields_clear((op).result, result);                                 \
+    }                                                                          \
+    G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(type, type##_clear)
+
 /* The members of a context that the other node gets. */
 extern const qm_field *const qm__context_fields;
 

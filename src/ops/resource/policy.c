@@ -147,30 +147,17 @@ check_effects(const qm_op_context *ctx, const change *c, GError **error)
     return true;
 }
 
-static bool
-find_resource(const qm_op_context *ctx, const char *vm, char **ret,
-              GError **error)
-{
-    g_autoptr(qm_vm_ref) ref = NULL;
-
-    if (!qm__vm_ref_find(ctx, vm, &ref, error))
-        return false;
-    *ret = g_steal_pointer(&ref->resource);
-    return *ret != NULL ||
-           qm__refuse(error, "%s is not a resource of this cluster", vm);
-}
-
 /* Replaces the names in @vms by those of their resources. */
 static bool
 find_resources(const qm_op_context *ctx, GStrv vms, GError **error)
 {
     for (; *vms != NULL; vms++) {
-        g_autofree char *resource = NULL;
+        g_autoptr(qm_vm_ref) ref = NULL;
 
-        if (!find_resource(ctx, *vms, &resource, error))
+        if (!qm__vm_ref_find_resource(ctx, *vms, &ref, error))
             return false;
         g_free(*vms);
-        *vms = g_steal_pointer(&resource);
+        *vms = g_steal_pointer(&ref->resource);
     }
     return true;
 }
@@ -258,15 +245,15 @@ qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
         g_strsplit(request->apart != NULL ? request->apart : "", ",", -1);
     g_auto(GStrv) after =
         g_strsplit(request->after != NULL ? request->after : "", ",", -1);
-    g_autofree char *resource = NULL;
+    g_autoptr(qm_vm_ref) ref = NULL;
     g_autoptr(qm_draft) d = NULL;
     change c = {.request = request, .apart = apart, .after = after};
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!find_resource(ctx, request->vm, &resource, error) ||
+    if (!qm__vm_ref_find_resource(ctx, request->vm, &ref, error) ||
         !qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
-    c.resource = resource;
+    c.resource = ref->resource;
     if (!check_request(ctx, cib, &c, error))
         return false;
     c.cib = cib;
@@ -274,7 +261,7 @@ qm__op_set_policy(const qm_op_context *ctx, const qm_policy_request *request,
     edit(d, &c);
     return (!qm__draft_changed(d) ||
             (check_effects(ctx, &c, error) && qm__draft_commit(d, error))) &&
-           qm__policy_read(ctx, resource, ret, error);
+           qm__policy_read(ctx, c.resource, ret, error);
 }
 
 void

@@ -303,11 +303,8 @@ run(setter *s, GError **error)
 {
     g_autoptr(qm_op_entry) entry = NULL;
 
-    if (!qm__vm_ref_find(s->ctx, s->request->vm, &s->target, error))
+    if (!qm__vm_ref_find_resource(s->ctx, s->request->vm, &s->target, error))
         return false;
-    if (s->target->resource == NULL)
-        return qm__refuse(error, "%s is not a resource of this cluster",
-                          s->request->vm);
     s->result->resource = g_strdup(s->target->resource);
     for (char *const *a = s->request->assignments; *a != NULL; a++)
         if (!parse_assignment(s, *a, error))

@@ -76,9 +76,3 @@ const qm_remote_op qm__remote_details = {
     .request_size = sizeof(qm_details_request),
     .result_size = sizeof(qm_details),
 };
-
-void
-qm__details_clear(qm_details *details)
-{
-    qm__fields_clear(qm__remote_details.result, details);
-}

@@ -27,7 +27,6 @@ typedef struct {
 
 /* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_details;
-void qm__details_clear(qm_details *details);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_details, qm__details_clear)
+QM_DEFINE_RESULT_CLEANUP(qm_details, qm__remote_details)
 
 #endif

@@ -306,6 +306,20 @@ qm__vm_ref_find(const qm_op_context *ctx, const char *what, qm_vm_ref **ret,
     return find_by_vm_name(ctx, targets, what, ret, error);
 }
 
+bool
+qm__vm_ref_find_resource(const qm_op_context *ctx, const char *what,
+                         qm_vm_ref **ret, GError **error)
+{
+    g_autoptr(qm_vm_ref) ref = NULL;
+
+    if (!qm__vm_ref_find(ctx, what, &ref, error))
+        return false;
+    if (ref->resource == NULL)
+        return qm__refuse(error, "%s is not a resource of this cluster", what);
+    *ret = g_steal_pointer(&ref);
+    return true;
+}
+
 void
 qm__warn_cold_boot(const qm_op_context *ctx, const qm_vm_ref *target,
                    uint64_t sequence)

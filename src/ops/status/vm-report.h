@@ -57,6 +57,9 @@ GStrv qm__list_disk_files(const char *xml);
 /* The one that @what names: address, resource id or VM name.  NOT_FOUND. */
 bool qm__vm_ref_find(const qm_op_context *ctx, const char *what,
                      qm_vm_ref **ret, GError **error);
+/* The same.  REFUSED: it is an address, and so has no resource. */
+bool qm__vm_ref_find_resource(const qm_op_context *ctx, const char *what,
+                              qm_vm_ref **ret, GError **error);
 
 /* Warns, with the reason, if the VM was booted instead of resumed since its
  * record had this @sequence. */

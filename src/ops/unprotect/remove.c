@@ -82,12 +82,8 @@ remove_resource(const qm_op_context *ctx, const char *id, GStrv constraints,
 {
     g_auto(qm_power_result) off = {0};
 
-    if (!qm__op_power(ctx, &power, &off, error))
-        return false;
-    for (; *constraints != NULL; constraints++)
-        if (!qm__cib_remove("constraints/*", *constraints, error))
-            return false;
-    return qm__cib_remove("primitive", id, error);
+    return qm__op_power(ctx, &power, &off, error) &&
+           qm__resource_delete(id, constraints, error);
 }
 
 static GStrv
@@ -173,9 +169,3 @@ const qm_remote_op qm__remote_remove = {
     .result_size = sizeof(qm_remove_result),
     .flags = QM_REMOTE_FOR_VAULT,
 };
-
-void
-qm__remove_result_clear(qm_remove_result *result)
-{
-    qm__fields_clear(qm__remote_remove.result, result);
-}

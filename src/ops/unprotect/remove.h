@@ -23,7 +23,6 @@ typedef struct {
 
 /* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_remove;
-void qm__remove_result_clear(qm_remove_result *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_remove_result, qm__remove_result_clear)
+QM_DEFINE_RESULT_CLEANUP(qm_remove_result, qm__remote_remove)
 
 #endif

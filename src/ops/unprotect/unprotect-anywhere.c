@@ -76,18 +76,3 @@ const qm_remote_op qm__remote_unprotect = {
     .request_size = sizeof(qm_unprotect_request),
     .result_size = sizeof(qm_unprotected),
 };
-
-bool
-qm__op_unprotect_anywhere(const qm_op_context *ctx,
-                          const qm_unprotect_request *request,
-                          qm_unprotected *ret, GError **error)
-{
-    return qm__remote_run(ctx, &qm__remote_unprotect, request->vm, request, ret,
-                          error);
-}
-
-void
-qm__unprotected_clear(qm_unprotected *result)
-{
-    qm__fields_clear(qm__remote_unprotect.result, result);
-}

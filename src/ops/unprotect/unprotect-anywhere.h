@@ -20,13 +20,8 @@ typedef struct {
     qm_handover_plan handover;
 } qm_unprotected;
 
-/* Clear @ret even on failure. */
-bool qm__op_unprotect_anywhere(const qm_op_context *ctx,
-                               const qm_unprotect_request *request,
-                               qm_unprotected *ret, GError **error);
-void qm__unprotected_clear(qm_unprotected *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_unprotected, qm__unprotected_clear)
-
+/* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_unprotect;
+QM_DEFINE_RESULT_CLEANUP(qm_unprotected, qm__remote_unprotect)
 
 #endif

@@ -24,29 +24,14 @@
 #include "ops/protect/snapshot-transfer.h"
 #include "pacemaker/rest.h"
 
-static int64_t
-deadline_of(const qm_hand_back *l)
-{
-    return qm__deadline_in(l->ctx->move_timeout * QM_S);
-}
-
 /* --- libvirt ------------------------------------------------------------- */
-
-static bool
-open_vm(const qm_hand_back *l, qm_vm **ret_vm, GError **error)
-{
-    const char *uri =
-        l->ctx->connect != NULL ? l->ctx->connect : l->target->hypervisor;
-
-    return qm__vm_open(uri, l->uuid, qm__op_deadline(l->ctx), ret_vm, error);
-}
 
 static bool
 undefine(const qm_hand_back *l, GError **error)
 {
     g_autoptr(qm_vm) vm = NULL;
 
-    return open_vm(l, &vm, error) &&
+    return qm__op_open_vm(l->ctx, l->target->hypervisor, l->uuid, &vm, error) &&
            qm__protect_undefine(l->ctx, vm, l->before, error);
 }
 
@@ -55,12 +40,13 @@ define(const qm_hand_back *l, bool boot, GError **error)
 {
     g_autoptr(qm_vm) vm = NULL;
 
-    if (!open_vm(l, &vm, error) ||
+    if (!qm__op_open_vm(l->ctx, l->target->hypervisor, l->uuid, &vm, error) ||
         !qm__vm_define(vm, l->xml, qm__op_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("defined");
     qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
-    return !boot || qm__vm_start_defined(vm, deadline_of(l), error);
+    return !boot ||
+           qm__vm_start_defined(vm, qm__op_move_deadline(l->ctx), error);
 }
 
 /* VirtualDomain starts the VM from this file, and finds it by the name
@@ -107,7 +93,7 @@ return_resource(const qm_hand_back *l, const char *node, GError **error)
         return false;
     QM_CRASH_POINT("resource-replaced");
     if (!qm__reprobe(l->ctx, l->target->resource, "heartbeat", node,
-                     deadline_of(l), error))
+                     qm__op_move_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("resource-probed");
     if (!qm__resource_release(l->target->resource, error))
@@ -173,7 +159,7 @@ put_by(const qm_hand_back *l, qm_handover_state *ret_guest, GError **error)
     if (l->before != NULL)
         return true;
     if (!qm__reprobe(l->ctx, l->target->resource, "quickmig", NULL,
-                     deadline_of(l), error))
+                     qm__op_move_deadline(l->ctx), error))
         return tell(l, *ret_guest, error);
     QM_CRASH_POINT("resource-probed");
     return true;
@@ -210,7 +196,7 @@ await_forgotten(const qm_hand_back *l)
 {
     const char *id = l->target->resource;
 
-    if (qm__cluster_await_rest(deadline_of(l), NULL) &&
+    if (qm__cluster_await_rest(qm__op_move_deadline(l->ctx), NULL) &&
         !qm__await_resource(id, QM_AWAIT_STOPPED, qm__now(), NULL, NULL))
         (void) qm__resource_reprobe(id, qm__op_deadline(l->ctx), NULL);
 }
@@ -223,7 +209,8 @@ qm__hand_back(const qm_hand_back *l,
     qm_handover_state guest;
     bool lost;
 
-    if (!qm__resource_hold(l->ctx, l->target->resource, deadline_of(l), error))
+    if (!qm__resource_hold(l->ctx, l->target->resource,
+                           qm__op_move_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("resource-held");
     qm__handover_announce(l->ctx, l->handover);
@@ -248,8 +235,8 @@ qm__hand_back(const qm_hand_back *l,
 bool
 qm__hand_back_off(const qm_hand_back *l, GError **error)
 {
-    return qm__resource_hold(l->ctx, l->target->resource, deadline_of(l),
-                             error) &&
+    return qm__resource_hold(l->ctx, l->target->resource,
+                             qm__op_move_deadline(l->ctx), error) &&
            return_resource(l, NULL, error);
 }
 
@@ -276,8 +263,7 @@ bool
 qm__hand_back_finish(const qm_op_context *ctx, const char *name,
                      qm_handed_back *ret, GError **error)
 {
-    static const uint8_t no_vm[QM_UUID_LEN];
-    int64_t deadline = qm__deadline_in(ctx->move_timeout * QM_S);
+    int64_t deadline = qm__op_move_deadline(ctx);
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_vd) vd = NULL;
     g_autoptr(qm_vm) vm = NULL;
@@ -294,7 +280,7 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
     if (vd == NULL || vd->vm == NULL || !qm__resource_is_held(cib, vd->id))
         return true;
     if (!check_no_protect(vd, error) || !qm__this_node(&self, error) ||
-        !qm__vm_open(ctx->connect, no_vm, qm__op_deadline(ctx), &vm, error))
+        !qm__op_open_vm(ctx, NULL, NULL, &vm, error))
         return false;
     if (qm__vm_find(vm, vd->vm, qm__op_deadline(ctx), &xml, &defined, NULL))
         qm__secret_free(xml);

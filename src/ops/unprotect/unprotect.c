@@ -174,35 +174,30 @@ check_cluster(removal *r, GError **error)
 static bool
 check_placement(const removal *r, GError **error)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
-    bool ok;
+    g_auto(qm_placement) at = {0};
 
     if (!qm__placement_look(r->target->resource, r->self.name,
-                            qm__op_deadline(r->ctx), &at, &place, error))
+                            qm__op_deadline(r->ctx), &at, NULL, error))
         return false;
     if (r->held) /* and a monitor may have missed the guest meanwhile */
-        ok = true;
-    else if (at.pending != NULL)
-        ok = qm__refuse(error, "%s is busy: %s", r->info.name, at.pending);
-    else if (at.blocked || at.failed)
-        ok = qm__refuse(error,
-                        "%s has failed, Pacemaker is not sure about it: "
-                        "crm_resource --cleanup --resource %s first",
-                        r->info.name, r->target->resource);
-    else if (!at.managed && at.nodes != NULL && at.nodes[0] != NULL)
-        ok =
-            qm__refuse(error, "Pacemaker does not manage %s now", r->info.name);
-    else if (r->record.state == QM_STATE_OFF && at.nodes != NULL &&
-             at.nodes[0] != NULL)
-        ok = qm__refuse(error,
-                        "its vault says that %s is off, Pacemaker that it runs "
-                        "on %s: nothing is changed",
-                        r->info.name, at.nodes[0]);
-    else
-        ok = true;
-    qm__placement_clear_look(&at);
-    return ok;
+        return true;
+    if (at.pending != NULL)
+        return qm__refuse(error, "%s is busy: %s", r->info.name, at.pending);
+    if (at.blocked || at.failed)
+        return qm__refuse(error,
+                          "%s has failed, Pacemaker is not sure about it: "
+                          "crm_resource --cleanup --resource %s first",
+                          r->info.name, r->target->resource);
+    if (!at.managed && qm__placement_node(&at) != NULL)
+        return qm__refuse(error, "Pacemaker does not manage %s now",
+                          r->info.name);
+    if (r->record.state == QM_STATE_OFF && qm__placement_node(&at) != NULL)
+        return qm__refuse(
+            error,
+            "its vault says that %s is off, Pacemaker that it runs "
+            "on %s: nothing is changed",
+            r->info.name, at.nodes[0]);
+    return true;
 }
 
 static bool
@@ -246,11 +241,8 @@ inspect(removal *r, GError **error)
 {
     g_autoptr(qm_cluster) cluster = NULL;
 
-    if (!qm__vm_ref_find(r->ctx, r->request->vm, &r->target, error))
+    if (!qm__vm_ref_find_resource(r->ctx, r->request->vm, &r->target, error))
         return false;
-    if (r->target->resource == NULL)
-        return qm__refuse(error, "%s is not a resource of this cluster",
-                          r->request->vm);
     if (!qm__cluster_open(qm__op_deadline(r->ctx), &cluster, error))
         return false;
     r->self = *qm__cluster_self(cluster);
@@ -308,7 +300,7 @@ static bool
 stop(removal *r, GError **error)
 {
     const char *id = r->target->resource;
-    int64_t deadline = qm__deadline_in(r->ctx->move_timeout * QM_S);
+    int64_t deadline = qm__op_move_deadline(r->ctx);
 
     if (request_shutdown(r, deadline, error) &&
         qm__resource_set(id, true, "target-role", "Stopped", error) &&
@@ -324,19 +316,7 @@ remove_resource(void *opaque, GError **error)
 {
     const removal *r = opaque;
 
-    for (char **id = r->own; *id != NULL; id++)
-        if (!qm__cib_remove("constraints/*", *id, error))
-            return false;
-    return qm__cib_remove("primitive", r->target->resource, error);
-}
-
-static bool
-is_off(const qm_record *record, void *opaque, GError **error)
-{
-    return record->state == QM_STATE_OFF ||
-           qm__refuse(error,
-                      "it was changed meanwhile: its vault says %s on %s",
-                      qm_state_name(record->state), record->owner.name);
+    return qm__resource_delete(r->target->resource, r->own, error);
 }
 
 /* So that quickmig pool recover leaves the VM to libvirt. */
@@ -348,8 +328,7 @@ mark_unprotected(const removal *r, GError **error)
 
     if (!qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
                          error) ||
-        !qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(r->ctx), &record,
-                          error))
+        !qm__vault_acquire_off(r->ctx, vault, &record, error))
         return false;
     g_strlcpy(record.cause, qm__cause_text(QM_CAUSE_UNPROTECTED),
               sizeof record.cause);
@@ -361,23 +340,16 @@ static bool
 release_vault(const removal *r, GError **error)
 {
     g_autoptr(GError) why = NULL;
-    qm_vault_params params = {.url = r->target->vault,
-                              .node_id = (uint16_t) r->self.id};
+    g_auto(qm_vault_login) login = {0};
     g_autoptr(qm_url) url = NULL;
-    char *secret = NULL;
-    bool ok;
 
     if (!mark_unprotected(r, &why))
         qm__op_warn(r->ctx, "its vault does not record the unprotect: %s",
                     why->message);
-    if (!qm_url_parse(params.url, &url, error) ||
-        !qm__chap_secret(r->ctx, url, r->target->hypervisor, true, &secret,
-                         error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__vault_release(&params, qm__op_deadline(r->ctx), error);
-    qm__secret_free(secret);
-    return ok;
+    return qm_url_parse(r->target->vault, &url, error) &&
+           qm__vault_login_url(r->ctx, url, r->target->hypervisor,
+                               (uint16_t) r->self.id, &login, error) &&
+           qm__vault_release(&login.params, qm__op_deadline(r->ctx), error);
 }
 
 /* Under the VM's lock, with the vault held until the disks are free. */
@@ -392,8 +364,7 @@ release_storage(const removal *r, GError **error)
     if (!qm__lock_vm(r->ctx, r->info.uuid, &lock, error) ||
         !qm__vm_ref_open(r->ctx, r->target, (uint16_t) r->self.id, &vault,
                          error) ||
-        !qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(r->ctx), &record,
-                          error) ||
+        !qm__vault_acquire_off(r->ctx, vault, &record, error) ||
         !qm__firmware_export(r->ctx, vault, &record, &r->self, r->xml, r->key,
                              error))
         return false;
@@ -407,7 +378,7 @@ release_storage(const removal *r, GError **error)
 static bool
 define_in_libvirt(removal *r, GError **error)
 {
-    int64_t deadline = qm__deadline_in(r->ctx->move_timeout * QM_S);
+    int64_t deadline = qm__op_move_deadline(r->ctx);
     g_autoptr(qm_vm) vm = NULL;
 
     if (!open_vm(r, deadline, &vm, error) ||

@@ -184,11 +184,20 @@ secret_from_file(const qm_op_context *ctx, const char *path, char **ret,
 }
 
 bool
+qm__op_open_vm(const qm_op_context *ctx, const char *hypervisor,
+               const uint8_t *uuid, qm_vm **ret, GError **error)
+{
+    static const uint8_t no_vm[QM_UUID_LEN];
+
+    return qm__vm_open(ctx->connect != NULL ? ctx->connect : hypervisor,
+                       uuid != NULL ? uuid : no_vm, qm__op_deadline(ctx), ret,
+                       error);
+}
+
+bool
 qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
                 const char *hypervisor, bool own, char **ret, GError **error)
 {
-    static const uint8_t no_vm[QM_UUID_LEN];
-    const char *uri = ctx->connect != NULL ? ctx->connect : hypervisor;
     const char *name = qm__url_secret_name(url);
     int64_t deadline = qm__op_deadline(ctx);
     g_autoptr(qm_vm) vm = NULL;
@@ -199,13 +208,25 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
     }
     if (own && ctx->secret_file != NULL)
         return secret_from_file(ctx, ctx->secret_file, ret, error);
-    if (!qm__vm_open(uri, no_vm, deadline, &vm, error) ||
+    if (!qm__op_open_vm(ctx, hypervisor, NULL, &vm, error) ||
         !qm__vm_secret(vm, name, deadline, ret, error)) {
         g_autofree char *login = qm__vault_backend(url)->describe_login(url);
 
         g_prefix_error(error, "%s: ", login);
         return false;
     }
+    return true;
+}
+
+bool
+qm__vault_login_url(const qm_op_context *ctx, const qm_url *url,
+                    const char *hypervisor, uint16_t node_id,
+                    qm_vault_login *ret, GError **error)
+{
+    if (!qm__chap_secret(ctx, url, hypervisor, true, &ret->secret, error))
+        return false;
+    ret->params = (qm_vault_params){
+        .url = url->text, .node_id = node_id, .chap_secret = ret->secret};
     return true;
 }
 
@@ -219,10 +240,9 @@ qm__vault_login(const qm_op_context *ctx, const char *address,
     if (!qm_url_parse(address, &url, error) ||
         (qm__vault_path(url) != NULL &&
          !qm__require_local_vault(ctx, qm__vault_path(url), error)) ||
-        !qm__chap_secret(ctx, url, hypervisor, true, &ret->secret, error))
+        !qm__vault_login_url(ctx, url, hypervisor, node_id, ret, error))
         return false;
-    ret->params = (qm_vault_params){
-        .url = address, .node_id = node_id, .chap_secret = ret->secret};
+    ret->params.url = address;
     return true;
 }
 
@@ -267,6 +287,32 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
     if (!ok && error != NULL)
         advise_rebuild(t, *error);
     return ok;
+}
+
+bool
+qm__vault_open_at(const qm_op_context *ctx, const char *address,
+                  uint16_t node_id, qm_vault **ret, GError **error)
+{
+    g_autoptr(qm_vm_ref) ref = qm__vm_ref_new(NULL, address, ctx->connect);
+
+    return qm__vm_ref_open(ctx, ref, node_id, ret, error);
+}
+
+static bool
+is_off(const qm_record *record, void *opaque, GError **error)
+{
+    return record->state == QM_STATE_OFF ||
+           qm__refuse(error,
+                      "it was changed meanwhile: its vault says %s on %s",
+                      qm_state_name(record->state), record->owner.name);
+}
+
+bool
+qm__vault_acquire_off(const qm_op_context *ctx, qm_vault *vault, qm_record *ret,
+                      GError **error)
+{
+    return qm_vault_acquire(vault, is_off, NULL, qm__op_deadline(ctx), ret,
+                            error);
 }
 
 /* Another node may simply lack the storage. */

@@ -10,6 +10,7 @@
 #include "base/runtime.h"
 #include "config/params.h"
 #include "ops/op.h"
+#include "virt/vm.h"
 
 /*
  * Node id in reservation keys and history when quickmig writes on a host
@@ -45,6 +46,11 @@ bool qm__parse_address(const char *text, qm_url **ret, GError **error);
 /* Every resource of the cluster, as GPtrArray of qm_vm_ref. */
 bool qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error);
 
+/* Connects to the libvirt of --connect, or else to @hypervisor, which may be
+ * NULL.  @uuid NULL: for calls that concern no particular VM. */
+bool qm__op_open_vm(const qm_op_context *ctx, const char *hypervisor,
+                    const uint8_t *uuid, qm_vm **ret, GError **error);
+
 /* The CHAP secret for @url, NULL when it needs none.  Free with
  * qm__secret_free().  @own: it is the vault's (--secret-file counts). */
 bool
@@ -61,12 +67,22 @@ typedef struct {
 bool qm__vault_login(const qm_op_context *ctx, const char *address,
                      const char *hypervisor, uint16_t node_id,
                      qm_vault_login *ret, GError **error);
+/* The same for a parsed address, without checking that it is mounted here. */
+bool qm__vault_login_url(const qm_op_context *ctx, const qm_url *url,
+                         const char *hypervisor, uint16_t node_id,
+                         qm_vault_login *ret, GError **error);
 void qm__vault_login_clear(qm_vault_login *login);
 G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_login, qm__vault_login_clear)
 
 /* Opens; @node_id 0: for reading. */
 bool qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t,
                      uint16_t node_id, qm_vault **ret, GError **error);
+/* The same for a vault that has no resource. */
+bool qm__vault_open_at(const qm_op_context *ctx, const char *address,
+                       uint16_t node_id, qm_vault **ret, GError **error);
+/* As qm_vault_acquire().  REFUSED: the VM is no longer off. */
+bool qm__vault_acquire_off(const qm_op_context *ctx, qm_vault *vault,
+                           qm_record *ret, GError **error);
 /* REFUSED if @why, an error of opening the vault of the running @resource, says
  * that it was wiped or deleted.  Pacemaker would shut the guest down instead of
  * saving it, and could not start it again.  @why may be NULL. */

@@ -106,17 +106,14 @@ is_same_storage(const qm_url *a, const qm_url *b)
 static bool
 check_stopped(const char *resource, GError **error)
 {
-    qm_placement at = {0};
-    qm_place place = {0};
-    bool ok = qm__placement_poll(resource, "", &at, &place, error);
+    g_auto(qm_placement) at = {0};
 
-    if (ok && at.nodes != NULL && at.nodes[0] != NULL)
-        ok = qm__refuse(error,
-                        "this is the vault of %s, which is active on %s; if it "
-                        "was lost, run quickmig vault rebuild %s",
-                        resource, at.nodes[0], resource);
-    qm__placement_clear_look(&at);
-    return ok;
+    return qm__placement_poll(resource, "", &at, NULL, error) &&
+           (qm__placement_node(&at) == NULL ||
+            qm__refuse(error,
+                       "this is the vault of %s, which is active on %s; if it "
+                       "was lost, run quickmig vault rebuild %s",
+                       resource, at.nodes[0], resource));
 }
 
 /* A new record is OFF, which must not happen under a running guest. */
@@ -167,24 +164,18 @@ static bool
 format(const qm_op_context *ctx, const qm_vault_create_request *request,
        qm_vault_create_result *c, GError **error)
 {
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(NULL, c->url->text, ctx->connect);
-    qm_vault_params params = {.url = c->url->text};
+    g_auto(qm_vault_login) login = {0};
     g_autoptr(qm_vault) vault = NULL;
-    char *secret = NULL;
     qm_node self;
-    bool ok;
 
     if (!qm__this_node(&self, error) ||
-        !qm__chap_secret(ctx, c->url, NULL, true, &secret, error))
+        !qm__vault_login_url(ctx, c->url, NULL, (uint16_t) self.id, &login,
+                             error) ||
+        !qm_vault_format(&login.params, c->dom->uuid, c->dom->name, c->xml,
+                         request->force, qm__op_deadline(ctx), error))
         return false;
-    params.node_id = (uint16_t) self.id;
-    params.chap_secret = secret;
-    ok = qm_vault_format(&params, c->dom->uuid, c->dom->name, c->xml,
-                         request->force, qm__op_deadline(ctx), error);
-    qm__secret_free(secret);
     /* Reading it back proves that it is usable. */
-    if (!ok || !qm__vm_ref_open(ctx, target, 0, &vault, error))
+    if (!qm__vault_open_at(ctx, c->url->text, 0, &vault, error))
         return false;
     c->info = *qm_vault_get_info(vault);
     return true;

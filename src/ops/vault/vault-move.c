@@ -43,14 +43,6 @@ typedef struct {
     qm_lock *lock;
 } relocation;
 
-void
-qm__vault_move_result_clear(qm_vault_move_result *result)
-{
-    g_free(result->resource);
-    g_free(result->from);
-    g_free(result->to);
-}
-
 static bool
 log_in(const relocation *r, const char *address, qm_vault_login *ret,
        GError **error)
@@ -497,12 +489,3 @@ const qm_remote_op qm__remote_vault_move = {
     .request_size = sizeof(qm_vault_move_request),
     .result_size = sizeof(qm_vault_move_result),
 };
-
-bool
-qm__op_vault_move(const qm_op_context *ctx,
-                  const qm_vault_move_request *request,
-                  qm_vault_move_result *ret, GError **error)
-{
-    return qm__remote_run(ctx, &qm__remote_vault_move, request->vm, request,
-                          ret, error);
-}

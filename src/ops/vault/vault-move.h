@@ -20,14 +20,8 @@ typedef struct {
     char *from, *to; /* addresses; the same if there was nothing to do */
 } qm_vault_move_result;
 
-/* Zero @ret before the call, and clear it even on failure. */
-bool qm__op_vault_move(const qm_op_context *ctx,
-                       const qm_vault_move_request *request,
-                       qm_vault_move_result *ret, GError **error);
-void qm__vault_move_result_clear(qm_vault_move_result *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_move_result,
-                                 qm__vault_move_result_clear)
-
+/* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_vault_move;
+QM_DEFINE_RESULT_CLEANUP(qm_vault_move_result, qm__remote_vault_move)
 
 #endif

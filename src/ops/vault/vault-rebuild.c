@@ -16,6 +16,7 @@
 #include "engine/definition/definition-sync.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/firmware/firmware.h"
+#include "ops/protect/firmware-transfer.h"
 #include "virt/vm.h"
 #include "ops/vm/local-vm.h"
 #include "ops/check/definition-check.h"
@@ -188,8 +189,7 @@ check_cluster(const rebuild *r, bool *ret_managed, GError **error)
 {
     const char *self = qm__cluster_self(r->cluster)->name;
     const char *id = r->target->resource;
-    qm_placement at = {0};
-    qm_place place = {0};
+    g_auto(qm_placement) at = {0};
     bool ok;
 
     if (!qm__cluster_quorate(r->cluster, &ok, error))
@@ -197,14 +197,13 @@ check_cluster(const rebuild *r, bool *ret_managed, GError **error)
     if (!ok)
         return qm__refuse(error, "%s has no quorum, so %s may run elsewhere",
                           self, id);
-    if (!qm__placement_poll(id, "", &at, &place, error))
+    if (!qm__placement_poll(id, "", &at, NULL, error))
         return false;
     for (char **node = at.nodes; ok && node != NULL && *node != NULL; node++)
         if (strcmp(*node, self) != 0)
             ok = qm__refuse(error, "%s is active on %s now: repeat the command",
                             id, *node);
     *ret_managed = at.managed;
-    qm__placement_clear_look(&at);
     return ok;
 }
 
@@ -275,13 +274,12 @@ plan_off(rebuild *r)
 static bool
 plan_record(rebuild *r, bool managed, GError **error)
 {
-    const char *uri =
-        r->ctx->connect != NULL ? r->ctx->connect : r->target->hypervisor;
     g_autoptr(qm_vm) vm = NULL;
     qm_vm_state state;
 
     if (!qm__lock_vm(r->ctx, r->dom->uuid, &r->lock, error) ||
-        !qm__vm_open(uri, r->dom->uuid, qm__op_deadline(r->ctx), &vm, error) ||
+        !qm__op_open_vm(r->ctx, r->target->hypervisor, r->dom->uuid, &vm,
+                        error) ||
         !qm__vm_get_state(vm, qm__op_deadline(r->ctx), &state, error))
         return false;
     r->record =
@@ -380,18 +378,12 @@ write_vault(rebuild *r, GError **error)
                             .force = r->request->force,
                             .right = may_replace,
                             .opaque = r};
-    qm_vault_params params = {.url = r->url->text,
-                              .node_id = (uint16_t) how.self->id};
-    char *secret = NULL;
-    bool ok;
+    g_auto(qm_vault_login) login = {0};
 
-    if (!qm__chap_secret(r->ctx, r->url, r->target->hypervisor, true, &secret,
-                         error))
-        return false;
-    params.chap_secret = secret;
-    ok = qm__vault_rebuild(&params, &how, qm__op_deadline(r->ctx), error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__vault_login_url(r->ctx, r->url, r->target->hypervisor,
+                               (uint16_t) how.self->id, &login, error) &&
+           qm__vault_rebuild(&login.params, &how, qm__op_deadline(r->ctx),
+                             error);
 }
 
 /* Reads the vault back, and adds what only the running guest knows. */
@@ -416,17 +408,13 @@ complete(rebuild *r, GError **error)
 static void
 warn_about_firmware(const rebuild *r)
 {
-    qm_firmware files = {0};
-
-    if (qm__firmware_parse(r->copy->xml, &files, NULL) &&
-        (files.nvram != NULL || files.tpm != NULL))
+    if (qm__has_firmware_state(r->copy->xml))
         qm__op_warn(
             r->ctx,
             "the UEFI variables and TPM state of %s are only on the node "
             "that ran it last (last known: %s): start it there",
             r->dom->name,
             r->record.owner.id != 0 ? r->record.owner.name : "none");
-    qm__firmware_clear(&files);
 }
 
 static void
@@ -528,13 +516,4 @@ qm__op_vault_rebuild(const qm_op_context *ctx,
     qm__op_progress(ctx, "Using the newer copy of the definition on %s", node);
     return qm__remote_run_on(ctx, &qm__remote_rebuild, node, &loaded, ret,
                              error);
-}
-
-void
-qm__vault_rebuild_result_clear(qm_vault_rebuild_result *result)
-{
-    g_free(result->vm);
-    g_free(result->resource);
-    g_free(result->vault);
-    g_free(result->newer_on);
 }

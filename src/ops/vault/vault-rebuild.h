@@ -29,10 +29,8 @@ typedef struct {
 bool qm__op_vault_rebuild(const qm_op_context *ctx,
                           const qm_vault_rebuild_request *request,
                           qm_vault_rebuild_result *ret, GError **error);
-void qm__vault_rebuild_result_clear(qm_vault_rebuild_result *result);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_vault_rebuild_result,
-                                 qm__vault_rebuild_result_clear)
 
 extern const qm_remote_op qm__remote_rebuild;
+QM_DEFINE_RESULT_CLEANUP(qm_vault_rebuild_result, qm__remote_rebuild)
 
 #endif

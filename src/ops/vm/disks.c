@@ -330,9 +330,3 @@ const qm_remote_op qm__remote_grow = QM_DISK_OP("resize +SIZE", run_grow);
 const qm_remote_op qm__remote_attach = QM_DISK_OP("attach", run_attach);
 const qm_remote_op qm__remote_detach = QM_DISK_OP("detach", run_detach);
 const qm_remote_op qm__remote_resize = QM_DISK_OP("resize", run_resize);
-
-void
-qm__disk_change_clear(qm_disk_change *change)
-{
-    qm__fields_clear(qm__remote_attach.result, change);
-}

@@ -56,10 +56,9 @@ typedef struct {
 /* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_attach, qm__remote_detach,
     qm__remote_resize;
+QM_DEFINE_RESULT_CLEANUP(qm_disk_change, qm__remote_attach)
 /* A resize by the size instead of to it.  An older node would ignore a flag. */
 extern const qm_remote_op qm__remote_grow;
-void qm__disk_change_clear(qm_disk_change *change);
-G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_disk_change, qm__disk_change_clear)
 
 /* The new storage that @request names. */
 bool qm__disk_request_storage(const qm_disk_request *request, qm_disk **ret,

@@ -57,8 +57,7 @@ typedef struct {
 static bool
 is_nowhere(const power *p)
 {
-    return (p->at.nodes == NULL || p->at.nodes[0] == NULL) &&
-           p->at.pending == NULL;
+    return qm__placement_node(&p->at) == NULL && p->at.pending == NULL;
 }
 
 /* Pacemaker's start succeeds only when the guest runs; the vault may be on
@@ -76,8 +75,7 @@ runs(const power *p)
 static char *
 describe(const power *p)
 {
-    const char *node =
-        p->at.nodes != NULL && p->at.nodes[0] != NULL ? p->at.nodes[0] : NULL;
+    const char *node = qm__placement_node(&p->at);
     g_autofree char *doing = NULL;
 
     if (p->known && p->record.state == QM_STATE_SAVING)
@@ -113,7 +111,7 @@ poll_placement(power *p, GError **error)
         if (!qm__placement_poll(p->id, p->polled != NULL ? p->polled : "",
                                 &p->at, &place, error))
             return false;
-        node = p->at.nodes != NULL ? p->at.nodes[0] : NULL;
+        node = qm__placement_node(&p->at);
         p->lost = node != NULL && !place.online;
         if (node == NULL || g_strcmp0(node, p->polled) == 0)
             break;
@@ -160,12 +158,9 @@ begin(power *p, GError **error)
     bool starts;
 
     p->began = qm__now();
-    if (!qm__vm_ref_find(p->ctx, p->request->vm, &p->target, error))
+    if (!qm__vm_ref_find_resource(p->ctx, p->request->vm, &p->target, error))
         return false;
     p->id = p->target->resource;
-    if (p->id == NULL)
-        return qm__refuse(error, "%s is not a resource of this cluster",
-                          p->request->vm);
     if (!look(p, error))
         return false;
     if (action != QM_POWER_START && action != QM_POWER_POWEROFF &&
