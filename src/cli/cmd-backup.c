@@ -98,7 +98,7 @@ cli_backup(const cli_options *o, GString *out, GError **error)
                                  .no_compress = o->no_compress,
                                  .keep = (unsigned) o->keep};
     g_autoptr(GPtrArray) vms = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GError) why = NULL;
     guint done = 0;
 
@@ -106,9 +106,7 @@ cli_backup(const cli_options *o, GString *out, GError **error)
         return forget(o, out, error);
     if (!list_vms(o, vms, error) || (o->local && !keep_local(o, vms, error)))
         return false;
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "backups");
-    json_builder_begin_array(b);
+    cli_json_array(b, "backups");
     for (guint i = 0; i < vms->len && !qm__op_cancelled(&o->op); i++) {
         g_auto(qm_backup_result) r = {0};
 
@@ -121,13 +119,12 @@ cli_backup(const cli_options *o, GString *out, GError **error)
         report(request.vm, &r, why, b, out);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
     if (vms->len == 1 && why != NULL) {
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
     if (o->json)
-        cli_json_print(b, g_string_truncate(out, 0));
+        cli_json_finish(b, g_string_truncate(out, 0));
     if (done < vms->len)
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "%u of %u VMs were not backed up", vms->len - done,

@@ -85,23 +85,12 @@ print_node(const qm_node_failure_plan *f, JsonBuilder *b)
     json_builder_begin_object(b);
     cli_json_string(b, "name", n->name);
     cli_json_bool(b, "usable", n->usable);
-    json_builder_set_member_name(b, "cpus");
-    if (n->cpu == QM_CAPACITY_UNKNOWN)
-        json_builder_add_null_value(b);
-    else
-        json_builder_add_int_value(b, n->cpu);
-    json_builder_set_member_name(b, "memory");
-    if (n->memory == QM_CAPACITY_UNKNOWN)
-        json_builder_add_null_value(b);
-    else
-        json_builder_add_int_value(b, n->memory * (int64_t) MIB);
+    cli_json_number_if(b, "cpus", n->cpu != QM_CAPACITY_UNKNOWN, n->cpu);
+    cli_json_number_if(b, "memory", n->memory != QM_CAPACITY_UNKNOWN,
+                       n->memory * (int64_t) MIB);
     cli_json_number(b, "cpus_used", (uint64_t) n->cpu_used);
     cli_json_number(b, "memory_used", (uint64_t) n->memory_used * MIB);
-    json_builder_set_member_name(b, "without_room");
-    json_builder_begin_array(b);
-    for (guint i = 0; i < f->without_room->len; i++)
-        json_builder_add_string_value(b, f->without_room->pdata[i]);
-    json_builder_end_array(b);
+    cli_json_names(b, "without_room", f->without_room);
     cli_effects_json(b, "stopped", f->stopped);
     json_builder_end_object(b);
 }
@@ -109,18 +98,15 @@ print_node(const qm_node_failure_plan *f, JsonBuilder *b)
 static void
 print_json(const qm_capacity_result *r, const GPtrArray *pools, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "placement_strategy", r->capacity->strategy);
-    json_builder_set_member_name(b, "nodes");
-    json_builder_begin_array(b);
+    cli_json_array(b, "nodes");
     for (guint i = 0; i < r->nodes->len; i++)
         print_node(node_at(r, i), b);
     json_builder_end_array(b);
     cli_pools_json(b, pools);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

@@ -16,14 +16,12 @@ run(const cli_options *o, const qm_cluster_power_request *request, GString *out,
     GError **error)
 {
     g_autoptr(cli_table) t = cli_table_new("VM|STATE|NODE");
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GArray) vms = NULL;
 
     if (!qm__op_cluster_power(&o->op, request, &vms, error))
         return false;
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "vms");
-    json_builder_begin_array(b);
+    cli_json_array(b, "vms");
     for (guint i = 0; i < vms->len; i++) {
         const qm_cluster_power_vm *vm =
             &g_array_index(vms, qm_cluster_power_vm, i);
@@ -40,9 +38,8 @@ run(const cli_options *o, const qm_cluster_power_request *request, GString *out,
                       vm->node != NULL ? vm->node : "-", NULL);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
     if (o->json)
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
     else if (vms->len > 0)
         cli_table_print(t, out);
     return true;

@@ -73,7 +73,7 @@ bool
 cli_uri(const cli_options *o, GString *out, GError **error)
 {
     g_autofree char *uri = NULL, *node = NULL;
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (!qm__op_uri(&o->op, o->args[0], o->transport, &uri, &node, error))
         return false;
@@ -81,10 +81,8 @@ cli_uri(const cli_options *o, GString *out, GError **error)
         g_string_append_printf(out, "%s\n", uri);
         return true;
     }
-    json_builder_begin_object(b);
     cli_json_string(b, "uri", uri);
     cli_json_string(b, "node", node);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
     return true;
 }

@@ -14,15 +14,12 @@ report(const cli_options *o, const qm_vault_info *info,
     g_autofree char *size = qm__bytes(dropped->image_length);
 
     if (o->json) {
-        g_autoptr(JsonBuilder) b = json_builder_new();
+        g_autoptr(JsonBuilder) b = cli_json_new();
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "vm", info->name);
-        cli_json_uuid(b, "uuid", info->uuid);
+        cli_json_vm(b, info->name, info->uuid);
         cli_json_number(b, "image_id", dropped->image_id);
         cli_json_number(b, "bytes", dropped->image_length);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
         return;
     }
     g_string_append_printf(

@@ -162,13 +162,6 @@ print_text(const qm_discovery *d, GString *out)
 /* --- JSON ---------------------------------------------------------------- */
 
 static void
-begin_array(JsonBuilder *b, const char *key)
-{
-    json_builder_set_member_name(b, key);
-    json_builder_begin_array(b);
-}
-
-static void
 json_hardware(JsonBuilder *b, const qm_hardware *h)
 {
     cli_json_string(b, "type", h->type);
@@ -177,7 +170,7 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
     cli_json_string(b, "cpu", h->cpu);
     cli_json_number(b, "vcpus", h->vcpus);
     cli_json_number(b, "memory", h->memory);
-    begin_array(b, "disks");
+    cli_json_array(b, "disks");
     for (guint i = 0; i < h->disks->len; i++) {
         const qm_disk *d = h->disks->pdata[i];
 
@@ -190,7 +183,7 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    begin_array(b, "networks");
+    cli_json_array(b, "networks");
     for (guint i = 0; i < h->nics->len; i++) {
         const qm_hw_nic *n = h->nics->pdata[i];
 
@@ -207,7 +200,7 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
 static void
 json_obstacles(JsonBuilder *b, const qm_discovered_vm *v)
 {
-    begin_array(b, "obstacles");
+    cli_json_array(b, "obstacles");
     for (guint i = 0; v->report == NULL && v->hardware != NULL &&
                       i < v->hardware->obstacles->len;
          i++) {
@@ -234,11 +227,7 @@ json_vm(JsonBuilder *b, const qm_discovery *d, const qm_discovered_vm *v)
     cli_json_number(b, "snapshots", v->domain->snapshots);
     if (v->hardware != NULL)
         json_hardware(b, v->hardware);
-    json_builder_set_member_name(b, "protected");
-    if (d->reports == NULL)
-        json_builder_add_null_value(b);
-    else
-        json_builder_add_boolean_value(b, v->report != NULL);
+    cli_json_bool_if(b, "protected", d->reports != NULL, v->report != NULL);
     cli_json_string(b, "resource",
                     v->report != NULL ? v->report->target->resource : NULL);
     cli_json_string(b, "vault",
@@ -264,7 +253,7 @@ json_hypervisor(JsonBuilder *b, const qm_discovery *d, const qm_hypervisor *h)
         cli_json_number(b, "memory_free", in->memory_free);
         cli_json_number(b, "libvirt", in->libvirt);
         cli_json_number(b, "qemu", in->qemu);
-        begin_array(b, "vms");
+        cli_json_array(b, "vms");
         for (guint i = 0; i < in->domains->len; i++) {
             qm_discovered_vm v;
 
@@ -280,16 +269,14 @@ json_hypervisor(JsonBuilder *b, const qm_discovery *d, const qm_hypervisor *h)
 static void
 print_json(const qm_discovery *d, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_error(b, "cluster_error", d->cluster);
-    begin_array(b, "hypervisors");
+    cli_json_array(b, "hypervisors");
     for (guint i = 0; i < d->hypervisors->len; i++)
         json_hypervisor(b, d, d->hypervisors->pdata[i]);
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

@@ -17,21 +17,17 @@ static void
 report(const cli_options *o, const qm_disk_change *r, const char *disk,
        const char *text, GString *out)
 {
-    g_autoptr(JsonBuilder) b = NULL;
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (!o->json) {
         g_string_append_printf(out, "%s: %s\n", r->info.name, text);
         return;
     }
-    b = json_builder_new();
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", r->info.name);
-    cli_json_uuid(b, "uuid", r->info.uuid);
+    cli_json_vm(b, r->info.name, r->info.uuid);
     cli_json_string(b, "disk", disk);
     if (r->from != NULL)
         cli_json_string(b, "old", r->from);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 /* "20G", "20GiB", "20480M", bytes without a unit. */

@@ -148,8 +148,7 @@ print_text(const cli_options *o, const cli_patient *p,
 static void
 print_nodes(JsonBuilder *b, const GPtrArray *nodes)
 {
-    json_builder_set_member_name(b, "nodes");
-    json_builder_begin_array(b);
+    cli_json_array(b, "nodes");
     for (guint i = 0; i < nodes->len; i++) {
         const cli_node *n = nodes->pdata[i];
 
@@ -165,15 +164,13 @@ static void
 print_json(const cli_patient *p, const GPtrArray *findings,
            const GPtrArray *nodes, unsigned skipped, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "worst", cli_severity_name(worst_of(findings, NULL)));
     cli_json_number(b, "errors", count(findings, CLI_ERROR));
     cli_json_number(b, "warnings", count(findings, CLI_WARNING));
     cli_json_number(b, "skipped", skipped);
-    json_builder_set_member_name(b, "checks");
-    json_builder_begin_array(b);
+    cli_json_array(b, "checks");
     for (size_t i = 0; i < cli_n_checks; i++) {
         json_builder_begin_object(b);
         cli_json_string(b, "name", cli_checks[i].name);
@@ -186,8 +183,7 @@ print_json(const cli_patient *p, const GPtrArray *findings,
     cli_findings_json(b, findings);
     if (nodes != NULL)
         print_nodes(b, nodes);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

@@ -11,13 +11,11 @@
 static void
 print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "node", o->args[0]);
     cli_json_bool(b, "dry_run", true);
-    json_builder_set_member_name(b, "moves");
-    json_builder_begin_array(b);
+    cli_json_array(b, "moves");
     for (guint i = 0; i < plan->moves->len; i++) {
         const qm_planned_move *m =
             &g_array_index(plan->moves, qm_planned_move, i);
@@ -29,8 +27,7 @@ print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)
     }
     json_builder_end_array(b);
     cli_effects_json(b, "effects", plan->effects);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static void
@@ -53,15 +50,13 @@ static void
 print_done(const cli_options *o, const qm_drain_result *r, GString *out)
 {
     if (o->json) {
-        g_autoptr(JsonBuilder) b = json_builder_new();
+        g_autoptr(JsonBuilder) b = cli_json_new();
 
-        json_builder_begin_object(b);
         cli_json_string(b, "node", o->args[0]);
         cli_json_number(b, "moved", r->moved);
         cli_json_bool(b, "safe", true);
         cli_effects_json(b, "effects", r->plan.effects);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
         return;
     }
     g_string_append_printf(out,
@@ -92,7 +87,7 @@ cli_drain(const cli_options *o, GString *out, GError **error)
 static void
 print_undrained(const cli_options *o, const qm_undrain_result *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (!o->json) {
         g_string_append_printf(out, "%s takes VMs again%s", o->args[0],
@@ -102,17 +97,11 @@ print_undrained(const cli_options *o, const qm_undrain_result *r, GString *out)
         g_string_append_c(out, '\n');
         return;
     }
-    json_builder_begin_object(b);
     cli_json_string(b, "node", o->args[0]);
     cli_json_number(b, "moved", r->moved);
-    json_builder_set_member_name(b, "stayed");
-    json_builder_begin_array(b);
-    for (char **id = r->stayed; *id != NULL; id++)
-        json_builder_add_string_value(b, *id);
-    json_builder_end_array(b);
+    cli_json_list(b, "stayed", r->stayed);
     cli_effects_json(b, "effects", r->plan.effects);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

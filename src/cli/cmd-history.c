@@ -109,14 +109,11 @@ print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
     guint n = p->entries != NULL ? p->entries->len : 0;
 
     json_builder_begin_object(b);
-    if (p->error == NULL) {
-        cli_json_string(b, "vm", p->info.name);
-        cli_json_uuid(b, "uuid", p->info.uuid);
-    }
+    if (p->error == NULL)
+        cli_json_vm(b, p->info.name, p->info.uuid);
     cli_json_string(b, "vault", p->target->vault);
     cli_json_error(b, "error", p->error);
-    json_builder_set_member_name(b, "entries");
-    json_builder_begin_array(b);
+    cli_json_array(b, "entries");
     for (guint i = limit > 0 && n > limit ? n - limit : 0; i < n; i++)
         print_json_entry(b, &g_array_index(p->entries, qm_history_item, i));
     json_builder_end_array(b);
@@ -126,16 +123,13 @@ print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
 static void
 print_json_all(const GPtrArray *pasts, guint limit, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "vms");
-    json_builder_begin_array(b);
+    cli_json_array(b, "vms");
     for (guint i = 0; i < pasts->len; i++)
         print_json_past(b, pasts->pdata[i], limit);
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

@@ -87,8 +87,7 @@ print_parts(JsonBuilder *b, const qm_node_rating *h)
 {
     cli_json_number(b, "rating", h->rating.all);
     cli_json_number(b, "stars", h->rating.stars);
-    json_builder_set_member_name(b, "parts");
-    json_builder_begin_object(b);
+    cli_json_object(b, "parts");
     for (unsigned i = 0; i < QM_PARTS; i++)
         cli_json_number(b, qm__part_name(i), h->rating.parts[i]);
     json_builder_end_object(b);
@@ -121,16 +120,14 @@ print_json(const qm_hosts_result *r, GString *out)
 {
     const qm_move_survey *l = &r->survey;
     const GArray *hosts = r->nodes;
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     if (l->target != NULL) {
         cli_json_string(b, "vm", l->info.name);
         cli_json_number(b, "last_pause_us", l->pause_us);
         cli_json_string(b, "failover_node", r->failover);
     }
-    json_builder_set_member_name(b, "hosts");
-    json_builder_begin_array(b);
+    cli_json_array(b, "hosts");
     for (guint i = 0; i < hosts->len; i++) {
         const qm_node_rating *h = &g_array_index(hosts, qm_node_rating, i);
 
@@ -151,8 +148,7 @@ print_json(const qm_hosts_result *r, GString *out)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

@@ -11,15 +11,13 @@
 static void
 print_json(const cli_options *o, const qm_import_result *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", r->vm);
     cli_json_string(b, "host", r->host);
     cli_json_number(b, "stars", r->stars);
     cli_json_bool(b, "dry_run", o->dry_run);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

@@ -16,8 +16,7 @@
 static void
 operations_json(JsonBuilder *b, const GArray *ops)
 {
-    json_builder_set_member_name(b, "operations");
-    json_builder_begin_array(b);
+    cli_json_array(b, "operations");
     for (guint i = 0; i < ops->len; i++) {
         const qm_running_op *op = &g_array_index(ops, qm_running_op, i);
 
@@ -54,8 +53,7 @@ static void
 build_json(JsonBuilder *b, const qm_jobs *jobs)
 {
     json_builder_begin_object(b);
-    json_builder_set_member_name(b, "jobs");
-    json_builder_begin_array(b);
+    cli_json_array(b, "jobs");
     for (guint i = 0; i < jobs->migrations->len; i++)
         cli_move_json(b, &g_array_index(jobs->migrations, qm_migration, i));
     json_builder_end_array(b);
@@ -153,21 +151,18 @@ cli_jobs(const cli_options *o, GString *out, GError **error)
 static void
 say_cancelled(const cli_options *o, const qm_job *job, GString *out)
 {
-    g_autoptr(JsonBuilder) b = NULL;
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (!o->json) {
         g_string_append_printf(out, "%s stays on %s: %s\n", o->args[0],
                                job->source_name, job->text);
         return;
     }
-    b = json_builder_new();
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", job->name);
     cli_json_bool(b, "cancelled", true);
     cli_json_string(b, "node", job->source_name);
     cli_json_string(b, "text", job->text);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

@@ -205,17 +205,12 @@ print_text(const qm_move_plan *p, GString *out)
 static void
 print_parts(JsonBuilder *b, const qm_move_plan *p)
 {
-    json_builder_set_member_name(b, "pause_parts");
-    if (p->survey.steps == NULL) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, "pause_parts", p->survey.steps != NULL))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_number(b, "save_us", p->forecast.save_us);
     cli_json_number(b, "storage_us", p->forecast.storage_us);
     cli_json_number(b, "restore_us", p->forecast.restore_us);
-    json_builder_set_member_name(b, "storage");
-    json_builder_begin_array(b);
+    cli_json_array(b, "storage");
     for (guint i = 0; i < p->survey.steps->len; i++) {
         const qm_carrier_step *step = p->survey.steps->pdata[i];
 
@@ -231,15 +226,13 @@ print_parts(JsonBuilder *b, const qm_move_plan *p)
 static void
 print_json(const qm_move_plan *p, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", p->survey.info.name);
     cli_json_string(b, "from", p->survey.where);
     cli_json_string(b, "to", p->target);
     cli_json_bool(b, "possible", p->possible);
-    json_builder_set_member_name(b, "checks");
-    json_builder_begin_array(b);
+    cli_json_array(b, "checks");
     for (guint i = 0; i < p->checks->len; i++) {
         const qm_plan_check *c = &g_array_index(p->checks, qm_plan_check, i);
 
@@ -258,20 +251,16 @@ print_json(const qm_move_plan *p, GString *out)
     cli_json_number(b, "expected_us", p->forecast.took_us);
     cli_json_number(b, "expected_pause_us", p->forecast.pause_us);
     cli_json_string(b, "transport", p->survey.transport->name);
-    json_builder_set_member_name(b, "dirty_rate");
-    if (p->survey.load.known)
-        json_builder_add_int_value(b, (gint64) p->survey.load.dirty_rate);
-    else
-        json_builder_add_null_value(b);
+    cli_json_number_if(b, "dirty_rate", p->survey.load.known,
+                       (gint64) p->survey.load.dirty_rate);
     cli_json_number(b, "expected_throttle", p->forecast.throttle);
     cli_json_bool(b, "converges", !p->forecast.diverges);
     print_parts(b, p);
     cli_json_string(b, "vault", p->survey.target->vault);
-    json_builder_set_member_name(b, "others");
     if (p->effects == NULL) {
-        json_builder_add_null_value(b);
+        cli_json_string(b, "others", NULL);
     } else {
-        json_builder_begin_array(b);
+        cli_json_array(b, "others");
         for (guint i = 0; i < p->effects->len; i++) {
             const qm_effect *e = p->effects->pdata[i];
 
@@ -283,8 +272,7 @@ print_json(const qm_move_plan *p, GString *out)
     cli_effects_json(b, "effects", p->effects);
     cli_json_bool(b, "can_force", p->can_force);
     cli_rehearsal_json(b, qm__move_survey_rehearsal(&p->survey, p->target));
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

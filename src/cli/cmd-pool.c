@@ -13,16 +13,6 @@
 #include "handover-print.h"
 
 static void
-add_names(JsonBuilder *b, const char *key, const GPtrArray *names)
-{
-    json_builder_set_member_name(b, key);
-    json_builder_begin_array(b);
-    for (guint i = 0; i < names->len; i++)
-        json_builder_add_string_value(b, names->pdata[i]);
-    json_builder_end_array(b);
-}
-
-static void
 print_nfs(const GPtrArray *forecasts, GString *out)
 {
     for (guint i = 0; i < forecasts->len; i++) {
@@ -43,8 +33,7 @@ add_nfs(JsonBuilder *b, const GPtrArray *forecasts)
         [QM_NFS_WAIT_UNKNOWN] = "unknown",
     };
 
-    json_builder_set_member_name(b, "nfs");
-    json_builder_begin_array(b);
+    cli_json_array(b, "nfs");
     for (guint i = 0; i < forecasts->len; i++) {
         const qm_nfs_forecast *f = forecasts->pdata[i];
 
@@ -64,7 +53,7 @@ cli_pool_add(const cli_options *o, GString *out, GError **error)
 {
     const qm_pool_add_request request = {
         .name = o->args[0], .address = o->args[1], .force = o->force};
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_pool_add_result) r = {0};
     g_autoptr(GPtrArray) nfs = NULL;
 
@@ -81,22 +70,20 @@ cli_pool_add(const cli_options *o, GString *out, GError **error)
         print_nfs(nfs, out);
         return true;
     }
-    json_builder_begin_object(b);
     cli_json_string(b, "name", request.name);
     cli_json_string(b, "address", r.address);
     cli_json_bool(b, "added", r.added);
-    add_names(b, "checked", r.checked);
-    add_names(b, "skipped", r.skipped);
+    cli_json_names(b, "checked", r.checked);
+    cli_json_names(b, "skipped", r.skipped);
     add_nfs(b, nfs);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
     return true;
 }
 
 bool
 cli_pool_remove(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (!qm__op_pool_remove(&o->op, o->args[0], error))
         return false;
@@ -105,10 +92,8 @@ cli_pool_remove(const cli_options *o, GString *out, GError **error)
             out, "pool %s is removed; its storage is unchanged\n", o->args[0]);
         return true;
     }
-    json_builder_begin_object(b);
     cli_json_string(b, "name", o->args[0]);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
     return true;
 }
 
@@ -186,8 +171,7 @@ add_orphan(JsonBuilder *b, const qm_vm_report *v)
     cli_json_string(b, "vault", v->target->vault);
     cli_json_error(b, "error", v->error);
     if (v->error == NULL) {
-        cli_json_string(b, "vm", v->info.name);
-        cli_json_uuid(b, "uuid", v->info.uuid);
+        cli_json_vm(b, v->info.name, v->info.uuid);
         cli_json_string(b, "state", qm_state_name(v->record.state));
         cli_json_bool(b, "unprotected", qm__is_unprotected(&v->record));
     }
@@ -209,8 +193,7 @@ add_pool(JsonBuilder *b, const qm_pool_report *p)
     cli_json_number(b, "vms", p->used);
     cli_json_number(b, "drain_needs", p->drain);
     cli_json_number(b, "shutdown_needs", p->shutdown);
-    json_builder_set_member_name(b, "orphans");
-    json_builder_begin_array(b);
+    cli_json_array(b, "orphans");
     for (guint i = 0; i < p->orphans->len; i++)
         add_orphan(b, p->orphans->pdata[i]);
     json_builder_end_array(b);
@@ -220,8 +203,7 @@ add_pool(JsonBuilder *b, const qm_pool_report *p)
 void
 cli_pools_json(JsonBuilder *b, const GPtrArray *pools)
 {
-    json_builder_set_member_name(b, "pools");
-    json_builder_begin_array(b);
+    cli_json_array(b, "pools");
     for (guint i = 0; i < pools->len; i++)
         add_pool(b, pools->pdata[i]);
     json_builder_end_array(b);
@@ -230,18 +212,16 @@ cli_pools_json(JsonBuilder *b, const GPtrArray *pools)
 bool
 cli_pool_list(const cli_options *o, GString *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GPtrArray) pools = NULL, nfs = NULL;
 
     if (!qm__op_pool_list(&o->op, &pools, error) ||
         !qm__op_nfs_forecasts(&o->op, NULL, &nfs, error))
         return false;
     if (o->json) {
-        json_builder_begin_object(b);
         cli_pools_json(b, pools);
         add_nfs(b, nfs);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
     } else if (pools->len == 0) {
         g_string_append(out, "There is no vault pool; see quickmig pool add "
                              "--help.\n");
@@ -291,13 +271,11 @@ bool
 cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
                     GError **error)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     unsigned failed = 0;
 
-    json_builder_begin_object(b);
     cli_json_bool(b, "dry_run", o->dry_run);
-    json_builder_set_member_name(b, "vms");
-    json_builder_begin_array(b);
+    cli_json_array(b, "vms");
     for (guint i = 0; i < items->len; i++) {
         const qm_protect_item *item = items->pdata[i];
 
@@ -314,9 +292,8 @@ cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
     if (o->json)
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
     else if (items->len == 0)
         g_string_append(out, "There is no VM to protect.\n");
     if (failed > 0)
@@ -343,7 +320,7 @@ cli_vault_move(const cli_options *o, GString *out, GError **error)
                                            .vault = o->vault,
                                            .pool = o->pool,
                                            .force = o->force};
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_vault_move_result) r = {0};
 
     if (o->vault != NULL && o->pool != NULL) {
@@ -360,12 +337,10 @@ cli_vault_move(const cli_options *o, GString *out, GError **error)
                                r.to);
         return true;
     }
-    json_builder_begin_object(b);
     cli_json_string(b, "resource", r.resource);
     cli_json_string(b, "from", r.from);
     cli_json_string(b, "vault", r.to);
     cli_json_bool(b, "changed", strcmp(r.from, r.to) != 0);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
     return true;
 }

@@ -34,9 +34,8 @@ describe(qm_power_action action, const qm_power_result *r)
 static void
 print_json(const qm_power_result *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", r->vm);
     cli_json_string(b, "resource", r->resource);
     cli_json_string(b, "state", r->state);
@@ -44,8 +43,7 @@ print_json(const qm_power_result *r, GString *out)
     cli_json_bool(b, "changed", r->changed);
     cli_json_string(b, "cause", r->cause);
     cli_json_number(b, "total_ms", (uint64_t) (r->total_us / QM_MS));
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

@@ -69,13 +69,10 @@ print_text(const qm_protected *p, GString *out)
 static void
 print_json(const qm_protected *p, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    if (p->vm != NULL) {
-        cli_json_string(b, "vm", p->vm);
-        cli_json_uuid(b, "uuid", p->uuid);
-    }
+    if (p->vm != NULL)
+        cli_json_vm(b, p->vm, p->uuid);
     cli_json_string(b, "resource", p->resource);
     cli_json_string(b, "vault", p->vault);
     cli_json_bool(b, "dry_run", p->steps != NULL);
@@ -96,8 +93,7 @@ print_json(const qm_protected *p, GString *out)
         cli_json_string(b, "crm", p->crm);
         cli_json_string(b, "pcs", p->pcs);
     }
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

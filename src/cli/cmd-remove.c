@@ -11,20 +11,17 @@ bool
 cli_remove(const cli_options *o, GString *out, GError **error)
 {
     const qm_remove_request request = {.vm = o->args[0], .force = o->force};
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_remove_result) r = {0};
 
     if (!qm__remote_run(&o->op, &qm__remote_remove, request.vm, &request, &r,
                         error))
         return false;
     if (o->json) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "vm", r.info.name);
-        cli_json_uuid(b, "uuid", r.info.uuid);
+        cli_json_vm(b, r.info.name, r.info.uuid);
         cli_json_string(b, "vault", r.vault);
         cli_json_list(b, "disks", r.disks);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
         return true;
     }
     g_string_append_printf(

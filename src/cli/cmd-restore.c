@@ -29,31 +29,17 @@ print_paths(const char *title, GStrv paths, GString *out)
         g_string_append_printf(out, "  %s\n", *paths);
 }
 
-static JsonBuilder *
-begin_json(const qm_vault_info *info, GStrv disks)
-{
-    JsonBuilder *b = json_builder_new();
-
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", info->name);
-    cli_json_uuid(b, "uuid", info->uuid);
-    cli_json_list(b, "disks", disks);
-    return b;
-}
-
 static bool
 list(const cli_options *o, const char *dir, GString *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(cli_table) t = cli_table_new(NULL);
     g_autoptr(GPtrArray) points = NULL;
 
     if (!qm__points_find(dir, o->args[0], &points, error))
         return false;
     cli_table_row(t, "POINT", "TAKEN", "LEVEL", NULL);
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "backups");
-    json_builder_begin_array(b);
+    cli_json_array(b, "backups");
     for (guint i = 0; i < points->len; i++) {
         const qm_backup_point *p = points->pdata[i];
         const char *level = p->number > 0 ? "incremental" : "full";
@@ -67,9 +53,8 @@ list(const cli_options *o, const char *dir, GString *out, GError **error)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
     if (o->json)
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
     else if (points->len > 0)
         cli_table_print(t, out);
     else
@@ -81,19 +66,20 @@ list(const cli_options *o, const char *dir, GString *out, GError **error)
 static void
 print_restore(const cli_options *o, const qm_restore_result *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = begin_json(&r->info, r->disks);
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autofree char *time = qm__local_time(r->time_us);
     g_autofree char *kept = g_strdup_printf(
         "Kept until quickmig restore %s --delete-old:", r->info.name);
 
     if (o->json) {
+        cli_json_vm(b, r->info.name, r->info.uuid);
+        cli_json_list(b, "disks", r->disks);
         cli_json_string(b, "point", r->point);
         cli_json_time(b, "time", r->time_us);
         cli_json_bool(b, "started", r->started);
         cli_json_list(b, "kept", r->kept);
         cli_json_list(b, "deleted", r->deleted);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
         return;
     }
     if (r->point != NULL)
@@ -159,11 +145,12 @@ cli_clone(const cli_options *o, GString *out, GError **error)
                            error);
 
     if (ok && o->json) {
-        g_autoptr(JsonBuilder) b = begin_json(&r.info, r.disks);
+        g_autoptr(JsonBuilder) b = cli_json_new();
 
+        cli_json_vm(b, r.info.name, r.info.uuid);
+        cli_json_list(b, "disks", r.disks);
         cli_json_bool(b, "quiesced", r.quiesced);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
     } else if (ok) {
         g_string_append_printf(
             out,

@@ -82,9 +82,8 @@ report_text(void *opaque, qm_send_event event, const qm_send_progress *p)
 static char *
 progress_json(const qm_send_progress *p, const char *text)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", p->vm);
     cli_json_string(b, "phase", p->phase);
     cli_json_string(b, "text", text);
@@ -138,10 +137,9 @@ print_text(const qm_send_result *r, GString *out)
 static void
 print_json(const qm_send_result *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autofree char *line = NULL;
 
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", r->vm);
     cli_json_string(b, "phase", "done");
     cli_json_string(b, "host", r->host);
@@ -215,7 +213,7 @@ cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
                                             .destination_lost = o->target_lost,
                                             .listener = {report_text, &d}};
     g_auto(qm_cancel_send_result) result = {0};
-    g_autoptr(JsonBuilder) b = NULL;
+    g_autoptr(JsonBuilder) b = cli_json_new();
     bool ok = qm__op_cancel_send(&o->op, &request, &result, error);
 
     *ret_found = result.vm != NULL;
@@ -228,12 +226,9 @@ cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
                                result.from != NULL ? result.from : "this host");
         return true;
     }
-    b = json_builder_new();
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", result.vm);
     cli_json_bool(b, "cancelled", true);
     cli_json_string(b, "node", g_get_host_name());
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
     return true;
 }

@@ -11,14 +11,12 @@
 static void
 print_json(const qm_set_result *r, bool dry_run, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "resource", r->resource);
     cli_json_bool(b, "changed", r->changed);
     cli_json_bool(b, "dry_run", dry_run);
-    json_builder_set_member_name(b, "parameters");
-    json_builder_begin_array(b);
+    cli_json_array(b, "parameters");
     for (guint i = 0; i < r->names->len; i++) {
         const char *name = r->names->pdata[i];
 
@@ -32,8 +30,7 @@ print_json(const qm_set_result *r, bool dry_run, GString *out)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static char *

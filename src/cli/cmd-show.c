@@ -10,31 +10,6 @@
 #include "ops/status/vm-details.h"
 #include "ops/diagnose/share-status.h"
 
-void
-cli_json_list(JsonBuilder *b, const char *key, GStrv list)
-{
-    json_builder_set_member_name(b, key);
-    json_builder_begin_array(b);
-    for (; list != NULL && *list != NULL; list++)
-        json_builder_add_string_value(b, *list);
-    json_builder_end_array(b);
-}
-
-static void add_row(cli_table *t, const char *name, const char *format, ...)
-    G_GNUC_PRINTF(3, 4);
-
-static void
-add_row(cli_table *t, const char *name, const char *format, ...)
-{
-    g_autofree char *text = NULL;
-    va_list ap;
-
-    va_start(ap, format);
-    text = g_strdup_vprintf(format, ap);
-    va_end(ap);
-    cli_table_row(t, name, text, NULL);
-}
-
 static void
 add_list(cli_table *t, const char *name, GStrv list)
 {
@@ -47,7 +22,7 @@ add_list(cli_table *t, const char *name, GStrv list)
 static void
 policy_text(const qm_policy *p, cli_table *t)
 {
-    add_row(t, "Priority", "%d", p->priority);
+    cli_table_printf(t, "Priority", "%d", p->priority);
     cli_table_row(t, "Home node", p->home != NULL ? p->home : "-", NULL);
     add_list(t, "Apart from", p->apart);
     add_list(t, "Starts after", p->after);
@@ -79,10 +54,11 @@ details_text(const qm_details *d, const qm_hardware *h, cli_table *t)
     cli_table_row(t, "VM", d->info.name, NULL);
     cli_table_row(t, "Node", d->node != NULL ? d->node : "-", NULL);
     if (u->vcpus > 0) {
-        add_row(t, "CPUs", "%u, %u %% in use", u->vcpus, u->cpu_percent);
-        add_row(t, "Memory", "%s, %s in use", memory, used);
+        cli_table_printf(t, "CPUs", "%u, %u %% in use", u->vcpus,
+                         u->cpu_percent);
+        cli_table_printf(t, "Memory", "%s, %s in use", memory, used);
     } else {
-        add_row(t, "CPUs", "%u", h->vcpus);
+        cli_table_printf(t, "CPUs", "%u", h->vcpus);
         cli_table_row(t, "Memory", memory, NULL);
     }
     for (guint i = 0; i < h->disks->len; i++) {
@@ -91,9 +67,9 @@ details_text(const qm_details *d, const qm_hardware *h, cli_table *t)
         g_autofree char *size =
             size_of(d, i) > 0 ? qm__bytes(size_of(d, i)) : NULL;
 
-        add_row(t, name, "%s%s%s %s", size != NULL ? size : "",
-                size != NULL ? ", " : "", disk->kind,
-                disk->location != NULL ? disk->location : "(empty)");
+        cli_table_printf(t, name, "%s%s%s %s", size != NULL ? size : "",
+                         size != NULL ? ", " : "", disk->kind,
+                         disk->location != NULL ? disk->location : "(empty)");
     }
     add_list(t, "Addresses", u->addresses);
 }
@@ -101,8 +77,7 @@ details_text(const qm_details *d, const qm_hardware *h, cli_table *t)
 static void
 details_json(const qm_details *d, const qm_hardware *h, JsonBuilder *b)
 {
-    cli_json_string(b, "vm", d->info.name);
-    cli_json_uuid(b, "uuid", d->info.uuid);
+    cli_json_vm(b, d->info.name, d->info.uuid);
     cli_json_string(b, "resource", d->resource);
     cli_json_string(b, "node", d->node);
     cli_json_number(b, "vcpus", d->usage.vcpus > 0 ? d->usage.vcpus : h->vcpus);
@@ -112,8 +87,7 @@ details_json(const qm_details *d, const qm_hardware *h, JsonBuilder *b)
         cli_json_number(b, "cpu_percent", d->usage.cpu_percent);
         cli_json_number(b, "memory_used", d->usage.memory_used);
     }
-    json_builder_set_member_name(b, "disks");
-    json_builder_begin_array(b);
+    cli_json_array(b, "disks");
     for (guint i = 0; i < h->disks->len; i++) {
         const qm_disk *disk = h->disks->pdata[i];
 
@@ -135,19 +109,17 @@ print(const cli_options *o, const qm_details *d, const qm_hardware *h,
       const qm_policy *policy, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autofree char *stall =
         d != NULL ? qm__query_stall(&o->op, d->resource) : NULL;
 
     if (o->json) {
-        json_builder_begin_object(b);
         if (d != NULL) {
             details_json(d, h, b);
             cli_json_string(b, "stalled", stall);
         }
         policy_json(policy, b);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
         return;
     }
     if (d != NULL)

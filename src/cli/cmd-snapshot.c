@@ -38,24 +38,20 @@ static void
 print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
            GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", r->info.name);
-    cli_json_uuid(b, "uuid", r->info.uuid);
+    cli_json_vm(b, r->info.name, r->info.uuid);
     cli_json_string(b, "snapshot", r->name);
     cli_json_bool(b, "quiesced", r->quiesced);
     cli_json_string(b, "guest",
                     r->resumed  ? "resumed"
                     : r->booted ? "booted"
                                 : NULL);
-    json_builder_set_member_name(b, "snapshots");
-    json_builder_begin_array(b);
+    cli_json_array(b, "snapshots");
     for (guint i = 0; i < snapshots->len; i++)
         add_json(b, snapshots->pdata[i], r->deleting);
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static void

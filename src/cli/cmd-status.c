@@ -176,8 +176,7 @@ cli_status_text(const GPtrArray *looks, const GArray *standings, GString *out)
 static void
 print_gates(JsonBuilder *b, const qm_vm_report *look, bool steady)
 {
-    json_builder_set_member_name(b, "gates");
-    json_builder_begin_array(b);
+    cli_json_array(b, "gates");
     for (guint i = 0; i < look->gates->len; i++) {
         const qm_gate_report *gate = look->gates->pdata[i];
         const qm_gate_status *s = &gate->status;
@@ -212,11 +211,9 @@ print_age(JsonBuilder *b, const qm_vm_report *look)
 {
     int64_t age = qm__sources_age(look->info.uuid);
 
-    json_builder_set_member_name(b, "disks_seen_ms");
-    if (age < 0 || look->record.state != QM_STATE_RUNNING)
-        json_builder_add_null_value(b);
-    else
-        json_builder_add_int_value(b, age / QM_MS);
+    cli_json_number_if(b, "disks_seen_ms",
+                       age >= 0 && look->record.state == QM_STATE_RUNNING,
+                       age / QM_MS);
 }
 
 /* Null: it is not, or no cluster has been asked. */
@@ -226,18 +223,13 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
     g_autofree char *mend = down != NULL ? qm__outage_fix(down) : NULL;
     g_autofree char *text = down != NULL ? qm__outage_text(down) : NULL;
 
-    json_builder_set_member_name(b, "down");
-    if (down == NULL) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, "down", down != NULL))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_string(b, "cause", qm__outage_cause(down));
     cli_json_string(b, "text", text);
     cli_json_string(b, "lost_node", down->lost);
     cli_json_bool(b, "fencing_fails", down->cannot_fence);
-    json_builder_set_member_name(b, "failures");
-    json_builder_begin_array(b);
+    cli_json_array(b, "failures");
     for (guint i = 0; i < down->failures->len; i++) {
         const qm_node_failure *f = down->failures->pdata[i];
 
@@ -267,17 +259,12 @@ print_time(JsonBuilder *b, int64_t time_us)
 static void
 print_failover(JsonBuilder *b, const qm_failover_status *f)
 {
-    json_builder_set_member_name(b, "failover");
-    if (f == NULL) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, "failover", f != NULL))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_string(b, "state", qm__failover_state_name(f->state));
     cli_json_string(b, "text", f->text);
     print_time(b, f->time);
-    json_builder_set_member_name(b, "nodes");
-    json_builder_begin_array(b);
+    cli_json_array(b, "nodes");
     for (guint i = 0; i < f->nodes->len; i++) {
         const qm_failover_node *n =
             &g_array_index(f->nodes, qm_failover_node, i);
@@ -301,8 +288,7 @@ print_problems(JsonBuilder *b, const qm_vm_report *look,
     g_autoptr(GArray) problems =
         qm__vm_problems(look, status, g_get_real_time());
 
-    json_builder_set_member_name(b, "problems");
-    json_builder_begin_array(b);
+    cli_json_array(b, "problems");
     for (guint i = 0; i < problems->len; i++) {
         const qm_vm_problem *p = &g_array_index(problems, qm_vm_problem, i);
 
@@ -321,11 +307,7 @@ static void
 print_standing(JsonBuilder *b, const qm_vm_status *standing)
 {
     print_why_down(b, standing->down);
-    json_builder_set_member_name(b, "wanted");
-    if (standing->known)
-        json_builder_add_boolean_value(b, standing->wanted);
-    else
-        json_builder_add_null_value(b);
+    cli_json_bool_if(b, "wanted", standing->known, standing->wanted);
     cli_json_string(b, "doing", standing->doing);
     cli_json_string(b, "storage", standing->storage);
     cli_json_string(b, "health", qm__guest_health_name(standing->health));
@@ -347,8 +329,7 @@ cli_status_json(JsonBuilder *b, const qm_vm_report *look,
     print_standing(b, standing);
     print_problems(b, look, standing);
     if (look->error == NULL) {
-        cli_json_string(b, "vm", look->info.name);
-        cli_json_uuid(b, "uuid", look->info.uuid);
+        cli_json_vm(b, look->info.name, look->info.uuid);
         cli_json_record(b, &look->record);
         cli_json_string(b, "cause", look->cause); /* replaces the record's */
         cli_json_number(b, "image_capacity", look->info.image_capacity);
@@ -379,11 +360,7 @@ add_node(JsonBuilder *b, const qm_snapshot *scene, const qm_status_node *n)
     cli_json_bool(b, "standby", n->standby);
     cli_json_bool(b, "maintenance", n->maintenance);
     cli_json_bool(b, "lost", !online && n->unclean);
-    json_builder_set_member_name(b, "returns");
-    json_builder_begin_array(b);
-    for (char **id = returns; *id != NULL; id++)
-        json_builder_add_string_value(b, *id);
-    json_builder_end_array(b);
+    cli_json_list(b, "returns", returns);
     json_builder_end_object(b);
 }
 
@@ -393,17 +370,12 @@ cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
     g_autoptr(qm_blocker) blocker =
         qm__blocker_of_cluster(scene->cib, scene->monitor);
 
-    json_builder_set_member_name(b, "nodes");
-    json_builder_begin_array(b);
+    cli_json_array(b, "nodes");
     QM_EACH (n, scene->monitor != NULL ? scene->monitor->hosts : NULL)
         add_node(b, scene, n);
     json_builder_end_array(b);
-    json_builder_set_member_name(b, "blocked");
-    if (blocker == NULL) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, "blocked", blocker != NULL))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_string(b, "cause", qm__blocker_name(blocker->kind));
     cli_json_string(b, "text", blocker->text);
     cli_json_string(b, "fix", blocker->fix);
@@ -413,17 +385,14 @@ cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
 static void
 print_json(const GPtrArray *looks, const GArray *standings, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "vms");
-    json_builder_begin_array(b);
+    cli_json_array(b, "vms");
     for (guint i = 0; i < looks->len; i++)
         cli_status_json(b, looks->pdata[i],
                         &g_array_index(standings, qm_vm_status, i), false);
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static bool

@@ -65,9 +65,8 @@ print_text(const cli_options *o, const qm_unprotected *r, GString *out)
 static void
 print_json(const cli_options *o, const qm_unprotected *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_string(b, "vm", r->vm);
     if (r->vault != NULL)
         cli_json_uuid(b, "uuid", r->uuid);
@@ -81,8 +80,7 @@ print_json(const cli_options *o, const qm_unprotected *r, GString *out)
     cli_handover_json(b, &r->handover);
     cli_json_list(b, "constraints", r->constraints);
     cli_json_list(b, "storage", r->storage);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

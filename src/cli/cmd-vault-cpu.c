@@ -15,21 +15,14 @@ report(const cli_options *o, const qm_set_cpu_result *r, GString *out)
     g_autofree char *nodes = g_strjoinv(", ", r->nodes);
 
     if (o->json) {
-        g_autoptr(JsonBuilder) j = json_builder_new();
+        g_autoptr(JsonBuilder) b = cli_json_new();
 
-        json_builder_begin_object(j);
-        cli_json_string(j, "vm", r->info.name);
-        cli_json_uuid(j, "uuid", r->info.uuid);
-        cli_json_string(j, "cpu", text);
-        cli_json_string(j, "xml", r->cpu_xml);
-        json_builder_set_member_name(j, "nodes");
-        json_builder_begin_array(j);
-        for (char **node = r->nodes; *node != NULL; node++)
-            json_builder_add_string_value(j, *node);
-        json_builder_end_array(j);
-        cli_json_bool(j, "changed", r->changed);
-        json_builder_end_object(j);
-        cli_json_print(j, out);
+        cli_json_vm(b, r->info.name, r->info.uuid);
+        cli_json_string(b, "cpu", text);
+        cli_json_string(b, "xml", r->cpu_xml);
+        cli_json_list(b, "nodes", r->nodes);
+        cli_json_bool(b, "changed", r->changed);
+        cli_json_finish(b, out);
         return;
     }
     g_string_append_printf(out, "CPU of %s: %s, which %s all support; %s\n",

@@ -42,8 +42,7 @@ print_text(const qm_vault_create_result *c, GString *out)
 static void
 print_disks(const qm_vault_create_result *c, JsonBuilder *b)
 {
-    json_builder_set_member_name(b, "disks");
-    json_builder_begin_array(b);
+    cli_json_array(b, "disks");
     for (guint i = 0; i < c->checks->len; i++) {
         const qm_disk_check *check = c->checks->pdata[i];
 
@@ -62,26 +61,19 @@ print_disks(const qm_vault_create_result *c, JsonBuilder *b)
 static void
 print_json(const qm_vault_create_result *c, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", c->dom->name);
-    cli_json_uuid(b, "uuid", c->dom->uuid);
+    cli_json_vm(b, c->dom->name, c->dom->uuid);
     cli_json_string(b, "vault", c->url->text);
     cli_json_number(b, "format", c->info.format);
     cli_json_number(b, "memory", c->dom->memory);
     cli_json_number(b, "image_capacity", c->info.image_capacity);
     print_disks(c, b);
-    json_builder_set_member_name(b, "warnings");
-    json_builder_begin_array(b);
-    for (guint i = 0; i < c->warnings->len; i++)
-        json_builder_add_string_value(b, c->warnings->pdata[i]);
-    json_builder_end_array(b);
+    cli_json_names(b, "warnings", c->warnings);
     cli_json_string(b, "resource", c->resource);
     cli_json_string(b, "crm", c->crm);
     cli_json_string(b, "pcs", c->pcs);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

@@ -11,18 +11,15 @@
 static void
 print_json(const qm_vault_rebuild_result *r, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", r->vm);
-    cli_json_uuid(b, "uuid", r->uuid);
+    cli_json_vm(b, r->vm, r->uuid);
     cli_json_string(b, "resource", r->resource);
     cli_json_string(b, "vault", r->vault);
     cli_json_string(b, "state", qm_state_name(r->record.state));
     cli_json_number(b, "generation", r->record.generation);
     cli_json_bool(b, "changed", r->changed);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static void

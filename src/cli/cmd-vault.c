@@ -4,6 +4,7 @@
  * quickmig vault show and vault edit.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <uuid/uuid.h>
 #include "cli.h"
 #include "editor.h"
@@ -20,14 +21,6 @@ add(cli_table *t, const char *name, const char *value)
 }
 
 static void
-add_number(cli_table *t, const char *name, uint64_t value)
-{
-    g_autofree char *text = g_strdup_printf("%" G_GUINT64_FORMAT, value);
-
-    add(t, name, text);
-}
-
-static void
 add_bytes(cli_table *t, const char *name, uint64_t value)
 {
     g_autofree char *text = qm__bytes(value);
@@ -38,28 +31,17 @@ add_bytes(cli_table *t, const char *name, uint64_t value)
 static void
 add_node(cli_table *t, const char *name, const qm_node *node)
 {
-    g_autofree char *text =
-        node->id == 0 ? g_strdup("-")
-                      : g_strdup_printf("%s (%u)", node->name, node->id);
-
-    add(t, name, text);
-}
-
-static void
-add_holder(cli_table *t, uint64_t key)
-{
-    g_autofree char *text =
-        key == 0 ? g_strdup("-")
-                 : g_strdup_printf("0x%016" G_GINT64_MODIFIER "x", key);
-
-    add(t, "Reservation", text);
+    if (node->id == 0)
+        add(t, name, "-");
+    else
+        cli_table_printf(t, name, "%s (%u)", node->name, node->id);
 }
 
 typedef struct {
     const char *url;
     const qm_vault_info *info;
     qm_record record;
-    uint64_t holder;
+    const char *holder; /* its reservation key; NULL: none */
     char *xml;
     qm_domxml *dom;
 } contents;
@@ -76,37 +58,31 @@ show_text(const contents *c, GString *out)
     add(t, "VM", c->info->name);
     add(t, "UUID", uuid);
     add(t, "Vault", c->url);
-    add_number(t, "Format", c->info->format);
+    cli_table_printf(t, "Format", "%u", c->info->format);
     add_bytes(t, "Size", c->info->size);
     add_bytes(t, "Space for saved state", c->info->image_capacity);
     add_bytes(t, "VM memory", c->dom->memory);
-    add_number(t, "Disks", c->dom->n_disks);
-    add_number(t, "  behind gates", c->dom->disks->len);
+    cli_table_printf(t, "Disks", "%u", c->dom->n_disks);
+    cli_table_printf(t, "  behind gates", "%u", c->dom->disks->len);
     add(t, "State", qm_state_name(r->state));
     add_node(t, qm__has_owner(r) ? "Owner" : "Last owner", &r->owner);
     add_node(t, "Target", &r->target);
-    add_number(t, "Generation", r->generation);
-    add_number(t, "Image", r->image_id);
+    cli_table_printf(t, "Generation", "%" PRIu64, r->generation);
+    cli_table_printf(t, "Image", "%" PRIu64, r->image_id);
     add_bytes(t, "  length", r->image_length);
-    add_number(t, "Failed restores", r->failed_restores);
+    cli_table_printf(t, "Failed restores", "%u", r->failed_restores);
     add(t, "Since", time);
     add(t, "Cause", r->cause);
-    add_holder(t, c->holder);
+    add(t, "Reservation", c->holder != NULL ? c->holder : "-");
     cli_table_print(t, out);
 }
 
 static void
 show_json(const contents *c, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autofree char *holder =
-        c->holder == 0
-            ? NULL
-            : g_strdup_printf("0x%016" G_GINT64_MODIFIER "x", c->holder);
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
-    cli_json_string(b, "vm", c->info->name);
-    cli_json_uuid(b, "uuid", c->info->uuid);
+    cli_json_vm(b, c->info->name, c->info->uuid);
     cli_json_string(b, "vault", c->url);
     cli_json_number(b, "format", c->info->format);
     cli_json_number(b, "size", c->info->size);
@@ -115,10 +91,9 @@ show_json(const contents *c, GString *out)
     cli_json_number(b, "disks", c->dom->n_disks);
     cli_json_number(b, "gated_disks", c->dom->disks->len);
     cli_json_record(b, &c->record);
-    cli_json_string(b, "reservation", holder);
+    cli_json_string(b, "reservation", c->holder);
     cli_json_string(b, "xml", c->xml);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool
@@ -128,6 +103,7 @@ cli_vault_show(const cli_options *o, GString *out, GError **error)
     g_autoptr(qm_domxml) dom = NULL;
     g_auto(qm_vault_contents) read = {0};
     bool only_xml = o->show_xml && !o->json;
+    g_autofree char *holder = NULL;
     contents c = {0};
 
     if (!qm__vm_ref_find(&o->op, o->args[0], &target, error) ||
@@ -148,7 +124,8 @@ cli_vault_show(const cli_options *o, GString *out, GError **error)
         return false;
     c.url = read.url;
     c.info = &read.info;
-    c.holder = read.holder;
+    if (read.holder != 0)
+        c.holder = holder = g_strdup_printf("0x%016" PRIx64, read.holder);
     c.xml = read.xml;
     c.dom = dom;
     if (o->json)
@@ -206,14 +183,11 @@ print_edited(const cli_options *o, const qm_vault_edit_result *r, GString *out)
     const char *vm = r->info.name;
 
     if (o->json) {
-        g_autoptr(JsonBuilder) b = json_builder_new();
+        g_autoptr(JsonBuilder) b = cli_json_new();
 
-        json_builder_begin_object(b);
-        cli_json_string(b, "vm", vm);
-        cli_json_uuid(b, "uuid", r->info.uuid);
+        cli_json_vm(b, vm, r->info.uuid);
         cli_json_bool(b, "changed", r->changed);
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
     } else if (o->old_disks || o->noted_disks) {
         g_string_append_printf(out, "%s starts on the disks %s.\n", vm,
                                !r->changed || o->old_disks

@@ -62,33 +62,25 @@ print_node(JsonBuilder *b, const qm_verified_node *n)
 static void
 print_json(const GPtrArray *vms, bool ok, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_bool(b, "ok", ok);
-    json_builder_set_member_name(b, "vms");
-    json_builder_begin_array(b);
+    cli_json_array(b, "vms");
     for (guint i = 0; i < vms->len; i++) {
         const qm_verified_vm *vm = vms->pdata[i];
 
         json_builder_begin_object(b);
         cli_json_string(b, "resource", vm->resource);
         cli_json_string(b, "owner", vm->owner);
-        json_builder_set_member_name(b, "can_fail_over_to");
-        json_builder_begin_array(b);
-        for (char **node = vm->ready; *node != NULL; node++)
-            json_builder_add_string_value(b, *node);
-        json_builder_end_array(b);
-        json_builder_set_member_name(b, "nodes");
-        json_builder_begin_array(b);
+        cli_json_list(b, "can_fail_over_to", vm->ready);
+        cli_json_array(b, "nodes");
         for (guint k = 0; k < vm->nodes->len; k++)
             print_node(b, vm->nodes->pdata[k]);
         json_builder_end_array(b);
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 bool

@@ -27,7 +27,4 @@ bool cli_uri(const cli_options *o, GString *out, GError **error);
 /* False without an error: no disk of that VM is being moved. */
 bool cli_cancel_disk_move(const cli_options *o, GString *out, GError **error);
 
-/* An array of strings; @list may be NULL. */
-void cli_json_list(JsonBuilder *b, const char *key, GStrv list);
-
 #endif

@@ -46,10 +46,9 @@ cli_exit_code(const GError *error)
 static void
 print_json_error(const GError *error, bool line, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autofree char *text = NULL;
 
-    json_builder_begin_object(b);
     cli_json_error(b, "error", error);
     json_builder_end_object(b);
     if (!line) {

@@ -39,14 +39,12 @@ void
 cli_effects_refusal(const GError *error, const GPtrArray *effects,
                     bool can_force, GString *out)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
 
-    json_builder_begin_object(b);
     cli_json_error(b, "error", error);
     cli_effects_json(b, "effects", effects);
     cli_json_bool(b, "can_force", can_force);
-    json_builder_end_object(b);
-    cli_json_print(b, out);
+    cli_json_finish(b, out);
 }
 
 static int64_t
@@ -79,18 +77,11 @@ void
 cli_rehearsal_json(JsonBuilder *b, const qm_rehearsal *r)
 {
     cli_json_bool(b, "verified", r != NULL && qm__rehearsal_is_ready(r));
-    json_builder_set_member_name(b, "rehearsal");
-    if (r == NULL) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, "rehearsal", r != NULL))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_string(b, "state", qm__rehearsal_state_name(r->state));
     cli_json_time(b, "time", r->time);
-    if (r->time > 0)
-        cli_json_number(b, "age_s", (uint64_t) age_of(r));
-    else
-        cli_json_string(b, "age_s", NULL);
+    cli_json_number_if(b, "age_s", r->time > 0, age_of(r));
     cli_json_bool(b, "outdated", r->outdated);
     cli_json_string(b, "reason", r->reason);
     cli_json_string(b, "inspected", r->inspected);

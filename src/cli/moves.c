@@ -75,8 +75,7 @@ cli_move_line(const qm_migration *m)
 static void
 side_json(JsonBuilder *b, const char *key, const qm_job *job)
 {
-    json_builder_set_member_name(b, key);
-    json_builder_begin_object(b);
+    cli_json_object(b, key);
     cli_json_string(b, "phase", qm__phase_name(job->phase));
     cli_json_number(b, "bytes", job->bytes);
     cli_json_number(b, "total", job->total);
@@ -96,8 +95,7 @@ cli_move_json(JsonBuilder *b, const qm_migration *m)
     const qm_job *job = qm__migration_lead(m);
 
     json_builder_begin_object(b);
-    cli_json_string(b, "vm", job->name);
-    cli_json_uuid(b, "uuid", job->uuid);
+    cli_json_vm(b, job->name, job->uuid);
     cli_json_string(b, "resource", job->resource);
     cli_json_string(b, "from", job->source_name);
     cli_json_string(b, "to", job->target_name);
@@ -122,17 +120,15 @@ cli_move_result(const qm_migration *m, const char *vm, const char *node,
     g_autofree char *size = qm__bytes(bytes);
 
     if (json) {
-        g_autoptr(JsonBuilder) b = json_builder_new();
+        g_autoptr(JsonBuilder) b = cli_json_new();
 
-        json_builder_begin_object(b);
         cli_json_string(b, "vm", vm);
         cli_json_string(b, "node", node);
         cli_json_bool(b, "moved", moved);
         cli_json_number(b, "pause_ms", pause);
         cli_json_number(b, "bytes", bytes);
         cli_json_number(b, "total_ms", (uint64_t) (took / QM_MS));
-        json_builder_end_object(b);
-        cli_json_print(b, out);
+        cli_json_finish(b, out);
         return;
     }
     if (!moved)

@@ -13,8 +13,7 @@ static void
 disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
            const GPtrArray *disks)
 {
-    json_builder_set_member_name(b, name);
-    json_builder_begin_array(b);
+    cli_json_array(b, name);
     for (guint i = 0; i < disks->len; i++) {
         const qm_disk *s = disks->pdata[i];
 
@@ -35,27 +34,7 @@ cli_disks_now_json(JsonBuilder *b, const qm_source_note *note)
 {
     disks_json(b, "disks_now", note, note->disks);
     disks_json(b, "disks_added", note, note->added);
-    json_builder_set_member_name(b, "devices_changed");
-    json_builder_begin_array(b);
-    for (char **line = note->devices; *line != NULL; line++)
-        json_builder_add_string_value(b, *line);
-    json_builder_end_array(b);
-}
-
-static void
-print_line(cli_table *t, const char *format, ...) G_GNUC_PRINTF(2, 3);
-
-/* Nothing in it may reach the terminal as anything but text. */
-static void
-print_line(cli_table *t, const char *format, ...)
-{
-    g_autofree char *text = NULL;
-    va_list ap;
-
-    va_start(ap, format);
-    text = g_strdup_vprintf(format, ap);
-    va_end(ap);
-    cli_table_row(t, text, NULL);
+    cli_json_list(b, "devices_changed", note->devices);
 }
 
 void
@@ -66,17 +45,18 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
     g_auto(GStrv) lines = qm__outage_lines(down);
     g_autofree char *mend = qm__outage_fix(down);
 
-    print_line(t, "%s is down:", vm);
+    cli_table_printf(t, NULL, "%s is down:", vm);
     for (char **line = lines; *line != NULL; line++)
-        print_line(t, "  %s", *line);
-    print_line(t, "  fix: %s", mend);
+        cli_table_printf(t, NULL, "  %s", *line);
+    cli_table_printf(t, NULL, "  fix: %s", mend);
     if (state == QM_STATE_SAVED && down->failures->len == 0)
-        print_line(t, "  its memory is kept");
+        cli_table_printf(t, NULL, "  its memory is kept");
     else if (state == QM_STATE_SAVED)
-        print_line(t,
-                   "  its memory is kept; for a cold boot, first run: quickmig "
-                   "discard %s",
-                   down->resource != NULL ? down->resource : vm);
+        cli_table_printf(
+            t, NULL,
+            "  its memory is kept; for a cold boot, first run: quickmig "
+            "discard %s",
+            down->resource != NULL ? down->resource : vm);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
 }
@@ -106,11 +86,7 @@ void
 cli_pending_json(JsonBuilder *b, const qm_vm_report *look)
 {
     cli_json_list(b, "deferred", deferred_of(look));
-    json_builder_set_member_name(b, "pending");
-    json_builder_begin_array(b);
-    for (char *const *line = pending_of(look); *line != NULL; line++)
-        json_builder_add_string_value(b, *line);
-    json_builder_end_array(b);
+    cli_json_list(b, "pending", pending_of(look));
 }
 
 void
@@ -121,15 +97,17 @@ cli_pending_print(const qm_vm_report *look, GString *out)
     if (pending_of(look)[0] == NULL && deferred_of(look)[0] == NULL)
         return;
     if (deferred_of(look)[0] != NULL)
-        print_line(t, "%s gets these settings at its next migration or start:",
-                   look->info.name);
+        cli_table_printf(
+            t, NULL, "%s gets these settings at its next migration or start:",
+            look->info.name);
     for (char **line = deferred_of(look); *line != NULL; line++)
-        print_line(t, "  %s", *line);
+        cli_table_printf(t, NULL, "  %s", *line);
     if (pending_of(look)[0] != NULL)
-        print_line(t, "%s has changes that wait for quickmig reboot:",
-                   look->info.name);
+        cli_table_printf(
+            t, NULL,
+            "%s has changes that wait for quickmig reboot:", look->info.name);
     for (char *const *line = pending_of(look); *line != NULL; line++)
-        print_line(t, "  %s", *line);
+        cli_table_printf(t, NULL, "  %s", *line);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
 }
@@ -150,12 +128,10 @@ cli_backup_json(JsonBuilder *b, const qm_vm_report *look)
 {
     const qm_data_note *d = look->sources != NULL ? &look->sources->data : NULL;
 
-    json_builder_set_member_name(b, "backup");
-    if (d == NULL || (d->backup_us == 0 && d->backup_error == NULL)) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, "backup",
+                            d != NULL &&
+                                (d->backup_us != 0 || d->backup_error != NULL)))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_time(b, "time", d->backup_us);
     cli_json_string(b, "directory", d->backup_dir);
     cli_json_string(b, "error", d->backup_error);

@@ -37,8 +37,7 @@ add_vms(JsonBuilder *b, printed *p, const qm_status_update *u)
 {
     bool any = false;
 
-    json_builder_set_member_name(b, "vms");
-    json_builder_begin_array(b);
+    cli_json_array(b, "vms");
     for (guint i = 0; i < u->touched->len; i++) {
         guint k = g_array_index(u->touched, guint, i);
         const qm_vm_status *status =
@@ -71,16 +70,6 @@ add_cluster(JsonBuilder *b, printed *p, const qm_snapshot *snapshot)
 }
 
 static void
-add_removed(JsonBuilder *b, const GPtrArray *removed)
-{
-    json_builder_set_member_name(b, "removed");
-    json_builder_begin_array(b);
-    for (guint i = 0; i < removed->len; i++)
-        json_builder_add_string_value(b, removed->pdata[i]);
-    json_builder_end_array(b);
-}
-
-static void
 show_json(JsonBuilder *b)
 {
     g_autofree char *line = NULL;
@@ -109,12 +98,11 @@ show_brief(printed *p, const qm_status_update *u, bool vms_changed)
 static void
 print_update(void *opaque, const qm_status_update *u)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
+    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GString) text = g_string_new(NULL);
     printed *p = opaque;
     bool vms, cluster;
 
-    json_builder_begin_object(b);
     if (u->error != NULL) {
         cli_json_error(b, "error", u->error);
         if (p->json)
@@ -128,7 +116,7 @@ print_update(void *opaque, const qm_status_update *u)
     vms = add_vms(b, p, u) || u->removed->len > 0 || u->recovered;
     cluster = u->snapshot != NULL && add_cluster(b, p, u->snapshot);
     if (u->removed->len > 0)
-        add_removed(b, u->removed);
+        cli_json_names(b, "removed", u->removed);
     if (p->json && (vms || cluster)) {
         show_json(b);
     } else if (p->brief) {

@@ -86,6 +86,21 @@ cli_table_row(cli_table *t, ...)
     g_ptr_array_add(t->rows, g_ptr_array_free(cells, FALSE));
 }
 
+void
+cli_table_printf(cli_table *t, const char *name, const char *format, ...)
+{
+    g_autofree char *text = NULL;
+    va_list ap;
+
+    va_start(ap, format);
+    text = g_strdup_vprintf(format, ap);
+    va_end(ap);
+    if (name != NULL)
+        cli_table_row(t, name, text, NULL);
+    else
+        cli_table_row(t, text, NULL);
+}
+
 /* Columns that a terminal gives to it: two to a CJK letter, none to an accent
  * that goes on the letter before. */
 static glong
@@ -233,31 +248,101 @@ cli_table_print(const cli_table *t, GString *out)
                   out);
 }
 
+JsonBuilder *
+cli_json_new(void)
+{
+    return json_builder_begin_object(json_builder_new());
+}
+
+void
+cli_json_finish(JsonBuilder *b, GString *out)
+{
+    cli_json_print(json_builder_end_object(b), out);
+}
+
+void
+cli_json_array(JsonBuilder *b, const char *key)
+{
+    json_builder_begin_array(json_builder_set_member_name(b, key));
+}
+
+void
+cli_json_object(JsonBuilder *b, const char *key)
+{
+    json_builder_begin_object(json_builder_set_member_name(b, key));
+}
+
+/* True: the caller adds the value. */
+static bool
+begin_member(JsonBuilder *b, const char *key, bool known)
+{
+    json_builder_set_member_name(b, key);
+    if (!known)
+        json_builder_add_null_value(b);
+    return known;
+}
+
+bool
+cli_json_object_if(JsonBuilder *b, const char *key, bool known)
+{
+    if (begin_member(b, key, known))
+        json_builder_begin_object(b);
+    return known;
+}
+
 void
 cli_json_string(JsonBuilder *b, const char *key, const char *value)
 {
     g_autofree char *valid =
         value != NULL ? g_utf8_make_valid(value, -1) : NULL;
 
-    json_builder_set_member_name(b, key);
-    if (valid == NULL)
-        json_builder_add_null_value(b);
-    else
+    if (begin_member(b, key, valid != NULL))
         json_builder_add_string_value(b, valid);
 }
 
 void
 cli_json_number(JsonBuilder *b, const char *key, uint64_t value)
 {
-    json_builder_set_member_name(b, key);
-    json_builder_add_int_value(b, (gint64) MIN(value, (uint64_t) INT64_MAX));
+    cli_json_number_if(b, key, true,
+                       (int64_t) MIN(value, (uint64_t) INT64_MAX));
 }
 
 void
 cli_json_bool(JsonBuilder *b, const char *key, bool value)
 {
-    json_builder_set_member_name(b, key);
-    json_builder_add_boolean_value(b, value);
+    cli_json_bool_if(b, key, true, value);
+}
+
+void
+cli_json_number_if(JsonBuilder *b, const char *key, bool known, int64_t value)
+{
+    if (begin_member(b, key, known))
+        json_builder_add_int_value(b, value);
+}
+
+void
+cli_json_bool_if(JsonBuilder *b, const char *key, bool known, bool value)
+{
+    if (begin_member(b, key, known))
+        json_builder_add_boolean_value(b, value);
+}
+
+void
+cli_json_list(JsonBuilder *b, const char *key, char *const *list)
+{
+    cli_json_array(b, key);
+    for (; list != NULL && *list != NULL; list++)
+        json_builder_add_string_value(b, *list);
+    json_builder_end_array(b);
+}
+
+void
+cli_json_names(JsonBuilder *b, const char *key, const GPtrArray *names)
+{
+    cli_json_array(b, key);
+    for (guint i = 0; i < names->len; i++)
+        json_builder_add_string_value(b, names->pdata[i]);
+    json_builder_end_array(b);
 }
 
 void
@@ -283,6 +368,13 @@ cli_json_uuid(JsonBuilder *b, const char *key, const uint8_t *uuid)
 
     uuid_unparse_lower(uuid, text);
     cli_json_string(b, key, text);
+}
+
+void
+cli_json_vm(JsonBuilder *b, const char *name, const uint8_t *uuid)
+{
+    cli_json_string(b, "vm", name);
+    cli_json_uuid(b, "uuid", uuid);
 }
 
 static const char *
@@ -321,12 +413,8 @@ cli_error_code(const GError *error)
 void
 cli_json_error(JsonBuilder *b, const char *key, const GError *error)
 {
-    json_builder_set_member_name(b, key);
-    if (error == NULL) {
-        json_builder_add_null_value(b);
+    if (!cli_json_object_if(b, key, error != NULL))
         return;
-    }
-    json_builder_begin_object(b);
     cli_json_string(b, "code", cli_error_code(error));
     cli_json_string(b, "message", error->message);
     json_builder_end_object(b);

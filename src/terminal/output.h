@@ -25,6 +25,9 @@ cli_table *cli_table_new(const char *header);
 /* One row; ends with NULL.  Missing cells are empty.  Control characters are
  * shown as '?': a cell never breaks the table or the terminal. */
 void cli_table_row(cli_table *t, ...) G_GNUC_NULL_TERMINATED;
+/* A row of @name (NULL: none) and one formatted cell. */
+void cli_table_printf(cli_table *t, const char *name, const char *format, ...)
+    G_GNUC_PRINTF(3, 4);
 /* Shortens the widest columns until the table fits into @width. */
 void cli_table_fit(cli_table *t, unsigned width);
 void cli_table_print(const cli_table *t, GString *out);
@@ -36,17 +39,37 @@ void cli_wrap(const char *text, unsigned width, GString *out);
 
 /* --- JSON --- */
 
+/* A document whose outer object is open. */
+JsonBuilder *cli_json_new(void);
+/* Closes that object, and prints the document. */
+void cli_json_finish(JsonBuilder *b, GString *out);
+
+/* These open the member @key; the caller closes it. */
+void cli_json_array(JsonBuilder *b, const char *key);
+void cli_json_object(JsonBuilder *b, const char *key);
+/* Unless it is @known, the member is null.  Returns @known. */
+bool cli_json_object_if(JsonBuilder *b, const char *key, bool known);
+
 void cli_json_string(JsonBuilder *b, const char *key, const char *value);
 void cli_json_number(JsonBuilder *b, const char *key, uint64_t value);
 void cli_json_bool(JsonBuilder *b, const char *key, bool value);
+/* Null unless the value is @known. */
+void
+cli_json_number_if(JsonBuilder *b, const char *key, bool known, int64_t value);
+void cli_json_bool_if(JsonBuilder *b, const char *key, bool known, bool value);
+/* Arrays of strings; @list may be NULL. */
+void cli_json_list(JsonBuilder *b, const char *key, char *const *list);
+void cli_json_names(JsonBuilder *b, const char *key, const GPtrArray *names);
 /* Adds KEY (RFC 3339, UTC) and KEY_us (since 1970). */
 void cli_json_time(JsonBuilder *b, const char *key, int64_t time_us);
 void cli_json_uuid(JsonBuilder *b, const char *key, const uint8_t *uuid);
+/* Adds "vm" and "uuid". */
+void cli_json_vm(JsonBuilder *b, const char *name, const uint8_t *uuid);
 /* The record's fields, as members of the object that is open. */
 void cli_json_record(JsonBuilder *b, const qm_record *record);
 /* {"code": …, "message": …}; null when @error is NULL. */
 void cli_json_error(JsonBuilder *b, const char *key, const GError *error);
-/* Ends the document and prints it. */
+/* Prints a complete document. */
 void cli_json_print(JsonBuilder *b, GString *out);
 /* The same in one line; the caller frees. */
 char *cli_json_line(JsonBuilder *b);
