@@ -148,7 +148,6 @@ on_end(GPid pid, gint status, gpointer data)
 {
     uint64_t next = now.next;
 
-    g_spawn_close_pid(pid);
     now.pid = 0;
     now.next = 0;
     if (next != 0)
@@ -168,12 +167,10 @@ begin(uint64_t question)
     if (now.forget != 0)
         (void) g_source_remove(now.forget);
     now.forget = 0;
-    if (qm__node_spawn("--examine", environment, -1, &now.pid, &why)) {
-        (void) g_child_watch_add(now.pid, on_end, question != 0 ? &now : NULL);
-        return;
-    }
-    now.pid = 0;
-    qm__warning("cannot examine this node: %s", why->message);
+    now.pid = qm__node_spawn("--examine", environment, -1, on_end,
+                             question != 0 ? &now : NULL, &why);
+    if (now.pid == 0)
+        qm__warning("cannot examine this node: %s", why->message);
 }
 
 void

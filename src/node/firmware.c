@@ -152,7 +152,6 @@ static struct {
 static void
 on_end(GPid pid, gint status, gpointer data)
 {
-    g_spawn_close_pid(pid);
     now.pid = 0;
     now.pause = status == 0 ? PAUSE_MIN : MIN(2 * now.pause, PAUSE_MAX);
     now.wait = now.pause;
@@ -163,12 +162,10 @@ begin(const uint8_t *uuid, void *opaque)
 {
     g_autoptr(GError) why = NULL;
 
-    if (qm__node_spawn("--firmware", NULL, -1, &now.pid, &why)) {
-        (void) g_child_watch_add(now.pid, on_end, NULL);
-    } else {
+    now.pid = qm__node_spawn("--firmware", NULL, -1, on_end, NULL, &why);
+    if (now.pid == 0) {
         qm__warning("UEFI variables and TPMs are left to the monitors: %s",
                     why->message);
-        now.pid = 0;
         now.wait = PAUSE_MAX;
     }
     return false; /* it does all of them */

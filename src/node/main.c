@@ -128,7 +128,6 @@ static void
 survey_ended(GPid pid, gint status, gpointer data)
 {
     ((node *) data)->survey_pid = 0;
-    g_spawn_close_pid(pid);
 }
 
 /* See survey.c; one at a time. */
@@ -140,11 +139,10 @@ survey(gpointer data)
 
     if (n->survey_pid != 0 || n->peer == NULL)
         return G_SOURCE_CONTINUE;
-    if (qm__node_spawn("--survey", NULL, -1, &n->survey_pid, &error)) {
-        (void) g_child_watch_add(n->survey_pid, survey_ended, n);
-    } else {
+    n->survey_pid =
+        qm__node_spawn("--survey", NULL, -1, survey_ended, n, &error);
+    if (n->survey_pid == 0)
         qm__warning("cannot rate this node: %s", error->message);
-    }
     return G_SOURCE_CONTINUE;
 }
 

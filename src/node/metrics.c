@@ -179,10 +179,8 @@ plain(GString *out, const GArray *vms, const char *name, const char *sample,
         const vm_seen *v = &g_array_index(vms, vm_seen, i);
 
         if (v->past.known)
-            metrics_number(
-                out, name, v->vm->resource, sample,
-                *(const uint64_t *) (const void *) ((const char *) &v->past +
-                                                    offset));
+            metrics_number(out, name, v->vm->resource, sample,
+                           G_STRUCT_MEMBER(uint64_t, &v->past, offset));
     }
 }
 
@@ -319,9 +317,7 @@ gate_family(GString *out, const GArray *vms, const gate_field *fields, size_t n)
             for (size_t f = 0; f < n; f++) {
                 const gate_seen *g = &g_array_index(v->gates, gate_seen, k);
                 uint64_t value =
-                    *(const uint64_t *) (const void *) ((const char *) &g
-                                                            ->status +
-                                                        fields[f].offset);
+                    G_STRUCT_MEMBER(uint64_t, &g->status, fields[f].offset);
                 g_autofree char *more =
                     g_strdup_printf(",disk=\"%s\"%s", g->disk, fields[f].more);
 

@@ -38,19 +38,11 @@ struct qm_moves {
 
 static gint workers; /* atomic */
 
-static void
-errand_ended(GPid pid, gint status, gpointer data)
-{
-    g_spawn_close_pid(pid);
-}
-
 static gboolean
 start_survey(gpointer unused)
 {
-    GPid pid;
-
-    if (qm__node_spawn("--survey", NULL, -1, &pid, NULL)) /* or the next one */
-        (void) g_child_watch_add(pid, errand_ended, NULL);
+    /* If this fails, the next periodic survey does it. */
+    (void) qm__node_spawn("--survey", NULL, -1, NULL, NULL, NULL);
     return G_SOURCE_REMOVE;
 }
 
@@ -113,7 +105,6 @@ child_ended(GPid pid, gint status, gpointer data)
         g_ptr_array_remove_fast(c->moves->children, c);
     if (c->image_id == 0 && WIFSIGNALED(status))
         show_no_move(c->uuid);
-    g_spawn_close_pid(pid);
     g_free(c);
     (void) g_atomic_int_add(&workers, -1);
 }
@@ -140,25 +131,27 @@ hand_over(int fd, const qm_message *m)
     return send(fd, text, length, MSG_NOSIGNAL) == (ssize_t) length;
 }
 
-static bool
-spawn(const char *option, const qm_message *m, GPid *ret_pid, GError **error)
+/* @c NULL: an errand.  Returns 0 on failure. */
+static GPid
+spawn(const char *option, const qm_message *m, child *c, GError **error)
 {
     int fds[2];
-    bool ok;
+    GPid pid;
 
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "socketpair: %s",
                     g_strerror(errno));
-        return false;
+        return 0;
     }
     QM_CRASH_POINT("offer-heard");
-    ok = qm__node_spawn(option, NULL, fds[0], ret_pid, error);
+    pid = qm__node_spawn(option, NULL, fds[0], c != NULL ? child_ended : NULL,
+                         c, error);
     QM_CRASH_POINT("worker-spawned");
-    if (ok && !hand_over(fds[1], m))
-        (void) kill(*ret_pid, SIGKILL); /* it is ours, and not reaped yet */
+    if (pid != 0 && !hand_over(fds[1], m))
+        (void) kill(pid, SIGKILL); /* it is ours, and not reaped yet */
     (void) close(fds[0]);
     (void) close(fds[1]);
-    return ok;
+    return pid;
 }
 
 static void
@@ -166,7 +159,6 @@ start(qm_moves *moves, const qm_message *m, bool send)
 {
     g_autoptr(GError) error = NULL;
     child *c;
-    GPid pid;
 
     if (moves->children->len >= WORKERS_MAX) {
         qm__warning("%s: %d migrations are in progress: quickmigd does not "
@@ -174,21 +166,21 @@ start(qm_moves *moves, const qm_message *m, bool send)
                     m->job.name, WORKERS_MAX);
         return;
     }
-    if (!spawn(send ? "--send" : "--receive", m, &pid, &error)) {
+    c = g_new0(child, 1);
+    c->pid = spawn(send ? "--send" : "--receive", m, c, &error);
+    if (c->pid == 0) {
         qm__warning("%s: cannot start a worker: %s", m->job.name,
                     error->message);
+        g_free(c);
         return;
     }
-    c = g_new0(child, 1);
     c->moves = moves;
-    c->pid = pid;
     c->image_id = send ? 0 : m->job.image_id;
     memcpy(c->uuid, m->job.uuid, QM_UUID_LEN);
     g_ptr_array_add(moves->children, c);
     g_atomic_int_inc(&workers);
-    (void) g_child_watch_add(pid, child_ended, c);
     qm__info("%s: worker %d %s saved state %" G_GUINT64_FORMAT, m->job.name,
-             (int) pid, send ? "copies memory ahead for" : "restores",
+             (int) c->pid, send ? "copies memory ahead for" : "restores",
              m->job.image_id);
 }
 
@@ -197,14 +189,11 @@ static void
 run_errand(qm_moves *moves, const qm_message *m)
 {
     g_autoptr(GError) error = NULL;
-    GPid pid;
 
     if (!qm__passed(moves->next_errand))
         return;
     moves->next_errand = qm__deadline_in(ERRAND_EVERY);
-    if (spawn("--send", m, &pid, &error))
-        (void) g_child_watch_add(pid, errand_ended, NULL);
-    else
+    if (spawn("--send", m, NULL, &error) == 0)
         qm__warning("%s: cannot start a worker: %s", m->job.name,
                     error->message);
 }

@@ -14,10 +14,11 @@
 
 /* --- process.c --- */
 
-/* Starts this very program with @option, which g_child_watch_add() has to wait
- * for.  @environment NULL: ours.  @input: its standard input; -1: nothing. */
-bool qm__node_spawn(const char *option, char **environment, int input,
-                    GPid *ret_pid, GError **error);
+/* Starts this very program with @option.  @environment NULL: ours.  @input: its
+ * standard input; -1: nothing.  The main loop reaps it, and then calls @ended
+ * (may be NULL) with @data.  Returns 0 on failure. */
+GPid qm__node_spawn(const char *option, char **environment, int input,
+                    GChildWatchFunc ended, gpointer data, GError **error);
 
 /* A process that there is as long as the daemon lives, whose death closes the
  * standard input of the other; begun again when it ends.  @without: what is

@@ -37,7 +37,6 @@ qm__pool_trial_main(void)
 static void
 on_end(GPid pid, gint status, gpointer running)
 {
-    g_spawn_close_pid(pid);
     *(bool *) running = false;
 }
 
@@ -48,16 +47,14 @@ qm__pool_trial_handle(uint32_t self, const qm_message *m)
     g_autofree char *question = NULL;
     g_auto(GStrv) environment = NULL;
     g_autoptr(GError) why = NULL;
-    GPid pid;
 
     if (m->kind != QM_MESSAGE_TRY_POOL || m->job.target != self || running)
         return;
     question = g_strdup_printf("%" PRIu64, m->time.question);
     environment = g_environ_setenv(g_get_environ(), QUESTION, question, TRUE);
     environment = g_environ_setenv(environment, POOL, m->job.resource, TRUE);
-    running = qm__node_spawn("--try-pool", environment, -1, &pid, &why);
-    if (running)
-        (void) g_child_watch_add(pid, on_end, &running);
-    else
+    running = qm__node_spawn("--try-pool", environment, -1, on_end, &running,
+                             &why) != 0;
+    if (!running)
         qm__warning("cannot try a vault pool: %s", why->message);
 }

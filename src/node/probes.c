@@ -18,7 +18,6 @@
 static void
 on_child_exit(GPid pid, gint status, gpointer unused)
 {
-    g_spawn_close_pid(pid);
     qm__probes_watch();
 }
 
@@ -26,16 +25,13 @@ static gboolean
 poll_announcement(gpointer unused)
 {
     g_autoptr(GError) why = NULL;
-    GPid pid;
 
     if (!qm__probe_announced())
         return G_SOURCE_CONTINUE;
-    if (!qm__node_spawn("--probes", NULL, -1, &pid, &why)) {
-        qm__warning("cannot remove a duplicate probe result: %s", why->message);
-        return G_SOURCE_CONTINUE;
-    }
-    (void) g_child_watch_add(pid, on_child_exit, NULL);
-    return G_SOURCE_REMOVE;
+    if (qm__node_spawn("--probes", NULL, -1, on_child_exit, NULL, &why) != 0)
+        return G_SOURCE_REMOVE;
+    qm__warning("cannot remove a duplicate probe result: %s", why->message);
+    return G_SOURCE_CONTINUE;
 }
 
 void

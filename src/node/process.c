@@ -23,18 +23,27 @@ leave_session(gpointer data)
     (void) setsid();
 }
 
-bool
-qm__node_spawn(const char *option, char **environment, int input, GPid *ret_pid,
-               GError **error)
+static void
+ignore_end(GPid pid, gint status, gpointer data)
+{
+}
+
+GPid
+qm__node_spawn(const char *option, char **environment, int input,
+               GChildWatchFunc ended, gpointer data, GError **error)
 {
     char program[] = "/proc/self/exe", name[] = "quickmigd";
     g_autofree char *arg = g_strdup(option);
     char *argv[] = {program, name, arg, NULL};
+    GPid pid;
 
-    return g_spawn_async_with_fds(
-        "/", argv, environment,
-        G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_FILE_AND_ARGV_ZERO, leave_session,
-        NULL, ret_pid, input, -1, -1, error);
+    if (!g_spawn_async_with_fds(
+            "/", argv, environment,
+            G_SPAWN_DO_NOT_REAP_CHILD | G_SPAWN_FILE_AND_ARGV_ZERO,
+            leave_session, NULL, &pid, input, -1, -1, error))
+        return 0;
+    (void) g_child_watch_add(pid, ended != NULL ? ended : ignore_end, data);
+    return pid;
 }
 
 /* --- one that goes on ---------------------------------------------------- */
@@ -48,7 +57,6 @@ on_end(GPid pid, gint status, gpointer data)
 
     (void) close(k->life);
     k->pid = 0;
-    g_spawn_close_pid(pid);
     (void) g_timeout_add_seconds(AGAIN_S, start, k);
 }
 
@@ -61,18 +69,17 @@ start(gpointer data)
         g_environ_setenv(g_get_environ(), "LD_BIND_NOW", "1", TRUE);
     g_autoptr(GError) error = NULL;
     int life[2] = {-1, -1};
-    bool ok = g_unix_open_pipe(life, FD_CLOEXEC, &error) &&
-              qm__node_spawn(k->option, environment, life[0], &k->pid, &error);
 
+    if (g_unix_open_pipe(life, FD_CLOEXEC, &error))
+        k->pid =
+            qm__node_spawn(k->option, environment, life[0], on_end, k, &error);
     (void) close(life[0]);
-    if (!ok) {
+    if (k->pid == 0) {
         (void) close(life[1]);
-        k->pid = 0;
         qm__warning("%s: %s", k->without, error->message);
         return G_SOURCE_CONTINUE;
     }
     k->life = life[1];
-    (void) g_child_watch_add(k->pid, on_end, k);
     return G_SOURCE_REMOVE;
 }
 

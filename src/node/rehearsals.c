@@ -52,7 +52,6 @@ on_end(GPid pid, gint status, gpointer sweeping)
 {
     g_autofree char *due = qm__rehearsal_path("due");
 
-    g_spawn_close_pid(pid);
     now.pid = 0;
     close_input();
     g_hash_table_remove_all(now.running);
@@ -72,9 +71,9 @@ start(const char *variable, const char *list)
     g_autoptr(GError) why = NULL;
     int ends[2] = {-1, -1};
 
-    if (g_unix_open_pipe(ends, FD_CLOEXEC, &why) &&
-        qm__node_spawn("--rehearsals", environment, ends[0], &now.pid, &why))
-        (void) g_child_watch_add(now.pid, on_end, *list == '\0' ? &now : NULL);
+    if (g_unix_open_pipe(ends, FD_CLOEXEC, &why))
+        now.pid = qm__node_spawn("--rehearsals", environment, ends[0], on_end,
+                                 *list == '\0' ? &now : NULL, &why);
     (void) close(ends[0]);
     now.input = ends[1];
     if (why == NULL)

@@ -75,7 +75,6 @@ qm__request_main(void)
 static void
 on_end(GPid pid, gint status, gpointer data)
 {
-    g_spawn_close_pid(pid);
     processes--;
 }
 
@@ -85,17 +84,14 @@ qm__requests_handle(uint32_t self, const qm_message *m)
     g_autofree char *text = NULL;
     g_auto(GStrv) environment = NULL;
     g_autoptr(GError) why = NULL;
-    GPid pid;
 
     if (m->kind != QM_MESSAGE_REQUEST || m->job.target != self ||
         m->from == self || processes == PROCESSES_MAX)
         return;
     text = g_strdup_printf("%" PRIu64 " %" PRIu32, m->job.image_id, m->from);
     environment = g_environ_setenv(g_get_environ(), CHANNEL, text, TRUE);
-    if (!qm__node_spawn("--request", environment, -1, &pid, &why)) {
+    if (qm__node_spawn("--request", environment, -1, on_end, NULL, &why) != 0)
+        processes++;
+    else
         qm__warning("cannot serve a request: %s", why->message);
-        return;
-    }
-    processes++;
-    (void) g_child_watch_add(pid, on_end, NULL);
 }

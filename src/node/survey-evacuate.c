@@ -125,7 +125,6 @@ survey_evacuate(const GPtrArray *vms, const qm_told *told,
     g_autofree char *path = path_of("evacuation", "");
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autoptr(GError) why = NULL;
-    GPid pid;
 
     for (guint i = 0; i < vms->len; i++) {
         const survey_vm *vm = vms->pdata[i];
@@ -141,7 +140,7 @@ survey_evacuate(const GPtrArray *vms, const qm_told *told,
     if (!g_key_file_has_group(file, GROUP))
         survey_evacuate_end();
     else if (!qm__store_key_file(path, file, &why) ||
-             !qm__node_spawn("--evacuate", NULL, -1, &pid, &why))
+             qm__node_spawn("--evacuate", NULL, -1, NULL, NULL, &why) == 0)
         qm__warning("cannot migrate the VMs whose network has no carrier: %s",
                     why->message);
 }

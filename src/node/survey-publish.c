@@ -56,13 +56,9 @@ survey_tell_facts(const survey *s)
 qm_node_facts *
 survey_facts_of(const survey *s, const char *node)
 {
-    const char *text =
-        node != NULL ? qm__told_get(s->told, node, QM_TOLD_FACTS, NULL) : NULL;
-    qm_node_facts *facts = NULL;
-
-    if (text != NULL)
-        (void) qm__facts_from_json(text, &facts, NULL);
-    return facts;
+    return node != NULL ? qm__facts_published(
+                              qm__told_get(s->told, node, QM_TOLD_FACTS, NULL))
+                        : NULL;
 }
 
 /* What speaks against it here; @ret_why: NULL: nothing. */

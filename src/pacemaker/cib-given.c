@@ -26,12 +26,6 @@
 
 /* --- the question -------------------------------------------------------- */
 
-static void
-set(xmlNode *n, const char *name, const char *value)
-{
-    (void) xmlSetProp(n, (const xmlChar *) name, (const xmlChar *) value);
-}
-
 /* Moves what is below @parent to @cut, but for elements @name whose uname is
  * @node. */
 static void
@@ -132,10 +126,10 @@ make_member(xmlNode *cib, const xmlNode *configured, const char *node,
     if (state == NULL)
         state = xmlNewChild(status, NULL, (const xmlChar *) "node_state", NULL);
     clean_attributes(state);
-    set(state, "id", id);
-    set(state, "uname", node);
+    qm__edit_set(state, "id", id, NULL);
+    qm__edit_set(state, "uname", node, NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(is); i++)
-        set(state, is[i][0], is[i][1]);
+        qm__edit_set(state, is[i][0], is[i][1], NULL);
 }
 
 /* The same configuration, for a cluster of this one node.  Properties and
@@ -159,7 +153,7 @@ ask_of(xmlNode *cib, const char *node, GError **error)
     keep_only(qm__walk_child(configuration, "crm_config"), NULL, NULL, cut);
     keep_only(qm__walk_child(configuration, "constraints"), NULL, NULL, cut);
     make_member(cib, configured, node, cut);
-    set(cib, "have-quorum", "1");
+    qm__edit_set(cib, "have-quorum", "1", NULL);
     bring_back(cib, cut);
     xmlFreeNode(cut);
     return true;

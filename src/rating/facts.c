@@ -74,34 +74,22 @@ set(qm_node_facts *facts, const field *f, uint64_t value)
 char *
 qm__facts_to_json(const qm_node_facts *facts)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autoptr(JsonNode) root = NULL;
+    g_autoptr(JsonObject) o = json_object_new();
+    g_autoptr(JsonNode) root = json_node_init_object(json_node_alloc(), o);
 
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "v");
-    json_builder_add_int_value(b, FORMAT);
-    if (facts->quickmig != NULL) {
-        json_builder_set_member_name(b, "quickmig");
-        json_builder_add_string_value(b, facts->quickmig);
-    }
-    if (facts->cpu_vendor != NULL) {
-        json_builder_set_member_name(b, "cpu_vendor");
-        json_builder_add_string_value(b, facts->cpu_vendor);
-    }
-    if (facts->cpu_model != NULL) {
-        json_builder_set_member_name(b, "cpu_model");
-        json_builder_add_string_value(b, facts->cpu_model);
-    }
-    for (size_t i = 0; i < G_N_ELEMENTS(fields); i++) {
-        json_builder_set_member_name(b, fields[i].name);
-        json_builder_add_int_value(b, (gint64) get(facts, &fields[i]));
-    }
-    for (size_t i = 0; i < G_N_ELEMENTS(features); i++) {
-        json_builder_set_member_name(b, features[i].name);
-        json_builder_add_int_value(b, (facts->features & features[i].bit) != 0);
-    }
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
+    json_object_set_int_member(o, "v", FORMAT);
+    if (facts->quickmig != NULL)
+        json_object_set_string_member(o, "quickmig", facts->quickmig);
+    if (facts->cpu_vendor != NULL)
+        json_object_set_string_member(o, "cpu_vendor", facts->cpu_vendor);
+    if (facts->cpu_model != NULL)
+        json_object_set_string_member(o, "cpu_model", facts->cpu_model);
+    for (size_t i = 0; i < G_N_ELEMENTS(fields); i++)
+        json_object_set_int_member(o, fields[i].name,
+                                   (gint64) get(facts, &fields[i]));
+    for (size_t i = 0; i < G_N_ELEMENTS(features); i++)
+        json_object_set_int_member(o, features[i].name,
+                                   (facts->features & features[i].bit) != 0);
     return json_to_string(root, FALSE);
 }
 
