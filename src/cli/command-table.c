@@ -357,7 +357,7 @@ const cli_command cli_commands[] = {
      "Migrates back the VMs that a drain moved away. Exit code 4: one of\n"
      "them did not return; repeat the command to retry.",
      1, 1,
-     CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, PARALLEL,
+     CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, PARALLEL,
                  CLI_FLAG("stay", stay, "do not migrate the VMs back"),
                  CLI_OPT_YES, DRY_RUN, OVERRIDE, CLI_OPT_JSON),
      cli_undrain},

@@ -168,4 +168,10 @@ refuse 4 "can't come back before it is up" "$QUICKMIG" undrain n2 --json
 json '.node == "n2" and .moved == 0 and .stayed == ["web"]'
 grep -q quickmig-drained cib.xml || fail "what ran there is forgotten"
 
+step "undrain waits for a busy cluster no longer than --timeout"
+cluster "$(resource web $V)$BUSY"
+expect 0 crm_attribute --node n1 --name quickmig-drained --update "$(date +%s) web"
+expect 0 timeout 60 "$QUICKMIG" undrain n1 --yes --timeout 1 --json
+json '.node == "n1" and .stayed == []'
+
 echo "PASS"

@@ -131,6 +131,14 @@ record(const undrain *u, GError **error)
                                   error);
 }
 
+static int64_t
+idle_time(const undrain *u)
+{
+    if (u->ctx->move_timeout > 0)
+        return u->ctx->move_timeout * QM_S;
+    return IDLE + g_strv_length(u->recorded) * IDLE_ONE;
+}
+
 /* VMs that did not return stay recorded, for another attempt. */
 static bool
 bring_back(undrain *u, const qm_node_plan *plan, GError **error)
@@ -147,8 +155,7 @@ bring_back(undrain *u, const qm_node_plan *plan, GError **error)
         return true;
     }
     /* If it does not become idle, the moves report the problem. */
-    (void) qm__cluster_await_rest(
-        qm__deadline_in(IDLE + g_strv_length(u->recorded) * IDLE_ONE), NULL);
+    (void) qm__cluster_await_rest(qm__deadline_in(idle_time(u)), NULL);
     if (!qm__placement_query(qm__deadline_in(CALL), &state, error))
         return false;
     done = move_all(u, plan, state);
