@@ -67,12 +67,17 @@ if [[ ${1:-} == sanitizers ]]; then
         make -j"$JOBS" check TESTS=
     fi
 elif [[ ${1:-} == crash ]]; then
+    # Several tests ask for it, and others are running its programs meanwhile.
+    exec 9>"$QM_BUILD/crash.lock"
+    flock 9
+    [[ ! $QM_BUILD/crash/installed -nt $QM_DEST/usr/sbin/quickmigd ]] || exit 0
     configure_in "$QM_BUILD/crash" --enable-crash-points \
         --disable-gcc-warnings CFLAGS=-O1
     reuse_plain_objects
     rm -rf dest
     cp -a "$QM_DEST" dest
     install_programs "$PWD/dest"
+    touch installed
 elif [[ ${1:-} == programs ]]; then
     configure_in "$QM_BUILD"
     install_programs "$QM_DEST"
