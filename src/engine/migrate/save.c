@@ -8,6 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <poll.h>
+#include <string.h>
 #include "base/cause.h"
 #include "base/crash.h"
 #include "base/patience.h"
@@ -16,11 +17,36 @@
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
 #include "transport.h"
+#include "worker.h"
 
 #define TARGET_FIRST QM_S        /* how long a target that is taking over has */
 #define LOAD_AT_MOST (10 * QM_S) /* for its QEMU to read the last bytes */
 #define AGAIN_AFTER  (500 * QM_MS) /* a save that failed */
 #define TRIES_MAX    2             /* more, after errors that may not pass */
+
+#define UNLOCK_AT_MOST (30 * QM_S)
+#define UNLOCK_EVERY   (50 * QM_MS)
+
+/* A destination that has loaded the whole state has locked the disk files.  Its
+ * worker ends that QEMU as soon as it sees the changed record. */
+static bool
+resume_when_unlocked(qm_engine *e, GError **error)
+{
+    int64_t until = MIN(qm__deadline_in(UNLOCK_AT_MOST), qm__engine_half(e));
+    GError *why = NULL;
+
+    while (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why)) {
+        if (strstr(why->message, "\" lock") == NULL || qm__passed(until)) {
+            g_propagate_error(error, why);
+            return false;
+        }
+        g_clear_error(&why);
+        if (e->precopy)
+            qm__worker_alive(qm__engine_uuid(e));
+        g_usleep(UNLOCK_EVERY);
+    }
+    return true;
+}
 
 /* The guest goes on from its memory, with its disks: a gate may have died
  * meanwhile, which is perhaps why the save failed. */
@@ -31,7 +57,7 @@ resume_guest(qm_engine *e, GError **error)
         return false;
     if (e->record.suspended) /* by somebody, before */
         return true;
-    if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+    if (!resume_when_unlocked(e, error))
         return false;
     qm__engine_pause_ended(e);
     QM_CRASH_POINT("resumed-back");
@@ -264,7 +290,7 @@ wake(qm_engine *e, bool again, GError **error)
            qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
                             error) &&
            (state != QM_VM_PAUSED || (e->record.suspended && !again) ||
-            qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error));
+            resume_when_unlocked(e, error));
 }
 
 /* What had to be waited for before says nothing about how long the next save
