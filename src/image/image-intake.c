@@ -25,6 +25,7 @@ struct qm_intake {
     uint64_t image_id;
     uint32_t room;
     qm_image_cipher *cipher; /* NULL: none */
+    gint eager;              /* atomic */
     /* whoever has the turn */
     qm_intake_source from; /* what is left of it */
     bool is_pipe;
@@ -144,6 +145,12 @@ read_failed(GError **error)
     return TOOK_ERROR;
 }
 
+static taken
+stalled(qm_intake *in, const qm_parcel *p)
+{
+    return p->filled > 0 && g_atomic_int_get(&in->eager) ? TOOK_ALL : TOOK_SOME;
+}
+
 /* What is there.  Not before the stream was seen to be readable: a FIFO that
  * nobody has opened looks as if it had ended. */
 static taken
@@ -160,7 +167,7 @@ take_here(qm_intake *in, qm_parcel *p, GError **error)
         if (n == 0)
             return TOOK_END;
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
-            return TOOK_SOME;
+            return stalled(in, p);
         if (n < 0)
             return read_failed(error);
         p->filled += (uint32_t) n;
@@ -199,7 +206,7 @@ take_pages(qm_intake *in, qm_parcel *p, const int *side, uint32_t *aside,
         if (n > 0)
             *aside += (uint32_t) n;
         else if (errno == EAGAIN && *aside == 0)
-            return TOOK_SOME;
+            return stalled(in, p);
         else if (errno == EAGAIN)
             bring(p, side[0], aside);
         else if (errno != EINTR)
@@ -351,6 +358,12 @@ qm__intake_hold(qm_intake *in, bool hold)
         g_cond_broadcast(&in->crew.changed);
     in->held = hold;
     g_mutex_unlock(&in->crew.lock);
+}
+
+void
+qm__intake_eager(qm_intake *in, bool eager)
+{
+    g_atomic_int_set(&in->eager, eager);
 }
 
 unsigned

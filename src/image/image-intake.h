@@ -38,6 +38,8 @@ void qm__intake_end(qm_intake *in);
 void qm__intake_allow(qm_intake *in, unsigned parcels, bool compress);
 /* Nothing more is taken from the stream, for now. */
 void qm__intake_hold(qm_intake *in, bool hold);
+/* See qm__image_writer_eager(). */
+void qm__intake_eager(qm_intake *in, bool eager);
 /* Chunks that were begun and not given out. */
 unsigned qm__intake_ahead(qm_intake *in);
 

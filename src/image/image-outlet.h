@@ -17,7 +17,6 @@ typedef struct {
     const qm_image_cipher *cipher; /* NULL: it is not encrypted */
     bool checked;                  /* its payload is whole */
     uint64_t position;             /* the caller's */
-    bool end;                      /* likewise */
 } qm_delivery;
 
 /* @fd: non-blocking, to be closed only when all is handed on, or after free.

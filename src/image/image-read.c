@@ -34,13 +34,9 @@ struct qm_image_reader {
     GChecksum *digest;
     const qm_image_key *key; /* NULL: it must not be encrypted */
     qm_image_cipher *cipher; /* from the first chunk on */
-    void (*on_end)(void *);  /* NULL: nobody asks */
-    void *on_end_opaque;
-    uint32_t full;       /* raw bytes of the longest chunk */
-    bool ended;          /* the stream has, as the last chunk shows */
-    unsigned threads;    /* that may work for it */
-    qm_outlet *outlet;   /* theirs; NULL: there are none */
-    qm_unpack_room room; /* without them */
+    unsigned threads;        /* that may work for it */
+    qm_outlet *outlet;       /* theirs; NULL: there are none */
+    qm_unpack_room room;     /* without them */
 };
 
 qm_image_reader *
@@ -172,22 +168,6 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
     return true;
 }
 
-/* After libvirt's header the writer fills each chunk: a shorter one is the
- * stream's end, and the last one brings nothing more. */
-static bool
-look_for_end(qm_image_reader *r, const qm_chunk *c, bool *ret_end,
-             GError **error)
-{
-    *ret_end = false;
-    if (r->ended)
-        return c->raw_length == 0 ||
-               damaged(r, "it has data after its end", error);
-    r->full = MAX(r->full, c->raw_length);
-    *ret_end = c->raw_length < r->full && r->on_end != NULL;
-    r->ended = *ret_end;
-    return true;
-}
-
 /* --- chunks that go ------------------------------------------------------ */
 
 static void
@@ -195,15 +175,6 @@ count(qm_image_reader *r, const qm_chunk *c)
 {
     r->raw_total += c->raw_length;
     qm__digest_add(r->digest, c);
-}
-
-/* Up to @position of the log.  @end: of the stream. */
-static void
-was_handed_on(qm_image_reader *r, uint64_t position, bool end)
-{
-    r->handed = position;
-    if (end)
-        r->on_end(r->on_end_opaque);
 }
 
 /* What have the threads done? */
@@ -217,13 +188,13 @@ look_at_outlet(void *looker, GError **error)
         if (d == NULL)
             return true;
         count(r, &d->chunk);
-        was_handed_on(r, d->position, d->end);
+        r->handed = d->position;
     }
     return false;
 }
 
 static bool
-give_to_threads(qm_image_reader *r, const qm_chunk *c, bool follow, bool end,
+give_to_threads(qm_image_reader *r, const qm_chunk *c, bool follow,
                 const qm_ahead_patience *p, GError **error)
 {
     uint32_t span = qm__chunk_span(c);
@@ -237,7 +208,6 @@ give_to_threads(qm_image_reader *r, const qm_chunk *c, bool follow, bool end,
     d->chunk = *c;
     d->checked = follow;
     d->position = qm__ahead_position(r->log) + span;
-    d->end = end;
     d->cipher = r->cipher;
     qm__outlet_send(r->outlet);
     return true;
@@ -294,7 +264,7 @@ write_out(qm_image_reader *r, int fd, const uint8_t *data, uint32_t length,
 /* By ourselves. */
 static bool
 hand_on(qm_image_reader *r, const qm_chunk *c, const uint8_t *payload, int fd,
-        bool end, const qm_ahead_patience *p, GError **error)
+        const qm_ahead_patience *p, GError **error)
 {
     const uint8_t *raw;
 
@@ -305,7 +275,7 @@ hand_on(qm_image_reader *r, const qm_chunk *c, const uint8_t *payload, int fd,
     if (!check_last(r, c, error) ||
         !write_out(r, fd, raw, c->raw_length, p, error))
         return false;
-    was_handed_on(r, qm__ahead_position(r->log) + qm__chunk_span(c), end);
+    r->handed = qm__ahead_position(r->log) + qm__chunk_span(c);
     return true;
 }
 
@@ -315,16 +285,15 @@ read_all(qm_image_reader *r, int fd, bool follow, const qm_ahead_patience *p,
 {
     const uint8_t *payload = NULL;
     qm_chunk c;
-    bool end;
 
     do {
         if (!qm__ahead_may_wait(p, error) ||
             !follow_chunk(r, follow, p, &c, &payload, error) ||
-            !check_key(r, &c, error) || !look_for_end(r, &c, &end, error))
+            !check_key(r, &c, error))
             return false;
         if (r->outlet != NULL && !(c.flags & QM_CHUNK_LAST)
-                ? !give_to_threads(r, &c, follow, end, p, error)
-                : !hand_on(r, &c, payload, fd, end, p, error))
+                ? !give_to_threads(r, &c, follow, p, error)
+                : !hand_on(r, &c, payload, fd, p, error))
             return false;
         qm__ahead_advance(r->log, qm__chunk_span(&c));
         r->sequence++;
@@ -395,14 +364,6 @@ void
 qm__image_reader_is_there(qm_image_reader *r, uint64_t end)
 {
     r->there = end;
-}
-
-void
-qm__image_reader_on_end(qm_image_reader *r, void (*on_end)(void *),
-                        void *opaque)
-{
-    r->on_end = on_end;
-    r->on_end_opaque = opaque;
 }
 
 void

@@ -527,6 +527,12 @@ qm__image_writer_flush_every(qm_image_writer *w, uint64_t bytes)
 }
 
 void
+qm__image_writer_eager(qm_image_writer *w, bool eager)
+{
+    qm__intake_eager(w->intake, eager);
+}
+
+void
 qm__image_writer_bound(qm_image_writer *w, qm_image_bound bound, int wake_fd,
                        void *opaque)
 {

@@ -101,6 +101,10 @@ char *qm__image_writer_decision(qm_image_writer *w);
  * default) are not.  Or else hundreds of GiB would have to be at the end, in
  * one call that nobody can cut short. */
 void qm__image_writer_flush_every(qm_image_writer *w, uint64_t bytes);
+/* While @eager, a chunk is written as soon as the stream stalls, even if it is
+ * not full.  A following reader of release 0.2.0 takes that for the stream's
+ * end. */
+void qm__image_writer_eager(qm_image_writer *w, bool eager);
 /* How far the log may reach for now, bytes; asked before more is taken from
  * the stream, and again when @wake_fd (-1: none) is readable.  @ret_storage
  * (true): to wait for it is to wait for the storage, as who follows does. */
@@ -142,10 +146,6 @@ uint64_t qm__image_read_bytes(const qm_image_reader *r);
 /* The log is there up to @end, bytes, they say: so far it is read ahead.  If
  * they are wrong it only takes longer. */
 void qm__image_reader_is_there(qm_image_reader *r, uint64_t end);
-/* @on_end is called once when all of the stream has been written to the fd, if
- * that is known before the last chunk, which only tells whether it counts. */
-void qm__image_reader_on_end(qm_image_reader *r, void (*on_end)(void *),
-                             void *opaque);
 
 /* Is the image with this id complete?  No is an answer, not an error.  Where
  * the first chunk does not say where the last one is, all headers are read. */

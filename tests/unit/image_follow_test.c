@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <poll.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -279,26 +280,17 @@ answers_taken_elsewhere_are_not_awaited(void **state)
     assert_true(ok);
 }
 
+/* Reads what is there of an unfinished image. */
 static void
-count(void *opaque)
-{
-    ++*(int *) opaque;
-}
-
-/* Reads what is there of an image, and how it ends. */
-static void
-read_up_to(fake_store *f, const uint8_t *data, size_t length, int code,
-           int expected)
+read_up_to(fake_store *f, const uint8_t *data, size_t length)
 {
     g_autoptr(qm_image_reader) r =
         qm__image_reader_new(&f->base, image_vm, IMAGE_ID);
-    int fd = memfd_create("restored", MFD_CLOEXEC), ends = 0;
+    int fd = memfd_create("restored", MFD_CLOEXEC);
 
     qm__image_reader_threads(r, image_threads);
-    qm__image_reader_on_end(r, count, &ends);
     CHECK_FAILS(qm__image_read_to(r, fd, true, SHORTLY, NULL, NULL, &err),
-                code);
-    assert_int_equal(ends, expected);
+                QM_ERROR_TIMEOUT);
     check_contents(fd, data, length);
     assert_int_equal(close(fd), 0);
 }
@@ -312,22 +304,45 @@ write_part(qm_image_writer *w, const uint8_t *data, size_t length)
     assert_int_equal(close(fd), 0);
 }
 
-/* The stream's end is told before the last chunk is there; after it there must
- * be nothing but that. */
-static void
-end_is_told_before_the_last_chunk(void **state)
+typedef struct {
+    const qm_image_writer *w;
+    int fd; /* the stream's writing end; -1: closed */
+} stall;
+
+static bool
+end_once_written(void *opaque, GError **error)
 {
+    stall *s = opaque;
+
+    if (s->fd >= 0 && qm__image_landed(s->w) > 2 * MIB) {
+        assert_int_equal(close(s->fd), 0);
+        s->fd = -1;
+    }
+    return true;
+}
+
+static void
+eager_writer_keeps_nothing_back(void **state)
+{
+    const size_t full = 2 * QM_CHUNK_PAYLOAD, part = 777;
     g_autoptr(fake_store) f = fake_store_new(20 * MIB, MIB);
     g_autofree uint8_t *data = stream_new(LENGTH, STREAM_RANDOM);
     g_autoptr(qm_image_writer) w =
         qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_NONE);
+    stall s = {.w = w};
+    int ends[2];
 
-    write_part(w, data, 2 * QM_CHUNK_PAYLOAD);
-    read_up_to(f, data, 2 * QM_CHUNK_PAYLOAD, QM_ERROR_TIMEOUT, 0);
-    write_part(w, data + 2 * QM_CHUNK_PAYLOAD, 777);
-    read_up_to(f, data, 2 * QM_CHUNK_PAYLOAD + 777, QM_ERROR_TIMEOUT, 1);
-    write_part(w, data, 777);
-    read_up_to(f, data, 2 * QM_CHUNK_PAYLOAD + 777, QM_ERROR_CORRUPT, 1);
+    qm__image_writer_threads(w, image_threads);
+    write_part(w, data, full);
+    assert_int_equal(pipe2(ends, O_NONBLOCK), 0);
+    s.fd = ends[1];
+    assert_int_equal(write(s.fd, data + full, part), part);
+    qm__image_writer_eager(w, true);
+    CHECK_OK(qm__image_write_from(w, ends[0], NULL, 0, SOON, end_once_written,
+                                  &s, &err));
+    assert_int_equal(close(ends[0]), 0);
+    write_part(w, data + full + part, part);
+    read_up_to(f, data, full + 2 * part);
 }
 
 typedef struct {
@@ -476,7 +491,7 @@ main(void)
         cmocka_unit_test(waiting_costs_little),
         cmocka_unit_test(following_reads_little_twice),
         cmocka_unit_test(answers_taken_elsewhere_are_not_awaited),
-        cmocka_unit_test(end_is_told_before_the_last_chunk),
+        cmocka_unit_test(eager_writer_keeps_nothing_back),
         cmocka_unit_test(waiting_counts_where_it_is_for_the_storage),
         cmocka_unit_test(slow_storage_turns_compression_on),
         cmocka_unit_test(signals_do_no_harm),

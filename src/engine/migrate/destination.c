@@ -123,12 +123,6 @@ read_ahead(const receiver *r)
         qm__urgent_end();
 }
 
-static void
-close_fifo(void *fifo)
-{
-    qm__fifo_close(fifo);
-}
-
 /* The source sends no memory before it has heard that QEMU reads.  If libvirt
  * compresses the stream, the reader is a program that it starts earlier. */
 static void
@@ -142,10 +136,6 @@ report_qemu(const receiver *r)
         return;
     job->qemu = QM_QEMU_LOADING;
     qm__hints_tell(e->hints);
-    /* QEMU can finish loading before the commit.  Without gates it would then
-     * lock the disks, and the source could not roll back. */
-    if (qm__disks_all_gated(e))
-        qm__image_reader_on_end(r->reader, close_fifo, r->load->fifo);
 }
 
 /* With nothing to write, no broken pipe shows that QEMU failed to start. */

@@ -108,6 +108,8 @@ look_at_live(watch *w, qm_job *job, GError **error)
     w->gentle &= view.progress.iteration <= 1 &&
                  view.progress.processed <= w->save->touched;
     w->slow = view.slow;
+    /* A partly filled chunk would be written and loaded during the pause. */
+    qm__image_writer_eager(w->w, w->save->primed && w->slow);
     if (view.progress.active)
         job->total = written + w->pace.left;
     return true;
