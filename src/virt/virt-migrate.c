@@ -19,6 +19,7 @@
 #include "virt-migrate.h"
 #include "vm-internal.h"
 
+#define STATUS_DIR     "/run/libvirt/qemu"
 #define ABORT_AT_MOST  (2 * QM_S)
 #define LISTEN_AT_MOST (5 * QM_S)
 
@@ -30,8 +31,9 @@ struct qm_virt_migration {
     int n_params;
     unsigned flags;
     _Atomic int events_here, events_there; /* -1: not registered */
-    int statm;                 /* of the source's QEMU; -1: not known */
-    int monitor;               /* O_PATH, of its monitor's socket; likewise */
+    int statm;    /* of the source's QEMU; -1: not known */
+    char *status; /* libvirt's status file of it; NULL: not used */
+    struct stat status_read;
     qm_migrate_state returned; /* by the last wait */
     gint lost;                 /* atomic */
     GMutex mutex;              /* for what follows */
@@ -47,8 +49,7 @@ clear(void *data)
 
     if (m->statm >= 0)
         (void) close(m->statm);
-    if (m->monitor >= 0)
-        (void) close(m->monitor);
+    g_free(m->status);
     virTypedParamsFree(m->params, m->n_params);
     g_clear_pointer(&m->domain, virDomainFree);
     (void) virConnectClose(m->there);
@@ -137,7 +138,6 @@ qm__virt_migration_expect(virConnectPtr here, const uint8_t *uuid)
     (void) virConnectRef(here); /* it is valid */
     m->there = here;
     m->statm = -1;
-    m->monitor = -1;
     m->events_here = -1;
     m->events_there = -1;
     start_listening(m, listen_there);
@@ -225,26 +225,8 @@ run(void *data)
     return NULL;
 }
 
-/* libvirt makes the domain's private directory QEMU's home. */
-static int
-open_monitor(pid_t pid)
-{
-    g_autofree char *path = g_strdup_printf("/proc/%d/environ", (int) pid);
-    g_autofree char *text = NULL, *socket = NULL;
-    gsize length;
-
-    if (!g_file_get_contents(path, &text, &length, NULL))
-        return -1;
-    for (gsize at = 0; at < length && socket == NULL;
-         at += strlen(text + at) + 1)
-        if (g_str_has_prefix(text + at, "HOME=/"))
-            socket =
-                g_strconcat(text + at + strlen("HOME="), "/monitor.sock", NULL);
-    return socket != NULL ? open(socket, O_PATH | O_NOFOLLOW | O_CLOEXEC) : -1;
-}
-
 static void
-watch_qemu(qm_virt_migration *m, bool monitor)
+watch_qemu(qm_virt_migration *m, bool early)
 {
     char text[UUID_STR_LEN];
     g_autofree char *path = NULL;
@@ -255,8 +237,9 @@ watch_qemu(qm_virt_migration *m, bool monitor)
         return;
     path = g_strdup_printf("/proc/%d/statm", (int) pid);
     m->statm = open(path, O_RDONLY | O_CLOEXEC);
-    if (monitor)
-        m->monitor = open_monitor(pid);
+    if (early)
+        m->status =
+            g_strdup_printf(STATUS_DIR "/%s.xml", virDomainGetName(m->domain));
 }
 
 bool
@@ -300,14 +283,39 @@ has_exited(const qm_virt_migration *m)
     return n == 1 ? size == '0' : n < 0 && errno == ESRCH;
 }
 
-/* libvirt deletes the socket just before it kills QEMU.  Nothing can resume the
- * guest then, and the migration has flushed and deactivated its disks. */
-static bool
-has_lost_monitor(const qm_virt_migration *m)
+/* The job precedes the domain's XML, which contains text of users.  Parsing the
+ * whole file would prolong the downtime. */
+bool
+qm__virt_status_is_confirmed(const char *status, const uint8_t *uuid)
 {
-    struct stat st;
+    const char *domain = strstr(status, "\n  <domain ");
+    char text[UUID_STR_LEN];
 
-    return m->monitor >= 0 && fstat(m->monitor, &st) == 0 && st.st_nlink == 0;
+    uuid_unparse_lower(uuid, text);
+    return domain != NULL && strstr(domain, text) != NULL &&
+           g_strstr_len(status, domain - status,
+                        " async='migration out' phase='confirm3'") != NULL;
+}
+
+/* libvirt records the destination's success before it ends QEMU.  From then on
+ * it never resumes the guest, not even after a restart of its daemon, and the
+ * migration has flushed and deactivated the disks.  No API or event tells. */
+static bool
+is_confirmed(qm_virt_migration *m)
+{
+    char *status = NULL;
+    struct stat st;
+    bool confirmed;
+
+    if (m->status == NULL || stat(m->status, &st) < 0 ||
+        (st.st_ino == m->status_read.st_ino &&
+         st.st_size == m->status_read.st_size))
+        return false;
+    m->status_read = st;
+    confirmed = g_file_get_contents(m->status, &status, NULL, NULL) &&
+                qm__virt_status_is_confirmed(status, m->uuid);
+    qm__secret_free(status);
+    return confirmed;
 }
 
 static bool
@@ -316,7 +324,7 @@ has_changed(qm_virt_migration *m)
     qm_migrate_state *s = &m->state;
 
     if (s->arrived && !s->left)
-        s->left = m->statm >= 0 ? has_lost_monitor(m) || has_exited(m)
+        s->left = m->statm >= 0 ? is_confirmed(m) || has_exited(m)
                                 : s->done && s->error == NULL;
     return s->paused_at != m->returned.paused_at ||
            s->arrived != m->returned.arrived || s->left != m->returned.left ||

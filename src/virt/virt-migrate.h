@@ -22,7 +22,7 @@ typedef struct {
     bool tls;
     unsigned channels; /* parallel connections; 0: a single stream */
     bool source_here;  /* the source's QEMU is a process of this host */
-    bool leaves_early; /* … and has left once libvirt has closed its monitor */
+    bool leaves_early; /* … and has left once libvirt is bound to end it */
 } qm_migrate_options;
 
 typedef struct {
@@ -52,5 +52,8 @@ void qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
 /* Asks libvirt to end it, which may be too early or too late: repeat this until
  * it is done.  @lost: the destination may never answer again. */
 void qm__virt_migration_abort(qm_virt_migration *m, bool lost);
+/* Whether the text of libvirt's status file says that this domain has migrated.
+ */
+bool qm__virt_status_is_confirmed(const char *status, const uint8_t *uuid);
 
 #endif

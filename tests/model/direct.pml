@@ -57,7 +57,7 @@ bit job = 1;    /* libvirt's, on A */
 bit linked = 1; /* the connection to B's libvirt */
 bit agent = 1, worker = 1;
 bit confirmed; /* A's libvirt has been told to end its QEMU */
-bit ending;    /* it has closed the monitor, and QEMU has not exited yet */
+bit ending;    /* it has recorded that, and QEMU has not exited yet */
 bit sent;      /* the copy is complete */
 
 /* Ghosts. */

@@ -6,7 +6,7 @@
 #include "config.h"
 #include "unit.h"
 #include "base/cause.h"
-#include "virt/virt-remote.h"
+#include "virt/virt-migrate.h"
 #include "vault/switchover.h"
 
 static const qm_node a = {1, "a", {1}}, b = {2, "b", {2}}, c = {3, "c", {3}};
@@ -127,6 +127,30 @@ test_uris(void **state)
     assert_false(qm__migration_uri_is_encrypted("qemu+tcp://%n/system"));
 }
 
+static bool
+is_confirmed(const char *phase, uint8_t uuid_start)
+{
+    const uint8_t uuid[QM_UUID_LEN] = {uuid_start};
+    g_autofree char *status = g_strdup_printf(
+        "<domstatus state='paused' reason='migration'>\n"
+        "  <job type='none' async='migration out' phase='%s' flags='0x21'/>\n"
+        "  <domain type='kvm' id='1'>\n"
+        "    <uuid>07000000-0000-0000-0000-000000000000</uuid>\n"
+        "    <metadata><a> async='migration out' phase='confirm3'</a>",
+        phase);
+
+    return qm__virt_status_is_confirmed(status, uuid);
+}
+
+static void
+test_only_success_confirms(void **state)
+{
+    assert_true(is_confirmed("confirm3", 7));
+    assert_false(is_confirmed("confirm3", 8));
+    assert_false(is_confirmed("confirm3_cancelled", 7));
+    assert_false(is_confirmed("perform3_done", 7));
+}
+
 int
 main(void)
 {
@@ -135,6 +159,7 @@ main(void)
         cmocka_unit_test(test_only_its_own_nodes_act),
         cmocka_unit_test(test_a_boot_voids_the_claim),
         cmocka_unit_test(test_uris),
+        cmocka_unit_test(test_only_success_confirms),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
