@@ -20,6 +20,17 @@ qm__poll_interval(int64_t began)
     return CLAMP(share, 250, 10 * QM_MS);
 }
 
+/* The same after a request that was @sent then and has just failed.  It leaves
+ * the server three quarters of the time for the node that is being waited for.
+ */
+static inline int64_t
+qm__retry_interval(int64_t began, int64_t sent)
+{
+    int64_t rest = (qm__now() - sent) * 3, least = qm__poll_interval(began);
+
+    return CLAMP(rest, least, 10 * QM_MS);
+}
+
 /* For a routine check that @began then and has just ended: @usual, or longer so
  * that checks take at most 2 % of the time. */
 static inline int64_t

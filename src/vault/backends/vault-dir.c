@@ -281,10 +281,12 @@ static bool
 take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
 {
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int64_t began = qm__now();
+    int64_t began = qm__now(), tried = began;
     int64_t busy_at = qm__deadline_in(BUSY_EVERY);
 
     while (qm__share_lock(b->dir.io, fd, F_OFD_SETLK, &whole) < 0) {
+        int64_t pause;
+
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
             return qm__share_failed(b->dir.io, "locking", "lock", error);
         if (qm__passed(deadline)) {
@@ -292,11 +294,13 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
                         "another process holds %s/lock", b->dir.path);
             return false;
         }
+        pause = qm__retry_interval(began, tried);
         if (b->base.on_busy != NULL && qm__passed(busy_at)) {
             b->base.on_busy(b->base.busy_opaque);
             busy_at = qm__deadline_in(BUSY_EVERY);
         }
-        g_usleep((gulong) qm__poll_interval(began));
+        g_usleep((gulong) pause);
+        tried = qm__now();
     }
     return true;
 }
