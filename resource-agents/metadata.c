@@ -11,10 +11,10 @@
 
 #define LONGDESC                                                               \
     "Manages a highly available libvirt virtual machine (QEMU/KVM) on shared " \
-    "storage. A live migration copies the VM's memory through its vault on "   \
-    "the shared storage and hands its disks over to the destination node, "    \
-    "without a reboot. After a node failure the VM is booted on another "      \
-    "node, and SCSI persistent reservations block the failed node's writes. "  \
+    "storage. A live migration copies the VM's memory through its vault or "   \
+    "directly to the destination node, and hands its disks over without a "    \
+    "reboot. After a node failure the VM is booted on another node, and "      \
+    "storage that can do so blocks the failed node's writes. "                 \
     "Set the meta attribute allow-migrate=true, and configure fencing."
 
 static void add(GString *s, const char *format, ...) G_GNUC_PRINTF(2, 3);
