@@ -335,15 +335,16 @@ void
 qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
                         qm_migrate_state *ret)
 {
+    int64_t began = qm__now();
+
     g_mutex_lock(&m->mutex);
     while (!has_changed(m) && !qm__passed(deadline)) {
         bool polling = m->statm >= 0 && m->state.arrived && !m->state.left;
 
         (void) g_cond_wait_until(
             &m->changed, &m->mutex,
-            qm__vm_real_time(
-                polling ? qm__deadline_in(qm__poll_interval(m->state.paused_at))
-                        : deadline));
+            qm__vm_real_time(polling ? qm__deadline_in(qm__poll_interval(began))
+                                     : deadline));
     }
     *ret = m->returned = m->state;
     g_mutex_unlock(&m->mutex);
