@@ -14,7 +14,7 @@ from .kernel import CallError
 
 ERR_RPC, EX_DISCONNECT = 39, 102
 FILE_HANG = 100                 # seconds; longer than any action's timeout
-# quickmigd's periodic work is not part of any step.
+# quickmigd's periodic work is swept by itself.
 BACKGROUND = re.compile(
     "init|Node|quickmigd(?!-(send|receive|request|monitors))")
 VERBS = re.compile("--(query|update|delete|move|clear|refresh|cleanup|patch|"
@@ -64,6 +64,7 @@ class Faults:
         self.rules = []                 # mode, pattern
         self.counts = collections.Counter()
         self.seen = []
+        self.background = False         # which programs' calls are seen
         self.injected = self.outage_until = 0
 
     def watch(self):
@@ -87,7 +88,7 @@ class Faults:
         kind = f"{call.node.name}/{call.program}/{label(call)}"
         self.counts[kind] += 1
         name = f"{kind}/{self.counts[kind]}"
-        if not BACKGROUND.match(call.program):
+        if bool(BACKGROUND.match(call.program)) == self.background:
             self.seen.append(name)
             self.world.log(f"call {name}")
         for mode, pattern in self.rules:

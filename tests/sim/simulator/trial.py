@@ -59,6 +59,7 @@ class Trial:
                 if self.fault:
                     yield from self.disturb(step)
                     return
+                world.faults.background = "background" in step.sweep
                 world.faults.watch()
             yield from self.steps.perform(step.words)
             yield from self.steps.settle()
