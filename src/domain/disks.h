@@ -78,6 +78,13 @@ typedef struct qm_disk {
     qm_mirror mirror;
     bool merging; /* the layer below may take its place at any moment */
 
+    /* What its image holds; 0 until somebody has inspected that. */
+    uint64_t size;      /* bytes: the file's length, */
+    uint64_t allocated; /* what of it is no hole, */
+    uint64_t capacity;  /* and what the guest sees */
+    unsigned key_slots; /* of LUKS, in use */
+    bool overridden; /* its header and the XML name different backing files */
+
     /* What a vault records if it differs from the definition; see sources.h. */
     char *chain_xml; /* by which libvirt opens it again, with its chain */
     char *adoptable; /* the whole <disk> of a LUN that could get a gate */

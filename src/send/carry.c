@@ -86,7 +86,7 @@ written(const send_job *job, unsigned n)
     uint64_t sum = 0;
 
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *file = send_overlay(d, n);
 
         if (n == 0 || !d->fixed)
@@ -96,30 +96,31 @@ written(const send_job *job, unsigned n)
 }
 
 static bool
-open_file(const send_job *job, const send_disk *d, unsigned n,
+open_file(const send_job *job, const send_copy *d, unsigned n,
           send_reader **ret, GError **error)
 {
     g_autofree char *from = send_overlay(d, n);
     g_autoptr(virStorageVol) volume = NULL;
 
     if (job->note->from == NULL)
-        return send_reader_file(from, n == 0 && d->flat, d->format, ret, error);
+        return send_reader_file(from, n == 0 && d->flat, d->from->format, ret,
+                                error);
     volume = send_volume_at(job->here, from, error);
     return volume != NULL &&
-           send_reader_volume(job->here, volume, d->size, ret, error);
+           send_reader_volume(job->here, volume, d->from->size, ret, error);
 }
 
 /* What the volume at the destination has to contain. */
 static bool
-open_source(const send_job *job, const send_disk *d, unsigned n,
+open_source(const send_job *job, const send_copy *d, unsigned n,
             send_reader **ret, GError **error)
 {
     if (!open_file(job, d, n, ret, error))
         return false;
     if (d->mirrored)
         send_reader_limit(*ret, d->luks.payload);
-    if (n == 0 && d->keeps_backing) {
-        g_autofree char *backing = send_overlay_there(d->backing, 0);
+    if (n == 0 && d->base != NULL) {
+        g_autofree char *backing = send_overlay_there(d->base, 0);
 
         send_reader_rebase(*ret, backing);
     }
@@ -128,7 +129,7 @@ open_source(const send_job *job, const send_disk *d, unsigned n,
 
 /* Both are read again. */
 static bool
-verify(send_job *job, const send_disk *d, unsigned n, virStorageVolPtr volume,
+verify(send_job *job, const send_copy *d, unsigned n, virStorageVolPtr volume,
        GError **error)
 {
     g_autoptr(send_reader) from = NULL, to = NULL;
@@ -136,11 +137,12 @@ verify(send_job *job, const send_disk *d, unsigned n, virStorageVolPtr volume,
     return open_source(job, d, n, &from, error) &&
            send_reader_volume(job->there, volume, send_reader_size(from), &to,
                               error) &&
-           send_compare(from, to, d->path, send_tell_bytes, &job->tell, error);
+           send_compare(from, to, d->from->path, send_tell_bytes, &job->tell,
+                        error);
 }
 
 bool
-send_copy_file(send_job *job, send_disk *d, unsigned n, GError **error)
+send_copy_file(send_job *job, send_copy *d, unsigned n, GError **error)
 {
     g_autofree char *to = send_volume_name(d, n);
     g_autoptr(virStorageVol) volume = NULL;
@@ -149,7 +151,7 @@ send_copy_file(send_job *job, send_disk *d, unsigned n, GError **error)
     if (!open_source(job, d, n, &from, error) ||
         !send_volume_make(job->there, send_pool_of(d, n), to,
                           send_reader_size(from),
-                          n == 0 && d->device_there ? NULL : "raw", error))
+                          n == 0 && d->to->device ? NULL : "raw", error))
         return false;
     QM_CRASH_POINT("send-volume");
     if (n == 0)
@@ -166,7 +168,7 @@ static bool
 copy(send_job *job, unsigned n, GError **error)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        send_disk *d = job->note->disks->pdata[i];
+        send_copy *d = job->note->disks->pdata[i];
 
         if ((n == 0 || !d->fixed) && !send_copy_file(job, d, n, error))
             return false;
@@ -175,17 +177,18 @@ copy(send_job *job, unsigned n, GError **error)
 }
 
 static bool
-claim(const send_job *job, send_disk *d, GError **error)
+claim(const send_job *job, send_copy *d, GError **error)
 {
     bool taken;
 
     if ((d->made &&
          !send_pool_make(job->there, d->spool, d->spool_dir, error)) ||
-        !send_volume_exists(job->there, d->pool, d->name, &taken, error))
+        !send_volume_exists(job->there, d->to->pool, d->to->volume, &taken,
+                            error))
         return false;
     d->claimed = !taken;
     return !taken || qm__refuse(error, "%s has a file %s/%s already",
-                                job->there->name, d->dir, d->name);
+                                job->there->name, d->dir, d->to->volume);
 }
 
 bool
@@ -235,18 +238,18 @@ copy_disks(send_job *job, virDomainPtr domain, GError **error)
 static bool
 check_no_new_disk(const send_job *job, const char *xml, GError **error)
 {
-    g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(send_disk_free);
+    g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(send_copy_free);
 
     if (!send_xml_disks(xml, disks, error))
         return false;
     for (guint i = 0; i < disks->len; i++) {
-        const send_disk *d = disks->pdata[i];
+        const send_copy *d = disks->pdata[i];
 
-        if (!send_is_sent(job->note->disks, d))
+        if (!send_is_sent(job->note->disks, d->from))
             return qm__refuse(
                 error,
                 "disk %s (%s) was attached during the copy: repeat the command",
-                d->target, d->path);
+                d->from->target, d->from->path);
     }
     return true;
 }
@@ -275,7 +278,7 @@ send_xml_there(const send_job *job, virDomainPtr domain, unsigned flags,
 static bool
 load(send_job *job, virDomainPtr domain, const char *memory, GError **error)
 {
-    const send_disk *first = job->note->disks->pdata[0];
+    const send_copy *first = job->note->disks->pdata[0];
     g_autofree char *path = g_build_filename(first->spool_dir, memory, NULL);
     g_autofree char *live =
         send_xml_there(job, domain, VIR_DOMAIN_XML_MIGRATABLE, error);
@@ -304,7 +307,7 @@ send_mark(send_job *job, GError **error)
     unsigned n = job->note->rounds;
 
     for (guint i = 0; i < job->note->disks->len; i++) {
-        send_disk *d = job->note->disks->pdata[i];
+        send_copy *d = job->note->disks->pdata[i];
         g_autofree char *name = send_volume_name(d, n);
 
         if (d->fixed)
@@ -312,7 +315,7 @@ send_mark(send_job *job, GError **error)
         g_free(d->mark);
         /* A device does not tell. */
         d->mark =
-            n == 0 && d->device_there
+            n == 0 && d->to->device
                 ? g_strdup("?")
                 : send_volume_mark(job->there, send_pool_of(d, n), name, error);
         if (d->mark == NULL)
@@ -324,7 +327,7 @@ send_mark(send_job *job, GError **error)
 bool
 send_carry(send_job *job, virDomainPtr domain, GError **error)
 {
-    const send_disk *first = job->note->disks->pdata[0];
+    const send_copy *first = job->note->disks->pdata[0];
     g_autofree char *memory = send_memory_volume(job->note);
 
     if (!copy_disks(job, domain, error))

@@ -43,7 +43,7 @@ go_on(void *opaque, uint64_t bytes, GError **error)
 static void
 measure_rate(send_job *job)
 {
-    const send_disk *first = job->note->disks->pdata[0];
+    const send_copy *first = job->note->disks->pdata[0];
     g_autofree char *name = send_memory_volume(job->note);
     g_autofree uint8_t *data = NULL;
     g_autoptr(virStorageVol) volume = NULL;
@@ -78,17 +78,18 @@ send_say_route(const send_job *job, GString *out)
     if (job->memory > 0)
         g_string_append_printf(out, "  memory  %s\n", memory);
     for (guint i = 0; i < note->disks->len; i++) {
-        const send_disk *d = note->disks->pdata[i];
-        g_autofree char *data = qm__bytes(d->data);
-        g_autofree char *size = qm__bytes(d->size);
+        const send_copy *d = note->disks->pdata[i];
+        g_autofree char *data = qm__bytes(d->from->allocated);
+        g_autofree char *size = qm__bytes(d->from->size);
 
-        all += d->data;
-        g_string_append_printf(out, "  %s  %s (%s of %s) -> %s/%s\n", d->target,
-                               d->path, data, size, d->dir, d->name);
-        if (d->backing != NULL && !d->keeps_backing)
+        all += d->from->allocated;
+        g_string_append_printf(out, "  %s  %s (%s of %s) -> %s/%s\n",
+                               d->from->target, d->from->path, data, size,
+                               d->dir, d->to->volume);
+        if (d->from->backing != NULL && d->base == NULL)
             g_string_append_printf(
                 out, "       with its backing files (%s), as one file\n",
-                d->backing->path);
+                d->from->backing->path);
     }
     for (guint i = 0; i < job->remarks->len; i++) {
         g_autofree char *text = g_strdup(job->remarks->pdata[i]);

@@ -31,7 +31,7 @@ is_locked(const char *path)
 
 /* Older releases flushed nothing, and may have written the state file. */
 static bool
-is_durable(const send_note *note, const send_disk *d)
+is_durable(const send_note *note, const send_copy *d)
 {
     bool mirrored = note->ran && note->rounds == 0 && !d->fixed;
 
@@ -40,25 +40,25 @@ is_durable(const send_note *note, const send_disk *d)
 
 /* Querying a volume makes libvirt open it; a lookup may come from its cache. */
 static bool
-has_copy(const send_job *job, const send_disk *d)
+has_copy(const send_job *job, const send_copy *d)
 {
     g_autoptr(virStorageVol) volume =
-        send_volume(job->there, d->pool, d->name, NULL);
+        send_volume(job->there, d->to->pool, d->to->volume, NULL);
     virStorageVolInfo info;
 
     return volume != NULL && virStorageVolGetInfo(volume, &info) == 0;
 }
 
 static char *
-reason_to_keep(const send_job *job, const send_users *users, const send_disk *d)
+reason_to_keep(const send_job *job, const send_users *users, const send_copy *d)
 {
-    char *reason = send_users_of(users, d->path);
+    char *reason = send_users_of(users, d->from->path);
 
     if (reason != NULL)
         return reason;
-    if (d->path[0] != '/')
+    if (d->from->path[0] != '/')
         return g_strdup("other hosts may use network storage");
-    if (job->note->from == NULL && is_locked(d->path))
+    if (job->note->from == NULL && is_locked(d->from->path))
         return g_strdup("another process has it open");
     if (!is_durable(job->note, d))
         return g_strdup_printf(
@@ -70,14 +70,15 @@ reason_to_keep(const send_job *job, const send_users *users, const send_disk *d)
 
 /* A device is deleted if it is a logical volume that libvirt manages. */
 static bool
-delete_disk(const send_job *job, const send_disk *d)
+delete_disk(const send_job *job, const send_copy *d)
 {
     g_autoptr(virStorageVol) volume = NULL;
 
-    if (!d->device && job->note->from == NULL)
-        return unlink(d->path) == 0 || errno == ENOENT;
-    volume = d->device ? virStorageVolLookupByPath(job->here->conn, d->path)
-                       : send_volume_at(job->here, d->path, NULL);
+    if (!d->from->device && job->note->from == NULL)
+        return unlink(d->from->path) == 0 || errno == ENOENT;
+    volume = d->from->device
+                 ? virStorageVolLookupByPath(job->here->conn, d->from->path)
+                 : send_volume_at(job->here, d->from->path, NULL);
     return volume != NULL && virStorageVolDelete(volume, 0) == 0;
 }
 
@@ -85,14 +86,14 @@ static void
 delete_disks(const send_job *job, const send_users *users)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *reason = NULL;
 
         if (d->is_backing)
             continue;
         reason = reason_to_keep(job, users, d);
         if (reason != NULL || !delete_disk(job, d))
-            qm__op_warn(job->ctx, "%s is left on %s: %s", d->path,
+            qm__op_warn(job->ctx, "%s is left on %s: %s", d->from->path,
                         job->here->name,
                         reason != NULL ? reason : "it cannot be deleted");
     }
@@ -153,13 +154,14 @@ send_delete_source(const send_job *job, virDomainPtr domain, GError **error)
     g_autoptr(send_users) users = NULL;
 
     for (guint i = 0; i < note->disks->len; i++) {
-        const send_disk *d = note->disks->pdata[i];
+        const send_copy *d = note->disks->pdata[i];
 
         if (!has_copy(job, d)) {
             qm__op_warn(
                 job->ctx,
                 "%s and its disks are left on %s: cannot find %s/%s on %s",
-                note->name, job->here->name, d->dir, d->name, job->there->name);
+                note->name, job->here->name, d->dir, d->to->volume,
+                job->there->name);
             return true;
         }
     }

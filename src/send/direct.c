@@ -96,10 +96,10 @@ is_outrun(const send_job *job, uint64_t copied)
     uint64_t size = 0;
 
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
 
         if (d->mirrored)
-            size += d->capacity;
+            size += d->from->capacity;
     }
     return size > 0 && copied / PASSES > size;
 }
@@ -223,7 +223,7 @@ static bool
 prepare(send_job *job, GError **error)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        send_disk *d = job->note->disks->pdata[i];
+        send_copy *d = job->note->disks->pdata[i];
 
         if (d->fixed || send_keeps_luks_header(d)
                 ? !send_copy_file(job, d, 0, error)

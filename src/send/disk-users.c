@@ -178,16 +178,16 @@ add_images(send_users *u)
     g_autoptr(GError) why = NULL;
 
     for (guint i = 0; i < note->disks->len; i++) {
-        const send_disk *d = note->disks->pdata[i];
-        g_autofree char *dir = g_path_get_dirname(d->path);
+        const send_copy *d = note->disks->pdata[i];
+        g_autofree char *dir = g_path_get_dirname(d->from->path);
         g_autoptr(virStorageVol) volume = NULL;
 
-        if (d->device || d->is_backing)
+        if (d->from->device || d->is_backing)
             continue;
         if (note->from == NULL)
             add_directory(u, dir);
         else /* its directory becomes one of the pools */
-            volume = send_volume_at(u->job->here, d->path, NULL);
+            volume = send_volume_at(u->job->here, d->from->path, NULL);
     }
     if (!send_pools(u->job->here, &pools, &why))
         record_failure(u, why);

@@ -17,35 +17,35 @@
 #include "volume.h"
 
 static bool
-is_tpm(const send_disk *d)
+is_tpm(const send_copy *d)
 {
-    return strcmp(d->target, "tpm") == 0;
+    return strcmp(d->from->target, "tpm") == 0;
 }
 
 /* QEMU may not enter the directory of a TPM's state.  The file is small enough
  * to be cloned twice instead, and libvirt flushes a clone. */
 static bool
-flush_tpm(const send_job *job, const send_disk *d, GError **error)
+flush_tpm(const send_job *job, const send_copy *d, GError **error)
 {
-    const send_disk *first = job->note->disks->pdata[0];
+    const send_copy *first = job->note->disks->pdata[0];
     g_autofree char *spare = send_memory_volume(job->note);
 
-    return send_volume_move(job->there, d->pool, d->name, first->spool, spare,
-                            error) &&
-           send_volume_move(job->there, first->spool, spare, d->pool, d->name,
-                            error);
+    return send_volume_move(job->there, d->to->pool, d->to->volume,
+                            first->spool, spare, error) &&
+           send_volume_move(job->there, first->spool, spare, d->to->pool,
+                            d->to->volume, error);
 }
 
 static void
-append_disk(GString *xml, const send_disk *d, unsigned index)
+append_disk(GString *xml, const send_copy *d, unsigned index)
 {
     g_autofree char *path = send_overlay_there(d, 0);
     g_autofree char *element = g_markup_printf_escaped(
         "<disk type='%s'><driver name='qemu' type='raw' cache='writeback'/>"
         "<source %s='%s'/><target dev='sd%c%c' bus='scsi'/>"
         "<address type='drive' controller='0' unit='%u'/></disk>",
-        d->device_there ? "block" : "file", d->device_there ? "dev" : "file",
-        path, 'a' + (int) (index / 26), 'a' + (int) (index % 26), index);
+        d->to->device ? "block" : "file", d->to->device ? "dev" : "file", path,
+        'a' + (int) (index / 26), 'a' + (int) (index % 26), index);
 
     g_string_append(xml, element);
 }
@@ -86,7 +86,7 @@ static bool
 mark_modified(const send_job *job, virDomainPtr helper, GError **error)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *path = send_overlay_there(d, 0);
 
         if (d->uploaded > 0 && !is_tpm(d) &&
@@ -101,7 +101,7 @@ mark_modified(const send_job *job, virDomainPtr helper, GError **error)
 static bool
 save_helper(const send_job *job, virDomainPtr helper, GError **error)
 {
-    const send_disk *first = job->note->disks->pdata[0];
+    const send_copy *first = job->note->disks->pdata[0];
     g_autofree char *name = send_memory_volume(job->note);
     g_autofree char *path = g_build_filename(first->spool_dir, name, NULL);
 
@@ -139,7 +139,7 @@ send_flush(send_job *job, virDomainPtr domain, GError **error)
     bool needed = false;
 
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
 
         if (is_tpm(d) && !flush_tpm(job, d, error))
             return false;

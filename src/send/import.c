@@ -406,15 +406,16 @@ read_result(importer *m, GError **error)
                     why->message);
         return false;
     }
-    m->disks = g_ptr_array_new_with_free_func(send_disk_free);
+    m->disks = g_ptr_array_new_with_free_func(send_copy_free);
     if (!check_fit(m, text, &here, error) ||
         !send_xml_disks(here, m->disks, error))
         return false;
     for (guint i = 0; i < m->disks->len; i++) {
-        send_disk *d = m->disks->pdata[i];
+        send_copy *d = m->disks->pdata[i];
 
         d->dir = g_strdup(m->pool);
-        d->name = g_strdup_printf("%s-%s.qcow2", m->name, d->target);
+        d->to->volume =
+            g_strdup_printf("%s-%s.qcow2", m->name, d->from->target);
     }
     places.disks = m->disks;
     return send_xml_place(here, &places, &m->xml, error);
@@ -425,18 +426,18 @@ static bool
 move_disks(const importer *m, guint n, bool back, GError **error)
 {
     for (guint i = 0; i < n; i++) {
-        const send_disk *d = m->disks->pdata[i];
+        const send_copy *d = m->disks->pdata[i];
         g_autofree char *there = send_overlay_there(d, 0);
 
         if (back) {
-            (void) rename(there, d->path);
-        } else if (link(d->path, there) < 0) {
+            (void) rename(there, d->from->path);
+        } else if (link(d->from->path, there) < 0) {
             g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: %s", there,
                         g_strerror(errno));
             (void) move_disks(m, i, true, NULL);
             return false;
         } else {
-            (void) unlink(d->path);
+            (void) unlink(d->from->path);
         }
     }
     return true;

@@ -17,14 +17,15 @@
 #define MAX_CHAIN 200 /* images, as in libvirt */
 
 static bool
-read_luks(const send_job *job, send_disk *image, GError **error)
+read_luks(const send_job *job, const qm_disk *image, uint64_t offset,
+          qm_luks_header *luks, GError **error)
 {
     g_auto(send_file) file = {0};
 
-    if (!send_file_read(job, image->path, image->header.luks_offset,
-                        QM_IMAGE_HEADER_SIZE, &file, error))
+    if (!send_file_read(job, image->path, offset, QM_IMAGE_HEADER_SIZE, &file,
+                        error))
         return false;
-    return qm__luks_parse(file.data, file.length, &image->luks) ||
+    return qm__luks_parse(file.data, file.length, luks) ||
            qm__refuse(error,
                       "%s has <encryption> in the XML but no LUKS1 header: "
                       "correct the definition",
@@ -32,10 +33,8 @@ read_luks(const send_job *job, send_disk *image, GError **error)
 }
 
 static bool
-check_header(const send_disk *image, GError **error)
+check_header(const qm_disk *image, const qm_qcow2_header *h, GError **error)
 {
-    const qm_qcow2_header *h = &image->header;
-
     if (h->qcow2 != (strcmp(image->format, "qcow2") == 0))
         return qm__refuse(error,
                           "%s is declared as %s but has %s qcow2 header: "
@@ -46,7 +45,7 @@ check_header(const send_disk *image, GError **error)
                           "%s %s: make a plain image of it with qemu-img "
                           "convert",
                           image->path, h->unsupported);
-    return !h->encrypted || image->encryption != NULL ||
+    return !h->encrypted || image->luks_xml != NULL ||
            qm__refuse(error,
                       "%s is encrypted but the XML names no secret for "
                       "it: add <encryption> to its <source>",
@@ -74,21 +73,21 @@ backing_format(const qm_qcow2_header *h, bool encrypted)
 
 /* Adds the backing image that only the header names, or compares the two. */
 static bool
-follow_header(const send_job *job, send_disk *image, GError **error)
+follow_header(const send_job *job, qm_disk *image, const qm_qcow2_header *h,
+              GError **error)
 {
-    const qm_qcow2_header *h = &image->header;
-    const send_disk *next = image->backing;
+    const qm_disk *next = image->backing;
     g_autofree char *path =
         h->backing != NULL ? qm__qcow2_path(image->path, h->backing) : NULL;
 
     if (next != NULL) {
-        image->overridden =
-            path == NULL || !is_same_file(job, path, next->path) ||
-            g_strcmp0(backing_format(h, next->encryption != NULL),
-                      next->format) != 0;
+        image->overridden = path == NULL ||
+                            !is_same_file(job, path, next->path) ||
+                            g_strcmp0(backing_format(h, next->luks_xml != NULL),
+                                      next->format) != 0;
         return true;
     }
-    if (h->backing == NULL || image->chain_ends) {
+    if (h->backing == NULL || image->described) {
         image->overridden = h->backing != NULL;
         return true;
     }
@@ -98,14 +97,16 @@ follow_header(const send_job *job, send_disk *image, GError **error)
                           "format: set both with qemu-img rebase -u -b FILE -F "
                           "FORMAT",
                           image->path);
-    image->backing = g_new0(send_disk, 1);
+    image->backing = qm__disk_new();
+    image->backing->local = true;
     image->backing->path = g_steal_pointer(&path);
     image->backing->format = g_strdup(h->backing_format);
     return true;
 }
 
 static bool
-inspect_image(const send_job *job, send_disk *image, GError **error)
+inspect_image(const send_job *job, qm_disk *image, qm_qcow2_header *header,
+              qm_luks_header *luks, GError **error)
 {
     bool raw = strcmp(image->format, "raw") == 0;
     g_auto(send_file) file = {0};
@@ -116,18 +117,19 @@ inspect_image(const send_job *job, send_disk *image, GError **error)
                           "qcow2",
                           image->path, image->format);
     /* Only QEMU can read the former; the latter has no header to check. */
-    if (image->network || (job->note->from != NULL && image->device && raw &&
-                           image->encryption == NULL && image->size > 0))
+    if (!image->local || (job->note->from != NULL && image->device && raw &&
+                          image->luks_xml == NULL && image->size > 0))
         return true;
     if (!send_file_read(job, image->path, 0, QM_IMAGE_HEADER_SIZE, &file,
                         error))
         return false;
     image->size = file.size;
-    image->data = file.allocated;
-    qm__qcow2_parse(file.data, file.length, &image->header);
-    return check_header(image, error) &&
-           (image->encryption == NULL || read_luks(job, image, error)) &&
-           follow_header(job, image, error);
+    image->allocated = file.allocated;
+    qm__qcow2_parse(file.data, file.length, header);
+    return check_header(image, header, error) &&
+           (image->luks_xml == NULL ||
+            read_luks(job, image, header->luks_offset, luks, error)) &&
+           follow_header(job, image, header, error);
 }
 
 /* The passphrase itself is never read: the connection may be unencrypted. */
@@ -152,20 +154,26 @@ check_secret(const send_host *host, const char *encryption, GError **error)
 }
 
 bool
-send_inspect(const send_job *job, send_disk *disk, GError **error)
+send_inspect(const send_job *job, send_copy *disk, GError **error)
 {
     unsigned depth = 0;
 
-    for (send_disk *image = disk; image != NULL; image = image->backing) {
+    for (qm_disk *image = disk->from; image != NULL; image = image->backing) {
+        g_auto(qm_qcow2_header) lower_header = {0};
+        qm_luks_header lower_luks = {0};
+        qm_qcow2_header *header = depth == 0 ? &disk->header : &lower_header;
+        qm_luks_header *luks = depth == 0 ? &disk->luks : &lower_luks;
+
         if (++depth > MAX_CHAIN)
             return qm__refuse(error,
                               "the backing chain of %s is a loop or has "
                               "more than %d images",
-                              disk->path, MAX_CHAIN);
-        if (!inspect_image(job, image, error) ||
-            (image->encryption != NULL &&
-             !check_secret(job->there, image->encryption, error)))
+                              disk->from->path, MAX_CHAIN);
+        if (!inspect_image(job, image, header, luks, error) ||
+            (image->luks_xml != NULL &&
+             !check_secret(job->there, image->luks_xml, error)))
             return false;
+        image->key_slots = luks->keys;
     }
     return true;
 }

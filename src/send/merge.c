@@ -101,7 +101,7 @@ send_merge(const send_host *host, virDomainPtr domain, const char *target,
 
 /* The newest that was really made; 0: none. */
 static unsigned
-newest(const send_disk *disk, unsigned rounds)
+newest(const send_copy *disk, unsigned rounds)
 {
     for (; rounds > 0; rounds--) {
         g_autofree char *file = send_overlay(disk, rounds);
@@ -117,7 +117,7 @@ newest(const send_disk *disk, unsigned rounds)
  * command was killed before it had removed the overlays, the VM may have run
  * since: what they hold is older than the disk. */
 static bool
-is_merged(const send_host *here, virDomainPtr domain, const send_disk *disk,
+is_merged(const send_host *here, virDomainPtr domain, const send_copy *disk,
           const char *overlay)
 {
     g_autofree char *file = NULL;
@@ -125,9 +125,10 @@ is_merged(const send_host *here, virDomainPtr domain, const send_disk *disk,
     bool busy;
 
     return domain != NULL &&
-           look(here, domain, disk->target, &file, &busy, NULL) &&
-           g_strcmp0(file, disk->path) == 0 && stat(overlay, &above) == 0 &&
-           stat(disk->path, &below) == 0 && S_ISREG(below.st_mode) &&
+           look(here, domain, disk->from->target, &file, &busy, NULL) &&
+           g_strcmp0(file, disk->from->path) == 0 &&
+           stat(overlay, &above) == 0 && stat(disk->from->path, &below) == 0 &&
+           S_ISREG(below.st_mode) &&
            (below.st_mtim.tv_sec > above.st_mtim.tv_sec ||
             (below.st_mtim.tv_sec == above.st_mtim.tv_sec &&
              below.st_mtim.tv_nsec > above.st_mtim.tv_nsec));
@@ -135,12 +136,13 @@ is_merged(const send_host *here, virDomainPtr domain, const send_disk *disk,
 
 bool
 send_merge_offline(const send_host *here, virDomainPtr domain,
-                   const send_disk *disk, unsigned rounds, GError **error)
+                   const send_copy *disk, unsigned rounds, GError **error)
 {
     unsigned n = disk->fixed ? 0 : newest(disk, rounds);
     g_autofree char *file = send_overlay(disk, n);
-    const char *const argv[] = {"qemu-img", "commit",   "-q", "-f", "qcow2",
-                                "-b",       disk->path, file, NULL};
+    const char *const argv[] = {
+        "qemu-img", "commit",         "-q", "-f", "qcow2",
+        "-b",       disk->from->path, file, NULL};
     g_autofree char *text = NULL;
     int code;
 
@@ -151,7 +153,7 @@ send_merge_offline(const send_host *here, virDomainPtr domain,
 }
 
 void
-send_overlays_remove(const send_disk *disk, unsigned rounds)
+send_overlays_remove(const send_copy *disk, unsigned rounds)
 {
     for (unsigned n = 1; !disk->fixed && n <= rounds; n++) {
         g_autofree char *file = send_overlay(disk, n);

@@ -16,8 +16,8 @@ bool send_merge(const send_host *host, virDomainPtr domain, const char *target,
 /* Here, while nothing has the disk open.  @domain: is off; NULL: there is
  * none. */
 bool send_merge_offline(const send_host *here, virDomainPtr domain,
-                        const send_disk *disk, unsigned rounds, GError **error);
+                        const send_copy *disk, unsigned rounds, GError **error);
 /* Here, when they are merged. */
-void send_overlays_remove(const send_disk *disk, unsigned rounds);
+void send_overlays_remove(const send_copy *disk, unsigned rounds);
 
 #endif

@@ -16,16 +16,16 @@
 #include "send.h"
 
 /* The topmost encrypted image; NULL: none. */
-static const send_disk *
-encrypted_image(const send_disk *image)
+static const qm_disk *
+encrypted_image(const qm_disk *image)
 {
-    while (image != NULL && image->encryption == NULL)
+    while (image != NULL && image->luks_xml == NULL)
         image = image->backing;
     return image;
 }
 
 bool
-send_keeps_luks_header(const send_disk *d)
+send_keeps_luks_header(const send_copy *d)
 {
     return !d->header.qcow2 && d->luks.payload > 0;
 }
@@ -34,8 +34,8 @@ char *
 send_mirror_obstacle(const send_job *job)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-        const send_disk *encrypted = encrypted_image(d);
+        const send_copy *d = job->note->disks->pdata[i];
+        const qm_disk *encrypted = encrypted_image(d->from);
 
         if (d->fixed)
             continue;
@@ -43,22 +43,22 @@ send_mirror_obstacle(const send_job *job)
             return g_strdup_printf(
                 "live migration would drop the internal "
                 "snapshots of disk %s (%s), which --mode quick keeps",
-                d->target, d->path);
-        if (encrypted != NULL && encrypted->luks.keys > 1 &&
+                d->from->target, d->from->path);
+        if (encrypted != NULL && encrypted->key_slots > 1 &&
             !send_keeps_luks_header(d))
             return g_strdup_printf(
                 "live migration would drop the additional LUKS "
                 "key slots of disk %s (%s), which --mode quick keeps",
-                d->target, encrypted->path);
+                d->from->target, encrypted->path);
     }
     return NULL;
 }
 
 /* What a raw image could not hold; NULL: nothing. */
 static const char *
-raw_obstacle(const send_disk *d)
+raw_obstacle(const send_copy *d)
 {
-    if (encrypted_image(d) != NULL)
+    if (encrypted_image(d->from) != NULL)
         return "is encrypted";
     if (d->header.snapshots > 0)
         return "has internal snapshots";
@@ -66,7 +66,7 @@ raw_obstacle(const send_disk *d)
 }
 
 static const char *
-flatten_obstacle(const send_job *job, const send_disk *d)
+flatten_obstacle(const send_job *job, const send_copy *d)
 {
     g_autoptr(send_reader) reader = NULL;
 
@@ -74,17 +74,17 @@ flatten_obstacle(const send_job *job, const send_disk *d)
         return raw_obstacle(d);
     if (job->note->from != NULL)
         return "is on another host";
-    return send_reader_file(d->path, true, d->format, &reader, NULL)
+    return send_reader_file(d->from->path, true, d->from->format, &reader, NULL)
                ? NULL
                : "is compressed, or qemu-img cannot map it";
 }
 
 /* Copies and qemu-img follow the headers, whereas QEMU is told the chain. */
 static bool
-check_readable(const send_disk *image, GError **error)
+check_readable(const qm_disk *image, GError **error)
 {
     for (; image != NULL; image = image->backing) {
-        if (image->network)
+        if (!image->local)
             return qm__refuse(error,
                               "%s is on network storage, which only a live "
                               "migration of a writable disk copies",
@@ -101,60 +101,64 @@ check_readable(const send_disk *image, GError **error)
 }
 
 static void
-become_raw(send_disk *d)
+become_raw(send_copy *d)
 {
-    d->format_there = g_strdup("raw");
-    if (g_str_has_suffix(d->name, ".qcow2"))
-        memcpy(d->name + strlen(d->name) - strlen(".qcow2"), ".img",
+    d->to->format = g_strdup("raw");
+    if (g_str_has_suffix(d->to->volume, ".qcow2"))
+        memcpy(d->to->volume + strlen(d->to->volume) - strlen(".qcow2"), ".img",
                sizeof ".img");
 }
 
 /* The backing images become volumes next to the disk, under names of its own:
  * a file with the template's name at the destination may be anything. */
 static void
-add_backing_images(send_job *job, send_disk *d)
+add_backing_images(send_job *job, send_copy *d)
 {
-    unsigned depth = 1;
+    send_copy *above = d;
 
-    for (send_disk *above = d; above->backing != NULL;
-         above = above->backing, depth++) {
-        send_disk *image = above->backing;
+    for (unsigned depth = 1; above->from->backing != NULL; depth++) {
+        qm_disk *image = above->from->backing;
+        send_copy *base = send_copy_new(qm__disk_ref(image));
 
-        above->keeps_backing = true;
-        image->is_backing = image->fixed = true;
-        image->target = g_strdup_printf("%s.%u", d->target, depth);
-        image->name = g_strdup_printf("%s.backing%u", d->name, depth);
-        image->overlay = g_strdup(image->path);
-        image->encryption_there = image->encryption;
-        image->pool = g_strdup(d->pool);
-        image->dir = g_strdup(d->dir);
-        image->spool = g_strdup(d->spool);
-        image->spool_dir = g_strdup(d->spool_dir);
-        image->made = d->made;
-        g_ptr_array_add(job->note->disks, image);
+        g_free(image->target);
+        image->target = g_strdup_printf("%s.%u", d->from->target, depth);
+        base->is_backing = base->fixed = true;
+        base->overlay = g_strdup(image->path);
+        base->to->volume =
+            g_strdup_printf("%s.backing%u", d->to->volume, depth);
+        base->to->luks_xml = g_strdup(image->luks_xml);
+        base->to->pool = g_strdup(d->to->pool);
+        base->dir = g_strdup(d->dir);
+        base->spool = g_strdup(d->spool);
+        base->spool_dir = g_strdup(d->spool_dir);
+        base->made = d->made;
+        g_ptr_array_add(job->note->disks, base);
+        above->base = base;
+        above = base;
     }
 }
 
 static void
-count_backing_data(send_disk *d)
+count_backing_data(send_copy *d)
 {
-    for (const send_disk *image = d->backing; image != NULL;
+    for (const qm_disk *image = d->from->backing; image != NULL;
          image = image->backing)
-        d->data = MIN(d->data + image->data, d->capacity);
-    d->size = MAX(d->size, d->data);
+        d->from->allocated =
+            MIN(d->from->allocated + image->allocated, d->from->capacity);
+    d->from->size = MAX(d->from->size, d->from->allocated);
 }
 
 bool
-send_choose_method(send_job *job, send_disk *d, GError **error)
+send_choose_method(send_job *job, send_copy *d, GError **error)
 {
-    bool must_convert = d->device_there && strcmp(d->format, "raw") != 0;
+    bool must_convert = d->to->device && strcmp(d->from->format, "raw") != 0;
     const char *obstacle = NULL;
 
     d->mirrored = job->way == SEND_DIRECT && !d->fixed;
-    d->encryption_there = d->encryption;
-    if (!d->mirrored && !check_readable(d, error))
+    d->to->luks_xml = g_strdup(d->from->luks_xml);
+    if (!d->mirrored && !check_readable(d->from, error))
         return false;
-    if (must_convert || d->backing != NULL) {
+    if (must_convert || d->from->backing != NULL) {
         obstacle = d->mirrored ? raw_obstacle(d) : flatten_obstacle(job, d);
         d->flat = !d->mirrored && obstacle == NULL;
     }
@@ -162,17 +166,18 @@ send_choose_method(send_job *job, send_disk *d, GError **error)
         return qm__refuse(error,
                           "%s %s, so it cannot become a raw logical volume: "
                           "choose a directory pool with --pool",
-                          d->path, obstacle);
+                          d->from->path, obstacle);
     if (must_convert || d->flat)
         become_raw(d);
     if (d->mirrored || d->flat)
         count_backing_data(d);
     else
         add_backing_images(job, d);
-    if (d->mirrored && encrypted_image(d) != NULL) {
-        d->encryption_there = encrypted_image(d)->encryption;
+    if (d->mirrored && encrypted_image(d->from) != NULL) {
+        g_free(d->to->luks_xml);
+        d->to->luks_xml = g_strdup(encrypted_image(d->from)->luks_xml);
         if (send_keeps_luks_header(d)) /* encrypted zeros are not holes */
-            d->data = d->size;
+            d->from->allocated = d->from->size;
     }
     return true;
 }

@@ -16,17 +16,17 @@ changed(const send_job *job)
     GString *all = g_string_new(NULL);
 
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         struct stat st;
 
         if (job->note->from != NULL) {
             g_autoptr(virStorageVol) volume =
-                send_volume_at(job->here, d->path, NULL);
+                send_volume_at(job->here, d->from->path, NULL);
             g_autofree char *mark =
                 volume != NULL ? send_mark_of(job->here, volume, NULL) : NULL;
 
             g_string_append_printf(all, "%s ", mark != NULL ? mark : "?");
-        } else if (stat(d->path, &st) == 0) {
+        } else if (stat(d->from->path, &st) == 0) {
             g_string_append_printf(all, "%lld.%09ld ",
                                    (long long) st.st_mtim.tv_sec,
                                    st.st_mtim.tv_nsec);
@@ -41,7 +41,8 @@ copy_all(send_job *job, GError **error)
     uint64_t total = 0;
 
     for (guint i = 0; i < job->note->disks->len; i++)
-        total += ((const send_disk *) job->note->disks->pdata[i])->data;
+        total +=
+            ((const send_copy *) job->note->disks->pdata[i])->from->allocated;
     send_tell_phase(&job->tell, SEND_PHASE_OFF, total);
     for (guint i = 0; i < job->note->disks->len; i++)
         if (!send_copy_file(job, job->note->disks->pdata[i], 0, error))

@@ -24,8 +24,8 @@ static void
 drop_pools_here(const send_job *job)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-        g_autofree char *dir = g_path_get_dirname(d->path);
+        const send_copy *d = job->note->disks->pdata[i];
+        g_autofree char *dir = g_path_get_dirname(d->from->path);
         g_autofree char *name = send_pool_name(dir);
 
         send_pool_drop(job->here, name);
@@ -60,33 +60,34 @@ remark(send_job *job, const char *format, ...)
 
 /* UEFI variables and a TPM's state lie where libvirt looks for them. */
 static bool
-is_state(const send_disk *d)
+is_state(const send_copy *d)
 {
-    return strcmp(d->target, "nvram") == 0 || strcmp(d->target, "tpm") == 0;
+    return strcmp(d->from->target, "nvram") == 0 ||
+           strcmp(d->from->target, "tpm") == 0;
 }
 
 /* Says in @error which disk it is about; false. */
 static bool
-disk_failed(const send_job *job, const send_disk *d, GError **error)
+disk_failed(const send_job *job, const send_copy *d, GError **error)
 {
-    g_prefix_error(error, "disk %s of %s cannot be sent: ", d->target,
+    g_prefix_error(error, "disk %s of %s cannot be sent: ", d->from->target,
                    job->note->name);
     return false;
 }
 
 static bool
-measure(const send_job *job, virDomainPtr domain, send_disk *d, GError **error)
+measure(const send_job *job, virDomainPtr domain, send_copy *d, GError **error)
 {
     virDomainBlockInfo info = {0};
 
     if (is_state(d)) /* it is known already */
         return true;
-    if (virDomainGetBlockInfo(domain, d->target, &info, 0) < 0)
+    if (virDomainGetBlockInfo(domain, d->from->target, &info, 0) < 0)
         return send_failed(job->here, "querying a disk's size", error);
-    d->size = info.physical;
-    d->data = MIN(info.allocation, info.physical);
-    d->capacity = info.capacity;
-    if (d->ignores_flush && !d->fixed && !job->off &&
+    d->from->size = info.physical;
+    d->from->allocated = MIN(info.allocation, info.physical);
+    d->from->capacity = info.capacity;
+    if (d->from->ignores_flush && !d->fixed && !job->off &&
         job->request->delete_disks)
         return qm__refuse(error,
                           "with cache='unsafe' QEMU never flushes its copy: "
@@ -98,20 +99,20 @@ measure(const send_job *job, virDomainPtr domain, send_disk *d, GError **error)
 static bool
 check_definition(send_job *job, virDomainPtr domain, GError **error)
 {
-    g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(send_disk_free);
+    g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(send_copy_free);
     g_autofree char *xml =
         send_domain_xml(job->here, domain, VIR_DOMAIN_XML_INACTIVE, error);
 
     if (xml == NULL || !send_xml_disks(xml, disks, error))
         return false;
     for (guint i = 0; i < disks->len; i++) {
-        const send_disk *d = disks->pdata[i];
+        const send_copy *d = disks->pdata[i];
 
-        if (!send_is_sent(job->note->disks, d))
+        if (!send_is_sent(job->note->disks, d->from))
             return qm__refuse(error,
                               "%s has a disk in its persistent definition that "
                               "is not attached (%s): restart it first",
-                              job->note->name, d->path);
+                              job->note->name, d->from->path);
     }
     return true;
 }
@@ -136,17 +137,17 @@ static void
 add_state(send_job *job, const char *name, const char *path)
 {
     uint64_t size = path != NULL ? state_size(job, path) : 0;
-    send_disk *d;
+    send_copy *d;
 
     if (size == 0)
         return;
-    d = g_new0(send_disk, 1);
-    d->size = d->data = size;
-    d->target = g_strdup(name);
-    d->path = g_strdup(path);
+    d = send_copy_new(qm__disk_new());
+    d->from->size = d->from->allocated = size;
+    d->from->target = g_strdup(name);
+    d->from->path = g_strdup(path);
     d->overlay = g_strdup(path);
-    d->format = g_strdup("raw");
-    d->fixed = true;
+    d->from->format = g_strdup("raw");
+    d->fixed = d->from->local = true;
     g_ptr_array_add(job->note->disks, d);
 }
 
@@ -254,9 +255,9 @@ check_free(const send_job *job, GError **error)
 
 /* The one that was named; the one at the same directory; "default". */
 static const send_pool *
-choose_pool(const send_job *job, const GPtrArray *pools, const send_disk *d)
+choose_pool(const send_job *job, const GPtrArray *pools, const send_copy *d)
 {
-    g_autofree char *dir = g_path_get_dirname(d->path);
+    g_autofree char *dir = g_path_get_dirname(d->from->path);
     const send_pool *found = NULL;
 
     for (guint i = 0; i < pools->len; i++) {
@@ -277,10 +278,10 @@ choose_pool(const send_job *job, const GPtrArray *pools, const send_disk *d)
 
 /* Overlays are files, also those of a logical volume. */
 static void
-place_overlays(const GPtrArray *pools, send_disk *d)
+place_overlays(const GPtrArray *pools, send_copy *d)
 {
-    if (!d->device_there) {
-        d->spool = g_strdup(d->pool);
+    if (!d->to->device) {
+        d->spool = g_strdup(d->to->pool);
         d->spool_dir = g_strdup(d->dir);
         return;
     }
@@ -302,7 +303,7 @@ place_overlays(const GPtrArray *pools, send_disk *d)
 
 static bool
 use_pool(send_job *job, const GPtrArray *pools, const send_pool *p,
-         send_disk *d, GError **error)
+         send_copy *d, GError **error)
 {
     if (!p->active)
         return qm__refuse(error,
@@ -310,44 +311,47 @@ use_pool(send_job *job, const GPtrArray *pools, const send_pool *p,
                           "pool-start %s there",
                           p->name, job->there->name, p->name);
     d->dir = g_strdup(p->dir);
-    d->pool = g_strdup(p->name);
-    d->device_there = p->devices;
+    d->to->pool = g_strdup(p->name);
+    d->to->device = p->devices;
     place_overlays(pools, d);
     return true;
 }
 
 /* A directory that is no pool yet is checked by send_claim(). */
 static bool
-check_unused(const send_job *job, const send_disk *d, GError **error)
+check_unused(const send_job *job, const send_copy *d, GError **error)
 {
     bool taken;
 
-    if (d->made && !d->device_there)
+    if (d->made && !d->to->device)
         return true;
-    if (!send_volume_exists(job->there, d->pool, d->name, &taken, error))
+    if (!send_volume_exists(job->there, d->to->pool, d->to->volume, &taken,
+                            error))
         return false;
     return !taken || qm__refuse(error,
                                 "%s has a file %s/%s already: delete it there, "
                                 "or choose another --pool",
-                                job->there->name, d->dir, d->name);
+                                job->there->name, d->dir, d->to->volume);
 }
 
 static bool
-place_disk(send_job *job, const GPtrArray *pools, send_disk *d, GError **error)
+place_disk(send_job *job, const GPtrArray *pools, send_copy *d, GError **error)
 {
     const send_pool *p = choose_pool(job, pools, d);
 
-    d->name = d->network
-                  ? g_strdup_printf("%s-%s.img", job->note->name, d->target)
-                  : g_path_get_basename(d->path);
+    d->to->volume =
+        !d->from->local
+            ? g_strdup_printf("%s-%s.img", job->note->name, d->from->target)
+            : g_path_get_basename(d->from->path);
     if (p != NULL)
         return use_pool(job, pools, p, d, error);
     if (job->request->pool != NULL && !is_state(d))
         return qm__refuse(error, "%s has no storage pool %s for disks",
                           job->there->name, job->request->pool);
     d->made = true;
-    d->dir = d->device ? g_strdup(SEND_IMAGES) : g_path_get_dirname(d->path);
-    d->pool = send_pool_name(d->dir);
+    d->dir = d->from->device ? g_strdup(SEND_IMAGES)
+                             : g_path_get_dirname(d->from->path);
+    d->to->pool = send_pool_name(d->dir);
     place_overlays(pools, d);
     return true;
 }
@@ -358,12 +362,13 @@ check_names(const GPtrArray *disks, GError **error)
 {
     for (guint i = 0; i < disks->len; i++)
         for (guint k = 0; k < i; k++) {
-            const send_disk *a = disks->pdata[i], *b = disks->pdata[k];
+            const send_copy *a = disks->pdata[i], *b = disks->pdata[k];
 
-            if (strcmp(a->dir, b->dir) == 0 && strcmp(a->name, b->name) == 0)
-                return qm__refuse(error,
-                                  "%s and %s would both become %s/%s there",
-                                  a->path, b->path, a->dir, a->name);
+            if (strcmp(a->dir, b->dir) == 0 &&
+                strcmp(a->to->volume, b->to->volume) == 0)
+                return qm__refuse(
+                    error, "%s and %s would both become %s/%s there",
+                    a->from->path, b->from->path, a->dir, a->to->volume);
         }
     return true;
 }
@@ -378,10 +383,10 @@ check_space(const send_job *job, const GPtrArray *pools, GError **error)
         uint64_t need = 0;
 
         for (guint k = 0; k < disks->len; k++) {
-            const send_disk *d = disks->pdata[k];
+            const send_copy *d = disks->pdata[k];
 
-            if (strcmp(d->pool, p->name) == 0)
-                need += d->data +
+            if (strcmp(d->to->pool, p->name) == 0)
+                need += d->from->allocated +
                         (k == 0 && job->way == SEND_BY_COPY ? job->memory : 0);
         }
         if (need > 0 && need > p->space) {
@@ -406,7 +411,7 @@ place_disks(send_job *job, GError **error)
     if (!send_pools(job->there, &pools, error))
         return false;
     for (guint i = 0; i < disks->len; i++) {
-        send_disk *d = disks->pdata[i];
+        send_copy *d = disks->pdata[i];
 
         if (!d->is_backing && !place_disk(job, pools, d, error))
             return false;
@@ -425,12 +430,12 @@ report_shared_disks(send_job *job)
     g_autoptr(send_users) users = send_users_find(job);
 
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *reason =
-            d->is_backing ? NULL : send_users_of(users, d->path);
+            d->is_backing ? NULL : send_users_of(users, d->from->path);
 
         if (reason != NULL)
-            remark(job, "%s will not be deleted: %s", d->path, reason);
+            remark(job, "%s will not be deleted: %s", d->from->path, reason);
     }
 }
 

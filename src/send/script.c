@@ -60,7 +60,7 @@ static void
 put_disks(const send_job *job, unsigned n, GString *out)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *file = send_overlay(d, n);
         g_autofree char *name = send_volume_name(d, n);
         g_autofree char *from = g_shell_quote(file);
@@ -76,7 +76,7 @@ static void
 make_pools(const send_job *job, GString *out)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *name = g_shell_quote(d->spool);
         g_autofree char *dir = g_shell_quote(d->spool_dir);
 
@@ -93,8 +93,8 @@ static void
 merge(const send_job *job, GString *out)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-        g_autofree char *target = g_shell_quote(d->target);
+        const send_copy *d = job->note->disks->pdata[i];
+        g_autofree char *target = g_shell_quote(d->from->target);
         g_autofree char *pool = g_shell_quote(d->spool);
         g_autofree char *name = send_volume_name(d, 1);
         g_autofree char *volume = g_shell_quote(name);
@@ -118,10 +118,10 @@ flush_disks(const send_job *job, GString *out)
     line(out, "\n# A paused QEMU without a guest flushes the copies.\n"
               "there create \"$work/flush\" --paused");
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *path = send_overlay_there(d, 0);
         g_autofree char *copy = g_shell_quote(path);
-        g_autofree char *original = g_shell_quote(d->path);
+        g_autofree char *original = g_shell_quote(d->from->path);
 
         line(out, "there blockresize \"$flush\" %s \"$(stat -Lc %%s %s)B\"",
              copy, original);
@@ -142,15 +142,15 @@ delete_source(const send_job *job, virDomainPtr domain, GString *out)
          "--%snvram",
          send_may_delete_firmware(job, domain) ? "" : "keep-");
     for (guint i = 0; users != NULL && i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
-        g_autofree char *reason = send_users_of(users, d->path);
-        g_autofree char *path = g_shell_quote(d->path);
+        const send_copy *d = job->note->disks->pdata[i];
+        g_autofree char *reason = send_users_of(users, d->from->path);
+        g_autofree char *path = g_shell_quote(d->from->path);
 
         if (reason == NULL)
             line(out, "rm -f %s", path);
         else
-            qm__op_warn(job->ctx, "the script does not delete %s: %s", d->path,
-                        reason);
+            qm__op_warn(job->ctx, "the script does not delete %s: %s",
+                        d->from->path, reason);
     }
 }
 
@@ -161,14 +161,14 @@ check_disks(const send_job *job, GError **error)
     if (job->off)
         return qm__refuse(error, "--script needs a running VM");
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
 
-        if (d->backing != NULL || d->device || d->flat)
+        if (d->from->backing != NULL || d->from->device || d->flat)
             return qm__refuse(
                 error,
                 "disk %s of %s is a device, has a backing file or "
                 "has to be converted: send it without --script",
-                d->target, job->note->name);
+                d->from->target, job->note->name);
     }
     return true;
 }
@@ -177,7 +177,7 @@ static void
 write_script(const send_job *job, const char *checkpoint, const char *xml,
              const char *definition, bool live, GString *out)
 {
-    const send_disk *first = job->note->disks->pdata[0];
+    const send_copy *first = job->note->disks->pdata[0];
     g_autofree char *memory = send_memory_volume(job->note);
     g_autofree char *here = g_build_filename(SEND_IMAGES, memory, NULL);
     g_autofree char *there = g_build_filename(first->spool_dir, memory, NULL);

@@ -36,24 +36,32 @@ static const qm_key keys[] = {
     {0},
 };
 
-static const qm_key disk_keys[] = {
-    QM_KEY("path", send_disk, path, .required = true),
-    QM_KEY("format", send_disk, format, .required = true),
-    QM_KEY("format-there", send_disk, format_there),
-    QM_KEY("overlay", send_disk, overlay, .required = true),
-    QM_KEY("pool", send_disk, pool, .required = true),
-    QM_KEY("dir", send_disk, dir, .required = true),
-    QM_KEY("name", send_disk, name, .required = true),
-    QM_KEY("spool", send_disk, spool, .required = true),
-    QM_KEY("spool-dir", send_disk, spool_dir, .required = true),
-    QM_KEY("mark", send_disk, mark),
-    QM_KEY("device", send_disk, device),
-    QM_KEY("device-there", send_disk, device_there),
-    QM_KEY("fixed", send_disk, fixed),
-    QM_KEY("made", send_disk, made),
-    QM_KEY("claimed", send_disk, claimed),
-    QM_KEY("backing", send_disk, is_backing),
-    QM_KEY("needs-secret", send_disk, needs_secret),
+static const qm_key from_keys[] = {
+    QM_KEY("path", qm_disk, path, .required = true),
+    QM_KEY("format", qm_disk, format, .required = true),
+    QM_KEY("device", qm_disk, device),
+    {0},
+};
+
+static const qm_key to_keys[] = {
+    QM_KEY("pool", qm_disk, pool, .required = true),
+    QM_KEY("name", qm_disk, volume, .required = true),
+    QM_KEY("format-there", qm_disk, format),
+    QM_KEY("device-there", qm_disk, device),
+    {0},
+};
+
+static const qm_key copy_keys[] = {
+    QM_KEY("overlay", send_copy, overlay, .required = true),
+    QM_KEY("dir", send_copy, dir, .required = true),
+    QM_KEY("spool", send_copy, spool, .required = true),
+    QM_KEY("spool-dir", send_copy, spool_dir, .required = true),
+    QM_KEY("mark", send_copy, mark),
+    QM_KEY("fixed", send_copy, fixed),
+    QM_KEY("made", send_copy, made),
+    QM_KEY("claimed", send_copy, claimed),
+    QM_KEY("backing", send_copy, is_backing),
+    QM_KEY("needs-secret", send_copy, needs_secret),
     {0},
 };
 
@@ -62,29 +70,30 @@ send_note_new(void)
 {
     send_note *note = g_new0(send_note, 1);
 
-    note->disks = g_ptr_array_new_with_free_func(send_disk_free);
+    note->disks = g_ptr_array_new_with_free_func(send_copy_free);
     return note;
 }
 
-static void
-free_image(send_disk *d)
+send_copy *
+send_copy_new(qm_disk *from)
 {
-    qm__keys_clear(disk_keys, d);
-    g_free(d->target);
-    g_free(d->encryption);
-    qm__qcow2_clear(&d->header);
-    g_free(d);
+    send_copy *d = g_new0(send_copy, 1);
+
+    d->from = from;
+    d->to = qm__disk_new();
+    return d;
 }
 
 void
-send_disk_free(void *data)
+send_copy_free(void *data)
 {
-    send_disk *next;
+    send_copy *d = data;
 
-    for (send_disk *d = data; d != NULL; d = next) {
-        next = d->keeps_backing ? NULL : d->backing;
-        free_image(d);
-    }
+    qm__keys_clear(copy_keys, d);
+    qm__disk_unref(d->from);
+    qm__disk_unref(d->to);
+    qm__qcow2_clear(&d->header);
+    g_free(d);
 }
 
 void
@@ -100,28 +109,28 @@ send_note_free(send_note *note)
 /* --- names --------------------------------------------------------------- */
 
 char *
-send_overlay(const send_disk *disk, unsigned n)
+send_overlay(const send_copy *disk, unsigned n)
 {
-    return n == 0 ? g_strdup(disk->path)
+    return n == 0 ? g_strdup(disk->from->path)
                   : g_strdup_printf("%s.quickmig%u", disk->overlay, n);
 }
 
 char *
-send_volume_name(const send_disk *disk, unsigned n)
+send_volume_name(const send_copy *disk, unsigned n)
 {
-    return n == 0 ? g_strdup(disk->name)
-                  : g_strdup_printf("%s.%s.quickmig%u", disk->name,
-                                    disk->target, n);
+    return n == 0 ? g_strdup(disk->to->volume)
+                  : g_strdup_printf("%s.%s.quickmig%u", disk->to->volume,
+                                    disk->from->target, n);
 }
 
 const char *
-send_pool_of(const send_disk *disk, unsigned n)
+send_pool_of(const send_copy *disk, unsigned n)
 {
-    return n == 0 ? disk->pool : disk->spool;
+    return n == 0 ? disk->to->pool : disk->spool;
 }
 
 char *
-send_overlay_there(const send_disk *disk, unsigned n)
+send_overlay_there(const send_copy *disk, unsigned n)
 {
     g_autofree char *name = send_volume_name(disk, n);
 
@@ -155,11 +164,13 @@ path_of_vm(const uint8_t *uuid)
 /* --- writing ------------------------------------------------------------- */
 
 static void
-put_disk(GKeyFile *file, const send_disk *d)
+put_disk(GKeyFile *file, const send_copy *d)
 {
-    g_autofree char *group = g_strconcat(DISK, d->target, NULL);
+    g_autofree char *group = g_strconcat(DISK, d->from->target, NULL);
 
-    qm__keys_put(file, group, disk_keys, d);
+    qm__keys_put(file, group, from_keys, d->from);
+    qm__keys_put(file, group, to_keys, d->to);
+    qm__keys_put(file, group, copy_keys, d);
     if (d->is_backing)
         g_key_file_set_integer(file, GROUP, "version", FORMAT_BACKING);
 }
@@ -203,11 +214,13 @@ send_note_remove(const uint8_t *uuid)
 static bool
 get_disk(GKeyFile *file, const char *group, send_note *note)
 {
-    send_disk *d = g_new0(send_disk, 1);
+    send_copy *d = send_copy_new(qm__disk_new());
 
     g_ptr_array_add(note->disks, d);
-    d->target = g_strdup(group + strlen(DISK));
-    return qm__keys_get(file, group, disk_keys, d);
+    d->from->target = g_strdup(group + strlen(DISK));
+    return qm__keys_get(file, group, from_keys, d->from) &&
+           qm__keys_get(file, group, to_keys, d->to) &&
+           qm__keys_get(file, group, copy_keys, d);
 }
 
 static bool

@@ -12,22 +12,17 @@
 #include <quickmig/error.h>
 #include <quickmig/record.h>
 #include "disk/image-header.h"
+#include "domain/disks.h"
 #include "who-runs.h"
 
-/* A disk, and its place there.  Since the n-th checkpoint the guest writes to
- * send_overlay(disk, n). */
-typedef struct send_disk {
-    char *target;       /* "vda" */
-    char *path;         /* its file or device here */
-    char *format;       /* "raw", "qcow2" */
-    char *overlay;      /* what names of overlays begin with, here */
-    bool device;        /* it is one, here */
-    bool fixed;         /* not written to: no overlays */
-    char *format_there; /* NULL: the same */
-    char *pool;         /* there */
-    char *dir;          /* that pool's */
-    char *name;         /* the disk's volume in it */
-    bool device_there;
+/* The copy of a disk.  Since the n-th checkpoint the guest writes to
+ * send_overlay(copy, n). */
+typedef struct send_copy {
+    qm_disk *from; /* here, with its backing chain */
+    qm_disk *to;   /* a volume there; without a format it has the same */
+    char *dir;     /* of that volume's pool */
+    char *overlay; /* what names of overlays begin with, here */
+    bool fixed;    /* not written to: no overlays */
     char *spool, *spool_dir; /* pool and directory of its overlays there */
     bool claimed; /* there was no such volume before: what is there is ours */
     bool made;    /* pools were made for this, and go afterwards */
@@ -37,23 +32,13 @@ typedef struct send_disk {
     bool needs_secret; /* an image of its chain is encrypted */
 
     /* Not written down. */
-    struct send_disk *backing; /* the next image of its chain; NULL: none */
-    bool keeps_backing; /* that is sent too, and owned by the list of disks */
-    bool chain_ends;    /* the XML says that there is no backing image */
-    bool overridden;    /* the XML and the header name different ones */
-    char *encryption;   /* its <encryption> element; NULL: none */
-    const char *encryption_there; /* that of its copy; owned by the chain */
-    qm_qcow2_header header;
+    const struct send_copy *base; /* of its backing image; NULL: none is sent */
+    qm_qcow2_header header;       /* what the copy has to preserve */
     qm_luks_header luks;
-    uint64_t uploaded;  /* bytes: the length of its copy; 0: none yet */
-    bool ignores_flush; /* cache='unsafe' */
-    bool mirrored;      /* copied by QEMU, during a live migration */
-    bool network;       /* it is reached by its VM's QEMU only */
-    bool flat;          /* copied as the guest sees it */
-    uint64_t size;      /* bytes: the file's length, */
-    uint64_t data;      /* what of it is no hole, */
-    uint64_t capacity;  /* and what the guest sees */
-} send_disk;
+    uint64_t uploaded; /* bytes: the length of its copy; 0: none yet */
+    bool mirrored;     /* copied by QEMU, during a live migration */
+    bool flat;         /* copied as the guest sees it */
+} send_copy;
 
 typedef struct {
     send_state state;
@@ -67,21 +52,23 @@ typedef struct {
     bool undefine;     /* its definition here goes in the end, */
     bool delete_disks; /* and its disks */
     bool flushed;      /* the uploaded images are durable at the destination */
-    GPtrArray *disks;  /* send_disk */
+    GPtrArray *disks;  /* send_copy */
 } send_note;
 
 send_note *send_note_new(void);
 void send_note_free(send_note *note);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(send_note, send_note_free)
-void send_disk_free(void *disk);
+/* Takes over the reference to @from. */
+send_copy *send_copy_new(qm_disk *from);
+void send_copy_free(void *copy);
 
 /* Of the n-th checkpoint (from 1); here, and there.  0: the disk's own file.
  * The caller frees. */
-char *send_overlay(const send_disk *disk, unsigned n);
-char *send_overlay_there(const send_disk *disk, unsigned n); /* its path */
-char *send_volume_name(const send_disk *disk, unsigned n);   /* its volume */
+char *send_overlay(const send_copy *disk, unsigned n);
+char *send_overlay_there(const send_copy *disk, unsigned n); /* its path */
+char *send_volume_name(const send_copy *disk, unsigned n);   /* its volume */
 /* The pool that it is in. */
-const char *send_pool_of(const send_disk *disk, unsigned n);
+const char *send_pool_of(const send_copy *disk, unsigned n);
 /* The volume with the guest's memory, in the first disk's pool of overlays. */
 char *send_memory_volume(const send_note *note);
 

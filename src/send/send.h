@@ -73,7 +73,7 @@ bool send_route(send_job *job, virDomainPtr domain, GError **error);
 
 /* Reads the headers of @disk and completes its backing chain.  REFUSED: an
  * image is not understood, or the destination lacks its secret. */
-bool send_inspect(const send_job *job, send_disk *disk, GError **error);
+bool send_inspect(const send_job *job, send_copy *disk, GError **error);
 
 /* --- method.c --- */
 
@@ -81,9 +81,9 @@ bool send_inspect(const send_job *job, send_disk *disk, GError **error);
 char *send_mirror_obstacle(const send_job *job);
 /* @d has its pool.  May rename it, and append its backing images to the list of
  * disks.  REFUSED: no method keeps all of it. */
-bool send_choose_method(send_job *job, send_disk *d, GError **error);
+bool send_choose_method(send_job *job, send_copy *d, GError **error);
 /* Is @d mirrored into a copy of its own LUKS header? */
-bool send_keeps_luks_header(const send_disk *d);
+bool send_keeps_luks_header(const send_copy *d);
 
 /* --- host-cpu.c --- */
 
@@ -149,7 +149,7 @@ bool send_carry(send_job *job, virDomainPtr domain, GError **error);
 bool send_claim(const send_job *job, GError **error);
 /* The file that the guest wrote to between two checkpoints, from @n on; 0: the
  * disk. */
-bool send_copy_file(send_job *job, send_disk *d, unsigned n, GError **error);
+bool send_copy_file(send_job *job, send_copy *d, unsigned n, GError **error);
 /* Notes when each disk there was written last, before the guest may run there:
  * so it can be told whether it has. */
 bool send_mark(send_job *job, GError **error);

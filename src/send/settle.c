@@ -85,7 +85,7 @@ connect_there(send_job *job)
         return false;
     /* Pools of ours do not outlive a reboot, their files do. */
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
 
         if (d->made)
             (void) send_pool_make(job->there, d->spool, d->spool_dir, NULL);
@@ -101,7 +101,7 @@ wrote_there(const send_job *job, send_wrote *ret)
 
     *ret = SEND_UNWRITTEN;
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *name = send_volume_name(d, n);
         g_autofree char *now = NULL;
 
@@ -109,7 +109,7 @@ wrote_there(const send_job *job, send_wrote *ret)
             continue;
         /* It has been asked to, and a device does not tell. */
         now =
-            n == 0 && d->device_there
+            n == 0 && d->to->device
                 ? g_strdup("")
                 : send_volume_mark(job->there, send_pool_of(d, n), name, NULL);
         if (now == NULL)
@@ -178,11 +178,11 @@ static bool
 drop_volumes(const send_job *job, unsigned from, GError **error)
 {
     const send_note *note = job->note;
-    const send_disk *first = note->disks->pdata[0];
+    const send_copy *first = note->disks->pdata[0];
     g_autofree char *memory = send_memory_volume(note);
 
     for (guint i = 0; i < note->disks->len; i++) {
-        const send_disk *d = note->disks->pdata[i];
+        const send_copy *d = note->disks->pdata[i];
 
         for (unsigned n = from; n <= (d->fixed ? 0 : note->rounds); n++) {
             g_autofree char *name = send_volume_name(d, n);
@@ -200,7 +200,7 @@ static void
 drop_pools(const send_job *job)
 {
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
 
         if (d->made)
             send_pool_drop(job->there, d->spool);
@@ -249,11 +249,11 @@ merge_in_domain(const send_job *job, const send_host *host, virDomainPtr domain,
     if (off && virDomainCreateWithFlags(domain, VIR_DOMAIN_START_PAUSED) < 0)
         return send_failed(host, "loading the VM to merge its disks", error);
     for (guint i = 0; i < job->note->disks->len && ok; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
         g_autofree char *base =
             host == job->there ? send_overlay_there(d, 0) : send_overlay(d, 0);
 
-        ok = d->fixed || send_merge(host, domain, d->target, base, error);
+        ok = d->fixed || send_merge(host, domain, d->from->target, base, error);
     }
     return (!off || send_destroy(job->note, host, domain, SEND_DISK_HELPER,
                                  ok ? error : NULL)) &&
@@ -301,7 +301,7 @@ merge_stopped(const send_job *job, virDomainPtr domain, GError **error)
 
     /* Only libvirt can hand a private secret to QEMU. */
     for (guint i = 0; domain != NULL && i < disks->len; i++)
-        if (((const send_disk *) disks->pdata[i])->needs_secret)
+        if (((const send_copy *) disks->pdata[i])->needs_secret)
             return merge_in_domain(job, job->here, domain, error);
     if (domain != NULL && !check_not_saved(job, job->here, domain, error))
         return false;

@@ -24,11 +24,11 @@ path_of(const qm_disk *disk)
 
 /* NULL: nothing. */
 static const char *
-obstacle(const qm_disk *disk, const char *path, const char *format)
+obstacle(const qm_disk *disk)
 {
-    if (path == NULL)
+    if (disk->path == NULL)
         return "is neither a file nor a device";
-    if (strcmp(format, "raw") != 0 && strcmp(format, "qcow2") != 0)
+    if (strcmp(disk->format, "raw") != 0 && strcmp(disk->format, "qcow2") != 0)
         return "is neither raw nor qcow2";
     if (disk->passthrough)
         return "passes SCSI commands through to a device";
@@ -41,15 +41,20 @@ obstacle(const qm_disk *disk, const char *path, const char *format)
     return NULL;
 }
 
+/* Completes @image as the state file needs it: each has a path and a format,
+ * and whatever is no file counts as a device. */
 static bool
-read_image(const qm_disk *layer, send_disk *image, GError **error)
+accept_image(qm_disk *image, GError **error)
 {
-    g_autofree char *unknown = qm__disk_unknown_part(layer);
+    g_autofree char *unknown = qm__disk_unknown_part(image);
     const char *why;
 
-    image->path = path_of(layer);
-    image->format = g_strdup(layer->format != NULL ? layer->format : "raw");
-    why = obstacle(layer, image->path, image->format);
+    if (image->path == NULL)
+        image->path = path_of(image);
+    if (image->format == NULL)
+        image->format = g_strdup("raw");
+    image->device = !image->file;
+    why = obstacle(image);
     if (why != NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s %s",
                     image->path != NULL ? image->path : "it", why);
@@ -62,45 +67,30 @@ read_image(const qm_disk *layer, send_disk *image, GError **error)
                     unknown);
         return false;
     }
-    image->network = !layer->local;
-    image->device = !layer->file;
-    image->encryption = g_strdup(layer->luks_xml);
     return true;
 }
 
 static bool
-read_chain(const qm_disk *layer, send_disk *d, GError **error)
+read_disk(qm_disk *disk, const char *vm, GPtrArray *disks, GError **error)
 {
-    for (send_disk *image = d; read_image(layer, image, error);
-         image = image->backing) {
-        d->needs_secret |= image->encryption != NULL;
-        image->chain_ends = layer->described && layer->backing == NULL;
-        layer = layer->backing;
-        if (layer == NULL)
-            return true;
-        image->backing = g_new0(send_disk, 1);
-    }
-    return false;
-}
+    bool encrypted = false;
+    send_copy *d;
 
-static bool
-read_disk(const qm_disk *disk, const char *vm, GPtrArray *disks, GError **error)
-{
-    send_disk *d = g_new0(send_disk, 1);
-
-    d->target = g_strdup(disk->target);
-    if (!read_chain(disk, d, error)) {
-        g_prefix_error(error, "disk %s of %s cannot be sent: ",
-                       d->target != NULL ? d->target : "?", vm);
-        send_disk_free(d);
-        return false;
+    for (qm_disk *image = disk; image != NULL; image = image->backing) {
+        if (!accept_image(image, error)) {
+            g_prefix_error(error, "disk %s of %s cannot be sent: ",
+                           disk->target != NULL ? disk->target : "?", vm);
+            return false;
+        }
+        encrypted |= image->luks_xml != NULL;
     }
+    d = send_copy_new(qm__disk_ref(disk));
     /* Beside a device there is no room for files. */
-    d->overlay = d->device
-                     ? g_strdup_printf(SEND_IMAGES "/%s-%s", vm, d->target)
-                     : g_strdup(d->path);
+    d->overlay = disk->device
+                     ? g_strdup_printf(SEND_IMAGES "/%s-%s", vm, disk->target)
+                     : g_strdup(disk->path);
     d->fixed = disk->read_only;
-    d->ignores_flush = disk->ignores_flush;
+    d->needs_secret = encrypted;
     g_ptr_array_add(disks, d);
     return true;
 }
@@ -137,7 +127,7 @@ send_xml_disks(const char *xml, GPtrArray *disks, GError **error)
     if (!qm__disks_parse(xml, &all, error))
         return false;
     for (guint i = 0; i < all->len; i++) {
-        const qm_disk *disk = all->pdata[i];
+        qm_disk *disk = all->pdata[i];
 
         if (!disk->drive && !read_disk(disk, vm, disks, error))
             return false;
@@ -170,40 +160,40 @@ send_xml_media(const char *xml)
 /* --- changing ------------------------------------------------------------ */
 
 static const char *
-format_of(const send_disk *d, const send_places *p, unsigned n)
+format_of(const send_copy *d, const send_places *p, unsigned n)
 {
     if (n > 0)
         return "qcow2";
-    return p->there && d->format_there != NULL ? d->format_there : d->format;
+    return p->there && d->to->format != NULL ? d->to->format : d->from->format;
 }
 
 /* Overlay @n, and if @described what is below it.  Then libvirt need not look
  * into the files, which name those of the other host. */
 static qm_disk *
-chain_of(const send_disk *d, const send_places *p, unsigned n, bool described)
+chain_of(const send_copy *d, const send_places *p, unsigned n, bool described)
 {
     qm_disk *l = qm__disk_new();
 
     l->path = p->there ? send_overlay_there(d, n) : send_overlay(d, n);
-    l->device = n == 0 && (p->there ? d->device_there : d->device);
+    l->device = n == 0 && (p->there ? d->to->device : d->from->device);
     l->format = g_strdup(format_of(d, p, n));
-    l->luks_xml = g_strdup(p->there ? d->encryption_there : d->encryption);
+    l->luks_xml = g_strdup(p->there ? d->to->luks_xml : d->from->luks_xml);
     l->described = described;
     if (n > 0)
         l->backing = chain_of(d, p, n - 1, true);
-    else if (described && d->keeps_backing)
-        l->backing = chain_of(d->backing, p, 0, true);
+    else if (described && d->base != NULL)
+        l->backing = chain_of(d->base, p, 0, true);
     return l;
 }
 
 /* Its own, or an overlay?  A definition may have another disk by that name for
  * the next boot. */
 static bool
-is_file_of(const send_disk *d, const char *file)
+is_file_of(const send_copy *d, const char *file)
 {
     size_t length = strlen(d->overlay);
 
-    return g_strcmp0(file, d->path) == 0 ||
+    return g_strcmp0(file, d->from->path) == 0 ||
            (file != NULL && strncmp(file, d->overlay, length) == 0 &&
             g_str_has_prefix(file + length, ".quickmig"));
 }
@@ -222,41 +212,42 @@ find_original(const qm_disk *disk, const char *path)
 }
 
 static void
-place_disk(char **xml, const qm_disk *disk, const send_disk *d,
+place_disk(char **xml, const qm_disk *disk, const send_copy *d,
            const send_places *p)
 {
     unsigned n = d->fixed ? 0 : p->rounds;
     bool merged = !p->there && n == 0;
     g_autofree char *now = path_of(disk);
     g_autoptr(qm_disk) chain = NULL;
-    const qm_disk *original = merged ? find_original(disk, d->path) : NULL;
+    const qm_disk *original =
+        merged ? find_original(disk, d->from->path) : NULL;
 
-    if (!is_file_of(d, now) || (merged && strcmp(now, d->path) == 0))
+    if (!is_file_of(d, now) || (merged && strcmp(now, d->from->path) == 0))
         return; /* another one, or as it should be */
     if (original != NULL) {
-        qm__disk_uncover(xml, original, d->format);
+        qm__disk_uncover(xml, original, d->from->format);
         return;
     }
-    chain = chain_of(d, p, n, n > 0 || (p->there && d->keeps_backing));
+    chain = chain_of(d, p, n, n > 0 || (p->there && d->base != NULL));
     qm__disk_relocate(xml, disk->target, chain);
 }
 
-static const send_disk *
+static const send_copy *
 find_disk(const GPtrArray *disks, const char *target)
 {
     for (guint i = 0; i < disks->len; i++) {
-        const send_disk *d = disks->pdata[i];
+        const send_copy *d = disks->pdata[i];
 
-        if (g_strcmp0(d->target, target) == 0)
+        if (g_strcmp0(d->from->target, target) == 0)
             return d;
     }
     return NULL;
 }
 
 bool
-send_is_sent(const GPtrArray *disks, const send_disk *disk)
+send_is_sent(const GPtrArray *disks, const qm_disk *disk)
 {
-    const send_disk *sent = find_disk(disks, disk->target);
+    const send_copy *sent = find_disk(disks, disk->target);
 
     return sent != NULL && is_file_of(sent, disk->path);
 }
@@ -272,7 +263,7 @@ send_xml_place(const char *xml, const send_places *places, char **ret_xml,
         return false;
     for (guint i = 0; i < all->len; i++) {
         const qm_disk *disk = all->pdata[i];
-        const send_disk *d = find_disk(places->disks, disk->target);
+        const send_copy *d = find_disk(places->disks, disk->target);
 
         if (d != NULL)
             place_disk(ret_xml, disk, d, places);
@@ -295,7 +286,7 @@ send_xml_checkpoint(const char *xml, const GPtrArray *disks, unsigned round)
     if (qm__disks_parse(xml, &all, NULL))
         for (guint i = 0; i < all->len; i++) {
             const char *target = ((const qm_disk *) all->pdata[i])->target;
-            const send_disk *d = find_disk(disks, target);
+            const send_copy *d = find_disk(disks, target);
             g_autofree char *file =
                 d != NULL && !d->fixed ? send_overlay(d, round) : NULL;
             g_autofree char *line =
@@ -310,9 +301,9 @@ send_xml_checkpoint(const char *xml, const GPtrArray *disks, unsigned round)
             g_string_append(out, line);
             /* Otherwise the guest's writes would be stored as clear text. */
             if (file != NULL)
-                g_string_append_printf(out, "%s</source></disk>",
-                                       d->encryption != NULL ? d->encryption
-                                                             : "");
+                g_string_append_printf(
+                    out, "%s</source></disk>",
+                    d->from->luks_xml != NULL ? d->from->luks_xml : "");
         }
     g_string_append(out, "</disks></domainsnapshot>");
     return g_string_free(out, FALSE);

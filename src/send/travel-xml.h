@@ -18,7 +18,7 @@
  * REFUSED: one of them cannot travel. */
 bool send_xml_disks(const char *xml, GPtrArray *disks, GError **error);
 /* Is @disk one of @disks, or an overlay of it? */
-bool send_is_sent(const GPtrArray *disks, const send_disk *disk);
+bool send_is_sent(const GPtrArray *disks, const qm_disk *disk);
 /* Files in its drives; never NULL. */
 GStrv send_xml_media(const char *xml);
 

@@ -241,10 +241,10 @@ send_volume_make(const send_host *host, const char *pool, const char *name,
 }
 
 bool
-send_volume_make_for(const send_host *host, const send_disk *d, GError **error)
+send_volume_make_for(const send_host *host, const send_copy *d, GError **error)
 {
-    const char *format = d->device_there ? NULL : d->format;
-    g_autoptr(GString) options = g_string_new(d->encryption_there);
+    const char *format = d->to->device ? NULL : d->from->format;
+    g_autoptr(GString) options = g_string_new(d->to->luks_xml);
     const qm_qcow2_header *h = &d->header;
 
     /* libvirt may default to version 2, which has no bitmaps. */
@@ -258,8 +258,8 @@ send_volume_make_for(const send_host *host, const send_disk *d, GError **error)
                 options, "<clusterSize unit='B'>%" PRIu32 "</clusterSize>",
                 h->cluster_size);
     }
-    return create_volume(host, d->pool, d->name, d->capacity, format,
-                         options->str, error);
+    return create_volume(host, d->to->pool, d->to->volume, d->from->capacity,
+                         format, options->str, error);
 }
 
 bool

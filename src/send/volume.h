@@ -36,7 +36,7 @@ bool send_volume_make(const send_host *host, const char *pool, const char *name,
 /* An empty image for QEMU to mirror @d into, with its qcow2 options and its
  * encryption. */
 bool
-send_volume_make_for(const send_host *host, const send_disk *d, GError **error);
+send_volume_make_for(const send_host *host, const send_copy *d, GError **error);
 /* Also in a pool that is inactive or not refreshed; NULL: it has no path. */
 char *
 send_volume_path(const send_host *host, const char *pool, const char *name);

@@ -102,13 +102,14 @@ check_copy(const send_job *job, const char *why, GError **error)
                           why != NULL ? ", and " : "", why != NULL ? why : "",
                           job->here->name);
     for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_disk *d = job->note->disks->pdata[i];
+        const send_copy *d = job->note->disks->pdata[i];
 
-        if (d->network)
+        if (!d->from->local)
             return qm__refuse(error,
                               "disk %s (%s) is neither a file nor a device, "
                               "and needs libvirt's own migration%s%s",
-                              d->target, d->path, why != NULL ? ", but " : "",
+                              d->from->target, d->from->path,
+                              why != NULL ? ", but " : "",
                               why != NULL ? why : "");
     }
     return true;

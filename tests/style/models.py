@@ -2,8 +2,7 @@
 # Copyright (C) 2026 the quickmig authors
 """Prints "FILE:LINE: RULE: TEXT" for each violation in the given C files.
 
-struct  Only qm_disk describes a disk.  A record that is stored in a key file
-        may repeat some of its members.
+struct  Only qm_disk describes a disk or its backing chain.
 reader  Only src/domain knows the elements of a <disk>.
 in-use  Only qm__vm_disks() lists layers from a vault's note.
 name    A type's symbols are used only in its own folders and in tables.  A
@@ -53,12 +52,13 @@ def read(path):
                       lambda m: m[1] or blank(m), file.read())
 
 
-def disk_violations(path, code, records):
+def disk_violations(path, code):
     for m in re.finditer(r'struct (\w* ?)\{([^{}]*)\} *(\w*)', code):
         members = set(re.findall(r'(\w+)(?:\[\w*\])?[,;]', m[2]))
-        if (re.search(r'char [^;]*\btarget\b', m[2])
-                and len(members & DISK_MEMBERS) >= 2
-                and (m[3] or m[1].strip()) not in records | {'qm_disk'}):
+        is_disk = (re.search(r'char [^;]*\btarget\b', m[2])
+                   and len(members & DISK_MEMBERS) >= 2)
+        is_chain = re.search(r'struct \w+ \*backing\b', m[2])
+        if (is_disk or is_chain) and (m[3] or m[1].strip()) != 'qm_disk':
             yield 'struct', m
     if not path.startswith('src/domain/'):
         yield from (('reader', m) for m in re.finditer(READER, code))
@@ -92,10 +92,8 @@ def type_violations(path, code):
 
 def main():
     sources = {path: read(path) for path in sys.argv[1:]}
-    records = set(re.findall(r'QM_KEY\("[^"]*", (\w+)',
-                             ''.join(sources.values())))
     for path, code in sources.items():
-        for rule, m in (*disk_violations(path, code, records),
+        for rule, m in (*disk_violations(path, code),
                         *type_violations(path, code)):
             line = code.count('\n', 0, m.start()) + 1
             print(f'{path}:{line}: {rule}: {" ".join(m[0].split())[:60]}')

@@ -25,6 +25,8 @@ plant() { # RULE FOLDER CODE; RULE "": none is broken
 }
 struct='typedef struct {\n char *target, *path;\n char *format;\n}'
 plant struct ops "$struct my_disk;"
+plant struct send "$struct stored;"' QM_KEY("path", stored, path)'
+plant struct send 'struct image {\n struct image *backing;\n};'
 plant "" domain "$struct qm_disk;"
 plant reader virt 'f() { qm__walk_child(n, "backingStore"); }'
 plant reader engine 'f() { strstr(xml, "<mirror"); }'

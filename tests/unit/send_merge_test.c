@@ -42,7 +42,7 @@ file_of(const char *name, time_t time)
 
 /* Of a VM that is off, whose definition names @file. */
 static unsigned
-merges(const send_host *here, const send_disk *disk, const char *file)
+merges(const send_host *here, const send_copy *disk, const char *file)
 {
     g_autofree char *xml = g_strdup_printf(
         "<domain type='test'><name>web</name><memory>1024</memory>"
@@ -65,7 +65,8 @@ merged_once(void **state)
                       .conn = virConnectOpen("test:///default")};
     g_autofree char *path = file_of("web.img", 1000);
     g_autofree char *base = g_build_filename(dir, "web", NULL);
-    send_disk disk = {.target = (char *) "vda", .path = path, .overlay = base};
+    qm_disk from = {.target = (char *) "vda", .path = path};
+    send_copy disk = {.from = &from, .overlay = base};
     g_autofree char *overlay = send_overlay(&disk, 1);
     g_autofree char *name = g_path_get_basename(overlay);
 

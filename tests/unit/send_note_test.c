@@ -16,7 +16,7 @@ static send_note *
 example(void)
 {
     send_note *note = send_note_new();
-    send_disk *d = g_new0(send_disk, 1);
+    send_copy *d = send_copy_new(qm__disk_new());
 
     memcpy(note->uuid, uuid, sizeof uuid);
     note->state = SEND_ASKED;
@@ -24,15 +24,15 @@ example(void)
     note->to = g_strdup("qemu+ssh://host2/system");
     note->rounds = 2;
     note->autostart = true;
-    d->target = g_strdup("vda");
-    d->path = g_strdup("/a/ vm1.img");
-    d->overlay = g_strdup(d->path);
-    d->format = g_strdup("raw");
-    d->pool = g_strdup("default");
+    d->from->target = g_strdup("vda");
+    d->from->path = g_strdup("/a/ vm1.img");
+    d->overlay = g_strdup(d->from->path);
+    d->from->format = g_strdup("raw");
+    d->to->pool = g_strdup("default");
     d->dir = g_strdup("/b");
     d->spool = g_strdup("default");
     d->spool_dir = g_strdup("/b");
-    d->name = g_strdup("vm1.img");
+    d->to->volume = g_strdup("vm1.img");
     d->mark = g_strdup("1.5");
     g_ptr_array_add(note->disks, d);
     return note;
@@ -44,7 +44,7 @@ test_written_and_read(void **state)
     g_autoptr(send_note) note = example();
     g_autoptr(send_note) read = NULL;
     g_auto(GStrv) all = NULL;
-    const send_disk *d;
+    const send_copy *d;
 
     CHECK_OK(send_note_read(uuid, &read, &err));
     assert_null(read);
@@ -57,7 +57,7 @@ test_written_and_read(void **state)
     assert_true(read->autostart && !read->undefine);
     assert_int_equal(read->disks->len, 1);
     d = read->disks->pdata[0];
-    assert_string_equal(d->path, "/a/ vm1.img");
+    assert_string_equal(d->from->path, "/a/ vm1.img");
     assert_string_equal(d->mark, "1.5");
     all = send_notes();
     assert_int_equal(g_strv_length(all), 1);
@@ -113,7 +113,7 @@ test_older_release(void **state)
     CHECK_OK(send_note_read(uuid, &read, &err));
     assert_int_equal(read->state, SEND_MOVED);
     assert_true(read->delete_disks && !read->flushed);
-    assert_false(((send_disk *) read->disks->pdata[0])->is_backing);
+    assert_false(((send_copy *) read->disks->pdata[0])->is_backing);
     send_note_remove(uuid);
 }
 
@@ -122,10 +122,10 @@ test_backing_image(void **state)
 {
     g_autoptr(send_note) note = example(), read = NULL;
 
-    ((send_disk *) note->disks->pdata[0])->is_backing = true;
+    ((send_copy *) note->disks->pdata[0])->is_backing = true;
     CHECK_OK(send_note_write(note, &err));
     CHECK_OK(send_note_read(uuid, &read, &err));
-    assert_true(((send_disk *) read->disks->pdata[0])->is_backing);
+    assert_true(((send_copy *) read->disks->pdata[0])->is_backing);
     send_note_remove(uuid);
 }
 

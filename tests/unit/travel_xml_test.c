@@ -25,17 +25,17 @@
 static GPtrArray *
 read_disks(const char *xml)
 {
-    GPtrArray *disks = g_ptr_array_new_with_free_func(send_disk_free);
+    GPtrArray *disks = g_ptr_array_new_with_free_func(send_copy_free);
 
     CHECK_OK(send_xml_disks(xml, disks, &err));
     for (guint i = 0; i < disks->len; i++) {
-        send_disk *d = disks->pdata[i];
+        send_copy *d = disks->pdata[i];
 
-        d->pool = g_strdup("default");
+        d->to->pool = g_strdup("default");
         d->dir = g_strdup("/b");
         d->spool = g_strdup("default");
         d->spool_dir = g_strdup("/b");
-        d->name = g_path_get_basename(d->path);
+        d->to->volume = g_path_get_basename(d->from->path);
     }
     return disks;
 }
@@ -119,7 +119,7 @@ test_refused(void **state)
 
     for (size_t i = 0; i < G_N_ELEMENTS(wrong); i++) {
         g_autoptr(GPtrArray) disks =
-            g_ptr_array_new_with_free_func(send_disk_free);
+            g_ptr_array_new_with_free_func(send_copy_free);
 
         CHECK_FAILS(send_xml_disks(wrong[i], disks, &err), QM_ERROR_REFUSED);
     }
@@ -140,7 +140,7 @@ test_taken(void **state)
 
     for (size_t i = 0; i < G_N_ELEMENTS(right); i++) {
         g_autoptr(GPtrArray) disks =
-            g_ptr_array_new_with_free_func(send_disk_free);
+            g_ptr_array_new_with_free_func(send_copy_free);
 
         CHECK_OK(send_xml_disks(right[i], disks, &err));
         assert_int_equal(disks->len, 1);
