@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <json-glib/json-glib.h>
+#include "virt/json-walk.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "disk/image-header.h"
@@ -96,13 +97,12 @@ add_file(send_reader *r, const char *path, GError **error)
 
 static bool
 ask_qemu_img(const send_reader *r, const char *command, const char *more,
-             const char *format, JsonParser *ret, GError **error)
+             const char *format, JsonNode **ret, GError **error)
 {
     const char *const argv[] = {"qemu-img", command, "--output=json",
                                 "-U",       "-f",    format,
                                 r->path,    more,    NULL};
     g_autofree char *out = NULL, *text = NULL;
-    JsonNode *root;
     int code;
 
     if (!qm__spawn(argv, qm__deadline_in(LOOK), &code, &out, &text, error))
@@ -110,10 +110,8 @@ ask_qemu_img(const send_reader *r, const char *command, const char *more,
     if (code != 0)
         return qm__spawn_failed("qemu-img", "inspect a disk", code, text,
                                 error);
-    root = json_parser_load_from_data(ret, out, -1, NULL)
-               ? json_parser_get_root(ret)
-               : NULL;
-    if (root != NULL && JSON_NODE_HOLDS_ARRAY(root))
+    *ret = json_from_string(out, NULL);
+    if (*ret != NULL && JSON_NODE_HOLDS_ARRAY(*ret))
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
                 "cannot parse qemu-img's output for %s", r->path);
@@ -124,44 +122,32 @@ ask_qemu_img(const send_reader *r, const char *command, const char *more,
 static bool
 open_chain(send_reader *r, const char *format, GError **error)
 {
-    g_autoptr(JsonParser) parser = json_parser_new();
-    JsonArray *all;
+    g_autoptr(JsonNode) all = NULL;
+    JsonNode *one;
 
-    if (!ask_qemu_img(r, "info", "--backing-chain", format, parser, error))
+    if (!ask_qemu_img(r, "info", "--backing-chain", format, &all, error))
         return false;
-    all = json_node_get_array(json_parser_get_root(parser));
-    for (guint i = 0; i < json_array_get_length(all); i++) {
-        JsonObject *one = json_array_get_object_element(all, i);
-        const char *name =
-            json_object_get_string_member_with_default(one, "filename", "");
-
-        if (i == 0)
-            r->size = (uint64_t) json_object_get_int_member_with_default(
-                one, "virtual-size", 0);
-        if (!add_file(r, name, error))
+    r->size =
+        (uint64_t) qm__json_number_of(qm__json_element(all, 0), "virtual-size");
+    for (guint i = 0; (one = qm__json_element(all, i)) != NULL; i++)
+        if (!add_file(r, qm__json_text_of(one, "filename"), error))
             return false;
-    }
     return r->files->len > 0 || cannot_read(r, error);
 }
 
 static bool
-add_extent(send_reader *r, JsonObject *one, GError **error)
+add_extent(send_reader *r, JsonNode *one, GError **error)
 {
-    int64_t depth = json_object_get_int_member_with_default(one, "depth", 0);
-    extent e = {.at = (uint64_t) json_object_get_int_member_with_default(
-                    one, "start", 0),
-                .length = (uint64_t) json_object_get_int_member_with_default(
-                    one, "length", 0),
-                .offset = (uint64_t) json_object_get_int_member_with_default(
-                    one, "offset", 0),
+    int64_t depth = qm__json_number_of(one, "depth");
+    extent e = {.at = (uint64_t) qm__json_number_of(one, "start"),
+                .length = (uint64_t) qm__json_number_of(one, "length"),
+                .offset = (uint64_t) qm__json_number_of(one, "offset"),
                 .file = (int) depth};
-    bool data =
-        json_object_get_boolean_member_with_default(one, "data", FALSE) &&
-        !json_object_get_boolean_member_with_default(one, "zero", FALSE);
+    bool data = qm__json_flag_of(one, "data") && !qm__json_flag_of(one, "zero");
 
     if (!data) {
         e.file = HOLE;
-    } else if (!json_object_has_member(one, "offset") || depth < 0 ||
+    } else if (qm__json_member(one, "offset") == NULL || depth < 0 ||
                depth >= r->files->len) {
         g_set_error(
             error, QM_ERROR, QM_ERROR_REFUSED,
@@ -177,15 +163,14 @@ add_extent(send_reader *r, JsonObject *one, GError **error)
 static bool
 read_map(send_reader *r, const char *format, GError **error)
 {
-    g_autoptr(JsonParser) parser = json_parser_new();
-    JsonArray *all;
+    g_autoptr(JsonNode) all = NULL;
+    JsonNode *one;
 
-    if (!ask_qemu_img(r, "map", NULL, format, parser, error))
+    if (!ask_qemu_img(r, "map", NULL, format, &all, error))
         return false;
-    all = json_node_get_array(json_parser_get_root(parser));
     r->extents = g_array_new(FALSE, FALSE, sizeof(extent));
-    for (guint i = 0; i < json_array_get_length(all); i++)
-        if (!add_extent(r, json_array_get_object_element(all, i), error))
+    for (guint i = 0; (one = qm__json_element(all, i)) != NULL; i++)
+        if (!add_extent(r, one, error))
             return false;
     return true;
 }

@@ -123,10 +123,8 @@ wrote_there(const send_job *job, send_wrote *ret)
 static void
 clear_view(view *v)
 {
-    if (v->here != NULL)
-        (void) virDomainFree(v->here);
-    if (v->there != NULL)
-        (void) virDomainFree(v->there);
+    g_clear_pointer(&v->here, virDomainFree);
+    g_clear_pointer(&v->there, virDomainFree);
     *v = (view){0};
 }
 
@@ -156,9 +154,7 @@ look(send_job *job, view *v, GError **error)
         look_there(job, v);
         if (v->seen_there != SEND_UNKNOWN || qm__passed(until))
             return true;
-        if (v->there != NULL)
-            (void) virDomainFree(v->there);
-        v->there = NULL;
+        g_clear_pointer(&v->there, virDomainFree);
         g_usleep(500 * 1000);
     }
 }

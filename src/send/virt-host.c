@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
+#include "virt/virt-open.h"
 #include "operations.h"
 #include "virt-host.h"
 
@@ -35,14 +36,6 @@ qm__send_end_children(void)
     while (all != NULL && (name = g_dir_read_name(all)) != NULL)
         if (g_ascii_isdigit(name[0]) && is_child(name))
             (void) kill((pid_t) strtol(name, NULL, 10), SIGTERM);
-}
-
-static const char *
-last_words(void)
-{
-    const virError *e = virGetLastError();
-
-    return e != NULL && e->message != NULL ? e->message : "no reason given";
 }
 
 bool
@@ -90,14 +83,15 @@ bool
 send_failed(const send_host *host, const char *what, GError **error)
 {
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt on %s: %s: %s",
-                host->name, what, last_words());
+                host->name, what, qm__virt_reason());
     return false;
 }
 
 bool
 send_retry_luks(unsigned *attempts)
 {
-    return strstr(last_words(), "Unable to get accurate CPU usage") != NULL &&
+    return strstr(qm__virt_reason(), "Unable to get accurate CPU usage") !=
+               NULL &&
            ++*attempts < LUKS_ATTEMPTS;
 }
 
@@ -117,14 +111,9 @@ char *
 send_domain_xml(const send_host *host, virDomainPtr domain, unsigned flags,
                 GError **error)
 {
-    char *text = virDomainGetXMLDesc(domain, flags), *xml;
+    char *xml = virDomainGetXMLDesc(domain, flags);
 
-    if (text == NULL) {
+    if (xml == NULL)
         (void) send_failed(host, "reading the VM's XML", error);
-        return NULL;
-    }
-    xml = g_strdup(text);
-    explicit_bzero(text, strlen(text)); /* its secrets may be in it */
-    free(text);
     return xml;
 }

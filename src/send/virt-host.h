@@ -10,8 +10,8 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <libvirt/libvirt.h>
 #include <quickmig/error.h>
+#include "virt/handles.h"
 #include "virt/virt-remote.h"
 
 typedef struct {
@@ -19,12 +19,6 @@ typedef struct {
     char *name; /* of the host, as it calls itself */
     virConnectPtr conn;
 } send_host;
-
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virConnect, virConnectClose)
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virDomain, virDomainFree)
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStoragePool, virStoragePoolFree)
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStorageVol, virStorageVolFree)
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStream, virStreamFree)
 
 /* IO, TIMEOUT. */
 bool send_host_open(const char *uri, int64_t deadline, send_host **ret,

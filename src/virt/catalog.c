@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <libvirt/virterror.h>
 #include <uuid/uuid.h>
+#include "handles.h"
 #include "base/bounded.h"
 #include "base/url.h"
 #include "catalog.h"
@@ -222,14 +223,12 @@ pool_xml(box *b, virStoragePoolPtr pool)
 static char *
 volume_path(virStoragePoolPtr pool, const char *name)
 {
-    virStorageVolPtr volume = virStorageVolLookupByName(pool, name);
-    char *path = volume != NULL ? virStorageVolGetPath(volume) : NULL;
-    char *copy =
-        path != NULL && g_path_is_absolute(path) ? g_strdup(path) : NULL;
+    g_autoptr(virStorageVol) volume = virStorageVolLookupByName(pool, name);
+    g_autofree char *path =
+        volume != NULL ? virStorageVolGetPath(volume) : NULL;
 
-    free(path);
-    g_clear_pointer(&volume, virStorageVolFree);
-    return copy;
+    return path != NULL && g_path_is_absolute(path) ? g_steal_pointer(&path)
+                                                    : NULL;
 }
 
 /* libvirt's list of a pool's files may be out of date either way, so the file
@@ -237,7 +236,8 @@ volume_path(virStoragePoolPtr pool, const char *name)
 static void
 look_up_volume(box *b, const qm_reference *r, qm_catalog_entry *e)
 {
-    virStoragePoolPtr pool = virStoragePoolLookupByName(b->conn, r->name);
+    g_autoptr(virStoragePool) pool =
+        virStoragePoolLookupByName(b->conn, r->name);
     const char *xml = pool != NULL ? pool_xml(b, pool) : NULL;
     qm_pool_description p = qm__pool_describe(xml);
     g_autofree char *directory = p.dir;
@@ -251,7 +251,6 @@ look_up_volume(box *b, const qm_reference *r, qm_catalog_entry *e)
         if (!p.startable && virStoragePoolIsActive(pool) == 0)
             set_problem(e, "storage pool %s is not active here", r->name);
     }
-    g_clear_pointer(&pool, virStoragePoolFree);
 }
 
 /* --- networks ------------------------------------------------------------ */
@@ -276,7 +275,7 @@ read_network(const char *xml, const qm_reference *r, qm_catalog_entry *e)
 static void
 look_up_network(box *b, const qm_reference *r, qm_catalog_entry *e)
 {
-    virNetworkPtr network = virNetworkLookupByName(b->conn, r->name);
+    g_autoptr(virNetwork) network = virNetworkLookupByName(b->conn, r->name);
     g_autofree char *xml = NULL;
 
     if (network != NULL && virNetworkIsActive(network) == 0)
@@ -286,7 +285,6 @@ look_up_network(box *b, const qm_reference *r, qm_catalog_entry *e)
         read_network(xml, r, e);
     else
         lookup_failed(e, "network", r->name, VIR_ERR_NO_NETWORK);
-    g_clear_pointer(&network, virNetworkFree);
 }
 
 /* --- all of them --------------------------------------------------------- */

@@ -42,17 +42,15 @@ run_volume_path(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                 GError **error)
 {
     g_auto(GStrv) names = g_strsplit(args->in, "/", 2);
-    virStoragePoolPtr pool = virStoragePoolLookupByName(conn, names[0]);
-    virStorageVolPtr volume = pool != NULL ? find_volume(pool, names[1]) : NULL;
-    char *path = volume != NULL ? virStorageVolGetPath(volume) : NULL;
-    bool ok = path != NULL || qm__vm_failed(vm, LOOKUP, error);
+    g_autoptr(virStoragePool) pool = virStoragePoolLookupByName(conn, names[0]);
+    g_autoptr(virStorageVol) volume =
+        pool != NULL ? find_volume(pool, names[1]) : NULL;
+    g_autofree char *path =
+        volume != NULL ? virStorageVolGetPath(volume) : NULL;
 
     if (path != NULL && g_path_is_absolute(path))
         args->out = g_strdup(path);
-    free(path);
-    g_clear_pointer(&volume, virStorageVolFree);
-    g_clear_pointer(&pool, virStoragePoolFree);
-    return ok;
+    return path != NULL || qm__vm_failed(vm, LOOKUP, error);
 }
 
 static bool

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
+#include "virt-open.h"
 #include "base/bounded.h"
 #include "domain/scratch/scratch.h"
 #include "inventory.h"
@@ -57,18 +58,9 @@ clear_box(void *data)
 static bool
 failed(const box *b, const char *what, GError **error)
 {
-    const virError *e = virGetLastError();
-
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_IO, "libvirt at %s: %s: %s", b->uri, what,
-        e != NULL && e->message != NULL ? e->message : "no reason given");
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt at %s: %s: %s", b->uri,
+                what, qm__virt_reason());
     return false;
-}
-
-/* Errors are reported; libvirt need not print them. */
-static void
-silent(void *opaque, virErrorPtr error)
-{
 }
 
 /* Of the host, from libvirt's capabilities. */
@@ -124,8 +116,7 @@ read_domain(virDomainPtr dom)
     d->managed_save = virDomainHasManagedSaveImage(dom, 0) > 0;
     snapshots = virDomainSnapshotNum(dom, 0);
     d->snapshots = snapshots > 0 ? (unsigned) snapshots : 0;
-    d->xml = g_strdup(xml);
-    free(xml);
+    d->xml = xml;
     return d;
 }
 
@@ -167,7 +158,7 @@ look(void *data, GError **error)
     virConnectPtr conn;
     bool ok;
 
-    virSetErrorFunc(NULL, silent);
+    qm__virt_silence();
     conn = virConnectOpenReadOnly(b->uri);
     if (conn == NULL)
         return failed(b, "cannot connect", error);

@@ -16,12 +16,15 @@ src_libqmcore_la_SOURCES += \
 	src/virt/disk-host.h \
 	src/virt/disk-stand-in.c \
 	src/virt/disk-stand-in.h \
+	src/virt/handles.h \
 	src/virt/health-report.c \
 	src/virt/health-report.h \
 	src/virt/health.c \
 	src/virt/health.h \
 	src/virt/inventory.c \
 	src/virt/inventory.h \
+	src/virt/json-walk.c \
+	src/virt/json-walk.h \
 	src/virt/live.c \
 	src/virt/live.h \
 	src/virt/pools.c \

@@ -12,9 +12,6 @@
 #include "vm-internal.h"
 #include "descriptions.h"
 
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStoragePool, virStoragePoolFree)
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virStorageVol, virStorageVolFree)
-
 static bool
 is_directory(virStoragePoolPtr pool)
 {
@@ -62,7 +59,7 @@ run_prepare(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 void
 qm__pools_prepare(const char *uri, const char *xml, int64_t deadline)
 {
-    static const qm__vm_op op = {"refreshing its pools", run_prepare, false};
+    static const qm__vm_op op = {"refreshing its pools", run_prepare, 0};
     static const uint8_t no_vm[QM_UUID_LEN];
     g_autoptr(qm_vm) vm = NULL;
 

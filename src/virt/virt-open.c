@@ -12,14 +12,25 @@ silent(void *opaque, virErrorPtr error)
 {
 }
 
-bool
-qm__virt_failed(const char *what, GError **error)
+void
+qm__virt_silence(void)
+{
+    virSetErrorFunc(NULL, silent);
+}
+
+const char *
+qm__virt_reason(void)
 {
     const virError *e = virGetLastError();
 
+    return e != NULL && e->message != NULL ? e->message : "no reason given";
+}
+
+bool
+qm__virt_failed(const char *what, GError **error)
+{
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt: %s: %s", what,
-                e != NULL && e->message != NULL ? e->message
-                                                : "no reason given");
+                qm__virt_reason());
     return false;
 }
 
@@ -28,7 +39,7 @@ qm__virt_open(const char *uri, GError **error)
 {
     virConnectPtr conn;
 
-    virSetErrorFunc(NULL, silent);
+    qm__virt_silence();
     conn = virConnectOpen(uri != NULL ? uri : DEFAULT_URI);
     if (conn == NULL)
         (void) qm__virt_failed("connecting", error);

@@ -16,4 +16,9 @@ virConnectPtr qm__virt_open(const char *uri, GError **error);
 /* IO, with libvirt's last words about @what ("connecting"); false. */
 bool qm__virt_failed(const char *what, GError **error);
 
+/* Keeps libvirt from printing its errors. */
+void qm__virt_silence(void);
+/* Its last error in this thread; never NULL. */
+const char *qm__virt_reason(void);
+
 #endif

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "virt-open.h"
 #include "base/bounded.h"
 #include "virt-remote.h"
 
@@ -18,11 +19,6 @@ typedef struct {
     bool ask;
     virConnectPtr conn;
 } box;
-
-static void
-silent(void *opaque, virErrorPtr error)
-{
-}
 
 static void *
 run_events(void *data)
@@ -46,7 +42,7 @@ begin_events(GError **error)
 
     if (begun)
         return true;
-    virSetErrorFunc(NULL, silent);
+    qm__virt_silence();
     if (virEventRegisterDefaultImpl() < 0 ||
         virEventAddTimeout(ALIVE_EVERY * 1000, nothing, NULL, NULL) < 0) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,

@@ -17,18 +17,12 @@
 static bool
 run_agent(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, WHAT, error);
-    char *command = NULL, *reply;
+    char *command = NULL;
     guint64 seconds = g_ascii_strtoull(args->in, &command, 10);
 
-    if (domain == NULL)
-        return false;
-    reply = virDomainQemuAgentCommand(domain, command, (int) seconds, 0);
-    if (reply == NULL)
-        return qm__vm_failed(vm, WHAT, error);
-    args->out = g_strdup(reply);
-    free(reply);
-    return true;
+    args->out =
+        virDomainQemuAgentCommand(args->domain, command, (int) seconds, 0);
+    return args->out != NULL;
 }
 
 bool
@@ -36,7 +30,8 @@ qm__vm_agent(qm_vm *vm, const char *command, int64_t deadline, char **ret_reply,
              GError **error)
 {
     /* Not twice: it may be a command that does something. */
-    static const qm__vm_op op = {WHAT, run_agent, true};
+    static const qm__vm_op op = {WHAT, run_agent,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
     int64_t left = (qm__remaining(deadline) + QM_S - 1) / QM_S;
     g_autofree char *in =
         g_strdup_printf("%d %s", (int) CLAMP(left, 1, 3600), command);

@@ -28,14 +28,10 @@ get_pair(qm_vm *vm, const qm__vm_op *op, const char *target, int64_t deadline,
 static bool
 run_size(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    static const char what[] = "querying a disk's size";
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
     virDomainBlockInfo info;
 
-    if (domain == NULL)
+    if (virDomainGetBlockInfo(args->domain, args->in, &info, 0) != 0)
         return false;
-    if (virDomainGetBlockInfo(domain, args->in, &info, 0) != 0)
-        return qm__vm_failed(vm, what, error);
     put_pair(args, info.capacity, info.physical);
     return true;
 }
@@ -44,7 +40,8 @@ bool
 qm__vm_disk_size(qm_vm *vm, const char *target, int64_t deadline,
                  uint64_t *ret_size, uint64_t *ret_device, GError **error)
 {
-    static const qm__vm_op op = {"querying a disk's size", run_size, false};
+    static const qm__vm_op op = {"querying a disk's size", run_size,
+                                 QM_CALL_DOMAIN};
 
     return get_pair(vm, &op, target, deadline, ret_size, ret_device, error);
 }
@@ -53,22 +50,19 @@ qm__vm_disk_size(qm_vm *vm, const char *target, int64_t deadline,
 static bool
 run_copy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "copying a disk", error);
     g_auto(GStrv) words = g_strsplit(args->in, " ", 3);
 
-    return domain != NULL &&
-           (virDomainBlockCopy(
-                domain, words[0], words[2], NULL, 0,
-                (unsigned) g_ascii_strtoull(words[1], NULL, 10)) == 0 ||
-            qm__vm_failed(vm, "copying a disk", error));
+    return virDomainBlockCopy(
+               args->domain, words[0], words[2], NULL, 0,
+               (unsigned) g_ascii_strtoull(words[1], NULL, 10)) == 0;
 }
 
 bool
 qm__vm_copy_disk(qm_vm *vm, const char *target, const char *destination,
                  bool reuse, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"copying a disk", run_copy, true};
+    static const qm__vm_op op = {"copying a disk", run_copy,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
     int flags = VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB |
                 (reuse ? VIR_DOMAIN_BLOCK_COPY_REUSE_EXT : 0);
     g_autofree char *text =
@@ -80,14 +74,10 @@ qm__vm_copy_disk(qm_vm *vm, const char *target, const char *destination,
 static bool
 run_progress(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying a copy", error);
     virDomainBlockJobInfo info = {0};
 
-    if (domain == NULL)
+    if (virDomainGetBlockJobInfo(args->domain, args->in, &info, 0) < 0)
         return false;
-    if (virDomainGetBlockJobInfo(domain, args->in, &info, 0) < 0)
-        return qm__vm_failed(vm, "querying a copy", error);
     put_pair(args, info.cur, info.end);
     return true;
 }
@@ -96,7 +86,8 @@ bool
 qm__vm_copy_progress(qm_vm *vm, const char *target, int64_t deadline,
                      uint64_t *ret_done, uint64_t *ret_total, GError **error)
 {
-    static const qm__vm_op op = {"querying a copy", run_progress, false};
+    static const qm__vm_op op = {"querying a copy", run_progress,
+                                 QM_CALL_DOMAIN};
 
     return get_pair(vm, &op, target, deadline, ret_done, ret_total, error);
 }
@@ -105,21 +96,19 @@ qm__vm_copy_progress(qm_vm *vm, const char *target, int64_t deadline,
 static bool
 run_end(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "ending a copy", error);
     g_auto(GStrv) words = g_strsplit(args->in, " ", 2);
     unsigned flags = VIR_DOMAIN_BLOCK_JOB_ABORT_ASYNC |
                      (words[1] != NULL ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
 
-    return domain != NULL &&
-           (virDomainBlockJobAbort(domain, words[0], flags) == 0 ||
-            qm__vm_failed(vm, "ending a copy", error));
+    return virDomainBlockJobAbort(args->domain, words[0], flags) == 0;
 }
 
 bool
 qm__vm_end_copy(qm_vm *vm, const char *target, bool pivot, int64_t deadline,
                 GError **error)
 {
-    static const qm__vm_op op = {"ending a copy", run_end, true};
+    static const qm__vm_op op = {"ending a copy", run_end,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
     g_autofree char *text = g_strconcat(target, pivot ? " pivot" : "", NULL);
 
     return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);

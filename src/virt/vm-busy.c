@@ -9,32 +9,17 @@
 
 /* --- the domain's XML ---------------------------------------------------- */
 
-static char *
-read_xml(qm_vm *vm, virDomainPtr domain, GError **error)
-{
-    char *xml = virDomainGetXMLDesc(domain, 0), *copy = g_strdup(xml);
-
-    free(xml);
-    if (copy == NULL)
-        (void) qm__vm_failed(vm, "reading its XML", error);
-    return copy;
-}
-
 static bool
 run_xml(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "reading its XML", error);
-
-    if (domain != NULL)
-        args->out = read_xml(vm, domain, error);
+    args->out = virDomainGetXMLDesc(args->domain, 0);
     return args->out != NULL;
 }
 
 bool
 qm__vm_live_xml(qm_vm *vm, int64_t deadline, char **ret_xml, GError **error)
 {
-    static const qm__vm_op op = {"reading its XML", run_xml, false};
+    static const qm__vm_op op = {"reading its XML", run_xml, QM_CALL_DOMAIN};
 
     return qm__vm_call(vm, &op, NULL, deadline, ret_xml, NULL, error);
 }
@@ -63,14 +48,10 @@ find_job(virDomainPtr domain)
 static bool
 run_migrating(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = NULL;
     virTypedParameterPtr params = NULL;
     int type = VIR_DOMAIN_JOB_NONE, n = 0, operation = 0;
 
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    if (domain != NULL &&
-        virDomainGetJobStats(domain, &type, &params, &n, 0) < 0)
+    if (virDomainGetJobStats(args->domain, &type, &params, &n, 0) < 0)
         type = VIR_DOMAIN_JOB_UNBOUNDED; /* the domain may just be ending */
     (void) virTypedParamsGetInt(params, n, VIR_DOMAIN_JOB_OPERATION,
                                 &operation);
@@ -85,7 +66,8 @@ bool
 qm__vm_migrating(qm_vm *vm, int64_t deadline, bool *ret_migrating,
                  GError **error)
 {
-    static const qm__vm_op op = {"querying its job", run_migrating, false};
+    static const qm__vm_op op = {"querying its job", run_migrating,
+                                 QM_CALL_IF_DOMAIN};
     uint64_t migrating;
 
     if (!qm__vm_call(vm, &op, NULL, deadline, NULL, &migrating, error))
@@ -107,88 +89,78 @@ block_job_name(int type)
     }
 }
 
-/* The target of each disk, until @each says that it is enough. */
-static void
-for_disks(const char *xml, bool (*each)(virDomainPtr, const char *, void *),
-          virDomainPtr domain, void *opaque)
+static bool
+read_disks(qm_vm *vm, virDomainPtr domain, GPtrArray **ret, GError **error)
 {
-    g_autoptr(GPtrArray) disks = NULL;
+    g_autofree char *xml = virDomainGetXMLDesc(domain, 0);
 
-    if (!qm__disks_parse(xml, &disks, NULL))
-        return;
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
-
-        if (d->target != NULL && !each(domain, d->target, opaque))
-            return;
-    }
+    if (xml == NULL || !qm__disks_parse(xml, ret, NULL))
+        *ret = qm__disks_new();
+    return xml != NULL || qm__vm_failed(vm, "reading its XML", error);
 }
 
-static bool
-look_at_disk(virDomainPtr domain, const char *disk, void *ret_what)
+/* NULL: none. */
+static const char *
+find_block_job(virDomainPtr domain, const qm_disk *disk)
 {
     virDomainBlockJobInfo info = {0};
-    char **what = ret_what;
 
-    if (virDomainGetBlockJobInfo(domain, disk, &info, 0) == 1)
-        *what =
-            g_strdup_printf("%s of disk %s", block_job_name(info.type), disk);
-    return *what == NULL;
+    return disk->target != NULL &&
+                   virDomainGetBlockJobInfo(domain, disk->target, &info, 0) == 1
+               ? block_job_name(info.type)
+               : NULL;
 }
 
 static bool
 run_busy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "querying jobs", error);
-    g_autofree char *xml = domain != NULL ? read_xml(vm, domain, error) : NULL;
+    g_autoptr(GPtrArray) disks = NULL;
 
-    if (xml == NULL)
+    if (!read_disks(vm, args->domain, &disks, error))
         return false;
-    args->out = g_strdup(find_job(domain));
-    if (args->out == NULL)
-        for_disks(xml, look_at_disk, domain, &args->out);
+    args->out = g_strdup(find_job(args->domain));
+    for (guint i = 0; args->out == NULL && i < disks->len; i++) {
+        const qm_disk *d = disks->pdata[i];
+        const char *job = find_block_job(args->domain, d);
+
+        if (job != NULL)
+            args->out = g_strdup_printf("%s of disk %s", job, d->target);
+    }
     return true;
 }
 
 bool
 qm__vm_busy(qm_vm *vm, int64_t deadline, char **ret_what, GError **error)
 {
-    static const qm__vm_op op = {"querying jobs", run_busy, false};
+    static const qm__vm_op op = {"querying jobs", run_busy, QM_CALL_DOMAIN};
 
     *ret_what = NULL;
     return qm__vm_query(vm, &op, NULL, deadline, ret_what, NULL, error);
 }
 
-/* One that has ended meanwhile is as good. */
-static bool
-cancel_disk(virDomainPtr domain, const char *disk, void *opaque)
-{
-    virDomainBlockJobInfo info;
-
-    if (virDomainGetBlockJobInfo(domain, disk, &info, 0) == 1)
-        (void) virDomainBlockJobAbort(domain, disk, 0);
-    return true;
-}
-
 static bool
 run_cancel(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "cancelling jobs", error);
-    g_autofree char *xml = domain != NULL ? read_xml(vm, domain, error) : NULL;
+    g_autoptr(GPtrArray) disks = NULL;
 
-    if (xml == NULL)
+    if (!read_disks(vm, args->domain, &disks, error))
         return false;
-    if (find_job(domain) != NULL && virDomainAbortJob(domain) != 0)
+    if (find_job(args->domain) != NULL && virDomainAbortJob(args->domain) != 0)
         return qm__vm_failed(vm, "cancelling a job", error);
-    for_disks(xml, cancel_disk, domain, NULL);
+    /* One that has ended meanwhile is as good. */
+    for (guint i = 0; i < disks->len; i++) {
+        const qm_disk *d = disks->pdata[i];
+
+        if (find_block_job(args->domain, d) != NULL)
+            (void) virDomainBlockJobAbort(args->domain, d->target, 0);
+    }
     return true;
 }
 
 bool
 qm__vm_cancel_jobs(qm_vm *vm, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"cancelling jobs", run_cancel, false};
+    static const qm__vm_op op = {"cancelling jobs", run_cancel, QM_CALL_DOMAIN};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 }

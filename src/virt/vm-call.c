@@ -129,15 +129,13 @@ qm__vm_monitor(const qm_vm *vm, virDomainPtr domain, const char *command,
 {
     unsigned flags =
         command[0] == '{' ? 0 : VIR_DOMAIN_QEMU_MONITOR_COMMAND_HMP;
-    char *reply = NULL, *copy;
+    char *reply = NULL;
 
     if (virDomainQemuMonitorCommand(domain, command, &reply, flags) < 0) {
         (void) qm__vm_failed(vm, what, error); /* always false */
         return NULL;
     }
-    copy = g_strdup(reply != NULL ? reply : "");
-    free(reply);
-    return copy;
+    return reply != NULL ? reply : g_strdup("");
 }
 
 bool
@@ -209,6 +207,27 @@ is_wanted(call *c, GError **error)
     return !left;
 }
 
+static bool
+run_op(call *c, virConnectPtr conn, GError **error)
+{
+    const qm__vm_op *op = c->op;
+    g_autoptr(virDomain) domain = NULL;
+
+    if (op->flags & QM_CALL_DOMAIN) {
+        domain = qm__vm_need(c->vm, conn, op->what, error);
+        if (domain == NULL)
+            return false;
+    } else if (op->flags & QM_CALL_IF_DOMAIN) {
+        if (!qm__vm_lookup(c->vm, conn, &domain, error))
+            return false;
+        if (domain == NULL)
+            return true;
+    }
+    c->args.domain = domain;
+    return op->run(c->vm, conn, &c->args, error) ||
+           (*error == NULL && qm__vm_failed(c->vm, op->what, error));
+}
+
 /* One try.  @ret_broken: the connection did not survive it. */
 static bool
 run_once(call *c, bool *ret_broken, GError **error)
@@ -218,7 +237,7 @@ run_once(call *c, bool *ret_broken, GError **error)
     *ret_broken = false;
     if (conn == NULL || !is_wanted(c, error))
         return false;
-    if (c->op->run(c->vm, conn, &c->args, error))
+    if (run_op(c, conn, error))
         return true;
     *ret_broken = virConnectIsAlive(conn) != 1;
     return false;
@@ -234,7 +253,7 @@ run_call(call *c, GError **error)
 
     if (run_once(c, &broken, &why))
         return true;
-    if (broken && !c->op->once)
+    if (broken && !(c->op->flags & QM_CALL_ONCE))
         return run_once(c, &broken, error);
     g_propagate_error(error, g_steal_pointer(&why));
     return false;

@@ -28,17 +28,13 @@ join(virDomainCheckpointPtr *list, int n)
 static bool
 run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "listing checkpoints", error);
     virDomainCheckpointPtr *list = NULL;
     int n;
 
-    if (domain == NULL)
-        return false;
-    n = virDomainListAllCheckpoints(domain, &list,
+    n = virDomainListAllCheckpoints(args->domain, &list,
                                     VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
     if (n < 0)
-        return qm__vm_failed(vm, "listing checkpoints", error);
+        return false;
     args->out = join(list, n);
     free(list);
     return true;
@@ -47,7 +43,8 @@ run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_checkpoints(qm_vm *vm, int64_t deadline, GStrv *ret, GError **error)
 {
-    static const qm__vm_op op = {"listing checkpoints", run_list, false};
+    static const qm__vm_op op = {"listing checkpoints", run_list,
+                                 QM_CALL_DOMAIN};
     g_autofree char *text = NULL;
 
     if (!qm__vm_query(vm, &op, NULL, deadline, &text, NULL, error))
@@ -59,29 +56,22 @@ qm__vm_checkpoints(qm_vm *vm, int64_t deadline, GStrv *ret, GError **error)
 static bool
 run_know(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "defining a checkpoint again", error);
-    virDomainCheckpointPtr checkpoint;
+    unsigned validate = virDomainIsActive(args->domain) != 0
+                            ? VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE
+                            : 0;
+    g_autoptr(virDomainCheckpoint) checkpoint = virDomainCheckpointCreateXML(
+        args->domain, args->in,
+        VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE | validate);
 
-    if (domain == NULL)
-        return false;
-    checkpoint = virDomainCheckpointCreateXML(
-        domain, args->in,
-        VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE |
-            (virDomainIsActive(domain) != 0
-                 ? VIR_DOMAIN_CHECKPOINT_CREATE_REDEFINE_VALIDATE
-                 : 0));
-    if (checkpoint == NULL)
-        return qm__vm_failed(vm, "defining a checkpoint again", error);
-    (void) virDomainCheckpointFree(checkpoint);
-    return true;
+    return checkpoint != NULL;
 }
 
 bool
 qm__vm_know_checkpoint(qm_vm *vm, const char *checkpoint, int64_t deadline,
                        GError **error)
 {
-    static const qm__vm_op op = {"defining a checkpoint again", run_know, true};
+    static const qm__vm_op op = {"defining a checkpoint again", run_know,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
 
     return qm__vm_query(vm, &op, checkpoint, deadline, NULL, NULL, error);
 }
@@ -89,28 +79,21 @@ qm__vm_know_checkpoint(qm_vm *vm, const char *checkpoint, int64_t deadline,
 static bool
 run_forget(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    static const char what[] = "deleting a checkpoint";
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
-    virDomainCheckpointPtr checkpoint;
-    bool ok;
+    g_autoptr(virDomainCheckpoint) checkpoint =
+        virDomainCheckpointLookupByName(args->domain, args->in, 0);
 
-    if (domain == NULL)
-        return false;
-    checkpoint = virDomainCheckpointLookupByName(domain, args->in, 0);
-    if (checkpoint == NULL)
-        return true;
-    ok = virDomainCheckpointDelete(
-             checkpoint, VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY) == 0 ||
-         qm__vm_failed(vm, what, error);
-    (void) virDomainCheckpointFree(checkpoint);
-    return ok;
+    return checkpoint == NULL ||
+           virDomainCheckpointDelete(
+               checkpoint, VIR_DOMAIN_CHECKPOINT_DELETE_METADATA_ONLY) == 0 ||
+           qm__vm_failed(vm, "deleting a checkpoint", error);
 }
 
 bool
 qm__vm_forget_checkpoint(qm_vm *vm, const char *name, int64_t deadline,
                          GError **error)
 {
-    static const qm__vm_op op = {"deleting a checkpoint", run_forget, false};
+    static const qm__vm_op op = {"deleting a checkpoint", run_forget,
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, name, deadline, NULL, NULL, error);
 }

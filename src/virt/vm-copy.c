@@ -27,33 +27,26 @@ read_definition(qm_vm *vm, virDomainPtr domain, char **ret_xml, GError **error)
 
     if (persistent != 0 && xml == NULL)
         return qm__vm_failed(vm, "reading its definition", error);
-    *ret_xml = g_strdup(xml);
-    if (xml != NULL)
-        explicit_bzero(xml, strlen(xml));
-    free(xml);
+    *ret_xml = xml;
     return true;
 }
 
 static bool
 run_read(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = NULL;
     int autostart = 0;
 
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    if (domain == NULL)
-        return true;
     /* The hook refuses that start, too. */
-    if (virDomainGetAutostart(domain, &autostart) == 0 && autostart)
-        (void) virDomainSetAutostart(domain, 0);
-    return read_definition(vm, domain, &args->out, error);
+    if (virDomainGetAutostart(args->domain, &autostart) == 0 && autostart)
+        (void) virDomainSetAutostart(args->domain, 0);
+    return read_definition(vm, args->domain, &args->out, error);
 }
 
 bool
 qm__vm_read_copy(qm_vm *vm, int64_t deadline, char **ret_xml, GError **error)
 {
-    static const qm__vm_op op = {"reading its definition", run_read, false};
+    static const qm__vm_op op = {"reading its definition", run_read,
+                                 QM_CALL_IF_DOMAIN};
 
     return qm__vm_query(vm, &op, NULL, deadline, ret_xml, NULL, error);
 }
@@ -87,7 +80,7 @@ bool
 qm__vm_write_copy(qm_vm *vm, const char *expected, const char *xml,
                   int64_t deadline, char **ret_xml, GError **error)
 {
-    static const qm__vm_op op = {"defining it", run_write, true};
+    static const qm__vm_op op = {"defining it", run_write, QM_CALL_ONCE};
     g_autofree char *kept = NULL, *both = NULL;
 
     if (!qm__tpm_keep_text(xml, &kept, error))
@@ -100,20 +93,16 @@ qm__vm_write_copy(qm_vm *vm, const char *expected, const char *xml,
 static bool
 run_mark(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "marking it", error);
-
-    return domain != NULL &&
-           (virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, args->in,
-                                 "quickmig", QM_MARK_RUNNING,
-                                 VIR_DOMAIN_AFFECT_LIVE) == 0 ||
-            qm__vm_failed(vm, "marking it", error));
+    return virDomainSetMetadata(args->domain, VIR_DOMAIN_METADATA_ELEMENT,
+                                args->in, "quickmig", QM_MARK_RUNNING,
+                                VIR_DOMAIN_AFFECT_LIVE) == 0;
 }
 
 bool
 qm__vm_mark_running(qm_vm *vm, const char *mark, int64_t deadline,
                     GError **error)
 {
-    static const qm__vm_op op = {"marking it", run_mark, false};
+    static const qm__vm_op op = {"marking it", run_mark, QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, mark, deadline, NULL, NULL, error);
 }
@@ -199,19 +188,15 @@ qm__domain_summary(virDomainPtr domain)
 static bool
 run_summary(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "reading its XML", error);
-
-    if (domain == NULL)
-        return false;
-    args->out = qm__domain_summary(domain);
-    return args->out != NULL || qm__vm_failed(vm, "reading its XML", error);
+    args->out = qm__domain_summary(args->domain);
+    return args->out != NULL;
 }
 
 bool
 qm__vm_summary(qm_vm *vm, int64_t deadline, char **ret, GError **error)
 {
-    static const qm__vm_op op = {"reading its XML", run_summary, false};
+    static const qm__vm_op op = {"reading its XML", run_summary,
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, NULL, deadline, ret, NULL, error);
 }

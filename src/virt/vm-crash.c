@@ -232,26 +232,23 @@ busy(const qm_vm *vm, const char *why, GError **error)
 static bool
 run_sample(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, WHAT, error);
     qm_guest_health crash = QM_GUEST_UNKNOWN;
     uint64_t io = 0;
     int state;
 
-    if (domain == NULL)
+    if (virDomainGetState(args->domain, &state, NULL, 0) != 0)
         return false;
-    if (virDomainGetState(domain, &state, NULL, 0) != 0)
-        return qm__vm_failed(vm, WHAT, error);
-    if (monitor_hangs(domain))
+    if (monitor_hangs(args->domain))
         return busy(vm, "its QEMU does not respond", error);
     if (state != VIR_DOMAIN_RUNNING) {
-        if (!query_run_state(vm, domain, &crash, error))
+        if (!query_run_state(vm, args->domain, &crash, error))
             return false;
-    } else if (all_vcpus_are_dead(vm, domain)) {
+    } else if (all_vcpus_are_dead(vm, args->domain)) {
         crash = QM_GUEST_HALTED;
-        if (!count_io(vm, domain, &io, error))
+        if (!count_io(vm, args->domain, &io, error))
             return false;
     }
-    if (crash != QM_GUEST_UNKNOWN && is_dumping(domain))
+    if (crash != QM_GUEST_UNKNOWN && is_dumping(args->domain))
         return busy(vm, "a core dump is in progress", error);
     args->number = io << KIND_BITS | crash;
     return true;
@@ -262,7 +259,7 @@ run_sample(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 static bool
 take_sample(qm_vm *vm, int64_t deadline, uint64_t *ret_sample, GError **error)
 {
-    static const qm__vm_op op = {WHAT, run_sample, false};
+    static const qm__vm_op op = {WHAT, run_sample, QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, NULL,
                         MIN(deadline, qm__deadline_in(SAMPLE_TIME)), NULL,

@@ -79,24 +79,20 @@ run_change(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     qm_vm_change change = (qm_vm_change) (args->in[0] - 'a');
     g_autoptr(virDomain) domain = qm__vm_need(vm, conn, doing[change], error);
-    virDomainCheckpointPtr checkpoint = NULL;
-    virDomainSnapshotPtr snapshot = NULL;
-    bool ok = domain != NULL &&
-              (make(domain, change, args->in + 1, &snapshot, &checkpoint) ||
-               qm__vm_failed(vm, doing[change], error));
+    g_autoptr(virDomainCheckpoint) checkpoint = NULL;
+    g_autoptr(virDomainSnapshot) snapshot = NULL;
 
-    if (snapshot != NULL)
-        (void) virDomainSnapshotFree(snapshot);
-    if (checkpoint != NULL)
-        (void) virDomainCheckpointFree(checkpoint);
-    return ok;
+    return domain != NULL &&
+           (make(domain, change, args->in + 1, &snapshot, &checkpoint) ||
+            qm__vm_failed(vm, doing[change], error));
 }
 
 bool
 qm__vm_change(qm_vm *vm, qm_vm_change change, const char *argument,
               int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"working on its disks", run_change, true};
+    static const qm__vm_op op = {"working on its disks", run_change,
+                                 QM_CALL_ONCE};
     g_autofree char *text =
         g_strdup_printf("%c%s", 'a' + (int) change, argument);
 
@@ -144,7 +140,7 @@ bool
 qm__vm_backup_percent(qm_vm *vm, int64_t deadline, uint64_t *ret,
                       GError **error)
 {
-    static const qm__vm_op op = {"querying a copy", run_percent, false};
+    static const qm__vm_op op = {"querying a copy", run_percent, 0};
 
     return qm__vm_query(vm, &op, NULL, deadline, NULL, ret, error);
 }

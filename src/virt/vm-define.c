@@ -88,9 +88,7 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
                               VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
     if (xml == NULL)
         return qm__vm_failed(vm, "reading its definition", error);
-    args->out = g_strdup(xml);
-    explicit_bzero(xml, strlen(xml));
-    free(xml);
+    args->out = xml;
     args->number = look(vm, domain);
     return true;
 }
@@ -99,7 +97,7 @@ bool
 qm__vm_find(qm_vm *vm, const char *name, int64_t deadline, char **ret_xml,
             unsigned *ret_defined, GError **error)
 {
-    static const qm__vm_op op = {"looking it up", run_find, false};
+    static const qm__vm_op op = {"looking it up", run_find, 0};
     uint64_t number;
 
     if (!qm__vm_call(vm, &op, name, deadline, ret_xml, &number, error))
@@ -111,12 +109,7 @@ qm__vm_find(qm_vm *vm, const char *name, int64_t deadline, char **ret_xml,
 static bool
 run_defined(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = NULL;
-
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    args->number =
-        domain != NULL && !is_idle_copy(vm, domain) ? look(vm, domain) : 0;
+    args->number = is_idle_copy(vm, args->domain) ? 0 : look(vm, args->domain);
     return true;
 }
 
@@ -124,7 +117,8 @@ bool
 qm__vm_defined(qm_vm *vm, int64_t deadline, unsigned *ret_defined,
                GError **error)
 {
-    static const qm__vm_op op = {"reading its definition", run_defined, false};
+    static const qm__vm_op op = {"reading its definition", run_defined,
+                                 QM_CALL_IF_DOMAIN};
     uint64_t number;
 
     if (!qm__vm_call(vm, &op, NULL, deadline, NULL, &number, error))
@@ -139,19 +133,16 @@ run_undefine(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     unsigned flags = VIR_DOMAIN_UNDEFINE_SNAPSHOTS_METADATA |
                      VIR_DOMAIN_UNDEFINE_CHECKPOINTS_METADATA |
                      (args->in != NULL ? VIR_DOMAIN_UNDEFINE_MANAGED_SAVE : 0);
-    g_autoptr(virDomain) domain = NULL;
 
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    return domain == NULL || virDomainIsPersistent(domain) == 0 ||
-           qm__vm_forget_with(conn, domain, flags) == 0 ||
-           qm__vm_failed(vm, "undefining it", error);
+    return virDomainIsPersistent(args->domain) == 0 ||
+           qm__vm_forget_with(conn, args->domain, flags) == 0;
 }
 
 bool
 qm__vm_undefine(qm_vm *vm, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"undefining it", run_undefine, false};
+    static const qm__vm_op op = {"undefining it", run_undefine,
+                                 QM_CALL_IF_DOMAIN};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 }
@@ -159,7 +150,8 @@ qm__vm_undefine(qm_vm *vm, int64_t deadline, GError **error)
 bool
 qm__vm_undefine_copy(qm_vm *vm, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"undefining it", run_undefine, false};
+    static const qm__vm_op op = {"undefining it", run_undefine,
+                                 QM_CALL_IF_DOMAIN};
 
     return qm__vm_query(vm, &op, "with its managed save", deadline, NULL, NULL,
                         error);
@@ -181,7 +173,7 @@ run_define(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_define(qm_vm *vm, const char *xml, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"defining it", run_define, false};
+    static const qm__vm_op op = {"defining it", run_define, 0};
 
     return qm__vm_call(vm, &op, xml, deadline, NULL, NULL, error);
 }
@@ -189,18 +181,15 @@ qm__vm_define(qm_vm *vm, const char *xml, int64_t deadline, GError **error)
 static bool
 run_autostart(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "setting autostart", error);
-
-    return domain != NULL && (virDomainSetAutostart(domain, 1) == 0 ||
-                              qm__vm_failed(vm, "setting autostart", error));
+    return virDomainSetAutostart(args->domain, 1) == 0;
 }
 
 bool
 qm__vm_define_again(qm_vm *vm, const char *xml, unsigned defined,
                     int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"setting autostart", run_autostart, false};
+    static const qm__vm_op op = {"setting autostart", run_autostart,
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_define(vm, xml, deadline, error) &&
            ((defined & QM_DEFINED_AUTOSTART) == 0 ||
@@ -210,16 +199,14 @@ qm__vm_define_again(qm_vm *vm, const char *xml, unsigned defined,
 static bool
 run_start(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "starting it", error);
-
-    return domain != NULL && (virDomainCreate(domain) == 0 ||
-                              qm__vm_failed(vm, "starting it", error));
+    return virDomainCreate(args->domain) == 0;
 }
 
 bool
 qm__vm_start_defined(qm_vm *vm, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"starting it", run_start, true};
+    static const qm__vm_op op = {"starting it", run_start,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 }

@@ -8,19 +8,15 @@
 static bool
 run_attach(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "attaching a device", error);
-
-    return domain != NULL &&
-           (virDomainAttachDeviceFlags(domain, args->in,
-                                       VIR_DOMAIN_AFFECT_LIVE) == 0 ||
-            qm__vm_failed(vm, "attaching a device", error));
+    return virDomainAttachDeviceFlags(args->domain, args->in,
+                                      VIR_DOMAIN_AFFECT_LIVE) == 0;
 }
 
 bool
 qm__vm_attach(qm_vm *vm, const char *device, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"attaching a device", run_attach, true};
+    static const qm__vm_op op = {"attaching a device", run_attach,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
 
     return qm__vm_call(vm, &op, device, deadline, NULL, NULL, error);
 }
@@ -28,19 +24,15 @@ qm__vm_attach(qm_vm *vm, const char *device, int64_t deadline, GError **error)
 static bool
 run_detach(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "detaching a device", error);
-
-    return domain != NULL &&
-           (virDomainDetachDeviceFlags(domain, args->in,
-                                       VIR_DOMAIN_AFFECT_LIVE) == 0 ||
-            qm__vm_failed(vm, "detaching a device", error));
+    return virDomainDetachDeviceFlags(args->domain, args->in,
+                                      VIR_DOMAIN_AFFECT_LIVE) == 0;
 }
 
 bool
 qm__vm_detach(qm_vm *vm, const char *device, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"detaching a device", run_detach, true};
+    static const qm__vm_op op = {"detaching a device", run_detach,
+                                 QM_CALL_DOMAIN | QM_CALL_ONCE};
 
     return qm__vm_call(vm, &op, device, deadline, NULL, NULL, error);
 }

@@ -24,13 +24,8 @@ static bool
 run_capabilities(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                  GError **error)
 {
-    char *text = virConnectGetCapabilities(conn);
-
-    if (text == NULL)
-        return qm__vm_failed(vm, "reading the host's capabilities", error);
-    args->out = g_strdup(text);
-    free(text);
-    return true;
+    args->out = virConnectGetCapabilities(conn);
+    return args->out != NULL;
 }
 
 /* "+64055:+64055" */
@@ -94,7 +89,7 @@ qm__vm_qemu_user(qm_vm *vm, int64_t deadline, uid_t *ret_uid, gid_t *ret_gid,
                  GError **error)
 {
     static const qm__vm_op op = {"reading the host's capabilities",
-                                 run_capabilities, false};
+                                 run_capabilities, 0};
     g_autofree char *text = NULL;
 
     return qm__vm_call(vm, &op, NULL, deadline, &text, NULL, error) &&
@@ -105,7 +100,7 @@ bool
 qm__vm_has_selinux(qm_vm *vm, int64_t deadline)
 {
     static const qm__vm_op op = {"reading the host's capabilities",
-                                 run_capabilities, false};
+                                 run_capabilities, 0};
     g_autoptr(GError) ignored = NULL;
     g_autofree char *text = NULL;
 
@@ -201,7 +196,7 @@ bool
 qm__vm_secret(qm_vm *vm, const char *name, int64_t deadline, char **ret_value,
               GError **error)
 {
-    static const qm__vm_op op = {"reading a libvirt secret", run_secret, false};
+    static const qm__vm_op op = {"reading a libvirt secret", run_secret, 0};
 
     return qm__vm_call(vm, &op, name, deadline, ret_value, NULL, error);
 }
@@ -213,8 +208,7 @@ run_free_memory(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                 GError **error)
 {
     args->number = virNodeGetFreeMemory(conn);
-    return args->number != 0 ||
-           qm__vm_failed(vm, "querying the host's free memory", error);
+    return args->number != 0;
 }
 
 /* The kernel's own estimate of what can be had without swapping; libvirt
@@ -243,7 +237,7 @@ qm__vm_free_memory(qm_vm *vm, int64_t deadline, uint64_t *ret_bytes,
                    GError **error)
 {
     static const qm__vm_op op = {"querying the host's free memory",
-                                 run_free_memory, false};
+                                 run_free_memory, 0};
 
     return available_memory(ret_bytes) ||
            qm__vm_query(vm, &op, NULL, deadline, NULL, ret_bytes, error);

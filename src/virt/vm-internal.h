@@ -6,7 +6,7 @@
 /*
  * Shared by the vm*.c only.
  */
-#include <libvirt/libvirt.h>
+#include "handles.h"
 #include "vm.h"
 
 /* Shared by its user and by the threads that work for it: who lets go of it
@@ -25,24 +25,30 @@ struct qm_vm {
 
 qm_vm *qm__vm_ref(qm_vm *vm);
 void qm__vm_unref(qm_vm *vm);
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virConnect, virConnectClose)
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(virDomain, virDomainFree)
 
 /* What goes into a call and comes out of it.  Owned by the call: it outlives
  * a caller who stopped waiting. */
 typedef struct {
-    char *in;        /* NULL: nothing */
-    char *out;       /* NULL: nothing; wiped when freed */
-    uint64_t number; /* whatever the call says */
+    char *in;            /* NULL: nothing */
+    char *out;           /* NULL: nothing; wiped when freed */
+    uint64_t number;     /* whatever the call says */
+    virDomainPtr domain; /* while the call runs, if its flags ask for it */
 } qm__vm_args;
 
+/* False without @error: libvirt's last error is the reason. */
 typedef bool (*qm__vm_fn)(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                           GError **error);
+
+enum {
+    QM_CALL_ONCE = 1 << 0,      /* must not be repeated on a fresh connection */
+    QM_CALL_DOMAIN = 1 << 1,    /* needs the domain: NOT_FOUND */
+    QM_CALL_IF_DOMAIN = 1 << 2, /* succeeds without running if there is none */
+};
 
 typedef struct {
     const char *what; /* for messages: "suspending the domain" */
     qm__vm_fn run;    /* on the worker thread */
-    bool once;        /* must not be repeated on a fresh connection */
+    unsigned flags;
 } qm__vm_op;
 
 /* Runs @op on a thread of its own until @deadline.  @in is copied; @ret_out

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
+#include "json-walk.h"
 #include "base/timeouts.h"
 #include "vm-internal.h"
 #include "vm-ping.h"
@@ -22,17 +23,9 @@ static bool
 command(qm_vm *vm, const char *text, int64_t deadline, char **ret_reply,
         GError **error)
 {
-    static const qm__vm_op op = {WHAT, qm__vm_run_monitor, true};
+    static const qm__vm_op op = {WHAT, qm__vm_run_monitor, QM_CALL_ONCE};
 
     return qm__vm_query(vm, &op, text, deadline, ret_reply, NULL, error);
-}
-
-static JsonObject *
-object_of(JsonNode *node)
-{
-    return node != NULL && JSON_NODE_HOLDS_OBJECT(node)
-               ? json_node_get_object(node)
-               : NULL;
 }
 
 /* @ret_device: QEMU's name of the device.  @ret_reads: those that have ended.
@@ -45,34 +38,24 @@ count_reads(qm_vm *vm, const char *alias, int64_t deadline, char **ret_device,
         g_strconcat("/machine/peripheral/", alias, "/", NULL);
     g_autofree char *reply = NULL;
     g_autoptr(JsonNode) root = NULL;
-    JsonNode *list = NULL;
-    JsonArray *all = NULL;
+    JsonNode *all, *one;
 
     if (!command(vm, "{\"execute\":\"query-blockstats\"}", deadline, &reply,
                  error))
         return false;
     root = json_from_string(reply, NULL);
-    if (object_of(root) != NULL)
-        list = json_object_get_member(object_of(root), "return");
-    if (list != NULL && JSON_NODE_HOLDS_ARRAY(list))
-        all = json_node_get_array(list);
-    for (guint i = 0; all != NULL && i < json_array_get_length(all); i++) {
-        JsonObject *o = object_of(json_array_get_element(all, i));
-        JsonObject *stats =
-            o != NULL ? object_of(json_object_get_member(o, "stats")) : NULL;
-        const char *device =
-            stats != NULL
-                ? json_object_get_string_member_with_default(o, "qdev", "")
-                : "";
+    all = qm__json_member(root, "return");
+    for (guint i = 0; (one = qm__json_element(all, i)) != NULL; i++) {
+        JsonNode *stats = qm__json_member(one, "stats");
+        const char *device = qm__json_text_of(one, "qdev");
 
-        if (strcmp(device, alias) != 0 && !g_str_has_prefix(device, below))
+        if (stats == NULL ||
+            (strcmp(device, alias) != 0 && !g_str_has_prefix(device, below)))
             continue;
         if (ret_device != NULL)
             *ret_device = g_strdup(device);
-        *ret_reads =
-            json_object_get_int_member_with_default(stats, "rd_operations", 0) +
-            json_object_get_int_member_with_default(stats,
-                                                    "failed_rd_operations", 0);
+        *ret_reads = qm__json_number_of(stats, "rd_operations") +
+                     qm__json_number_of(stats, "failed_rd_operations");
         return true;
     }
     g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
+#include "json-walk.h"
 #include "vm-internal.h"
 #include "vm-resize.h"
 
@@ -15,22 +16,18 @@
 static bool
 run_resize(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "resizing a disk", error);
     g_auto(GStrv) words = g_strsplit(args->in, " ", 2);
 
-    return domain != NULL &&
-           (virDomainBlockResize(domain, words[0],
-                                 g_ascii_strtoull(words[1], NULL, 10),
-                                 VIR_DOMAIN_BLOCK_RESIZE_BYTES) == 0 ||
-            qm__vm_failed(vm, "resizing a disk", error));
+    return virDomainBlockResize(args->domain, words[0],
+                                g_ascii_strtoull(words[1], NULL, 10),
+                                VIR_DOMAIN_BLOCK_RESIZE_BYTES) == 0;
 }
 
 bool
 qm__vm_resize_disk(qm_vm *vm, const char *target, uint64_t size,
                    int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"resizing a disk", run_resize, false};
+    static const qm__vm_op op = {"resizing a disk", run_resize, QM_CALL_DOMAIN};
     g_autofree char *text = g_strdup_printf("%s %" PRIu64, target, size);
 
     return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
@@ -40,29 +37,13 @@ qm__vm_resize_disk(qm_vm *vm, const char *target, uint64_t size,
 static char *
 find_node(const char *reply, const char *socket)
 {
-    g_autoptr(JsonParser) parser = json_parser_new();
-    JsonNode *root = NULL;
-    JsonArray *nodes = NULL;
+    g_autoptr(JsonNode) root = json_from_string(reply, NULL);
+    JsonNode *nodes = qm__json_member(root, "return"), *n;
 
-    if (json_parser_load_from_data(parser, reply, -1, NULL))
-        root = json_parser_get_root(parser);
-    if (root != NULL && JSON_NODE_HOLDS_OBJECT(root))
-        root = json_object_get_member(json_node_get_object(root), "return");
-    if (root != NULL && JSON_NODE_HOLDS_ARRAY(root))
-        nodes = json_node_get_array(root);
-    for (guint i = 0; nodes != NULL && i < json_array_get_length(nodes); i++) {
-        JsonNode *n = json_array_get_element(nodes, i);
-        JsonObject *o =
-            JSON_NODE_HOLDS_OBJECT(n) ? json_node_get_object(n) : NULL;
-
-        if (o != NULL &&
-            strcmp(json_object_get_string_member_with_default(o, "drv", ""),
-                   "nbd") == 0 &&
-            strstr(json_object_get_string_member_with_default(o, "file", ""),
-                   socket) != NULL)
-            return g_strdup(json_object_get_string_member_with_default(
-                o, "node-name", NULL));
-    }
+    for (guint i = 0; (n = qm__json_element(nodes, i)) != NULL; i++)
+        if (strcmp(qm__json_text_of(n, "drv"), "nbd") == 0 &&
+            strstr(qm__json_text_of(n, "file"), socket) != NULL)
+            return g_strdup(qm__json_text_of(n, "node-name"));
     return NULL;
 }
 
@@ -97,7 +78,7 @@ bool
 qm__vm_touch_disk(qm_vm *vm, const char *socket, int64_t deadline,
                   GError **error)
 {
-    static const qm__vm_op op = {"reading from a disk", run_touch, false};
+    static const qm__vm_op op = {"reading from a disk", run_touch, 0};
 
     return qm__vm_call(vm, &op, socket, deadline, NULL, NULL, error);
 }

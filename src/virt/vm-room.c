@@ -19,21 +19,15 @@ add_disks(GString *text, virDomainDiskErrorPtr found, int n, bool only_full)
 }
 
 static bool
-list_disks(qm_vm *vm, virConnectPtr conn, bool only_full, qm__vm_args *args,
-           GError **error)
+list_disks(bool only_full, qm__vm_args *args)
 {
-    static const char what[] = "querying its disk errors";
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
     g_autofree virDomainDiskErrorPtr found =
         g_new0(virDomainDiskError, DISKS_MAX);
     g_autoptr(GString) text = g_string_new(NULL);
-    int n;
+    int n = virDomainGetDiskErrors(args->domain, found, DISKS_MAX, 0);
 
-    if (domain == NULL)
-        return false;
-    n = virDomainGetDiskErrors(domain, found, DISKS_MAX, 0);
     if (n < 0)
-        return qm__vm_failed(vm, what, error);
+        return false;
     add_disks(text, found, n, only_full);
     if (text->len > 0)
         args->out = g_string_free(g_steal_pointer(&text), FALSE);
@@ -43,20 +37,21 @@ list_disks(qm_vm *vm, virConnectPtr conn, bool only_full, qm__vm_args *args,
 static bool
 run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    return list_disks(vm, conn, true, args, error);
+    return list_disks(true, args);
 }
 
 static bool
 run_failed(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    return list_disks(vm, conn, false, args, error);
+    return list_disks(false, args);
 }
 
 bool
 qm__vm_failed_disks(qm_vm *vm, int64_t deadline, char **ret_disks,
                     GError **error)
 {
-    static const qm__vm_op op = {"querying its disk errors", run_failed, false};
+    static const qm__vm_op op = {"querying its disk errors", run_failed,
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);
 }
@@ -65,7 +60,7 @@ bool
 qm__vm_no_room(qm_vm *vm, int64_t deadline, char **ret_disks, GError **error)
 {
     static const qm__vm_op op = {"querying its disk errors", run_no_room,
-                                 false};
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);
 }

@@ -57,7 +57,7 @@ kill_scratch(qm_scratch_kind kind)
 bool
 qm__vm_rehearse(qm_vm *vm, const char *xml, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"starting it", run_rehearse, true};
+    static const qm__vm_op op = {"starting it", run_rehearse, QM_CALL_ONCE};
 
     if (qm__vm_call(vm, &op, xml, deadline, NULL, NULL, error))
         return true;
@@ -85,7 +85,7 @@ bool
 qm__vm_sweep_scratch(qm_vm *vm, int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"destroying an earlier rehearsal", run_sweep,
-                                 false};
+                                 0};
     bool ok = qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 
     kill_scratch(QM_SCRATCH_REHEARSAL); /* libvirt may have lost it */
@@ -111,7 +111,8 @@ bool
 qm__probe_disks(const char *uri, const char *xml, const GPtrArray *layers,
                 int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"opening its network disks", run_probe, true};
+    static const qm__vm_op op = {"opening its network disks", run_probe,
+                                 QM_CALL_ONCE};
     g_autofree char *path = g_build_filename(qm__run_dir(), "probe.lock", NULL);
     g_autofree char *scratch = NULL;
     g_autoptr(qm_lock) lock = NULL;
@@ -169,7 +170,7 @@ run_validate(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_validate(qm_vm *vm, const char *xml, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"validating it", run_validate, false};
+    static const qm__vm_op op = {"validating it", run_validate, 0};
     g_autofree char *scratch = NULL;
 
     return qm__scratch_for_validation(xml, &scratch, error) &&
@@ -202,8 +203,7 @@ bool
 qm__vm_machine_type(qm_vm *vm, const char *xml, int64_t deadline,
                     char **ret_machine, GError **error)
 {
-    static const qm__vm_op op = {"querying its machine type", run_machine,
-                                 false};
+    static const qm__vm_op op = {"querying its machine type", run_machine, 0};
 
     return qm__vm_call(vm, &op, xml, deadline, ret_machine, NULL, error);
 }
@@ -239,7 +239,7 @@ bool
 qm__vm_check_identity(qm_vm *vm, const char *name, int64_t deadline,
                       GError **error)
 {
-    static const qm__vm_op op = {"looking it up", run_identity, false};
+    static const qm__vm_op op = {"looking it up", run_identity, 0};
 
     return qm__vm_call(vm, &op, name, deadline, NULL, NULL, error);
 }
@@ -282,7 +282,7 @@ bool
 qm__vm_networks(qm_vm *vm, int64_t deadline, GStrv *ret_active,
                 GStrv *ret_exclusive, GError **error)
 {
-    static const qm__vm_op op = {"listing the networks", run_networks, false};
+    static const qm__vm_op op = {"listing the networks", run_networks, 0};
     g_autoptr(GStrvBuilder) active = g_strv_builder_new();
     g_autoptr(GStrvBuilder) exclusive = g_strv_builder_new();
     g_autofree char *text = NULL;
@@ -317,7 +317,8 @@ run_ping(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_check_connection(qm_vm *vm, int64_t deadline, GError **error)
 {
-    static const qm__vm_op op = {"checking the connection", run_ping, true};
+    static const qm__vm_op op = {"checking the connection", run_ping,
+                                 QM_CALL_ONCE};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <gio/gio.h>
 #include <json-glib/json-glib.h>
+#include "json-walk.h"
 #include "base/xml-walk.h"
 #include "vm-internal.h"
 #include "vm-snapshots.h"
@@ -85,19 +86,15 @@ qm__snapshots_unpack(const char *packed)
 static bool
 run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "listing snapshots", error);
     g_autofree virDomainSnapshotPtr *list = NULL;
     g_autoptr(GString) text = g_string_new(NULL);
     bool ok = true;
     int n;
 
-    if (domain == NULL)
-        return false;
-    n = virDomainListAllSnapshots(domain, &list,
+    n = virDomainListAllSnapshots(args->domain, &list,
                                   VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
     if (n < 0)
-        return qm__vm_failed(vm, "listing snapshots", error);
+        return false;
     for (int i = 0; i < n; i++) {
         g_autofree char *xml = virDomainSnapshotGetXMLDesc(
             list[i], VIR_DOMAIN_SNAPSHOT_XML_SECURE);
@@ -120,7 +117,7 @@ run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 bool
 qm__vm_snapshots(qm_vm *vm, int64_t deadline, char **ret_packed, GError **error)
 {
-    static const qm__vm_op op = {"listing snapshots", run_list, false};
+    static const qm__vm_op op = {"listing snapshots", run_list, QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, NULL, deadline, ret_packed, NULL, error);
 }
@@ -128,35 +125,31 @@ qm__vm_snapshots(qm_vm *vm, int64_t deadline, char **ret_packed, GError **error)
 static bool
 run_know(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    static const char what[] = "defining a snapshot again";
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
-    virDomainSnapshotPtr snapshot = NULL;
+    g_autoptr(virDomainSnapshot) snapshot = NULL;
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *name = NULL;
 
-    if (domain == NULL || !qm__walk_parse(args->in, "a snapshot", &doc, error))
+    if (!qm__walk_parse(args->in, "a snapshot", &doc, error))
         return false;
     name = qm__walk_content(qm__walk_child(xmlDocGetRootElement(doc), "name"));
     if (name != NULL)
-        snapshot = virDomainSnapshotLookupByName(domain, name, 0);
+        snapshot = virDomainSnapshotLookupByName(args->domain, name, 0);
     if (snapshot == NULL)
         snapshot = virDomainSnapshotCreateXML(
-            domain, args->in,
+            args->domain, args->in,
             VIR_DOMAIN_SNAPSHOT_CREATE_REDEFINE |
                 (strstr(args->in, QM_SNAPSHOT_CURRENT) != NULL
                      ? VIR_DOMAIN_SNAPSHOT_CREATE_CURRENT
                      : 0));
-    if (snapshot == NULL)
-        return qm__vm_failed(vm, what, error);
-    (void) virDomainSnapshotFree(snapshot);
-    return true;
+    return snapshot != NULL;
 }
 
 bool
 qm__vm_know_snapshot(qm_vm *vm, const char *snapshot, int64_t deadline,
                      GError **error)
 {
-    static const qm__vm_op op = {"defining a snapshot again", run_know, false};
+    static const qm__vm_op op = {"defining a snapshot again", run_know,
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_query(vm, &op, snapshot, deadline, NULL, NULL, error);
 }
@@ -166,14 +159,11 @@ static bool
 run_forget(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     static const char what[] = "removing its snapshots' metadata";
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
     g_autofree virDomainSnapshotPtr *list = NULL;
     bool ok;
     int n;
 
-    if (domain == NULL)
-        return false;
-    n = virDomainListAllSnapshots(domain, &list,
+    n = virDomainListAllSnapshots(args->domain, &list,
                                   VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
     ok = n >= 0 || qm__vm_failed(vm, what, error);
     while (n-- > 0) {
@@ -190,41 +180,12 @@ bool
 qm__vm_forget_snapshots(qm_vm *vm, int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"removing its snapshots' metadata", run_forget,
-                                 false};
+                                 QM_CALL_DOMAIN};
 
     return qm__vm_call(vm, &op, NULL, deadline, NULL, NULL, error);
 }
 
 /* --- QEMU's images ------------------------------------------------------- */
-
-/* NULL: @node is no object, or lacks it. */
-static JsonNode *
-member(JsonNode *node, const char *name)
-{
-    return node != NULL && JSON_NODE_HOLDS_OBJECT(node)
-               ? json_object_get_member(json_node_get_object(node), name)
-               : NULL;
-}
-
-static char *
-text_member(JsonNode *node, const char *name)
-{
-    JsonNode *value = member(node, name);
-
-    return value != NULL && json_node_get_value_type(value) == G_TYPE_STRING
-               ? json_node_dup_string(value)
-               : g_strdup("");
-}
-
-/* NULL: beyond its end, or @node is no array. */
-static JsonNode *
-element(JsonNode *node, guint i)
-{
-    return node != NULL && JSON_NODE_HOLDS_ARRAY(node) &&
-                   i < json_array_get_length(json_node_get_array(node))
-               ? json_array_get_element(json_node_get_array(node), i)
-               : NULL;
-}
 
 /* @ret: the whole reply, which has a member "return". */
 static bool
@@ -232,19 +193,19 @@ ask_qemu(qm_vm *vm, const char *command, int64_t deadline, JsonNode **ret,
          GError **error)
 {
     static const qm__vm_op op = {"querying its images", qm__vm_run_monitor,
-                                 true};
+                                 QM_CALL_ONCE};
     g_autoptr(JsonNode) root = NULL;
-    g_autofree char *reply = NULL, *why = NULL;
+    g_autofree char *reply = NULL;
 
     if (!qm__vm_query(vm, &op, command, deadline, &reply, NULL, error))
         return false;
     root = json_from_string(reply, NULL);
-    if (member(root, "return") != NULL) {
+    if (qm__json_member(root, "return") != NULL) {
         *ret = g_steal_pointer(&root);
         return true;
     }
-    why = text_member(member(root, "error"), "desc");
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "QEMU reports an error: %s", why);
+    g_set_error(error, QM_ERROR, QM_ERROR_IO, "QEMU reports an error: %s",
+                qm__json_text_of(qm__json_member(root, "error"), "desc"));
     return false;
 }
 
@@ -261,19 +222,20 @@ free_bitmap(gpointer data)
 static void
 read_node(JsonNode *node, qm_images *images)
 {
-    JsonNode *snapshots = member(member(node, "image"), "snapshots"), *one;
-    JsonNode *bitmaps = member(node, "dirty-bitmaps");
+    JsonNode *snapshots =
+                 qm__json_member(qm__json_member(node, "image"), "snapshots"),
+             *one;
+    JsonNode *bitmaps = qm__json_member(node, "dirty-bitmaps");
 
-    for (guint i = 0; (one = element(snapshots, i)) != NULL; i++)
-        g_ptr_array_add(images->snapshots, text_member(one, "name"));
-    for (guint i = 0; (one = element(bitmaps, i)) != NULL; i++) {
-        JsonNode *flag = member(one, "inconsistent");
+    for (guint i = 0; (one = qm__json_element(snapshots, i)) != NULL; i++)
+        g_ptr_array_add(images->snapshots,
+                        g_strdup(qm__json_text_of(one, "name")));
+    for (guint i = 0; (one = qm__json_element(bitmaps, i)) != NULL; i++) {
         qm_bitmap *bitmap = g_new0(qm_bitmap, 1);
-        bool broken = flag != NULL && JSON_NODE_HOLDS_VALUE(flag) &&
-                      json_node_get_boolean(flag);
+        bool broken = qm__json_flag_of(one, "inconsistent");
 
-        bitmap->node = text_member(node, "node-name");
-        bitmap->name = text_member(one, "name");
+        bitmap->node = g_strdup(qm__json_text_of(node, "node-name"));
+        bitmap->name = g_strdup(qm__json_text_of(one, "name"));
         g_ptr_array_add(broken ? images->broken : images->bitmaps, bitmap);
     }
 }
@@ -292,7 +254,9 @@ qm__vm_images(qm_vm *vm, int64_t deadline, qm_images *ret, GError **error)
     ret->snapshots = g_ptr_array_new_with_free_func(g_free);
     ret->bitmaps = g_ptr_array_new_with_free_func(free_bitmap);
     ret->broken = g_ptr_array_new_with_free_func(free_bitmap);
-    for (guint i = 0; (node = element(member(reply, "return"), i)) != NULL; i++)
+    for (guint i = 0;
+         (node = qm__json_element(qm__json_member(reply, "return"), i)) != NULL;
+         i++)
         read_node(node, ret);
     return true;
 }
@@ -300,13 +264,12 @@ qm__vm_images(qm_vm *vm, int64_t deadline, qm_images *ret, GError **error)
 static GStrv
 text_members(JsonNode *array, const char *name)
 {
-    GPtrArray *texts = g_ptr_array_new();
+    g_autoptr(GStrvBuilder) texts = g_strv_builder_new();
     JsonNode *one;
 
-    for (guint i = 0; (one = element(array, i)) != NULL; i++)
-        g_ptr_array_add(texts, text_member(one, name));
-    g_ptr_array_add(texts, NULL);
-    return (GStrv) g_ptr_array_free(texts, FALSE);
+    for (guint i = 0; (one = qm__json_element(array, i)) != NULL; i++)
+        g_strv_builder_add(texts, qm__json_text_of(one, name));
+    return g_strv_builder_end(texts);
 }
 
 bool
@@ -327,10 +290,12 @@ qm__image_inspect(const char *path, const char *format, int64_t deadline,
         (void) qm__spawn_failed("qemu-img", "read an image", code, said, error);
         return false;
     }
-    ret->snapshots = text_members(member(root, "snapshots"), "name");
-    ret->snapshot_ids = text_members(member(root, "snapshots"), "id");
+    ret->snapshots = text_members(qm__json_member(root, "snapshots"), "name");
+    ret->snapshot_ids = text_members(qm__json_member(root, "snapshots"), "id");
     ret->bitmaps = text_members(
-        member(member(member(root, "format-specific"), "data"), "bitmaps"),
+        qm__json_member(
+            qm__json_member(qm__json_member(root, "format-specific"), "data"),
+            "bitmaps"),
         "name");
     return true;
 }

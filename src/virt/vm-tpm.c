@@ -32,8 +32,7 @@ keeping_xml(virDomainPtr domain)
         return NULL;
     if (!qm__tpm_keep_text(xml, &keeping, NULL))
         keeping = NULL;
-    explicit_bzero(xml, strlen(xml));
-    free(xml);
+    qm__secret_free(xml);
     return keeping;
 }
 

@@ -37,24 +37,20 @@ used_memory(virDomainPtr domain)
 static bool
 run_usage(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying its usage", error);
     int64_t began = qm__now();
     virDomainInfo before, info;
     uint64_t capacity, percent;
 
-    if (domain == NULL)
+    if (virDomainGetInfo(args->domain, &before) != 0)
         return false;
-    if (virDomainGetInfo(domain, &before) != 0)
-        return qm__vm_failed(vm, "querying its usage", error);
     g_usleep(SAMPLE);
-    if (virDomainGetInfo(domain, &info) != 0)
-        return qm__vm_failed(vm, "querying its usage", error);
+    if (virDomainGetInfo(args->domain, &info) != 0)
+        return false;
     capacity = (uint64_t) (qm__now() - began) * 1000 * MAX(info.nrVirtCpu, 1);
     percent = MIN((info.cpuTime - before.cpuTime) * 100 / capacity, 100);
     args->out = g_strdup_printf(
         "%u %" PRIu64 " %" PRIu64 " %" PRIu64, info.nrVirtCpu, percent,
-        (uint64_t) info.memory * 1024, used_memory(domain));
+        (uint64_t) info.memory * 1024, used_memory(args->domain));
     return true;
 }
 
@@ -84,23 +80,21 @@ run_addresses(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     static const unsigned sources[] = {VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_AGENT,
                                        VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_LEASE,
                                        VIR_DOMAIN_INTERFACE_ADDRESSES_SRC_ARP};
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying its addresses", error);
     GString *list = g_string_new(NULL);
 
-    for (size_t i = 0;
-         domain != NULL && list->len == 0 && i < G_N_ELEMENTS(sources); i++)
-        add_addresses(domain, sources[i], list);
+    for (size_t i = 0; list->len == 0 && i < G_N_ELEMENTS(sources); i++)
+        add_addresses(args->domain, sources[i], list);
     args->out = g_string_free(list, FALSE);
-    return domain != NULL;
+    return true;
 }
 
 bool
 qm__vm_usage(qm_vm *vm, int64_t deadline, qm_usage *ret, GError **error)
 {
-    static const qm__vm_op usage = {"querying its usage", run_usage, false};
+    static const qm__vm_op usage = {"querying its usage", run_usage,
+                                    QM_CALL_DOMAIN};
     static const qm__vm_op addresses = {"querying its addresses", run_addresses,
-                                        false};
+                                        QM_CALL_DOMAIN};
     g_autofree char *text = NULL, *list = NULL;
 
     if (!qm__vm_query(vm, &usage, NULL, deadline, &text, NULL, error))
