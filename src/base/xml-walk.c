@@ -57,13 +57,17 @@ qm__walk_has(const xmlNode *node, const char *name, const char *value)
 }
 
 xmlNode *
+qm__walk_sibling(xmlNode *node, const char *name)
+{
+    while (node != NULL && !qm__walk_is(node, name))
+        node = node->next;
+    return node;
+}
+
+xmlNode *
 qm__walk_child(const xmlNode *node, const char *name)
 {
-    for (xmlNode *n = node != NULL ? node->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, name))
-            return n;
-    return NULL;
+    return node != NULL ? qm__walk_sibling(node->children, name) : NULL;
 }
 
 char *

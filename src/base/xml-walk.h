@@ -38,6 +38,13 @@ xmlNode *qm__walk_find(xmlNode *root, const char *name, const char *id);
 
 /* The next element called @name in @root; @after NULL: the first. */
 xmlNode *qm__walk_element(xmlNode *root, xmlNode *after, const char *name);
+/* @node or the next sibling that is an element called @name; NULL: none. */
+xmlNode *qm__walk_sibling(xmlNode *node, const char *name);
+
+/* @parent may be NULL. */
+#define QM_EACH_CHILD(n, parent, name)                                         \
+    for (xmlNode *n = qm__walk_child(parent, name); n != NULL;                 \
+         n = qm__walk_sibling(n->next, name))
 #define QM_EACH_ELEMENT(n, root, name)                                         \
     for (xmlNode *n = NULL; (n = qm__walk_element(root, n, name)) != NULL;)
 

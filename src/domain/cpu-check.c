@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/xml-query.h"
 #include "cpu-check.h"
 #include "domxml-internal.h"
 
@@ -65,12 +66,10 @@ ask(const char *capabilities, const char *model)
     mode = custom_models(xmlDocGetRootElement(doc));
     if (mode == NULL)
         return NOT_TOLD;
-    for (xmlNode *n = mode->children; n != NULL; n = n->next) {
-        xmlChar *name = qm__walk_is(n, "model") ? xmlNodeGetContent(n) : NULL;
-        bool same = name != NULL && strcmp((const char *) name, model) == 0;
+    QM_EACH_CHILD (n, mode, "model") {
+        g_autofree char *name = qm__walk_content(n);
 
-        xmlFree(name);
-        if (same)
+        if (g_strcmp0(name, model) == 0)
             return qm__walk_has(n, "usable", "yes") ? USABLE : UNUSABLE;
     }
     return ABSENT;
@@ -80,25 +79,11 @@ ask(const char *capabilities, const char *model)
 static char *
 read_model(const char *cpu, bool *ret_plain)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *model;
-    xmlChar *text;
-    char *name;
+    g_autofree char *feature =
+        qm__xml_query(cpu, "/*[model]/feature[not(@policy='disable')]");
 
-    *ret_plain = true;
-    if (!qm__walk_parse(cpu, "a CPU", &doc, NULL))
-        return NULL;
-    root = xmlDocGetRootElement(doc);
-    model = qm__walk_child(root, "model");
-    if (model == NULL)
-        return NULL;
-    for (xmlNode *n = root->children; n != NULL; n = n->next)
-        if (qm__walk_is(n, "feature") && !qm__walk_has(n, "policy", "disable"))
-            *ret_plain = false;
-    text = xmlNodeGetContent(model);
-    name = g_strdup((const char *) text);
-    xmlFree(text);
-    return name;
+    *ret_plain = feature == NULL;
+    return qm__xml_query(cpu, "/*/model");
 }
 
 /* --- the judgement ------------------------------------------------------- */

@@ -14,12 +14,9 @@ enum { TYPE, ARCH, VENDOR, MODEL, FEATURES, N_PARTS };
 static char *
 text_of(const xmlNode *root, const char *name)
 {
-    const xmlNode *node = qm__walk_child(root, name);
-    xmlChar *text = node != NULL ? xmlNodeGetContent(node) : NULL;
-    char *copy = g_strdup(text != NULL ? (const char *) text : "");
+    char *text = qm__walk_content(qm__walk_child(root, name));
 
-    xmlFree(text);
-    return copy;
+    return text != NULL ? text : g_strdup("");
 }
 
 static xmlNode *
@@ -39,9 +36,8 @@ features(const xmlNode *cpu, const char *with, const char *without,
 {
     GString *list = g_string_new(NULL);
 
-    for (xmlNode *n = cpu->children; n != NULL; n = n->next) {
-        g_autofree char *name =
-            qm__walk_is(n, "feature") ? qm__walk_get(n, "name") : NULL;
+    QM_EACH_CHILD (n, cpu, "feature") {
+        g_autofree char *name = qm__walk_get(n, "name");
 
         if (name != NULL)
             g_string_append_printf(
@@ -172,16 +168,9 @@ is_shape(const xmlNode *node)
 static void
 keep_shape(xmlNode *cpu, xmlNode *old)
 {
-    xmlNode *next;
-
-    for (xmlNode *n = old->children; n != NULL; n = next) {
-        next = n->next;
-        if (is_shape(n)) {
-            xmlUnlinkNode(n);
-            if (xmlAddChild(cpu, n) == NULL)
-                g_error("out of memory");
-        }
-    }
+    for (xmlNode *n = old->children; n != NULL; n = n->next)
+        if (is_shape(n))
+            qm__xml_copy(cpu, n);
 }
 
 bool
@@ -196,18 +185,14 @@ qm__cpu_set(const char *domain_xml, const char *cpu_xml, char **ret_xml,
         !qm__walk_parse(cpu_xml, "libvirt's CPU", &cpu_doc, error))
         return false;
     root = xmlDocGetRootElement(doc);
-    cpu = xmlDocCopyNode(xmlDocGetRootElement(cpu_doc), doc, 1);
-    if (cpu == NULL ||
-        xmlSetProp(cpu, BAD_CAST "mode", BAD_CAST "custom") == NULL ||
-        xmlSetProp(cpu, BAD_CAST "match", BAD_CAST "exact") == NULL)
-        g_error("out of memory");
     old = qm__walk_child(root, "cpu");
+    cpu = qm__xml_copy(root, xmlDocGetRootElement(cpu_doc));
+    qm__xml_set(cpu, "mode", "custom");
+    qm__xml_set(cpu, "match", "exact");
     if (old != NULL) {
         keep_shape(cpu, old);
         xmlReplaceNode(old, cpu);
         xmlFreeNode(old);
-    } else if (xmlAddChild(root, cpu) == NULL) {
-        g_error("out of memory");
     }
     *ret_xml = qm__domxml_text(doc);
     return true;

@@ -40,7 +40,7 @@ look_inside(const xmlNode *device)
         return "<transient/>: libvirt does not save changes to such a disk";
     if (qm__walk_is(device, "shmem") && !qm__walk_has(device, "role", "master"))
         return "<shmem>: memory of other guests, too, unless role='master'";
-    if (qm__walk_is(device, "video") && graphics != NULL &&
+    if (qm__walk_is(device, "video") &&
         qm__walk_has(graphics, "accel3d", "yes"))
         return "<video> with accel3d='yes': its state is in the host's GPU";
     return NULL;
@@ -59,7 +59,7 @@ look_at(const xmlNode *device)
     if (qm__walk_is(device, "hostdev") && g_strcmp0(type, "usb") != 0)
         return g_strdup_printf("<hostdev type='%s'>: a device of the host",
                                type != NULL ? type : "");
-    if (backend != NULL && qm__walk_has(backend, "type", "passthrough"))
+    if (qm__walk_has(backend, "type", "passthrough"))
         return g_strdup("<tpm>: the TPM of the host");
     for (size_t i = 0; i < G_N_ELEMENTS(devices); i++)
         if (qm__walk_is(device, devices[i].element) &&
@@ -112,7 +112,7 @@ wants_reenlightenment(const xmlNode *hyperv)
 
     if (feature != NULL)
         return qm__walk_has(feature, "state", "on");
-    return hyperv != NULL && qm__walk_has(hyperv, "mode", "host-model");
+    return qm__walk_has(hyperv, "mode", "host-model");
 }
 
 /* QEMU saves a guest that uses re-enlightenment without a fixed TSC frequency,
@@ -123,7 +123,7 @@ check_cpu(const xmlNode *root)
     const xmlNode *hyperv =
         qm__xml_child(qm__walk_child(root, "features"), "hyperv");
 
-    if (hyperv != NULL && qm__walk_has(hyperv, "mode", "passthrough"))
+    if (qm__walk_has(hyperv, "mode", "passthrough"))
         return "<hyperv mode='passthrough'>: with mode='custom' and a list of "
                "features it can";
     if (has_tsc_frequency(root))

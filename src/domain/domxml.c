@@ -130,7 +130,7 @@ is_agent_channel(xmlNodePtr device)
     xmlNodePtr target = qm__xml_child(device, "target");
 
     return strcmp((const char *) device->name, "channel") == 0 &&
-           target != NULL && qm__walk_has(target, "type", "virtio") &&
+           qm__walk_has(target, "type", "virtio") &&
            qm__walk_has(target, "name", "org.qemu.guest_agent.0");
 }
 

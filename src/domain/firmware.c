@@ -30,8 +30,8 @@ static char *
 usual_nvram(const xmlNode *root, const xmlNode *loader, const xmlNode *nvram)
 {
     g_autofree char *name = qm__walk_content(qm__walk_child(root, "name"));
-    bool qcow2 = (loader != NULL && qm__walk_has(loader, "format", "qcow2")) ||
-                 (nvram != NULL && qm__walk_has(nvram, "format", "qcow2"));
+    bool qcow2 = qm__walk_has(loader, "format", "qcow2") ||
+                 qm__walk_has(nvram, "format", "qcow2");
 
     if (name == NULL || name[0] == '\0' || strchr(name, '/') != NULL)
         return NULL;
@@ -62,8 +62,7 @@ find_nvram(const xmlNode *root)
 
     if (qm__walk_child(os, "varstore") != NULL)
         return find_varstore(root, qm__walk_child(os, "varstore"));
-    if (os == NULL ||
-        (loader != NULL && qm__walk_has(loader, "stateless", "yes")))
+    if (os == NULL || qm__walk_has(loader, "stateless", "yes"))
         return NULL;
     if (type != NULL)
         return strcmp(type, "file") == 0
@@ -74,7 +73,7 @@ find_nvram(const xmlNode *root)
     if (path != NULL)
         return path;
     return nvram != NULL || qm__walk_has(os, "firmware", "efi") ||
-                   (loader != NULL && qm__walk_has(loader, "type", "pflash") &&
+                   (qm__walk_has(loader, "type", "pflash") &&
                     qm__walk_has(loader, "readonly", "yes"))
                ? usual_nvram(root, loader, nvram)
                : NULL;

@@ -39,10 +39,7 @@ read_memory(qm_needs *needs, const xmlNode *root)
     const xmlNode *huge = qm__walk_child(backing, "hugepages");
 
     needs->hugepages = huge != NULL;
-    for (xmlNode *n = huge != NULL ? huge->children : NULL; n != NULL;
-         n = n->next) {
-        if (!qm__walk_is(n, "page"))
-            continue;
+    QM_EACH_CHILD (n, huge, "page") {
         needs->pages = needs->page != 0;
         needs->page = page_size(n);
     }
@@ -80,17 +77,12 @@ read_interfaces(qm_needs *needs, const xmlNode *root)
     g_autoptr(GStrvBuilder) devices = g_strv_builder_new();
     const xmlNode *all = qm__walk_child(root, "devices");
 
-    for (xmlNode *n = all != NULL ? all->children : NULL; n != NULL;
-         n = n->next) {
-        const xmlNode *source =
-            qm__walk_is(n, "interface") ? qm__walk_child(n, "source") : NULL;
-        g_autofree char *bridge = NULL, *network = NULL, *device = NULL;
+    QM_EACH_CHILD (n, all, "interface") {
+        const xmlNode *source = qm__walk_child(n, "source");
+        g_autofree char *bridge = qm__walk_get(source, "bridge");
+        g_autofree char *network = qm__walk_get(source, "network");
+        g_autofree char *device = qm__walk_get(source, "dev");
 
-        if (source == NULL)
-            continue;
-        bridge = qm__walk_get(source, "bridge");
-        network = qm__walk_get(source, "network");
-        device = qm__walk_get(source, "dev");
         if (network != NULL)
             g_strv_builder_add(networks, network);
         else if (bridge != NULL)

@@ -109,22 +109,10 @@ qm__domain_machine(const char *xml, char **ret_type, char **ret_emulator,
 bool
 qm__status_is_of(const char *text, const char *pid, const uint8_t *uuid)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root, *domain, *node;
+    g_autofree char *its_pid = qm__xml_query(text, "/*/@pid");
+    g_autofree char *id = qm__xml_query(text, "/*/domain/uuid");
     uint8_t found[QM_UUID_LEN];
-    xmlChar *id;
-    bool same;
 
-    if (!qm__walk_parse(text, "libvirt's status file", &doc, NULL))
-        return false;
-    root = xmlDocGetRootElement(doc);
-    if (!qm__walk_has(root, "pid", pid) ||
-        (domain = qm__walk_child(root, "domain")) == NULL ||
-        (node = qm__walk_child(domain, "uuid")) == NULL)
-        return false;
-    id = xmlNodeGetContent(node);
-    same = id != NULL && uuid_parse((const char *) id, found) == 0 &&
-           memcmp(found, uuid, sizeof found) == 0;
-    xmlFree(id);
-    return same;
+    return g_strcmp0(its_pid, pid) == 0 && id != NULL &&
+           uuid_parse(id, found) == 0 && memcmp(found, uuid, sizeof found) == 0;
 }

@@ -9,11 +9,6 @@
 static const char *const kinds[] = {"interface", "hostdev", "redirdev",
                                     "memory",    "rng",     "shmem"};
 
-typedef struct {
-    xmlDocPtr doc;
-    GPtrArray *nodes; /* xmlNodePtr: devices of one kind without a match */
-} side;
-
 /* --- matching ------------------------------------------------------------ */
 
 static xmlNodePtr
@@ -78,33 +73,12 @@ match(GPtrArray *was, GPtrArray *now)
     }
 }
 
-static void
-compare(const char *kind, side *was, side *now)
-{
-    was->nodes = list(was->doc, kind);
-    now->nodes = list(now->doc, kind);
-    match(was->nodes, now->nodes);
-}
-
-static void
-clear(side *s)
-{
-    g_clear_pointer(&s->nodes, g_ptr_array_unref);
-}
-
 static bool
-open_both(const char *xml, const char *live, side *was, side *now,
+open_both(const char *xml, const char *live, xmlDoc **was, xmlDoc **now,
           GError **error)
 {
-    return qm__walk_parse(xml, "the vault's XML", &was->doc, error) &&
-           qm__walk_parse(live, "the running domain's XML", &now->doc, error);
-}
-
-static void
-close_both(side *was, side *now)
-{
-    g_clear_pointer(&was->doc, xmlFreeDoc);
-    g_clear_pointer(&now->doc, xmlFreeDoc);
+    return qm__walk_parse(xml, "the vault's XML", was, error) &&
+           qm__walk_parse(live, "the running domain's XML", now, error);
 }
 
 /* --- processors ---------------------------------------------------------- */
@@ -123,15 +97,14 @@ count_cpus(xmlDocPtr doc)
 
 /* Where <vcpus> names each one, libvirt does not look at how many run. */
 static void
-adopt_cpus(side *was, const char *count)
+adopt_cpus(xmlDoc *was, const char *count)
 {
-    xmlNodePtr root = xmlDocGetRootElement(was->doc);
+    xmlNodePtr root = xmlDocGetRootElement(was);
     xmlNodePtr vcpu = qm__walk_child(root, "vcpu");
 
     qm__walk_drop(qm__walk_child(root, "vcpus"));
-    if (vcpu != NULL &&
-        xmlSetProp(vcpu, BAD_CAST "current", BAD_CAST count) == NULL)
-        g_error("out of memory");
+    if (vcpu != NULL)
+        qm__xml_set(vcpu, "current", count);
 }
 
 /* --- telling ------------------------------------------------------------- */
@@ -154,24 +127,24 @@ GStrv
 qm__devices_changed(const char *xml, const char *live)
 {
     GPtrArray *lines = g_ptr_array_new();
-    side was = {0}, now = {0};
+    g_autoptr(xmlDoc) was = NULL, now = NULL;
 
     if (open_both(xml, live, &was, &now, NULL)) {
-        g_autofree char *before = count_cpus(was.doc);
-        g_autofree char *after = count_cpus(now.doc);
+        g_autofree char *before = count_cpus(was);
+        g_autofree char *after = count_cpus(now);
 
         for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
-            compare(kinds[i], &was, &now);
-            tell(lines, now.nodes, "new");
-            tell(lines, was.nodes, "gone");
-            clear(&was);
-            clear(&now);
+            g_autoptr(GPtrArray) gone = list(was, kinds[i]);
+            g_autoptr(GPtrArray) added = list(now, kinds[i]);
+
+            match(gone, added);
+            tell(lines, added, "new");
+            tell(lines, gone, "gone");
         }
         if (strcmp(before, after) != 0)
             g_ptr_array_add(lines, g_strdup_printf("it has %s vCPUs, not %s",
                                                    after, before));
     }
-    close_both(&was, &now);
     g_ptr_array_add(lines, NULL);
     return (GStrv) g_ptr_array_free(lines, FALSE);
 }
@@ -197,27 +170,27 @@ bool
 qm__devices_adopt(const char *xml, const char *live, char **ret_xml,
                   GError **error)
 {
-    side was = {0}, now = {0};
+    g_autoptr(xmlDoc) was = NULL, now = NULL;
     bool ok = open_both(xml, live, &was, &now, error);
 
     if (ok) {
-        g_autofree char *before = count_cpus(was.doc);
-        g_autofree char *after = count_cpus(now.doc);
-        xmlNodePtr devices = devices_of(was.doc);
+        g_autofree char *before = count_cpus(was);
+        g_autofree char *after = count_cpus(now);
+        xmlNodePtr devices = devices_of(was);
 
         for (size_t i = 0; devices != NULL && i < G_N_ELEMENTS(kinds); i++) {
-            compare(kinds[i], &was, &now);
-            for (guint k = 0; k < was.nodes->len; k++)
-                qm__walk_drop(was.nodes->pdata[k]);
-            for (guint k = 0; k < now.nodes->len; k++)
-                add_copy(devices, now.nodes->pdata[k]);
-            clear(&was);
-            clear(&now);
+            g_autoptr(GPtrArray) gone = list(was, kinds[i]);
+            g_autoptr(GPtrArray) added = list(now, kinds[i]);
+
+            match(gone, added);
+            for (guint k = 0; k < gone->len; k++)
+                qm__walk_drop(gone->pdata[k]);
+            for (guint k = 0; k < added->len; k++)
+                add_copy(devices, added->pdata[k]);
         }
         if (strcmp(before, after) != 0)
-            adopt_cpus(&was, after);
-        *ret_xml = qm__domxml_text(was.doc);
+            adopt_cpus(was, after);
+        *ret_xml = qm__domxml_text(was);
     }
-    close_both(&was, &now);
     return ok;
 }

@@ -11,9 +11,8 @@
 static bool
 has_label(xmlNodePtr parent, const char *model)
 {
-    for (xmlNodePtr n = parent != NULL ? parent->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, "seclabel") && !qm__walk_has(n, "type", "dynamic") &&
+    QM_EACH_CHILD (n, parent, "seclabel")
+        if (!qm__walk_has(n, "type", "dynamic") &&
             (qm__walk_has(n, "model", model) ||
              xmlHasProp(n, BAD_CAST "model") == NULL))
             return true;

@@ -9,9 +9,8 @@ static const char *const names[] = {"error_policy", "rerror_policy", "cache"};
 static void
 set_default(xmlNode *node, const char *name, const char *value)
 {
-    if (xmlHasProp(node, BAD_CAST name) == NULL &&
-        xmlSetProp(node, BAD_CAST name, BAD_CAST value) == NULL)
-        g_error("out of memory");
+    if (xmlHasProp(node, BAD_CAST name) == NULL)
+        qm__xml_set(node, name, value);
 }
 
 /* libvirt applies these to reads, too, unless rerror_policy is set. */

@@ -103,10 +103,8 @@ address_on(const qm_fit_host *host, const char *wanted, bool *ret_loopback)
 char *
 qm__fit_wanted(const qm_fitting *f, const char *place, const char *now)
 {
-    for (xmlNode *n = f->old != NULL ? f->old->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, WAS) && qm__walk_has(n, "place", place) &&
-            qm__walk_has(n, "now", now)) {
+    QM_EACH_CHILD (n, f->old, WAS)
+        if (qm__walk_has(n, "place", place) && qm__walk_has(n, "now", now)) {
             char *value = qm__walk_get(n, "value");
 
             if (value != NULL)
@@ -123,9 +121,7 @@ qm__fit_keep(qm_fitting *f, const char *place, const char *wanted,
 
     if (f->kept == NULL)
         f->kept = qm__xml_new_metadata(f->root, ELEMENT, URI, PREFIX);
-    n = xmlNewChild(f->kept, f->kept->ns, BAD_CAST WAS, NULL);
-    if (n == NULL)
-        g_error("out of memory");
+    n = qm__xml_add(f->kept, WAS);
     qm__xml_set(n, "place", place);
     qm__xml_set(n, "value", wanted);
     qm__xml_set(n, "now", there);
@@ -137,8 +133,8 @@ qm__fit_keep(qm_fitting *f, const char *place, const char *wanted,
 static xmlNode *
 listen_of(const xmlNode *graphics)
 {
-    for (xmlNode *n = graphics->children; n != NULL; n = n->next)
-        if (qm__walk_is(n, "listen") && qm__walk_has(n, "type", "address"))
+    QM_EACH_CHILD (n, graphics, "listen")
+        if (qm__walk_has(n, "type", "address"))
             return n;
     return NULL;
 }
@@ -199,12 +195,9 @@ fit_displays(qm_fitting *f)
 {
     unsigned number = 0;
 
-    for (xmlNode *n = f->devices->children; n != NULL; n = n->next) {
-        g_autofree char *place = NULL;
+    QM_EACH_CHILD (n, f->devices, "graphics") {
+        g_autofree char *place = g_strdup_printf("graphics %u", number++);
 
-        if (!qm__walk_is(n, "graphics"))
-            continue;
-        place = g_strdup_printf("graphics %u", number++);
         fit_display(f, n, place);
     }
 }
@@ -293,9 +286,8 @@ qm__fit_bound(const char *xml, GStrv *ret_addresses, GError **error)
 
     if (!parse(xml, &doc, &devices, error))
         return false;
-    for (xmlNode *n = devices->children; n != NULL; n = n->next) {
-        g_autofree char *text =
-            qm__walk_is(n, "graphics") ? address_of(n) : NULL;
+    QM_EACH_CHILD (n, devices, "graphics") {
+        g_autofree char *text = address_of(n);
         address a;
 
         if (text != NULL && read_address(text, &a) && !is_everywhere(&a))

@@ -46,8 +46,7 @@ for_each(xmlDoc *doc, const char *path, void (*change)(xmlNode *, const char *),
 static void
 drop(xmlNode *node, const char *unused)
 {
-    xmlUnlinkNode(node);
-    xmlFreeNode(node);
+    qm__walk_drop(node);
 }
 
 static void

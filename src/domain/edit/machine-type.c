@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/xml-query.h"
 #include "base/xml-walk.h"
 #include "machine-type.h"
 
@@ -18,14 +19,7 @@
 static char *
 machine_of(const char *xml)
 {
-    g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *os, *type;
-
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
-        return NULL;
-    os = qm__walk_child(xmlDocGetRootElement(doc), "os");
-    type = qm__walk_child(os, "type");
-    return type != NULL ? qm__walk_get(type, "machine") : NULL;
+    return qm__xml_query(xml, "/*/os/type/@machine");
 }
 
 char *

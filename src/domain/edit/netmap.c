@@ -143,15 +143,12 @@ names_now(const xmlNode *devices)
 {
     GPtrArray *names = g_ptr_array_new_with_free_func(g_free);
 
-    for (xmlNode *n = devices->children; n != NULL; n = n->next) {
-        const xmlNode *source =
-            qm__walk_is(n, INTERFACE) ? qm__walk_child(n, "source") : NULL;
-        const char *attribute = source != NULL ? attribute_of(source) : NULL;
+    QM_EACH_CHILD (n, devices, INTERFACE) {
+        const xmlNode *source = qm__walk_child(n, "source");
+        const char *attribute = attribute_of(source);
 
-        if (qm__walk_is(n, INTERFACE))
-            g_ptr_array_add(names, attribute != NULL
-                                       ? qm__walk_get(source, attribute)
-                                       : NULL);
+        g_ptr_array_add(
+            names, attribute != NULL ? qm__walk_get(source, attribute) : NULL);
     }
     return names;
 }
@@ -171,11 +168,9 @@ remembered(const xmlNode *memory, const GPtrArray *names, unsigned number)
 {
     const xmlNode *moved = NULL;
 
-    for (xmlNode *n = memory != NULL ? memory->children : NULL; n != NULL;
-         n = n->next) {
-        g_autofree char *index =
-            qm__walk_is(n, INTERFACE) ? qm__walk_get(n, "index") : NULL;
-        g_autofree char *now = index != NULL ? qm__walk_get(n, "now") : NULL;
+    QM_EACH_CHILD (n, memory, INTERFACE) {
+        g_autofree char *index = qm__walk_get(n, "index");
+        g_autofree char *now = qm__walk_get(n, "now");
         guint64 then;
 
         if (index == NULL ||
@@ -194,12 +189,11 @@ static void
 remember(xmlNode *memory, unsigned number, const char *name, const char *now)
 {
     g_autofree char *index = g_strdup_printf("%u", number);
-    xmlNode *n = xmlNewChild(memory, memory->ns, BAD_CAST INTERFACE, NULL);
+    xmlNode *n = qm__xml_add(memory, INTERFACE);
 
-    if (n == NULL || xmlSetProp(n, BAD_CAST "index", BAD_CAST index) == NULL ||
-        xmlSetProp(n, BAD_CAST "name", BAD_CAST name) == NULL ||
-        xmlSetProp(n, BAD_CAST "now", BAD_CAST now) == NULL)
-        g_error("out of memory");
+    qm__xml_set(n, "index", index);
+    qm__xml_set(n, "name", name);
+    qm__xml_set(n, "now", now);
 }
 
 /* @name: the vault's; NULL: as it is.  @now: made when it is needed. */
@@ -248,16 +242,11 @@ qm__netmap_apply(const qm_netmap *map, const char *node, const char *xml,
     old = qm__xml_metadata(root, ELEMENT, URI);
     if (old != NULL)
         xmlUnlinkNode(old);
-    for (xmlNode *n = devices->children; n != NULL; n = n->next) {
-        xmlNode *source =
-            qm__walk_is(n, INTERFACE) ? qm__walk_child(n, "source") : NULL;
+    QM_EACH_CHILD (n, devices, INTERFACE) {
+        g_autofree char *name = remembered(old, names, number);
 
-        g_autofree char *name =
-            source != NULL ? remembered(old, names, number) : NULL;
-
-        if (source != NULL)
-            map_interface(map, node, source, number, name, &now);
-        number += qm__walk_is(n, INTERFACE);
+        map_interface(map, node, qm__walk_child(n, "source"), number++, name,
+                      &now);
     }
     if (old != NULL)
         xmlFreeNode(old);

@@ -12,12 +12,10 @@ qm__tpm_keep(xmlNode *root)
     const xmlNode *devices = qm__walk_child(root, "devices");
     bool changed = false;
 
-    for (xmlNode *n = devices != NULL ? devices->children : NULL; n != NULL;
-         n = n->next) {
-        xmlNode *backend =
-            qm__walk_is(n, "tpm") ? qm__walk_child(n, "backend") : NULL;
+    QM_EACH_CHILD (n, devices, "tpm") {
+        xmlNode *backend = qm__walk_child(n, "backend");
 
-        if (backend == NULL || !qm__walk_has(backend, "type", "emulator") ||
+        if (!qm__walk_has(backend, "type", "emulator") ||
             qm__walk_has(backend, ATTRIBUTE, "yes"))
             continue;
         qm__xml_set(backend, ATTRIBUTE, "yes");

@@ -22,15 +22,10 @@
 
 /* The only children of <source> that say something of the data on the disk,
  * not of how to reach it. */
-static const char *const kept[] = {"encryption", "slices"};
-
 static bool
 is_kept(const xmlNode *node)
 {
-    for (size_t i = 0; i < G_N_ELEMENTS(kept); i++)
-        if (qm__walk_is(node, kept[i]))
-            return true;
-    return false;
+    return qm__walk_is(node, "encryption") || qm__walk_is(node, "slices");
 }
 
 static void

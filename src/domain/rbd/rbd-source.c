@@ -29,10 +29,9 @@ read_monitors(const xmlNode *source)
 {
     GString *list = g_string_new(NULL);
 
-    for (const xmlNode *n = source->children; n != NULL; n = n->next) {
-        g_autofree char *name =
-            qm__walk_is(n, "host") ? qm__walk_get(n, "name") : NULL;
-        g_autofree char *port = name != NULL ? qm__walk_get(n, "port") : NULL;
+    QM_EACH_CHILD (n, source, "host") {
+        g_autofree char *name = qm__walk_get(n, "name");
+        g_autofree char *port = qm__walk_get(n, "port");
 
         if (name == NULL)
             continue;

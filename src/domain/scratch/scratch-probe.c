@@ -31,9 +31,8 @@ copy_host_settings(xmlNode *to, const xmlNode *from)
     if (devices != NULL)
         qm__xml_copy(qm__walk_child(to, "devices"),
                      qm__walk_child(devices, "emulator"));
-    for (xmlNode *n = from->children; n != NULL; n = n->next)
-        if (qm__walk_is(n, "seclabel"))
-            qm__xml_copy(to, n);
+    QM_EACH_CHILD (n, from, "seclabel")
+        qm__xml_copy(to, n);
 }
 
 static bool

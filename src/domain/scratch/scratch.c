@@ -96,10 +96,8 @@ drop_all(xmlXPathContext *xpath, xmlNode *from, const char *expression)
 {
     g_autoptr(GPtrArray) nodes = select_nodes(xpath, from, expression);
 
-    for (guint i = nodes->len; i-- > 0;) {
-        xmlUnlinkNode(nodes->pdata[i]);
-        xmlFreeNode(nodes->pdata[i]);
-    }
+    for (guint i = nodes->len; i-- > 0;)
+        qm__walk_drop(nodes->pdata[i]);
 }
 
 /* Of an element or an attribute. */
