@@ -51,18 +51,25 @@ run(void *data)
     return NULL;
 }
 
-/* Signals are the main thread's business. */
-static bool
-start(call *c)
+GThread *
+qm__thread_new(const char *name, GThreadFunc fn, void *data, GError **error)
 {
     sigset_t all, old;
     GThread *thread;
 
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &old);
-    thread =
-        g_thread_try_new("qm-bounded", run, g_atomic_rc_box_acquire(c), NULL);
+    thread = g_thread_try_new(name, fn, data, error);
     pthread_sigmask(SIG_SETMASK, &old, NULL);
+    return thread;
+}
+
+static bool
+start(call *c)
+{
+    GThread *thread =
+        qm__thread_new("qm-bounded", run, g_atomic_rc_box_acquire(c), NULL);
+
     if (thread == NULL) {
         g_atomic_rc_box_release_full(c->box, c->clear);
         g_atomic_rc_box_release_full(c, call_clear);

@@ -22,4 +22,9 @@ typedef bool (*qm_bounded_fn)(void *box, GError **error);
 bool qm__bounded(const char *what, qm_bounded_fn fn, void *box,
                  GDestroyNotify clear, int64_t deadline, GError **error);
 
+/* g_thread_try_new() for a thread that takes no signals: those are the main
+ * thread's business. */
+GThread *
+qm__thread_new(const char *name, GThreadFunc fn, void *data, GError **error);
+
 #endif

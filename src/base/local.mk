@@ -15,6 +15,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/crc32c.c \
 	src/base/crc32c.h \
 	src/base/error.c \
+	src/base/fd.h \
 	src/base/file-system.c \
 	src/base/file-system.h \
 	src/base/fs-cache.c \
@@ -65,6 +66,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/urgent.h \
 	src/base/url.c \
 	src/base/url.h \
+	src/base/uuid-text.h \
 	src/base/xml-query.c \
 	src/base/xml-query.h \
 	src/base/xml-walk.c \

@@ -17,7 +17,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
-#include <uuid/uuid.h>
+#include "uuid-text.h"
+#include "fd.h"
 #include "runtime.h"
 #include "timeouts.h"
 
@@ -65,22 +66,24 @@ qm__state_dir(void)
 char *
 qm__vm_path(const uint8_t *uuid, const char *file)
 {
-    char text[UUID_STR_LEN];
+    return g_build_filename(qm__run_dir(), "vm", QM_UUID_TEXT(uuid), file,
+                            NULL);
+}
 
-    uuid_unparse_lower(uuid, text);
-    return g_build_filename(qm__run_dir(), "vm", text, file, NULL);
+char *
+qm__state_path(const char *dir, const uint8_t *uuid)
+{
+    return g_build_filename(qm__state_dir(), dir, QM_UUID_TEXT(uuid), NULL);
 }
 
 static char *
 gate_path(const uint8_t *uuid, const char *disk, const char *suffix)
 {
-    char text[UUID_STR_LEN];
     g_autofree char *safe = g_strdup(disk);
 
-    uuid_unparse_lower(uuid, text);
     g_strcanon(safe, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS "_-", '_');
-    return g_strdup_printf("%s/gate/%s-%s.%s", qm__run_dir(), text, safe,
-                           suffix);
+    return g_strdup_printf("%s/gate/%s-%s.%s", qm__run_dir(),
+                           QM_UUID_TEXT(uuid), safe, suffix);
 }
 
 char *
@@ -108,18 +111,13 @@ static bool
 open_dir(int parent, const char *name, int *ret_fd, GError **error)
 {
     struct stat st;
-    int fd = openat(parent, name, OPEN_DIR);
+    g_auto(qm_fd) fd = openat(parent, name, OPEN_DIR);
 
     if (fd < 0)
         return fail(error, "open directory", name, errno);
-    if (fstat(fd, &st) < 0) {
-        int code = errno;
-
-        close(fd);
-        return fail(error, "stat directory", name, code);
-    }
+    if (fstat(fd, &st) < 0)
+        return fail(error, "stat directory", name, errno);
     if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-        close(fd);
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "directory %s below %s is writable by others (owner %u, "
                     "mode %04o): remove it",
@@ -128,82 +126,52 @@ open_dir(int parent, const char *name, int *ret_fd, GError **error)
         return false;
     }
     *ret_fd = fd;
+    fd = -1; /* the caller's now */
     return true;
 }
 
+/* The caller closes @ret_fd in any case. */
 static bool
 make_dir(int parent, const char *name, mode_t mode, int *ret_fd, GError **error)
 {
-    int fd;
-
     if (mkdirat(parent, name, DIR_PRIVATE) < 0 && errno != EEXIST)
         return fail(error, "create directory", name, errno);
-    if (!open_dir(parent, name, &fd, error))
-        return false;
-    if (fchmod(fd, mode) < 0) { /* whatever the umask was */
-        int code = errno;
-
-        close(fd);
-        return fail(error, "set mode of directory", name, code);
-    }
-    *ret_fd = fd;
-    return true;
+    return open_dir(parent, name, ret_fd, error) &&
+           (fchmod(*ret_fd, mode) == 0 || /* whatever the umask was */
+            fail(error, "set mode of directory", name, errno));
 }
 
 static bool
 make_leaf(int parent, const char *name, mode_t mode, GError **error)
 {
-    int fd;
+    g_auto(qm_fd) fd = -1;
 
-    if (!make_dir(parent, name, mode, &fd, error))
-        return false;
-    close(fd);
-    return true;
+    return make_dir(parent, name, mode, &fd, error);
 }
 
 bool
 qm__runtime_prepare(const uint8_t *uuid, GError **error)
 {
-    char text[UUID_STR_LEN];
-    int base, vms;
-    bool ok = false;
+    g_auto(qm_fd) base = -1, vms = -1;
 
-    if (!make_dir(AT_FDCWD, qm__run_dir(), DIR_PUBLIC, &base, error))
-        return false;
-    if (!make_leaf(base, "gate", DIR_PUBLIC, error) ||
-        !make_leaf(base, "lun", DIR_PRIVATE, error) ||
-        !make_leaf(base, "turn", DIR_PRIVATE, error) ||
-        !make_dir(base, "vm", DIR_PRIVATE, &vms, error))
-        goto out;
-    ok = true;
-    if (uuid != NULL) {
-        uuid_unparse_lower(uuid, text);
-        ok = make_leaf(vms, text, DIR_PRIVATE, error);
-    }
-    close(vms);
-out:
-    close(base);
-    return ok;
+    return make_dir(AT_FDCWD, qm__run_dir(), DIR_PUBLIC, &base, error) &&
+           make_leaf(base, "gate", DIR_PUBLIC, error) &&
+           make_leaf(base, "lun", DIR_PRIVATE, error) &&
+           make_leaf(base, "turn", DIR_PRIVATE, error) &&
+           make_dir(base, "vm", DIR_PRIVATE, &vms, error) &&
+           (uuid == NULL ||
+            make_leaf(vms, QM_UUID_TEXT(uuid), DIR_PRIVATE, error));
 }
 
 /* The VM's directory; NOT_FOUND when it was never prepared. */
 static bool
 open_vm_dir(const uint8_t *uuid, int *ret_fd, GError **error)
 {
-    char text[UUID_STR_LEN];
-    int base, vms;
-    bool ok;
+    g_auto(qm_fd) base = -1, vms = -1;
 
-    uuid_unparse_lower(uuid, text);
-    if (!open_dir(AT_FDCWD, qm__run_dir(), &base, error))
-        return false;
-    ok = open_dir(base, "vm", &vms, error);
-    close(base);
-    if (!ok)
-        return false;
-    ok = open_dir(vms, text, ret_fd, error);
-    close(vms);
-    return ok;
+    return open_dir(AT_FDCWD, qm__run_dir(), &base, error) &&
+           open_dir(base, "vm", &vms, error) &&
+           open_dir(vms, QM_UUID_TEXT(uuid), ret_fd, error);
 }
 
 /* --- locks --- */
@@ -321,21 +289,17 @@ bool
 qm__lock_holder(const char *path, pid_t *ret_pid, GError **error)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+    g_auto(qm_fd) fd =
+        open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
     char text[FILE_MAX];
     const char *at;
 
     *ret_pid = 0;
     if (fd < 0)
         return errno == ENOENT || fail(error, "open lock", path, errno);
-    if (fcntl(fd, F_OFD_GETLK, &lock) < 0) {
-        int code = errno;
-
-        close(fd);
-        return fail(error, "stat lock", path, code);
-    }
+    if (fcntl(fd, F_OFD_GETLK, &lock) < 0)
+        return fail(error, "stat lock", path, errno);
     read_holder(fd, text);
-    close(fd);
     if (lock.l_type == F_UNLCK)
         return true;
     at = strstr(text, "pid ");
@@ -346,13 +310,13 @@ qm__lock_holder(const char *path, pid_t *ret_pid, GError **error)
 /* --- small files --- */
 
 /* Caller holds the VM's lock, so the temporary name is ours. */
-static bool
-replace_file(const uint8_t *uuid, const char *name, const char *text,
-             GError **error)
+bool
+qm__note_write(const uint8_t *uuid, const char *name, const char *text,
+               GError **error)
 {
     g_autofree char *temporary = g_strconcat(name, ".new", NULL);
     size_t length = strlen(text);
-    int dir, fd, code = 0;
+    g_auto(qm_fd) dir = -1, fd = -1;
 
     if (!open_vm_dir(uuid, &dir, error))
         return false;
@@ -360,13 +324,9 @@ replace_file(const uint8_t *uuid, const char *name, const char *text,
     fd = openat(dir, temporary,
                 O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, text, length) != (ssize_t) length)
-        code = errno != 0 ? errno : EIO;
-    if (fd >= 0)
-        close(fd);
-    if (code == 0 && renameat(dir, temporary, dir, name) < 0)
-        code = errno;
-    close(dir);
-    return code == 0 || fail(error, "write", name, code);
+        return fail(error, "write", name, errno != 0 ? errno : EIO);
+    return renameat(dir, temporary, dir, name) == 0 ||
+           fail(error, "write", name, errno);
 }
 
 /* NOT_FOUND: no such file. */
@@ -376,21 +336,25 @@ read_file(const uint8_t *uuid, const char *name, char **ret_text,
 {
     char text[FILE_MAX];
     ssize_t n = -1;
-    int dir, fd, code = 0;
+    g_auto(qm_fd) dir = -1, fd = -1;
 
     if (!open_vm_dir(uuid, &dir, error))
         return false;
     fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0 || (n = read(fd, text, sizeof text - 1)) < 0)
-        code = errno;
-    if (fd >= 0)
-        close(fd);
-    close(dir);
-    if (code != 0)
-        return fail(error, "read", name, code);
+        return fail(error, "read", name, errno);
     text[n] = '\0';
     *ret_text = g_strdup(g_strchomp(text));
     return true;
+}
+
+void
+qm__note_remove(const uint8_t *uuid, const char *name)
+{
+    g_auto(qm_fd) dir = -1;
+
+    if (open_vm_dir(uuid, &dir, NULL)) /* else it was never prepared */
+        (void) unlinkat(dir, name, 0);
 }
 
 bool
@@ -398,19 +362,14 @@ qm__marker_set(const uint8_t *uuid, const char *action, GError **error)
 {
     g_autofree char *text = g_strdup_printf("%.200s\n", action);
 
-    return replace_file(uuid, "action", text, error);
+    return qm__note_write(uuid, "action", text, error);
 }
 
 void
 qm__marker_clear(const uint8_t *uuid)
 {
-    int dir;
-
-    if (!open_vm_dir(uuid, &dir, NULL))
-        return; /* never prepared: nothing to clear */
     /* A marker that stays makes the next action look twice: harmless. */
-    (void) unlinkat(dir, "action", 0);
-    close(dir);
+    qm__note_remove(uuid, "action");
 }
 
 char *
@@ -453,7 +412,7 @@ qm__tombstone_set(const uint8_t *uuid, uint64_t image_id, GError **error)
     if (read_tombstone(uuid, &old) && old > image_id)
         return true; /* never goes back */
     text = g_strdup_printf("%" PRIu64 "\n", image_id);
-    return replace_file(uuid, "tombstone", text, error);
+    return qm__note_write(uuid, "tombstone", text, error);
 }
 
 bool
@@ -471,7 +430,7 @@ qm__settled_set(const uint8_t *uuid, int64_t now, GError **error)
 {
     g_autofree char *text = g_strdup_printf("%" PRIi64 "\n", now);
 
-    return replace_file(uuid, "settled", text, error);
+    return qm__note_write(uuid, "settled", text, error);
 }
 
 int64_t
@@ -491,7 +450,7 @@ qm__settled_get(const uint8_t *uuid)
 void
 qm__room_keep(const uint8_t *uuid)
 {
-    int dir, fd;
+    g_auto(qm_fd) dir = -1, fd = -1;
 
     if (!open_vm_dir(uuid, &dir, NULL))
         return;
@@ -499,27 +458,12 @@ qm__room_keep(const uint8_t *uuid)
     /* There is none left: then nothing of it must be taken. */
     if (fd >= 0 && posix_fallocate(fd, 0, ROOM_SIZE) != 0)
         (void) unlinkat(dir, ROOM, 0);
-    if (fd >= 0)
-        close(fd);
-    close(dir);
 }
 
 void
 qm__room_use(const uint8_t *uuid)
 {
-    int dir;
-
-    if (!open_vm_dir(uuid, &dir, NULL))
-        return;
-    (void) unlinkat(dir, ROOM, 0); /* none was kept: no matter */
-    close(dir);
-}
-
-bool
-qm__note_write(const uint8_t *uuid, const char *name, const char *text,
-               GError **error)
-{
-    return replace_file(uuid, name, text, error);
+    qm__note_remove(uuid, ROOM);
 }
 
 char *

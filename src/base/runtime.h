@@ -39,6 +39,7 @@ const char *qm__run_dir(void);
 const char *qm__state_dir(void);
 /* Caller frees.  @file NULL: the directory. */
 char *qm__vm_path(const uint8_t *uuid, const char *file);
+char *qm__state_path(const char *dir, const uint8_t *uuid); /* STATE/DIR/UUID */
 char *qm__gate_socket(const uint8_t *uuid, const char *disk);
 char *qm__gate_vhost(const uint8_t *uuid, const char *disk);
 #define QM_GATE_VHOST "vhost.sock" /* what its name ends with */
@@ -88,5 +89,7 @@ bool qm__note_write(const uint8_t *uuid, const char *name, const char *text,
                     GError **error);
 /* NULL: none, or it cannot be read.  Caller frees. */
 char *qm__note_read(const uint8_t *uuid, const char *name);
+/* It need not exist. */
+void qm__note_remove(const uint8_t *uuid, const char *name);
 
 #endif

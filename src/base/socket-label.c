@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <glib.h>
+#include "fd.h"
 #include "base/log.h"
 #include "socket-label.h"
 
@@ -29,15 +30,13 @@ static const struct {
 static void
 set(const char *path, const char *label)
 {
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    g_auto(qm_fd) fd = open(path, O_WRONLY | O_CLOEXEC);
 
     if (fd < 0 || write(fd, label, strlen(label)) < 0)
         qm__warning(
             "cannot label the gate's socket for SELinux, which may keep "
             "QEMU from it: %s: %s",
             path, g_strerror(errno));
-    if (fd >= 0)
-        close(fd);
 }
 
 void

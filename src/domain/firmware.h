@@ -19,5 +19,6 @@ typedef struct {
 
 bool qm__firmware_parse(const char *xml, qm_firmware *ret, GError **error);
 void qm__firmware_clear(qm_firmware *f);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_firmware, qm__firmware_clear)
 
 #endif

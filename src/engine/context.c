@@ -90,6 +90,18 @@ qm__engine_call(const qm_engine *e, int64_t limit)
     return MIN(limit, qm__deadline_in(e->t.call));
 }
 
+bool
+qm__engine_state(qm_engine *e, qm_vm_state *ret, GError **error)
+{
+    return qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), ret, error);
+}
+
+qm_owner
+qm__engine_owner(const qm_engine *e)
+{
+    return qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false);
+}
+
 int64_t
 qm__engine_half(const qm_engine *e)
 {
@@ -215,7 +227,7 @@ qm__disk_is_direct(const qm_engine *e, const char *target)
 bool
 qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
 {
-    qm_local note = {.generation = generation};
+    g_auto(qm_local) note = {.generation = generation};
     guint n = e->dom->disks->len;
     bool ok;
 
@@ -231,7 +243,6 @@ qm__engine_note(qm_engine *e, uint64_t generation, GError **error)
         note.disks[i] = g_strdup(disk->target);
     }
     ok = qm__local_write(qm_vault_get_url(e->vault), &note, error);
-    qm__local_clear(&note);
     QM_CRASH_POINT(generation == 0 ? "noted-begin" : "noted");
     return ok;
 }

@@ -118,6 +118,10 @@ bool qm__engine_mark(qm_engine *e, GError **error);
 void qm__engine_done(qm_engine *e);
 /* Deadline of one short call within @limit. */
 int64_t qm__engine_call(const qm_engine *e, int64_t limit);
+/* The domain's state, within the time of one call. */
+bool qm__engine_state(qm_engine *e, qm_vm_state *ret, GError **error);
+/* Whose VM it is by e->record; another node counts as alive. */
+qm_owner qm__engine_owner(const qm_engine *e);
 /* Half of what is left: for what goes on trying, when something has to come
  * after it in case it fails. */
 int64_t qm__engine_half(const qm_engine *e);

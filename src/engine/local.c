@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "local.h"
 #include "base/runtime.h"
 #include "base/key-file.h"
@@ -251,12 +251,10 @@ qm__address_note(const char *url, const uint8_t *uuid)
 {
     g_autofree char *path = address_path(url, "");
     uint8_t noted[QM_UUID_LEN];
-    char text[UUID_STR_LEN];
 
     if (read_vm(url, "", noted) && memcmp(noted, uuid, QM_UUID_LEN) == 0)
         return;
-    uuid_unparse_lower(uuid, text);
-    (void) qm__store_text(path, text, NULL);
+    (void) qm__store_text(path, QM_UUID_TEXT(uuid), NULL);
 }
 
 void

@@ -32,6 +32,7 @@ bool qm__local_find(const char *resource, char **ret_url, GError **error);
 /* The note of this VM; false: none, or it cannot be read. */
 bool qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local);
 void qm__local_clear(qm_local *local);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_local, qm__local_clear)
 void qm__local_remove(const char *url);
 
 /* The guest of @resource was returned to libvirt in its running QEMU.  That

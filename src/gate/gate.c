@@ -21,7 +21,6 @@
 #include "base/log.h"
 #include "base/timeouts.h"
 
-#define PING_AFTER    (2 * QM_S)  /* nothing heard for so long: ask */
 #define ATTEMPT_LIMIT (30 * QM_S) /* one login and acquire */
 #define LOCK_LIMIT    (3 * QM_S)  /* another gate that is about to end */
 #define PART_LIMIT    (5 * QM_S)  /* for what was sent before it was fenced */

@@ -90,12 +90,6 @@ loop_add(loop *l, int fd, uint32_t events, loop_ready ready, void *opaque)
 }
 
 void
-loop_change(loop_source *s, uint32_t events)
-{
-    control(s, EPOLL_CTL_MOD, events);
-}
-
-void
 loop_remove(loop_source *s)
 {
     if (s == NULL)

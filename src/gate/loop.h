@@ -25,7 +25,6 @@ void loop_dispatch(loop *l);
 /* @fd stays the caller's.  Never fails (no memory ends the program). */
 loop_source *
 loop_add(loop *l, int fd, uint32_t events, loop_ready ready, void *opaque);
-void loop_change(loop_source *s, uint32_t events);
 /* Before @fd is closed.  NULL ok. */
 void loop_remove(loop_source *s);
 

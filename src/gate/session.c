@@ -189,9 +189,3 @@ session_finish(session_job *job, session_result *ret_result)
     g_free(job->order.avoid);
     g_free(job);
 }
-
-bool
-session_acquires(const session_job *job)
-{
-    return job->order.acquire;
-}

@@ -37,6 +37,5 @@ session_job *session_start(const gate_settings *settings, keeper *k,
                            const session_order *order, int done);
 /* Waits for the end (at once after @done) and frees the job. */
 void session_finish(session_job *job, session_result *ret_result);
-bool session_acquires(const session_job *job);
 
 #endif

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "disk-users.h"
 #include "domain/firmware.h"
 #include "volume.h"
@@ -20,13 +21,10 @@ static bool
 is_locked(const char *path)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    bool locked =
-        fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
-    if (fd >= 0)
-        (void) close(fd); /* it was not written to */
-    return locked;
+    return fd >= 0 && fcntl(fd, F_OFD_GETLK, &lock) == 0 &&
+           lock.l_type != F_UNLCK;
 }
 
 /* Older releases flushed nothing, and may have written the state file. */
@@ -105,7 +103,7 @@ send_may_delete_firmware(const send_job *job, virDomainPtr domain)
     g_autofree char *xml =
         send_domain_xml(job->here, domain, VIR_DOMAIN_XML_INACTIVE, NULL);
     g_autofree char *reason = NULL;
-    qm_firmware firmware = {0};
+    g_auto(qm_firmware) firmware = {0};
 
     /* Those of a running VM are sent with its memory, others like disks. */
     if (!job->note->delete_disks || !(job->note->ran || job->note->flushed) ||
@@ -119,7 +117,6 @@ send_may_delete_firmware(const send_job *job, virDomainPtr domain)
     if (reason != NULL)
         qm__op_warn(job->ctx, "%s is left on %s: %s", firmware.nvram,
                     job->here->name, reason);
-    qm__firmware_clear(&firmware);
     return reason == NULL;
 }
 

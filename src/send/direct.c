@@ -15,6 +15,7 @@
 #include "config.h"
 #include <fcntl.h>
 #include <unistd.h>
+#include "virt/state-file.h"
 #include "base/crash.h"
 #include "base/timeouts.h"
 #include "virt/live.h"
@@ -161,15 +162,9 @@ forbid_autostart(const send_job *job)
 {
     g_autofree char *link =
         g_strdup_printf(AUTOSTART "/%s.xml", job->note->name);
-    int dir;
 
-    if (!job->note->autostart || job->note->from != NULL || unlink(link) < 0)
-        return;
-    dir = open(AUTOSTART, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (dir < 0)
-        return;
-    (void) fsync(dir);
-    (void) close(dir);
+    if (job->note->autostart && job->note->from == NULL && unlink(link) == 0)
+        (void) qm__sync_parent(link, NULL);
 }
 
 static bool
@@ -290,6 +285,8 @@ clear(migration *m)
     g_free(m->defined);
 }
 
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(migration, clear)
+
 /* SSH finds its way while files are made there. */
 static bool
 open_way(migration *m, GError **error)
@@ -307,23 +304,14 @@ open_way(migration *m, GError **error)
 bool
 send_carry_direct(send_job *job, virDomainPtr domain, GError **error)
 {
-    migration m = {.job = job, .domain = domain};
-    bool ok;
+    g_auto(migration) m = {.job = job, .domain = domain};
 
-    if (!send_claim(job, error) || !open_way(&m, error)) {
-        clear(&m);
+    if (!send_claim(job, error) || !open_way(&m, error))
         return false;
-    }
     if (job->note->from != NULL) /* later nobody can, see forbid_autostart() */
         (void) virDomainSetAutostart(domain, 0);
     m.live = send_xml_there(job, domain, VIR_DOMAIN_XML_MIGRATABLE, error);
     if (m.live != NULL)
         m.defined = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
-    if (m.defined == NULL) {
-        clear(&m);
-        return false;
-    }
-    ok = run(&m, error);
-    clear(&m);
-    return ok;
+    return m.defined != NULL && run(&m, error);
 }

@@ -346,7 +346,7 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
         .networks = (const char *const *) m->networks,
         .map = (const char *const *) m->request->networks};
     g_autofree char *mine = NULL;
-    send_fit fit = {0};
+    g_auto(send_fit) fit = {0};
     bool ok;
 
     if (!qm__import_fit(xml, &host, &mine, error) ||
@@ -362,7 +362,6 @@ check_fit(importer *m, const char *xml, char **ret_xml, GError **error)
     g_free(m->doubt);
     m->doubt = g_steal_pointer(&fit.doubt);
     m->rating = fit.rating;
-    send_fit_clear(&fit);
     return ok;
 }
 

@@ -155,13 +155,12 @@ add_state(send_job *job, const char *name, const char *path)
 static bool
 add_firmware(send_job *job, const char *xml, GError **error)
 {
-    qm_firmware f = {0};
+    g_auto(qm_firmware) f = {0};
 
     if (!qm__firmware_parse(xml, &f, error))
         return false;
     add_state(job, "nvram", f.nvram);
     add_state(job, "tpm", f.tpm);
-    qm__firmware_clear(&f);
     return true;
 }
 
@@ -480,14 +479,12 @@ begin_look(const send_job *job, const char *xml, send_looking **ret,
 static bool
 end_look(send_job *job, send_looking *looking, bool ok, GError **error)
 {
-    send_fit fit = {0};
+    g_auto(send_fit) fit = {0};
 
     if (!send_fit_end(looking, &fit, ok ? error : NULL))
         return false;
-    if (!ok) {
-        send_fit_clear(&fit);
+    if (!ok)
         return false;
-    }
     ok = fit.obstacle == NULL ||
          qm__refuse(error, "%s cannot run on %s: %s%s", job->note->name,
                     job->there->name, fit.obstacle,
@@ -496,7 +493,6 @@ end_look(send_job *job, send_looking *looking, bool ok, GError **error)
     if (ok && fit.doubt != NULL)
         remark(job, "%s", fit.doubt);
     job->rating = fit.rating;
-    send_fit_clear(&fit);
     return ok;
 }
 

@@ -16,6 +16,7 @@
 #include "base/key-file.h"
 
 #define GROUP  "send"
+#define NOTES  "send" /* their directory */
 #define DISK   "disk "
 #define FORMAT 1
 /* With backing images, which a reader of FORMAT would delete like disks. */
@@ -146,21 +147,6 @@ send_memory_volume(const send_note *note)
     return g_strdup_printf("%s.quickmig-memory", uuid);
 }
 
-static char *
-path_of(const char *uuid)
-{
-    return g_build_filename(qm__state_dir(), "send", uuid, NULL);
-}
-
-static char *
-path_of_vm(const uint8_t *uuid)
-{
-    char text[UUID_STR_LEN];
-
-    uuid_unparse_lower(uuid, text);
-    return path_of(text);
-}
-
 /* --- writing ------------------------------------------------------------- */
 
 static void
@@ -179,7 +165,7 @@ bool
 send_note_write(const send_note *note, GError **error)
 {
     g_autoptr(GKeyFile) file = g_key_file_new();
-    g_autofree char *path = path_of_vm(note->uuid);
+    g_autofree char *path = qm__state_path(NOTES, note->uuid);
     g_autoptr(GBytes) data = NULL;
     char *text;
     gsize length;
@@ -197,16 +183,11 @@ send_note_write(const send_note *note, GError **error)
 void
 send_note_remove(const uint8_t *uuid)
 {
-    g_autofree char *path = path_of_vm(uuid);
-    g_autofree char *dir = path_of(NULL);
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    g_autofree char *path = qm__state_path(NOTES, uuid);
 
     /* At worst it is read again, and nothing is left to be done. */
     (void) g_unlink(path);
-    if (fd < 0)
-        return;
-    (void) fsync(fd);
-    (void) close(fd);
+    (void) qm__sync_parent(path, NULL);
 }
 
 /* --- reading ------------------------------------------------------------- */
@@ -244,7 +225,7 @@ get_note(GKeyFile *file, send_note *note)
 bool
 send_note_read(const uint8_t *uuid, send_note **ret, GError **error)
 {
-    g_autofree char *path = path_of_vm(uuid);
+    g_autofree char *path = qm__state_path(NOTES, uuid);
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autoptr(send_note) note = send_note_new();
     g_autoptr(GBytes) data = NULL;
@@ -275,7 +256,7 @@ GStrv
 send_notes(void)
 {
     g_autoptr(GStrvBuilder) found = g_strv_builder_new();
-    g_autofree char *dir = path_of(NULL);
+    g_autofree char *dir = g_build_filename(qm__state_dir(), NOTES, NULL);
     g_autoptr(GDir) d = g_dir_open(dir, 0, NULL);
     const char *name;
     uuid_t ignored;

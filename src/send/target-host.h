@@ -18,6 +18,7 @@ typedef struct {
 } send_fit;
 
 void send_fit_clear(send_fit *fit);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(send_fit, send_fit_clear)
 
 /* @xml: of the VM as it shall be there.  @running: its guest goes on there,
  * and does not boot. */

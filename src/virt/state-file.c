@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/file-system.h"
 #include "base/timeouts.h"
 #include "state-file.h"
@@ -180,36 +181,29 @@ busy:
     return false;
 }
 
-static bool
-sync_directory(const char *path, GError **error)
+bool
+qm__sync_parent(const char *path, GError **error)
 {
     g_autofree char *dir = g_path_get_dirname(path);
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool ok = fd >= 0 && fsync(fd) == 0;
+    g_auto(qm_fd) fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
-    if (!ok)
-        (void) fail("writing", dir, error);
-    if (fd >= 0)
-        (void) close(fd);
-    return ok;
+    return (fd >= 0 && fsync(fd) == 0) || fail("writing", dir, error);
 }
 
 /* swtpm's file is a new one each time. */
 static bool
 sync_both(int fd, const char *path)
 {
-    return fdatasync(fd) == 0 && sync_directory(path, NULL);
+    return fdatasync(fd) == 0 && qm__sync_parent(path, NULL);
 }
 
 bool
 qm__state_sync(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    bool ok = fd >= 0 && sync_both(fd, path);
+    g_auto(qm_fd) fd =
+        open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
-    if (fd >= 0)
-        (void) close(fd);
-    return ok;
+    return fd >= 0 && sync_both(fd, path);
 }
 
 bool
@@ -332,7 +326,7 @@ qm__state_write(const char *path, GBytes *data, uid_t uid, gid_t gid,
         write_new(new, data, uid, gid, error) &&
         (!aside || keep_aside(path, error)) &&
         (rename(new, path) == 0 || fail("replacing", path, error)))
-        return sync_directory(path, error);
+        return qm__sync_parent(path, error);
     (void) unlink(new);
     return false;
 }
@@ -344,14 +338,11 @@ qm__state_tpm_is_taken(const char *path)
 {
     g_autofree char *dir = g_path_get_dirname(path);
     g_autofree char *lock = g_build_filename(dir, ".lock", NULL);
-    int fd = open(lock, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    g_auto(qm_fd) fd =
+        open(lock, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     struct flock held = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    bool taken =
-        fd >= 0 && fcntl(fd, F_GETLK, &held) == 0 && held.l_type != F_UNLCK;
 
-    if (fd >= 0)
-        (void) close(fd);
-    return taken;
+    return fd >= 0 && fcntl(fd, F_GETLK, &held) == 0 && held.l_type != F_UNLCK;
 }
 
 /* The value of `name = "value"`; NULL: not set. */

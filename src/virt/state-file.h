@@ -61,4 +61,7 @@ bool qm__state_tpm_is_taken(const char *path);
 /* As whom libvirt runs swtpm. */
 void qm__state_swtpm_user(uid_t *ret_uid, gid_t *ret_gid);
 
+/* Makes the directory that holds @path durable. */
+bool qm__sync_parent(const char *path, GError **error);
+
 #endif

@@ -11,11 +11,11 @@
  * asked for by then it may still do; nothing is asked for later.
  */
 #include "config.h"
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
+#include "base/bounded.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
 #include "base/urgent.h"
@@ -293,14 +293,9 @@ bool
 qm__vm_thread(const char *what, void *(*run)(void *), void *data,
               GError **error)
 {
-    sigset_t all, old;
-    GThread *thread;
     g_autoptr(GError) why = NULL;
+    GThread *thread = qm__thread_new("libvirt", run, data, &why);
 
-    (void) sigfillset(&all);
-    (void) pthread_sigmask(SIG_BLOCK, &all, &old);
-    thread = g_thread_try_new("libvirt", run, data, &why);
-    (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (thread == NULL) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "%s: cannot start a thread: %s", what, why->message);

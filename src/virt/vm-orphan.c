@@ -24,7 +24,7 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "domain/scratch/scratch.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
@@ -300,8 +300,5 @@ qm__vm_kill_orphans(const char *uuid_text, int64_t since)
 unsigned
 qm__vm_kill(const uint8_t *uuid, qm_kill_reason reason)
 {
-    char text[UUID_STR_LEN];
-
-    uuid_unparse_lower(uuid, text);
-    return kill_all(text, 0, reason);
+    return kill_all(QM_UUID_TEXT(uuid), 0, reason);
 }

@@ -222,9 +222,8 @@ free_bitmap(gpointer data)
 static void
 read_node(JsonNode *node, qm_images *images)
 {
-    JsonNode *snapshots =
-                 qm__json_member(qm__json_member(node, "image"), "snapshots"),
-             *one;
+    JsonNode *image = qm__json_member(node, "image"), *one;
+    JsonNode *snapshots = qm__json_member(image, "snapshots");
     JsonNode *bitmaps = qm__json_member(node, "dirty-bitmaps");
 
     for (guint i = 0; (one = qm__json_element(snapshots, i)) != NULL; i++)

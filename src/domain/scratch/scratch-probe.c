@@ -8,7 +8,7 @@
  * can lead it to one.
  */
 #include "config.h"
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "scratch-internal.h"
 
 #define DOMAIN                                                                 \
@@ -65,14 +65,13 @@ qm__scratch_for_probe(const char *xml, const GPtrArray *layers, char **ret,
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *empty = NULL;
     uint8_t uuid[QM_UUID_LEN];
-    char text[UUID_STR_LEN];
     g_autoptr(GPtrArray) disks = g_ptr_array_new();
     qm_scratch probe = {.xml = &(struct qm_scratch_xml){.disks = disks}};
     xmlNode *root;
 
     qm__scratch_uuid(QM_SCRATCH_PROBE, uuid);
-    uuid_unparse_lower(uuid, text);
-    empty = g_strdup_printf(DOMAIN, qm__scratch_name(QM_SCRATCH_PROBE), text);
+    empty = g_strdup_printf(DOMAIN, qm__scratch_name(QM_SCRATCH_PROBE),
+                            QM_UUID_TEXT(uuid));
     if (!qm__walk_parse(xml, "the domain's XML", &vm, error) ||
         !qm__walk_parse(empty, "the probe's XML", &doc, error))
         return false;

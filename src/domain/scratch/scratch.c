@@ -9,7 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include <libxml/xpath.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "scratch-internal.h"
 
 /* The rest of a UUID is the kind and a hash of the host's name: hosts may share
@@ -121,17 +121,15 @@ static void
 set_identity(xmlXPathContext *xpath, xmlNode *root, qm_scratch_kind kind)
 {
     uint8_t uuid[QM_UUID_LEN];
-    char text[UUID_STR_LEN];
 
     qm__scratch_uuid(kind, uuid);
-    uuid_unparse_lower(uuid, text);
     drop_all(xpath, root,
              "name | uuid | hwuuid | title | description | metadata | "
              "sysinfo/system/entry[@name='uuid'] | "
              "devices/tpm/backend[@type='emulator']/source | "
              "devices/tpm/backend/@persistent_state");
     set_text(qm__xml_ensure(root, "name"), qm__scratch_name(kind));
-    set_text(qm__xml_ensure(root, "uuid"), text);
+    set_text(qm__xml_ensure(root, "uuid"), QM_UUID_TEXT(uuid));
 }
 
 /* --- edits --------------------------------------------------------------- */

@@ -56,7 +56,7 @@ is_gated(qm_engine *e, bool *ret_gated, GError **error)
 {
     const char *vault = qm_vault_get_url(e->vault);
     g_autofree char *xml = NULL;
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (e->dom->disks->len > 0) {
         const qm_disk *disk = g_ptr_array_index(e->dom->disks, 0);
@@ -71,8 +71,6 @@ is_gated(qm_engine *e, bool *ret_gated, GError **error)
         return true;
     }
     *ret_gated = qm__local_read(vault, &note, NULL);
-    if (*ret_gated)
-        qm__local_clear(&note);
     return true;
 }
 
@@ -82,7 +80,7 @@ find(qm_engine *e, qm_guest *ret_guest, GError **error)
     qm_vm_state state;
     bool gated;
 
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     if (state == QM_VM_NONE) {
         *ret_guest = QM_GUEST_NOWHERE;
@@ -106,10 +104,7 @@ qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error)
 static char *
 note_path(const uint8_t *uuid)
 {
-    char name[UUID_STR_LEN];
-
-    uuid_unparse_lower(uuid, name);
-    return g_build_filename(qm__state_dir(), "takeover", name, NULL);
+    return qm__state_path("takeover", uuid);
 }
 
 static bool
@@ -207,8 +202,7 @@ qm__engine_choose_copy(qm_engine *e)
 
     e->copy = QM_COPY_PAUSED;
     if (room >= qm__room_to_move_live(e->dom->memory) &&
-        qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, NULL) &&
-        state == QM_VM_RUNNING &&
+        qm__engine_state(e, &state, NULL) && state == QM_VM_RUNNING &&
         qm__vm_check_live(e->vm, g_strcmp0(e->dom->type, "kvm") != 0,
                           qm__engine_call(e, e->t.end), &why, NULL) &&
         why == NULL)
@@ -236,7 +230,7 @@ is_leftover(qm_engine *e, GError **error)
 {
     qm_vm_state state;
 
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     if (state == QM_VM_NONE || state == QM_VM_PAUSED)
         return true;
@@ -262,8 +256,7 @@ qm__engine_recover(qm_engine *e, GError **error)
     if (!open_record(e, error) || !find(e, &guest, error))
         return false;
     if (guest != QM_GUEST_NOWHERE ||
-        !(qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) &
-          (QM_OWNER_SELF | QM_OWNER_OLD_BOOT)))
+        !(qm__engine_owner(e) & (QM_OWNER_SELF | QM_OWNER_OLD_BOOT)))
         return true;
     if (qm__adopt_image(qm__engine_uuid(e)) == e->record.image_id)
         forget_gates(e);
@@ -469,9 +462,7 @@ finish_leaving(qm_engine *e, GError **error)
 {
     qm_vm_state state;
 
-    return begin(e, error) &&
-           qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
-                            error) &&
+    return begin(e, error) && qm__engine_state(e, &state, error) &&
            (state != QM_VM_PAUSED || e->record.suspended ||
             qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error));
 }

@@ -15,9 +15,9 @@
  * As long as it is under way, the domain counts as not there.
  */
 #include "config.h"
-#include <signal.h>
 #include <string.h>
 #include <pthread.h>
+#include "base/bounded.h"
 #include "base/crash.h"
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
@@ -74,20 +74,6 @@ is_worth_it(qm_engine *e)
            e->dom->plain_disks && !qm__firmware_is_there(e);
 }
 
-/* Signals are the main thread's business. */
-static GThread *
-start(qm_early *y)
-{
-    sigset_t all, old;
-    GThread *thread;
-
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    thread = g_thread_try_new("early", run, y, NULL);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    return thread;
-}
-
 static void
 early_free(qm_early *y)
 {
@@ -113,7 +99,7 @@ qm__early_begin(qm_engine *e)
     g_mutex_init(&y->mutex);
     g_cond_init(&y->changed);
     if (qm__engine_boot_xml(e, &y->gates_xml, NULL))
-        y->thread = start(y);
+        y->thread = qm__thread_new("early", run, y, NULL);
     if (y->thread != NULL)
         e->early = y;
     else

@@ -17,7 +17,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "engine/engine-private.h"
 #include "engine/integrity/watermark.h"
 #include "storage/scsi/reservation.h"
@@ -48,12 +48,10 @@ has_no_note(qm_engine *e, GError **error)
 {
     g_autoptr(GError) why = NULL;
     g_autofree char *url = NULL;
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
-    if (qm__local_read(e->params.vault, &note, &why)) {
-        qm__local_clear(&note);
+    if (qm__local_read(e->params.vault, &note, &why))
         return unsure(error, "it was started on this node");
-    }
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
         return unsure(error, "%s", why->message);
     if (e->resource == NULL)
@@ -82,14 +80,11 @@ vault_agrees(qm_engine *e, GError **error)
 static bool
 may_be_ours(const uint8_t *uuid, const uint8_t *own)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (own != NULL)
         return memcmp(uuid, own, QM_UUID_LEN) == 0;
-    if (!qm__local_find_vm(uuid, &note))
-        return true;
-    qm__local_clear(&note);
-    return false;
+    return !qm__local_find_vm(uuid, &note);
 }
 
 /* What runs without the vault's file system is of another VM: this one's QEMU
@@ -105,11 +100,9 @@ has_no_process(const qm_engine *e, const uint8_t *own, GError **error)
         return false;
     for (guint i = 0; i < uuids->len; i++) {
         const uint8_t *uuid = (const uint8_t *) uuids->data + i * QM_UUID_LEN;
-        char text[UUID_STR_LEN];
 
-        uuid_unparse_lower(uuid, text);
         if (may_be_ours(uuid, own))
-            return unsure(error, "a QEMU of VM %s runs", text);
+            return unsure(error, "a QEMU of VM %s runs", QM_UUID_TEXT(uuid));
     }
     return true;
 }

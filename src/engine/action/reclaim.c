@@ -28,12 +28,6 @@
 #include "engine/engine-private.h"
 #include "engine/migrate/direct/switchover.h"
 
-static qm_owner
-owner_of(const qm_engine *e)
-{
-    return qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false);
-}
-
 static bool
 is_unchanged(const qm_record *now, void *before, GError **error)
 {
@@ -95,7 +89,7 @@ replace_gates(qm_engine *e, GError **error)
 {
     qm_vm_state state;
 
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     if (state == QM_VM_NONE)
         return true;
@@ -126,7 +120,7 @@ update_owner(qm_engine *e, GError **error)
                                     qm__engine_call(e, e->t.work), &former,
                                     error))
         return false;
-    if (!former || owner_of(e) == QM_OWNER_NOBODY)
+    if (!former || qm__engine_owner(e) == QM_OWNER_NOBODY)
         return true;
     qm__engine_need_fencing(e);
     next.owner = *self;
@@ -166,14 +160,13 @@ follow_rename(qm_engine *e)
 bool
 qm__engine_follow_vault(qm_engine *e, const char *former, GError **error)
 {
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
     bool noted = qm__local_read(former, &note, NULL);
     uint64_t generation = note.generation;
 
-    qm__local_clear(&note);
     if (!qm__engine_read_record(e, error) || !qm__engine_need_xml(e, error))
         return false;
-    if (noted && owner_of(e) == QM_OWNER_SELF &&
+    if (noted && qm__engine_owner(e) == QM_OWNER_SELF &&
         (!qm__engine_note(e, generation, error) || !replace_gates(e, error)))
         return false;
     qm__local_remove(former);
@@ -195,7 +188,7 @@ is_behind(const qm_engine *e, uint64_t generation)
         return copy->record.generation <= generation;
     /* Another node may have started the VM from a recreated vault. */
     return e->record.generation < generation &&
-           (owner_of(e) != QM_OWNER_ALIVE ||
+           (qm__engine_owner(e) != QM_OWNER_ALIVE ||
             e->record.time_us < qm__vm_started(qm__engine_uuid(e)));
 }
 
@@ -250,7 +243,8 @@ is_stale(qm_engine *e, bool *ret_stale, GError **error)
         return true;
     if (!find_reserved(e, reserved, error))
         return false;
-    *ret_stale = reserved->len > 0 && (older || owner_of(e) == QM_OWNER_ALIVE);
+    *ret_stale =
+        reserved->len > 0 && (older || qm__engine_owner(e) == QM_OWNER_ALIVE);
     return true;
 }
 
@@ -261,7 +255,7 @@ adopt(qm_engine *e, GError **error)
     g_autofree char *why = NULL;
     bool gone = true, stale;
 
-    if (owner_of(e) == QM_OWNER_ALIVE &&
+    if (qm__engine_owner(e) == QM_OWNER_ALIVE &&
         !qm__engine_owner_gone(e, &e->record, false, &gone, &why, error))
         return false;
     if (!gone)
@@ -295,16 +289,15 @@ is_foreign(const qm_engine *e, const qm_state_row *row, bool noted)
 static bool
 reclaim(qm_engine *e, bool monitor, GError **error)
 {
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
     bool noted = qm__local_read(qm_vault_get_url(e->vault), &note, NULL);
     uint64_t generation = note.generation;
     bool behind = generation > 0 && is_behind(e, generation);
     const qm_state_row *row;
 
-    qm__local_clear(&note);
     if (!behind)
         follow_rename(e);
-    if (!behind && owner_of(e) == QM_OWNER_SELF)
+    if (!behind && qm__engine_owner(e) == QM_OWNER_SELF)
         return true;
     if (!qm__vm_get_row(e->vm, qm__engine_call(e, e->t.end), &row, error))
         return false;
@@ -318,7 +311,7 @@ reclaim(qm_engine *e, bool monitor, GError **error)
                register_guest(e, error);
     if (!is_foreign(e, row, noted))
         return true;
-    if (!monitor || owner_of(e) != QM_OWNER_NOBODY || is_managed(e))
+    if (!monitor || qm__engine_owner(e) != QM_OWNER_NOBODY || is_managed(e))
         return adopt(e, error);
     g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                 "VM %s was started outside the cluster, and its resource is "

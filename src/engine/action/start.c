@@ -53,8 +53,7 @@ wait_for_owner(qm_engine *e, GError **error)
     g_autofree char *why = NULL;
     bool gone;
 
-    if (qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) !=
-        QM_OWNER_ALIVE)
+    if (qm__engine_owner(e) != QM_OWNER_ALIVE)
         return true;
     if (!qm__engine_owner_gone(e, &e->record, true, &gone, &why, error))
         return false;
@@ -71,11 +70,9 @@ is_running_here(qm_engine *e, bool *ret_running, GError **error)
 
     *ret_running = false;
     if (e->record.state != QM_STATE_RUNNING ||
-        qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) !=
-            QM_OWNER_SELF)
+        qm__engine_owner(e) != QM_OWNER_SELF)
         return true;
-    if (!qm__disk_move_recover(e, error) ||
-        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__disk_move_recover(e, error) || !qm__engine_state(e, &state, error))
         return false;
     if (state == QM_VM_PAUSED && e->record.suspended)
         qm__engine_report(e, "start",
@@ -436,7 +433,7 @@ qm__engine_migrate_from(qm_engine *e, GError **error)
         !qm_vault_read_record(e->vault, &e->record, error) ||
         !qm__switchover_recover(e, true, error))
         return false;
-    owner = qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false);
+    owner = qm__engine_owner(e);
     if (e->record.state != QM_STATE_SAVED && owner != QM_OWNER_SELF) {
         g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
                     "VM %s is %s, owner %s: it was not saved for this node",

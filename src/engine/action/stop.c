@@ -316,8 +316,7 @@ needs_barrier(qm_engine *e, bool *ret_needs, GError **error)
     uint64_t holder;
 
     *ret_needs = true;
-    if (qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) !=
-        QM_OWNER_NOBODY) {
+    if (qm__engine_owner(e) != QM_OWNER_NOBODY) {
         *ret_needs = qm__right_own(&e->record, e, NULL);
         return true;
     }
@@ -337,7 +336,7 @@ end_unknown(qm_engine *e, GError **error)
     g_autoptr(GError) why = NULL;
     qm_vm_state state;
 
-    if (qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, &why) ||
+    if (qm__engine_state(e, &state, &why) ||
         !g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
         return true;
     qm__engine_report(e, "stop", "%s: killing it", why->message);

@@ -20,12 +20,11 @@
 bool
 qm__engine_started_here(qm_engine *e)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
     g_autoptr(GError) why = NULL;
 
     if (!qm__local_read(e->params.vault, &note, &why))
         return !g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND);
-    qm__local_clear(&note);
     return true;
 }
 
@@ -47,17 +46,12 @@ qm__engine_ended_here(qm_engine *e)
 {
     g_autoptr(GError) ignored = NULL;
     qm_vm_state state;
-    qm_local note;
-    bool ended;
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_read(e->params.vault, &note, &ignored))
         return false;
-    ended = connect_blind(e, &note, &ignored) &&
-            qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
-                             &ignored) &&
-            state == QM_VM_NONE;
-    qm__local_clear(&note);
-    return ended;
+    return connect_blind(e, &note, &ignored) &&
+           qm__engine_state(e, &state, &ignored) && state == QM_VM_NONE;
 }
 
 /* Running, or paused by an administrator.  After an interrupted action a paused
@@ -140,9 +134,8 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
 bool
 qm__engine_stop_blind(qm_engine *e, GError **error)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
     g_autoptr(GError) why = NULL;
-    bool ok;
 
     if (!qm__local_read(e->params.vault, &note, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
@@ -150,10 +143,8 @@ qm__engine_stop_blind(qm_engine *e, GError **error)
         g_propagate_error(error, g_steal_pointer(&why));
         return false;
     }
-    ok = qm__stop_may_lose_memory(e, error) &&
-         (stop_noted(e, &note, error) || qm__stop_failed(e, error));
-    qm__local_clear(&note);
-    return ok;
+    return qm__stop_may_lose_memory(e, error) &&
+           (stop_noted(e, &note, error) || qm__stop_failed(e, error));
 }
 
 static bool
@@ -189,8 +180,7 @@ vouch(qm_engine *e, const qm_local *note, bool or_paused, GError **error)
 {
     qm_vm_state state;
 
-    if (!connect_blind(e, note, error) ||
-        !qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+    if (!connect_blind(e, note, error) || !qm__engine_state(e, &state, error) ||
         !holds_disks(e, note, error))
         return false;
     return (or_paused ? is_live(note->uuid, state) : state == QM_VM_RUNNING) &&
@@ -216,7 +206,7 @@ qm__engine_is_stalled(qm_engine *e, const GError *why)
 {
     g_autoptr(qm_mount) hung = NULL;
     g_autofree char *text = NULL;
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_read(e->params.vault, &note, NULL))
         return false;
@@ -227,7 +217,6 @@ qm__engine_is_stalled(qm_engine *e, const GError *why)
                           text))
             qm__engine_report(e, "storage", "%s: the VM waits here", text);
     }
-    qm__local_clear(&note);
     return text != NULL;
 }
 
@@ -252,30 +241,25 @@ qm__seen_ago(const uint8_t *uuid)
 bool
 qm__engine_seen_lately(qm_engine *e)
 {
-    qm_local note;
-    bool ok;
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_read(e->params.vault, &note, NULL))
         return false;
-    ok = note.disks != NULL && note.disks[0] != NULL &&
-         qm__seen_ago(note.uuid) < SEEN_FOR &&
-         qm__stall_get(note.uuid, note.generation, NULL) == QM_GUEST_UNKNOWN &&
-         !qm__engine_is_stalled(e, NULL) && vouch(e, &note, false, NULL);
-    qm__local_clear(&note);
-    return ok;
+    return note.disks != NULL && note.disks[0] != NULL &&
+           qm__seen_ago(note.uuid) < SEEN_FOR &&
+           qm__stall_get(note.uuid, note.generation, NULL) ==
+               QM_GUEST_UNKNOWN &&
+           !qm__engine_is_stalled(e, NULL) && vouch(e, &note, false, NULL);
 }
 
 bool
 qm__engine_is_live(qm_engine *e, GError **error)
 {
-    qm_local note;
-    bool ok;
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_read(e->params.vault, &note, error))
         return false;
-    ok = vouch(e, &note, true, error);
-    qm__local_clear(&note);
-    return ok;
+    return vouch(e, &note, true, error);
 }
 
 bool

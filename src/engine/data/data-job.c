@@ -73,14 +73,6 @@ qm__data_job_begin(qm_engine *e, const char *name)
     (void) qm__note_write(qm__engine_uuid(e), MARKER, name, NULL);
 }
 
-static void
-remove_marker(const qm_engine *e)
-{
-    g_autofree char *path = qm__vm_path(qm__engine_uuid(e), MARKER);
-
-    (void) unlink(path);
-}
-
 void
 qm__data_job_end(qm_engine *e)
 {
@@ -98,7 +90,7 @@ qm__data_job_end(qm_engine *e)
         if (qm__snapshots_find(snapshots, data->deleting) == NULL)
             g_clear_pointer(&data->deleting, g_free);
     }
-    remove_marker(e);
+    qm__note_remove(qm__engine_uuid(e), MARKER);
 }
 
 bool
@@ -106,7 +98,7 @@ qm__data_job_pause(qm_engine *e, GError **error)
 {
     qm_vm_state state;
 
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     if (state != QM_VM_RUNNING)
         return true;
@@ -124,7 +116,7 @@ qm__data_job_resume(qm_engine *e, GError **error)
 
     if (!e->sources->data.paused)
         return true;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+    if (!qm__engine_state(e, &state, error) ||
         (state == QM_VM_PAUSED &&
          !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error)))
         return false;
@@ -155,7 +147,7 @@ qm__data_job_recover(qm_engine *e, GError **error)
     qm_data_note *d = &e->sources->data;
 
     if (d->job == NULL)
-        remove_marker(e);
+        qm__note_remove(qm__engine_uuid(e), MARKER);
     if (d->job == NULL || qm__data_job_is_alive(e))
         return true;
     if (has_left_guest(e)) {

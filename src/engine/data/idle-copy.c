@@ -378,16 +378,13 @@ bool
 qm__idle_exists(const uint8_t *uuid)
 {
     g_auto(qm_copy_state) state = {0};
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (!qm__copy_state_read(uuid, &state))
         return false;
     if (state.claim != 0)
         return true;
-    if (!qm__local_find_vm(uuid, &note))
-        return qm__vm_started(uuid) == 0;
-    qm__local_clear(&note);
-    return false;
+    return !qm__local_find_vm(uuid, &note) && qm__vm_started(uuid) == 0;
 }
 
 /* A definition without the mark is the administrator's by now. */

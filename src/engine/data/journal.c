@@ -117,13 +117,12 @@ static bool
 set_firmware(qm_engine *e, char **a, GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS], *item = &items[strcmp(a[0], "tpm") == 0];
-    qm_firmware files = {0};
+    g_auto(qm_firmware) files = {0};
     bool ok = qm__firmware_parse(e->xml, &files, error);
 
     qm__fw_items(&files, items);
     if (ok && item->path != NULL && qm__file_may_exist(a[1]))
         ok = store_firmware(e, item, a[1], error);
-    qm__firmware_clear(&files);
     return ok;
 }
 

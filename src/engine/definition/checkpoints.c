@@ -55,9 +55,7 @@ is_refusal(qm_engine *e, const GError *why)
     qm_vm_state state;
 
     return why->code != QM_ERROR_TIMEOUT && why->code != QM_ERROR_BUSY &&
-           qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
-                            NULL) &&
-           state != QM_VM_NONE;
+           qm__engine_state(e, &state, NULL) && state != QM_VM_NONE;
 }
 
 /* --- after a start ------------------------------------------------------- */

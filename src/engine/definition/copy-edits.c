@@ -214,10 +214,8 @@ qm__copy_commit_last(qm_engine *e)
     qm_vm_state state;
 
     if (e->lock != NULL && e->record.state == QM_STATE_RUNNING &&
-        qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster), false) ==
-            QM_OWNER_SELF &&
-        qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, NULL) &&
-        state == QM_VM_NONE)
+        qm__engine_owner(e) == QM_OWNER_SELF &&
+        qm__engine_state(e, &state, NULL) && state == QM_VM_NONE)
         (void) qm__copy_commit(e, false, ignored); /* else it is kept */
 }
 

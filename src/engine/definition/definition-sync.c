@@ -35,13 +35,11 @@ attribute_of(const qm_definition *d)
 static bool
 is_behind_guest(qm_vault *vault, const qm_definition *d)
 {
-    qm_local local = {0};
-    bool behind = qm__local_read(qm_vault_get_url(vault), &local, NULL) &&
-                  (local.generation > d->record.generation ||
-                   memcmp(local.uuid, d->uuid, QM_UUID_LEN) != 0);
+    g_auto(qm_local) local = {0};
 
-    qm__local_clear(&local);
-    return behind;
+    return qm__local_read(qm_vault_get_url(vault), &local, NULL) &&
+           (local.generation > d->record.generation ||
+            memcmp(local.uuid, d->uuid, QM_UUID_LEN) != 0);
 }
 
 /* NULL: no copy was made. */

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/crash.h"
 #include "definition-sync.h"
 #include "domain/edit/devices.h"
@@ -170,12 +171,12 @@ static void
 touch(const uint8_t *uuid)
 {
     g_autofree char *path = qm__vm_path(uuid, "looked");
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    g_auto(qm_fd) fd =
+        open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
 
     if (fd < 0)
         return; /* then it is not known how old the look is */
     (void) futimens(fd, NULL);
-    (void) close(fd);
 }
 
 int64_t

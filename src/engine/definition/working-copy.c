@@ -20,18 +20,9 @@ static const qm_key keys[] = {
 };
 
 static char *
-path_in(const char *dir, const uint8_t *uuid, const char *suffix)
-{
-    char name[UUID_STR_LEN];
-
-    uuid_unparse_lower(uuid, name);
-    return g_strdup_printf("%s/%s/%s%s", qm__state_dir(), dir, name, suffix);
-}
-
-static char *
 state_path(const uint8_t *uuid)
 {
-    return path_in("working-copies", uuid, "");
+    return qm__state_path("working-copies", uuid);
 }
 
 /* A damaged file reads as one of no generation. */
@@ -69,7 +60,9 @@ qm__copy_state_clear(qm_copy_state *state)
 char *
 qm__rejected_path(const uint8_t *uuid)
 {
-    return path_in("rejected", uuid, ".xml");
+    g_autofree char *stem = qm__state_path("rejected", uuid);
+
+    return g_strconcat(stem, ".xml", NULL);
 }
 
 bool

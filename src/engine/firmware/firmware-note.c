@@ -59,9 +59,7 @@ qm__fw_note_write(const uint8_t *uuid, const qm_fw_note *note, GError **error)
 void
 qm__fw_note_remove(const uint8_t *uuid)
 {
-    g_autofree char *path = qm__vm_path(uuid, NOTE);
-
-    (void) unlink(path); /* absent is what is wanted */
+    qm__note_remove(uuid, NOTE); /* absent is what is wanted */
 }
 
 void
@@ -95,12 +93,11 @@ qm__fw_note_is_due(const qm_fw_note *note)
 bool
 qm__fw_note_first(const uint8_t *uuid)
 {
-    qm_fw_note note;
+    g_auto(qm_fw_note) note = {0};
     bool first = !qm__fw_note_read(uuid, &note) || !note.told;
 
     note.told = true;
     if (first)
         (void) qm__fw_note_write(uuid, &note, NULL); /* else it is said again */
-    qm__fw_note_clear(&note);
     return first;
 }

@@ -25,25 +25,21 @@
 bool
 qm__firmware_is_there(qm_engine *e)
 {
-    qm_firmware files = {0};
-    bool there = !qm__engine_need_xml(e, NULL) ||
-                 !qm__firmware_parse(e->xml, &files, NULL) ||
-                 files.nvram != NULL || files.tpm != NULL;
+    g_auto(qm_firmware) files = {0};
 
-    qm__firmware_clear(&files);
-    return there;
+    return !qm__engine_need_xml(e, NULL) ||
+           !qm__firmware_parse(e->xml, &files, NULL) || files.nvram != NULL ||
+           files.tpm != NULL;
 }
 
 bool
 qm__firmware_is_taken(qm_engine *e)
 {
-    qm_firmware files = {0};
-    bool taken = qm__engine_need_xml(e, NULL) &&
-                 qm__firmware_parse(e->xml, &files, NULL) &&
-                 files.tpm != NULL && qm__state_tpm_is_taken(files.tpm);
+    g_auto(qm_firmware) files = {0};
 
-    qm__firmware_clear(&files);
-    return taken;
+    return qm__engine_need_xml(e, NULL) &&
+           qm__firmware_parse(e->xml, &files, NULL) && files.tpm != NULL &&
+           qm__state_tpm_is_taken(files.tpm);
 }
 
 /* --- from the vault ------------------------------------------------------- */
@@ -138,7 +134,7 @@ refuse(qm_engine *e, GError *why, GError **error)
 bool
 qm__firmware_fetch(qm_engine *e, bool boot, GError **error)
 {
-    qm_firmware files = {0};
+    g_auto(qm_firmware) files = {0};
     GError *why = NULL;
     bool ok;
 
@@ -148,7 +144,6 @@ qm__firmware_fetch(qm_engine *e, bool boot, GError **error)
     ok = qm__firmware_parse(e->xml, &files, &why) &&
          ((files.nvram == NULL && files.tpm == NULL) ||
           fetch_items(e, &files, boot, &why));
-    qm__firmware_clear(&files);
     if (ok)
         return true;
     if (boot)
@@ -311,14 +306,11 @@ store_changed(qm_engine *e, qm_fw_note *note, moment when, GError **error)
 static bool
 store(qm_engine *e, moment when, GError **error)
 {
-    qm_fw_note note = {0};
-    bool ok;
+    g_auto(qm_fw_note) note = {0};
 
     if (!qm__fw_ran_here(&e->record, qm__cluster_self(e->cluster)->id))
         return true;
-    ok = need_note(e, &note, error) && store_changed(e, &note, when, error);
-    qm__fw_note_clear(&note);
-    return ok;
+    return need_note(e, &note, error) && store_changed(e, &note, when, error);
 }
 
 static void
@@ -336,7 +328,7 @@ static bool
 label(qm_engine *e, GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS];
-    qm_fw_note note = {0};
+    g_auto(qm_fw_note) note = {0};
 
     if (!need_note(e, &note, error))
         return false;
@@ -344,7 +336,6 @@ label(qm_engine *e, GError **error)
     for (int i = 0; i < QM_FW_ITEMS; i++)
         if (items[i].path != NULL)
             qm__fw_label(&items[i], qm__engine_uuid(e), &e->record);
-    qm__fw_note_clear(&note);
     return true;
 }
 
@@ -383,7 +374,7 @@ qm__firmware_renew(qm_engine *e)
     uint64_t now = e->record.generation;
     g_autoptr(GError) why = NULL;
     qm_fw_item items[QM_FW_ITEMS];
-    qm_fw_note note = {0};
+    g_auto(qm_fw_note) note = {0};
     bool ok = need_note(e, &note, &why);
 
     items_of(&note, items);
@@ -391,7 +382,6 @@ qm__firmware_renew(qm_engine *e)
         ok = items[i].path == NULL ||
              qm__fw_restamp(e->vault, items[i].part, now - 1, now, &why);
     QM_CRASH_POINT("firmware-renewed");
-    qm__fw_note_clear(&note);
     if (!ok)
         tell(e, why);
 }

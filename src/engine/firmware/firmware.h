@@ -93,6 +93,7 @@ bool
 qm__fw_note_write(const uint8_t *uuid, const qm_fw_note *note, GError **error);
 void qm__fw_note_remove(const uint8_t *uuid);
 void qm__fw_note_clear(qm_fw_note *note);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_fw_note, qm__fw_note_clear)
 /* Has a file changed since?  Costs a look at each. */
 bool qm__fw_note_is_due(const qm_fw_note *note);
 /* This one, for the vault's copy of @generation. */

@@ -239,8 +239,7 @@ static bool
 is_undisturbed(checkup *c)
 {
     qm_engine *e = c->e;
-    qm_local now = {0};
-    bool same;
+    g_auto(qm_local) now = {0};
 
     if (!qm__engine_try_lock_vm(e, c->vm.uuid) || !read_state(c))
         return false;
@@ -248,10 +247,8 @@ is_undisturbed(checkup *c)
         return qm_vault_read_record(e->vault, &e->record, NULL) &&
                e->record.state == QM_STATE_RUNNING &&
                e->record.generation == c->vm.generation;
-    same = qm__local_read(e->params.vault, &now, NULL) &&
+    return qm__local_read(e->params.vault, &now, NULL) &&
            now.generation == c->vm.generation;
-    qm__local_clear(&now);
-    return same;
 }
 
 /* An agent that answers proves that the guest has not crashed. */

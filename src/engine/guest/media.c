@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/share.h"
 #include "media.h"
 #include "engine/engine-private.h"
@@ -29,12 +30,9 @@ check_deadline(const qm_engine *e)
 static bool
 is_empty(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool empty = fd < 0 && (errno == ENOMEDIUM || errno == ENXIO);
+    g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    if (fd >= 0)
-        (void) close(fd); /* it was only looked at */
-    return empty;
+    return fd < 0 && (errno == ENOMEDIUM || errno == ENXIO);
 }
 
 /* What cannot be looked at may be there for QEMU. */

@@ -75,7 +75,7 @@ qm__engine_resume_ours(qm_engine *e, GError **error)
 
     if (g_strcmp0(note, "yes") != 0)
         return true;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error) ||
+    if (!qm__engine_state(e, &state, error) ||
         (state == QM_VM_PAUSED &&
          !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error)))
         return false;
@@ -102,7 +102,7 @@ qm__engine_see_pause(qm_engine *e, bool *ret_suspended, GError **error)
         *ret_suspended = e->record.suspended;
         return true;
     }
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     *ret_suspended = is_suspended(e, state);
     return true;

@@ -19,9 +19,7 @@ qm__permit_grant(const uint8_t *uuid, GError **error)
 void
 qm__permit_revoke(const uint8_t *uuid)
 {
-    g_autofree char *path = qm__vm_path(uuid, PERMIT);
-
-    (void) unlink(path); /* else it ends with this process */
+    qm__note_remove(uuid, PERMIT); /* else it ends with this process */
 }
 
 bool

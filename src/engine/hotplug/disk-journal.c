@@ -41,9 +41,7 @@ qm__disk_journal_write(const uint8_t *uuid, const qm_disk_journal *j,
 void
 qm__disk_journal_remove(const uint8_t *uuid)
 {
-    g_autofree char *path = qm__vm_path(uuid, NAME);
-
-    (void) unlink(path);
+    qm__note_remove(uuid, NAME);
 }
 
 void

@@ -203,7 +203,7 @@ pivot(qm_engine *e, qm_disk_journal *j, GError **error)
 {
     qm_vm_state state;
 
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     j->switching = true;
     j->resume = state == QM_VM_RUNNING;
@@ -272,7 +272,7 @@ qm__disk_move_recover(qm_engine *e, GError **error)
         !qm__right_own(&e->record, e, NULL) ||
         !qm__disk_move_lock(qm__engine_uuid(e), &lock, NULL))
         return true;
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     if (state == QM_VM_NONE)
         return true;

@@ -10,7 +10,7 @@
 #include "config.h"
 #include <string.h>
 #include <sys/stat.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "domain/objects.h"
@@ -52,10 +52,7 @@ typedef struct {
 static char *
 uuid_identity(const uint8_t *uuid)
 {
-    char text[UUID_STR_LEN];
-
-    uuid_unparse_lower(uuid, text);
-    return g_strconcat("uuid ", text, NULL);
+    return g_strconcat("uuid ", QM_UUID_TEXT(uuid), NULL);
 }
 
 static void

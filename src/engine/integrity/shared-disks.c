@@ -59,7 +59,7 @@ qm__engine_may_use_storage(qm_engine *e, GError **error)
 static char *
 other_starter(const qm_engine *e)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
     char *starter = NULL;
 
     if (e->resource == NULL || (!qm__local_read(e->params.vault, &note, NULL) &&
@@ -67,7 +67,6 @@ other_starter(const qm_engine *e)
         return NULL;
     if (g_strcmp0(note.resource, e->resource) != 0)
         starter = g_steal_pointer(&note.resource);
-    qm__local_clear(&note);
     return starter;
 }
 

@@ -52,14 +52,13 @@ qm__engine_find_mount(qm_engine *e, GError **error)
 bool
 qm__engine_recall_mount(qm_engine *e, GError **error)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (!may_be_below(e))
         return true;
     if (!qm__local_read(e->params.vault, &note, NULL))
         return qm__engine_find_mount(e, error);
     e->mount = g_steal_pointer(&note.mount);
-    qm__local_clear(&note);
     return true;
 }
 

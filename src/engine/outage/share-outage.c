@@ -79,14 +79,13 @@ qm__outage_of_node(void)
 bool
 qm__engine_identify(const qm_engine *e, qm_local *ret)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     *ret = (qm_local){0};
     if (!qm__local_read(e->params.vault, &note, NULL))
         return qm__address_vm(e->params.vault, ret->uuid);
     uuid_copy(ret->uuid, note.uuid);
     ret->generation = note.generation;
-    qm__local_clear(&note);
     return true;
 }
 

@@ -216,16 +216,13 @@ use_firmware(qm_trial *t, GError **error)
 {
     g_autofree char *tpm = g_build_filename(t->dir, "tpm", NULL);
     qm_fw_item items[QM_FW_ITEMS];
-    qm_firmware files = {0};
-    bool ok;
+    g_auto(qm_firmware) files = {0};
 
     if (!qm__firmware_parse(t->e->xml, &files, error))
         return false;
     qm__fw_items(&files, items);
-    ok = use_nvram(t, &items[0], error) &&
-         (files.tpm == NULL || fetch_firmware(t, items[1], tpm, error));
-    qm__firmware_clear(&files);
-    return ok;
+    return use_nvram(t, &items[0], error) &&
+           (files.tpm == NULL || fetch_firmware(t, items[1], tpm, error));
 }
 
 /* A failed read explains QEMU's error better than QEMU does. */

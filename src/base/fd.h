@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_BASE_FD_H
+#define QM_BASE_FD_H
+
+#include <errno.h>
+#include <unistd.h>
+#include <glib.h>
+
+/* A g_auto(qm_fd) is closed at the end of its scope, unless it is -1. */
+typedef int qm_fd;
+
+/* Keeps errno. */
+static inline void
+qm__fd_close(qm_fd fd)
+{
+    int code = errno;
+
+    (void) close(fd); /* who needs its writes to be durable has synced them */
+    errno = code;
+}
+G_DEFINE_AUTO_CLEANUP_FREE_FUNC(qm_fd, qm__fd_close, -1)
+
+#endif
