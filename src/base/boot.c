@@ -10,6 +10,7 @@
 #include <string.h>
 #include <quickmig/error.h>
 #include <quickmig/names.h>
+#include "fail.h"
 #include "boot.h"
 
 #define BOOT_ID     "/proc/sys/kernel/random/boot_id"
@@ -24,9 +25,8 @@ read_proc(const char *path, char **ret_text, GError **error)
 
     if (g_file_get_contents(path, ret_text, NULL, &cause))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot read the boot ID: %s",
-                cause->message);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot read the boot ID: %s",
+                    cause->message);
 }
 
 /* The command's name may contain anything: count behind its last ')'. */
@@ -62,13 +62,11 @@ qm__boot_identity(uint8_t *ret_boot, GError **error)
         return false;
     g_strchomp(id);
     start = find_start(stat, &length);
-    if (*id == '\0' || start == NULL) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_IO,
+    if (*id == '\0' || start == NULL)
+        return qm__fail(
+            error, QM_ERROR_IO,
             "cannot determine when this node booted: %s has no start time",
             PID1_STAT);
-        return false;
-    }
     g_checksum_update(sum, (const guchar *) id, -1);
     g_checksum_update(sum, (const guchar *) "\n", 1);
     g_checksum_update(sum, (const guchar *) start, (gssize) length);

@@ -6,6 +6,7 @@
 #include "config.h"
 #include <errno.h>
 #include <uuid/uuid.h>
+#include "fail.h"
 #include "key-file.h"
 
 static void
@@ -161,9 +162,8 @@ qm__store_text(const char *path, const char *text, GError **error)
         g_file_set_contents_full(path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT,
                                  0600, &why))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "writing %s: %s", path,
-                why != NULL ? why->message : g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "writing %s: %s", path,
+                    why != NULL ? why->message : g_strerror(errno));
 }
 
 bool

@@ -15,6 +15,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/crc32c.c \
 	src/base/crc32c.h \
 	src/base/error.c \
+	src/base/fail.h \
 	src/base/fd.h \
 	src/base/file-system.c \
 	src/base/file-system.h \

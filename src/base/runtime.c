@@ -17,6 +17,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
+#include "fail.h"
+#include "refuse.h"
 #include "uuid-text.h"
 #include "fd.h"
 #include "runtime.h"
@@ -38,10 +40,8 @@ struct qm_lock {
 static bool
 fail(GError **error, const char *what, const char *path, int code)
 {
-    g_set_error(error, QM_ERROR,
-                code == ENOENT ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
-                "cannot %s %s: %s", what, path, g_strerror(code));
-    return false;
+    return qm__fail(error, code == ENOENT ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
+                    "cannot %s %s: %s", what, path, g_strerror(code));
 }
 
 /* --- names --- */
@@ -117,14 +117,12 @@ open_dir(int parent, const char *name, int *ret_fd, GError **error)
         return fail(error, "open directory", name, errno);
     if (fstat(fd, &st) < 0)
         return fail(error, "stat directory", name, errno);
-    if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "directory %s below %s is writable by others (owner %u, "
-                    "mode %04o): remove it",
-                    name, qm__run_dir(), (unsigned) st.st_uid,
-                    st.st_mode & 07777u);
-        return false;
-    }
+    if (st.st_uid != geteuid() || (st.st_mode & (S_IWGRP | S_IWOTH)) != 0)
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "directory %s below %s is writable by others (owner %u, "
+            "mode %04o): remove it",
+            name, qm__run_dir(), (unsigned) st.st_uid, st.st_mode & 07777u);
     *ret_fd = fd;
     fd = -1; /* the caller's now */
     return true;
@@ -183,11 +181,9 @@ check_file(int fd, const char *path, GError **error)
 
     if (fstat(fd, &st) < 0)
         return fail(error, "stat", path, errno);
-    if (!S_ISREG(st.st_mode) || st.st_uid != geteuid()) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s is not a regular file of this user: remove it", path);
-        return false;
-    }
+    if (!S_ISREG(st.st_mode) || st.st_uid != geteuid())
+        return qm__refuse(
+            error, "%s is not a regular file of this user: remove it", path);
     return true;
 }
 
@@ -227,10 +223,8 @@ fail_busy(int fd, const char *path, const char *what, GError **error)
     read_holder(fd, holder);
     g_strstrip(holder);
     g_strcanon(holder, G_CSET_A_2_Z G_CSET_a_2_z G_CSET_DIGITS " ,._-", '?');
-    g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                "%s is busy: lock %s is held by %s", what, path,
-                *holder != '\0' ? holder : "another process");
-    return false;
+    return qm__fail(error, QM_ERROR_BUSY, "%s is busy: lock %s is held by %s",
+                    what, path, *holder != '\0' ? holder : "another process");
 }
 
 /* Polls: a blocking lock could not be given a deadline without signals. */

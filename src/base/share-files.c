@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include "fail.h"
 #include "share-files.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -69,11 +70,9 @@ qm__file_read(const char *path, size_t most, GBytes **ret, GError **error)
         g_string_append_len(data, buf, n);
     if (!finish(s, fd, n >= 0, "cannot read", path, error))
         return false;
-    if (data->len > most) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "%s is larger than %zu bytes", path, most);
-        return false;
-    }
+    if (data->len > most)
+        return qm__fail(error, QM_ERROR_INVALID, "%s is larger than %zu bytes",
+                        path, most);
     *ret = g_string_free_to_bytes(g_steal_pointer(&data));
     return true;
 }

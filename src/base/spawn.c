@@ -16,6 +16,7 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "fail.h"
 #include "spawn.h"
 #include "timeouts.h"
 
@@ -171,16 +172,13 @@ finish(const char *name, pid_t pid, bool collected, int64_t deadline,
         (void) kill(pid, SIGKILL);
         /* SIGKILL ends it unless it hangs in the kernel: not for long. */
         (void) reap(pid, qm__deadline_in(200 * QM_MS), &status);
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s timed out: the daemon that it queries may be hung",
-                    name);
-        return false;
+        return qm__fail(error, QM_ERROR_TIMEOUT,
+                        "%s timed out: the daemon that it queries may be hung",
+                        name);
     }
-    if (reaped < 0 || !WIFEXITED(status)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s was killed (signal %d)",
-                    name, reaped < 0 ? 0 : WTERMSIG(status));
-        return false;
-    }
+    if (reaped < 0 || !WIFEXITED(status))
+        return qm__fail(error, QM_ERROR_IO, "%s was killed (signal %d)", name,
+                        reaped < 0 ? 0 : WTERMSIG(status));
     *ret_exit = WEXITSTATUS(status);
     return true;
 }
@@ -260,7 +258,6 @@ qm__spawn_failed(const char *tool, const char *what, int code, const char *text,
     g_autofree char *said = g_strdup(text != NULL ? text : "");
 
     g_strdelimit(g_strstrip(said), "\n\r", ' ');
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: cannot %s: %s (exit %d)",
-                tool, what, *said != '\0' ? said : "no reason given", code);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%s: cannot %s: %s (exit %d)", tool,
+                    what, *said != '\0' ? said : "no reason given", code);
 }

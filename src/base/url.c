@@ -11,6 +11,7 @@
 #include <string.h>
 #include <gio/gio.h>
 #include <quickmig/error.h>
+#include "fail.h"
 #include "url.h"
 
 #define SCHEME     "iscsi://"
@@ -42,12 +43,12 @@ bad(const char *text, const char *why, GError **error)
     const char *at = strrchr(text, '@');
     g_autofree char *shown = at != NULL ? g_strconcat("…", at, NULL) : NULL;
 
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "vault address \"%s\": %s; expected "
-                "iscsi://[user@]host[:port]/iqn/lun, "
-                "ceph://[user@]monitor/pool[/vault] or an absolute directory",
-                shown != NULL ? shown : text, why);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_INVALID,
+        "vault address \"%s\": %s; expected "
+        "iscsi://[user@]host[:port]/iqn/lun, "
+        "ceph://[user@]monitor/pool[/vault] or an absolute directory",
+        shown != NULL ? shown : text, why);
 }
 
 /* RFC 3720, 3.2.6.2: what stands in a name, and what is seen in practice. */

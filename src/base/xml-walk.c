@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "fail.h"
 #include "xml-walk.h"
 
 bool
@@ -17,10 +18,8 @@ qm__walk_parse(const char *text, const char *what, xmlDoc **ret_doc,
                       XML_PARSE_NONET | XML_PARSE_NOERROR |
                           XML_PARSE_NOWARNING | XML_PARSE_HUGE);
 
-    if (doc == NULL || xmlDocGetRootElement(doc) == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "cannot parse %s", what);
-        return false;
-    }
+    if (doc == NULL || xmlDocGetRootElement(doc) == NULL)
+        return qm__fail(error, QM_ERROR_CORRUPT, "cannot parse %s", what);
     *ret_doc = g_steal_pointer(&doc);
     return true;
 }

@@ -6,6 +6,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "disk.h"
 
 static const qm_disk_ops *const types[] = {
@@ -63,9 +64,9 @@ qm__disk_ping(const qm_disk *layer, const qm_disk_host *host, GError **error)
 
     if (ops->ping != NULL)
         return ops->ping(layer, host, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "%s: only QEMU can reach this type of storage", layer->name);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "%s: only QEMU can reach this type of storage",
+                    layer->name);
 }
 
 bool
@@ -76,13 +77,11 @@ qm__disk_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
 
     disk->ops = qm__disk_type(layer);
     disk->deadline = host->deadline;
-    if (disk->ops->open == NULL) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s: %s", layer->name,
-            layer->pool != NULL ? "libvirt has no path for this volume"
-                                : "quickmig cannot read this type of storage");
-        return false;
-    }
+    if (disk->ops->open == NULL)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s: %s", layer->name,
+                        layer->pool != NULL
+                            ? "libvirt has no path for this volume"
+                            : "quickmig cannot read this type of storage");
     if (!disk->ops->open(layer, host, sync, disk, error))
         return false;
     *ret_disk = g_steal_pointer(&disk);

@@ -3,6 +3,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "cpu.h"
 #include "domxml-internal.h"
 #include "base/xml-query.h"
@@ -125,11 +126,9 @@ qm__cpu_parse(const char *line, qm_cpu *ret, GError **error)
     g_autoptr(GString) xml = g_string_new("<cpu>");
 
     if (g_strv_length(parts) != N_PARTS || parts[TYPE][0] == '\0' ||
-        parts[ARCH][0] == '\0' || parts[MODEL][0] == '\0') {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "\"%.80s\" does not describe a CPU", line);
-        return false;
-    }
+        parts[ARCH][0] == '\0' || parts[MODEL][0] == '\0')
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "\"%.80s\" does not describe a CPU", line);
     vendor = g_markup_escape_text(parts[VENDOR], -1);
     model = g_markup_escape_text(parts[MODEL], -1);
     g_string_append_printf(xml, "<model fallback='forbid'>%s</model>", model);

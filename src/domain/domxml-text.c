@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "domxml-text.h"
 
 #define DECLARATION "<?xml"
@@ -27,8 +28,7 @@ static const struct {
 static bool
 invalid(GError **error, const char *why)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "domain XML: %s", why);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID, "domain XML: %s", why);
 }
 
 static const char *

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <libxml/parser.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "domxml-internal.h"
 #include "base/url.h"
 #include "domain/iscsi/lun-source.h"
@@ -42,8 +43,7 @@ invalid(GError **error, const char *format, ...)
     va_start(ap, format);
     text = g_strdup_vprintf(format, ap);
     va_end(ap);
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "domain XML: %s", text);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID, "domain XML: %s", text);
 }
 
 /* Text of the child element, without the space around it; NULL: none. */
@@ -67,10 +67,8 @@ is_target(const char *text)
 static bool
 add_gated(qm_domxml *d, qm_disk *disk, xmlNode *node, GError **error)
 {
-    if (!qm__xml_check_lun(node, disk, error)) {
-        g_prefix_error(error, "domain XML: disk %s: ", disk->target);
-        return false;
-    }
+    if (!qm__xml_check_lun(node, disk, error))
+        return qm__fail_prefixed(error, "domain XML: disk %s: ", disk->target);
     for (guint i = 0; i < d->disks->len; i++) {
         const qm_disk *other = d->disks->pdata[i];
 

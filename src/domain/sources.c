@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "domxml-internal.h"
 #include "sources.h"
 
@@ -150,12 +151,10 @@ replace(xmlNodePtr disk, const qm_disk *s, GError **error)
     root = xmlDocGetRootElement(doc);
     type = qm__walk_get(root, "type");
     if (type == NULL || qm__walk_child(root, "driver") == NULL ||
-        qm__walk_child(root, "source") == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the vault's source entry for disk %s is incomplete",
-                    s->target);
-        return false;
-    }
+        qm__walk_child(root, "source") == NULL)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "the vault's source entry for disk %s is incomplete",
+                        s->target);
     format = qm__walk_get(qm__walk_child(root, "driver"), "type");
     qm__xml_set(disk, "type", type);
     qm__xml_set(qm__xml_ensure(disk, "driver"), "type",

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <stdarg.h>
 #include <string.h>
+#include "base/fail.h"
 #include "engine-private.h"
 #include "base/crash.h"
 #include "engine/definition/disk-sources.h"
@@ -166,10 +167,8 @@ read_sources(qm_engine *e, GError **error)
     g_clear_pointer(&e->sources, qm__source_note_free);
     if (!qm__source_note_read(e->vault, &e->sources, &why)) {
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) &&
-            !g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            !g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT))
+            return qm__propagate(error, &why);
         e->sources = qm__source_note_new();
     }
     count_ungated(e);
@@ -188,12 +187,10 @@ qm__engine_need_xml(qm_engine *e, GError **error)
     if (!qm_vault_read_xml(e->vault, &xml, error) ||
         !qm__domxml_parse(xml, &dom, error))
         return false;
-    if (memcmp(dom->uuid, qm__engine_uuid(e), QM_UUID_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "vault %s: its domain XML belongs to another VM",
-                    qm_vault_get_url(e->vault));
-        return false;
-    }
+    if (memcmp(dom->uuid, qm__engine_uuid(e), QM_UUID_LEN) != 0)
+        return qm__fail(error, QM_ERROR_MISMATCH,
+                        "vault %s: its domain XML belongs to another VM",
+                        qm_vault_get_url(e->vault));
     e->xml = g_steal_pointer(&xml);
     e->dom = g_steal_pointer(&dom);
     if (read_sources(e, error))

@@ -4,6 +4,7 @@
  * Opens and closes the connections to cluster, vault and libvirt.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "base/log.h"
 #include "base/patience.h"
 #include "engine/definition/definition-sync.h"
@@ -111,10 +112,8 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
 
         if (step(e, &why))
             return true;
-        if (!qm__patience_again(&patience, why)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+        if (!qm__patience_again(&patience, why))
+            return qm__propagate(error, &why);
         if (why->code != reported)
             qm__engine_report(e, "open", "%s; trying again", why->message);
         reported = why->code;

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/uuid-text.h"
 #include "local.h"
 #include "base/runtime.h"
@@ -90,14 +91,12 @@ qm__local_read(const char *url, qm_local *ret_local, GError **error)
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, &why)) {
         bool absent = g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT);
 
-        g_set_error(error, QM_ERROR, absent ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
-                    "reading %s: %s", path, why->message);
-        return false;
+        return qm__fail(error, absent ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
+                        "reading %s: %s", path, why->message);
     }
     if (!qm__keys_get(file, GROUP, keys, &l)) {
         qm__local_clear(&l);
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "%s is damaged", path);
-        return false;
+        return qm__fail(error, QM_ERROR_CORRUPT, "%s is damaged", path);
     }
     *ret_local = l;
     return true;
@@ -117,9 +116,8 @@ vault_of(const char *dir, const char *name, const char *resource,
     if (!g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, &why)) {
         if (g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT))
             return true; /* gone since */
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "reading %s: %s", path,
-                    why->message);
-        return false;
+        return qm__fail(error, QM_ERROR_CORRUPT, "reading %s: %s", path,
+                        why->message);
     }
     owner = g_key_file_get_string(file, GROUP, "resource", NULL);
     if (g_strcmp0(owner, resource) == 0)
@@ -136,12 +134,9 @@ qm__local_find(const char *resource, char **ret_url, GError **error)
     const char *name;
     char *url = NULL;
 
-    if (dir == NULL &&
-        !g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "reading %s: %s", path,
-                    why->message);
-        return false;
-    }
+    if (dir == NULL && !g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT))
+        return qm__fail(error, QM_ERROR_IO, "reading %s: %s", path,
+                        why->message);
     while (dir != NULL && url == NULL && (name = g_dir_read_name(dir)) != NULL)
         if (!vault_of(path, name, resource, &url, error))
             return false;

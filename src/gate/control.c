@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "control.h"
 #include "base/log.h"
 #include "base/timeouts.h"
@@ -230,12 +231,10 @@ do_acquire(talker *t, JsonObject *o, GError **error)
     int64_t ms = get_number(o, "timeout_ms", ACQUIRE_DEFAULT);
     bool ended;
 
-    if (generation <= 0 || ms <= 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "acquire: \"generation\" and \"timeout_ms\" have to be "
-                    "positive");
-        return false;
-    }
+    if (generation <= 0 || ms <= 0)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "acquire: \"generation\" and \"timeout_ms\" have to be "
+                        "positive");
     if (!gate_acquire(
             t->control->gate, (uint64_t) generation, get_boolean(o, "hold"),
             qm__deadline_in(MIN(ms, ACQUIRE_MAX) * QM_MS), &ended, error))
@@ -295,13 +294,11 @@ do_quit(talker *t, JsonObject *o, GError **error)
     bool serves = g->state != QM_GATE_STANDBY && g->state != QM_GATE_DRAINED &&
                   g->state != QM_GATE_FENCED;
 
-    if (serves && clients_pid(g) != 0 && !get_boolean(o, "force")) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_BUSY,
+    if (serves && clients_pid(g) != 0 && !get_boolean(o, "force"))
+        return qm__fail(
+            error, QM_ERROR_BUSY,
             "process %d is connected and the gate is %s: stop the guest first",
             (int) clients_pid(g), qm__gate_state_name(g->state));
-        return false;
-    }
     g->quit = true;
     qm__notice("disk %s: asked to quit while %s", g->settings->disk,
                qm__gate_state_name(g->state));
@@ -330,8 +327,7 @@ handle(talker *t, JsonObject *o, GError **error)
     for (size_t i = 0; what != NULL && i < G_N_ELEMENTS(requests); i++)
         if (strcmp(what, requests[i].name) == 0)
             return requests[i].handler(t, o, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "unknown request");
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID, "unknown request");
 }
 
 static void

@@ -19,6 +19,7 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "storage/iscsi/portals.h"
 #include "keeper.h"
@@ -112,8 +113,7 @@ find_answer(const gate_settings *s, const question *q, answer *a,
         (void) unlink(s->control);
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "unknown question");
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID, "unknown question");
 }
 
 /* Until the gate has ended. */
@@ -194,9 +194,8 @@ live(const gate_settings *s, int slow, int quick, char *title)
 static bool
 fail(GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot start the keeper: %s",
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot start the keeper: %s",
+                    g_strerror(errno));
 }
 
 static bool
@@ -276,8 +275,7 @@ keeper_lives(const keeper *k)
 static bool
 gone(GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_LOST, "the gate's keeper has ended");
-    return false;
+    return qm__fail(error, QM_ERROR_LOST, "the gate's keeper has ended");
 }
 
 /* Earlier answers, that nobody waited for any more, are passed over. */
@@ -288,11 +286,9 @@ await_answer(const channel *c, int64_t deadline, answer *a, GError **error)
         struct pollfd p = {.fd = c->fd, .events = POLLIN};
         ssize_t n;
 
-        if (poll(&p, 1, qm__remaining_ms(deadline)) == 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "the gate's keeper does not answer");
-            return false;
-        }
+        if (poll(&p, 1, qm__remaining_ms(deadline)) == 0)
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "the gate's keeper does not answer");
         n = recv(c->fd, a, sizeof *a, MSG_DONTWAIT);
         if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
             return gone(error);

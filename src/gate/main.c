@@ -22,6 +22,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "control.h"
 #include "base/crash.h"
 #include "base/harden.h"
@@ -106,9 +107,8 @@ report(program *p, const GError *error, bool already)
 static bool
 fail(GError **error, const char *what, const char *name)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot %s %s: %s", what, name,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot %s %s: %s", what, name,
+                    g_strerror(errno));
 }
 
 /* A client hands over some for each of its queues, and may have more of both

@@ -33,6 +33,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/harden.h"
 #include "base/log.h"
 #include "sandbox.h"
@@ -280,9 +281,8 @@ static const char *const deadly[] = {
 static bool
 failed(const char *what, int code, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s: %s", what,
-                g_strerror(code));
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s: %s", what,
+                    g_strerror(code));
 }
 
 /* --- a forbidden call ---------------------------------------------------- */
@@ -378,21 +378,18 @@ change_user(GError **error)
     uid_t uid;
     gid_t gid;
 
-    if (!find_user(&uid, &gid)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "this node has no user \"" GATE_USER "\"; make it: useradd "
-                    "--system --user-group --no-create-home --home-dir / "
-                    "--shell /usr/sbin/nologin " GATE_USER);
-        return false;
-    }
+    if (!find_user(&uid, &gid))
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "this node has no user \"" GATE_USER
+                        "\"; make it: useradd "
+                        "--system --user-group --no-create-home --home-dir / "
+                        "--shell /usr/sbin/nologin " GATE_USER);
     lift_process_limit();
-    if (capng_change_id((int) uid, (int) gid,
-                        (capng_flags_t) (CAPNG_DROP_SUPP_GRP |
-                                         CAPNG_CLEAR_BOUNDING)) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "it cannot become user \"" GATE_USER "\"");
-        return false;
-    }
+    if (capng_change_id(
+            (int) uid, (int) gid,
+            (capng_flags_t) (CAPNG_DROP_SUPP_GRP | CAPNG_CLEAR_BOUNDING)) != 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "it cannot become user \"" GATE_USER "\"");
     qm__no_dumps(); /* the change has reset it */
     return true;
 }
@@ -533,8 +530,7 @@ gate_sandbox_enter(GError **error)
         return false;
     if (why == NULL)
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <json-glib/json-glib.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "storage/iscsi/ways.h"
 #include "settings.h"
@@ -228,11 +229,9 @@ parse(const char *json, size_t length, gate_settings **ret, GError **error)
     /* The parser's message may quote the input, and with it a secret. */
     if (!json_parser_load_from_data(parser, json, (gssize) length, &why) ||
         (root = json_parser_get_root(parser)) == NULL ||
-        !JSON_NODE_HOLDS_OBJECT(root)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the gate's configuration is not a JSON object");
-        return false;
-    }
+        !JSON_NODE_HOLDS_OBJECT(root))
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "the gate's configuration is not a JSON object");
     r.object = json_node_get_object(root);
     read_members(&r, s);
     if (!r.ok)
@@ -274,22 +273,21 @@ read_all(int fd, char *buf, size_t size, size_t *ret_length, GError **error)
 
         if (n < 0 && errno == EINTR)
             continue;
-        if (n < 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "cannot read the gate's configuration from standard "
-                        "input: %s",
-                        g_strerror(errno));
-            return false;
-        }
+        if (n < 0)
+            return qm__fail(
+                error, QM_ERROR_IO,
+                "cannot read the gate's configuration from standard "
+                "input: %s",
+                g_strerror(errno));
         if (n == 0) {
             *ret_length = length;
             return true;
         }
         length += (size_t) n;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "the gate's configuration is larger than %d bytes", INPUT_MAX);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "the gate's configuration is larger than %d bytes",
+                    INPUT_MAX);
 }
 
 bool

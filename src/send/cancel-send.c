@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "ops/vault/vault-access.h"
@@ -65,12 +66,10 @@ stop_sender(const send_note *note, GError **error)
         if (pid != asked && is_sending(pid))
             (void) kill(pid, SIGINT); /* it may just have ended */
         asked = pid;
-        if (qm__passed(until)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "process %d, which is sending %s, does not exit",
-                        (int) pid, note->name);
-            return false;
-        }
+        if (qm__passed(until))
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "process %d, which is sending %s, does not exit",
+                            (int) pid, note->name);
         g_usleep(LOOK);
     }
 }

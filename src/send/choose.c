@@ -6,6 +6,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/plain.h"
 #include "base/timeouts.h"
 #include "send.h"
@@ -34,8 +35,7 @@ go_on(void *opaque, uint64_t bytes, GError **error)
     p->bytes += bytes;
     if (!qm__passed(p->until))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "long enough");
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED, "long enough");
 }
 
 /* Into a volume that is gone afterwards.  Where there is no pool yet it is not

@@ -19,6 +19,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/plain.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -95,11 +96,9 @@ add_source(const importer *m, GStrvBuilder *argv, GError **error)
         g_strv_builder_add(argv, vm);
         return true;
     }
-    if (access(from, R_OK) < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "%s: %s", from,
-                    g_strerror(errno));
-        return false;
-    }
+    if (access(from, R_OK) < 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "%s: %s", from,
+                        g_strerror(errno));
     for (size_t i = 0; i < G_N_ELEMENTS(kinds); i++) {
         g_autofree char *lower = g_ascii_strdown(from, -1);
 
@@ -216,11 +215,9 @@ make_work(importer *m, GError **error)
     if (g_mkdir_with_parents(m->pool, 0711) == 0 &&
         (mkdir(m->work, 0700) == 0 || errno == EEXIST))
         m->lock = open(m->work, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (m->lock < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: %s", m->work,
-                    g_strerror(errno));
-        return false;
-    }
+    if (m->lock < 0)
+        return qm__fail(error, QM_ERROR_IO, "%s: %s", m->work,
+                        g_strerror(errno));
     if (flock(m->lock, LOCK_EX | LOCK_NB) < 0) {
         (void) close(m->lock);
         m->lock = -1;
@@ -400,11 +397,9 @@ read_result(importer *m, GError **error)
     g_autoptr(GError) why = NULL;
     send_places places = {.there = true};
 
-    if (!g_file_get_contents(file, &text, NULL, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "virt-v2v's result: %s",
-                    why->message);
-        return false;
-    }
+    if (!g_file_get_contents(file, &text, NULL, &why))
+        return qm__fail(error, QM_ERROR_IO, "virt-v2v's result: %s",
+                        why->message);
     m->disks = g_ptr_array_new_with_free_func(send_copy_free);
     if (!check_fit(m, text, &here, error) ||
         !send_xml_disks(here, m->disks, error))
@@ -505,11 +500,10 @@ qm__op_import(const qm_op_context *ctx, const qm_import_request *request,
     importer m = {.ctx = ctx, .request = request, .lock = -1};
     bool ok;
 
-    if (program == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "virt-v2v is missing: install the package of that name");
-        return false;
-    }
+    if (program == NULL)
+        return qm__fail(
+            error, QM_ERROR_NOT_FOUND,
+            "virt-v2v is missing: install the package of that name");
     m.name = name_of(request);
     if (!request->dry_run)
         entry = qm__op_register("import", m.name);

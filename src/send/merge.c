@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <sys/stat.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "domain/disks.h"
@@ -29,11 +30,9 @@ look(const send_host *host, virDomainPtr domain, const char *target,
     if (xml == NULL)
         return false;
     disk = qm__disk_named(xml, target);
-    if (disk == NULL || disk->source == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the VM no longer has disk %s", target);
-        return false;
-    }
+    if (disk == NULL || disk->source == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "the VM no longer has disk %s", target);
     *ret_file = g_strdup(disk->path);
     *ret_busy = disk->mirror != QM_MIRROR_NONE;
     return true;
@@ -53,13 +52,11 @@ pivot(const send_host *host, virDomainPtr domain, const char *target,
 
         if (n < 0)
             return send_failed(host, "merging a disk", error);
-        if (n == 0) {
-            g_set_error(
-                error, QM_ERROR, QM_ERROR_IO,
+        if (n == 0)
+            return qm__fail(
+                error, QM_ERROR_IO,
                 "libvirt on %s aborted merging disk %s: see the VM's log there",
                 host->name, target);
-            return false;
-        }
         if (info.cur != last)
             until = qm__deadline_in(AT_REST);
         last = info.cur;
@@ -70,12 +67,10 @@ pivot(const send_host *host, virDomainPtr domain, const char *target,
         if (info.cur == info.end &&
             virGetLastErrorCode() != VIR_ERR_BLOCK_COPY_ACTIVE)
             return send_failed(host, "merging a disk", error);
-        if (qm__passed(until)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "merging disk %s on %s makes no progress", target,
-                        host->name);
-            return false;
-        }
+        if (qm__passed(until))
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "merging disk %s on %s makes no progress", target,
+                            host->name);
         g_usleep(LOOK_AGAIN);
     }
 }

@@ -6,6 +6,7 @@
  * answer is another matter than none.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "ops/status/vm-report.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/resource/virtual-domain.h"
@@ -47,6 +48,5 @@ send_check_cluster(const qm_op_context *ctx, const char *name, GError **error)
                           name, own->resource);
     if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }

@@ -5,6 +5,7 @@
  * has come to, by the way that libvirt takes there.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "base/plain.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -79,13 +80,13 @@ send_protect(const send_job *job, char **ret_output, GError **error)
         *ret_output = g_steal_pointer(&said);
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "%s has moved to %s, but is not protected: %s.  Run this on "
-                "that host: %s",
-                job->note->name, job->there->name,
-                why != NULL    ? why->message
-                : text != NULL ? qm__one_line(text)
-                               : "no reason given",
-                command);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_IO,
+        "%s has moved to %s, but is not protected: %s.  Run this on "
+        "that host: %s",
+        job->note->name, job->there->name,
+        why != NULL    ? why->message
+        : text != NULL ? qm__one_line(text)
+                       : "no reason given",
+        command);
 }

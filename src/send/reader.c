@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "virt/json-walk.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -77,9 +79,8 @@ send_reader_close(send_reader *r)
 static bool
 cannot_read(const send_reader *r, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "reading %s: %s", r->path,
-                errno != 0 ? g_strerror(errno) : "it was truncated");
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "reading %s: %s", r->path,
+                    errno != 0 ? g_strerror(errno) : "it was truncated");
 }
 
 static bool
@@ -113,9 +114,8 @@ ask_qemu_img(const send_reader *r, const char *command, const char *more,
     *ret = json_from_string(out, NULL);
     if (*ret != NULL && JSON_NODE_HOLDS_ARRAY(*ret))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "cannot parse qemu-img's output for %s", r->path);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "cannot parse qemu-img's output for %s", r->path);
 }
 
 /* The image and those that it lies on, in their order. */
@@ -149,12 +149,11 @@ add_extent(send_reader *r, JsonNode *one, GError **error)
         e.file = HOLE;
     } else if (qm__json_member(one, "offset") == NULL || depth < 0 ||
                depth >= r->files->len) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
+        return qm__refuse(
+            error,
             "%s, or a backing file, is compressed or encrypted: flatten them "
             "into one file first (virsh blockpull, or qemu-img convert)",
             r->path);
-        return false;
     }
     g_array_append_val(r->extents, e);
     return true;
@@ -341,14 +340,12 @@ send_reader_next(send_reader *r, uint64_t at, char *buf, uint64_t *ret_length,
     if (!ok)
         return false;
     if (at == 0 && r->backing != NULL &&
-        (*ret_hole || !qm__qcow2_set_backing((uint8_t *) buf, (size_t) length,
-                                             r->backing))) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
+        (*ret_hole ||
+         !qm__qcow2_set_backing((uint8_t *) buf, (size_t) length, r->backing)))
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
             "the header of %s has no space for the backing file name %s",
             r->path, r->backing);
-        return false;
-    }
     *ret_length = MIN(length, MIN(r->size, r->limit) - at);
     return true;
 }

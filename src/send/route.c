@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "domain/domxml.h"
 #include "domain/firmware.h"
@@ -70,9 +71,9 @@ is_state(const send_copy *d)
 static bool
 disk_failed(const send_job *job, const send_copy *d, GError **error)
 {
-    g_prefix_error(error, "disk %s of %s cannot be sent: ", d->from->target,
-                   job->note->name);
-    return false;
+    return qm__fail_prefixed(error,
+                             "disk %s of %s cannot be sent: ", d->from->target,
+                             job->note->name);
 }
 
 static bool

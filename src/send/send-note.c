@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include <uuid/uuid.h>
 #include <glib/gstdio.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "virt/state-file.h"
 #include "send-note.h"
@@ -237,17 +238,14 @@ send_note_read(const uint8_t *uuid, send_note **ret, GError **error)
             *ret = NULL;
             return true;
         }
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     memcpy(note->uuid, uuid, sizeof note->uuid);
     if (!g_key_file_load_from_bytes(file, data, G_KEY_FILE_NONE, NULL) ||
-        !get_note(file, note)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "cannot parse %s, which records which host may run this VM",
-                    path);
-        return false;
-    }
+        !get_note(file, note))
+        return qm__fail(
+            error, QM_ERROR_CORRUPT,
+            "cannot parse %s, which records which host may run this VM", path);
     *ret = g_steal_pointer(&note);
     return true;
 }

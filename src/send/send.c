@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "base/plain.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -23,9 +24,8 @@ find_vm(const send_host *here, const char *name, virDomainPtr *ret,
         *ret = virDomainLookupByUUIDString(here->conn, name);
     if (*ret != NULL)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "libvirt on %s has no VM %s", here->name, name);
-    return false;
+    return qm__fail(error, QM_ERROR_NOT_FOUND, "libvirt on %s has no VM %s",
+                    here->name, name);
 }
 
 static char *

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "virt/descriptions.h"
 #include "source-file.h"
 #include "volume.h"
@@ -25,12 +26,11 @@ send_file_clear(send_file *file)
 static bool
 local_failure(const char *path, int code, GError **error)
 {
-    g_set_error(error, QM_ERROR,
-                code == ENOENT || code == ENOTDIR || code == ENOTBLK
-                    ? QM_ERROR_NOT_FOUND
-                    : QM_ERROR_IO,
-                "cannot read %s: %s", path, g_strerror(code));
-    return false;
+    return qm__fail(error,
+                    code == ENOENT || code == ENOTDIR || code == ENOTBLK
+                        ? QM_ERROR_NOT_FOUND
+                        : QM_ERROR_IO,
+                    "cannot read %s: %s", path, g_strerror(code));
 }
 
 static bool
@@ -121,13 +121,12 @@ read_remote(const send_host *host, const char *path, uint64_t offset,
         virStorageVolLookupByPath(host->conn, path);
     bool ok;
 
-    if (volume == NULL && g_str_has_prefix(path, "/dev/")) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "%s is in no storage pool of %s, so only quickmig on that "
-                    "host can inspect it",
-                    path, host->name);
-        return false;
-    }
+    if (volume == NULL && g_str_has_prefix(path, "/dev/"))
+        return qm__fail(
+            error, QM_ERROR_UNSUPPORTED,
+            "%s is in no storage pool of %s, so only quickmig on that "
+            "host can inspect it",
+            path, host->name);
     if (volume == NULL)
         volume = send_volume_at(host, path, error);
     ok = volume != NULL && describe_volume(host, volume, file, error) &&

@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "virt/vm.h"
 #include "ssh.h"
@@ -187,9 +188,7 @@ start_ssh(send_tunnel *t, char **argv, GError **error)
     if (rc == 0)
         return true;
     t->ssh = 0;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: %s", argv[0],
-                g_strerror(rc));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%s: %s", argv[0], g_strerror(rc));
 }
 
 /* Its sockets are there when the connection is. */
@@ -204,12 +203,11 @@ send_tunnel_wait(send_tunnel *t, GError **error)
 
         if (ended)
             t->ssh = 0;
-        if (ended || qm__passed(until)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "cannot open an SSH tunnel: it needs login without a "
-                        "password, and socket forwarding");
-            return false;
-        }
+        if (ended || qm__passed(until))
+            return qm__fail(
+                error, QM_ERROR_IO,
+                "cannot open an SSH tunnel: it needs login without a "
+                "password, and socket forwarding");
         g_usleep(LOOK);
     }
     return true;

@@ -4,6 +4,7 @@
  * Tracks the phase of a send and its bytes, and limits the rate of reports.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "tell.h"
 
@@ -29,8 +30,7 @@ send_go_on(const qm_op_context *ctx, GError **error)
 {
     if (!qm__op_cancelled(ctx))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
 }
 
 static void

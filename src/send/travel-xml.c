@@ -6,6 +6,8 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "domain/objects.h"
 #include "domain/disk-schema.h"
 #include "travel-xml.h"
@@ -55,18 +57,15 @@ accept_image(qm_disk *image, GError **error)
         image->format = g_strdup("raw");
     image->device = !image->file;
     why = obstacle(image);
-    if (why != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s %s",
-                    image->path != NULL ? image->path : "it", why);
-        return false;
-    }
-    if (unknown != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "its XML has %s, which quickmig send does not support: "
-                    "detach the disk or copy it into a plain image",
-                    unknown);
-        return false;
-    }
+    if (why != NULL)
+        return qm__refuse(error, "%s %s",
+                          image->path != NULL ? image->path : "it", why);
+    if (unknown != NULL)
+        return qm__refuse(
+            error,
+            "its XML has %s, which quickmig send does not support: "
+            "detach the disk or copy it into a plain image",
+            unknown);
     return true;
 }
 
@@ -77,11 +76,10 @@ read_disk(qm_disk *disk, const char *vm, GPtrArray *disks, GError **error)
     send_copy *d;
 
     for (qm_disk *image = disk; image != NULL; image = image->backing) {
-        if (!accept_image(image, error)) {
-            g_prefix_error(error, "disk %s of %s cannot be sent: ",
-                           disk->target != NULL ? disk->target : "?", vm);
-            return false;
-        }
+        if (!accept_image(image, error))
+            return qm__fail_prefixed(error, "disk %s of %s cannot be sent: ",
+                                     disk->target != NULL ? disk->target : "?",
+                                     vm);
         encrypted |= image->luks_xml != NULL;
     }
     d = send_copy_new(qm__disk_ref(disk));
@@ -107,13 +105,12 @@ check_command_line(const char *xml, const char *vm, GError **error)
         const char *value = arguments[i];
 
         if (value[0] == '-' &&
-            g_strv_contains(options, value + strspn(value, "-"))) {
-            g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                        "%s cannot be sent: it has %s in <qemu:commandline>: "
-                        "define its disks with <disk>",
-                        vm, value);
-            return false;
-        }
+            g_strv_contains(options, value + strspn(value, "-")))
+            return qm__refuse(
+                error,
+                "%s cannot be sent: it has %s in <qemu:commandline>: "
+                "define its disks with <disk>",
+                vm, value);
     }
     return true;
 }

@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "upload.h"
 
 #define PIECE SEND_PIECE
@@ -134,13 +135,12 @@ send_compare(send_reader *a, send_reader *b, const char *name, send_meter meter,
         }
         n = MIN(left_a, left_b);
         if (!same(one + (hole_a ? 0 : n_a - left_a), hole_a,
-                  other + (hole_b ? 0 : n_b - left_b), hole_b, (size_t) n)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                        "the copy of %s differs from the original, starting at "
-                        "byte %" PRIu64 "",
-                        name, at);
-            return false;
-        }
+                  other + (hole_b ? 0 : n_b - left_b), hole_b, (size_t) n))
+            return qm__fail(
+                error, QM_ERROR_CORRUPT,
+                "the copy of %s differs from the original, starting at "
+                "byte %" PRIu64 "",
+                name, at);
         left_a -= n;
         left_b -= n;
         if (!meter(opaque, 0, error))
@@ -163,11 +163,9 @@ pump(upload *u, int fd, GError **error)
 
         if (n == 0)
             return true;
-        if (n < 0 && errno != EAGAIN && errno != EINTR) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO, "reading a pipe: %s",
-                        g_strerror(errno));
-            return false;
-        }
+        if (n < 0 && errno != EAGAIN && errno != EINTR)
+            return qm__fail(error, QM_ERROR_IO, "reading a pipe: %s",
+                            g_strerror(errno));
         if (n > 0 && !put(u, buf, (size_t) n, error))
             return false;
         if (n < 0 && (poll(&p, 1, WAIT) == 0) && !u->meter(u->opaque, 0, error))

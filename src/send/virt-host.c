@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "virt/virt-open.h"
 #include "operations.h"
 #include "virt-host.h"
@@ -82,9 +83,8 @@ send_libvirt_since(const send_host *host, unsigned long version)
 bool
 send_failed(const send_host *host, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt on %s: %s: %s",
-                host->name, what, qm__virt_reason());
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "libvirt on %s: %s: %s", host->name,
+                    what, qm__virt_reason());
 }
 
 bool

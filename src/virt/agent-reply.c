@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "agent-reply.h"
 
 #define REPLY_MAX 4096 /* bytes; the parser's depth is bounded by it, too */
@@ -21,11 +22,9 @@ qm__agent_exec(const char *line, char **ret_command, GError **error)
     g_auto(GStrv) words = NULL;
 
     if (!g_utf8_validate(line, -1, NULL) ||
-        !g_shell_parse_argv(line, NULL, &words, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "\"%s\": %s", line,
-                    why != NULL ? why->message : "not UTF-8");
-        return false;
-    }
+        !g_shell_parse_argv(line, NULL, &words, &why))
+        return qm__fail(error, QM_ERROR_INVALID, "\"%s\": %s", line,
+                        why != NULL ? why->message : "not UTF-8");
     json_builder_begin_object(b);
     json_builder_set_member_name(b, "execute");
     json_builder_add_string_value(b, "guest-exec");
@@ -56,9 +55,7 @@ qm__agent_status(int64_t pid)
 static bool
 bad(GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot parse its guest agent's reply");
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot parse its guest agent's reply");
 }
 
 JsonObject *

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "virt-open.h"
 #include "base/bounded.h"
 #include "domain/scratch/scratch.h"
@@ -58,9 +59,8 @@ clear_box(void *data)
 static bool
 failed(const box *b, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt at %s: %s: %s", b->uri,
-                what, qm__virt_reason());
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "libvirt at %s: %s: %s", b->uri, what,
+                    qm__virt_reason());
 }
 
 /* Of the host, from libvirt's capabilities. */

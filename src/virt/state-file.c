@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/fd.h"
 #include "base/file-system.h"
 #include "base/timeouts.h"
@@ -34,9 +35,7 @@ fail(const char *what, const char *path, GError **error)
                : errno == ENOSPC || errno == EDQUOT ? QM_ERROR_NO_SPACE
                                                     : QM_ERROR_IO;
 
-    g_set_error(error, QM_ERROR, code, "%s %s: %s", what, path,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, code, "%s %s: %s", what, path, g_strerror(errno));
 }
 
 static void
@@ -53,11 +52,10 @@ check(const struct stat *st, const char *path, GError **error)
 {
     if (S_ISREG(st->st_mode) && st->st_size > 0)
         return true;
-    g_set_error(error, QM_ERROR,
-                S_ISREG(st->st_mode) ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
-                "%s is %s", path,
-                S_ISREG(st->st_mode) ? "empty" : "not a regular file");
-    return false;
+    return qm__fail(error,
+                    S_ISREG(st->st_mode) ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
+                    "%s is %s", path,
+                    S_ISREG(st->st_mode) ? "empty" : "not a regular file");
 }
 
 bool
@@ -134,11 +132,9 @@ read_all(int fd, const char *path, size_t length, GBytes **ret, GError **error)
             continue;
         if (n < 0)
             return fail("reading", path, error);
-        if (n == 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "%s was truncated while it was read", path);
-            return false;
-        }
+        if (n == 0)
+            return qm__fail(error, QM_ERROR_BUSY,
+                            "%s was truncated while it was read", path);
         have += (size_t) n;
     }
     *ret = g_bytes_new_take(g_steal_pointer(&buf), length);
@@ -158,11 +154,9 @@ read_once(int fd, const char *path, size_t most, bool quiet, GBytes **ret,
         return fail("checking", path, error);
     if (!check(&st, path, error))
         return false;
-    if ((uint64_t) st.st_size > most) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "%s is larger than %zu MiB", path, most >> 20);
-        return false;
-    }
+    if ((uint64_t) st.st_size > most)
+        return qm__fail(error, QM_ERROR_NO_SPACE, "%s is larger than %zu MiB",
+                        path, most >> 20);
     stamp(&st, &before);
     if ((quiet && !is_quiet(&before)) ||
         !read_all(fd, path, (size_t) st.st_size, &data, error) ||
@@ -225,11 +219,8 @@ qm__state_read(const char *path, size_t most, int64_t until, GBytes **ret,
         (void) close(fd);
         if (ok)
             return true;
-        if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-            qm__passed(until)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+        if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) || qm__passed(until))
+            return qm__propagate(error, &why);
         g_error_free(why);
         g_usleep(AGAIN);
     }

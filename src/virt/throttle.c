@@ -14,6 +14,7 @@
 #include <sched.h>
 #include <sys/ptrace.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "throttle.h"
 
@@ -148,13 +149,11 @@ begin(qm_throttle *t, GError **error)
     if (trial == NULL)
         return false;
     code = GPOINTER_TO_INT(g_thread_join(trial));
-    if (code != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                    "cannot trace QEMU's thread %d: %s; check "
-                    "kernel.yama.ptrace_scope",
-                    (int) t->vcpus[0].id, g_strerror(code));
-        return false;
-    }
+    if (code != 0)
+        return qm__fail(error, QM_ERROR_AUTH,
+                        "cannot trace QEMU's thread %d: %s; check "
+                        "kernel.yama.ptrace_scope",
+                        (int) t->vcpus[0].id, g_strerror(code));
     t->thread = g_thread_try_new("throttle", alternate, t, error);
     return t->thread != NULL;
 }
@@ -203,11 +202,9 @@ add_vcpu(qm_throttle *t, pid_t pid, pid_t id, GError **error)
         g_strdup_printf("/proc/%d/task/%d/schedstat", (int) pid, (int) id);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    if (fd < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "%s: %s", path,
-                    g_strerror(errno));
-        return false;
-    }
+    if (fd < 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "%s: %s", path,
+                        g_strerror(errno));
     t->vcpus[t->count++] = (vcpu){.id = id, .schedstat = fd};
     return true;
 }

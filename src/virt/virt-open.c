@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "virt-open.h"
 
 #define DEFAULT_URI "qemu:///system"
@@ -29,9 +30,8 @@ qm__virt_reason(void)
 bool
 qm__virt_failed(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "libvirt: %s: %s", what,
-                qm__virt_reason());
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "libvirt: %s: %s", what,
+                    qm__virt_reason());
 }
 
 virConnectPtr

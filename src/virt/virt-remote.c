@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "virt-open.h"
 #include "base/bounded.h"
 #include "virt-remote.h"
@@ -44,11 +45,8 @@ begin_events(GError **error)
         return true;
     qm__virt_silence();
     if (virEventRegisterDefaultImpl() < 0 ||
-        virEventAddTimeout(ALIVE_EVERY * 1000, nothing, NULL, NULL) < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot run libvirt's event loop");
-        return false;
-    }
+        virEventAddTimeout(ALIVE_EVERY * 1000, nothing, NULL, NULL) < 0)
+        return qm__fail(error, QM_ERROR_IO, "cannot run libvirt's event loop");
     thread = g_thread_try_new("events", run_events, NULL, error);
     if (thread == NULL)
         return false;
@@ -69,9 +67,8 @@ open_connection(void *data, GError **error)
         (void) virConnectSetKeepAlive(b->conn, ALIVE_EVERY, ALIVE_LOST);
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot connect to %s: %s",
-                b->uri, virGetLastErrorMessage());
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot connect to %s: %s", b->uri,
+                    virGetLastErrorMessage());
 }
 
 static void

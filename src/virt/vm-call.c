@@ -15,6 +15,7 @@
 #include <string.h>
 #include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "base/bounded.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
@@ -116,11 +117,10 @@ qm__vm_failed(const qm_vm *vm, const char *what, GError **error)
 {
     const virError *e = virGetLastError();
 
-    g_set_error(error, QM_ERROR, to_qm_error(e != NULL ? e->code : VIR_ERR_OK),
-                "domain %s: %s failed: %s", vm->uuid_text, what,
-                e != NULL && e->message != NULL ? e->message
-                                                : "libvirt gave no reason");
-    return false;
+    return qm__fail(error, to_qm_error(e != NULL ? e->code : VIR_ERR_OK),
+                    "domain %s: %s failed: %s", vm->uuid_text, what,
+                    e != NULL && e->message != NULL ? e->message
+                                                    : "libvirt gave no reason");
 }
 
 char *
@@ -255,8 +255,7 @@ run_call(call *c, GError **error)
         return true;
     if (broken && !(c->op->flags & QM_CALL_ONCE))
         return run_once(c, &broken, error);
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 static void *
@@ -296,11 +295,9 @@ qm__vm_thread(const char *what, void *(*run)(void *), void *data,
     g_autoptr(GError) why = NULL;
     GThread *thread = qm__thread_new("libvirt", run, data, &why);
 
-    if (thread == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "%s: cannot start a thread: %s", what, why->message);
-        return false;
-    }
+    if (thread == NULL)
+        return qm__fail(error, QM_ERROR_IO, "%s: cannot start a thread: %s",
+                        what, why->message);
     g_thread_unref(thread); /* detached */
     return true;
 }
@@ -308,9 +305,8 @@ qm__vm_thread(const char *what, void *(*run)(void *), void *data,
 static bool
 timed_out(const qm_vm *vm, const char *what, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "domain %s: %s: %s",
-                vm->uuid_text, what, why);
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT, "domain %s: %s: %s", vm->uuid_text,
+                    what, why);
 }
 
 int64_t

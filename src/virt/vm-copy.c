@@ -7,6 +7,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "domain/edit/marks.h"
 #include "domain/sources.h"
 #include "domain/edit/tpm.h"
@@ -66,11 +67,9 @@ run_write(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
         return false;
     same = strcmp(now != NULL ? now : "", texts[0]) == 0;
     qm__secret_free(now);
-    if (!same) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "its definition was edited meanwhile");
-        return false;
-    }
+    if (!same)
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "its definition was edited meanwhile");
     defined = virDomainDefineXMLFlags(conn, texts[1], 0);
     return defined != NULL ? read_definition(vm, defined, &args->out, error)
                            : qm__vm_failed(vm, "defining it", error);

@@ -12,6 +12,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "agent-reply.h"
 #include "base/timeouts.h"
 #include "vm-crash.h"
@@ -224,9 +225,7 @@ is_dumping(virDomainPtr domain)
 static bool
 busy(const qm_vm *vm, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "domain %s: %s", vm->uuid_text,
-                why);
-    return false;
+    return qm__fail(error, QM_ERROR_BUSY, "domain %s: %s", vm->uuid_text, why);
 }
 
 static bool

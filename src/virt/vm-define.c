@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "domain/edit/marks.h"
 #include "domain/scratch/scratch.h"
 #include "domain/edit/tpm.h"
@@ -72,18 +74,15 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     char *xml;
 
     if (domain != NULL ? is_idle_copy(vm, domain)
-                       : virGetLastErrorCode() == VIR_ERR_NO_DOMAIN) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "libvirt on this host has no domain called %s", args->in);
-        return false;
-    }
+                       : virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "libvirt on this host has no domain called %s",
+                        args->in);
     if (domain == NULL)
         return qm__vm_failed(vm, "looking it up", error);
-    if (virDomainGetUUID(domain, uuid) == 0 && qm__is_scratch(uuid)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s is a scratch domain of quickmig, not a VM", args->in);
-        return false;
-    }
+    if (virDomainGetUUID(domain, uuid) == 0 && qm__is_scratch(uuid))
+        return qm__refuse(error, "%s is a scratch domain of quickmig, not a VM",
+                          args->in);
     xml = virDomainGetXMLDesc(domain,
                               VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE);
     if (xml == NULL)

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <libvirt/virterror.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "vm-host.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
@@ -78,10 +79,10 @@ qm__vm_qemu_user_in(const char *capabilities, uid_t *ret_uid, gid_t *ret_gid,
             return true;
         }
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "libvirt does not report QEMU's user, and there is neither a "
-                "user libvirt-qemu nor qemu");
-    return false;
+    return qm__fail(
+        error, QM_ERROR_NOT_FOUND,
+        "libvirt does not report QEMU's user, and there is neither a "
+        "user libvirt-qemu nor qemu");
 }
 
 bool
@@ -148,11 +149,11 @@ static bool
 secret_failed(const qm_vm *vm, const char *name, GError **error)
 {
     qm__vm_failed(vm, "reading a libvirt secret", error);
-    g_prefix_error(error,
-                   "secret \"%s\" (see virsh secret-list; it must not be "
-                   "private): ",
-                   name);
-    return false;
+    return qm__fail_prefixed(
+        error,
+        "secret \"%s\" (see virsh secret-list; it must not be "
+        "private): ",
+        name);
 }
 
 static bool

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "json-walk.h"
 #include "base/timeouts.h"
 #include "vm-internal.h"
@@ -58,9 +59,8 @@ count_reads(qm_vm *vm, const char *alias, int64_t deadline, char **ret_device,
                      qm__json_number_of(stats, "failed_rd_operations");
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "QEMU has no block device %s", alias);
-    return false;
+    return qm__fail(error, QM_ERROR_NOT_FOUND, "QEMU has no block device %s",
+                    alias);
 }
 
 static bool
@@ -74,8 +74,7 @@ start_read(qm_vm *vm, const char *device, int64_t deadline, GError **error)
         return false;
     if (g_strstrip(reply)[0] == '\0')
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "QEMU: %s", reply);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED, "QEMU: %s", reply);
 }
 
 bool

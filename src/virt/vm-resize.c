@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "json-walk.h"
 #include "vm-internal.h"
 #include "vm-resize.h"
@@ -64,11 +65,9 @@ run_touch(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (nodes == NULL)
         return false;
     node = find_node(nodes, args->in);
-    if (node == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "QEMU has no disk on %s", args->in);
-        return false;
-    }
+    if (node == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "QEMU has no disk on %s",
+                        args->in);
     command = g_strdup_printf("qemu-io %s \"read 0 4096\"", node);
     said = qm__vm_monitor(vm, domain, command, what, error);
     return said != NULL;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "domain/needs.h"
@@ -146,9 +147,9 @@ rejected(const qm_vm *vm, virConnectPtr conn, GError **error)
         code == VIR_ERR_ACCESS_DENIED || code == VIR_ERR_OPERATION_TIMEOUT ||
         code == VIR_ERR_SYSTEM_ERROR)
         return qm__vm_failed(vm, "validating it", error);
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "libvirt rejects the domain XML: %s", virGetLastErrorMessage());
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "libvirt rejects the domain XML: %s",
+                    virGetLastErrorMessage());
 }
 
 static bool
@@ -218,21 +219,18 @@ run_identity(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 
     if (!qm__vm_lookup(vm, conn, &own, error))
         return false;
-    if (own != NULL && virDomainIsActive(own) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "the VM is active on this node");
-        return false;
-    }
+    if (own != NULL && virDomainIsActive(own) != 0)
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "the VM is active on this node");
     if (own != NULL && strcmp(virDomainGetName(own), args->in) == 0)
         return true;
     if (own == NULL && (other = virDomainLookupByName(conn, args->in)) == NULL)
         return virGetLastErrorCode() == VIR_ERR_NO_DOMAIN ||
                qm__vm_failed(vm, "looking it up", error);
-    g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                "libvirt has another domain with its %s: undefine %s",
-                own != NULL ? "UUID" : "name",
-                virDomainGetName(own != NULL ? own : other));
-    return false;
+    return qm__fail(error, QM_ERROR_MISMATCH,
+                    "libvirt has another domain with its %s: undefine %s",
+                    own != NULL ? "UUID" : "name",
+                    virDomainGetName(own != NULL ? own : other));
 }
 
 bool
@@ -308,9 +306,8 @@ run_ping(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 
     if (virConnectGetLibVersion(conn, &version) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                "libvirtd stopped or restarted meanwhile");
-    return false;
+    return qm__fail(error, QM_ERROR_LOST,
+                    "libvirtd stopped or restarted meanwhile");
 }
 
 /* An idle connection is not known to be broken before this call uses it. */

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <gio/gio.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "json-walk.h"
 #include "base/xml-walk.h"
 #include "vm-internal.h"
@@ -204,9 +205,8 @@ ask_qemu(qm_vm *vm, const char *command, int64_t deadline, JsonNode **ret,
         *ret = g_steal_pointer(&root);
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "QEMU reports an error: %s",
-                qm__json_text_of(qm__json_member(root, "error"), "desc"));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "QEMU reports an error: %s",
+                    qm__json_text_of(qm__json_member(root, "error"), "desc"));
 }
 
 static void

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/fs-cache.h"
 #include "disk/disk.h"
 #include "storage/scsi/attached.h"
@@ -50,10 +51,8 @@ fail(const path_io *io, GError **error)
 
     if (code == ETIMEDOUT)
         return qm__share_failed(io->share, "cannot read", io->path, error);
-    g_set_error(error, QM_ERROR,
-                code == ENOENT ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
-                "cannot read %s: %s", io->path, g_strerror(code));
-    return false;
+    return qm__fail(error, code == ENOENT ? QM_ERROR_NOT_FOUND : QM_ERROR_IO,
+                    "cannot read %s: %s", io->path, g_strerror(code));
 }
 
 static bool

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "disk-edit.h"
 #include "domain/domxml-internal.h"
 #include "base/url.h"
@@ -112,12 +113,11 @@ qm__disk_add(const char *xml, const char *element, char **ret_xml,
     target = given != NULL ? qm__walk_get(given, "dev")
                            : choose_target(doc, buses[bus].prefix);
     if (devices == NULL || target == NULL ||
-        qm__xml_find_disk(doc, target) != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    given != NULL ? "the disk's <target> names no free device"
-                                  : "no name is left for another disk");
-        return false;
-    }
+        qm__xml_find_disk(doc, target) != NULL)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        given != NULL
+                            ? "the disk's <target> names no free device"
+                            : "no name is left for another disk");
     disk = qm__xml_copy(devices, xmlDocGetRootElement(from));
     if (given == NULL)
         add_target(disk, buses[bus].bus, target);
@@ -160,11 +160,9 @@ qm__disk_remove(const char *xml, const char *target, char **ret_xml,
     if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
         return false;
     disk = qm__xml_find_disk(doc, target);
-    if (disk == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "its domain XML has no disk %s", target);
-        return false;
-    }
+    if (disk == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "its domain XML has no disk %s", target);
     qm__walk_drop(disk);
     *ret_xml = qm__domxml_text(doc);
     return true;
@@ -265,13 +263,11 @@ qm__storage_parse(const char *element, qm_disk **ret, GError **error)
     if (qm__walk_parse(element, "a disk", &doc, NULL) &&
         qm__walk_is(xmlDocGetRootElement(doc), "disk"))
         d = qm__xml_disk(xmlDocGetRootElement(doc));
-    if (d == NULL || !qm__source_is_tracked(d) ||
-        (d->gated && d->name == NULL)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "expected the XML of one hard disk: a <disk> element with "
-                    "a valid <source>");
-        return false;
-    }
+    if (d == NULL || !qm__source_is_tracked(d) || (d->gated && d->name == NULL))
+        return qm__fail(
+            error, QM_ERROR_INVALID,
+            "expected the XML of one hard disk: a <disk> element with "
+            "a valid <source>");
     if (d->format == NULL)
         d->format = g_strdup("raw");
     *ret = g_steal_pointer(&d);

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <arpa/inet.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/cause.h"
 #include "base/xml-walk.h"
 #include "domain/domxml-internal.h"
@@ -248,9 +249,7 @@ parse(const char *xml, xmlDoc **ret_doc, xmlNode **ret_devices, GError **error)
     *ret_devices = qm__walk_child(xmlDocGetRootElement(*ret_doc), "devices");
     if (*ret_devices != NULL)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "the domain XML has no devices");
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID, "the domain XML has no devices");
 }
 
 bool

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <libxml/tree.h>
+#include "base/fail.h"
 #include "netmap.h"
 #include "base/xml-walk.h"
 #include "domain/domxml-internal.h"
@@ -53,9 +54,8 @@ look_up(const qm_netmap *map, const char *node, const char *name)
 static bool
 invalid(const char *word, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "\"%s\": %s; expected NODE:NETWORK=NAME_THERE", word, why);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "\"%s\": %s; expected NODE:NETWORK=NAME_THERE", word, why);
 }
 
 static bool
@@ -89,12 +89,10 @@ qm__netmap_parse(const char *text, qm_netmap **ret, GError **error)
     g_auto(GStrv) words = g_strsplit_set(text != NULL ? text : "", " \t\n", -1);
 
     map->entries = g_ptr_array_new_with_free_func(entry_free);
-    if (text != NULL && strlen(text) >= QM_NETMAP_MAX) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "longer than %d bytes: name only what is different",
-                    QM_NETMAP_MAX - 1);
-        return false;
-    }
+    if (text != NULL && strlen(text) >= QM_NETMAP_MAX)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "longer than %d bytes: name only what is different",
+                        QM_NETMAP_MAX - 1);
     for (guint i = 0; words[i] != NULL; i++)
         if (words[i][0] != '\0' && !add_word(map, words[i], error))
             return false;
@@ -233,11 +231,9 @@ qm__netmap_apply(const qm_netmap *map, const char *node, const char *xml,
         return false;
     root = xmlDocGetRootElement(doc);
     devices = qm__walk_child(root, "devices");
-    if (devices == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the domain XML has no devices");
-        return false;
-    }
+    if (devices == NULL)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "the domain XML has no devices");
     names = names_now(devices);
     old = qm__xml_metadata(root, ELEMENT, URI);
     if (old != NULL)

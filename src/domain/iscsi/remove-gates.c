@@ -9,6 +9,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "domain/domxml-internal.h"
 #include "remove-gates.h"
 #include "domain/edit/error-policy.h"
@@ -49,12 +50,10 @@ qm__domxml_leave(const char *saved, const char *own, char **ret_xml,
                 qm__error_policy_remove(here, disk);
             continue;
         }
-        if (here == NULL) {
-            g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                        "the guest was saved without its disk %s",
-                        defined->target);
-            return false;
-        }
+        if (here == NULL)
+            return qm__fail(error, QM_ERROR_MISMATCH,
+                            "the guest was saved without its disk %s",
+                            defined->target);
         replace_parts(here, disk);
     }
     (void) qm__marks_drop(xmlDocGetRootElement(doc));

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "base/url.h"
 #include "base/xml-walk.h"
 #include "rbd-source.h"
@@ -70,11 +71,9 @@ qm__rbd_source_read(const qm_disk *layer, qm_rbd_source *ret, GError **error)
         return false;
     disk = xmlDocGetRootElement(doc);
     source = qm__walk_child(disk, "source");
-    if (n < 2 || qm__walk_child(source, "snapshot") != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "%s is a snapshot, or not POOL/IMAGE", layer->name);
-        return false;
-    }
+    if (n < 2 || qm__walk_child(source, "snapshot") != NULL)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "%s is a snapshot, or not POOL/IMAGE", layer->name);
     config = qm__walk_child(source, "config");
     *ret = (qm_rbd_source){.monitors = read_monitors(source),
                            .config = qm__walk_get(config, "file"),

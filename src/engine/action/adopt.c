@@ -17,6 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "adopt.h"
 #include "base/crash.h"
 #include "engine/integrity/disk-fingerprints.h"
@@ -40,11 +42,10 @@ open_record(qm_engine *e, GError **error)
 static bool
 refuse(const qm_engine *e, GError **error, const char *why)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s: its vault says %s%s%s",
-                why, qm_state_name(e->record.state),
-                e->record.owner.name[0] != '\0' ? ", last on " : "",
-                e->record.owner.name);
-    return false;
+    return qm__refuse(error, "%s: its vault says %s%s%s", why,
+                      qm_state_name(e->record.state),
+                      e->record.owner.name[0] != '\0' ? ", last on " : "",
+                      e->record.owner.name);
 }
 
 /* --- where it is --------------------------------------------------------- */
@@ -121,9 +122,9 @@ write_note(const uint8_t *uuid, uint64_t image_id, GError **error)
                                      G_FILE_SET_CONTENTS_DURABLE,
                                  0600, &why))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot record the start of the handover: %s", why->message);
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "cannot record the start of the handover: %s",
+                    why->message);
 }
 
 /* The record does not show that the next image is of a guest without gates. */
@@ -300,8 +301,7 @@ qm__engine_adopt(qm_engine *e, GError **error)
         !qm__engine_disown(e, "not taken over: it keeps running under libvirt",
                            &also))
         qm__engine_report(e, "adopt", "%s", also->message);
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool
@@ -333,11 +333,10 @@ may_leave(qm_engine *e, GError **error)
             return false;
         if (strcmp(s.protocol, "vhost-user") != 0)
             continue;
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s was started with disk_protocol=vhost-user: "
-                    "restart the guest to run it without quickmig",
-                    disk->target);
-        return false;
+        return qm__refuse(error,
+                          "disk %s was started with disk_protocol=vhost-user: "
+                          "restart the guest to run it without quickmig",
+                          disk->target);
     }
     return true;
 }
@@ -401,8 +400,7 @@ keep_saved(qm_engine *e, GError *why, GError **error)
                              &also) ||
          !qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, &d, &also)))
         qm__engine_report(e, "leave", "%s", also->message);
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 static bool

@@ -6,6 +6,8 @@
  * as much about the guest as if quickmig had started it.
  */
 #include "config.h"
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "adopt.h"
 #include "base/crash.h"
 #include "engine/definition/disk-sources.h"
@@ -35,10 +37,9 @@ begin(qm_engine *e, const qm_state_row **ret_row, GError **error)
     if ((*ret_row)->kind != QM_VM_NONE && (e->record.state == QM_STATE_OFF ||
                                            e->record.state == QM_STATE_RUNNING))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the guest is %s on this node, and its vault says %s",
-                (*ret_row)->name, qm_state_name(e->record.state));
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "the guest is %s on this node, and its vault says %s",
+                    (*ret_row)->name, qm_state_name(e->record.state));
 }
 
 /* Also resumes a guest that an interrupted run has left paused. */
@@ -56,9 +57,7 @@ check_sound(const qm_state_row *row, GError **error)
 {
     if (row->monitor == QM_MONITOR_RUNNING)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "the guest is %s",
-                row->name);
-    return false;
+    return qm__refuse(error, "the guest is %s", row->name);
 }
 
 static bool

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/fail.h"
 #include "engine/definition/copy-edits.h"
 #include "engine/guest/health.h"
 #include "engine/definition/disk-sources.h"
@@ -71,11 +72,10 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
     if (e->record.state != QM_STATE_RUNNING) {
         if (!locked)
             return true; /* a save or restore is under way */
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_IO,
+        return qm__fail(
+            error, QM_ERROR_IO,
             "VM %s: %s was interrupted; the next stop or start recovers it",
             qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
-        return false;
     }
     if (row->monitor == QM_MONITOR_IO_ERROR && locked &&
         (waits_for_room(e) || waits_for_files(e)))
@@ -84,17 +84,14 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
         g_autofree char *why =
             qm__disks_trouble(e, qm__engine_call(e, e->t.end));
 
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "VM %s is paused by an I/O error: %s",
-                    qm_vault_get_info(e->vault)->name,
-                    why != NULL ? why : "a disk failed");
-        return false;
+        return qm__fail(error, QM_ERROR_IO,
+                        "VM %s is paused by an I/O error: %s",
+                        qm_vault_get_info(e->vault)->name,
+                        why != NULL ? why : "a disk failed");
     }
-    if (row->monitor == QM_MONITOR_FAILED) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "VM %s is %s",
-                    qm_vault_get_info(e->vault)->name, row->name);
-        return false;
-    }
+    if (row->monitor == QM_MONITOR_FAILED)
+        return qm__fail(error, QM_ERROR_IO, "VM %s is %s",
+                        qm_vault_get_info(e->vault)->name, row->name);
     qm__stall_clear(qm__engine_uuid(e));
     /* While an action works on the VM its gates may be in any state. */
     return !locked || qm__disks_check(e, e->record.generation,
@@ -148,10 +145,9 @@ refuse(qm_engine *e, bool probe, const qm_facts *facts, const qm_decision *d,
     if (probe && qm__engine_end_copy(e, facts, NULL))
         return true;
     /* BUSY: the owner's own probe may be about to find the guest gone. */
-    g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "VM %s: %s (%s, owner %s)",
-                qm_vault_get_info(e->vault)->name, d->row->why,
-                qm_state_name(e->record.state), e->record.owner.name);
-    return false;
+    return qm__fail(error, QM_ERROR_BUSY, "VM %s: %s (%s, owner %s)",
+                    qm_vault_get_info(e->vault)->name, d->row->why,
+                    qm_state_name(e->record.state), e->record.owner.name);
 }
 
 /* One look.  BUSY: record and domain contradict each other, and that is the
@@ -203,14 +199,12 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
         }
         return true;
     }
-    if (!locked && d.write) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "VM %s is %s here but has no domain, and another action is "
-                    "in progress",
-                    qm_vault_get_info(e->vault)->name,
-                    qm_state_name(e->record.state));
-        return false;
-    }
+    if (!locked && d.write)
+        return qm__fail(
+            error, QM_ERROR_BUSY,
+            "VM %s is %s here but has no domain, and another action is "
+            "in progress",
+            qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
     if (d.write && !settle(e, error))
         return false;
     if (locked && d.row->action == QM_ACTION_DESTROY &&
@@ -241,10 +235,8 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
         }
         *ret_running = qm__engine_is_stalled(e, why);
         if (!*ret_running && (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-                              qm__passed(MIN(until, e->t.work)))) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+                              qm__passed(MIN(until, e->t.work))))
+            return qm__propagate(error, &why);
         g_usleep(LOOK_AGAIN);
     }
     return true;

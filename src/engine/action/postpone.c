@@ -18,6 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "base/refuse.h"
 #include "engine/migrate/direct/switchover.h"
 #include "engine/engine-private.h"
@@ -95,11 +96,8 @@ set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
 
     if (!qm__cluster_shutting_down(e->cluster, deadline, &leaving, error))
         return false;
-    if (leaving) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "this node is shutting down");
-        return false;
-    }
+    if (leaving)
+        return qm__refuse(error, "this node is shutting down");
     if (!lock_hold(e->resource, deadline, &lock, error) ||
         !write_marker(e->resource, uuid,
                       e->locked_out ? e->params.vault : hung->dir, error) ||
@@ -327,10 +325,8 @@ qm__postponed_stop_poll(const char *resource, int64_t deadline,
         (void) unlink(marker); /* else it is removed again */
         return true;
     }
-    if (why->code != QM_ERROR_CONFLICT || ret_retried == NULL) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (why->code != QM_ERROR_CONFLICT || ret_retried == NULL)
+        return qm__propagate(error, &why);
     *ret_retried = true;
     return retry(resource, qm__cluster_self(cluster), deadline, error);
 }

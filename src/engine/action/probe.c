@@ -17,6 +17,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "base/uuid-text.h"
 #include "engine/engine-private.h"
 #include "engine/integrity/watermark.h"
@@ -38,8 +39,7 @@ unsure(GError **error, const char *format, ...)
     va_start(args, format);
     text = g_strdup_vprintf(format, args);
     va_end(args);
-    g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "it may be here: %s", text);
-    return false;
+    return qm__fail(error, QM_ERROR_BUSY, "it may be here: %s", text);
 }
 
 /* Neither the vault's VM nor another one of the same resource. */

@@ -16,6 +16,8 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "pacemaker/cib.h"
 #include "engine/definition/definition-sync.h"
 #include "engine/hotplug/iscsi/ungated-luns.h"
@@ -35,9 +37,7 @@ is_unchanged(const qm_record *now, void *before, GError **error)
 
     if (now->sequence == was->sequence && now->time_us == was->time_us)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                "the record has changed meanwhile");
-    return false;
+    return qm__fail(error, QM_ERROR_BUSY, "the record has changed meanwhile");
 }
 
 static bool
@@ -220,10 +220,8 @@ find_reserved(qm_engine *e, GPtrArray *reserved, GError **error)
         uint64_t holder = 0;
 
         if (!disk->read_only && !qm__engine_holder(e, disk, &holder, &why) &&
-            !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))
+            return qm__propagate(error, &why);
         if (qm__key_is_ours(holder))
             g_ptr_array_add(reserved, disk);
     }
@@ -313,11 +311,11 @@ reclaim(qm_engine *e, bool monitor, GError **error)
         return true;
     if (!monitor || qm__engine_owner(e) != QM_OWNER_NOBODY || is_managed(e))
         return adopt(e, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "VM %s was started outside the cluster, and its resource is "
-                "not managed",
-                qm_vault_get_info(e->vault)->name);
-    return false;
+    return qm__refuse(
+        error,
+        "VM %s was started outside the cluster, and its resource is "
+        "not managed",
+        qm_vault_get_info(e->vault)->name);
 }
 
 bool

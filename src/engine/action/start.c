@@ -7,6 +7,8 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "base/cause.h"
 #include "base/crash.h"
 #include "engine/fencing/file/nfs-unblock.h"
@@ -39,11 +41,10 @@ right_to_start(const qm_record *record, void *engine, GError **error)
         return false;
     if (gone && quorate)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s; VM %s is %s on %s",
-                gone ? "this partition has no quorum" : why,
-                qm_vault_get_info(e->vault)->name, qm_state_name(record->state),
-                record->owner.name);
-    return false;
+    return qm__refuse(error, "%s; VM %s is %s on %s",
+                      gone ? "this partition has no quorum" : why,
+                      qm_vault_get_info(e->vault)->name,
+                      qm_state_name(record->state), record->owner.name);
 }
 
 /* Fencing can finish before corosync drops the node: wait before refusing. */
@@ -123,10 +124,8 @@ restore_failed(qm_engine *e, uint64_t image_id, qm_fault fault, GError *why,
     qm_decision d;
 
     qm__engine_report(e, "restore", "failed: %s", why->message);
-    if (fault == QM_FAULT_OTHER) {
-        g_propagate_error(error, why);
-        return false;
-    }
+    if (fault == QM_FAULT_OTHER)
+        return qm__propagate(error, &why);
     do {
         if (!qm__engine_transition(e, QM_EVENT_RESTORE_FAILED, &figures,
                                    e->t.end, &d, &also)) {
@@ -173,8 +172,7 @@ boot_failed(qm_engine *e, GError *why, GError **error)
         !qm__vault_amend(e->vault, qm__cluster_self(e->cluster), &e->record,
                          cause, &also))
         qm__engine_report(e, "boot", "%s", also->message);
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* Does what the table says.  @ret_settled: false: decide again. */
@@ -273,11 +271,10 @@ run_here(qm_engine *e, GError **error)
         if (settled)
             return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL,
-                "VM %s: its record never reaches a stable state: this is a "
-                "bug, please report it",
-                qm_vault_get_info(e->vault)->name);
-    return false;
+    return qm__fail(error, QM_ERROR_INTERNAL,
+                    "VM %s: its record never reaches a stable state: this is a "
+                    "bug, please report it",
+                    qm_vault_get_info(e->vault)->name);
 }
 
 /* Storage that went away in the middle: what was begun is settled by deciding
@@ -290,10 +287,8 @@ run_patiently(qm_engine *e, GError **error)
     while (!run_here(e, &why)) {
         g_autoptr(GError) also = NULL;
 
-        if (!qm__is_lost(why) || qm__passed(e->t.storage)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+        if (!qm__is_lost(why) || qm__passed(e->t.storage))
+            return qm__propagate(error, &why);
         qm__engine_report(e, "start", "%s; trying again", why->message);
         if (!qm__early_drop(e, &also) ||
             !qm__engine_acquire(e, right_to_start, qm__engine_storage(e),
@@ -334,8 +329,7 @@ acquire_vault(qm_engine *e, GError **error)
         return true;
     if (e->locked_out)
         return qm__engine_acquire(e, right_to_start, e->t.work, error);
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* A boot copies nothing. */
@@ -434,13 +428,11 @@ qm__engine_migrate_from(qm_engine *e, GError **error)
         !qm__switchover_recover(e, true, error))
         return false;
     owner = qm__engine_owner(e);
-    if (e->record.state != QM_STATE_SAVED && owner != QM_OWNER_SELF) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "VM %s is %s, owner %s: it was not saved for this node",
-                    qm_vault_get_info(e->vault)->name,
-                    qm_state_name(e->record.state), e->record.owner.name);
-        return false;
-    }
+    if (e->record.state != QM_STATE_SAVED && owner != QM_OWNER_SELF)
+        return qm__refuse(
+            error, "VM %s is %s, owner %s: it was not saved for this node",
+            qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state),
+            e->record.owner.name);
     if (!start_locked(e, true, error))
         return false;
     end(e);

@@ -9,6 +9,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "engine/definition/copy-edits.h"
 #include "engine/guest/shutdown.h"
@@ -63,10 +64,8 @@ ask_guest(qm_engine *e, bool yield, GError **error)
         qm__engine_report(e, "stop", "%s", why->message);
         if (qm__vm_get_state(e->vm, qm__engine_call(e, e->t.fallback), &state,
                              NULL) &&
-            state != QM_VM_RUNNING && state != QM_VM_NONE) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            state != QM_VM_RUNNING && state != QM_VM_NONE)
+            return qm__propagate(error, &why);
     }
     return qm__engine_ask_off(e, qm__engine_uuid(e), yield, error);
 }
@@ -183,10 +182,8 @@ save_patiently(qm_engine *e, GError **error)
             g_clear_error(&why);
             continue;
         }
-        if (!save_fits(e) || !qm__engine_save_again(e, why, until, &tries)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+        if (!save_fits(e) || !qm__engine_save_again(e, why, until, &tries))
+            return qm__propagate(error, &why);
         g_clear_error(&why);
     }
     return true;
@@ -234,10 +231,8 @@ save_or_shut_down(qm_engine *e, GError **error)
                    qm__engine_clear(e, e->t.end, error);
         }
         if (g_error_matches(why, QM_ERROR, QM_ERROR_LOST) &&
-            e->record.state != QM_STATE_RUNNING) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            e->record.state != QM_STATE_RUNNING)
+            return qm__propagate(error, &why);
         qm__engine_report(e, "stop",
                           "save failed: %s: shutting the guest "
                           "down instead",
@@ -380,8 +375,7 @@ stop_without_vault(qm_engine *e, const GError *why, GError **error)
     }
     if (qm__engine_stop_blind(e, error))
         return true;
-    g_prefix_error(error, "%s; without the vault: ", why->message);
-    return false;
+    return qm__fail_prefixed(error, "%s; without the vault: ", why->message);
 }
 
 static bool

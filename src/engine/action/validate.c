@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/fail.h"
 #include "base/log.h"
 #include "virt/health.h"
 #include "image/room.h"
@@ -36,23 +37,19 @@ qm__engine_validate(qm_engine *e, int64_t timeout_ms, GError **error)
     if (!qm__engine_need_xml(e, error))
         return false;
     if (info->image_capacity < e->dom->memory &&
-        qm__params_need_image(&e->params)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "make the vault larger: it has space for %" PRIu64
-                    " MiB, the VM's memory needs %" PRIu64 " MiB (%s)",
-                    info->image_capacity >> 20,
-                    qm__room_to_save(e->dom->memory) >> 20,
-                    qm_vault_get_url(e->vault));
-        return false;
-    }
+        qm__params_need_image(&e->params))
+        return qm__fail(error, QM_ERROR_NO_SPACE,
+                        "make the vault larger: it has space for %" PRIu64
+                        " MiB, the VM's memory needs %" PRIu64 " MiB (%s)",
+                        info->image_capacity >> 20,
+                        qm__room_to_save(e->dom->memory) >> 20,
+                        qm_vault_get_url(e->vault));
     advise_timeouts(e, timeout_ms);
     if (e->dom->has_agent)
         return true;
-    if (e->params.health_command != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "VM %s: %s",
-                    info->name, qm__health_advice);
-        return false;
-    }
+    if (e->params.health_command != NULL)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED, "VM %s: %s", info->name,
+                        qm__health_advice);
     qm__notice("%s: %s", e->resource, qm__health_advice);
     return true;
 }

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/fail.h"
 #include "engine/guest/shutdown.h"
 #include "engine/fencing/iscsi/reserved.h"
 #include "engine/engine-private.h"
@@ -114,13 +115,12 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
                             error) ||
         !connect_blind(e, note, error) || !end_blind(e, note, error))
         return false;
-    if (note->generation == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "VM %s does not run here, but a start was interrupted and "
-                    "its vault cannot be read: fix the storage first",
-                    note->name);
-        return false;
-    }
+    if (note->generation == 0)
+        return qm__fail(
+            error, QM_ERROR_IO,
+            "VM %s does not run here, but a start was interrupted and "
+            "its vault cannot be read: fix the storage first",
+            note->name);
     if (!qm__cluster_publish_released(e->cluster, note->uuid, note->generation,
                                       qm__engine_call(e, e->t.end), error))
         return false;
@@ -140,8 +140,7 @@ qm__engine_stop_blind(qm_engine *e, GError **error)
     if (!qm__local_read(e->params.vault, &note, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
             return true;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     return qm__stop_may_lose_memory(e, error) &&
            (stop_noted(e, &note, error) || qm__stop_failed(e, error));
@@ -161,9 +160,8 @@ gate_vouches(qm_engine *e, const qm_local *note, const char *disk,
         return true;
     if (s.generation == 0 && s.state == QM_GATE_STANDBY)
         return true; /* of a read-only disk, which is never taken */
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "disk %s: its gate is %s", disk,
-                qm__gate_state_name(s.state));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "disk %s: its gate is %s", disk,
+                    qm__gate_state_name(s.state));
 }
 
 static bool

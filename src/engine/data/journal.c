@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include "base/fail.h"
 #include "journal.h"
 #include <string.h>
 #include "base/refuse.h"
@@ -194,14 +195,12 @@ qm__journal_run(qm_engine *e, GError **error)
     if (journal == NULL)
         return true;
     for (char **step = journal; *step != NULL; step++) {
-        if (!run_step(e, *step, error)) {
-            g_prefix_error(
+        if (!run_step(e, *step, error))
+            return qm__fail_prefixed(
                 error,
                 "a change of its disks is incomplete; quickmig start continues "
                 "it, and quickmig vault edit %s --noted-disks abandons it: ",
                 qm_vault_get_info(e->vault)->name);
-            return false;
-        }
     }
     g_clear_pointer(&e->sources->data.journal, g_strfreev);
     qm__stamps_accept(e->sources, e->record.generation);

@@ -12,6 +12,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "domain/objects.h"
 #include "disk-sources.h"
 #include "vault/vm-disks.h"
@@ -94,10 +95,8 @@ restore_checkpoints(qm_engine *e, unsigned *lost, GError **error)
             qm__vm_know_checkpoint(e->vm, *c, qm__engine_call(e, e->t.end),
                                    &why))
             continue;
-        if (!is_refusal(e, why)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!is_refusal(e, why))
+            return qm__propagate(error, &why);
         qm__engine_report(e, "checkpoint", "%s is lost: %s", name,
                           why->message);
         (*lost)++;
@@ -126,10 +125,8 @@ restore_snapshots(qm_engine *e, GError **error)
 
         if (qm__vm_know_snapshot(e->vm, *s, qm__engine_call(e, e->t.end), &why))
             continue;
-        if (!is_refusal(e, why)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!is_refusal(e, why))
+            return qm__propagate(error, &why);
         qm__engine_add_history(e, "libvirt rejects snapshot %s: %s", name,
                                qm__engine_reason(why));
     }

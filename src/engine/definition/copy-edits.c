@@ -11,6 +11,8 @@
 #include "config.h"
 #include <unistd.h>
 #include <string.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "definition-sync.h"
 #include "domain/iscsi/gates.h"
 #include "domain/edit/marks.h"
@@ -118,9 +120,8 @@ is_acceptable(qm_engine *e, const qm_copy_state *state, const char *xml,
 
     if (g_strcmp0(stored, state->stored) == 0)
         return qm__edit_check(e, xml, live, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "quickmig changed the definition at the same time");
-    return false;
+    return qm__refuse(error,
+                      "quickmig changed the definition at the same time");
 }
 
 /* The live XML is read after the copy: a device that was added to both is then
@@ -144,8 +145,7 @@ take_edit(qm_engine *e, bool running, const char *copy, qm_copy_state *state,
         if (!is_acceptable(e, state, xml, live, &why)) {
             if (why->code == QM_ERROR_REFUSED || why->code == QM_ERROR_INVALID)
                 return reject(e, copy, why, now, error);
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
+            return qm__propagate(error, &why);
         }
         if (!store(e, xml, error))
             return false;
@@ -238,8 +238,7 @@ define(qm_engine *e, const char *xml, const char *copy, qm_copy_state *state,
                            &seen, &why)) {
         if (why->code == QM_ERROR_CONFLICT) /* the next look stores that edit */
             (void) qm__copy_state_write(uuid, state, NULL);
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     }
     state->generation = e->record.generation;
     state->claim = 0;

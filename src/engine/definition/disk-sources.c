@@ -285,10 +285,9 @@ may_leave(qm_engine *e, const GPtrArray *disks,
         if (s->place != QM_SOURCE_HOST)
             continue;
         remedy = find_remedy(s, qm_vault_get_info(e->vault)->name);
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s is on %s only, in %s. First, there: %s", s->target,
-                    e->sources->node, s->source, remedy);
-        return false;
+        return qm__refuse(error,
+                          "disk %s is on %s only, in %s. First, there: %s",
+                          s->target, e->sources->node, s->source, remedy);
     }
     return true;
 }

@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/fs-cache.h"
 #include "disk/fingerprint.h"
 #include "domain/iscsi/gates.h"
@@ -115,15 +116,11 @@ qm__proof_holds(qm_engine *e, const qm_disk *source, bool *ret_holds,
     *ret_holds = false;
     if (source->proof == NULL)
         return true;
-    if (disk != NULL && !qm__engine_holder(e, disk, &key, error)) {
-        g_prefix_error(error, "disk %s: ", disk->target);
-        return false;
-    }
+    if (disk != NULL && !qm__engine_holder(e, disk, &key, error))
+        return qm__fail_prefixed(error, "disk %s: ", disk->target);
     now = compose(e, source, disk, key, &outage);
-    if (outage != NULL) {
-        g_propagate_error(error, outage);
-        return false;
-    }
+    if (outage != NULL)
+        return qm__propagate(error, &outage);
     *ret_holds = g_strcmp0(now, source->proof) == 0;
     return true;
 }
@@ -171,10 +168,8 @@ find_changed_lun(qm_engine *e, const qm_disk *source, char **ret_name,
     memcpy(print.hash, hash, MIN(length, sizeof print.hash));
     if (qm__fingerprint_check(disk, &host, &print, true, &why))
         return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
+        return qm__propagate(error, &why);
     *ret_name = g_strdup(disk->name);
     return true;
 }

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <errno.h>
 #include <sys/stat.h>
+#include "base/fail.h"
 #include "base/refuse.h"
 #include "base/share.h"
 #include "disk-sources.h"
@@ -127,9 +128,8 @@ judge(qm_engine *e, bool boot, GError **error)
                           why);
         return forget(e, error);
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "%s: %s: quickmig vault edit %s --old-disks", why, choice, vm);
-    return false;
+    return qm__refuse(error, "%s: %s: quickmig vault edit %s --old-disks", why,
+                      choice, vm);
 }
 
 bool
@@ -189,10 +189,9 @@ qm__sources_may_start(qm_engine *e, bool boot, GError **error)
 {
     g_autoptr(qm_source_note) now = NULL;
 
-    if (!qm__source_note_read(e->vault, &now, error)) {
-        g_prefix_error(error, "cannot determine which disks are the newest: ");
-        return false;
-    }
+    if (!qm__source_note_read(e->vault, &now, error))
+        return qm__fail_prefixed(
+            error, "cannot determine which disks are the newest: ");
     if (now->disks->len == 0 && now->added->len == 0 &&
         !(boot && concerns_boot(&now->data)) &&
         (e->sources == NULL || e->sources->disks->len == 0))

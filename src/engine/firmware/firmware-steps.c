@@ -17,6 +17,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "firmware.h"
 #include "image/image-pack.h"
@@ -109,8 +110,7 @@ fetch_items(qm_engine *e, const qm_firmware *files, bool boot, GError **error)
         return true;
     if (g_error_matches(why, QM_ERROR, QM_ERROR_KEY) && no_key != NULL)
         g_prefix_error(&why, "%s: ", no_key->message);
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* To begin with new ones instead would lock a disk that is sealed to the TPM:
@@ -127,8 +127,7 @@ refuse(qm_engine *e, GError *why, GError **error)
         g_error_free(why);
         return false;
     }
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool
@@ -252,8 +251,7 @@ store_item(qm_engine *e, const qm_fw_item *item, qm_fw_seen *seen, moment when,
     if (copy_item(e, item, when, &stamp, &why)) {
         seen->left_out = false;
     } else if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE)) {
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     } else {
         g_autoptr(GError) no_space = why;
 
@@ -402,10 +400,8 @@ qm__firmware_save(qm_engine *e, GError **error)
 
     if (store(e, BEGINS, &why))
         return true;
-    if (qm__is_lost(why) || g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (qm__is_lost(why) || g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT))
+        return qm__propagate(error, &why);
     tell(e, why);
     return true;
 }

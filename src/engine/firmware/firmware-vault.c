@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "firmware.h"
 #include "image/image-pack.h"
 
@@ -209,10 +210,8 @@ qm__fw_fetch(const qm_fw_fetch *f, const qm_fw_item *item, bool *ret_doubt,
         return false;
     source = qm__fw_choose(&facts, ret_doubt);
     if (source == QM_FW_VAULT &&
-        !put(f, item, packed, facts.here && *ret_doubt, &changed, error)) {
-        g_prefix_error(error, "%s in the vault: ", item->name);
-        return false;
-    }
+        !put(f, item, packed, facts.here && *ret_doubt, &changed, error))
+        return qm__fail_prefixed(error, "%s in the vault: ", item->name);
     *ret_text = describe(item, source, &facts, changed, *ret_doubt);
     return true;
 }
@@ -228,18 +227,15 @@ qm__fw_store(qm_vault *vault, const qm_fw_item *item, GBytes *data,
     size_t length;
 
     if (!qm__pack(key, qm_vault_get_info(vault)->uuid, item->part, data,
-                  &packed, error)) {
-        g_prefix_error(error, "%s: ", item->name);
-        return false;
-    }
+                  &packed, error))
+        return qm__fail_prefixed(error, "%s: ", item->name);
     from = g_bytes_get_data(packed, &length);
     if (length <= item->room)
         return qm__part_write(vault, item->part, from, length, generation,
                               error);
-    g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                "%s: %zu bytes, compressed; the vault has space for %zu",
-                item->name, length, item->room);
-    return false;
+    return qm__fail(error, QM_ERROR_NO_SPACE,
+                    "%s: %zu bytes, compressed; the vault has space for %zu",
+                    item->name, length, item->room);
 }
 
 /* No guest has run since, or it is no copy of what has: so the contents stay.

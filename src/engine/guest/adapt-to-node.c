@@ -11,6 +11,7 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/topology.h"
 #include "domain/edit/fit.h"
 #include "media.h"
@@ -65,11 +66,9 @@ own_addresses(GStrv *ret, GError **error)
     g_autoptr(GStrvBuilder) list = g_strv_builder_new();
     struct ifaddrs *all;
 
-    if (getifaddrs(&all) < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read this node's addresses: %m");
-        return false;
-    }
+    if (getifaddrs(&all) < 0)
+        return qm__fail(error, QM_ERROR_IO,
+                        "cannot read this node's addresses: %m");
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         g_autofree char *text = describe(i);
 

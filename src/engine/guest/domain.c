@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "domain/edit/netmap.h"
 #include "engine/definition/copy-edits.h"
@@ -55,10 +56,8 @@ destroy_killed(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
 
     while (!qm__engine_reconnect(e, uuid, &why) ||
            !qm__vm_destroy(e->vm, reason, qm__engine_call(e, deadline), &why)) {
-        if (qm__remaining(deadline) < AGAIN || qm__engine_outage_lasts(e)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+        if (qm__remaining(deadline) < AGAIN || qm__engine_outage_lasts(e))
+            return qm__propagate(error, &why);
         g_clear_error(&why);
         g_usleep(AGAIN);
     }
@@ -81,10 +80,8 @@ destroy(qm_engine *e, const uint8_t *uuid, qm_kill_reason reason,
                        &why))
         return true;
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT) ||
-        qm__passed(deadline)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+        qm__passed(deadline))
+        return qm__propagate(error, &why);
     if (qm__vm_kill(uuid, reason) > 0)
         qm__engine_report(e, "destroy", "%s: QEMU killed", why->message);
     return destroy_killed(e, uuid, reason, deadline, error);

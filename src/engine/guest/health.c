@@ -11,6 +11,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/cause.h"
 #include "domain/objects.h"
 #include "health.h"
@@ -70,9 +71,8 @@ run_command(qm_engine *e, qm_vm *vm, int64_t deadline, GError **error)
     }
     if (exited && code == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "health_command %s",
-                exited ? "failed" : "timed out");
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "health_command %s",
+                    exited ? "failed" : "timed out");
 }
 
 /* libvirt reports a closed channel and a hung agent with the same error. */
@@ -192,11 +192,9 @@ report_crash(const checkup *c, qm_guest_health before, GError **error)
 {
     const char *text = qm__guest_health_text(c->crash);
 
-    if (c->e->params.on_guest_crash == QM_ON_CRASH_RESTART) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "VM %s has crashed: %s",
-                    c->vm.name, text);
-        return false;
-    }
+    if (c->e->params.on_guest_crash == QM_ON_CRASH_RESTART)
+        return qm__fail(error, QM_ERROR_IO, "VM %s has crashed: %s", c->vm.name,
+                        text);
     if (c->crash != before)
         qm__engine_report(c->e, "health",
                           "%s; it is left as it is (on_guest_crash=preserve)",
@@ -313,13 +311,11 @@ give_verdict(const checkup *c, const qm_health *before, const qm_health *h,
     qm_engine *e = c->e;
     unsigned limit = e->params.health_misses;
 
-    if (verdict == QM_HEALTH_FAILED) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "VM %s failed %u health checks in a row (health_misses="
-                    "%u), the last one: %s",
-                    c->vm.name, h->row, limit, c->why->message);
-        return false;
-    }
+    if (verdict == QM_HEALTH_FAILED)
+        return qm__fail(error, QM_ERROR_IO,
+                        "VM %s failed %u health checks in a row (health_misses="
+                        "%u), the last one: %s",
+                        c->vm.name, h->row, limit, c->why->message);
     if (verdict == QM_HEALTH_EARLY && c->level_10)
         qm__engine_report(e, "health",
                           "no answer yet, the guest may still be booting: %s",

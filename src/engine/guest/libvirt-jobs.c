@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/refuse.h"
 #include "libvirt-jobs.h"
 #include "virt/vm-busy.h"
 #include "engine/engine-private.h"
@@ -73,10 +74,9 @@ qm__busy_wait(qm_engine *e, GError **error)
         return false;
     if (what == NULL)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "%s of VM %s is in progress: move it when that has ended", what,
-                qm_vault_get_info(e->vault)->name);
-    return false;
+    return qm__refuse(error,
+                      "%s of VM %s is in progress: move it when that has ended",
+                      what, qm_vault_get_info(e->vault)->name);
 }
 
 void

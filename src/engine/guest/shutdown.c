@@ -5,6 +5,7 @@
  * installs its updates first must not lose its power in the middle.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "shutdown.h"
 #include "virt/agent-reply.h"
 #include "virt/health.h"
@@ -75,11 +76,8 @@ keep_waiting(void *opaque, GError **error)
 
     ask_agent_once(w, e->t.fallback);
     if (++w->rounds % 3 == 0 && qm__stop_request_apply(e) &&
-        e->params.stop_action == QM_STOP_POWEROFF) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                    "poweroff was requested");
-        return false;
-    }
+        e->params.stop_action == QM_STOP_POWEROFF)
+        return qm__fail(error, QM_ERROR_CANCELLED, "poweroff was requested");
     /* Pacemaker is asked once at first, then only after a node has left. */
     return !w->yield ||
            (w->rounds > 1 && qm__cluster_still_whole(e->cluster, NULL)) ||
@@ -103,10 +101,8 @@ qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
     ask_agent_once(&w, limit);
     while (!qm__vm_shutdown_while(e->vm, limit, keep_waiting, &w, &why)) {
         if (why->code == QM_ERROR_REFUSED || why->code == QM_ERROR_CANCELLED ||
-            qm__remaining(limit) < 2 * AGAIN) {
-            g_propagate_error(error, why);
-            return false;
-        }
+            qm__remaining(limit) < 2 * AGAIN)
+            return qm__propagate(error, &why);
         /* A libvirt that fails or hangs says nothing about the guest. */
         g_clear_error(&why);
         g_usleep(AGAIN);

@@ -8,6 +8,8 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "base/crash.h"
 #include "engine/definition/definition-sync.h"
 #include "domain/edit/disk-edit.h"
@@ -38,10 +40,9 @@ qm__disk_change_begin(qm_engine *e, GError **error)
         return false;
     if (e->record.state == QM_STATE_RUNNING)
         return qm__sources_look(e, error) && qm__disk_move_none(e, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s is %s now",
-                qm_vault_get_info(e->vault)->name,
-                qm_state_name(e->record.state));
-    return false;
+    return qm__refuse(error, "VM %s is %s now",
+                      qm_vault_get_info(e->vault)->name,
+                      qm_state_name(e->record.state));
 }
 
 bool
@@ -112,11 +113,8 @@ plug(qm_engine *e, const char *target, GError **error)
 
     if (!is_plugged(e, target, &there, error))
         return false;
-    if (there) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the guest has a disk %s already", target);
-        return false;
-    }
+    if (there)
+        return qm__refuse(error, "the guest has a disk %s already", target);
     if (!qm__domxml_for_gates(e->xml, &gates, error))
         return false;
     qm__files_pause_on_error(e, gates, &gates);
@@ -212,10 +210,8 @@ renew(qm_engine *e, const char *target, uint64_t size, int64_t deadline,
             return false;
         if (qm__vm_resize_disk(e->vm, target, size, deadline, &why))
             return true;
-        if (qm__passed(deadline)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (qm__passed(deadline))
+            return qm__propagate(error, &why);
         g_usleep(ASK_AGAIN);
     }
 }
@@ -278,11 +274,10 @@ check_size(const char *target, uint64_t size, uint64_t least, GError **error)
 {
     if (size >= least)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the LUN of disk %s has %" G_GUINT64_FORMAT
-                " bytes: enlarge it on the storage first",
-                target, size);
-    return false;
+    return qm__refuse(error,
+                      "the LUN of disk %s has %" G_GUINT64_FORMAT
+                      " bytes: enlarge it on the storage first",
+                      target, size);
 }
 
 /* QEMU grows an image itself, but only follows a device. */
@@ -302,13 +297,11 @@ resize_ungated(qm_engine *e, const char *element, const char *target,
             return false;
         size = device;
     }
-    if (size < now) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s has %" G_GUINT64_FORMAT
-                    " bytes: give a larger SIZE",
-                    target, now);
-        return false;
-    }
+    if (size < now)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "disk %s has %" G_GUINT64_FORMAT
+                        " bytes: give a larger SIZE",
+                        target, now);
     return qm__vm_resize_disk(e->vm, target, size, e->t.work, error) &&
            qm__vm_disk_size(e->vm, target, qm__engine_call(e, e->t.end),
                             ret_size, NULL, error);
@@ -394,10 +387,8 @@ may_go(const qm_engine *e, const char *target, GError **error)
 
     if (now == NULL)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "disk %s has a snapshot, %s: merge it first", target,
-                now->source);
-    return false;
+    return qm__refuse(error, "disk %s has a snapshot, %s: merge it first",
+                      target, now->source);
 }
 
 bool

@@ -9,6 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "base/share.h"
 #include "base/spawn.h"
 #include "disk-journal.h"
@@ -29,9 +31,7 @@
 static bool
 refuse(const char *target, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "disk %s cannot be moved: %s", target, why);
-    return false;
+    return qm__refuse(error, "disk %s cannot be moved: %s", target, why);
 }
 
 static bool
@@ -42,13 +42,11 @@ check_disk(qm_engine *e, const char *live, const char *target, GError **error)
     g_autoptr(qm_disk) from = NULL;
 
     if (disk == NULL || running == NULL ||
-        !qm__storage_parse(disk, &from, NULL)) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_NOT_FOUND,
+        !qm__storage_parse(disk, &from, NULL))
+        return qm__fail(
+            error, QM_ERROR_NOT_FOUND,
             "it has no hard disk %s in both the guest and its definition",
             target);
-        return false;
-    }
     if (running->mirror != QM_MIRROR_NONE)
         return refuse(target, "a block job is in progress", error);
     if (qm__disks_find(e->sources->disks, target) != NULL ||
@@ -218,9 +216,8 @@ check_gate(const uint8_t *uuid, const char *alias, qm_disk_progress *p,
         p->stalled_since = qm__now();
     if (p->stalled_since == 0 || qm__now() - p->stalled_since < STALL_LIMIT)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "the new LUN is unreachable: %s",
-                s.reason);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "the new LUN is unreachable: %s",
+                    s.reason);
 }
 
 bool
@@ -235,12 +232,10 @@ qm__disk_move_poll(qm_vm *vm, const uint8_t *uuid, qm_disk_progress *p,
         ((j->alias != NULL && !check_gate(uuid, j->alias, p, error)) ||
          !qm__vm_disk(vm, j->target, deadline, &disk, error)))
         return false;
-    if (disk == NULL || disk->mirror == QM_MIRROR_NONE) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_IO,
+    if (disk == NULL || disk->mirror == QM_MIRROR_NONE)
+        return qm__fail(
+            error, QM_ERROR_IO,
             "the copy was cancelled, or failed; libvirt's log has the cause");
-        return false;
-    }
     if (!qm__vm_copy_progress(vm, j->target, deadline, &p->done, &p->total,
                               error))
         return false;

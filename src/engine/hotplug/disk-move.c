@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "base/share.h"
 #include "disk-journal.h"
 #include "disk-move.h"
@@ -110,10 +112,8 @@ swap_gates(qm_engine *e, const qm_disk_journal *j, GError **error)
     if (is_link(uuid, j->alias))
         return qm__disk_change_open(e, error);
     if (!qm__gate_drain(uuid, j->alias, deadline, &why) &&
-        why->code != QM_ERROR_NOT_FOUND) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+        why->code != QM_ERROR_NOT_FOUND)
+        return qm__propagate(error, &why);
     if (!qm__gate_kill(uuid, j->alias, deadline, error) ||
         !qm__gate_stop(uuid, j->target, deadline, error))
         return false;
@@ -122,9 +122,7 @@ swap_gates(qm_engine *e, const qm_disk_journal *j, GError **error)
     (void) unlink(link);
     if (symlink(own, link) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: %s", link,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%s: %s", link, g_strerror(errno));
 }
 
 static bool
@@ -236,26 +234,20 @@ qm__disk_move_end(qm_engine *e, bool complete, bool *ret_moved, GError **error)
     if (!qm__engine_lock(e, QM_WORKER_WAIT, e->t.work, error))
         return false;
     j = qm__disk_journal_read(qm__engine_uuid(e));
-    if (j == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no disk is being moved");
-        return false;
-    }
+    if (j == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "no disk is being moved");
     if (!take_vault(e, error))
         return false;
     if (complete)
         (void) pivot(e, j, &why); /* libvirt tells what has come of it */
-    if (!settle(e, j, ret_moved, error)) {
-        g_prefix_error(error,
-                       "%sthe next monitor completes or undoes the move: ",
-                       j->resume ? "the guest is paused, and " : "");
-        return false;
-    }
+    if (!settle(e, j, ret_moved, error))
+        return qm__fail_prefixed(
+            error, "%sthe next monitor completes or undoes the move: ",
+            j->resume ? "the guest is paused, and " : "");
     qm__sources_watch(e);
     if (*ret_moved || why == NULL)
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* --- for the rest of the engine ------------------------------------------ */
@@ -276,10 +268,9 @@ qm__disk_move_recover(qm_engine *e, GError **error)
         return false;
     if (state == QM_VM_NONE)
         return true;
-    if (!take_vault(e, error) || !settle(e, j, &moved, error)) {
-        g_prefix_error(error, "interrupted move of disk %s: ", j->target);
-        return false;
-    }
+    if (!take_vault(e, error) || !settle(e, j, &moved, error))
+        return qm__fail_prefixed(error,
+                                 "interrupted move of disk %s: ", j->target);
     qm__engine_report(e, "move-disk", "the interrupted move of disk %s was %s",
                       j->target, moved ? "completed" : "undone");
     return true;
@@ -304,9 +295,7 @@ qm__disk_move_may_resume(const uint8_t *uuid, GError **error)
 
     if (j == NULL || !j->switching)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the move of disk %s is incomplete", j->target);
-    return false;
+    return qm__refuse(error, "the move of disk %s is incomplete", j->target);
 }
 
 /* @remove: them too. */

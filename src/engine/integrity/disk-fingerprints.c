@@ -7,6 +7,8 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
+#include "base/refuse.h"
 #include "base/patience.h"
 #include "disk/fingerprint.h"
 #include "disk-fingerprints.h"
@@ -158,9 +160,8 @@ still_saved(const qm_record *record, void *engine, GError **error)
     if (record->state == QM_STATE_SAVED &&
         record->generation == e->record.generation)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "the VM is %s by now",
-                qm_state_name(record->state));
-    return false;
+    return qm__refuse(error, "the VM is %s by now",
+                      qm_state_name(record->state));
 }
 
 static void
@@ -244,10 +245,8 @@ verify_layer(qm_engine *e, const qm_disk *l, qm_fingerprints *all,
 
         if (qm__fingerprint_check(l, &host, print, same_node, &why))
             return true;
-        if (!l->gated || !qm__patience_again(&patience, why)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!l->gated || !qm__patience_again(&patience, why))
+            return qm__propagate(error, &why);
     }
 }
 
@@ -271,8 +270,7 @@ qm__fingerprint_verify(qm_engine *e, qm_fault *ret_fault, GError **error)
         *ret_fault = g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH)
                          ? QM_FAULT_IMAGE
                          : QM_FAULT_HOST;
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     }
     qm__engine_report(e, STEP, "verified in %" PRIi64 " ms",
                       (qm__now() - began) / QM_MS);

@@ -10,6 +10,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "vault/disk-note.h"
 #include "engine/engine-private.h"
 #include "storage/scsi/lun.h"
@@ -47,13 +48,12 @@ static bool
 another_lun(const qm_engine *e, const qm_disk_note *was, const qm_disk_note *is,
             const char *lun, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                "another LUN than before; if its data was moved there: "
-                "quickmig vault edit %s --new-disks (%s has serial \"%s\", "
-                "%" PRIu64 " bytes; it was \"%s\", %" PRIu64 " bytes)",
-                qm_vault_get_info(e->vault)->name, lun, is->serial, is->size,
-                was->serial, was->size);
-    return false;
+    return qm__fail(error, QM_ERROR_MISMATCH,
+                    "another LUN than before; if its data was moved there: "
+                    "quickmig vault edit %s --new-disks (%s has serial \"%s\", "
+                    "%" PRIu64 " bytes; it was \"%s\", %" PRIu64 " bytes)",
+                    qm_vault_get_info(e->vault)->name, lun, is->serial,
+                    is->size, was->serial, was->size);
 }
 
 bool

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/refuse.h"
 #include "shared-disks.h"
 #include "ownership.h"
 #include "engine/engine-private.h"
@@ -87,11 +88,11 @@ qm__engine_is_own_vm(qm_engine *e, GError **error)
             !qm__address_vm(r->vault, uuid) ||
             memcmp(uuid, qm__engine_uuid(e), QM_UUID_LEN) != 0)
             continue;
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "resource %s already manages this VM (same UUID); remove "
-                    "resource %s",
-                    starter, e->resource);
-        return false;
+        return qm__refuse(
+            error,
+            "resource %s already manages this VM (same UUID); remove "
+            "resource %s",
+            starter, e->resource);
     }
     return true;
 }

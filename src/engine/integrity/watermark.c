@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/refuse.h"
 #include "base/crc32c.h"
 #include "engine/definition/disk-sources.h"
 #include "watermark.h"
@@ -201,9 +202,8 @@ qm__watermark_check(qm_engine *e, GError **error)
         return false;
     if (mark.field[DISKS] == 0 || mark.field[DISKS] == disks_checksum(e))
         return skip_ahead(e, &mark, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the vault was rolled back, and names other disks than the VM "
-                "last used; recreate it with the right XML: quickmig vault "
-                "create --force");
-    return false;
+    return qm__refuse(
+        error, "the vault was rolled back, and names other disks than the VM "
+               "last used; recreate it with the right XML: quickmig vault "
+               "create --force");
 }

@@ -6,6 +6,7 @@
  * or QEMU where nothing else can open it.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "start-failure.h"
 #include "engine/engine-private.h"
 #include "virt/disk-host.h"
@@ -90,10 +91,8 @@ qm__engine_reach_storage(qm_engine *e, uint64_t *ret_version, GError **error)
         if (reach_layer(layer, &host, &version, &why))
             continue;
         if (layer->element == NULL ||
-            !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))
+            return qm__propagate(error, &why);
         g_ptr_array_add(for_qemu, layer);
     }
     if (for_qemu->len > 0 &&

@@ -16,6 +16,7 @@
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "domain/iscsi/gates.h"
 #include "trial.h"
 #include "virt/disk-host.h"
@@ -36,8 +37,7 @@ typedef struct {
 static bool
 refuse(GError **error, const char *name, const char *problem)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_READ_ONLY, "%s: %s", name, problem);
-    return false;
+    return qm__fail(error, QM_ERROR_READ_ONLY, "%s: %s", name, problem);
 }
 
 /* --- what a read-only open does not show --------------------------------- */
@@ -77,10 +77,8 @@ qm__trial_check_storage(qm_trial *t, GError **error)
 {
     qm_engine *e = t->e;
 
-    if (!check_vault(e, error)) {
-        g_prefix_error(error, "vault ");
-        return false;
-    }
+    if (!check_vault(e, error))
+        return qm__fail_prefixed(error, "vault ");
     return qm__disks_need_notes(e, error) && qm__disks_rehearse(e, error);
 }
 

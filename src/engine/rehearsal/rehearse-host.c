@@ -18,6 +18,7 @@
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/share.h"
 #include "base/topology.h"
 #include "base/units.h"
@@ -31,9 +32,7 @@
 static bool
 lacks(GError **error, const char *subject, const char *problem)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "%s: %s", subject,
-                problem);
-    return false;
+    return qm__fail(error, QM_ERROR_NOT_FOUND, "%s: %s", subject, problem);
 }
 
 /* --- as QEMU's user ------------------------------------------------------ */
@@ -394,10 +393,8 @@ qm__trial_check_host(qm_trial *t, const char *xml, GError **error)
     for (guint i = 0; i < t->scratch->checks->len; i++) {
         const qm_scratch_check *c = t->scratch->checks->pdata[i];
 
-        if (!run_check(t, c, error)) {
-            g_prefix_error(error, "%s ", c->what);
-            return false;
-        }
+        if (!run_check(t, c, error))
+            return qm__fail_prefixed(error, "%s ", c->what);
     }
     return check_memory(t, xml, error);
 }

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
+#include "base/fail.h"
 #include "base/share.h"
 #include "base/reason.h"
 #include "rehearse.h"
@@ -186,8 +187,7 @@ fetch_firmware(qm_trial *t, qm_fw_item item, const char *stand_in,
             ? check_place(path, error)
             : qm__trial_check_creatable(path, error))
         return true;
-    g_prefix_error(error, "%s: ", item.name);
-    return false;
+    return qm__fail_prefixed(error, "%s: ", item.name);
 }
 
 static bool
@@ -354,8 +354,7 @@ begin(const qm_trial *t, qm_vm **ret_witness, GError **error)
         return false;
     if (g_mkdir(t->dir, 0700) == 0 && g_chmod(t->dir, 0711) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot create %s: %m", t->dir);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot create %s: %m", t->dir);
 }
 
 qm_rehearsal *

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/bounded.h"
 #include "base/timeouts.h"
 #include "base/xml-query.h"
@@ -107,11 +108,11 @@ qm__ceph_failed(const qm_ceph *c, const char *what, int result, GError **error)
     for (size_t i = 0; i < G_N_ELEMENTS(codes); i++)
         if (codes[i].number == -result)
             code = codes[i].code;
-    g_set_error(error, QM_ERROR, code, "Ceph pool %s: %s: %s%s", c->pool, what,
-                code == QM_ERROR_CONFLICT ? "another node has changed it"
-                                          : g_strerror(-result),
-                code == QM_ERROR_AUTH ? "; check the user's key and caps" : "");
-    return false;
+    return qm__fail(error, code, "Ceph pool %s: %s: %s%s", c->pool, what,
+                    code == QM_ERROR_CONFLICT ? "another node has changed it"
+                                              : g_strerror(-result),
+                    code == QM_ERROR_AUTH ? "; check the user's key and caps"
+                                          : "");
 }
 
 /* The libraries' destructors crash under threads that are still running. */

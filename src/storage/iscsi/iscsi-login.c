@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "iscsi-login.h"
 #include "base/timeouts.h"
 
@@ -27,8 +28,7 @@
 static bool
 fail(GError **error, int code, const char *why)
 {
-    g_set_error(error, QM_ERROR, code, "%s", why);
-    return false;
+    return qm__fail(error, code, "%s", why);
 }
 
 bool
@@ -147,8 +147,7 @@ qm__iscsi_refused(const uint8_t *bhs, const char *text, size_t length,
     if (bhs[QM_AT_LOGIN_CLASS] == QM_LOGIN_CLASS_REDIRECT)
         ret_refusal->redirect =
             g_strdup(qm__text_value(text, length, "TargetAddress"));
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "status %04x", status);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "status %04x", status);
 }
 
 typedef struct {

@@ -10,6 +10,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <sys/random.h>
+#include "base/fail.h"
 #include "iscsi-text.h"
 
 #define BURST_MIN     512u
@@ -79,10 +80,9 @@ qm__text_value(const char *text, size_t length, const char *key)
 static bool
 nonsense(const char *key, const char *value, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "the target answers %s=%.64s, which is invalid", key,
-                value != NULL ? value : "(nothing)");
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "the target answers %s=%.64s, which is invalid", key,
+                    value != NULL ? value : "(nothing)");
 }
 
 /* Leaves @ret as it is when the target says nothing. */
@@ -185,16 +185,12 @@ challenge_target(qm_login_talk *talk, GByteArray *out, GError **error)
 
     if (its == NULL)
         return true;
-    if (strcspn(its, "\n") == length && memcmp(ours, its, length) == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the target's CHAP secret has to differ from ours");
-        return false;
-    }
+    if (strcspn(its, "\n") == length && memcmp(ours, its, length) == 0)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "the target's CHAP secret has to differ from ours");
     if (getrandom(talk->challenge, QM_CHALLENGE, 0) != QM_CHALLENGE ||
-        getrandom(&talk->challenge_id, 1, 0) != 1) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "no random numbers");
-        return false;
-    }
+        getrandom(&talk->challenge_id, 1, 0) != 1)
+        return qm__fail(error, QM_ERROR_IO, "no random numbers");
     id = g_strdup_printf("%u", talk->challenge_id);
     put(out, "CHAP_I", id);
     put_binary(out, "CHAP_C", talk->challenge, QM_CHALLENGE);
@@ -219,9 +215,8 @@ check_target(const qm_login_talk *talk, const char *text, size_t length,
         is = binary(value, &n);
     if (is != NULL && n == wanted && memcmp(is, expected, n) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                "mutual CHAP failed: the target's response is wrong");
-    return false;
+    return qm__fail(error, QM_ERROR_AUTH,
+                    "mutual CHAP failed: the target's response is wrong");
 }
 
 static bool
@@ -234,9 +229,8 @@ take_hash(qm_login_talk *talk, const char *text, size_t length, GError **error)
             talk->hash = hashes[i].type;
             return true;
         }
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "the target supports CHAP with neither MD5 nor SHA-256");
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "the target supports CHAP with neither MD5 nor SHA-256");
 }
 
 static bool
@@ -298,9 +292,8 @@ check_terms(const char *text, size_t length, GError **error)
 
         if (is == NULL || strcmp(is, wanted[i][1]) == 0)
             continue;
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "the target requires %s=%.32s", wanted[i][0], is);
-        return false;
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "the target requires %s=%.32s", wanted[i][0], is);
     }
     return true;
 }
@@ -436,16 +429,12 @@ choose_method(qm_login_talk *talk, const char *text, size_t length,
         *ret_flags = FLAGS_STAY(STAGE_SECURITY);
         return true;
     }
-    if (method != NULL && strcmp(method, "None") != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "the target requires AuthMethod=%.32s", method);
-        return false;
-    }
-    if (qm__login_target_secret(talk->identity) != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                    "mutual CHAP failed: the target skips authentication");
-        return false;
-    }
+    if (method != NULL && strcmp(method, "None") != 0)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "the target requires AuthMethod=%.32s", method);
+    if (qm__login_target_secret(talk->identity) != NULL)
+        return qm__fail(error, QM_ERROR_AUTH,
+                        "mutual CHAP failed: the target skips authentication");
     if (transit)
         return go_to_terms(talk, out, ret_flags);
     *ret_flags = FLAGS(STAGE_SECURITY, STAGE_TERMS); /* nothing is left */
@@ -472,9 +461,8 @@ qm__login_talk_next(qm_login_talk *talk, const char *text, size_t length,
         if (transit)
             return check_target(talk, text, length, error) &&
                    go_to_terms(talk, out, ret_flags);
-        g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                    "the target refuses the CHAP response");
-        return false;
+        return qm__fail(error, QM_ERROR_AUTH,
+                        "the target refuses the CHAP response");
     case QM_LOGIN_TERMS:
         if (!qm__login_terms_update(&talk->terms, text, length, error))
             return false;
@@ -487,6 +475,5 @@ qm__login_talk_next(qm_login_talk *talk, const char *text, size_t length,
     case QM_LOGIN_DONE:
         break;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL, "the login has ended");
-    return false;
+    return qm__fail(error, QM_ERROR_INTERNAL, "the login has ended");
 }

@@ -13,6 +13,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "libiscsi-login.h"
 #include "libiscsi-tap.h"
 
@@ -61,8 +62,7 @@ typedef struct {
 static bool
 unsupported(GError **error, const char *why)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "libiscsi: %s", why);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED, "libiscsi: %s", why);
 }
 
 /* --- the context --------------------------------------------------------- */
@@ -423,6 +423,5 @@ qm__libiscsi_login(qm_login_attempt *attempt, qm_link **ret_link,
         attempt->connect_by = attempt->deadline;
         return log_in(&l, ret_link, error);
     }
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }

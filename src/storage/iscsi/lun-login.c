@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/log.h"
 #include "libiscsi-login.h"
 #include "storage/scsi/lun-internal.h"
@@ -104,18 +105,15 @@ attempt_failed(login *l, GError **error)
 {
     const char *portal = l->params->url->portal;
 
-    if (!l->done && qm__passed(limit_of(l))) {
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "iSCSI portal %s (%s) did not answer in time", portal,
-                    l->way);
-        return false;
-    }
+    if (!l->done && qm__passed(limit_of(l)))
+        return qm__fail(error, QM_ERROR_TIMEOUT,
+                        "iSCSI portal %s (%s) did not answer in time", portal,
+                        l->way);
     if (l->connected)
         return login_refused(l, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot connect to iSCSI portal %s (%s): %s", portal, l->way,
-                l->why != NULL ? l->why : "no connection");
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "cannot connect to iSCSI portal %s (%s): %s", portal,
+                    l->way, l->why != NULL ? l->why : "no connection");
 }
 
 typedef struct {
@@ -176,10 +174,8 @@ choose_initiator(qm_login_attempt *a, qm_link **ret_link, GError **error)
     if (qm__libiscsi_login(a, ret_link, &why))
         return true;
     if (!g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED) ||
-        g_strcmp0(only, "libiscsi") == 0) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+        g_strcmp0(only, "libiscsi") == 0)
+        return qm__propagate(error, &why);
     qm__debug("iSCSI target %s at %s: trying the built-in initiator; %s",
               a->identity.target, a->portal, why->message);
     if (a->connected) /* the portal is reachable */
@@ -318,8 +314,7 @@ try_ways(login *l, GPtrArray *ways, char **ret_way, GError **error)
         discard(l);
     }
     discard(l);
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool
@@ -377,8 +372,7 @@ qm__lun_login(const qm_lun_params *params, const char *initiator,
         if (!qm__ways_find(portals, NULL, deadline, &there, error))
             return false;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "iSCSI target %s at %s redirects too many times (last: %s)",
-                params->url->iqn, params->url->portal, way);
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "iSCSI target %s at %s redirects too many times (last: %s)",
+                    params->url->iqn, params->url->portal, way);
 }

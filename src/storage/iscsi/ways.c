@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include <quickmig/error.h>
+#include "base/fail.h"
 #include "base/bounded.h"
 #include "base/timeouts.h"
 #include "ways.h"
@@ -58,12 +59,10 @@ look_up(void *data, GError **error)
     struct addrinfo *first;
     int code = getaddrinfo(l->host, l->port, &hints, &first);
 
-    if (code != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "iSCSI portal %s: the name cannot be resolved: %s", l->host,
-                    gai_strerror(code));
-        return false;
-    }
+    if (code != 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "iSCSI portal %s: the name cannot be resolved: %s",
+                        l->host, gai_strerror(code));
     l->ways = g_ptr_array_new_with_free_func(g_free);
     for (struct addrinfo *ai = first; ai != NULL; ai = ai->ai_next)
         add_way(l, ai);
@@ -174,8 +173,7 @@ qm__ways_find(char *const *portals, const char *avoid, int64_t deadline,
         if (why == NULL)
             g_set_error(&why, QM_ERROR, QM_ERROR_NOT_FOUND,
                         "the iSCSI portal has no address");
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     put_last(all, avoid);
     *ret_ways = g_steal_pointer(&all);

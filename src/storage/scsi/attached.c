@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include "base/fail.h"
 #include "attached.h"
 #include "base/share.h"
 
@@ -51,8 +52,7 @@ has(const char *sys, const char *device, const char *file)
 static bool
 unsuitable(const char *path, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s is %s", path, what);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s is %s", path, what);
 }
 
 /* Of a device that is none of SCSI's. */
@@ -151,11 +151,9 @@ qm__attached_find(const char *path, qm_attached **ret, GError **error)
     g_autofree char *link = NULL, *target = NULL, *device = NULL;
     struct stat st;
 
-    if (qm__path_stat(path, &st) < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "%s is not on this host: %s", path, g_strerror(errno));
-        return false;
-    }
+    if (qm__path_stat(path, &st) < 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "%s is not on this host: %s",
+                        path, g_strerror(errno));
     if (!S_ISBLK(st.st_mode))
         return unsuitable(path, "not a block device", error);
     link = g_strdup_printf("/sys/dev/block/%u:%u", major(st.st_rdev),

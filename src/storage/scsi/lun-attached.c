@@ -11,6 +11,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "attached.h"
 #include "lun-internal.h"
 
@@ -124,8 +125,7 @@ open_any(const qm_attached *a, const qm_lun_params *params, int64_t deadline,
     if (why == NULL)
         g_set_error(&why, QM_ERROR, QM_ERROR_IO,
                     "%s: none of its %u paths works", a->name, a->broken);
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* The one that is used, and the others. */

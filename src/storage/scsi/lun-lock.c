@@ -11,6 +11,7 @@
  */
 #include "config.h"
 #include <stdlib.h>
+#include "base/fail.h"
 #include "lun-internal.h"
 #include "lun-lock.h"
 
@@ -62,8 +63,7 @@ take_name(const qm_url *url, qm_lun_lock *lock, GError **error)
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
             break;
     }
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool

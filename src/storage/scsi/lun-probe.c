@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "lun-internal.h"
 
 #define TRANSFER_MAX (1024 * 1024) /* bytes: more gained nothing */
@@ -34,9 +35,8 @@ enum {
 static bool
 missing(const qm_lun *lun, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "there is no %s: check the LUN's number", lun->name);
-    return false;
+    return qm__fail(error, QM_ERROR_NOT_FOUND,
+                    "there is no %s: check the LUN's number", lun->name);
 }
 
 /* Unit attentions of the login (29/00, LUNs changed …) end here. */
@@ -112,11 +112,11 @@ check_disk(qm_lun *lun, int64_t deadline, GError **error)
         lun->port_group = -1; /* all paths are alike */
     if ((buf[0] & 0x1f) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "%s is not a disk but a device of type %#x: check the LUN's "
-                "number (many targets begin at 1)",
-                lun->name, buf[0] & 0x1f);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_INVALID,
+        "%s is not a disk but a device of type %#x: check the LUN's "
+        "number (many targets begin at 1)",
+        lun->name, buf[0] & 0x1f);
 }
 
 /* @buf: QM_LUN_CAPACITY bytes, zeros; gets the answer. */
@@ -132,13 +132,11 @@ read_capacity(qm_lun *lun, uint8_t *buf, int64_t deadline, GError **error)
     if (status.result != QM_SCSI_GOOD)
         return qm__scsi_fail(lun, "reading the capacity of", &status, error);
     if (!qm__lun_take_capacity(buf, length, &lun->info.block_size,
-                               &lun->info.size)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "%s: blocks of %" PRIu32 " bytes, last block %" PRIu64
-                    ": not supported",
-                    lun->name, qm__be32(buf + 8), qm__be64(buf));
-        return false;
-    }
+                               &lun->info.size))
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "%s: blocks of %" PRIu32 " bytes, last block %" PRIu64
+                        ": not supported",
+                        lun->name, qm__be32(buf + 8), qm__be64(buf));
     return true;
 }
 

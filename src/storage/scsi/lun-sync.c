@@ -9,6 +9,7 @@
 #include "config.h"
 #include <errno.h>
 #include <poll.h>
+#include "base/fail.h"
 #include "lun-internal.h"
 
 #define DEPTH 4 /* commands in flight: enough to keep the link busy */
@@ -46,18 +47,17 @@ qm__lun_lost_error(const qm_lun *lun, const char *what, int64_t deadline,
 
     if (!qm__passed(deadline))
         return qm__scsi_fail(lun, what, &lost, error);
-    if (lun->unready.key != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s %s: not ready in time: the target reports %s (%x/%04x)",
-                    what, lun->name, qm__ascq_text(lun->unready.ascq),
-                    lun->unready.key, lun->unready.ascq);
-        return false;
-    }
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "%s %s: no answer in time; the command may still be carried "
-                "out, so the session was dropped",
-                what, lun->name);
-    return false;
+    if (lun->unready.key != 0)
+        return qm__fail(
+            error, QM_ERROR_TIMEOUT,
+            "%s %s: not ready in time: the target reports %s (%x/%04x)", what,
+            lun->name, qm__ascq_text(lun->unready.ascq), lun->unready.key,
+            lun->unready.ascq);
+    return qm__fail(
+        error, QM_ERROR_TIMEOUT,
+        "%s %s: no answer in time; the command may still be carried "
+        "out, so the session was dropped",
+        what, lun->name);
 }
 
 /* --- one command --------------------------------------------------------- */
@@ -190,13 +190,12 @@ check_range(const qm_lun *lun, const char *what, uint64_t offset, size_t length,
     if (offset % block == 0 && length % block == 0 &&
         offset <= lun->info.size && length <= lun->info.size - offset)
         return true;
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_INVALID,
+    return qm__fail(
+        error, QM_ERROR_INVALID,
         "%s %s: %zu bytes at %" G_GUINT64_FORMAT
         " are not whole blocks of %u bytes within its %" G_GUINT64_FORMAT
         " bytes",
         what, lun->name, length, offset, block, lun->info.size);
-    return false;
 }
 
 bool

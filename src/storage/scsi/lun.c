@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/url.h"
 #include "lun-internal.h"
 #include "storage/iscsi/portals.h"
@@ -37,13 +38,11 @@ qm__initiator_name(char **ret_name, GError **error)
     g_auto(GStrv) lines = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!g_file_get_contents(INITIATOR_FILE, &text, NULL, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "this host's iSCSI initiator name: %s; write "
-                    "InitiatorName=iqn.… there",
-                    why->message);
-        return false;
-    }
+    if (!g_file_get_contents(INITIATOR_FILE, &text, NULL, &why))
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "this host's iSCSI initiator name: %s; write "
+                        "InitiatorName=iqn.… there",
+                        why->message);
     lines = g_strsplit(text, "\n", -1);
     for (char **line = lines; *line != NULL; line++) {
         const char *name = g_strstrip(*line) + strlen("InitiatorName=");
@@ -53,9 +52,8 @@ qm__initiator_name(char **ret_name, GError **error)
             return true;
         }
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                "%s has no line InitiatorName=iqn.…", INITIATOR_FILE);
-    return false;
+    return qm__fail(error, QM_ERROR_NOT_FOUND,
+                    "%s has no line InitiatorName=iqn.…", INITIATOR_FILE);
 }
 
 /* --- opening ------------------------------------------------------------- */

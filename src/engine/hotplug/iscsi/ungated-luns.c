@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/refuse.h"
 #include "engine/definition/definition-sync.h"
 #include "domain/edit/disk-edit.h"
 #include "domain/iscsi/gates.h"
@@ -71,9 +72,7 @@ may_reserve(qm_engine *e, const char *xml, const char *target, GError **error)
         return false;
     if (disk != NULL && holder == 0)
         return qm__engine_check_owner(e, xml, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "its LUN cannot be reserved");
-    return false;
+    return qm__refuse(error, "its LUN cannot be reserved");
 }
 
 /* @replaces: the definition has a disk of that name. */
