@@ -14,6 +14,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/crash.h \
 	src/base/crc32c.c \
 	src/base/crc32c.h \
+	src/base/each.h \
 	src/base/error.c \
 	src/base/fail.h \
 	src/base/fd.h \

@@ -58,9 +58,7 @@ follow(GPtrArray *layers, const qm_disk *l, const qm_disk_host *host)
 void
 qm__disk_complete_chains(GPtrArray *layers, const qm_disk_host *host)
 {
-    for (guint i = 0; i < layers->len; i++) {
-        qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (qm_disk, l, layers) {
         /* A volume without a path is reported when it is opened. */
         (void) qm__disk_resolve(l, host, NULL);
         if (g_strcmp0(l->format, "qcow2") == 0 && l->depth < DEPTH_MAX)

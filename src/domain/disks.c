@@ -345,12 +345,9 @@ qm__layer_at(const char *address, const char *target, qm_layer_use use)
 const qm_disk *
 qm__disks_find(const GPtrArray *disks, const char *target)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, disks)
         if (g_strcmp0(d->target, target) == 0)
             return d;
-    }
     return NULL;
 }
 

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <quickmig/error.h>
 #include <quickmig/names.h>
+#include "base/each.h"
 
 typedef enum {
     QM_USE_EXCLUSIVE, /* this VM writes to it */

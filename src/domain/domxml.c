@@ -69,13 +69,10 @@ add_gated(qm_domxml *d, qm_disk *disk, xmlNode *node, GError **error)
 {
     if (!qm__xml_check_lun(node, disk, error))
         return qm__fail_prefixed(error, "domain XML: disk %s: ", disk->target);
-    for (guint i = 0; i < d->disks->len; i++) {
-        const qm_disk *other = d->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, other, d->disks)
         if (qm__url_same_lun(other->url, disk->url))
             return invalid(error, "disks %s and %s are the same LUN",
                            other->target, disk->target);
-    }
     g_ptr_array_add(d->disks, qm__disk_ref(disk));
     return true;
 }

@@ -9,6 +9,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/each.h"
 #include "references.h"
 #include "domxml-internal.h"
 
@@ -71,8 +72,7 @@ qm__references_format(const GPtrArray *references)
 {
     GString *text = g_string_new(NULL);
 
-    for (guint i = 0; i < references->len; i++) {
-        const qm_reference *r = references->pdata[i];
+    QM_EACH_IN (const qm_reference, r, references) {
         g_autofree char *name = g_strescape(r->name, NULL);
         g_autofree char *detail = g_strescape(r->detail, NULL);
         g_autofree char *user = g_strescape(r->user, NULL);

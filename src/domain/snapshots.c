@@ -112,12 +112,9 @@ qm__snapshots_texts(const GPtrArray *snapshots)
 qm_vm_snapshot *
 qm__snapshots_find(const GPtrArray *snapshots, const char *name)
 {
-    for (guint i = 0; i < snapshots->len; i++) {
-        qm_vm_snapshot *s = snapshots->pdata[i];
-
+    QM_EACH_IN (qm_vm_snapshot, s, snapshots)
         if (g_strcmp0(s->name, name) == 0)
             return s;
-    }
     return NULL;
 }
 
@@ -150,9 +147,7 @@ set_parent(qm_vm_snapshot *s, const char *parent)
 void
 qm__snapshots_remove(GPtrArray *snapshots, qm_vm_snapshot *snapshot)
 {
-    for (guint i = 0; i < snapshots->len; i++) {
-        qm_vm_snapshot *s = snapshots->pdata[i];
-
+    QM_EACH_IN (qm_vm_snapshot, s, snapshots) {
         if (s != snapshot && g_strcmp0(s->parent, snapshot->name) == 0)
             set_parent(s, snapshot->parent);
         if (g_strcmp0(s->name, snapshot->parent) == 0)
@@ -191,9 +186,7 @@ qm__snapshots_relink(GPtrArray *snapshots, const char *overlay,
 {
     bool changed = false;
 
-    for (guint i = 0; i < snapshots->len; i++) {
-        qm_vm_snapshot *s = snapshots->pdata[i];
-
+    QM_EACH_IN (qm_vm_snapshot, s, snapshots) {
         for (guint k = 0; k < s->disks->len; k++)
             changed |= relink(s, k, overlay, base);
     }
@@ -210,8 +203,7 @@ qm__snapshot_with_paths(const qm_vm_snapshot *snapshot, const GPtrArray *layers)
     if (!qm__walk_parse(snapshot->xml, "a snapshot", &doc, NULL))
         return NULL;
     root = xmlDocGetRootElement(doc);
-    for (guint i = 0; i < snapshot->disks->len; i++) {
-        const qm_disk *d = snapshot->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, snapshot->disks) {
         const qm_disk *layer = qm__disks_find(layers, d->target);
 
         if (d->volume == NULL || layer == NULL)
@@ -237,8 +229,7 @@ qm__snapshot_request(const char *name, const char *description, const char *xml,
         add_text(root, "description", description);
     if (!qm__disks_parse(xml, &all, NULL))
         all = qm__disks_new();
-    for (guint i = 0; i < all->len; i++) {
-        const qm_disk *d = all->pdata[i];
+    QM_EACH_IN (const qm_disk, d, all) {
         xmlNode *entry = qm__xml_add(list, "disk");
         guint at;
         bool taken = g_ptr_array_find((GPtrArray *) disks,

@@ -176,8 +176,7 @@ qm__sources_apply(const char *xml, const GPtrArray *sources, char **ret_xml,
 
     if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
         return false;
-    for (guint i = 0; i < sources->len; i++) {
-        const qm_disk *s = sources->pdata[i];
+    QM_EACH_IN (const qm_disk, s, sources) {
         xmlNode *disk = qm__xml_find_disk(doc, s->target);
 
         if (disk != NULL && !replace(disk, s, error))

@@ -146,9 +146,7 @@ qm__engine_reconnect(qm_engine *e, const uint8_t *uuid, GError **error)
 static void
 count_ungated(qm_engine *e)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
-
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         if (qm__disks_find(e->sources->disks, disk->target) == NULL &&
             !g_strv_contains((const char *const *) e->sources->ungated,
                              disk->target))

@@ -85,8 +85,7 @@ written(const send_job *job, unsigned n)
 {
     uint64_t sum = 0;
 
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *file = send_overlay(d, n);
 
         if (n == 0 || !d->fixed)
@@ -167,12 +166,9 @@ send_copy_file(send_job *job, send_copy *d, unsigned n, GError **error)
 static bool
 copy(send_job *job, unsigned n, GError **error)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (send_copy, d, job->note->disks)
         if ((n == 0 || !d->fixed) && !send_copy_file(job, d, n, error))
             return false;
-    }
     return true;
 }
 
@@ -242,15 +238,12 @@ check_no_new_disk(const send_job *job, const char *xml, GError **error)
 
     if (!send_xml_disks(xml, disks, error))
         return false;
-    for (guint i = 0; i < disks->len; i++) {
-        const send_copy *d = disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, disks)
         if (!send_is_sent(job->note->disks, d->from))
             return qm__refuse(
                 error,
                 "disk %s (%s) was attached during the copy: repeat the command",
                 d->from->target, d->from->path);
-    }
     return true;
 }
 
@@ -306,8 +299,7 @@ send_mark(send_job *job, GError **error)
 {
     unsigned n = job->note->rounds;
 
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (send_copy, d, job->note->disks) {
         g_autofree char *name = send_volume_name(d, n);
 
         if (d->fixed)

@@ -77,8 +77,7 @@ send_say_route(const send_job *job, GString *out)
                            job->here->name, job->there->name);
     if (job->memory > 0)
         g_string_append_printf(out, "  memory  %s\n", memory);
-    for (guint i = 0; i < note->disks->len; i++) {
-        const send_copy *d = note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, note->disks) {
         g_autofree char *data = qm__bytes(d->from->allocated);
         g_autofree char *size = qm__bytes(d->from->size);
 

@@ -83,8 +83,7 @@ delete_disk(const send_job *job, const send_copy *d)
 static void
 delete_disks(const send_job *job, const send_users *users)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *reason = NULL;
 
         if (d->is_backing)
@@ -150,9 +149,7 @@ send_delete_source(const send_job *job, virDomainPtr domain, GError **error)
     const send_note *note = job->note;
     g_autoptr(send_users) users = NULL;
 
-    for (guint i = 0; i < note->disks->len; i++) {
-        const send_copy *d = note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, note->disks) {
         if (!has_copy(job, d)) {
             qm__op_warn(
                 job->ctx,

@@ -96,12 +96,9 @@ is_outrun(const send_job *job, uint64_t copied)
 {
     uint64_t size = 0;
 
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, job->note->disks)
         if (d->mirrored)
             size += d->from->capacity;
-    }
     return size > 0 && copied / PASSES > size;
 }
 
@@ -217,14 +214,11 @@ hand_over(migration *m, GError **error)
 static bool
 prepare(send_job *job, GError **error)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (send_copy, d, job->note->disks)
         if (d->fixed || send_keeps_luks_header(d)
                 ? !send_copy_file(job, d, 0, error)
                 : !send_volume_make_for(job->there, d, error))
             return false;
-    }
     return true;
 }
 

@@ -177,8 +177,7 @@ add_images(send_users *u)
     g_autoptr(GPtrArray) pools = NULL;
     g_autoptr(GError) why = NULL;
 
-    for (guint i = 0; i < note->disks->len; i++) {
-        const send_copy *d = note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, note->disks) {
         g_autofree char *dir = g_path_get_dirname(d->from->path);
         g_autoptr(virStorageVol) volume = NULL;
 
@@ -215,8 +214,7 @@ add_xml(send_users *u, char *xml, const char *user)
     else if (!qm__object_files(xml, files, &why))
         record_failure(u, why);
     free(xml);
-    for (guint i = 0; i < files->len; i++) {
-        const qm_disk *f = files->pdata[i];
+    QM_EACH_IN (const qm_disk, f, files) {
         g_autofree char *path =
             f->pool != NULL && f->volume != NULL
                 ? send_volume_path(u->job->here, f->pool, f->volume)
@@ -277,8 +275,7 @@ add_protected(send_users *u)
 {
     g_autoptr(GPtrArray) definitions = qm__definitions();
 
-    for (guint i = 0; i < definitions->len; i++) {
-        const qm_definition *d = definitions->pdata[i];
+    QM_EACH_IN (const qm_definition, d, definitions) {
         g_autofree char *user = g_strconcat("the protected VM ", d->name, NULL);
 
         if (memcmp(d->uuid, u->job->note->uuid, sizeof d->uuid) != 0)

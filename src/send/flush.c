@@ -85,8 +85,7 @@ send_flush_name(void)
 static bool
 mark_modified(const send_job *job, virDomainPtr helper, GError **error)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *path = send_overlay_there(d, 0);
 
         if (d->uploaded > 0 && !is_tpm(d) &&
@@ -138,9 +137,7 @@ send_flush(send_job *job, virDomainPtr domain, GError **error)
 {
     bool needed = false;
 
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         if (is_tpm(d) && !flush_tpm(job, d, error))
             return false;
         needed |= !d->mirrored; /* QEMU flushes the target of a mirror itself */

@@ -404,9 +404,7 @@ read_result(importer *m, GError **error)
     if (!check_fit(m, text, &here, error) ||
         !send_xml_disks(here, m->disks, error))
         return false;
-    for (guint i = 0; i < m->disks->len; i++) {
-        send_copy *d = m->disks->pdata[i];
-
+    QM_EACH_IN (send_copy, d, m->disks) {
         d->dir = g_strdup(m->pool);
         d->to->volume =
             g_strdup_printf("%s-%s.qcow2", m->name, d->from->target);

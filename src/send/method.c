@@ -33,8 +33,7 @@ send_keeps_luks_header(const send_copy *d)
 char *
 send_mirror_obstacle(const send_job *job)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         const qm_disk *encrypted = encrypted_image(d->from);
 
         if (d->fixed)

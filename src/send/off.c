@@ -15,8 +15,7 @@ changed(const send_job *job)
 {
     GString *all = g_string_new(NULL);
 
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         struct stat st;
 
         if (job->note->from != NULL) {

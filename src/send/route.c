@@ -24,8 +24,7 @@
 static void
 drop_pools_here(const send_job *job)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *dir = g_path_get_dirname(d->from->path);
         g_autofree char *name = send_pool_name(dir);
 
@@ -106,15 +105,12 @@ check_definition(send_job *job, virDomainPtr domain, GError **error)
 
     if (xml == NULL || !send_xml_disks(xml, disks, error))
         return false;
-    for (guint i = 0; i < disks->len; i++) {
-        const send_copy *d = disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, disks)
         if (!send_is_sent(job->note->disks, d->from))
             return qm__refuse(error,
                               "%s has a disk in its persistent definition that "
                               "is not attached (%s): restart it first",
                               job->note->name, d->from->path);
-    }
     return true;
 }
 
@@ -260,9 +256,7 @@ choose_pool(const send_job *job, const GPtrArray *pools, const send_copy *d)
     g_autofree char *dir = g_path_get_dirname(d->from->path);
     const send_pool *found = NULL;
 
-    for (guint i = 0; i < pools->len; i++) {
-        const send_pool *p = pools->pdata[i];
-
+    QM_EACH_IN (const send_pool, p, pools) {
         if (job->request->pool != NULL && !is_state(d)) {
             if (strcmp(p->name, job->request->pool) == 0)
                 return p;
@@ -285,9 +279,7 @@ place_overlays(const GPtrArray *pools, send_copy *d)
         d->spool_dir = g_strdup(d->dir);
         return;
     }
-    for (guint i = 0; i < pools->len; i++) {
-        const send_pool *p = pools->pdata[i];
-
+    QM_EACH_IN (const send_pool, p, pools) {
         if (p->devices || !p->active ||
             (strcmp(p->name, "default") != 0 &&
              strcmp(p->dir, SEND_IMAGES) != 0))
@@ -378,8 +370,7 @@ check_space(const send_job *job, const GPtrArray *pools, GError **error)
 {
     const GPtrArray *disks = job->note->disks;
 
-    for (guint i = 0; i < pools->len; i++) {
-        const send_pool *p = pools->pdata[i];
+    QM_EACH_IN (const send_pool, p, pools) {
         uint64_t need = 0;
 
         for (guint k = 0; k < disks->len; k++) {
@@ -410,9 +401,7 @@ place_disks(send_job *job, GError **error)
 
     if (!send_pools(job->there, &pools, error))
         return false;
-    for (guint i = 0; i < disks->len; i++) {
-        send_copy *d = disks->pdata[i];
-
+    QM_EACH_IN (send_copy, d, disks) {
         if (!d->is_backing && !place_disk(job, pools, d, error))
             return false;
         if (!d->is_backing && !send_choose_method(job, d, error))
@@ -429,8 +418,7 @@ report_shared_disks(send_job *job)
 {
     g_autoptr(send_users) users = send_users_find(job);
 
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *reason =
             d->is_backing ? NULL : send_users_of(users, d->from->path);
 

@@ -59,8 +59,7 @@ text(GString *out, const char *name, const char *content)
 static void
 put_disks(const send_job *job, unsigned n, GString *out)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *file = send_overlay(d, n);
         g_autofree char *name = send_volume_name(d, n);
         g_autofree char *from = g_shell_quote(file);
@@ -75,8 +74,7 @@ put_disks(const send_job *job, unsigned n, GString *out)
 static void
 make_pools(const send_job *job, GString *out)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *name = g_shell_quote(d->spool);
         g_autofree char *dir = g_shell_quote(d->spool_dir);
 
@@ -92,8 +90,7 @@ make_pools(const send_job *job, GString *out)
 static void
 merge(const send_job *job, GString *out)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *target = g_shell_quote(d->from->target);
         g_autofree char *pool = g_shell_quote(d->spool);
         g_autofree char *name = send_volume_name(d, 1);
@@ -117,8 +114,7 @@ flush_disks(const send_job *job, GString *out)
 {
     line(out, "\n# A paused QEMU without a guest flushes the copies.\n"
               "there create \"$work/flush\" --paused");
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *path = send_overlay_there(d, 0);
         g_autofree char *copy = g_shell_quote(path);
         g_autofree char *original = g_shell_quote(d->from->path);
@@ -160,16 +156,13 @@ check_disks(const send_job *job, GError **error)
 {
     if (job->off)
         return qm__refuse(error, "--script needs a running VM");
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, job->note->disks)
         if (d->from->backing != NULL || d->from->device || d->flat)
             return qm__refuse(
                 error,
                 "disk %s of %s is a device, has a backing file or "
                 "has to be converted: send it without --script",
                 d->from->target, job->note->name);
-    }
     return true;
 }
 

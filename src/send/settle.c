@@ -84,12 +84,9 @@ connect_there(send_job *job)
                         NULL))
         return false;
     /* Pools of ours do not outlive a reboot, their files do. */
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, job->note->disks)
         if (d->made)
             (void) send_pool_make(job->there, d->spool, d->spool_dir, NULL);
-    }
     return true;
 }
 
@@ -100,8 +97,7 @@ wrote_there(const send_job *job, send_wrote *ret)
     unsigned n = job->note->rounds;
 
     *ret = SEND_UNWRITTEN;
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
         g_autofree char *name = send_volume_name(d, n);
         g_autofree char *now = NULL;
 
@@ -177,9 +173,7 @@ drop_volumes(const send_job *job, unsigned from, GError **error)
     const send_copy *first = note->disks->pdata[0];
     g_autofree char *memory = send_memory_volume(note);
 
-    for (guint i = 0; i < note->disks->len; i++) {
-        const send_copy *d = note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, note->disks) {
         for (unsigned n = from; n <= (d->fixed ? 0 : note->rounds); n++) {
             g_autofree char *name = send_volume_name(d, n);
 
@@ -195,12 +189,9 @@ drop_volumes(const send_job *job, unsigned from, GError **error)
 static void
 drop_pools(const send_job *job)
 {
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, job->note->disks)
         if (d->made)
             send_pool_drop(job->there, d->spool);
-    }
 }
 
 /* It will not run there any more, whatever was asked for. */

@@ -123,12 +123,9 @@ send_xml_disks(const char *xml, GPtrArray *disks, GError **error)
 
     if (!qm__disks_parse(xml, &all, error))
         return false;
-    for (guint i = 0; i < all->len; i++) {
-        qm_disk *disk = all->pdata[i];
-
+    QM_EACH_IN (qm_disk, disk, all)
         if (!disk->drive && !read_disk(disk, vm, disks, error))
             return false;
-    }
     return check_command_line(xml, vm, error);
 }
 
@@ -145,12 +142,9 @@ send_xml_media(const char *xml)
     g_autoptr(GPtrArray) all = NULL;
 
     if (qm__disks_parse(xml, &all, NULL))
-        for (guint i = 0; i < all->len; i++) {
-            const qm_disk *disk = all->pdata[i];
-
+        QM_EACH_IN (const qm_disk, disk, all)
             if (has_medium(disk))
                 g_strv_builder_add(found, disk->path);
-        }
     return g_strv_builder_end(found);
 }
 
@@ -232,12 +226,9 @@ place_disk(char **xml, const qm_disk *disk, const send_copy *d,
 static const send_copy *
 find_disk(const GPtrArray *disks, const char *target)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        const send_copy *d = disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, disks)
         if (g_strcmp0(d->from->target, target) == 0)
             return d;
-    }
     return NULL;
 }
 
@@ -258,8 +249,7 @@ send_xml_place(const char *xml, const send_places *places, char **ret_xml,
     if (!qm__disks_parse(xml, &all, error) ||
         !qm__networks_rename(xml, places->networks, ret_xml, error))
         return false;
-    for (guint i = 0; i < all->len; i++) {
-        const qm_disk *disk = all->pdata[i];
+    QM_EACH_IN (const qm_disk, disk, all) {
         const send_copy *d = find_disk(places->disks, disk->target);
 
         if (d != NULL)

@@ -101,9 +101,7 @@ check_copy(const send_job *job, const char *why, GError **error)
                           "migration%s%s: run quickmig on %s instead",
                           why != NULL ? ", and " : "", why != NULL ? why : "",
                           job->here->name);
-    for (guint i = 0; i < job->note->disks->len; i++) {
-        const send_copy *d = job->note->disks->pdata[i];
-
+    QM_EACH_IN (const send_copy, d, job->note->disks)
         if (!d->from->local)
             return qm__refuse(error,
                               "disk %s (%s) is neither a file nor a device, "
@@ -111,7 +109,6 @@ check_copy(const send_job *job, const char *why, GError **error)
                               d->from->target, d->from->path,
                               why != NULL ? ", but " : "",
                               why != NULL ? why : "");
-    }
     return true;
 }
 

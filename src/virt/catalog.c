@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <libvirt/virterror.h>
 #include <uuid/uuid.h>
+#include "base/each.h"
 #include "handles.h"
 #include "base/bounded.h"
 #include "base/url.h"
@@ -313,8 +314,7 @@ query(void *data, GError **error)
     b->conn = qm__virt_open(b->uri, error);
     if (b->conn == NULL)
         return false;
-    for (guint i = 0; i < b->references->len; i++) {
-        const qm_reference *r = b->references->pdata[i];
+    QM_EACH_IN (const qm_reference, r, b->references) {
         qm_catalog_entry *e;
 
         if (qm__catalog_get(b->catalog, r) != NULL)
@@ -344,13 +344,10 @@ qm__catalog_read(const char *uri, const GPtrArray *references, int64_t deadline,
     b->catalog =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free_entry);
     b->pools = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free);
-    for (guint i = 0; i < references->len; i++) {
-        const qm_reference *r = references->pdata[i];
-
+    QM_EACH_IN (const qm_reference, r, references)
         if (look_ups[r->kind] != NULL)
             qm__references_add(b->references, r->kind, r->flags, r->name,
                                r->detail, r->user);
-    }
     ok = b->references->len == 0 ||
          qm__bounded("querying libvirt's secrets, pools and networks", query, b,
                      clear_box, deadline, error);

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "base/each.h"
 #include "base/share.h"
 #include "qemu-locks.h"
 #include "vm-internal.h"
@@ -251,8 +252,7 @@ qm__qemu_locks_find_lost(qm_vm *vm, GPtrArray **ret, GError **error)
 bool
 qm__qemu_locks_renew(const GPtrArray *lost, GError **error)
 {
-    for (guint i = 0; i < lost->len; i++) {
-        const image *f = lost->pdata[i];
+    QM_EACH_IN (const image, f, lost) {
         qm_io_call call = {.run = run_relock, .fd = f->fd, .number = f->locks};
 
         if (qm__share_call(f->share, &call, NULL, NULL) < 0)

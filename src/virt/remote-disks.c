@@ -56,8 +56,7 @@ qm__remote_disks_pause_on_error(const char *uri, const char *xml,
 
     if (!find_disks(xml, uri, deadline, &disks, NULL))
         return NULL; /* libvirt will report it */
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, disks) {
         g_autofree char *last = changed;
 
         /* Other file systems may not support O_DIRECT. */
@@ -75,8 +74,7 @@ qm__remote_disks_deferred(const char *uri, const char *xml, int64_t deadline)
 
     if (!find_disks(xml, uri, deadline, &disks, NULL))
         return g_strv_builder_end(lines);
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, disks) {
         g_autofree char *line =
             qm__disk_missing_policies(xml, d->target, is_on_nfs(d->path));
 
@@ -101,9 +99,7 @@ qm__vm_remote_disks(qm_vm *vm, int64_t deadline, qm_remote_disks *ret,
         return false;
     failed = g_strsplit(names != NULL ? names : "", ", ", 0);
     *ret = (qm_remote_disks){0};
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, disks) {
         n_failed += g_strv_contains((const char *const *) failed, d->target);
         ret->cached |= d->writable && !d->direct_io;
         ret->unflushed |= d->writable && d->ignores_flush;

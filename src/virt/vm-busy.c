@@ -148,12 +148,9 @@ run_cancel(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (find_job(args->domain) != NULL && virDomainAbortJob(args->domain) != 0)
         return qm__vm_failed(vm, "cancelling a job", error);
     /* One that has ended meanwhile is as good. */
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, disks)
         if (find_block_job(args->domain, d) != NULL)
             (void) virDomainBlockJobAbort(args->domain, d->target, 0);
-    }
     return true;
 }
 

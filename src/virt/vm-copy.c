@@ -125,12 +125,9 @@ add_live(GString *text, const char *xml)
 
     if (!qm__sources_read(xml, &sources, NULL))
         return false;
-    for (guint i = 0; i < sources->len; i++) {
-        const qm_disk *s = sources->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, sources)
         g_string_append_printf(text, "%s %s %d\n", s->target, s->source,
                                s->merging);
-    }
     add_line(text, xml, "<memory ");
     add_line(text, xml, "<vcpu ");
     return true;

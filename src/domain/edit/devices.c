@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/each.h"
 #include "devices.h"
 #include "domain/domxml-internal.h"
 
@@ -112,8 +113,7 @@ adopt_cpus(xmlDoc *was, const char *count)
 static void
 tell(GPtrArray *lines, const GPtrArray *nodes, const char *what)
 {
-    for (guint i = 0; i < nodes->len; i++) {
-        const xmlNode *n = nodes->pdata[i];
+    QM_EACH_IN (const xmlNode, n, nodes) {
         g_autofree char *id = identity(n);
 
         g_ptr_array_add(lines,

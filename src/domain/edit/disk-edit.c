@@ -289,12 +289,9 @@ qm__storage_user(const qm_disk *storage, const char *xml)
         if (qm__url_same_lun(disk->url, storage->url))
             return g_strdup(disk->target);
     }
-    for (guint i = 0; i < sources->len; i++) {
-        const qm_disk *s = sources->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, sources)
         if (strcmp(s->source, storage->source) == 0)
             return g_strdup(s->target);
-    }
     return NULL;
 }
 

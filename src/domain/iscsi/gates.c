@@ -153,8 +153,7 @@ qm__domxml_gate_direct(const char *live, const qm_domxml *definition,
 
     if (!qm__walk_parse(live, "the domain's XML", &doc, error))
         return false;
-    for (guint i = 0; i < definition->disks->len; i++) {
-        const qm_disk *disk = definition->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, disk, definition->disks) {
         xmlNode *n = qm__xml_find_disk(doc, disk->target);
 
         if (n != NULL && gate_direct(n, disk, definition->uuid) &&

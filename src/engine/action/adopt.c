@@ -324,8 +324,7 @@ qm__engine_go_on(qm_engine *e, GError **error)
 static bool
 may_leave(qm_engine *e, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         qm_gate_status s;
 
         if (!qm__gate_get_status(qm__engine_uuid(e), disk->target,
@@ -438,8 +437,7 @@ is_reserved(qm_engine *e, const qm_disk *disk)
 static bool
 free_disks(qm_engine *e, bool in_use, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         g_autoptr(GError) why = NULL;
 
         if (disk->read_only || (in_use && !is_reserved(e, disk)) ||

@@ -191,8 +191,7 @@ owner_has_disks(qm_engine *e, GError **error)
 
     if (!qm__engine_need_xml(e, error))
         return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         uint64_t holder;
 
         if (disk->read_only)

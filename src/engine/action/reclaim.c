@@ -95,14 +95,11 @@ replace_gates(qm_engine *e, GError **error)
         return true;
     if (!qm__engine_need_xml(e, error))
         return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks)
         if (!qm__disk_is_direct(e, disk->target) &&
             !qm__gate_kill(qm__engine_uuid(e), disk->target,
                            qm__engine_call(e, e->t.end), error))
             return false;
-    }
     return qm__disks_mend(e, qm__engine_storage(e), error);
 }
 
@@ -214,8 +211,7 @@ find_reserved(qm_engine *e, GPtrArray *reserved, GError **error)
 {
     if (!qm__engine_need_xml(e, error))
         return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        qm_disk *disk = e->dom->disks->pdata[i];
+    QM_EACH_IN (qm_disk, disk, e->dom->disks) {
         g_autoptr(GError) why = NULL;
         uint64_t holder = 0;
 

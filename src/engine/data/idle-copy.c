@@ -183,8 +183,7 @@ list_internal(qm_engine *e, const GPtrArray *layers)
 {
     g_autoptr(GPtrArray) names = g_ptr_array_new_with_free_func(g_free);
 
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
+    QM_EACH_IN (const qm_disk, l, layers) {
         g_auto(qm_image_facts) image = {0};
 
         if (l->path == NULL ||

@@ -187,9 +187,7 @@ void
 qm__stamps_accept(qm_source_note *note, uint64_t generation)
 {
     note->ended = generation;
-    for (guint i = 0; i < note->disks->len; i++) {
-        qm_disk *s = note->disks->pdata[i];
-
+    QM_EACH_IN (qm_disk, s, note->disks) {
         g_clear_pointer(&s->proof, g_free);
         g_clear_pointer(&s->sample, g_free);
     }
@@ -238,8 +236,7 @@ stamp_tops(const GPtrArray *layers)
 {
     g_autoptr(GString) all = g_string_new(NULL);
 
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
+    QM_EACH_IN (const qm_disk, l, layers) {
         g_autofree char *state =
             l->use == QM_USE_EXCLUSIVE ? state_of(l) : NULL;
 

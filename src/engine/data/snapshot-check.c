@@ -22,9 +22,7 @@ qm__engine_snapshots(qm_engine *e, const char *packed)
     g_auto(GStrv) list = qm__snapshots_unpack(packed);
     GPtrArray *snapshots = qm__snapshots_parse(list);
 
-    for (guint i = 0; i < snapshots->len; i++) {
-        const qm_vm_snapshot *s = snapshots->pdata[i];
-
+    QM_EACH_IN (const qm_vm_snapshot, s, snapshots) {
         for (guint k = 0; s->overlays->len > 0 && k < s->disks->len; k++)
             (void) qm__disk_resolve(s->disks->pdata[k], &host, NULL);
     }
@@ -49,8 +47,7 @@ has_internal(const qm_vm_snapshot *s, const GPtrArray *layers,
 static bool
 has_external(const qm_vm_snapshot *s, const GPtrArray *layers)
 {
-    for (guint i = 0; i < s->overlays->len; i++) {
-        const qm_disk *o = s->overlays->pdata[i];
+    QM_EACH_IN (const qm_disk, o, s->overlays) {
         const qm_disk *top = qm__layer_at_depth(layers, o->target, 0);
         const qm_disk *frozen = qm__disks_find(s->disks, o->target);
         const qm_disk *above = qm__layer_with_path(layers, o->target, o->path),
@@ -73,8 +70,7 @@ has_external(const qm_vm_snapshot *s, const GPtrArray *layers)
 static bool
 has_branches(const GPtrArray *snapshots)
 {
-    for (guint i = 0; i < snapshots->len; i++) {
-        const qm_vm_snapshot *s = snapshots->pdata[i];
+    QM_EACH_IN (const qm_vm_snapshot, s, snapshots) {
         unsigned children = 0;
 
         for (guint k = 0; s->overlays->len > 0 && k < snapshots->len; k++)
@@ -90,12 +86,9 @@ has_branches(const GPtrArray *snapshots)
 static bool
 has_files(const qm_vm_snapshot *s)
 {
-    for (guint i = 0; i < s->disks->len; i++) {
-        const qm_disk *d = s->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, s->disks)
         if (d->path != NULL && !qm__file_may_exist(d->path))
             return false;
-    }
     return true;
 }
 
@@ -105,9 +98,7 @@ follow_deletion(GPtrArray *snapshots, qm_vm_snapshot *s,
 {
     bool changed = false, left = false;
 
-    for (guint i = 0; i < s->overlays->len; i++) {
-        const qm_disk *o = s->overlays->pdata[i];
-
+    QM_EACH_IN (const qm_disk, o, s->overlays) {
         if (qm__layer_with_path(layers, o->target, o->path) != NULL)
             left = true;
         else if (o->path != NULL)

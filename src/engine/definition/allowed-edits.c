@@ -53,8 +53,7 @@ qm__edit_translate(qm_engine *e, const char *before, const char *xml,
         !qm__sources_read(gates, &gated, error) ||
         (live != NULL && !qm__sources_read(live, &running, error)))
         return false;
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *s = disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, disks) {
         g_autofree char *last = NULL;
 
         if (qm__disks_find(stored, s->target) == NULL)
@@ -106,9 +105,7 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
     if (!qm__sources_read(xml, &disks, error) ||
         !qm__sources_read(e->xml, &stored, error))
         return false;
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *s = disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, disks) {
         if (has_source(stored, s))
             continue;
         *ret_new = true;
@@ -126,14 +123,11 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
             return qm__refuse(error, "disk %s (%s) is not on shared storage",
                               s->target, s->source);
     }
-    for (guint i = 0; i < e->sources->disks->len; i++) {
-        const qm_disk *s = e->sources->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, e->sources->disks)
         if (qm__disks_find(disks, s->target) == NULL)
             return qm__refuse(error,
                               "disk %s has a snapshot, %s: merge it first",
                               s->target, s->source);
-    }
     return true;
 }
 
@@ -149,8 +143,7 @@ static bool
 check_added_luns(qm_engine *e, const qm_domxml *dom, const char *live,
                  GError **error)
 {
-    for (guint i = 0; i < dom->disks->len; i++) {
-        const qm_disk *disk = dom->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, disk, dom->disks) {
         g_autofree char *plugged = qm__disk_text(live, disk->target);
 
         if (qm__gated_disk(e->dom, disk->target) == NULL && plugged != NULL &&
@@ -169,8 +162,7 @@ static bool
 check_removed_luns(const qm_engine *e, const qm_domxml *dom, const char *live,
                    GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         g_autofree char *plugged = qm__disk_text(live, disk->target);
 
         if (qm__gated_disk(dom, disk->target) == NULL && plugged != NULL)

@@ -66,8 +66,7 @@ remove_broken(qm_engine *e, const qm_images *images)
 {
     unsigned removed = 0;
 
-    for (guint i = 0; i < images->broken->len; i++) {
-        const qm_bitmap *bitmap = images->broken->pdata[i];
+    QM_EACH_IN (const qm_bitmap, bitmap, images->broken) {
         g_autoptr(GError) why = NULL;
 
         if (qm__vm_remove_bitmap(e->vm, bitmap, qm__engine_call(e, e->t.end),
@@ -245,15 +244,12 @@ remove_orphans(qm_engine *e, const qm_images *images, GError **error)
     if (!qm__vm_checkpoints(e->vm, qm__engine_call(e, e->t.end), &checkpoints,
                             error))
         return false;
-    for (guint i = 0; i < images->bitmaps->len; i++) {
-        const qm_bitmap *b = images->bitmaps->pdata[i];
-
+    QM_EACH_IN (const qm_bitmap, b, images->bitmaps)
         if (g_str_has_prefix(b->name, QM_CHECKPOINT) &&
             !has(checkpoints, b->name) &&
             qm__vm_remove_bitmap(e->vm, b, qm__engine_call(e, e->t.end), NULL))
             qm__engine_report(e, "checkpoint",
                               "bitmap %s has no checkpoint: removed", b->name);
-    }
     return true;
 }
 
@@ -330,13 +326,10 @@ tell_hook(qm_engine *e, const GPtrArray *layers)
     g_autofree char *path = qm__vm_path(qm__engine_uuid(e), QM_NOTE_BITMAPS);
     g_autoptr(GString) text = g_string_new(NULL);
 
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers)
         if (l->use == QM_USE_EXCLUSIVE && l->path != NULL &&
             g_strcmp0(l->format, "qcow2") == 0)
             g_string_append_printf(text, "%s\n", l->path);
-    }
     (void) qm__store_text(path, text->str,
                           NULL); /* the next look tries again */
 }

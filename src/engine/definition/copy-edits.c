@@ -85,13 +85,10 @@ store(qm_engine *e, const char *xml, GError **error)
     qm__definition_publish(e->vault, e->resource);
     if (!qm__sources_reload(e, error))
         return false;
-    for (guint i = 0; i < before->disks->len; i++) {
-        const qm_disk *disk = before->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, disk, before->disks)
         if (e->record.state != QM_STATE_OFF &&
             qm__gated_disk(e->dom, disk->target) == NULL)
             qm__disk_retire(e, disk);
-    }
     return true;
 }
 

@@ -85,11 +85,8 @@ find_changed(qm_engine *e, const char *live, const GPtrArray *layers,
         complete(e, now->disks->pdata[i]);
     g_ptr_array_unref(now->added);
     now->added = qm__sources_added(started, disks);
-    for (guint i = 0; i < now->added->len; i++) {
-        qm_disk *s = now->added->pdata[i];
-
+    QM_EACH_IN (qm_disk, s, now->added)
         s->place = qm__place_of(s, qm__vault_path(e->url), e->xml);
-    }
     g_strfreev(now->devices);
     now->devices = qm__devices_changed(e->xml, live);
     now->looked = e->record.generation;
@@ -150,19 +147,13 @@ tell(qm_engine *e, const qm_source_note *note)
 {
     if (note->disks->len == 0 && e->sources->disks->len > 0)
         qm__engine_report(e, "disks", "they are what the vault's XML names");
-    for (guint i = 0; i < note->disks->len; i++) {
-        const qm_disk *s = note->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, note->disks)
         qm__engine_report(e, "disks", "%s is %s%s", s->target, s->source,
                           s->place == QM_SOURCE_HOST ? ", on this node only"
                                                      : "");
-    }
-    for (guint i = 0; i < note->added->len; i++) {
-        const qm_disk *s = note->added->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, note->added)
         qm__engine_report(e, "disks", "%s, %s, was attached without quickmig",
                           s->target, s->source);
-    }
     for (char **line = note->devices; *line != NULL; line++)
         qm__engine_report(e, "devices", "%s", *line);
 }
@@ -278,8 +269,7 @@ static bool
 may_leave(qm_engine *e, const GPtrArray *disks,
           char *(*find_remedy)(const qm_disk *, const char *), GError **error)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *s = disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, disks) {
         g_autofree char *remedy = NULL;
 
         if (s->place != QM_SOURCE_HOST)
@@ -375,8 +365,7 @@ qm__sources_taken(qm_engine *e, GError **error)
         return false;
     if (e->sources->disks->len == 0)
         return true;
-    for (guint i = 0; i < e->sources->disks->len; i++) {
-        qm_disk *s = e->sources->disks->pdata[i];
+    QM_EACH_IN (qm_disk, s, e->sources->disks) {
         char *proof = qm__proof_make(e, s);
 
         g_free(s->proof);

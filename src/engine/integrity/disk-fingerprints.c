@@ -91,8 +91,7 @@ qm__fingerprint_collect(qm_engine *e, int64_t deadline)
 {
     if (!qm__engine_need_xml(e, NULL))
         return;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         g_autofree char *path = recent_path(e, disk->target);
         qm_recent_writes recent;
 
@@ -114,8 +113,7 @@ with_recent_writes(qm_engine *e, const GPtrArray *layers,
 {
     qm_fingerprints *all = qm__fingerprints_new();
 
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
+    QM_EACH_IN (const qm_disk, l, layers) {
         g_autofree char *path = recent_path(e, l->target);
         g_autofree char *own = NULL;
         qm_recent_writes *recent;
@@ -170,8 +168,7 @@ take_all(qm_engine *e, const GPtrArray *layers, qm_fingerprints *all)
     all->image_id = e->record.image_id;
     all->generation = e->record.generation;
     all->node_id = qm__cluster_self(e->cluster)->id;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
+    QM_EACH_IN (const qm_disk, l, layers) {
         qm_disk_host host = host_of(e);
         g_autoptr(GError) why = NULL;
 

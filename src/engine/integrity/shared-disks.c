@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/each.h"
 #include "base/refuse.h"
 #include "shared-disks.h"
 #include "ownership.h"
@@ -81,9 +82,7 @@ qm__engine_is_own_vm(qm_engine *e, GError **error)
     if (starter == NULL || !list_resources(e, &resources, NULL))
         return true;
     /* A starter that is no longer configured for this VM was renamed. */
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
-
+    QM_EACH_IN (const qm_resource, r, resources) {
         if (strcmp(r->id, starter) != 0 || r->vault == NULL ||
             !qm__address_vm(r->vault, uuid) ||
             memcmp(uuid, qm__engine_uuid(e), QM_UUID_LEN) != 0)

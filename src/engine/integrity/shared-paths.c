@@ -71,14 +71,10 @@ is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
     if ((mount != NULL && mount->kind == QM_FS_SHARED) ||
         (vault_dir != NULL && is_beside(path, vault_dir)))
         return true;
-    for (guint i = 0; i < known->len; i++) {
-        const qm_disk *s = known->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, known)
         if (strcmp(s->source, path) == 0)
             return true;
-    }
-    for (guint i = 0; i < known->len; i++) {
-        const qm_disk *s = known->pdata[i];
+    QM_EACH_IN (const qm_disk, s, known) {
         g_autofree char *dir = s->local ? g_path_get_dirname(s->source) : NULL;
 
         if (dir != NULL && !g_str_has_prefix(dir, "/dev") &&

@@ -68,12 +68,9 @@ disks_checksum(qm_engine *e)
     if (!qm__engine_need_xml(e, NULL) ||
         !qm__vm_disks(e->xml, e->sources, QM_DISKS_BOOT, &layers, NULL))
         return 0;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers)
         if (l->use == QM_USE_EXCLUSIVE)
             sum += qm__crc32c(0, l->name, strlen(l->name));
-    }
     return sum;
 }
 

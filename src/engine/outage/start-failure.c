@@ -83,8 +83,7 @@ qm__engine_reach_storage(qm_engine *e, uint64_t *ret_version, GError **error)
         !list_layers(e, &layers, error))
         return false;
     qm__disk_complete_chains(layers, &host);
-    for (guint i = 0; i < layers->len; i++) {
-        qm_disk *layer = layers->pdata[i];
+    QM_EACH_IN (qm_disk, layer, layers) {
         g_autoptr(GError) why = NULL;
 
         host = host_of(e);

@@ -18,6 +18,7 @@
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "base/share.h"
 #include "base/topology.h"
@@ -390,11 +391,8 @@ check_memory(qm_trial *t, const char *xml, GError **error)
 bool
 qm__trial_check_host(qm_trial *t, const char *xml, GError **error)
 {
-    for (guint i = 0; i < t->scratch->checks->len; i++) {
-        const qm_scratch_check *c = t->scratch->checks->pdata[i];
-
+    QM_EACH_IN (const qm_scratch_check, c, t->scratch->checks)
         if (!run_check(t, c, error))
             return qm__fail_prefixed(error, "%s ", c->what);
-    }
     return check_memory(t, xml, error);
 }

@@ -103,8 +103,7 @@ adopt_all(qm_engine *e, const GPtrArray *disks, bool pivoted, bool plugged,
 
     if (!qm__sources_read(e->xml, &defined, error))
         return false;
-    for (guint i = 0; i < disks->len; i++) {
-        qm_disk *s = disks->pdata[i];
+    QM_EACH_IN (qm_disk, s, disks) {
         const qm_disk *own = qm__disks_find(defined, s->target);
         bool wanted = own != NULL
                           ? pivoted && strcmp(own->source, s->source) != 0
@@ -159,9 +158,7 @@ qm__direct_find(qm_engine *e, const char *live, qm_source_note *note,
 
     if (!qm__domxml_gate_direct(live, e->dom, ret_xml, found, error))
         return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         /* A second pivot, to a file, does not bring its gate back. */
         if (qm__disk_is_direct(e, disk->target) ||
             g_ptr_array_find_with_equal_func(found, disk->target, g_str_equal,

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_BASE_EACH_H
+#define QM_BASE_EACH_H
+
+#include <glib.h>
+
+/* A loop over a GPtrArray of pointers to @type.  It also visits what is
+ * appended meanwhile.  The outer loop runs once, and only declares the index.
+ */
+#define QM_EACH_IN(type, item, array)                                          \
+    for (guint item##_at = 0, item##_done = 0; !item##_done; item##_done = 1)  \
+        for (type * item; item##_at < (array)->len &&                          \
+                          (item = (array)->pdata[item##_at], TRUE);            \
+             item##_at++)
+
+#endif
