@@ -72,23 +72,23 @@ accept_image(qm_disk *image, GError **error)
 static bool
 read_disk(qm_disk *disk, const char *vm, GPtrArray *disks, GError **error)
 {
-    bool encrypted = false;
-    send_copy *d;
+    send_copy *d = send_copy_new(qm__disk_ref(disk));
+    qm_disk *image = disk;
 
-    for (qm_disk *image = disk; image != NULL; image = image->backing) {
-        if (!accept_image(image, error))
+    do {
+        if (!accept_image(image, error)) {
+            send_copy_free(d);
             return qm__fail_prefixed(error, "disk %s of %s cannot be sent: ",
                                      disk->target != NULL ? disk->target : "?",
                                      vm);
-        encrypted |= image->luks_xml != NULL;
-    }
-    d = send_copy_new(qm__disk_ref(disk));
+        }
+        d->needs_secret |= image->luks_xml != NULL;
+    } while ((image = image->backing) != NULL);
     /* Beside a device there is no room for files. */
     d->overlay = disk->device
                      ? g_strdup_printf(SEND_IMAGES "/%s-%s", vm, disk->target)
                      : g_strdup(disk->path);
     d->fixed = disk->read_only;
-    d->needs_secret = encrypted;
     g_ptr_array_add(disks, d);
     return true;
 }
