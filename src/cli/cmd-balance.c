@@ -31,13 +31,10 @@ print_plan(const qm_balance_result *r, GString *out)
     cli_table_print(nodes, out);
     if (r->plan->shifts->len == 0)
         return;
-    for (guint i = 0; i < r->plan->shifts->len; i++) {
-        const qm_shift *s = &g_array_index(r->plan->shifts, qm_shift, i);
-
+    QM_EACH_ITEM (const qm_shift, s, r->plan->shifts)
         cli_table_row(moves, qm__balance_resource(r, s->user),
                       qm__balance_node(r, s->from), qm__balance_node(r, s->to),
                       NULL);
-    }
     g_string_append_c(out, '\n');
     cli_table_print(moves, out);
 }

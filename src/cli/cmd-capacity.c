@@ -41,9 +41,7 @@ describe(const qm_node_failure_plan *f)
     for (guint i = 0; i < f->without_room->len; i++)
         g_string_append_printf(text, "%s%s", i > 0 ? ", " : "no capacity for ",
                                (const char *) f->without_room->pdata[i]);
-    for (guint i = 0; i < f->stopped->len; i++) {
-        const qm_effect *e = f->stopped->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, f->stopped) {
         if (e->capacity)
             continue;
         g_string_append_printf(text, "%s%s is down", text->len > 0 ? "; " : "",

@@ -22,10 +22,7 @@ run(const cli_options *o, const qm_cluster_power_request *request, GString *out,
     if (!qm__op_cluster_power(&o->op, request, &vms, error))
         return false;
     cli_json_array(b, "vms");
-    for (guint i = 0; i < vms->len; i++) {
-        const qm_cluster_power_vm *vm =
-            &g_array_index(vms, qm_cluster_power_vm, i);
-
+    QM_EACH_ITEM (const qm_cluster_power_vm, vm, vms) {
         json_builder_begin_object(b);
         cli_json_string(b, "resource", vm->resource);
         cli_json_string(b, "state", vm->state);

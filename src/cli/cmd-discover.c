@@ -24,13 +24,10 @@ describe_disks(const qm_hardware *h)
 {
     g_autoptr(GString) text = g_string_new(NULL);
 
-    for (guint i = 0; i < h->disks->len; i++) {
-        const qm_disk *d = h->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, h->disks)
         if (d->location != NULL || !d->drive)
             g_string_append_printf(text, "%s%s %s", text->len > 0 ? ", " : "",
                                    d->target, d->kind);
-    }
     return g_string_free(g_steal_pointer(&text), FALSE);
 }
 
@@ -39,12 +36,9 @@ describe_nics(const qm_hardware *h)
 {
     g_autoptr(GString) text = g_string_new(NULL);
 
-    for (guint i = 0; i < h->nics->len; i++) {
-        const qm_hw_nic *n = h->nics->pdata[i];
-
+    QM_EACH_IN (const qm_hw_nic, n, h->nics)
         g_string_append_printf(text, "%s%s", text->len > 0 ? ", " : "",
                                n->source != NULL ? n->source : n->kind);
-    }
     return g_string_free(g_steal_pointer(&text), FALSE);
 }
 
@@ -171,9 +165,7 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
     cli_json_number(b, "vcpus", h->vcpus);
     cli_json_number(b, "memory", h->memory);
     cli_json_array(b, "disks");
-    for (guint i = 0; i < h->disks->len; i++) {
-        const qm_disk *d = h->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, h->disks) {
         json_builder_begin_object(b);
         cli_json_string(b, "target", d->target);
         cli_json_string(b, "kind", d->kind);
@@ -184,9 +176,7 @@ json_hardware(JsonBuilder *b, const qm_hardware *h)
     }
     json_builder_end_array(b);
     cli_json_array(b, "networks");
-    for (guint i = 0; i < h->nics->len; i++) {
-        const qm_hw_nic *n = h->nics->pdata[i];
-
+    QM_EACH_IN (const qm_hw_nic, n, h->nics) {
         json_builder_begin_object(b);
         cli_json_string(b, "kind", n->kind);
         cli_json_string(b, "source", n->source);
@@ -284,9 +274,8 @@ judge(const qm_discovery *d, GError **error)
 {
     unsigned failed = 0;
 
-    for (guint i = 0; i < d->hypervisors->len; i++)
-        failed +=
-            ((const qm_hypervisor *) d->hypervisors->pdata[i])->error != NULL;
+    QM_EACH_IN (const qm_hypervisor, h, d->hypervisors)
+        failed += h->error != NULL;
     if (failed == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_IO,

@@ -15,12 +15,9 @@ worst_of(const GPtrArray *findings, const cli_check *check)
 {
     cli_severity worst = CLI_FINE;
 
-    for (guint i = 0; i < findings->len; i++) {
-        const cli_finding *f = findings->pdata[i];
-
+    QM_EACH_IN (const cli_finding, f, findings)
         if (check == NULL || f->check == check)
             worst = MAX(worst, f->severity);
-    }
     return worst;
 }
 
@@ -39,8 +36,8 @@ count(const GPtrArray *findings, cli_severity severity)
 {
     unsigned n = 0;
 
-    for (guint i = 0; i < findings->len; i++)
-        n += ((const cli_finding *) findings->pdata[i])->severity == severity;
+    QM_EACH_IN (const cli_finding, f, findings)
+        n += f->severity == severity;
     return n;
 }
 
@@ -128,12 +125,9 @@ print_text(const cli_options *o, const cli_patient *p,
     bool passed = o->verbose || (o->all && !isatty(STDOUT_FILENO));
 
     for (int s = CLI_ERROR; s >= CLI_INFO; s--)
-        for (guint i = 0; i < findings->len; i++) {
-            const cli_finding *f = findings->pdata[i];
-
+        QM_EACH_IN (const cli_finding, f, findings)
             if ((int) f->severity == s)
                 print_finding(f, nodes, out);
-        }
     print_silent(nodes, out);
     for (size_t i = 0; passed && i < cli_n_checks; i++)
         if (worst_of(findings, &cli_checks[i]) == CLI_FINE) {
@@ -149,9 +143,7 @@ static void
 print_nodes(JsonBuilder *b, const GPtrArray *nodes)
 {
     cli_json_array(b, "nodes");
-    for (guint i = 0; i < nodes->len; i++) {
-        const cli_node *n = nodes->pdata[i];
-
+    QM_EACH_IN (const cli_node, n, nodes) {
         json_builder_begin_object(b);
         cli_json_string(b, "node", n->name);
         cli_json_string(b, "error", n->error);

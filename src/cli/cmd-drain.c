@@ -16,10 +16,7 @@ print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)
     cli_json_string(b, "node", o->args[0]);
     cli_json_bool(b, "dry_run", true);
     cli_json_array(b, "moves");
-    for (guint i = 0; i < plan->moves->len; i++) {
-        const qm_planned_move *m =
-            &g_array_index(plan->moves, qm_planned_move, i);
-
+    QM_EACH_ITEM (const qm_planned_move, m, plan->moves) {
         json_builder_begin_object(b);
         cli_json_string(b, "resource", m->resource);
         cli_json_string(b, "to", m->to);

@@ -29,15 +29,12 @@ events(const GPtrArray *pasts, guint limit)
 {
     GArray *list = g_array_new(FALSE, FALSE, sizeof(event));
 
-    for (guint i = 0; i < pasts->len; i++) {
-        const qm_vm_history *p = pasts->pdata[i];
-
+    QM_EACH_IN (const qm_vm_history, p, pasts)
         for (guint k = 0; p->entries != NULL && k < p->entries->len; k++) {
             event e = {p, &g_array_index(p->entries, qm_history_item, k)};
 
             g_array_append_val(list, e);
         }
-    }
     if (pasts->len > 1)
         g_array_sort(list, by_time);
     if (limit > 0 && list->len > limit)
@@ -148,9 +145,7 @@ cli_history(const cli_options *o, GString *out, GError **error)
         cli_json_print(b, out);
         return true;
     }
-    for (guint i = 0; i < pasts->len; i++) {
-        const qm_vm_history *p = pasts->pdata[i];
-
+    QM_EACH_IN (const qm_vm_history, p, pasts) {
         if (p->error == NULL)
             continue;
         failed++;

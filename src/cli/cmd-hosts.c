@@ -128,9 +128,7 @@ print_json(const qm_hosts_result *r, GString *out)
         cli_json_string(b, "failover_node", r->failover);
     }
     cli_json_array(b, "hosts");
-    for (guint i = 0; i < hosts->len; i++) {
-        const qm_node_rating *h = &g_array_index(hosts, qm_node_rating, i);
-
+    QM_EACH_ITEM (const qm_node_rating, h, hosts) {
         json_builder_begin_object(b);
         cli_json_string(b, "node", h->node);
         cli_json_bool(b, "online", h->online);

@@ -17,9 +17,7 @@ static void
 operations_json(JsonBuilder *b, const GArray *ops)
 {
     cli_json_array(b, "operations");
-    for (guint i = 0; i < ops->len; i++) {
-        const qm_running_op *op = &g_array_index(ops, qm_running_op, i);
-
+    QM_EACH_ITEM (const qm_running_op, op, ops) {
         json_builder_begin_object(b);
         cli_json_string(b, "operation", op->operation);
         cli_json_string(b, "subject", op->subject);
@@ -37,8 +35,7 @@ print_operations(const GArray *ops, GString *out)
 
     if (ops->len == 0)
         return;
-    for (guint i = 0; i < ops->len; i++) {
-        const qm_running_op *op = &g_array_index(ops, qm_running_op, i);
+    QM_EACH_ITEM (const qm_running_op, op, ops) {
         g_autofree char *pid = g_strdup_printf("%d", op->pid);
         g_autofree char *since = qm__local_time(op->since_us);
 

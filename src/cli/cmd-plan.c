@@ -185,12 +185,9 @@ print_text(const qm_move_plan *p, GString *out)
     g_string_append_printf(
         out, "%s: %s -> %s\n", p->survey.info.name,
         p->survey.where != NULL ? p->survey.where : "nowhere", p->target);
-    for (guint i = 0; i < p->checks->len; i++) {
-        const qm_plan_check *c = &g_array_index(p->checks, qm_plan_check, i);
-
+    QM_EACH_ITEM (const qm_plan_check, c, p->checks)
         g_string_append_printf(out, "  %-6s %-9s %s\n", c->ok ? "ok" : "FAILED",
                                c->what, c->text);
-    }
     g_string_append_printf(out,
                            "  mode:     %s\n"
                            "  copy:     %s in %s, at %s (%s)\n",
@@ -211,9 +208,7 @@ print_parts(JsonBuilder *b, const qm_move_plan *p)
     cli_json_number(b, "storage_us", p->forecast.storage_us);
     cli_json_number(b, "restore_us", p->forecast.restore_us);
     cli_json_array(b, "storage");
-    for (guint i = 0; i < p->survey.steps->len; i++) {
-        const qm_carrier_step *step = p->survey.steps->pdata[i];
-
+    QM_EACH_IN (const qm_carrier_step, step, p->survey.steps) {
         json_builder_begin_object(b);
         cli_json_string(b, "resource", step->id);
         cli_json_number(b, "us", (uint64_t) step->us);
@@ -233,9 +228,7 @@ print_json(const qm_move_plan *p, GString *out)
     cli_json_string(b, "to", p->target);
     cli_json_bool(b, "possible", p->possible);
     cli_json_array(b, "checks");
-    for (guint i = 0; i < p->checks->len; i++) {
-        const qm_plan_check *c = &g_array_index(p->checks, qm_plan_check, i);
-
+    QM_EACH_ITEM (const qm_plan_check, c, p->checks) {
         json_builder_begin_object(b);
         cli_json_string(b, "check", c->what);
         cli_json_bool(b, "ok", c->ok);
@@ -261,12 +254,9 @@ print_json(const qm_move_plan *p, GString *out)
         cli_json_string(b, "others", NULL);
     } else {
         cli_json_array(b, "others");
-        for (guint i = 0; i < p->effects->len; i++) {
-            const qm_effect *e = p->effects->pdata[i];
-
+        QM_EACH_IN (const qm_effect, e, p->effects)
             if (is_other(p, e))
                 json_builder_add_string_value(b, e->summary);
-        }
         json_builder_end_array(b);
     }
     cli_effects_json(b, "effects", p->effects);

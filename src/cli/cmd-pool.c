@@ -15,8 +15,7 @@
 static void
 print_nfs(const GPtrArray *forecasts, GString *out)
 {
-    for (guint i = 0; i < forecasts->len; i++) {
-        const qm_nfs_forecast *f = forecasts->pdata[i];
+    QM_EACH_IN (const qm_nfs_forecast, f, forecasts) {
         g_autofree char *text = qm__nfs_forecast_text(f);
 
         g_string_append_printf(out, "%s: %s\n", f->mount, text);
@@ -34,9 +33,7 @@ add_nfs(JsonBuilder *b, const GPtrArray *forecasts)
     };
 
     cli_json_array(b, "nfs");
-    for (guint i = 0; i < forecasts->len; i++) {
-        const qm_nfs_forecast *f = forecasts->pdata[i];
-
+    QM_EACH_IN (const qm_nfs_forecast, f, forecasts) {
         json_builder_begin_object(b);
         cli_json_string(b, "mount", f->mount);
         cli_json_string(b, "failover_wait", waits[f->wait]);
@@ -118,8 +115,7 @@ cli_pools_text(const GPtrArray *pools, GString *out)
     g_autoptr(cli_table) t =
         cli_table_new("POOL|>VMS|>FREE|DRAIN|CLUSTER SHUTDOWN|ADDRESS");
 
-    for (guint i = 0; i < pools->len; i++) {
-        const qm_pool_report *p = pools->pdata[i];
+    QM_EACH_IN (const qm_pool_report, p, pools) {
         g_autofree char *used = g_strdup_printf("%u", p->used);
         g_autofree char *space = qm__bytes(p->free);
         g_autofree char *drain = describe_demand(p, p->drain);
@@ -138,12 +134,10 @@ print_orphans(const GPtrArray *pools, GString *out)
     g_autoptr(cli_table) t = cli_table_new("VM|STATE|VAULT");
     bool any = false, lost = false;
 
-    for (guint i = 0; i < pools->len; i++) {
-        const GPtrArray *orphans =
-            ((const qm_pool_report *) pools->pdata[i])->orphans;
+    QM_EACH_IN (const qm_pool_report, pool, pools) {
+        const GPtrArray *orphans = pool->orphans;
 
-        for (guint k = 0; k < orphans->len; k++) {
-            const qm_vm_report *v = orphans->pdata[k];
+        QM_EACH_IN (const qm_vm_report, v, orphans) {
             bool returned = v->error == NULL && qm__is_unprotected(&v->record);
 
             cli_table_row(t, v->error != NULL ? "?" : v->info.name,
@@ -276,9 +270,7 @@ cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
 
     cli_json_bool(b, "dry_run", o->dry_run);
     cli_json_array(b, "vms");
-    for (guint i = 0; i < items->len; i++) {
-        const qm_protect_item *item = items->pdata[i];
-
+    QM_EACH_IN (const qm_protect_item, item, items) {
         failed += item->outcome == QM_OUTCOME_FAILED;
         if (!o->json)
             print_item(o, item, out);

@@ -40,8 +40,7 @@ list(const cli_options *o, const char *dir, GString *out, GError **error)
         return false;
     cli_table_row(t, "POINT", "TAKEN", "LEVEL", NULL);
     cli_json_array(b, "backups");
-    for (guint i = 0; i < points->len; i++) {
-        const qm_backup_point *p = points->pdata[i];
+    QM_EACH_IN (const qm_backup_point, p, points) {
         const char *level = p->number > 0 ? "incremental" : "full";
         g_autofree char *time = qm__local_time(p->time_us);
 

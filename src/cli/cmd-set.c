@@ -17,9 +17,7 @@ print_json(const qm_set_result *r, bool dry_run, GString *out)
     cli_json_bool(b, "changed", r->changed);
     cli_json_bool(b, "dry_run", dry_run);
     cli_json_array(b, "parameters");
-    for (guint i = 0; i < r->names->len; i++) {
-        const char *name = r->names->pdata[i];
-
+    QM_EACH_IN (const char, name, r->names) {
         json_builder_begin_object(b);
         cli_json_string(b, "name", name);
         cli_json_string(b, "value", qm__config_value(r->after, name));
@@ -52,8 +50,7 @@ print_list(const qm_set_result *r, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new("PARAMETER|SOURCE|VALUE");
 
-    for (guint i = 0; i < r->names->len; i++) {
-        const char *name = r->names->pdata[i];
+    QM_EACH_IN (const char, name, r->names) {
         g_autofree char *value = show_value(r->after, name);
 
         cli_table_row(t, name,
@@ -67,8 +64,7 @@ print_list(const qm_set_result *r, GString *out)
 static void
 print_changes(const qm_set_result *r, bool dry_run, GString *out)
 {
-    for (guint i = 0; i < r->names->len; i++) {
-        const char *name = r->names->pdata[i];
+    QM_EACH_IN (const char, name, r->names) {
         const qm_parameter *p = qm__parameter_find(name);
         g_autofree char *value = show_value(r->after, name);
         bool same = g_strcmp0(qm__config_given(r->before, name),

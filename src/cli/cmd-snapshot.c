@@ -62,8 +62,7 @@ print_list(const qm_snapshot_result *r, const GPtrArray *snapshots,
 
     cli_table_row(t, "NAME", "TAKEN", "KIND", "MEMORY", "PARENT", "DESCRIPTION",
                   NULL);
-    for (guint i = 0; i < snapshots->len; i++) {
-        const qm_vm_snapshot *s = snapshots->pdata[i];
+    QM_EACH_IN (const qm_vm_snapshot, s, snapshots) {
         g_autofree char *time = qm__local_time(s->time_s * QM_S);
         g_autofree char *name = g_strconcat(s->name,
                                             g_strcmp0(s->name, r->deleting) == 0

@@ -34,8 +34,7 @@ describe_gates(const qm_vm_report *look)
     unsigned others = look->ungated_disks;
     bool any = false;
 
-    for (guint i = 0; i < look->gates->len; i++) {
-        const qm_gate_report *gate = look->gates->pdata[i];
+    QM_EACH_IN (const qm_gate_report, gate, look->gates) {
         g_autofree char *paths = describe_paths(&gate->status);
 
         any = any || gate->runs;
@@ -177,8 +176,7 @@ static void
 print_gates(JsonBuilder *b, const qm_vm_report *look, bool steady)
 {
     cli_json_array(b, "gates");
-    for (guint i = 0; i < look->gates->len; i++) {
-        const qm_gate_report *gate = look->gates->pdata[i];
+    QM_EACH_IN (const qm_gate_report, gate, look->gates) {
         const qm_gate_status *s = &gate->status;
 
         json_builder_begin_object(b);
@@ -230,9 +228,7 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
     cli_json_string(b, "lost_node", down->lost);
     cli_json_bool(b, "fencing_fails", down->cannot_fence);
     cli_json_array(b, "failures");
-    for (guint i = 0; i < down->failures->len; i++) {
-        const qm_node_failure *f = down->failures->pdata[i];
-
+    QM_EACH_IN (const qm_node_failure, f, down->failures) {
         json_builder_begin_object(b);
         cli_json_string(b, "node", f->node);
         cli_json_string(b, "action", f->action);
@@ -265,10 +261,7 @@ print_failover(JsonBuilder *b, const qm_failover_status *f)
     cli_json_string(b, "text", f->text);
     print_time(b, f->time);
     cli_json_array(b, "nodes");
-    for (guint i = 0; i < f->nodes->len; i++) {
-        const qm_failover_node *n =
-            &g_array_index(f->nodes, qm_failover_node, i);
-
+    QM_EACH_ITEM (const qm_failover_node, n, f->nodes) {
         json_builder_begin_object(b);
         cli_json_string(b, "node", n->node);
         cli_json_string(b, "state", qm__failover_state_name(n->state));
@@ -289,9 +282,7 @@ print_problems(JsonBuilder *b, const qm_vm_report *look,
         qm__vm_problems(look, status, g_get_real_time());
 
     cli_json_array(b, "problems");
-    for (guint i = 0; i < problems->len; i++) {
-        const qm_vm_problem *p = &g_array_index(problems, qm_vm_problem, i);
-
+    QM_EACH_ITEM (const qm_vm_problem, p, problems) {
         json_builder_begin_object(b);
         cli_json_string(b, "topic", qm__problem_topic_name(p->topic));
         cli_json_string(b, "severity", p->error ? "error" : "warning");
@@ -400,9 +391,8 @@ judge(const GPtrArray *looks, GError **error)
 {
     unsigned failed = 0;
 
-    for (guint i = 0; i < looks->len; i++)
-        failed += ((const qm_vm_report *) looks->pdata[i])->error != NULL &&
-                  ((const qm_vm_report *) looks->pdata[i])->away == NULL;
+    QM_EACH_IN (const qm_vm_report, vm, looks)
+        failed += vm->error != NULL && vm->away == NULL;
     if (failed == 0)
         return true;
     g_set_error(error, QM_ERROR, QM_ERROR_IO, "%u of %u vaults cannot be read",
@@ -417,8 +407,7 @@ warn_of_devices(const qm_vm_report *look)
 
     if (!qm__devices_are_current(note, &look->record))
         return;
-    for (guint i = 0; i < note->added->len; i++) {
-        const qm_disk *s = note->added->pdata[i];
+    QM_EACH_IN (const qm_disk, s, note->added) {
         g_autofree char *text = qm__disk_added_text(note, s);
         g_autofree char *remedy = qm__source_added_remedy(s, look->info.name);
 
@@ -459,14 +448,11 @@ warn_of_disks(const qm_vm_report *look)
 static void
 warn_of_paths(const qm_vm_report *look)
 {
-    for (guint i = 0; i < look->gates->len; i++) {
-        const qm_gate_report *gate = look->gates->pdata[i];
-
+    QM_EACH_IN (const qm_gate_report, gate, look->gates)
         if (gate->runs && gate->status.broken > 0)
             cli_warn("%s: disk %s: path %s is broken; it uses %s",
                      look->info.name, gate->disk, gate->status.lame,
                      gate->status.path[0] != '\0' ? gate->status.path : "none");
-    }
 }
 
 static void
@@ -475,13 +461,10 @@ warn_of_problems(const qm_vm_report *look, const qm_vm_status *status)
     g_autoptr(GArray) problems =
         qm__vm_problems(look, status, g_get_real_time());
 
-    for (guint i = 0; i < problems->len; i++) {
-        const qm_vm_problem *p = &g_array_index(problems, qm_vm_problem, i);
-
+    QM_EACH_ITEM (const qm_vm_problem, p, problems)
         cli_warn("%s: %s. Fix: %s",
                  look->error == NULL ? look->info.name : look->target->resource,
                  p->text, p->fix);
-    }
 }
 
 /* At once, so that the warnings follow it. */

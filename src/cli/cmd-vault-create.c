@@ -18,8 +18,7 @@ print_text(const qm_vault_create_result *c, GString *out)
                            c->url->text);
     g_string_append_printf(out, "Space for saved state: %s (VM memory: %s)\n",
                            room, memory);
-    for (guint i = 0; i < c->checks->len; i++) {
-        const qm_disk_check *check = c->checks->pdata[i];
+    QM_EACH_IN (const qm_disk_check, check, c->checks) {
         g_autofree char *size = qm__bytes(check->size);
 
         g_string_append_printf(
@@ -43,9 +42,7 @@ static void
 print_disks(const qm_vault_create_result *c, JsonBuilder *b)
 {
     cli_json_array(b, "disks");
-    for (guint i = 0; i < c->checks->len; i++) {
-        const qm_disk_check *check = c->checks->pdata[i];
-
+    QM_EACH_IN (const qm_disk_check, check, c->checks) {
         json_builder_begin_object(b);
         cli_json_string(b, "disk", check->disk->target);
         cli_json_string(b, "portal", check->disk->url->portal);

@@ -24,15 +24,13 @@ print_text(const GPtrArray *vms, GString *out)
 {
     if (vms->len == 0)
         g_string_append(out, "The cluster has no VMs.\n");
-    for (guint i = 0; i < vms->len; i++) {
-        const qm_verified_vm *vm = vms->pdata[i];
+    QM_EACH_IN (const qm_verified_vm, vm, vms) {
         g_autoptr(cli_table) t = cli_table_new(NULL);
 
         g_string_append_printf(out, "%s (%s%s): %s\n", vm->resource,
                                vm->owner != NULL ? "on " : "stopped",
                                vm->owner != NULL ? vm->owner : "", vm->summary);
-        for (guint k = 0; k < vm->nodes->len; k++) {
-            const qm_verified_node *n = vm->nodes->pdata[k];
+        QM_EACH_IN (const qm_verified_node, n, vm->nodes) {
             g_autofree char *text = detail(n->result);
 
             cli_table_row(t, "", n->node,
@@ -66,9 +64,7 @@ print_json(const GPtrArray *vms, bool ok, GString *out)
 
     cli_json_bool(b, "ok", ok);
     cli_json_array(b, "vms");
-    for (guint i = 0; i < vms->len; i++) {
-        const qm_verified_vm *vm = vms->pdata[i];
-
+    QM_EACH_IN (const qm_verified_vm, vm, vms) {
         json_builder_begin_object(b);
         cli_json_string(b, "resource", vm->resource);
         cli_json_string(b, "owner", vm->owner);
@@ -92,8 +88,8 @@ cli_verify(const cli_options *o, GString *out, GError **error)
 
     if (!qm__op_verify(&o->op, &request, &result, error))
         return false;
-    for (guint i = 0; i < result.vms->len; i++)
-        failed += !((const qm_verified_vm *) result.vms->pdata[i])->ok;
+    QM_EACH_IN (const qm_verified_vm, vm, result.vms)
+        failed += !vm->ok;
     if (o->json)
         print_json(result.vms, failed == 0, out);
     else

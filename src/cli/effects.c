@@ -16,8 +16,7 @@ cli_effects_json(JsonBuilder *b, const char *key, const GPtrArray *effects)
         return;
     }
     json_builder_begin_array(b);
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, effects) {
         g_autofree char *text = qm__effect_text(e);
 
         json_builder_begin_object(b);

@@ -14,9 +14,7 @@ disks_json(JsonBuilder *b, const char *name, const qm_source_note *note,
            const GPtrArray *disks)
 {
     cli_json_array(b, name);
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *s = disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, disks) {
         json_builder_begin_object(b);
         cli_json_string(b, "disk", s->target);
         cli_json_string(b, "source", s->source);

@@ -203,13 +203,9 @@ failover_of(const qm_failover_status *f)
     if (f->state != QM_FAILOVER_READY)
         return g_strdup(f->state == QM_FAILOVER_UNVERIFIED ? "not verified"
                                                            : "NOT POSSIBLE");
-    for (guint i = 0; i < f->nodes->len; i++) {
-        const qm_failover_node *n =
-            &g_array_index(f->nodes, qm_failover_node, i);
-
+    QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
         if (n->state == QM_FAILOVER_READY)
             add_word(nodes, n->node);
-    }
     return nodes->len > WIDTH / 4 &&
                    qm__failover_count(f, QM_FAILOVER_READY) > 1
                ? g_strdup_printf("to %u nodes",

@@ -69,13 +69,10 @@ severity_named(const char *name)
 static cli_finding *
 find_same(const GPtrArray *findings, const cli_finding *like)
 {
-    for (guint i = 0; i < findings->len; i++) {
-        cli_finding *f = findings->pdata[i];
-
+    QM_EACH_IN (cli_finding, f, findings)
         if (f->check == like->check && strcmp(f->subject, like->subject) == 0 &&
             strcmp(f->text, like->text) == 0)
             return f;
-    }
     return NULL;
 }
 
@@ -193,12 +190,9 @@ hear(cli_round *r, GPtrArray *nodes)
     qm_message m;
 
     while (r->peer != NULL && qm__peer_next(r->peer, &m))
-        for (guint i = 0; i < nodes->len; i++) {
-            cli_node *n = nodes->pdata[i];
-
+        QM_EACH_IN (cli_node, n, nodes)
             n->heard |= m.kind == QM_MESSAGE_EXAMINES && m.from == n->id &&
                         m.time.question == r->question;
-        }
 }
 
 /* Returns how many are still to answer. */
@@ -216,8 +210,7 @@ look(cli_round *r, GPtrArray *nodes, GPtrArray *findings)
     /* During a migration the answers do not reach the CIB. */
     (void) qm__cluster_get_told(QM_TOLD_DOCTOR QM_PRIVATE_COPY,
                                 qm__deadline_in(HEARD), &copies, NULL);
-    for (guint i = 0; i < nodes->len; i++) {
-        cli_node *n = nodes->pdata[i];
+    QM_EACH_IN (cli_node, n, nodes) {
         const char *copy =
             copies != NULL ? g_hash_table_lookup(copies, n->name) : NULL;
         const char *told;

@@ -75,8 +75,7 @@ cli_patient_attached(cli_patient *p)
             cli_attached_lun *l = look_at(
                 p, look, g_strconcat("disk ", d->target, NULL), d->path);
 
-            l->reserved = g_ptr_array_find_with_equal_func(
-                look->reserved, d->target, g_str_equal, NULL);
+            l->reserved = qm__ids_contain(look->reserved, d->target);
             needed |= l->reserved && l->at != NULL && l->at->map != NULL;
         }
     }

@@ -423,9 +423,7 @@ cli_check_utilization(cli_examination *x)
     const cli_patient *p = x->patient;
     g_autoptr(qm_capacity) c = qm__capacity_read(p->cib, p->monitor);
 
-    for (guint i = 0; i < c->nodes->len; i++) {
-        const qm_capacity_node *n = c->nodes->pdata[i];
-
+    QM_EACH_IN (const qm_capacity_node, n, c->nodes)
         if (n->usable && n->memory == QM_CAPACITY_UNKNOWN)
             cli_find(x, CLI_INFO, n->name,
                      g_strdup("its capacity is not configured, so it is "
@@ -434,10 +432,7 @@ cli_check_utilization(cli_examination *x)
                      g_strdup_printf("crm_attribute --node %s --utilization "
                                      "--name memory --update MIB",
                                      n->name));
-    }
-    for (guint i = 0; i < c->users->len; i++) {
-        const qm_capacity_user *u = c->users->pdata[i];
-
+    QM_EACH_IN (const qm_capacity_user, u, c->users)
         if (u->vm && u->memory == 0)
             cli_find(x, CLI_INFO, u->id,
                      g_strdup("its utilization is not configured: it counts as "
@@ -446,5 +441,4 @@ cli_check_utilization(cli_examination *x)
                                      "--set-parameter memory "
                                      "--parameter-value MIB",
                                      u->id));
-    }
 }

@@ -18,13 +18,10 @@ find_added(cli_examination *x, const qm_vm_report *look)
 
     if (!qm__devices_are_current(note, &look->record))
         return;
-    for (guint i = 0; i < note->added->len; i++) {
-        const qm_disk *s = note->added->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, note->added)
         cli_find(x, CLI_ERROR, look->target->resource,
                  qm__disk_added_text(note, s),
                  qm__source_added_remedy(s, look->info.name));
-    }
 }
 
 /* virsh merges only the disks of a running domain. */
@@ -37,15 +34,12 @@ find_remedy(const qm_vm_report *look, const qm_disk *disk)
 
     if (look->record.state == QM_STATE_RUNNING)
         return g_steal_pointer(&merge);
-    for (guint i = 0; i < snapshots->len; i++) {
-        const qm_vm_snapshot *s = snapshots->pdata[i];
-
+    QM_EACH_IN (const qm_vm_snapshot, s, snapshots)
         if (qm__layer_with_path(s->overlays, disk->target, disk->path) !=
                 NULL &&
             qm__gated_disk(look->dom, disk->target) == NULL)
             return g_strdup_printf("quickmig snapshot delete %s %s",
                                    look->info.name, s->name);
-    }
     return g_strdup_printf("quickmig start %s   # then on its node: %s",
                            look->info.name, merge);
 }

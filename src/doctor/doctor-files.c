@@ -12,8 +12,7 @@ cli_weak_mounts(const GPtrArray *looks, const char *table)
 {
     GPtrArray *list = qm__weak_new();
 
-    for (guint i = 0; i < looks->len; i++) {
-        const qm_vm_report *look = looks->pdata[i];
+    QM_EACH_IN (const qm_vm_report, look, looks) {
         const qm_vm_ref *t = look->target;
 
         if (t->resource == NULL)

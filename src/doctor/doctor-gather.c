@@ -157,8 +157,7 @@ look_at_luns(const qm_op_context *ctx, cli_patient *p)
     GThreadPool *pool = g_thread_pool_new(work, NULL, AT_ONCE, FALSE, NULL);
 
     p->luns = g_ptr_array_new_with_free_func(free_lun);
-    for (guint i = 0; i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
+    QM_EACH_IN (const qm_vm_report, look, p->looks) {
         qm_url *url;
 
         if (look->error != NULL || look->dom == NULL)
@@ -168,8 +167,7 @@ look_at_luns(const qm_op_context *ctx, cli_patient *p)
             if (qm__vault_is_reserved(url->text) && qm__vault_path(url) == NULL)
                 add_lun(ctx, p, pool, look, "vault", url);
         }
-        for (guint k = 0; k < look->dom->disks->len; k++) {
-            const qm_disk *disk = look->dom->disks->pdata[k];
+        QM_EACH_IN (const qm_disk, disk, look->dom->disks) {
             g_autofree char *what = g_strconcat("disk ", disk->target, NULL);
 
             add_lun(ctx, p, pool, look, what, disk->url);
@@ -230,10 +228,8 @@ static void
 look_at_controls(cli_patient *p)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), "gate", NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, path)
         if (g_str_has_suffix(name, ".control")) {
             g_autofree char *full = g_build_filename(path, name, NULL);
 

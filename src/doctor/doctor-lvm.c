@@ -46,9 +46,7 @@ cli_patient_volumes(cli_patient *p)
     g_autoptr(GHashTable) groups = NULL;
 
     p->volumes = g_ptr_array_new_with_free_func(free_volume);
-    for (guint i = 0; i < p->looks->len; i++) {
-        const qm_vm_report *vm = p->looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vm, p->looks)
         for (char **path = vm->files; path != NULL && *path != NULL; path++) {
             cli_volume *v = volume_at(*path);
 
@@ -57,15 +55,11 @@ cli_patient_volumes(cli_patient *p)
             v->resource = g_strdup(vm->target->resource);
             g_ptr_array_add(p->volumes, v);
         }
-    }
     if (p->volumes->len == 0 ||
         !qm__volume_groups(qm__deadline_in(CALL), &groups, &p->volumes_error))
         return;
-    for (guint i = 0; i < p->volumes->len; i++) {
-        cli_volume *v = p->volumes->pdata[i];
-
+    QM_EACH_IN (cli_volume, v, p->volumes)
         v->guard = GPOINTER_TO_INT(g_hash_table_lookup(groups, v->group));
-    }
 }
 
 /* --- volumes ------------------------------------------------------------- */

@@ -14,12 +14,9 @@ cli_patient_nfs(cli_patient *p)
 {
     g_autoptr(GPtrArray) paths = g_ptr_array_new();
 
-    for (guint i = 0; i < p->pools->len; i++)
-        g_ptr_array_add(paths,
-                        ((qm_pool_report *) p->pools->pdata[i])->address);
-    for (guint i = 0; i < p->looks->len; i++) {
-        const qm_vm_report *vm = p->looks->pdata[i];
-
+    QM_EACH_IN (qm_pool_report, pool, p->pools)
+        g_ptr_array_add(paths, pool->address);
+    QM_EACH_IN (const qm_vm_report, vm, p->looks) {
         g_ptr_array_add(paths, vm->target->vault);
         for (char **file = vm->files; file != NULL && *file != NULL; file++)
             g_ptr_array_add(paths, *file);
@@ -32,9 +29,7 @@ find_twins(cli_examination *x)
 {
     g_autoptr(GPtrArray) clients = qm__nfs_clients(x->patient->cib);
 
-    for (guint i = 0; i < clients->len; i++) {
-        const qm_nfs_client *c = clients->pdata[i];
-
+    QM_EACH_IN (const qm_nfs_client, c, clients)
         if (c->twin != NULL && strcmp(c->node, c->twin) > 0)
             cli_find(x, CLI_ERROR, c->node,
                      g_strdup_printf("it has the same NFS client name as %s, "
@@ -42,7 +37,6 @@ find_twins(cli_examination *x)
                                      c->twin),
                      g_strdup("give each node its own host name, then drain "
                               "and reboot it"));
-    }
 }
 
 void

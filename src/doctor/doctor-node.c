@@ -307,13 +307,10 @@ check_edits(cli_examination *x, const qm_vm_report *look)
     g_autoptr(GArray) problems = qm__definition_problems(look);
     g_autofree char *kept = qm__rejected_path(look->info.uuid);
 
-    for (guint i = 0; i < problems->len; i++) {
-        const qm_vm_problem *one = &g_array_index(problems, qm_vm_problem, i);
-
+    QM_EACH_ITEM (const qm_vm_problem, one, problems)
         cli_find(x, one->error ? CLI_ERROR : CLI_WARNING,
                  look->target->resource, g_strdup(one->text),
                  g_strdup(one->fix));
-    }
     if (problems->len == 0 && look->error == NULL &&
         g_file_test(kept, G_FILE_TEST_EXISTS))
         cli_find(x, CLI_INFO, look->target->resource,
@@ -328,8 +325,7 @@ cli_check_definitions(cli_examination *x)
 {
     const cli_patient *p = x->patient;
 
-    for (guint i = 0; i < p->host->domains->len; i++) {
-        const qm_inventory_domain *d = p->host->domains->pdata[i];
+    QM_EACH_IN (const qm_inventory_domain, d, p->host->domains) {
         const qm_vm_report *look = look_for(p, d->uuid);
 
         if (look == NULL)

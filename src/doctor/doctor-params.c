@@ -39,8 +39,6 @@ check_vm(cli_examination *x, const qm_vm_ref *vm)
 void
 cli_check_old_nodes(cli_examination *x)
 {
-    const GPtrArray *vms = x->patient->looks;
-
-    for (guint i = 0; i < vms->len; i++)
-        check_vm(x, ((const qm_vm_report *) vms->pdata[i])->target);
+    QM_EACH_IN (const qm_vm_report, vm, x->patient->looks)
+        check_vm(x, vm->target);
 }

@@ -9,9 +9,7 @@
 static void
 find_orphans(cli_examination *x, const qm_pool_report *pool)
 {
-    for (guint i = 0; i < pool->orphans->len; i++) {
-        const qm_vm_report *vault = pool->orphans->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vault, pool->orphans)
         if (vault->error == NULL && !qm__is_unprotected(&vault->record))
             cli_find(
                 x, vault->record.state == QM_STATE_OFF ? CLI_INFO : CLI_WARNING,
@@ -20,7 +18,6 @@ find_orphans(cli_examination *x, const qm_pool_report *pool)
                                 vault->target->vault,
                                 qm_state_name(vault->record.state)),
                 g_strdup_printf("quickmig pool recover %s", pool->name));
-    }
 }
 
 void

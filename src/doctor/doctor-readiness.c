@@ -39,9 +39,7 @@ report_problems(cli_examination *x, guint vm, qm_problem_topic topic)
         p->looks->pdata[vm], status_at(p, vm), g_get_real_time());
     unsigned n = 0;
 
-    for (guint i = 0; i < problems->len; i++) {
-        const qm_vm_problem *one = &g_array_index(problems, qm_vm_problem, i);
-
+    QM_EACH_ITEM (const qm_vm_problem, one, problems) {
         if (one->topic != topic)
             continue;
         cli_find(x, one->error ? CLI_ERROR : CLI_WARNING, resource_at(p, vm),
@@ -197,9 +195,7 @@ check_node_uplinks(cli_examination *x, const char *node)
         qm__cib_transient(x->patient->cib, node, QM_TOLD_UPLINKS);
     g_autoptr(GPtrArray) uplinks = qm__uplinks_parse(text);
 
-    for (guint i = 0; i < uplinks->len; i++) {
-        const qm_uplink *u = uplinks->pdata[i];
-
+    QM_EACH_IN (const qm_uplink, u, uplinks)
         if (u->problem != NULL)
             cli_find(
                 x, CLI_WARNING, node,
@@ -208,7 +204,6 @@ check_node_uplinks(cli_examination *x, const char *node)
                 g_strdup_printf(
                     "ip link   # on %s; check the cable and the switch port",
                     node));
-    }
 }
 
 void

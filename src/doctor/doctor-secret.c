@@ -48,8 +48,7 @@ cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
     p->secrets = g_ptr_array_new_with_free_func(free_secret);
     if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return; /* the check "cluster" says so */
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
+    QM_EACH_IN (const qm_resource, r, resources) {
         cli_image_secret *s;
 
         if (r->params->image_secret == NULL)

@@ -44,12 +44,9 @@ examine(cli_examination *x, const qm_vm_report *vm)
     paths = g_strv_builder_end(builder);
     ties = qm__storage_deps_find(x->patient->cib, vm->target->resource,
                                  (const char *const *) paths);
-    for (guint i = 0; i < ties->len; i++) {
-        qm_storage_dep *t = ties->pdata[i];
-
+    QM_EACH_IN (qm_storage_dep, t, ties)
         if (t->with || t->after)
             report(x, vm->target->resource, t);
-    }
 }
 
 void

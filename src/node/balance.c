@@ -45,12 +45,9 @@ touch(const char *path)
 static bool
 is_my_turn(const qm_spread *s, const qm_told *told, const char *self)
 {
-    for (guint i = 0; i < s->c->nodes->len; i++) {
-        const qm_capacity_node *n = s->c->nodes->pdata[i];
-
+    QM_EACH_IN (const qm_capacity_node, n, s->c->nodes)
         if (n->usable && qm__told_get(told, n->name, QM_TOLD_FACTS, NULL))
             return g_strcmp0(n->name, self) == 0;
-    }
     return false;
 }
 

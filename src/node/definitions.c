@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <utime.h>
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
@@ -25,8 +26,7 @@ qm__definitions_expire(const uint8_t *uuid)
     g_autoptr(GPtrArray) all = qm__definitions();
     bool found = false;
 
-    for (guint i = 0; i < all->len; i++) {
-        const qm_definition *d = all->pdata[i];
+    QM_EACH_IN (const qm_definition, d, all) {
         g_autofree char *path =
             g_strdup_printf("%s/survey/%s.xml", qm__run_dir(), d->resource);
 
@@ -41,13 +41,10 @@ qm__definitions_expire(const uint8_t *uuid)
 static bool
 is_configured(const GPtrArray *resources, const qm_definition *d)
 {
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
-
+    QM_EACH_IN (const qm_resource, r, resources)
         if (strcmp(r->id, d->resource) == 0 ||
             g_strcmp0(r->vault, d->vault) == 0)
             return true;
-    }
     return false;
 }
 
@@ -63,10 +60,7 @@ qm__definitions_prune(const GPtrArray *resources, const char *dir)
         return;
     (void) g_file_set_contents(stamp, "", 0, NULL); /* else at every survey */
     all = qm__definitions();
-    for (guint i = 0; i < all->len; i++) {
-        const qm_definition *d = all->pdata[i];
-
+    QM_EACH_IN (const qm_definition, d, all)
         if (now_s - d->checked_s > KEEP_S && !is_configured(resources, d))
             qm__definition_remove(d);
-    }
 }

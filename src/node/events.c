@@ -300,11 +300,9 @@ static void
 look_at_all(const qm_events *events)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), "vm", NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
     uuid_t uuid;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, path)
         if (uuid_parse(name, uuid) == 0)
             push(events, uuid, END_UNKNOWN);
 }

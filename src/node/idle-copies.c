@@ -43,12 +43,10 @@ list_copies(void)
 {
     g_autofree char *path =
         g_build_filename(qm__state_dir(), "working-copies", NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
     GArray *copies = g_array_new(FALSE, FALSE, sizeof(uuid_t));
-    const char *name;
     uuid_t uuid;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, path)
         if (uuid_parse(name, uuid) == 0 && qm__idle_exists(uuid))
             g_array_append_vals(copies, uuid, 1);
     return copies;
@@ -137,8 +135,7 @@ sweep(GArray *orphans)
         !qm__vm_refs_all(&ctx, &all, NULL))
         return;
     told = qm__told_read(cib);
-    for (guint i = 0; i < all->len; i++) {
-        const qm_vm_ref *ref = all->pdata[i];
+    QM_EACH_IN (const qm_vm_ref, ref, all) {
         const qm_cib_rsc *r = qm__cib_primitive(cib, ref->resource);
         uuid_t uuid;
 

@@ -42,9 +42,7 @@ cluster_metrics(GString *out, const GPtrArray *vms, const qm_snapshot *snapshot)
 
     metrics_family(out, "vm_waiting_for_storage", "gauge", NULL,
                    "1: the VM starts when its storage is reachable again.");
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
-
+    QM_EACH_IN (const survey_vm, vm, vms) {
         metrics_number(out, "vm_waiting_for_storage", vm->resource, "",
                        qm__vm_awaits_storage(snapshot->health, vm->resource));
         g_ptr_array_add(

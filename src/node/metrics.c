@@ -92,9 +92,7 @@ static void
 states(GString *out, const GArray *vms)
 {
     metrics_family(out, "vm_state", "gauge", NULL, "State in the VM's record.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         for (int s = 0; v->past.known && s < QM_STATE_COUNT; s++) {
             g_autofree char *more = g_strdup_printf(
                 ",quickmig_vm_state=\"%s\"", qm_state_name((qm_state) s));
@@ -102,7 +100,6 @@ states(GString *out, const GArray *vms)
             metrics_number(out, "vm_state", v->vm->resource, more,
                            (qm_state) s == v->past.state);
         }
-    }
 }
 
 /* Can the protocol make it?  Those that stay as they are write nothing, but for
@@ -129,9 +126,7 @@ transitions(GString *out, const GArray *vms)
 {
     metrics_family(out, "transitions", "counter", NULL,
                    "Steps of the record that this node made.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         for (int f = 0; f < QM_STATE_COUNT; f++)
             for (int t = 0; t < QM_STATE_COUNT; t++) {
                 g_autofree char *more = g_strdup_printf(
@@ -143,7 +138,6 @@ transitions(GString *out, const GArray *vms)
                     metrics_number(out, "transitions_total", v->vm->resource,
                                    more, v->past.steps[f][t]);
             }
-    }
 }
 
 static void
@@ -151,9 +145,7 @@ pauses(GString *out, const GArray *vms)
 {
     metrics_family(out, "pause_seconds", "summary", "seconds",
                    "How long moves that ended here paused the guest.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms) {
         metrics_number(out, "pause_seconds_count", v->vm->resource, "",
                        v->past.pauses);
         seconds(out, "pause_seconds_sum", v->vm->resource, "",
@@ -161,13 +153,10 @@ pauses(GString *out, const GArray *vms)
     }
     metrics_family(out, "last_pause_seconds", "gauge", "seconds",
                    "How long the last move that ended here paused it.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         if (v->past.pauses > 0)
             seconds(out, "last_pause_seconds", v->vm->resource, "",
                     v->past.last_pause_us);
-    }
 }
 
 /* A gauge or counter of every VM: a field of vm_seen, by its offset. */
@@ -175,13 +164,10 @@ static void
 plain(GString *out, const GArray *vms, const char *name, const char *sample,
       size_t offset)
 {
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         if (v->past.known)
             metrics_number(out, name, v->vm->resource, sample,
                            G_STRUCT_MEMBER(uint64_t, &v->past, offset));
-    }
 }
 
 static void
@@ -189,22 +175,16 @@ health(GString *out, const GArray *vms)
 {
     metrics_family(out, "vm_health_misses", "counter", NULL,
                    "Health checks that the guest missed here.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         if (v->vm->here)
             metrics_number(out, "vm_health_misses_total", v->vm->resource, "",
                            v->health.misses);
-    }
     metrics_family(out, "vm_health_misses_in_a_row", "gauge", NULL,
                    "Health checks missed since the guest's last good answer.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         if (v->vm->here)
             metrics_number(out, "vm_health_misses_in_a_row", v->vm->resource,
                            "", v->health.row);
-    }
 }
 
 static void
@@ -212,8 +192,7 @@ stalls(GString *out, const GArray *vms)
 {
     metrics_family(out, "vm_stalled", "gauge", NULL,
                    "A guest on this node waits for its storage.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
+    QM_EACH_ITEM (const vm_seen, v, vms) {
         g_autofree char *more = NULL;
 
         if (v->stall_text == NULL)
@@ -234,8 +213,7 @@ guest_health(GString *out, const GArray *vms)
 
     metrics_family(out, "vm_health", "gauge", NULL,
                    "Health of a guest on this node.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
+    QM_EACH_ITEM (const vm_seen, v, vms) {
         const char *now = qm__guest_health_name(
             v->stall != QM_GUEST_UNKNOWN
                 ? v->stall
@@ -258,11 +236,8 @@ virtual_machines(GString *out, const GArray *vms)
     states(out, vms);
     metrics_family(out, "vm_here", "gauge", NULL,
                    "1: it was started on this node and has not left.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
+    QM_EACH_ITEM (const vm_seen, v, vms)
         metrics_number(out, "vm_here", v->vm->resource, "", v->vm->here);
-    }
     metrics_family(out, "vm_generation", "gauge", NULL,
                    "Raised whenever the VM's owner changes.");
     plain(out, vms, "vm_generation", "", offsetof(survey_past, generation));
@@ -310,12 +285,9 @@ typedef struct {
 static void
 gate_family(GString *out, const GArray *vms, const gate_field *fields, size_t n)
 {
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
-        for (guint k = 0; k < v->gates->len; k++)
+    QM_EACH_ITEM (const vm_seen, v, vms)
+        QM_EACH_ITEM (const gate_seen, g, v->gates)
             for (size_t f = 0; f < n; f++) {
-                const gate_seen *g = &g_array_index(v->gates, gate_seen, k);
                 uint64_t value =
                     G_STRUCT_MEMBER(uint64_t, &g->status, fields[f].offset);
                 g_autofree char *more =
@@ -324,7 +296,6 @@ gate_family(GString *out, const GArray *vms, const gate_field *fields, size_t n)
                 (fields[f].time ? seconds : metrics_number)(
                     out, fields[f].name, v->vm->resource, more, value);
             }
-    }
 }
 
 #define AT(field) offsetof(qm_gate_status, field)
@@ -349,12 +320,9 @@ gates(GString *out, const GArray *vms)
         {"gate_reconnects_total", "", AT(reconnects), false}};
 
     metrics_family(out, "gate_state", "gauge", NULL, "State of a disk's gate.");
-    for (guint i = 0; i < vms->len; i++) {
-        const vm_seen *v = &g_array_index(vms, vm_seen, i);
-
-        for (guint k = 0; k < v->gates->len; k++)
+    QM_EACH_ITEM (const vm_seen, v, vms)
+        QM_EACH_ITEM (const gate_seen, g, v->gates)
             for (int s = 0; s < QM_GATE_COUNT; s++) {
-                const gate_seen *g = &g_array_index(v->gates, gate_seen, k);
                 g_autofree char *more = g_strdup_printf(
                     ",disk=\"%s\",quickmig_gate_state=\"%s\"", g->disk,
                     qm__gate_state_name((qm_gate_state) s));
@@ -362,7 +330,6 @@ gates(GString *out, const GArray *vms)
                 metrics_number(out, "gate_state", v->vm->resource, more,
                                (int) g->status.state == s);
             }
-    }
     metrics_family(out, "gate_requests", "counter", NULL,
                    "Requests that ended.");
     gate_family(out, vms, requests, G_N_ELEMENTS(requests));
@@ -430,8 +397,7 @@ look(const GPtrArray *vms, const char *dir)
     GArray *seen = g_array_new(FALSE, FALSE, sizeof(vm_seen));
 
     g_array_set_clear_func(seen, clear_vm);
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, vms) {
         vm_seen v = {.vm = vm,
                      .gates = g_array_new(FALSE, FALSE, sizeof(gate_seen))};
 

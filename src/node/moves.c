@@ -13,6 +13,7 @@
 #include <glib.h>
 #include <glib-unix.h>
 #include "base/crash.h"
+#include "base/each.h"
 #include "base/log.h"
 #include "engine/local.h"
 #include "node.h"
@@ -78,8 +79,8 @@ qm__moves_free(qm_moves *moves)
 {
     if (moves == NULL)
         return;
-    for (guint i = 0; i < moves->children->len; i++)
-        ((child *) g_ptr_array_index(moves->children, i))->moves = NULL;
+    QM_EACH_IN (child, c, moves->children)
+        c->moves = NULL;
     g_ptr_array_unref(moves->children);
     g_free(moves);
 }
@@ -112,12 +113,9 @@ child_ended(GPid pid, gint status, gpointer data)
 static child *
 find(qm_moves *moves, const uint8_t *uuid)
 {
-    for (guint i = 0; i < moves->children->len; i++) {
-        child *c = g_ptr_array_index(moves->children, i);
-
+    QM_EACH_IN (child, c, moves->children)
         if (memcmp(c->uuid, uuid, QM_UUID_LEN) == 0)
             return c;
-    }
     return NULL;
 }
 

@@ -153,10 +153,8 @@ load_all(GHashTable *keep)
 {
     GHashTable *results = qm__rehearsals_parse(NULL, 0);
     g_autofree char *dir = qm__rehearsal_path(NULL);
-    g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
-    const char *name;
 
-    while (files != NULL && (name = g_dir_read_name(files)) != NULL) {
+    QM_EACH_FILE (name, dir) {
         g_autofree char *path = g_build_filename(dir, name, NULL);
         g_autofree char *resource = NULL;
         qm_rehearsal *r;
@@ -242,12 +240,9 @@ list_due(const GPtrArray *vms, int64_t interval)
     g_autoptr(GString) due = g_string_new(NULL);
     int64_t up = age_of(started);
 
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
-
+    QM_EACH_IN (const survey_vm, vm, vms)
         if (!vm->here && is_due(vm->resource, interval, up))
             g_string_append_printf(due, "%s ", vm->resource);
-    }
     if (due->len > 0)
         write_text(path, due->str);
     else
@@ -260,8 +255,7 @@ results_to_keep(const GPtrArray *vms)
 {
     GHashTable *keep = g_hash_table_new(g_str_hash, g_str_equal);
 
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, vms) {
         g_autoptr(qm_rehearsal) r =
             vm->here ? qm__rehearsal_load(vm->resource) : NULL;
 

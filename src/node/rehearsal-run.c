@@ -199,10 +199,8 @@ static bool
 is_busy(void)
 {
     g_autofree char *dir = g_build_filename(qm__run_dir(), "vm", NULL);
-    g_autoptr(GDir) vms = g_dir_open(dir, 0, NULL);
-    const char *uuid;
 
-    while (vms != NULL && (uuid = g_dir_read_name(vms)) != NULL) {
+    QM_EACH_FILE (uuid, dir) {
         g_autofree char *lock = g_build_filename(dir, uuid, "lock", NULL);
         pid_t holder;
 

@@ -145,8 +145,7 @@ enqueue(uint64_t question, const char *resource)
     if (g_hash_table_size(now.queued) >= REQUESTS_MAX)
         return false;
     g_hash_table_add(now.queued, g_steal_pointer(&key));
-    if (!g_ptr_array_find_with_equal_func(now.waiting, resource, g_str_equal,
-                                          NULL))
+    if (!qm__ids_contain(now.waiting, resource))
         g_ptr_array_add(now.waiting, g_strdup(resource));
     close_input(); /* a batch of due ones yields */
     if (now.gather == 0)

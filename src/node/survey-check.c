@@ -72,8 +72,8 @@ write_inputs(const checker *c, const survey_vm *vm, GString *state)
 static bool
 is_carrier(const GPtrArray *carriers, const char *id)
 {
-    for (guint i = 0; i < carriers->len; i++)
-        if (strcmp(((const qm_carrier *) carriers->pdata[i])->own, id) == 0)
+    QM_EACH_IN (const qm_carrier, carrier, carriers)
+        if (strcmp(carrier->own, id) == 0)
             return true;
     return false;
 }
@@ -124,8 +124,7 @@ check_vm(checker *c, survey_vm *vm)
 {
     g_autoptr(GString) state = g_string_new(NULL);
 
-    for (guint i = 0; i < vm->references->len; i++) {
-        const qm_reference *r = vm->references->pdata[i];
+    QM_EACH_IN (const qm_reference, r, vm->references) {
         qm_resolution found;
         char **first;
 
@@ -153,12 +152,9 @@ survey_check(const survey_host *host, const GPtrArray *vms,
     g_autoptr(GPtrArray) all = g_ptr_array_new();
     checker c = {.host = host};
 
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
-
+    QM_EACH_IN (const survey_vm, vm, vms)
         if (vm->references != NULL)
             g_ptr_array_extend(all, vm->references, NULL, NULL);
-    }
     if (!qm__catalog_read(NULL, all, MIN(qm__deadline_in(CALL), host->deadline),
                           ret_catalog, error))
         return false;

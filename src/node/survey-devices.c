@@ -55,8 +55,7 @@ survey_devices(qm_vault *vault, const char *xml)
         return NULL;
     if (!qm__disk_notes_read(vault, &notes, NULL))
         return NULL;
-    for (guint i = 0; i < dom->devices->len; i++) {
-        const qm_disk *device = dom->devices->pdata[i];
+    QM_EACH_IN (const qm_disk, device, dom->devices) {
         const qm_disk_note *was = find_note(notes, device->target);
         g_autofree char *problem = was != NULL ? problem_of(device, was) : NULL;
 

@@ -55,15 +55,12 @@ is_connected(const survey_vm *vm, const qm_told *told, const char *self,
 {
     g_autofree char *problem = qm__uplinks_problem(told, node, vm->resource);
 
-    for (guint i = 0; i < vm->networks->len; i++) {
-        const char *name = vm->networks->pdata[i];
-
+    QM_EACH_IN (const char, name, vm->networks)
         if (qm__uplinks_find(uplinks, qm__netmap_find(vm->map, self, name)) !=
                 NULL &&
             !qm__uplinks_have_carrier(told, node,
                                       qm__netmap_find(vm->map, node, name)))
             return false;
-    }
     return problem == NULL;
 }
 
@@ -126,8 +123,7 @@ survey_evacuate(const GPtrArray *vms, const qm_told *told,
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autoptr(GError) why = NULL;
 
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, vms) {
         g_autoptr(GPtrArray) nodes =
             is_due(vm, given) ? destinations(vm, told, self, uplinks, plan)
                               : NULL;

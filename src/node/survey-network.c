@@ -93,11 +93,9 @@ bool
 qm__uplinks_poll(char **phases)
 {
     g_autofree char *top = directory();
-    g_autoptr(GDir) dir = g_dir_open(top, 0, NULL);
     g_autoptr(GString) now = g_string_new(NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, top) {
         g_autofree char *path = g_build_filename(top, name, NULL);
         network *n;
 
@@ -185,10 +183,8 @@ static void
 forget_unused(GHashTable *networks)
 {
     g_autofree char *top = directory();
-    g_autoptr(GDir) dir = g_dir_open(top, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, top) {
         g_autofree char *path = g_build_filename(top, name, NULL);
 
         if (!g_hash_table_contains(networks, name))
@@ -206,9 +202,7 @@ survey_uplinks(const GPtrArray *vms, const qm_catalog *catalog,
     GPtrArray *uplinks = qm__uplinks_new();
 
     (void) g_mkdir(top, 0700); /* it may exist */
-    for (guint v = 0; v < vms->len; v++) {
-        survey_vm *vm = vms->pdata[v];
-
+    QM_EACH_IN (survey_vm, vm, vms)
         for (guint i = 0; vm->references != NULL && i < vm->references->len;
              i++) {
             const qm_reference *r = vm->references->pdata[i];
@@ -225,7 +219,6 @@ survey_uplinks(const GPtrArray *vms, const qm_catalog *catalog,
             if (vm->no_carrier == NULL)
                 vm->no_carrier = g_steal_pointer(&problem);
         }
-    }
     forget_unused(networks);
     return uplinks;
 }

@@ -202,8 +202,7 @@ survey_rate(const GPtrArray *vms, const char *dir)
     uint64_t rate = 0;
     int64_t newest = 0;
 
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, vms) {
         survey_past past;
 
         if (survey_past_get(dir, vm->resource, &past) && past.rate > 0 &&

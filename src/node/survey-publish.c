@@ -223,8 +223,8 @@ survey_reconsider(const survey *s)
 static bool
 is_there(const survey *s, const char *resource)
 {
-    for (guint i = 0; i < s->vms->len; i++)
-        if (strcmp(((survey_vm *) s->vms->pdata[i])->resource, resource) == 0)
+    QM_EACH_IN (survey_vm, vm, s->vms)
+        if (strcmp(vm->resource, resource) == 0)
             return true;
     return false;
 }

@@ -110,10 +110,7 @@ is_wanted(const GPtrArray *resources, const char *file)
 static void
 forget_others(const GPtrArray *resources, const char *dir)
 {
-    g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
-    const char *file;
-
-    while (files != NULL && (file = g_dir_read_name(files)) != NULL) {
+    QM_EACH_FILE (file, dir) {
         g_autofree char *path = g_build_filename(dir, file, NULL);
 
         if (!is_wanted(resources, file))
@@ -460,8 +457,7 @@ due(const GPtrArray *resources, const GPtrArray *carriers, const char *dir)
 {
     GArray *list = g_array_new(FALSE, FALSE, sizeof(copy));
 
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
+    QM_EACH_IN (const qm_resource, r, resources) {
         copy c = copy_of(r, dir);
 
         if (r->vault != NULL &&
@@ -487,8 +483,7 @@ refresh_some(const GArray *list, const char *dir, uint32_t node_id,
     int64_t until = MIN(deadline, qm__deadline_in(NEW_TIME));
     guint read = 0, still = 0;
 
-    for (guint i = 0; i < list->len; i++) {
-        const copy *c = &g_array_index(list, copy, i);
+    QM_EACH_ITEM (const copy, c, list) {
         bool more = c->trouble ? still < AT_A_TIME
                                : read < AT_A_TIME ||
                                      (c->age >= DAY && !qm__passed(until));
@@ -534,8 +529,7 @@ survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
     list = due(resources, carriers, dir);
     problems = refresh_some(list, dir, self->id,
                             MIN(deadline, qm__deadline_in(ALL_TIME)));
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
+    QM_EACH_IN (const qm_resource, r, resources) {
         survey_vm *vm = g_new0(survey_vm, 1);
 
         vm->resource = g_strdup(r->id);
@@ -576,8 +570,7 @@ survey_latency(const GPtrArray *vms, const char *dir)
 {
     g_autoptr(GArray) values = g_array_new(FALSE, FALSE, sizeof(gint64));
 
-    for (guint i = 0; i < vms->len; i++) {
-        const survey_vm *vm = vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, vms) {
         g_autofree char *path = survey_file(dir, vm->resource, ".us");
         g_autofree char *text = NULL;
         gint64 value;

@@ -135,8 +135,7 @@ remove_probe_duplicates(const survey *s, const qm_cib *cib)
     int64_t deadline = MIN(qm__deadline_in(CALL), s->deadline);
     bool idle = false;
 
-    for (guint i = 0; i < s->vms->len; i++) {
-        const survey_vm *vm = s->vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, s->vms) {
         g_autofree char *entry =
             vm->here ? qm__probe_duplicate_find(cib, vm->resource, s->self)
                      : NULL;
@@ -186,8 +185,7 @@ look(survey *s, GError **error)
     expire_changed(s);
     s->vms = survey_vms_read(cib, s->given, s->dir, qm__cluster_self(cluster),
                              s->deadline);
-    for (guint i = 0; i < s->vms->len; i++) {
-        const survey_vm *vm = s->vms->pdata[i];
+    QM_EACH_IN (const survey_vm, vm, s->vms) {
         char *cpu = running_cpu(s, vm);
         qm_host_vm ask = {vm->needs, vm->here ? vm->local.uuid : NULL, cpu};
 
@@ -242,8 +240,7 @@ log_uplinks(const survey *s)
     g_autoptr(GPtrArray) before = qm__uplinks_parse(
         qm__told_get(s->told, s->self, QM_TOLD_UPLINKS, NULL));
 
-    for (guint i = 0; i < s->uplinks->len; i++) {
-        const qm_uplink *now = s->uplinks->pdata[i];
+    QM_EACH_IN (const qm_uplink, now, s->uplinks) {
         const qm_uplink *was = qm__uplinks_find(before, now->network);
 
         if (g_strcmp0(was != NULL ? was->problem : NULL, now->problem) == 0)

@@ -16,6 +16,7 @@
 #include <stdint.h>
 #include <gio/gio.h>
 #include <quickmig/error.h>
+#include "base/each.h"
 #include "base/refuse.h"
 
 /* The request itself is wrong: the CLI exits with 2. */

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/runtime.h"
+#include "pacemaker/model/list.h"
 #include "registry.h"
 
 #define FIELDS 4 /* one a line: pid, start time, operation, subject */
@@ -135,11 +136,9 @@ qm__ops_running(void)
 {
     GArray *ops = g_array_new(FALSE, FALSE, sizeof(qm_running_op));
     g_autofree char *path = directory();
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
 
     g_array_set_clear_func(ops, clear_op);
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, path) {
         g_autofree char *file = g_build_filename(path, name, NULL);
 
         if (name[0] != '.')

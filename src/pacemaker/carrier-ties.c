@@ -186,7 +186,7 @@ qm__carrier_steps(const qm_cib *cib, const GPtrArray *carriers)
 {
     GPtrArray *steps = g_ptr_array_new_with_free_func(free_step);
 
-    for (guint i = 0; i < carriers->len; i++)
-        add_all(cib, ((const qm_carrier *) carriers->pdata[i])->id, steps);
+    QM_EACH_IN (const qm_carrier, carrier, carriers)
+        add_all(cib, carrier->id, steps);
     return steps;
 }

@@ -238,9 +238,7 @@ qm__carrier_providing(const GPtrArray *carriers, const char *path,
 {
     const qm_carrier *best = NULL;
 
-    for (guint i = 0; i < carriers->len; i++) {
-        const qm_carrier *c = carriers->pdata[i];
-
+    QM_EACH_IN (const qm_carrier, c, carriers) {
         /* One file system may be mounted in another. */
         if (brings(c, path, drbd_links) &&
             (best == NULL || strlen(c->what) > strlen(best->what)))
@@ -306,15 +304,12 @@ qm__carrier_of_mount(const GPtrArray *carriers, const char *directory,
 {
     const qm_carrier *best = NULL;
 
-    for (guint i = 0; i < carriers->len; i++) {
-        const qm_carrier *c = carriers->pdata[i];
-
+    QM_EACH_IN (const qm_carrier, c, carriers)
         if (c->kind == QM_CARRIER_MOUNT &&
             (is_below(directory, c->what) ||
              (links && is_really_below(directory, c->what))) &&
             (best == NULL || strlen(c->what) > strlen(best->what)))
             best = c;
-    }
     return best;
 }
 

@@ -228,13 +228,10 @@ refresh_nodes(qm_cluster *c, int64_t deadline, GError **error)
 static const qm_node *
 find_node(const qm_cluster *c, uint32_t id, const char *name)
 {
-    for (guint i = 0; i < c->list->nodes->len; i++) {
-        const qm_node *node = &g_array_index(c->list->nodes, qm_node, i);
-
+    QM_EACH_ITEM (const qm_node, node, c->list->nodes)
         if (name != NULL ? g_ascii_strcasecmp(node->name, name) == 0
                          : node->id == id)
             return node;
-    }
     return NULL;
 }
 
@@ -248,12 +245,9 @@ ask_pacemaker(qm_cluster *c, int64_t deadline)
     if (find_node(c, 0, "") == NULL || !qm__cib_load(deadline, &cib, NULL))
         return;
     QM_EACH (n, cib->nodes)
-        for (guint i = 0; i < c->list->nodes->len; i++) {
-            qm_node *node = &g_array_index(c->list->nodes, qm_node, i);
-
+        QM_EACH_ITEM (qm_node, node, c->list->nodes)
             if (node->name[0] == '\0' && n->id == node->id)
                 g_strlcpy(node->name, n->name, sizeof node->name);
-        }
 }
 
 static bool

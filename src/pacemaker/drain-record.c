@@ -46,7 +46,7 @@ qm__drain_record_text(const char *before, const GPtrArray *resources,
     for (guint i = 0; i < resources->len; i++)
         g_ptr_array_add(all, resources->pdata[i]);
     for (char **id = old; now_s - since < LATELY && *id != NULL; id++)
-        if (!g_ptr_array_find_with_equal_func(all, *id, g_str_equal, NULL))
+        if (!qm__ids_contain(all, *id))
             g_ptr_array_add(all, *id);
     g_string_append_printf(text, "%" PRIi64, now_s);
     for (guint i = 0; i < all->len; i++)

@@ -32,15 +32,12 @@ published(const qm_cib *cib, const char *name)
 static void
 find_twin(const GPtrArray *clients, qm_nfs_client *c)
 {
-    for (guint i = 0; i < clients->len; i++) {
-        const qm_nfs_client *other = clients->pdata[i];
-
+    QM_EACH_IN (const qm_nfs_client, other, clients)
         for (char **owner = c->owners; other != c && *owner != NULL; owner++)
             if (g_strv_contains((const char *const *) other->owners, *owner)) {
                 c->twin = g_strdup(other->node);
                 return;
             }
-    }
 }
 
 GPtrArray *

@@ -45,9 +45,9 @@ qm__pools_of(const qm_cib *cib)
 const qm_pool *
 qm__pool_named(const GPtrArray *pools, const char *name)
 {
-    for (guint i = 0; i < pools->len; i++)
-        if (strcmp(((const qm_pool *) pools->pdata[i])->name, name) == 0)
-            return pools->pdata[i];
+    QM_EACH_IN (const qm_pool, pool, pools)
+        if (strcmp(pool->name, name) == 0)
+            return pool;
     return NULL;
 }
 

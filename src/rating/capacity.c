@@ -219,15 +219,11 @@ qm__capacity_without(const qm_capacity *c, int dead)
 
     for (guint i = 0; i < c->nodes->len; i++)
         g_array_append_vals(nodes, c->nodes->pdata[i], 1); /* to count in */
-    for (guint i = 0; i < c->users->len; i++) {
-        qm_capacity_user *user = c->users->pdata[i];
-
+    QM_EACH_IN (qm_capacity_user, user, c->users)
         if (user->node == dead && (user->cpu > 0 || user->memory > 0))
             g_ptr_array_add(moving, user);
-    }
     g_ptr_array_sort(moving, largest_first);
-    for (guint i = 0; i < moving->len; i++) {
-        qm_capacity_user *user = moving->pdata[i];
+    QM_EACH_IN (qm_capacity_user, user, moving) {
         qm_capacity_node *n = choose(nodes, dead, user, cpus);
 
         if (n == NULL) {

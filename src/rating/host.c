@@ -17,6 +17,7 @@
 #include "host.h"
 #include "link-state.h"
 #include "base/timeouts.h"
+#include "pacemaker/model/list.h"
 #include "virt/virt-open.h"
 #include "virt/descriptions.h"
 
@@ -290,9 +291,7 @@ ask(virConnectPtr conn, box *b, GError **error)
         return false;
     read_versions(conn, b->view->facts);
     b->view->host.networks = read_networks(conn);
-    for (guint i = 0; i < b->asked->len; i++) {
-        const question *q = b->asked->pdata[i];
-
+    QM_EACH_IN (const question, q, b->asked) {
         g_ptr_array_add(b->view->cpu_problems, cpu_problem(conn, b, q));
         look_at_guest(conn, b, q);
     }
@@ -368,11 +367,9 @@ add_other_names(GStrv wanted, GStrvBuilder *names)
 static void
 read_links(qm_host_view *view, const GArray *vms)
 {
-    g_autoptr(GDir) dir = g_dir_open(QM_SYSFS_NET, 0, NULL);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, QM_SYSFS_NET)
         g_strv_builder_add(names, name);
     view->facts->link_mbs = qm__link_speed(QM_SYSFS_NET);
     for (guint i = 0; i < vms->len; i++) {
@@ -391,10 +388,7 @@ read_links(qm_host_view *view, const GArray *vms)
 static bool
 has_hooks(void)
 {
-    g_autoptr(GDir) more = g_dir_open(HOOKS "/qemu.d", 0, NULL);
-    const char *name;
-
-    while (more != NULL && (name = g_dir_read_name(more)) != NULL)
+    QM_EACH_FILE (name, HOOKS "/qemu.d")
         if (strcmp(name, "quickmig") != 0)
             return true;
     return g_file_test(HOOKS "/qemu", G_FILE_TEST_IS_EXECUTABLE);

@@ -11,6 +11,7 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "link-state.h"
+#include "pacemaker/model/list.h"
 
 #define LOWER     "lower_"
 #define SPEED_MAX 10000000 /* Mbit/s */
@@ -53,11 +54,9 @@ static GStrv
 lower_devices(const char *net, const char *name)
 {
     g_autofree char *path = g_build_filename(net, name, NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
-    const char *file;
 
-    while (dir != NULL && (file = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (file, path)
         if (g_str_has_prefix(file, LOWER))
             g_strv_builder_add(names, file + strlen(LOWER));
     return g_strv_builder_end(names);
@@ -261,13 +260,11 @@ qm__link_of_bridge(const char *net, const char *name, int64_t deadline)
 uint32_t
 qm__link_speed(const char *net)
 {
-    g_autoptr(GDir) dir = g_dir_open(net, 0, NULL);
     g_autoptr(GHashTable) above = g_hash_table_new(g_str_hash, g_str_equal);
     const stack s = {net, above};
     int64_t best = 0;
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, net) {
         uplink u;
         int64_t speed;
 

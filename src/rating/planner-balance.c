@@ -114,16 +114,12 @@ blame(balancer *b, const qm_effect *e, bool *rejected)
 static bool
 reject(balancer *b, const qm_simulation *s)
 {
-    const GPtrArray *effects = qm__simulation_effects(s);
     g_autofree bool *rejected = g_new0(bool, b->plan->shifts->len);
     bool any = false;
 
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s))
         if (!b->force && e->impact != QM_IMPACT_EXPECTED && !e->fence)
             blame(b, e, rejected);
-    }
     for (guint i = 0; i < b->plan->shifts->len; i++) {
         if (!rejected[i] &&
             qm__simulation_runs_on(s, vm_of(b, i), destination(b, i)))

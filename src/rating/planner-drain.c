@@ -43,13 +43,9 @@ clear_move(gpointer p)
 const qm_planned_move *
 qm__node_plan_find(const qm_node_plan *plan, const char *vm)
 {
-    for (guint i = 0; i < plan->moves->len; i++) {
-        const qm_planned_move *m =
-            &g_array_index(plan->moves, qm_planned_move, i);
-
+    QM_EACH_ITEM (const qm_planned_move, m, plan->moves)
         if (strcmp(m->resource, vm) == 0)
             return m;
-    }
     return NULL;
 }
 
@@ -81,14 +77,9 @@ is_independent(const job *j, const char *vm)
 static bool
 displaces(const qm_simulation *trial, const char *node)
 {
-    const GPtrArray *effects = qm__simulation_effects(trial);
-
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(trial))
         if (e->impact != QM_IMPACT_EXPECTED && g_strcmp0(e->node, node) == 0)
             return true;
-    }
     return false;
 }
 
@@ -101,8 +92,7 @@ moves_of(const job *j, const qm_simulation *trial, const GPtrArray *movable,
     GArray *moves = g_array_new(FALSE, TRUE, sizeof(qm_planned_move));
 
     g_array_set_clear_func(moves, clear_move);
-    for (guint i = 0; i < j->vms->len; i++) {
-        const char *vm = j->vms->pdata[i];
+    QM_EACH_IN (const char, vm, j->vms) {
         const qm_effect *e =
             qm__effects_last(qm__simulation_effects(trial), vm);
         qm_planned_move m = {.resource = g_strdup(vm),
@@ -124,9 +114,7 @@ constrain(qm_simulation *s, const GArray *moves, bool alone)
 {
     GPtrArray *vms = g_ptr_array_new();
 
-    for (guint i = 0; i < moves->len; i++) {
-        const qm_planned_move *m = &g_array_index(moves, qm_planned_move, i);
-
+    QM_EACH_ITEM (const qm_planned_move, m, moves) {
         if (alone ? !m->alone : !m->pinned)
             continue;
         qm__simulation_move(s, m->resource, m->to);
@@ -158,8 +146,7 @@ hinted(const job *j)
     qm_simulation *s = qm__simulation_copy(j->p->base);
 
     qm__simulation_standby(s, j->node, true);
-    for (guint i = 0; i < j->vms->len; i++) {
-        const char *vm = j->vms->pdata[i];
+    QM_EACH_IN (const char, vm, j->vms) {
         const char *next = qm__spread_next(j->p->spread, vm);
 
         /* Then resources that may stay get their capacity first. */
@@ -182,9 +169,7 @@ intruder(const job *j, const qm_simulation *trial, const qm_effect *e,
 {
     const char *last = NULL;
 
-    for (guint i = 0; i < j->vms->len; i++) {
-        const char *vm = j->vms->pdata[i];
-
+    QM_EACH_IN (const char, vm, j->vms) {
         if (!qm__simulation_runs_on(trial, vm, e->node) ||
             qm__ids_contain(handled, vm))
             continue;
@@ -201,11 +186,9 @@ intruder(const job *j, const qm_simulation *trial, const qm_effect *e,
 static bool
 refine(const job *j, const qm_simulation *trial, qm_simulation *next)
 {
-    const GPtrArray *effects = qm__simulation_effects(trial);
     g_autoptr(GPtrArray) handled = g_ptr_array_new();
 
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(trial)) {
         bool homeless = qm__ids_contain(j->vms, e->resource);
         const char *vm = NULL;
 
@@ -259,10 +242,7 @@ search(const job *j, qm_simulation **ret, GError **error)
 static void
 assess_drain(const job *j, qm_simulation *s)
 {
-    const GPtrArray *all = qm__simulation_primitives(s);
-
-    for (guint i = 0; i < all->len; i++) {
-        const qm_primitive *r = all->pdata[i];
+    QM_EACH_IN (const qm_primitive, r, qm__simulation_primitives(s)) {
         qm_effect *e;
 
         if (r->fence || !qm__simulation_runs_on(s, r->id, j->node))
@@ -322,15 +302,10 @@ try_standby(const job *j, qm_simulation **ret, GError **error)
 static void
 find_vms(job *j)
 {
-    const GPtrArray *all = qm__simulation_primitives(j->p->base);
-
-    for (guint i = 0; i < all->len; i++) {
-        const qm_primitive *r = all->pdata[i];
-
+    QM_EACH_IN (const qm_primitive, r, qm__simulation_primitives(j->p->base))
         if (r->ours && !r->clone &&
             qm__simulation_runs_on(j->p->base, r->id, j->node))
             g_ptr_array_add(j->vms, r->id);
-    }
 }
 
 bool
@@ -371,11 +346,9 @@ GPtrArray *
 qm__drain_outcome(const qm_planner *before, const qm_schedule *after,
                   const char *node)
 {
-    const GPtrArray *all = after->primitives;
     GPtrArray *effects = qm__effects_new();
 
-    for (guint i = 0; i < all->len; i++) {
-        const qm_primitive *r = all->pdata[i];
+    QM_EACH_IN (const qm_primitive, r, after->primitives) {
         const char *was = qm__simulation_node(before->base, r->id);
         bool left = qm__ids_contain(r->running, node);
         qm_effect *e;
@@ -408,9 +381,7 @@ bring_back(job *j, qm_simulation **s, bool together, GArray **ret_moves,
     if (j->vms->len > 0 && !qm__simulation_step(trial, error))
         return false;
     moves = moves_of(j, trial, together ? NULL : j->vms, true);
-    for (guint i = 0; i < moves->len; i++) {
-        qm_planned_move *m = &g_array_index(moves, qm_planned_move, i);
-
+    QM_EACH_ITEM (qm_planned_move, m, moves) {
         if (g_strcmp0(m->to, j->node) == 0 &&
             qm__planner_unfit(j->p, m->resource, j->node) == NULL)
             continue;

@@ -87,12 +87,9 @@ qm__impact_assess(const qm_planner *p, const qm_simulation *s,
 {
     const GPtrArray *effects = qm__simulation_effects(s);
 
-    for (guint i = 0; i < effects->len; i++) {
-        qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (qm_effect, e, effects)
         if (e->kind != QM_EFFECT_STAY)
             e->impact = impact_of(p, effects, e, intent);
-    }
 }
 
 void

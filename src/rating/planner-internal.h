@@ -38,12 +38,4 @@ GPtrArray *qm__planner_result(const qm_planner *p, const qm_simulation *s);
 /* Excludes @node from @spread's destinations for @vm. */
 void qm__planner_exclude(qm_spread *spread, const char *vm, const char *node);
 
-/* @ids: char *; may be NULL. */
-static inline bool
-qm__ids_contain(const GPtrArray *ids, const char *id)
-{
-    return ids != NULL && g_ptr_array_find_with_equal_func(
-                              (GPtrArray *) ids, id, g_str_equal, NULL);
-}
-
 #endif

@@ -77,9 +77,9 @@ qm__planner_rate(qm_planner *p, const qm_given *given)
     p->spread =
         qm__spread_read(p->cib, qm__simulation_status(p->base), p->told, given);
     c = p->spread->c;
-    for (guint u = 0; u < c->users->len; u++)
+    QM_EACH_IN (qm_capacity_user, user, c->users)
         for (guint n = 0; n < c->nodes->len; n++) {
-            const char *vm = ((qm_capacity_user *) c->users->pdata[u])->id;
+            const char *vm = user->id;
             const char *node = ((qm_capacity_node *) c->nodes->pdata[n])->name;
 
             if (qm__planner_unfit(p, vm, node) != NULL &&
@@ -369,7 +369,6 @@ bool
 qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
                  GError **error)
 {
-    const GPtrArray *all = qm__simulation_primitives(p->base);
     g_autoptr(qm_simulation) s = qm__simulation_copy(p->base);
     GPtrArray *down;
 
@@ -377,8 +376,7 @@ qm__plan_failure(const qm_planner *p, const char *node, GPtrArray **ret_effects,
     if (!qm__simulation_run(s, error))
         return false;
     down = qm__effects_new();
-    for (guint i = 0; i < all->len; i++) {
-        const qm_primitive *r = all->pdata[i];
+    QM_EACH_IN (const qm_primitive, r, qm__simulation_primitives(p->base)) {
         qm_effect *e =
             is_service(p->base, r) ? outage_of(s, r->id, node, NULL) : NULL;
 

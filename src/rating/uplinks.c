@@ -41,8 +41,7 @@ qm__uplinks_find(const GPtrArray *uplinks, const char *network)
 static bool
 affects(const qm_uplink *u, const char *resource)
 {
-    return g_ptr_array_find_with_equal_func(u->vms, resource, g_str_equal,
-                                            NULL);
+    return qm__ids_contain(u->vms, resource);
 }
 
 void
@@ -72,9 +71,7 @@ qm__uplinks_format(const GPtrArray *uplinks)
     if (uplinks->len == 0)
         return NULL;
     json_builder_begin_object(b);
-    for (guint i = 0; i < uplinks->len; i++) {
-        const qm_uplink *u = uplinks->pdata[i];
-
+    QM_EACH_IN (const qm_uplink, u, uplinks) {
         json_builder_set_member_name(b, u->network);
         json_builder_begin_object(b);
         if (u->problem != NULL) {

@@ -212,8 +212,7 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
     p->direct = g_ptr_array_new_with_free_func(free_problem);
     if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return; /* the check "cluster" says so */
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
+    QM_EACH_IN (const qm_resource, r, resources) {
         g_autofree char *wrong = NULL;
         const GPtrArray *problems;
 
@@ -231,12 +230,9 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
             continue;
         }
         problems = test_once(p, r, tested);
-        for (guint k = 0; k < problems->len; k++) {
-            const cli_direct_problem *d = problems->pdata[k];
-
+        QM_EACH_IN (const cli_direct_problem, d, problems)
             g_ptr_array_add(
                 p->direct, problem_new(r, g_strdup(d->text), g_strdup(d->fix)));
-        }
     }
 }
 

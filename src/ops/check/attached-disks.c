@@ -25,9 +25,7 @@ is_lun(const char *path)
 void
 qm__attached_disks_accept(qm_hardware *hardware)
 {
-    for (guint i = 0; i < hardware->obstacles->len; i++) {
-        qm_obstacle *o = hardware->obstacles->pdata[i];
-
+    QM_EACH_IN (qm_obstacle, o, hardware->obstacles) {
         if (o->path == NULL || o->kind != QM_OBSTACLE_DOUBT || !is_lun(o->path))
             continue;
         g_free(o->text);
@@ -44,8 +42,8 @@ qm__attached_disks_count(const qm_domxml *dom)
 {
     unsigned n = 0;
 
-    for (guint i = 0; i < dom->devices->len; i++)
-        n += is_lun(((const qm_disk *) dom->devices->pdata[i])->path);
+    QM_EACH_IN (const qm_disk, disk, dom->devices)
+        n += is_lun(disk->path);
     return n;
 }
 

@@ -78,8 +78,7 @@ qm__nfs_forecasts(const qm_cib *cib, const GPtrArray *paths, bool nodes)
     GPtrArray *list = g_ptr_array_new_with_free_func(free_forecast);
     g_autoptr(GPtrArray) mounts = qm__nfs_mounts(paths);
 
-    for (guint i = 0; i < mounts->len; i++) {
-        const qm_nfs_mount *mount = mounts->pdata[i];
+    QM_EACH_IN (const qm_nfs_mount, mount, mounts) {
         qm_nfs_forecast *f = g_new0(qm_nfs_forecast, 1);
         g_autoptr(GError) why = NULL;
 
@@ -106,12 +105,9 @@ qm__op_nfs_forecasts(const qm_op_context *ctx, const char *address,
     if (!qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return false;
     pools = qm__pools_of(cib);
-    for (guint i = 0; i < pools->len; i++) {
-        const qm_pool *pool = pools->pdata[i];
-
+    QM_EACH_IN (const qm_pool, pool, pools)
         if (address == NULL || g_str_equal(address, pool->address))
             g_ptr_array_add(paths, pool->address);
-    }
     /* The daemons of a new pool's nodes may have only just started. */
     *ret = qm__nfs_forecasts(cib, paths, address == NULL);
     return true;

@@ -82,12 +82,9 @@ read_owners(verification *v, const qm_cib *cib, const qm_status *status)
 {
     g_autoptr(qm_capacity) placed = qm__capacity_read(cib, status);
 
-    for (guint i = 0; i < v->vms->len; i++) {
-        qm_verified_vm *vm = v->vms->pdata[i];
-
+    QM_EACH_IN (qm_verified_vm, vm, v->vms) {
         g_clear_pointer(&vm->owner, g_free);
-        for (guint u = 0; u < placed->users->len; u++) {
-            const qm_capacity_user *user = placed->users->pdata[u];
+        QM_EACH_IN (const qm_capacity_user, user, placed->users) {
             const qm_capacity_node *node =
                 user->node >= 0 ? placed->nodes->pdata[user->node] : NULL;
 

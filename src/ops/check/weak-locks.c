@@ -50,7 +50,7 @@ qm__weak_add(GPtrArray *list, const char *vm, const char *path,
     if (locks == QM_LOCKS_FINE)
         return;
     m = mount_at(list, mount, locks);
-    if (!g_ptr_array_find_with_equal_func(m->vms, vm, g_str_equal, NULL))
+    if (!qm__ids_contain(m->vms, vm))
         g_ptr_array_add(m->vms, g_strdup(vm));
 }
 
@@ -91,8 +91,7 @@ qm__weak_texts(const char *vm, const char *xml, const char *vault)
         qm__weak_add(list, vm, vault, NULL);
     for (char **f = files; f != NULL && *f != NULL; f++)
         qm__weak_add(list, vm, *f, NULL);
-    for (guint i = 0; i < list->len; i++) {
-        const qm_weak_mount *m = list->pdata[i];
+    QM_EACH_IN (const qm_weak_mount, m, list) {
         g_autofree char *text = qm__weak_text(m);
 
         g_ptr_array_add(texts, g_strdup_printf("%s: %s: %s", m->mount, text,

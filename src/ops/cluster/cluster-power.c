@@ -169,8 +169,7 @@ list_vms(const run *r, GPtrArray *reports)
 
     g_array_set_clear_func(vms, clear_vm);
     qm__vm_reports_read(r->ctx, reports);
-    for (guint i = 0; i < reports->len; i++) {
-        const qm_vm_report *report = reports->pdata[i];
+    QM_EACH_IN (const qm_vm_report, report, reports) {
         const char *id = report->target->resource;
         qm_cluster_power_vm vm = {
             g_strdup(id), g_strdup(node_in(&r->now, id)),

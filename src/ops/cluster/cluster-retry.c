@@ -100,13 +100,10 @@ withdraw(const qm_cib *cib, const char *resource, const char *from,
 {
     g_autoptr(GPtrArray) found = qm__placement_of_cib(cib, resource, from);
 
-    for (guint i = 0; i < found->len; i++) {
-        const qm_constraint *c = found->pdata[i];
-
+    QM_EACH_IN (const qm_constraint, c, found)
         if (!c->ban && (to == NULL || strcmp(c->node, to) == 0) &&
             !qm__placement_clear(c, deadline, error))
             return false;
-    }
     return true;
 }
 

@@ -70,8 +70,7 @@ qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
     if (harm != NULL && !force)
         return qm__refuse(error, "%s: %s; use --force to accept that", what,
                           harm);
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, effects) {
         g_autofree char *text = qm__effect_text(e);
 
         if (e->impact == QM_IMPACT_HARMFUL)
@@ -83,13 +82,10 @@ qm__effects_accept(const qm_op_context *ctx, const GPtrArray *effects,
 static bool
 harms(const GPtrArray *effects, const char *resource)
 {
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, effects)
         if (e->impact == QM_IMPACT_HARMFUL &&
             strcmp(e->resource, resource) == 0)
             return true;
-    }
     return false;
 }
 
@@ -100,9 +96,9 @@ qm__effects_recheck(const GPtrArray *effects, const GPtrArray *accepted,
     g_autoptr(GPtrArray) added = g_ptr_array_new();
     g_autofree char *harm = NULL;
 
-    for (guint i = 0; i < effects->len; i++)
-        if (!harms(accepted, ((const qm_effect *) effects->pdata[i])->resource))
-            g_ptr_array_add(added, effects->pdata[i]);
+    QM_EACH_IN (qm_effect, e, effects)
+        if (!harms(accepted, e->resource))
+            g_ptr_array_add(added, e);
     harm = qm__effects_harm(added);
     return harm == NULL ||
            qm__refuse(error, "%s: the cluster has changed, and now %s", what,
@@ -141,8 +137,7 @@ qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
 void
 qm__effects_announce(const qm_op_context *ctx, const GPtrArray *effects)
 {
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, effects) {
         g_autofree char *text = qm__effect_text(e);
 
         if (e->impact == QM_IMPACT_SIDE ||
@@ -159,10 +154,7 @@ qm__plan_apply(const qm_planner *p, const qm_node_plan *plan,
     g_autoptr(qm_draft) d = qm__draft_new(p->cib);
     bool pinned = false;
 
-    for (guint i = 0; i < plan->moves->len; i++) {
-        const qm_planned_move *m =
-            &g_array_index(plan->moves, qm_planned_move, i);
-
+    QM_EACH_ITEM (const qm_planned_move, m, plan->moves) {
         if (m->pinned)
             qm__draft_move(d, QM_MOVE_PREFIX, m->resource, m->to);
         pinned = pinned || m->pinned;

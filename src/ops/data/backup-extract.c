@@ -87,13 +87,10 @@ qm__backup_open(const qm_backup_point *p, qm_backup_contents *ret,
     ret->xml = g_strdup(g_bytes_get_data(xml, NULL));
     if (!qm__disks_parse(ret->xml, &all, error))
         return false;
-    for (guint i = 0; i < all->len; i++) {
-        qm_disk *d = all->pdata[i];
-
+    QM_EACH_IN (qm_disk, d, all)
         if (d->target != NULL && d->writable && !d->drive &&
             !add_disk(ret, d, error))
             return false;
-    }
     return ret->disks->len > 0
                ? read_firmware(ret, error)
                : qm__refuse(error, "backup %s has no disks", p->id);

@@ -59,8 +59,7 @@ read_lineage(backup *b, char **ret, GError **error)
     if (!qm__vm_checkpoints(s->vm, qm__op_deadline(s->ctx), &checkpoints,
                             error))
         return false;
-    for (guint i = 0; i < s->disks->len; i++) {
-        const qm_disk *d = s->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, s->disks) {
         uint64_t size;
 
         if (!qm__vm_disk_size(s->vm, d->target, qm__op_deadline(s->ctx), &size,
@@ -90,9 +89,8 @@ find_parent(backup *b, qm_backup_point **ret, GError **error)
     const qm_backup_point *last;
 
     b->copy = !s->running;
-    for (guint i = 0; i < s->disks->len; i++)
-        b->copy |=
-            strcmp(((qm_disk *) s->disks->pdata[i])->format, "qcow2") != 0;
+    QM_EACH_IN (qm_disk, disk, s->disks)
+        b->copy |= strcmp(disk->format, "qcow2") != 0;
     if (!b->copy && !read_lineage(b, &lineage, error))
         return false;
     if (b->copy || b->request->full ||
@@ -116,9 +114,7 @@ list_read_only(const char *xml)
     GString *targets = g_string_new("none");
 
     if (qm__disks_parse(xml, &all, NULL))
-        for (guint i = 0; i < all->len; i++) {
-            const qm_disk *d = all->pdata[i];
-
+        QM_EACH_IN (const qm_disk, d, all) {
             if (!d->writable && !d->drive)
                 g_string_append_printf(targets, ",%s", d->target);
         }
@@ -153,8 +149,8 @@ run_tool(backup *b, const qm_backup_point *p, GError **error)
     guint n = g_strv_length((char **) argv);
     bool raw = false, sparse = false;
 
-    for (guint i = 0; i < s->disks->len; i++)
-        raw |= strcmp(((qm_disk *) s->disks->pdata[i])->format, "raw") == 0;
+    QM_EACH_IN (qm_disk, disk, s->disks)
+        raw |= strcmp(disk->format, "raw") == 0;
     if (raw || !b->request->no_compress)
         argv[n++] = raw ? "--raw" : "--compress";
     if (p->number > 0 &&

@@ -82,9 +82,8 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         return false;
     qm__session_leave(&s);
     vm.config = s.local.target->config;
-    for (guint i = 0; i < s.disks->len; i++)
-        bytes +=
-            qm__session_disk_bytes(&s, ((qm_disk *) s.disks->pdata[i])->target);
+    QM_EACH_IN (qm_disk, disk, s.disks)
+        bytes += qm__session_disk_bytes(&s, disk->target);
     if (!qm__new_vm_plan(&s, &vm, s.definition, s.disks, bytes, error) ||
         !qm__firmware_state_read(s.xml, &firmware, error) ||
         !qm__session_enter(&s, error) || !qm__session_begin(&s, error))

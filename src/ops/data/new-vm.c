@@ -41,9 +41,7 @@ drop_other_disks(qm_session *s, qm_new_vm *vm, GError **error)
 
     if (!qm__disks_parse(vm->xml, &all, error))
         return false;
-    for (guint i = 0; i < all->len; i++) {
-        const qm_disk *d = all->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, all) {
         if (!d->writable || d->drive ||
             qm__disks_find(vm->disks, d->target) != NULL)
             continue;

@@ -116,9 +116,7 @@ static bool
 check_disks(restore *r, const GPtrArray *these, const GPtrArray *those,
             const char *owner, GError **error)
 {
-    for (guint i = 0; i < these->len; i++) {
-        const qm_disk *d = these->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, these) {
         if (qm__disks_find(those, d->target) != NULL)
             continue;
         if (!r->request->force)
@@ -195,8 +193,7 @@ keep_bases(restore *r, const char *target)
 {
     const qm_session *s = &r->session;
 
-    for (guint i = 0; i < s->snapshots->len; i++) {
-        const qm_vm_snapshot *snapshot = s->snapshots->pdata[i];
+    QM_EACH_IN (const qm_vm_snapshot, snapshot, s->snapshots) {
         const qm_disk *frozen = qm__disks_find(snapshot->disks, target);
 
         if (qm__disks_find(snapshot->overlays, target) != NULL &&
@@ -274,14 +271,11 @@ stage(restore *r, GError **error)
 static bool
 has_same_disks(const qm_session *s, const GPtrArray *disks, GError **error)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *d = disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, disks)
         if (qm__layer_with_path(s->disks, d->target, d->path) == NULL)
             return qm__refuse(
                 error, "%s was not restored: disk %s has changed meanwhile",
                 s->name, d->target);
-    }
     return true;
 }
 
@@ -322,9 +316,8 @@ delete_old(restore *r, GError **error)
         bool used = strstr(s->xml, *path) != NULL ||
                     strstr(s->definition, *path) != NULL;
 
-        for (guint i = 0; i < s->layers->len; i++)
-            used |=
-                g_strcmp0(((qm_disk *) s->layers->pdata[i])->path, *path) == 0;
+        QM_EACH_IN (qm_disk, disk, s->layers)
+            used |= g_strcmp0(disk->path, *path) == 0;
         if (used || !qm__session_need_own(s, &file, NULL))
             qm__op_warn(s->ctx, "%s is in use, and stays", *path);
         else if (qm__file_remove(*path, error))

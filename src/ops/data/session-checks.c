@@ -46,17 +46,13 @@ qm__session_need_files(const qm_session *s, const char *alternative,
 
     if (!qm__disks_parse(s->xml, &all, error))
         return false;
-    for (guint i = 0; i < all->len; i++) {
-        const qm_disk *d = all->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, all)
         for (const qm_disk *l = d; d->writable && !d->drive && l != NULL;
              l = l->backing)
             if (qm__layer_at_depth(s->layers, d->target, l->depth) == NULL)
                 return qm__refuse(error, "disk %s of %s is not a file: %s",
                                   d->target, s->name, alternative);
-    }
-    for (guint i = 0; i < s->layers->len; i++) {
-        const qm_disk *l = s->layers->pdata[i];
+    QM_EACH_IN (const qm_disk, l, s->layers) {
         const char *obstacle = find_obstacle(l);
 
         if (obstacle != NULL)
@@ -138,11 +134,8 @@ qm__session_images(const qm_session *s)
 {
     guint sum = 0; /* their order depends on whether the VM runs */
 
-    for (guint i = 0; i < s->layers->len; i++) {
-        const qm_disk *l = s->layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, s->layers)
         sum += g_str_hash(l->target) *
                g_str_hash(l->path != NULL ? l->path : l->name);
-    }
     return g_strdup_printf("%u %u", s->layers->len, sum);
 }

@@ -52,13 +52,10 @@ drop_bitmaps(qm_session *s, const char *prefix, GError **error)
 
     if (!qm__vm_images(s->vm, qm__op_deadline(s->ctx), &images, error))
         return false;
-    for (guint i = 0; i < images.bitmaps->len; i++) {
-        const qm_bitmap *b = images.bitmaps->pdata[i];
-
+    QM_EACH_IN (const qm_bitmap, b, images.bitmaps)
         if (g_str_has_prefix(b->name, prefix))
             (void) qm__vm_remove_bitmap(s->vm, b, qm__op_deadline(s->ctx),
                                         NULL);
-    }
     return true;
 }
 

@@ -47,9 +47,9 @@ read_view(qm_session *s, GError **error)
     if (!s->running)
         s->xml = g_strdup(s->definition);
     s->disks = qm__disks_new();
-    for (guint i = 0; i < s->layers->len; i++)
-        if (((qm_disk *) s->layers->pdata[i])->depth == 0)
-            g_ptr_array_add(s->disks, qm__disk_ref(s->layers->pdata[i]));
+    QM_EACH_IN (qm_disk, disk, s->layers)
+        if (disk->depth == 0)
+            g_ptr_array_add(s->disks, qm__disk_ref(disk));
     s->snapshots = qm__engine_snapshots(e, note->snapshots);
     if (qm__snapshots_find(s->snapshots, note->data.deleting) == NULL)
         g_clear_pointer(&note->data.deleting, g_free);

@@ -41,9 +41,7 @@ delete_internal(qm_session *s, qm_vm_snapshot *snapshot, const char *name,
 
     if (!qm__snapshot_layers(s, snapshot, &layers, error))
         return false;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers) {
         if (l->depth > 0 && s->running)
             return qm__refuse(error,
                               "snapshot %s is in the base image %s: delete the "
@@ -56,9 +54,8 @@ delete_internal(qm_session *s, qm_vm_snapshot *snapshot, const char *name,
         return false;
     if (s->running)
         return delete_in_qemu(s, snapshot, layers, name, error);
-    for (guint i = 0; i < layers->len; i++)
-        qm__journal_add(&journal, QM_STEP_FORGET,
-                        ((qm_disk *) layers->pdata[i])->path, name, NULL);
+    QM_EACH_IN (qm_disk, disk, layers)
+        qm__journal_add(&journal, QM_STEP_FORGET, disk->path, name, NULL);
     qm__snapshots_remove(s->snapshots, snapshot);
     return qm__session_commit(s, journal, error);
 }
@@ -174,8 +171,7 @@ check_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
     if (!qm__snapshot_layers(s, snapshot, &bases, error))
         return false;
     above = qm__snapshots_above(s, bases, 1);
-    for (guint i = 0; i < above->len; i++) {
-        const qm_vm_snapshot *other = above->pdata[i];
+    QM_EACH_IN (const qm_vm_snapshot, other, above) {
         g_autoptr(GPtrArray) own = NULL;
 
         if (other->overlays->len == 0 ||
@@ -204,8 +200,7 @@ delete_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
     }
     if (!qm__session_begin(s, error))
         return false;
-    for (guint i = 0; i < overlays->len; i++) {
-        const qm_disk *o = overlays->pdata[i];
+    QM_EACH_IN (const qm_disk, o, overlays) {
         g_autoptr(GPtrArray) layers = g_ptr_array_ref(s->layers);
         const qm_disk *overlay =
             qm__layer_with_path(layers, o->target, o->path);

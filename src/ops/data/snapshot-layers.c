@@ -47,8 +47,7 @@ qm__snapshot_layers(const qm_session *s, const qm_vm_snapshot *snapshot,
 {
     g_autoptr(GPtrArray) layers = qm__disks_new();
 
-    for (guint i = 0; i < snapshot->disks->len; i++) {
-        const qm_disk *d = snapshot->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, snapshot->disks) {
         const qm_disk *overlay = qm__disks_find(snapshot->overlays, d->target);
         qm_disk *layer = overlay != NULL ? find_external(s, d, overlay) : NULL;
 

@@ -32,9 +32,8 @@ must_be_external(const qm_session *s, bool no_memory)
         !qm__firmware_parse(s->xml, &files, NULL) || files.nvram != NULL;
 
     qm__firmware_clear(&files);
-    for (guint i = 0; i < s->disks->len; i++)
-        external |=
-            strcmp(((qm_disk *) s->disks->pdata[i])->format, "qcow2") != 0;
+    QM_EACH_IN (qm_disk, disk, s->disks)
+        external |= strcmp(disk->format, "qcow2") != 0;
     for (guint i = 0; i < s->snapshots->len; i++)
         external |=
             ((qm_vm_snapshot *) s->snapshots->pdata[i])->overlays->len > 0;
@@ -64,8 +63,7 @@ check_new(qm_session *s, const qm_snapshot_request *request, const char *name,
     if (s->snapshots->len >= SNAPSHOTS_MAX)
         return qm__refuse(error, "%s has %u snapshots: delete one first",
                           s->name, s->snapshots->len);
-    for (guint i = 0; i < s->disks->len; i++) {
-        const qm_disk *d = s->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, s->disks) {
         g_auto(qm_image_facts) image = {0};
 
         if (!qm__image_inspect(d->path, d->format, qm__op_deadline(s->ctx),
@@ -117,8 +115,7 @@ switch_to_overlays(qm_session *s, const char *xml, GError **error)
 static bool
 define_overlays(qm_session *s, GError **error)
 {
-    for (guint i = 0; i < s->disks->len; i++) {
-        const qm_disk *d = s->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, d, s->disks) {
         const qm_disk *base = qm__layer_at_depth(s->layers, d->target, 1);
 
         if ((!s->running && base != NULL &&

@@ -57,8 +57,7 @@ bool
 qm__disk_overrides_movable(const qm_source_note *note, const char *vm,
                            GError **error)
 {
-    for (guint i = 0; i < note->disks->len; i++) {
-        const qm_disk *s = note->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, note->disks) {
         g_autofree char *text = NULL;
 
         if (s->place != QM_SOURCE_HOST)

@@ -20,8 +20,7 @@ static bool
 add_disks(const qm_source_note *note, const char *live, const char *vm,
           char **xml, GError **error)
 {
-    for (guint i = 0; i < note->added->len; i++) {
-        const qm_disk *s = note->added->pdata[i];
+    QM_EACH_IN (const qm_disk, s, note->added) {
         g_autofree char *remedy = qm__source_added_remedy(s, vm);
         g_autofree char *disk = qm__disk_text(live, s->target);
         g_autofree char *lun = qm__source_lun(s);
@@ -47,8 +46,7 @@ move_disks(const qm_source_note *note, const char *vm, char **xml,
 {
     char *next;
 
-    for (guint i = 0; i < note->disks->len; i++) {
-        const qm_disk *s = note->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, note->disks) {
         g_autofree char *text = qm__disk_override_text(note, s, vm);
 
         if (s->place == QM_SOURCE_HOST || s->snapshot)

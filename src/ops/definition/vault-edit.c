@@ -104,8 +104,7 @@ undo_overrides(qm_vault *vault, const char *stored, char **xml)
 
     if (stored == NULL || !qm__source_note_read(vault, &note, NULL))
         return;
-    for (guint i = 0; i < note->disks->len; i++) {
-        const qm_disk *s = note->disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, note->disks) {
         g_autoptr(qm_disk) given = qm__disk_named(*xml, s->target);
 
         if (given != NULL && g_strcmp0(given->source, s->source) == 0) {

@@ -65,9 +65,7 @@ is_active(const subject *s, const qm_status_rsc *status, bool promoted,
 static qm_blocker *
 missing_dependency(const subject *s)
 {
-    for (guint i = 0; i < s->dependencies->len; i++) {
-        const qm_dependency *d =
-            &g_array_index(s->dependencies, qm_dependency, i);
+    QM_EACH_ITEM (const qm_dependency, d, s->dependencies) {
         const qm_status_rsc *other = status_of(s, d->other);
 
         if (d->how != QM_APART && other != NULL &&
@@ -222,9 +220,7 @@ not_enabled(const subject *s, const char *node)
 static qm_blocker *
 colocation(const subject *s, const char *node)
 {
-    for (guint i = 0; i < s->dependencies->len; i++) {
-        const qm_dependency *d =
-            &g_array_index(s->dependencies, qm_dependency, i);
+    QM_EACH_ITEM (const qm_dependency, d, s->dependencies) {
         const qm_status_rsc *other =
             d->how == QM_APART || (d->how == QM_WITH && !s->failover)
                 ? status_of(s, d->other)

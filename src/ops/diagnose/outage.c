@@ -155,12 +155,9 @@ find_blocker(const qm_outage *down, const qm_cib *cib, const qm_status *monitor)
 
     if (blocker != NULL || down->lost != NULL)
         return blocker;
-    for (guint i = 0; i < down->failures->len; i++) {
-        const qm_node_failure *f = down->failures->pdata[i];
-
+    QM_EACH_IN (const qm_node_failure, f, down->failures)
         if (strcmp(f->action, "start") == 0)
             g_ptr_array_add(failed, f->node);
-    }
     g_ptr_array_add(failed, NULL);
     return qm__blocker_of_resource(cib, monitor, down->resource,
                                    (const char *const *) failed->pdata);
@@ -209,8 +206,7 @@ qm__outage_complete(qm_outage *down, const qm_vault_info *vm, int64_t deadline)
     if (down->failures->len > 0 && down->resource != NULL)
         (void) qm__cluster_get_failures(down->resource, deadline, &told,
                                         NULL); /* else as Pacemaker has them */
-    for (guint i = 0; i < down->failures->len; i++) {
-        qm_node_failure *f = down->failures->pdata[i];
+    QM_EACH_IN (qm_node_failure, f, down->failures) {
         const char *whole =
             told != NULL ? g_hash_table_lookup(told, f->node) : NULL;
         g_autofree char *reason = f->reason;
@@ -231,12 +227,9 @@ qm__outage_complete(qm_outage *down, const qm_vault_info *vm, int64_t deadline)
 static bool
 has_failed_start(const qm_outage *down)
 {
-    for (guint i = 0; i < down->failures->len; i++) {
-        const qm_node_failure *f = down->failures->pdata[i];
-
+    QM_EACH_IN (const qm_node_failure, f, down->failures)
         if (!f->past && strcmp(f->action, "start") == 0)
             return true;
-    }
     return false;
 }
 

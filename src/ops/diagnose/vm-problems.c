@@ -57,13 +57,9 @@ is_overdue(const qm_vm_report *vm, const qm_failover_status *f, int64_t now)
 {
     int64_t since = vm->error == NULL ? vm->record.time_us : now;
 
-    for (guint i = 0; i < f->nodes->len; i++) {
-        const qm_failover_node *n =
-            &g_array_index(f->nodes, qm_failover_node, i);
-
+    QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
         if (n->conclusive)
             since = MAX(since, n->time);
-    }
     return f->state == QM_FAILOVER_UNVERIFIED && now - since > OVERDUE;
 }
 
@@ -76,16 +72,12 @@ add_failover(GArray *problems, const qm_vm_report *vm,
             g_strdup(f->fix));
         return;
     }
-    for (guint i = 0; i < f->nodes->len; i++) {
-        const qm_failover_node *n =
-            &g_array_index(f->nodes, qm_failover_node, i);
-
+    QM_EACH_ITEM (const qm_failover_node, n, f->nodes)
         if (n->state == QM_FAILOVER_FAILED)
             add(problems, QM_PROBLEM_FAILOVER, false,
                 g_strdup_printf("cannot fail over to %s: %s", n->node,
                                 n->reason),
                 g_strdup(n->fix));
-    }
     if (is_overdue(vm, f, now))
         add(problems, QM_PROBLEM_FAILOVER, false,
             g_strdup("its failover has not been verified for more than a day"),

@@ -227,13 +227,10 @@ qm__move_plan_require(const qm_op_context *ctx, const char *vm,
                           "quickmig jobs",
                           vm, qm_state_name(p.survey.record.state));
     check_transport(ctx, &p, mode);
-    for (guint i = 0; i < p.checks->len; i++) {
-        const qm_plan_check *c = &g_array_index(p.checks, qm_plan_check, i);
-
+    QM_EACH_ITEM (const qm_plan_check, c, p.checks)
         if (!c->ok)
             return qm__refuse(error, "%s stays on %s: %s: %s", vm,
                               p.survey.where, c->what, c->text);
-    }
     return true;
 }
 

@@ -125,9 +125,7 @@ measure(const storage_move *a, qm_migration *ret)
     if (!qm__vm_ref_open(a->ctx, a->target, 0, &vault, NULL) ||
         !qm_vault_read_history(vault, &entries, NULL) || entries->len == 0)
         return;
-    for (guint i = 0; i < entries->len; i++) {
-        const qm_history *h = &g_array_index(entries, qm_history, i);
-
+    QM_EACH_ITEM (const qm_history, h, entries) {
         if (h->from != QM_STATE_RESTORING || h->to != QM_STATE_RUNNING)
             continue;
         ret->has_source = ret->has_target = true;

@@ -157,9 +157,7 @@ make_offer(const mover *v, qm_offer *offer, bool *ret_wanted, GError **error)
     if (!qm__cluster_resources(v->job.source_name, qm__deadline_in(CALL),
                                &resources, error))
         return false;
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
-
+    QM_EACH_IN (const qm_resource, r, resources) {
         if (strcmp(r->id, v->target->resource) != 0)
             continue;
         *ret_wanted = may_precopy(v, r);
@@ -478,10 +476,8 @@ approve(mover *v, qm_move_result *ret, GError **error)
                                : QM_MOVE_IMPOSSIBLE;
         return false;
     }
-    for (guint i = 0; i < v->effects->len; i++)
-        v->tied =
-            v->tied || strcmp(((qm_effect *) v->effects->pdata[i])->resource,
-                              v->job.resource) != 0;
+    QM_EACH_IN (qm_effect, e, v->effects)
+        v->tied = v->tied || strcmp(e->resource, v->job.resource) != 0;
     return true;
 }
 

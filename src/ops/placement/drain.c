@@ -71,9 +71,7 @@ find_vms(drain *d, const qm_vm_report **ret_unknown, GError **error)
         return false;
     qm__vm_reports_read(d->ctx, d->vms);
     *ret_unknown = NULL;
-    for (guint i = 0; i < d->vms->len; i++) {
-        const qm_vm_report *vm = d->vms->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vm, d->vms) {
         if (is_unknown(vm))
             *ret_unknown = vm;
         else if (g_strcmp0(place_of(vm), d->node) == 0)
@@ -99,8 +97,7 @@ add_unknown(const drain *d, GPtrArray *resources)
 
     if (!qm__placement_query(qm__op_deadline(d->ctx), &state, NULL))
         return; /* then undrain leaves them where they are */
-    for (guint i = 0; i < d->vms->len; i++) {
-        const qm_vm_report *vm = d->vms->pdata[i];
+    QM_EACH_IN (const qm_vm_report, vm, d->vms) {
         char *id = vm->target->resource;
 
         if (!is_unknown(vm) ||
@@ -121,9 +118,8 @@ move_all(drain *d, GError **error)
 
     if (!qm__cib_load(qm__op_deadline(d->ctx), &cib, error))
         return false;
-    for (guint i = 0; i < d->here->len; i++) {
-        const char *id =
-            ((const qm_vm_report *) d->here->pdata[i])->target->resource;
+    QM_EACH_IN (const qm_vm_report, vm, d->here) {
+        const char *id = vm->target->resource;
         const qm_planned_move *m = qm__node_plan_find(&d->result->plan, id);
 
         g_ptr_array_add(resources, (gpointer) id);
@@ -136,13 +132,9 @@ move_all(drain *d, GError **error)
     if (!qm__drain_record_write(cib, d->node, resources, false, error))
         return false;
     done = qm__batch_run(&d->batch);
-    for (guint i = 0; i < d->batch.moves->len; i++) {
-        const qm_batch_move *t =
-            &g_array_index(d->batch.moves, qm_batch_move, i);
-
+    QM_EACH_ITEM (const qm_batch_move, t, d->batch.moves)
         if (t->moved)
             g_ptr_array_add(d->moved, g_strdup(t->resource));
-    }
     if (done && d->batch.failed == 0)
         return true;
     g_set_error(error, QM_ERROR, done ? QM_ERROR_REFUSED : QM_ERROR_CANCELLED,
@@ -159,8 +151,7 @@ check_vaults(const drain *d, GError **error)
 {
     g_autoptr(qm_status) state = NULL;
 
-    for (guint i = 0; i < d->vms->len; i++) {
-        const qm_vm_report *vm = d->vms->pdata[i];
+    QM_EACH_IN (const qm_vm_report, vm, d->vms) {
         const char *id = vm->target->resource;
 
         if (qm__refuse_if_lost(id, vm->error, NULL) &&
@@ -184,12 +175,9 @@ plan(drain *d, GError **error)
     g_autoptr(GPtrArray) movable = g_ptr_array_new();
     qm_drain_result *r = d->result;
 
-    for (guint i = 0; i < d->here->len; i++) {
-        const qm_vm_report *vm = d->here->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vm, d->here)
         if (vm->away == NULL)
             g_ptr_array_add(movable, vm->target->resource);
-    }
     if (!qm__planner_query(d->ctx, true, &d->before, error) ||
         !qm__plan_drain(d->before, d->node, movable, NULL, &r->plan, error))
         return false;
@@ -256,9 +244,7 @@ check_outcome(const drain *d, GError **error)
         return false;
     }
     effects = qm__drain_outcome(d->before, now, d->node);
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, effects) {
         if (e->kind == QM_EFFECT_STAY)
             return qm__refuse(error,
                               "%s is NOT safe to switch off: %s is still there",
@@ -277,19 +263,15 @@ check_outcome(const drain *d, GError **error)
 static bool
 check_moved(const drain *d, GError **error)
 {
-    for (guint i = 0; i < d->vms->len; i++) {
-        const qm_vm_report *vm = d->vms->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vm, d->vms)
         if (!runs(vm) && !may_stop(d, vm->target->resource) &&
-            g_ptr_array_find_with_equal_func(d->moved, vm->target->resource,
-                                             g_str_equal, NULL))
+            qm__ids_contain(d->moved, vm->target->resource))
             return qm__refuse(
                 error,
                 "%s is in standby and runs no VM, but %s, which "
                 "was moved off it, is %s: see quickmig status",
                 d->node, name_of(vm),
                 vm->away != NULL ? "stopped" : qm_state_name(vm->record.state));
-    }
     return true;
 }
 
@@ -313,13 +295,10 @@ idle_timeout(const drain *d)
 {
     uint64_t memory = 0;
 
-    for (guint i = 0; i < d->here->len; i++) {
-        const qm_vm_report *vm = d->here->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vm, d->here)
         memory += vm->dom != NULL
                       ? vm->dom->memory
                       : qm__configured_memory(d->ctx, vm->target->resource);
-    }
     return qm__move_time(d->ctx->move_timeout, memory, 0);
 }
 
@@ -339,14 +318,9 @@ close_node(drain *d, GError **error)
         !qm__effects_recheck(rest.effects, d->result->plan.effects, what,
                              error))
         return false;
-    for (guint i = 0; i < rest.moves->len; i++) {
-        const qm_planned_move *m =
-            &g_array_index(rest.moves, qm_planned_move, i);
-
-        if (!g_ptr_array_find_with_equal_func(d->moved, m->resource,
-                                              g_str_equal, NULL))
+    QM_EACH_ITEM (const qm_planned_move, m, rest.moves)
+        if (!qm__ids_contain(d->moved, m->resource))
             g_ptr_array_add(d->moved, g_strdup(m->resource));
-    }
     return qm__plan_apply(p, &rest, d->node, error);
 }
 

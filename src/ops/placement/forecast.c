@@ -222,9 +222,8 @@ forecast_along(const qm_move_survey *l, qm_forecast *f)
 {
     f->save_us = l->save_pause_us > 0 ? l->save_pause_us : f->took_us;
     f->restore_us = l->restore_us > 0 ? l->restore_us : f->took_us;
-    for (guint i = 0; i < l->steps->len; i++)
-        f->storage_us +=
-            (uint64_t) ((const qm_carrier_step *) l->steps->pdata[i])->us;
+    QM_EACH_IN (const qm_carrier_step, step, l->steps)
+        f->storage_us += (uint64_t) step->us;
     f->pause_us = f->save_us + f->storage_us + f->restore_us;
 }
 

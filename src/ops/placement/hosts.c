@@ -106,9 +106,7 @@ simulate_all(const qm_op_context *ctx, qm_hosts_result *r, GError **error)
                            &r->no_failover, error))
         return false;
     for_each_parallel(r->nodes, simulate_node, r);
-    for (guint i = 0; i < r->nodes->len; i++) {
-        qm_node_rating *h = &g_array_index(r->nodes, qm_node_rating, i);
-
+    QM_EACH_ITEM (qm_node_rating, h, r->nodes) {
         if (h->error != NULL) {
             g_propagate_error(error, g_steal_pointer(&h->error));
             return false;
@@ -211,12 +209,9 @@ find_without_room(const qm_capacity *c, guint node, qm_node_failure_plan *f)
     for (guint i = 0; users != NULL && i < users->len; i++)
         g_ptr_array_add(f->without_room,
                         ((qm_capacity_user *) users->pdata[i])->id);
-    for (guint i = 0; i < f->stopped->len; i++) {
-        const qm_effect *e = f->stopped->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, f->stopped)
         if (e->capacity)
             g_ptr_array_add(f->without_room, e->resource);
-    }
 }
 
 static void

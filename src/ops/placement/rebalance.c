@@ -44,12 +44,9 @@ make_plan(const qm_op_context *ctx, bool force, qm_balance_result *b,
 static bool
 move_all(qm_balance_result *b, GError **error)
 {
-    for (guint i = 0; i < b->plan->shifts->len; i++) {
-        const qm_shift *s = &g_array_index(b->plan->shifts, qm_shift, i);
-
+    QM_EACH_ITEM (const qm_shift, s, b->plan->shifts)
         qm__batch_add(&b->batch, qm__balance_resource(b, s->user),
                       qm__balance_node(b, s->to));
-    }
     if (!qm__batch_run(&b->batch)) {
         g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "interrupted");
         return false;

@@ -43,10 +43,8 @@ static GPtrArray *
 find_archives(const char *path)
 {
     g_autoptr(GPtrArray) found = g_ptr_array_new_with_free_func(free_archive);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, path) {
         g_autofree char *file = g_build_filename(path, name, NULL);
         struct stat st;
         archive *a;

@@ -45,9 +45,7 @@ check_obstacles(const protection *p, GError **error)
     g_autoptr(GString) text = g_string_new(NULL);
     bool blocked = false;
 
-    for (guint i = 0; i < p->hardware->obstacles->len; i++) {
-        const qm_obstacle *o = p->hardware->obstacles->pdata[i];
-
+    QM_EACH_IN (const qm_obstacle, o, p->hardware->obstacles) {
         if (o->kind == QM_OBSTACLE_NOTE)
             continue;
         if (is_warning(p, o)) {

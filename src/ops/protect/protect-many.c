@@ -65,8 +65,8 @@ protect_one(const qm_op_context *ctx, const qm_protect_request *request,
 static bool
 is_listed(const GPtrArray *items, const char *vm)
 {
-    for (guint i = 0; i < items->len; i++)
-        if (strcmp(((const qm_protect_item *) items->pdata[i])->vm, vm) == 0)
+    QM_EACH_IN (const qm_protect_item, item, items)
+        if (strcmp(item->vm, vm) == 0)
             return true;
     return false;
 }
@@ -77,17 +77,11 @@ list_orphans(const GPtrArray *pools, const char *only)
 {
     GPtrArray *orphans = g_ptr_array_new();
 
-    for (guint i = 0; i < pools->len; i++) {
-        const qm_pool_report *pool = pools->pdata[i];
-
-        for (guint k = 0; k < pool->orphans->len; k++) {
-            qm_vm_report *vault = pool->orphans->pdata[k];
-
+    QM_EACH_IN (const qm_pool_report, pool, pools)
+        QM_EACH_IN (qm_vm_report, vault, pool->orphans)
             if (vault->error == NULL &&
                 (only == NULL || strcmp(only, pool->name) == 0))
                 g_ptr_array_add(orphans, vault);
-        }
-    }
     return orphans;
 }
 
@@ -100,8 +94,7 @@ resume_interrupted(const qm_op_context *ctx, const qm_protect_request *request,
 {
     g_autoptr(GPtrArray) orphans = list_orphans(pools, request->pool);
 
-    for (guint i = 0; i < orphans->len; i++) {
-        const qm_vm_report *vault = orphans->pdata[i];
+    QM_EACH_IN (const qm_vm_report, vault, orphans) {
         qm_protect_request one = *request;
 
         one.vm = vault->info.name;
@@ -132,8 +125,7 @@ protect_domains(const qm_op_context *ctx, const qm_protect_request *request,
 {
     const qm_hypervisor *host = d->hypervisors->pdata[0];
 
-    for (guint i = 0; i < host->inventory->domains->len; i++) {
-        const qm_inventory_domain *domain = host->inventory->domains->pdata[i];
+    QM_EACH_IN (const qm_inventory_domain, domain, host->inventory->domains) {
         qm_protect_request one = *request;
         qm_discovered_vm vm;
 
@@ -195,13 +187,10 @@ why_not(const qm_vm_report *vault, const GPtrArray *orphans,
     for (guint i = 0; i < vms->len; i++)
         if (is_same_vm(vault, vms->pdata[i]))
             return "it is protected, with another vault";
-    for (guint i = 0; i < orphans->len; i++) {
-        const qm_vm_report *other = orphans->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, other, orphans)
         if (is_same_vm(vault, other) &&
             qm__record_is_later(&other->record, &vault->record))
             return "it has a newer vault";
-    }
     return NULL;
 }
 
@@ -224,9 +213,7 @@ report_unreadable(const qm_pool_report *pool, GPtrArray *items)
 {
     if (pool->error != NULL)
         add_item(items, pool->name, QM_OUTCOME_FAILED, pool->error->message);
-    for (guint i = 0; i < pool->orphans->len; i++) {
-        const qm_vm_report *vault = pool->orphans->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, vault, pool->orphans)
         if (vault->error != NULL)
             add_item(
                 items, vault->target->vault,
@@ -234,7 +221,6 @@ report_unreadable(const qm_pool_report *pool, GPtrArray *items)
                     ? QM_OUTCOME_SKIPPED
                     : QM_OUTCOME_FAILED,
                 vault->error->message);
-    }
 }
 
 bool
@@ -259,8 +245,7 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
     all = list_orphans(reports, NULL);
     chosen = list_orphans(reports, pool);
     *ret = g_ptr_array_new_with_free_func(free_item);
-    for (guint i = 0; i < chosen->len; i++) {
-        const qm_vm_report *vault = chosen->pdata[i];
+    QM_EACH_IN (const qm_vm_report, vault, chosen) {
         const char *reason = why_not(vault, all, vms);
 
         if (reason != NULL)
@@ -269,11 +254,8 @@ qm__op_pool_recover(const qm_op_context *ctx, const char *pool, bool dry_run,
         else
             recover_one(ctx, vault, dry_run, *ret);
     }
-    for (guint i = 0; i < reports->len; i++) {
-        const qm_pool_report *report = reports->pdata[i];
-
+    QM_EACH_IN (const qm_pool_report, report, reports)
         if (pool == NULL || strcmp(pool, report->name) == 0)
             report_unreadable(report, *ret);
-    }
     return true;
 }

@@ -52,8 +52,7 @@ find(protection *p, const uint8_t *uuid, GError **error)
     search s = {.name = p->request->vm, .uuid = uuid};
     g_autofree char *found = NULL;
 
-    for (guint i = 0; i < p->pools->len; i++) {
-        const qm_pool *pool = p->pools->pdata[i];
+    QM_EACH_IN (const qm_pool, pool, p->pools) {
         g_auto(GStrv) addresses = NULL;
 
         if ((p->request->pool != NULL &&

@@ -396,8 +396,7 @@ find_held(const qm_op_context *ctx, const char *vault, GError **error)
     if (!qm__vm_refs_all(ctx, &targets, error) ||
         !qm__cib_load(qm__op_deadline(ctx), &cib, error))
         return NULL;
-    for (guint i = 0; i < targets->len; i++) {
-        const qm_vm_ref *t = targets->pdata[i];
+    QM_EACH_IN (const qm_vm_ref, t, targets) {
         const qm_cib_rsc *resource = qm__cib_primitive(cib, t->resource);
         const char *held, *managed;
 

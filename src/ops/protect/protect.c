@@ -326,9 +326,8 @@ run(protection *p, qm_op_context *timed, GError **error)
     p->checked = true;
     qm__vm_config_set_rate(p->plan, p->rate);
     timed->move_timeout = qm__move_time(asked, p->dom->memory, p->rate);
-    for (guint i = 0; i < p->checks->len; i++)
-        p->plan->unfenced |=
-            ((const qm_disk_check *) p->checks->pdata[i])->unfenced;
+    QM_EACH_IN (const qm_disk_check, check, p->checks)
+        p->plan->unfenced |= check->unfenced;
     if (p->reprotect)
         restore_params(p);
     if ((!request->dry_run && !check_cluster(timed, error)) ||

@@ -37,12 +37,9 @@ qm__reprotect_read_xml(const qm_op_context *ctx, const qm_url *url,
 static const qm_disk_check *
 check_of(const GPtrArray *checks, const char *target)
 {
-    for (guint i = 0; i < checks->len; i++) {
-        const qm_disk_check *check = checks->pdata[i];
-
+    QM_EACH_IN (const qm_disk_check, check, checks)
         if (strcmp(check->disk->target, target) == 0)
             return check;
-    }
     return NULL;
 }
 

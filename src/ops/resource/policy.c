@@ -124,16 +124,13 @@ static bool
 check_effects(const qm_op_context *ctx, const change *c, GError **error)
 {
     g_autoptr(qm_simulation) s = NULL;
-    const GPtrArray *effects;
 
     if (!qm__simulation_new(c->cib, &s, error))
         return false;
     edit(qm__simulation_edit(s), c);
     if (!qm__simulation_run(s, error))
         return false;
-    effects = qm__simulation_effects(s);
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s)) {
         g_autofree char *text = qm__effect_text(e);
 
         if (!c->request->force &&

@@ -80,8 +80,7 @@ parse_assignment(setter *s, const char *text, GError **error)
         g_set_error(error, QM_USAGE_ERROR, 0, "%s: expected NAME=VALUE", name);
         return false;
     }
-    if (g_ptr_array_find_with_equal_func(s->result->names, name, g_str_equal,
-                                         NULL)) {
+    if (qm__ids_contain(s->result->names, name)) {
         g_set_error(error, QM_USAGE_ERROR, 0, "%s is given twice", name);
         return false;
     }
@@ -116,7 +115,6 @@ simulate(setter *s, GError **error)
 {
     g_autoptr(qm_simulation) sim = NULL;
     const qm_primitive *primitive;
-    const GPtrArray *effects;
 
     if (!qm__simulation_new(s->cib, &sim, error))
         return false;
@@ -127,9 +125,7 @@ simulate(setter *s, GError **error)
     if (!edit(s, qm__simulation_edit(sim), error) ||
         !qm__simulation_run(sim, error))
         return false;
-    effects = qm__simulation_effects(sim);
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(sim)) {
         g_autofree char *text = qm__effect_text(e);
 
         if (e->kind != QM_EFFECT_START && e->kind != QM_EFFECT_MIGRATE &&

@@ -38,8 +38,8 @@ promoted_role(const qm_cib *cib)
 static bool
 is_known(const GPtrArray *ties, const char *id)
 {
-    for (guint i = 0; i < ties->len; i++)
-        if (strcmp(((const qm_storage_dep *) ties->pdata[i])->id, id) == 0)
+    QM_EACH_IN (const qm_storage_dep, dep, ties)
+        if (strcmp(dep->id, id) == 0)
             return true;
     return false;
 }
@@ -98,12 +98,9 @@ qm__storage_deps_for(const qm_cib *cib, const char *resource,
 
     if (vault != NULL)
         g_ptr_array_add(paths, (gpointer) vault);
-    for (guint i = 0; i < hardware->disks->len; i++) {
-        const qm_disk *d = hardware->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, hardware->disks)
         if (!d->drive && d->location != NULL && d->location[0] == '/')
             g_ptr_array_add(paths, d->location);
-    }
     g_ptr_array_add(paths, NULL);
     return qm__storage_deps_find(cib, resource,
                                  (const char *const *) paths->pdata);

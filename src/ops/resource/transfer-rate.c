@@ -41,13 +41,10 @@ qm__vault_rate(qm_vault *vault)
 
     if (!qm_vault_read_history(vault, &entries, NULL))
         return 0;
-    for (guint i = 0; i < entries->len; i++) {
-        const qm_history *h = &g_array_index(entries, qm_history, i);
-
+    QM_EACH_ITEM (const qm_history, h, entries)
         if (h->to == QM_STATE_SAVED && h->bytes > 0 && h->duration_us > 0)
             rate =
                 (uint64_t) ((double) h->bytes * QM_S / (double) h->duration_us);
-    }
     return rate;
 }
 

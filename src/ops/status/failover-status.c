@@ -75,9 +75,9 @@ evaluate(const qm_snapshot *s, const char *resource, qm_failover_node *n)
 static const qm_blocker *
 blocker_for(const GPtrArray *blockers, const char *node)
 {
-    for (guint i = 0; i < blockers->len; i++)
-        if (strcmp(((const qm_blocker *) blockers->pdata[i])->node, node) == 0)
-            return blockers->pdata[i];
+    QM_EACH_IN (const qm_blocker, b, blockers)
+        if (strcmp(b->node, node) == 0)
+            return b;
     return NULL;
 }
 

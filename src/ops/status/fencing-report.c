@@ -41,8 +41,7 @@ qm__fencing_reports(const qm_op_context *ctx, const char *hypervisor,
                                                     : QM_DISKS_BOOT,
                       &layers, NULL))
         return reports;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *layer = layers->pdata[i];
+    QM_EACH_IN (const qm_disk, layer, layers) {
         const qm_disk_ops *type = qm__disk_type(layer);
         g_autoptr(GError) why = NULL;
         qm_fencing_report *r;

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "base/timeouts.h"
 #include "jobs.h"
+#include "pacemaker/model/list.h"
 #include "watch.h"
 
 #define REFRESH (500 * QM_MS) /* between two updates */
@@ -41,8 +42,7 @@ publish(watch *w)
     for (guint i = operations->len; i-- > 0;)
         if (!is_wanted(w, g_array_index(operations, qm_running_op, i).subject))
             g_array_remove_index(operations, i);
-    for (guint i = 0; i < w->moves->len; i++) {
-        qm_migration *m = &g_array_index(w->moves, qm_migration, i);
+    QM_EACH_ITEM (qm_migration, m, w->moves) {
         const qm_job *job = qm__migration_lead(m);
 
         if (!m->over &&

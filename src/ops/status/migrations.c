@@ -10,6 +10,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "migrations.h"
+#include "pacemaker/model/list.h"
 
 /* Both sides answer within a few milliseconds, unless the migration keeps their
  * host busy. */
@@ -26,8 +27,7 @@ entry_for(GArray *moves, const qm_job *job)
 {
     static const qm_migration none;
 
-    for (guint i = 0; i < moves->len; i++) {
-        qm_migration *m = &g_array_index(moves, qm_migration, i);
+    QM_EACH_ITEM (qm_migration, m, moves) {
         const qm_job *known = m->has_source ? &m->source : &m->target;
 
         if (memcmp(known->uuid, job->uuid, QM_UUID_LEN) != 0)
@@ -96,9 +96,7 @@ qm__migrations_find(const GArray *moves, const char *name)
 {
     qm_migration *found = NULL;
 
-    for (guint i = 0; i < moves->len; i++) {
-        qm_migration *m = &g_array_index(moves, qm_migration, i);
-
+    QM_EACH_ITEM (qm_migration, m, moves) {
         if (strcmp(job_of(m)->resource, name) == 0)
             return m;
         if (found == NULL && strcmp(job_of(m)->name, name) == 0)
@@ -110,12 +108,9 @@ qm__migrations_find(const GArray *moves, const char *name)
 qm_migration *
 qm__migrations_of(const GArray *moves, const uint8_t *uuid)
 {
-    for (guint i = 0; i < moves->len; i++) {
-        qm_migration *m = &g_array_index(moves, qm_migration, i);
-
+    QM_EACH_ITEM (qm_migration, m, moves)
         if (memcmp(job_of(m)->uuid, uuid, QM_UUID_LEN) == 0)
             return m;
-    }
     return NULL;
 }
 

@@ -87,12 +87,9 @@ entry_new(qm_vm_report *look)
 static entry *
 entry_of(const watch *w, const char *resource)
 {
-    for (guint i = 0; i < w->entries->len; i++) {
-        entry *e = w->entries->pdata[i];
-
+    QM_EACH_IN (entry, e, w->entries)
         if (strcmp(e->look->target->resource, resource) == 0)
             return e;
-    }
     return NULL;
 }
 
@@ -137,10 +134,9 @@ read_soon(watch *w, const char *resource)
 static const qm_vm_ref *
 target_of(const GPtrArray *targets, const char *resource)
 {
-    for (guint i = 0; i < targets->len; i++)
-        if (strcmp(((const qm_vm_ref *) targets->pdata[i])->resource,
-                   resource) == 0)
-            return targets->pdata[i];
+    QM_EACH_IN (const qm_vm_ref, ref, targets)
+        if (strcmp(ref->resource, resource) == 0)
+            return ref;
     return NULL;
 }
 
@@ -234,8 +230,8 @@ read_vaults(watch *w, const qm_op_context *ctx, guint most)
 static bool
 any_due(const watch *w)
 {
-    for (guint i = 0; i < w->entries->len; i++)
-        if (((const entry *) w->entries->pdata[i])->due)
+    QM_EACH_IN (const entry, e, w->entries)
+        if (e->due)
             return true;
     return false;
 }
@@ -278,9 +274,7 @@ publish(watch *w, const qm_snapshot *snapshot)
                                      .removed = w->removed,
                                      .snapshot = snapshot};
 
-    for (guint i = 0; i < w->entries->len; i++) {
-        entry *e = w->entries->pdata[i];
-
+    QM_EACH_IN (entry, e, w->entries) {
         if (!e->seen)
             continue;
         if (e->touched)
@@ -315,8 +309,7 @@ refresh_cluster(watch *w, GError **error)
         return false;
     qm__snapshot_add_reports(w->ctx, &snapshot);
     w->stale_at = qm__deadline_in(STALE_AFTER);
-    for (guint i = 0; i < w->entries->len; i++) {
-        entry *e = w->entries->pdata[i];
+    QM_EACH_IN (entry, e, w->entries) {
         qm_vm_status now;
 
         if (!e->seen)
@@ -356,13 +349,10 @@ poll_gates(watch *w)
     bool any = false;
 
     w->gates_at = qm__deadline_in(GATES_EVERY);
-    for (guint i = 0; i < w->entries->len; i++) {
-        entry *e = w->entries->pdata[i];
-
+    QM_EACH_IN (entry, e, w->entries)
         if (e->seen && e->look->error == NULL &&
             !qm__vm_report_poll_gates(e->look))
             any = e->touched = true;
-    }
     if (any)
         publish(w, NULL);
 }
@@ -374,8 +364,7 @@ poll_shares(watch *w)
     g_autoptr(GHashTable) hung = g_hash_table_new(g_str_hash, g_str_equal);
 
     w->shares_at = qm__deadline_in(SHARES_EVERY);
-    for (guint i = 0; i < w->entries->len; i++) {
-        entry *e = w->entries->pdata[i];
+    QM_EACH_IN (entry, e, w->entries) {
         gpointer now;
 
         if (e->mount == NULL)
@@ -402,12 +391,9 @@ poll_health(watch *w)
         return;
     (void) qm__cluster_get_told(QM_ATTRIBUTE_HEALTH, qm__op_deadline(&w->hasty),
                                 &health, NULL); /* else unknown */
-    for (guint i = 0; i < w->entries->len; i++) {
-        const entry *e = w->entries->pdata[i];
-
+    QM_EACH_IN (const entry, e, w->entries)
         changed |= e->seen && e->standing.down == NULL &&
                    qm__vm_health(health, e->look) != e->standing.health;
-    }
     if (changed)
         refresh_soon(w, 0);
 }

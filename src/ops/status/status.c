@@ -48,8 +48,8 @@ qm__status_select(const qm_op_context *ctx, const char *vault, char **names,
 static bool
 concerns_cluster(const GPtrArray *vms)
 {
-    for (guint i = 0; i < vms->len; i++)
-        if (((const qm_vm_report *) vms->pdata[i])->target->resource != NULL)
+    QM_EACH_IN (const qm_vm_report, vm, vms)
+        if (vm->target->resource != NULL)
             return true;
     return vms->len == 0;
 }

@@ -73,9 +73,7 @@ is_reserved(const qm_vm_report *look, const qm_disk *device)
 static void
 look_at_devices(qm_vm_report *look, const qm_domxml *dom)
 {
-    for (guint i = 0; i < dom->devices->len; i++) {
-        const qm_disk *device = dom->devices->pdata[i];
-
+    QM_EACH_IN (const qm_disk, device, dom->devices) {
         if (is_reserved(look, device))
             g_ptr_array_add(look->reserved, g_strdup(device->target));
         else if (qm__is_logical_volume(device->path))
@@ -127,12 +125,9 @@ qm__list_disk_files(const char *xml)
 
     if (!qm__sources_read(xml, &sources, NULL))
         return NULL;
-    for (guint i = 0; i < sources->len; i++) {
-        const qm_disk *s = sources->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, sources)
         if (s->local)
             g_strv_builder_add(files, s->source);
-    }
     return g_strv_builder_end(files);
 }
 
@@ -146,8 +141,7 @@ look_at_failures(qm_vm_report *look, qm_vault *vault)
         !qm_vault_read_history(vault, &entries, NULL))
         return;
     look->failures = qm__failures_read(entries);
-    for (guint i = 0; i < look->failures->len; i++) {
-        qm_node_failure *f = look->failures->pdata[i];
+    QM_EACH_IN (qm_node_failure, f, look->failures) {
         g_autofree char *part = f->reason;
 
         f->reason = qm__vault_whole_cause(vault, f->sequence, part);
@@ -226,9 +220,7 @@ choose_by_name(const GPtrArray *looks, const char *name, qm_vm_report **ret,
 {
     *ret = NULL;
     *ret_unread = NULL;
-    for (guint i = 0; i < looks->len; i++) {
-        qm_vm_report *look = looks->pdata[i];
-
+    QM_EACH_IN (qm_vm_report, look, looks) {
         if (look->error != NULL)
             *ret_unread = look;
         else if (strcmp(look->info.name, name) != 0)

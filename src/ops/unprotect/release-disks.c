@@ -30,24 +30,18 @@ bool
 qm__release_disks(const qm_op_context *ctx, const qm_vm_ref *target,
                   const qm_domxml *dom, uint16_t node_id, GError **error)
 {
-    for (guint i = 0; i < dom->disks->len; i++) {
-        const qm_disk *disk = dom->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, disk, dom->disks)
         if (!disk->read_only &&
             !release_lun(ctx, target, disk->url, node_id, error)) {
             g_prefix_error(error, "disk %s: ", disk->target);
             return false;
         }
-    }
-    for (guint i = 0; i < dom->devices->len; i++) {
-        const qm_disk *d = dom->devices->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, dom->devices)
         if (!qm__attached_free_path(d->path, node_id, qm__op_deadline(ctx),
                                     error)) {
             g_prefix_error(error, "disk %s: ", d->target);
             return false;
         }
-    }
     return true;
 }
 

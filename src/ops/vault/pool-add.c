@@ -175,13 +175,10 @@ check_request(trial *t, const qm_cib *cib, GError **error)
     const char *name = t->request->name, *address = t->result->address;
 
     t->result->added = qm__pool_named(pools, name) == NULL;
-    for (guint i = 0; i < pools->len; i++) {
-        const qm_pool *p = pools->pdata[i];
-
+    QM_EACH_IN (const qm_pool, p, pools)
         if ((strcmp(p->name, name) == 0) != (strcmp(p->address, address) == 0))
             return qm__refuse(error, "the cluster already has pool %s at %s",
                               p->name, p->address);
-    }
     return true;
 }
 

@@ -104,8 +104,8 @@ holds_disk(const qm_pool *pool, const char *xml)
     const char *kind = qm__vault_disk_kind(pool->address);
 
     if (kind != NULL && qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL))
-        for (guint i = 0; i < layers->len; i++)
-            if (strcmp(((const qm_disk *) layers->pdata[i])->kind, kind) == 0)
+        QM_EACH_IN (const qm_disk, disk, layers)
+            if (strcmp(disk->kind, kind) == 0)
                 return true;
     for (char **file = files; file != NULL && *file != NULL; file++)
         if (shares_mount(pool, *file))
@@ -207,9 +207,8 @@ has_resource(const GPtrArray *vms, const char *address)
 {
     g_autofree char *slashed = g_strconcat(address, "/", NULL);
 
-    for (guint i = 0; i < vms->len; i++) {
-        const char *vault =
-            ((const qm_vm_report *) vms->pdata[i])->target->vault;
+    QM_EACH_IN (const qm_vm_report, vm, vms) {
+        const char *vault = vm->target->vault;
 
         if (g_strcmp0(vault, address) == 0 || g_strcmp0(vault, slashed) == 0)
             return true;
@@ -272,9 +271,7 @@ qm__pool_demand(qm_pool_report *r, const GPtrArray *vms)
 {
     g_autoptr(GPtrArray) running = g_ptr_array_new();
 
-    for (guint i = 0; i < vms->len; i++) {
-        qm_vm_report *vm = vms->pdata[i];
-
+    QM_EACH_IN (qm_vm_report, vm, vms) {
         if (vm->target->vault == NULL ||
             !qm__pool_contains(r->address, vm->target->vault))
             continue;
@@ -284,8 +281,7 @@ qm__pool_demand(qm_pool_report *r, const GPtrArray *vms)
             g_ptr_array_add(running, vm);
     }
     g_ptr_array_sort(running, largest_first);
-    for (guint i = 0; i < running->len; i++) {
-        const qm_vm_report *vm = running->pdata[i];
+    QM_EACH_IN (const qm_vm_report, vm, running) {
         uint64_t drain = drain_demand(running, vm->record.owner.name);
 
         if (qm__vm_params(vm->target)->stop_action == QM_STOP_SAVE)
@@ -337,8 +333,7 @@ qm__pool_reports(const qm_op_context *ctx, const qm_cib *cib,
     GPtrArray *reports = g_ptr_array_new_with_free_func(free_report);
     g_autoptr(GPtrArray) pools = qm__pools_of(cib);
 
-    for (guint i = 0; i < pools->len; i++) {
-        const qm_pool *pool = pools->pdata[i];
+    QM_EACH_IN (const qm_pool, pool, pools) {
         qm_pool_report *r = g_new0(qm_pool_report, 1);
 
         r->name = g_strdup(pool->name);
@@ -382,14 +377,11 @@ qm__op_pool_remove(const qm_op_context *ctx, const char *name, GError **error)
         (pool = qm__pool_require(pools, name, error)) == NULL ||
         !qm__vm_refs_all(ctx, &vms, error))
         return false;
-    for (guint i = 0; i < vms->len; i++) {
-        const qm_vm_ref *vm = vms->pdata[i];
-
+    QM_EACH_IN (const qm_vm_ref, vm, vms)
         if (qm__pool_of_vault(pools, vm->vault) == pool)
             return qm__refuse(error,
                               "%s has its vault in pool %s: move that first, "
                               "with quickmig vault move %s",
                               vm->resource, name, vm->resource);
-    }
     return qm__pool_set(QM_POOL_ENTRY, name, NULL, error);
 }

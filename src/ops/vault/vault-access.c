@@ -104,8 +104,7 @@ qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
         g_prefix_error(error, "cannot read the cluster's resources: ");
         return false;
     }
-    for (guint i = 0; i < resources->len; i++) {
-        const qm_resource *r = resources->pdata[i];
+    QM_EACH_IN (const qm_resource, r, resources) {
         qm_vm_ref *t = qm__vm_ref_new(r->id, r->vault, r->params->hypervisor);
 
         t->config = qm__config_ref(r->config);

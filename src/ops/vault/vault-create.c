@@ -66,16 +66,13 @@ collect_warnings(const qm_op_context *ctx, qm_vault_create_result *c,
         g_ptr_array_add(c->warnings, qm__restart_only_text(c->dom->bound));
     if (size_warning != NULL)
         g_ptr_array_add(c->warnings, size_warning);
-    for (guint i = 0; i < c->checks->len; i++) {
-        const qm_disk_check *check = c->checks->pdata[i];
-
+    QM_EACH_IN (const qm_disk_check, check, c->checks)
         if (check->result == QM_DISK_UNREACHABLE)
             g_ptr_array_add(
                 c->warnings,
                 g_strdup_printf("disk %s was not checked, its LUN cannot be "
                                 "reached from here: %s",
                                 check->disk->target, check->why));
-    }
     plan_reservations(ctx, c, luns);
     g_ptr_array_extend_and_steal(
         c->warnings,
@@ -124,8 +121,7 @@ check_unused(const qm_op_context *ctx, const qm_url *vault, GError **error)
 
     if (!qm__vm_refs_all(ctx, &targets, NULL))
         return true; /* no cluster runs here */
-    for (guint i = 0; i < targets->len; i++) {
-        const qm_vm_ref *t = targets->pdata[i];
+    QM_EACH_IN (const qm_vm_ref, t, targets) {
         g_autoptr(qm_url) url = NULL;
 
         if (t->vault != NULL && qm__parse_address(t->vault, &url, NULL) &&
@@ -184,8 +180,8 @@ format(const qm_op_context *ctx, const qm_vault_create_request *request,
 static bool
 has_unfenced_disk(const qm_vault_create_result *c)
 {
-    for (guint i = 0; i < c->checks->len; i++)
-        if (((const qm_disk_check *) c->checks->pdata[i])->unfenced)
+    QM_EACH_IN (const qm_disk_check, check, c->checks)
+        if (check->unfenced)
             return true;
     return false;
 }

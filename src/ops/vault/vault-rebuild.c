@@ -66,13 +66,10 @@ find_resource(rebuild *r, GError **error)
     if (!qm__is_address(what) &&
         qm__vm_ref_find(r->ctx, what, &r->target, NULL))
         return true;
-    for (guint i = 0; i < copies->len; i++) {
-        const qm_definition *d = copies->pdata[i];
-
+    QM_EACH_IN (const qm_definition, d, copies)
         if ((strcmp(d->name, what) == 0 || strcmp(d->vault, what) == 0) &&
             qm__vm_ref_find(r->ctx, d->resource, &r->target, NULL))
             return true;
-    }
     return qm__vm_ref_find(r->ctx, what, &r->target, error);
 }
 

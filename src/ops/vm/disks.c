@@ -52,12 +52,9 @@ check_lun(const qm_disk_request *request, const qm_local_vm *j, const char *xml,
         !qm__preflight_disks(j->ctx, request->preflight, dom, vault, &checks,
                              error))
         return false;
-    for (guint i = 0; i < checks->len; i++) {
-        const qm_disk_check *check = checks->pdata[i];
-
+    QM_EACH_IN (const qm_disk_check, check, checks)
         if (strcmp(check->disk->target, target) == 0)
             return may_take(request, check, error);
-    }
     return true;
 }
 

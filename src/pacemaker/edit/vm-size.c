@@ -93,16 +93,13 @@ check_effects(const qm_cib *cib, const char *resource, qm_vm_size from,
               qm_vm_size to, GError **error)
 {
     g_autoptr(qm_simulation) s = NULL;
-    const GPtrArray *effects;
 
     if (!qm__simulation_new(cib, &s, error))
         return false;
     (void) qm__size_edit(qm__simulation_edit(s), resource, from, to);
     if (!qm__simulation_run(s, error))
         return false;
-    effects = qm__simulation_effects(s);
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, qm__simulation_effects(s)) {
         g_autofree char *text = NULL;
 
         if (e->kind != QM_EFFECT_STOP && e->kind != QM_EFFECT_RESTART &&

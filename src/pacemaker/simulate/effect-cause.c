@@ -261,9 +261,7 @@ static void
 blame(GPtrArray *effects, const search *s, const suspect *x,
       const qm_schedule *with, const qm_schedule *without)
 {
-    for (guint i = 0; i < effects->len; i++) {
-        qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (qm_effect, e, effects) {
         if (!needs_cause(e) || e->input != s->effect->input ||
             !is_avoided(without, e) || is_avoided(with, e))
             continue;
@@ -324,9 +322,7 @@ qm__effects_explain(GPtrArray *effects, const qm_related *related)
     unsigned searches = 0;
     size_t bytes = 0;
 
-    for (guint i = 0; i < effects->len; i++) {
-        qm_effect *e = effects->pdata[i];
-
+    QM_EACH_IN (qm_effect, e, effects) {
         if (needs_cause(e) && searches++ < SEARCHES_MAX && bytes < BYTES_MAX)
             explain(effects, e, related, &bytes);
         if (needs_cause(e) && e->reason != NULL)

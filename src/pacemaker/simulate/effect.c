@@ -4,6 +4,7 @@
  * Effects in words, and lists of them.
  */
 #include "config.h"
+#include "base/each.h"
 #include "effect.h"
 
 #define LISTED 5 /* effects in one line */
@@ -113,8 +114,8 @@ qm__effects_count(const GPtrArray *effects, qm_impact impact)
 {
     unsigned n = 0;
 
-    for (guint i = 0; i < effects->len; i++)
-        n += ((const qm_effect *) effects->pdata[i])->impact == impact;
+    QM_EACH_IN (const qm_effect, e, effects)
+        n += e->impact == impact;
     return n;
 }
 
@@ -124,8 +125,7 @@ qm__effects_harm(const GPtrArray *effects)
     GString *line = g_string_new(NULL);
     unsigned n = 0;
 
-    for (guint i = 0; i < effects->len; i++) {
-        const qm_effect *e = effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, effects) {
         g_autofree char *text = NULL;
 
         if (e->impact != QM_IMPACT_HARMFUL || ++n > LISTED)

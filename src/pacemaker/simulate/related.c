@@ -123,9 +123,7 @@ read_constraint(qm_related *r, const qm_cib_constraint *constraint)
     g_autoptr(GPtrArray) members = members_of(r, constraint);
     member *first = NULL;
 
-    for (guint i = 0; i < members->len; i++) {
-        member *m = members->pdata[i];
-
+    QM_EACH_IN (member, m, members) {
         if (first == NULL || first->clone)
             first = m;
         join(first, m);
@@ -188,9 +186,7 @@ qm__related_refers(const qm_related *r, const qm_cib_constraint *constraint,
     bool found = false;
 
     *ret_clone = false;
-    for (guint i = 0; i < members->len; i++) {
-        const member *m = members->pdata[i];
-
+    QM_EACH_IN (const member, m, members) {
         found = found || (wanted != NULL && m->first == wanted->first);
         *ret_clone = *ret_clone || m->clone;
     }

@@ -122,8 +122,7 @@ qm__schedule_apply(const qm_schedule *t, qm_draft *d)
     xmlNode *cib = qm__draft_root(d);
 
     /* Stops come first: one clone instance may take another one's node. */
-    for (guint i = 0; i < t->effects->len; i++) {
-        const qm_effect *e = t->effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, t->effects) {
         const qm_primitive *p = changed_by(t, e);
 
         if (p != NULL && p->clone && e->node != NULL)
@@ -131,18 +130,14 @@ qm__schedule_apply(const qm_schedule *t, qm_draft *d)
         for (guint n = 0; p != NULL && !p->clone && n < p->running->len; n++)
             record(cib, p, p->running->pdata[n], RC_NOT_RUNNING);
     }
-    for (guint i = 0; i < t->effects->len; i++) {
-        const qm_effect *e = t->effects->pdata[i];
+    QM_EACH_IN (const qm_effect, e, t->effects) {
         const qm_primitive *p = changed_by(t, e);
         const char *node = e->to != NULL ? e->to : e->node;
 
         if (p != NULL && node != NULL && e->kind != QM_EFFECT_STOP)
             record(cib, p, node, e->promoted ? RC_PROMOTED : RC_OK);
     }
-    for (guint i = 0; i < t->effects->len; i++) {
-        const qm_effect *e = t->effects->pdata[i];
-
+    QM_EACH_IN (const qm_effect, e, t->effects)
         if (e->resource == NULL)
             fence(t, cib, e->node);
-    }
 }

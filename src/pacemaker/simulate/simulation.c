@@ -102,9 +102,7 @@ transition(qm_simulation *s, bool first, bool *ret_idle, GError **error)
     }
     qm__schedule_apply(t, s->draft);
     *ret_idle = true;
-    for (guint i = 0; i < t->effects->len; i++) {
-        qm_effect *e = t->effects->pdata[i];
-
+    QM_EACH_IN (qm_effect, e, t->effects) {
         if (e->resource == NULL && first)
             *ret_idle = false; /* fencing */
         if (!is_news(s, e))
@@ -296,8 +294,7 @@ qm__simulation_runs_on(const qm_simulation *s, const char *resource,
 {
     const qm_primitive *p = qm__simulation_primitive(s, resource);
 
-    return p != NULL && node != NULL &&
-           g_ptr_array_find_with_equal_func(p->nodes, node, g_str_equal, NULL);
+    return p != NULL && node != NULL && qm__ids_contain(p->nodes, node);
 }
 
 const char *
