@@ -16,12 +16,11 @@ list_vms(const cli_options *o, GPtrArray *vms, GError **error)
 {
     g_autoptr(GPtrArray) all = NULL;
 
-    if ((o->args[1] != NULL) == (bool) o->all || o->keep < 0) {
-        g_set_error(error, QM_USAGE_ERROR, 0, "backup: %s",
-                    o->keep < 0 ? "--keep takes a number from 1"
-                                : "give either VMs or --all, and then DIR");
-        return false;
-    }
+    if ((o->args[1] != NULL) == (bool) o->all || o->keep < 0)
+        return qm__fail_usage(error, "backup: %s",
+                              o->keep < 0
+                                  ? "--keep takes a number from 1"
+                                  : "give either VMs or --all, and then DIR");
     for (char **vm = o->args; vm[1] != NULL; vm++)
         g_ptr_array_add(vms, g_strdup(*vm));
     if (o->all && !qm__vm_refs_all(&o->op, &all, error))
@@ -119,10 +118,8 @@ cli_backup(const cli_options *o, GString *out, GError **error)
         report(request.vm, &r, why, b, out);
     }
     json_builder_end_array(b);
-    if (vms->len == 1 && why != NULL) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (vms->len == 1 && why != NULL)
+        return qm__propagate(error, &why);
     if (o->json)
         cli_json_finish(b, g_string_truncate(out, 0));
     if (done < vms->len)

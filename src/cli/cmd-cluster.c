@@ -48,11 +48,9 @@ cli_cluster_stop(const cli_options *o, GString *out, GError **error)
     int64_t hold = o->hold != NULL ? qm__cib_time(o->hold) / 1000 : 0;
     const qm_cluster_power_request request = {true, (unsigned) hold};
 
-    if (o->hold != NULL && (hold < HOLD_MIN || hold > HOLD_MAX)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "cluster stop: --for takes a time from 10s to 24h");
-        return false;
-    }
+    if (o->hold != NULL && (hold < HOLD_MIN || hold > HOLD_MAX))
+        return qm__fail_usage(
+            error, "cluster stop: --for takes a time from 10s to 24h");
     if (!run(o, &request, out, error))
         return false;
     if (!o->json)

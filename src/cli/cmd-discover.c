@@ -278,10 +278,8 @@ judge(const qm_discovery *d, GError **error)
         failed += h->error != NULL;
     if (failed == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "%u of %u hypervisors do not answer", failed,
-                d->hypervisors->len);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%u of %u hypervisors do not answer",
+                    failed, d->hypervisors->len);
 }
 
 bool

@@ -49,9 +49,8 @@ parse_size(const char *text, uint64_t *ret, GError **error)
         *ret = n << shift;
         return true;
     }
-    g_set_error(error, QM_USAGE_ERROR, 0,
-                "\"%s\" is not a size such as 20G, 20480M or bytes", text);
-    return false;
+    return qm__fail_usage(
+        error, "\"%s\" is not a size such as 20G, 20480M or bytes", text);
 }
 
 /* New storage is an address, or a <disk> in a file.  @ret_element: the latter.
@@ -63,20 +62,17 @@ name_storage(const cli_options *o, const char *address,
     g_autoptr(GError) why = NULL;
     gsize length;
 
-    if ((address == NULL) == (o->xml == NULL)) {
-        g_set_error(
-            error, QM_USAGE_ERROR, 0,
+    if ((address == NULL) == (o->xml == NULL))
+        return qm__fail_usage(
+            error,
             "name the new storage by its address or with --xml; see --help");
-        return false;
-    }
     if (o->xml != NULL && strcmp(o->xml, "-") == 0) {
         if (!o->op.callbacks->read_input(o->op.opaque, QM_XML_MAX, ret_element,
                                          &length, error))
             return false;
     } else if (o->xml != NULL &&
                !qm__file_load(o->xml, ret_element, NULL, &why)) {
-        g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
-        return false;
+        return qm__fail(error, QM_ERROR_IO, "%s", why->message);
     }
     request->address = address;
     request->element = *ret_element;

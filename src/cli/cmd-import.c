@@ -32,9 +32,8 @@ protect(const cli_options *o, char *vm, GString *out, GError **error)
     options.op.secret_file = NULL; /* it has the other hypervisor's password */
     if (cli_protect(&options, o->json ? unused : out, &why))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "%s is imported, but not protected: %s", vm, why->message);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%s is imported, but not protected: %s",
+                    vm, why->message);
 }
 
 bool

@@ -227,10 +227,8 @@ cli_pool_list(const cli_options *o, GString *out, GError **error)
     for (guint i = 0; i < pools->len; i++) {
         const GError *why = ((const qm_pool_report *) pools->pdata[i])->error;
 
-        if (why != NULL) {
-            g_set_error_literal(error, QM_ERROR, QM_ERROR_IO, why->message);
-            return false;
-        }
+        if (why != NULL)
+            return qm__fail(error, QM_ERROR_IO, "%s", why->message);
     }
     return true;
 }
@@ -315,11 +313,9 @@ cli_vault_move(const cli_options *o, GString *out, GError **error)
     g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_vault_move_result) r = {0};
 
-    if (o->vault != NULL && o->pool != NULL) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "vault move: give --vault or --pool, not both");
-        return false;
-    }
+    if (o->vault != NULL && o->pool != NULL)
+        return qm__fail_usage(error,
+                              "vault move: give --vault or --pool, not both");
     if (!qm__remote_run(&o->op, &qm__remote_vault_move, request.vm, &request,
                         &r, error))
         return false;

@@ -117,11 +117,9 @@ cli_restore(const cli_options *o, GString *out, GError **error)
     g_auto(qm_restore_result) r = {0};
     bool ok;
 
-    if (find_misuse(o) != NULL) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "restore: %s; see quickmig restore --help", find_misuse(o));
-        return false;
-    }
+    if (find_misuse(o) != NULL)
+        return qm__fail_usage(error, "restore: %s; see quickmig restore --help",
+                              find_misuse(o));
     if (o->list)
         return list(o, dir, out, error);
     ok = o->as != NULL ? qm__remote_run_on(&o->op, &qm__remote_restore, NULL,

@@ -116,11 +116,9 @@ cli_set_any(const cli_options *o, GString *out, GError **error)
                      o->apart != NULL || o->after != NULL;
 
     if (placement + (o->args[1] != NULL) + o->list != 1 ||
-        (placement && o->dry_run)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "set: give --priority, --home, --apart or --after; or "
-                    "NAME=VALUE [--dry-run]; or --list");
-        return false;
-    }
+        (placement && o->dry_run))
+        return qm__fail_usage(
+            error, "set: give --priority, --home, --apart or --after; or "
+                   "NAME=VALUE [--dry-run]; or --list");
     return placement ? cli_set(o, out, error) : set_parameters(o, out, error);
 }

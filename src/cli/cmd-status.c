@@ -395,9 +395,8 @@ judge(const GPtrArray *looks, GError **error)
         failed += vm->error != NULL && vm->away == NULL;
     if (failed == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%u of %u vaults cannot be read",
-                failed, looks->len);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%u of %u vaults cannot be read",
+                    failed, looks->len);
 }
 
 static void

@@ -38,12 +38,10 @@ cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
     const qm_set_cpu_request request = {.vm = o->args[0], .force = o->force};
     g_auto(qm_set_cpu_result) result = {0};
 
-    if (!o->baseline) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "vault set-cpu: --baseline is missing; see quickmig vault "
-                    "set-cpu --help");
-        return false;
-    }
+    if (!o->baseline)
+        return qm__fail_usage(
+            error, "vault set-cpu: --baseline is missing; see quickmig vault "
+                   "set-cpu --help");
     if (!qm__remote_run(&o->op, &qm__remote_set_cpu, request.vm, &request,
                         &result, error))
         return false;

@@ -83,13 +83,11 @@ cli_vault_create(const cli_options *o, GString *out, GError **error)
                                              .force = o->force};
     g_auto(qm_vault_create_result) result = {0};
 
-    if (o->xml == NULL) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "vault create: --xml FILE is missing: the VM's domain "
-                    "XML, as virsh dumpxml --inactive --security-info prints "
-                    "it");
-        return false;
-    }
+    if (o->xml == NULL)
+        return qm__fail_usage(
+            error, "vault create: --xml FILE is missing: the VM's domain "
+                   "XML, as virsh dumpxml --inactive --security-info prints "
+                   "it");
     if (!qm__op_vault_create(&o->op, &request, &result, error))
         return false;
     if (o->json)

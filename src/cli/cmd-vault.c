@@ -145,10 +145,9 @@ check_choice(const cli_options *o, GError **error)
             o->from_running + o->new_firmware <=
         1)
         return true;
-    g_set_error(error, QM_USAGE_ERROR, 0,
-                "vault edit: one of --xml, --new-disks, --old-disks, "
-                "--noted-disks, --from-running and --new-firmware at a time");
-    return false;
+    return qm__fail_usage(
+        error, "vault edit: one of --xml, --new-disks, --old-disks, "
+               "--noted-disks, --from-running and --new-firmware at a time");
 }
 
 static qm_edit_action

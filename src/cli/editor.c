@@ -33,18 +33,14 @@ cli_edit_begin(const char *text, cli_edit **ret, GError **error)
     edit->path = g_build_filename(g_get_tmp_dir(), "quickmig-XXXXXX.xml", NULL);
     edit->done = true; /* nothing to keep yet */
     fd = g_mkstemp_full(edit->path, O_RDWR | O_CLOEXEC, 0600);
-    if (fd < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot create %s: %s",
-                    edit->path, g_strerror(errno));
-        return false;
-    }
+    if (fd < 0)
+        return qm__fail(error, QM_ERROR_IO, "cannot create %s: %s", edit->path,
+                        g_strerror(errno));
     if (!g_close(fd, &why) ||
         !g_file_set_contents_full(edit->path, text, -1,
-                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot write %s: %s",
-                    edit->path, why->message);
-        return false;
-    }
+                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
+        return qm__fail(error, QM_ERROR_IO, "cannot write %s: %s", edit->path,
+                        why->message);
     edit->done = false;
     *ret = g_steal_pointer(&edit);
     return true;
@@ -75,17 +71,13 @@ cli_edit_run(cli_edit *edit, char **ret_text, GError **error)
     if (!g_spawn_sync(NULL, argv, NULL,
                       G_SPAWN_SEARCH_PATH | G_SPAWN_CHILD_INHERITS_STDIN, NULL,
                       NULL, NULL, NULL, &status, &e) ||
-        status != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "editor %s: %s", editor,
-                    e != NULL ? e->message : "it exited with an error");
-        return false;
-    }
+        status != 0)
+        return qm__fail(error, QM_ERROR_IO, "editor %s: %s", editor,
+                        e != NULL ? e->message : "it exited with an error");
     edit->ran = true;
-    if (!g_file_get_contents(edit->path, ret_text, NULL, &e)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the edited text: %s", e->message);
-        return false;
-    }
+    if (!g_file_get_contents(edit->path, ret_text, NULL, &e))
+        return qm__fail(error, QM_ERROR_IO, "cannot read the edited text: %s",
+                        e->message);
     return true;
 }
 

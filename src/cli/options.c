@@ -73,20 +73,6 @@ cli_preflight_flags(const cli_options *o)
            (o->allow_unfenced ? QM_PREFLIGHT_UNFENCED : 0);
 }
 
-static bool usage(GError **error, const char *format, ...) G_GNUC_PRINTF(2, 3);
-
-static bool
-usage(GError **error, const char *format, ...)
-{
-    va_list ap;
-
-    va_start(ap, format);
-    if (error != NULL)
-        *error = g_error_new_valist(QM_USAGE_ERROR, 0, format, ap);
-    va_end(ap);
-    return false;
-}
-
 /* Does @argv begin with the words of @name?  Returns how many; 0: no. */
 static unsigned
 match_words(const char *name, char **argv)
@@ -167,20 +153,23 @@ cli_find_command(const cli_command *commands, size_t n_commands, char **argv,
         }
     }
     if (argv[0] == NULL)
-        return usage(error, "no command given; see quickmig --help");
+        return qm__fail_usage(error, "no command given; see quickmig --help");
     if (argv[0][0] == '-')
-        return usage(error, "unknown option %s; see quickmig --help", argv[0]);
+        return qm__fail_usage(error, "unknown option %s; see quickmig --help",
+                              argv[0]);
     subs = subcommands(commands, n_commands, argv[0]);
     if (subs != NULL && argv[1] == NULL)
-        return usage(error, "%s: one of %s is missing", argv[0], subs);
+        return qm__fail_usage(error, "%s: one of %s is missing", argv[0], subs);
     if (subs != NULL)
-        return usage(error, "unknown command %s %s; %s takes %s", argv[0],
-                     argv[1], argv[0], subs);
+        return qm__fail_usage(error, "unknown command %s %s; %s takes %s",
+                              argv[0], argv[1], argv[0], subs);
     meant = suggest(commands, n_commands, argv[0]);
     if (meant != NULL)
-        return usage(error, "unknown command %s; did you mean quickmig %s?",
-                     argv[0], meant);
-    return usage(error, "unknown command %s; see quickmig --help", argv[0]);
+        return qm__fail_usage(error,
+                              "unknown command %s; did you mean quickmig %s?",
+                              argv[0], meant);
+    return qm__fail_usage(error, "unknown command %s; see quickmig --help",
+                          argv[0]);
 }
 
 static void
@@ -223,26 +212,28 @@ check_values(const cli_command *command, const cli_options *options,
     if (options->help)
         return true;
     if (n < command->min_args)
-        return usage(
+        return qm__fail_usage(
             error, "%s: %s is missing; see quickmig %s --help", command->name,
             n < g_strv_length(names) ? names[n] : "an argument", command->name);
     if (n > command->max_args)
-        return usage(error, "%s: one argument too many: %s", command->name,
-                     options->args[command->max_args]);
+        return qm__fail_usage(error, "%s: one argument too many: %s",
+                              command->name, options->args[command->max_args]);
     if (options->op.timeout < 1 || options->op.timeout > MAX_TIMEOUT ||
         options->op.move_timeout == 0 || options->op.move_timeout < NOT_SET ||
         options->op.move_timeout > MAX_TIMEOUT)
-        return usage(error, "%s: --timeout takes 1 to %d seconds",
-                     command->name, MAX_TIMEOUT);
+        return qm__fail_usage(error, "%s: --timeout takes 1 to %d seconds",
+                              command->name, MAX_TIMEOUT);
     if (!is_valid("stop_action", options->stop_action))
-        return usage(error,
-                     "%s: --stop-action takes save, shutdown or poweroff",
-                     command->name);
+        return qm__fail_usage(
+            error, "%s: --stop-action takes save, shutdown or poweroff",
+            command->name);
     if (!is_valid("mode", options->mode))
-        return usage(error, "%s: --mode takes quick, live, direct or auto",
-                     command->name);
+        return qm__fail_usage(error,
+                              "%s: --mode takes quick, live, direct or auto",
+                              command->name);
     if (options->limit < 0)
-        return usage(error, "%s: --limit takes a number from 0", command->name);
+        return qm__fail_usage(error, "%s: --limit takes a number from 0",
+                              command->name);
     return true;
 }
 
@@ -269,8 +260,8 @@ cli_parse_options(const cli_command *command, char **argv,
     g_ptr_array_add(args, NULL);
     rest = g_strdupv((char **) args->pdata);
     if (!g_option_context_parse_strv(context, &rest, &e))
-        return usage(error, "%s: %s; see quickmig %s --help", command->name,
-                     e->message, command->name);
+        return qm__fail_usage(error, "%s: %s; see quickmig %s --help",
+                              command->name, e->message, command->name);
     options->args = g_strdupv(rest + 1);
     /* GLib leaves a separating "--" in place when something follows it. */
     if (options->args[0] != NULL && strcmp(options->args[0], "--") == 0) {

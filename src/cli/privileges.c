@@ -114,10 +114,9 @@ check_privileges(const cli_command *command, const cli_options *o,
         if (strcmp(command->name, unprivileged[i].command) == 0 &&
             unprivileged[i].works(o))
             return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                "%s needs root privileges: run it as root or with sudo",
-                command->name);
-    return false;
+    return qm__fail(error, QM_ERROR_AUTH,
+                    "%s needs root privileges: run it as root or with sudo",
+                    command->name);
 }
 
 bool

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "migration-uri.h"
 
 #define NODE "%n"
@@ -33,10 +34,10 @@ qm__migration_uri_check(const char *pattern, GError **error)
     if (strstr(pattern, NODE) != NULL && names_host(uri) &&
         (g_str_has_prefix(uri, "qemu+") || g_str_has_prefix(uri, "qemu:")))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "expected a libvirt URI with %%n for the node and no password, "
-                "such as qemu+ssh://%%n/system");
-    return false;
+    return qm__fail(
+        error, QM_ERROR_INVALID,
+        "expected a libvirt URI with %%n for the node and no password, "
+        "such as qemu+ssh://%%n/system");
 }
 
 bool
@@ -47,10 +48,9 @@ qm__migration_address_check(const char *pattern, GError **error)
     if (strstr(pattern, NODE) != NULL && strpbrk(pattern, "/:@?# ") == NULL &&
         names_host(uri))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "expected a host name with %%n for the node, such as "
-                "%%n-migration");
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "expected a host name with %%n for the node, such as "
+                    "%%n-migration");
 }
 
 char *

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include <quickmig/names.h>
+#include "base/fail.h"
 #include "domain/edit/netmap.h"
 #include "param-value.h"
 
@@ -110,15 +111,12 @@ qm__parameter_parse(const qm_parameter *p, const char *value, char **ret_plain,
         g_autofree char *expected = describe_values(p);
         g_autofree char *shown = g_strescape(value, NULL);
 
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "parameter %s=\"%s\": expected %s", p->name, shown,
-                    expected);
-        return false;
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "parameter %s=\"%s\": expected %s", p->name, shown,
+                        expected);
     }
-    if (p->check != NULL && !p->check(value, error)) {
-        g_prefix_error(error, "parameter %s: ", p->name);
-        return false;
-    }
+    if (p->check != NULL && !p->check(value, error))
+        return qm__fail_prefixed(error, "parameter %s: ", p->name);
     if (ret_plain != NULL)
         *ret_plain = g_steal_pointer(&plain);
     return true;
@@ -175,9 +173,8 @@ qm__param_check_uuid(const char *value, GError **error)
 
     if (uuid_parse(value, uuid) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "expected the UUID of a libvirt secret");
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "expected the UUID of a libvirt secret");
 }
 
 bool
@@ -186,9 +183,9 @@ qm__param_check_command(const char *value, GError **error)
     if (g_utf8_validate(value, -1, NULL) &&
         g_shell_parse_argv(value, NULL, NULL, NULL))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "expected a program and its arguments, with matching quotes");
-    return false;
+    return qm__fail(
+        error, QM_ERROR_INVALID,
+        "expected a program and its arguments, with matching quotes");
 }
 
 bool

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "param-value.h"
 #include "params.h"
 
@@ -47,11 +48,9 @@ parse_given(const qm_parameter *p, const char *given, char **ret,
 {
     if (given != NULL)
         return qm__parameter_parse(p, given, ret, error);
-    if (p->required) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "parameter %s is missing", p->name);
-        return false;
-    }
+    if (p->required)
+        return qm__fail(error, QM_ERROR_INVALID, "parameter %s is missing",
+                        p->name);
     *ret = g_strdup(p->default_value);
     return true;
 }

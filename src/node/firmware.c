@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "base/log.h"
 #include "engine/firmware/firmware.h"
 #include "node.h"
@@ -82,8 +83,7 @@ store(qm_engine *e, const uint8_t *uuid, GError **error)
     }
     if (!is_due(uuid))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "left for later");
-    return false;
+    return qm__fail(error, QM_ERROR_BUSY, "left for later");
 }
 
 static bool

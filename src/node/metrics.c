@@ -18,6 +18,7 @@
 #include <glib/gstdio.h>
 #include <quickmig/error.h>
 #include <quickmig/lifecycle.h>
+#include "base/fail.h"
 #include "engine/fencing/iscsi/gate-client.h"
 #include "virt/health.h"
 #include "metrics.h"
@@ -440,9 +441,8 @@ survey_metrics(const GPtrArray *vms, const char *dir,
 static bool
 fail(const char *path, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "metrics: %s %s: %s", what, path,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "metrics: %s %s: %s", what, path,
+                    g_strerror(errno));
 }
 
 bool

@@ -21,6 +21,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <libvirt/libvirt.h>
+#include "base/fail.h"
 #include "base/log.h"
 #include "node.h"
 #include "resource-agents/agent.h"
@@ -140,9 +141,7 @@ listen_for_fronts(int *ret_fd, GError **error)
         bind(*ret_fd, (struct sockaddr *) &address, sizeof address) == 0 &&
         listen(*ret_fd, BACKLOG) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s: %s", path,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%s: %s", path, g_strerror(errno));
 }
 
 static void

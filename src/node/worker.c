@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/log.h"
 #include "pacemaker/cib.h"
 #include "node.h"
@@ -50,11 +51,9 @@ read_message(qm_message *ret_message, GError **error)
     while (have <= QM_MESSAGE_MAX &&
            (n = read(STDIN_FILENO, text + have, QM_MESSAGE_MAX + 1 - have)) !=
                0) {
-        if (n < 0 && errno != EINTR) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO, "standard input: %s",
-                        g_strerror(errno));
-            return false;
-        }
+        if (n < 0 && errno != EINTR)
+            return qm__fail(error, QM_ERROR_IO, "standard input: %s",
+                            g_strerror(errno));
         have += n > 0 ? (size_t) n : 0;
     }
     return qm__message_from_json(text, have, ret_message, error);
@@ -116,12 +115,10 @@ run(worker *w, bool send, const qm_message *m, GError **error)
             qm__engine_decline(e, m, *error);
         return false;
     }
-    if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "vault %s of resource %s is of another VM",
-                    qm__config_params(config)->vault, m->job.resource);
-        return false;
-    }
+    if (memcmp(qm__engine_uuid(e), m->job.uuid, QM_UUID_LEN) != 0)
+        return qm__fail(error, QM_ERROR_MISMATCH,
+                        "vault %s of resource %s is of another VM",
+                        qm__config_params(config)->vault, m->job.resource);
     if (m->kind == QM_MESSAGE_FINISH)
         return qm__engine_finish_switchover(e, error);
     return send ? copy_ahead(e, m, error) : qm__engine_receive(e, m, error);

@@ -17,11 +17,14 @@
 #include <gio/gio.h>
 #include <quickmig/error.h>
 #include "base/each.h"
+#include "base/fail.h"
 #include "base/refuse.h"
 
 /* The request itself is wrong: the CLI exits with 2. */
 #define QM_USAGE_ERROR (qm__usage_quark())
 GQuark qm__usage_quark(void);
+#define qm__fail_usage(error, ...)                                             \
+    (g_set_error(error, QM_USAGE_ERROR, 0, __VA_ARGS__), false)
 
 typedef enum {
     QM_OP_PROGRESS,

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <unistd.h>
 #include <glib/gstdio.h>
+#include "base/fail.h"
 #include "change.h"
 #include "internal.h"
 
@@ -35,10 +36,9 @@ write_temporary(const char *text, char **ret_path, GError **error)
         g_file_set_contents_full(*ret_path, text, -1,
                                  G_FILE_SET_CONTENTS_CONSISTENT, 0600, &why))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot serialize the cluster's configuration: %s",
-                why != NULL ? why->message : g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "cannot serialize the cluster's configuration: %s",
+                    why != NULL ? why->message : g_strerror(errno));
 }
 
 static bool

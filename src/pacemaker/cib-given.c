@@ -15,6 +15,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "cib-given.h"
 #include "internal.h"
 #include "pacemaker/edit/elements.h"
@@ -141,11 +142,9 @@ ask_of(xmlNode *cib, const char *node, GError **error)
     xmlNode *configured = qm__edit_node(cib, node), *cut;
     g_autofree char *uname = NULL;
 
-    if (configuration == NULL || configured == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the cluster's configuration has no node %s", node);
-        return false;
-    }
+    if (configuration == NULL || configured == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "the cluster's configuration has no node %s", node);
     node = uname = qm__walk_get(configured, "uname"); /* in the CIB's case */
     cut = xmlNewDocNode(cib->doc, NULL, (const xmlChar *) "cut", NULL);
     keep_sections(configuration, cut);
@@ -179,11 +178,10 @@ qm__cib_graph(const char *cib, int64_t deadline, char **ret_graph,
         *ret_graph = g_steal_pointer(&out);
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "Pacemaker's scheduler cannot simulate the cluster: %s "
-                "(crm_simulate, exit %d)",
-                g_strdelimit(g_strstrip(err), "\r\n", ' '), code);
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "Pacemaker's scheduler cannot simulate the cluster: %s "
+                    "(crm_simulate, exit %d)",
+                    g_strdelimit(g_strstrip(err), "\r\n", ' '), code);
 }
 
 /* --- the answer ---------------------------------------------------------- */

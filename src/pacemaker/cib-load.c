@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "internal.h"
 #include "base/xml-walk.h"
 
@@ -62,11 +63,11 @@ qm__status_query(bool brief, int64_t deadline, char **ret_xml, GError **error)
     if (code != 0 || strstr(out, "<nodes") == NULL) {
         g_autofree char *cause = failure_cause(out, err);
 
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the cluster's status: %s (crm_mon, exit %d); "
-                    "is Pacemaker running on this node?",
-                    cause, code);
-        return false;
+        return qm__fail(
+            error, QM_ERROR_IO,
+            "cannot read the cluster's status: %s (crm_mon, exit %d); "
+            "is Pacemaker running on this node?",
+            cause, code);
     }
     *ret_xml = g_steal_pointer(&out);
     return true;

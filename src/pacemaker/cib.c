@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "internal.h"
 
 static void
@@ -93,11 +94,9 @@ qm__cluster_config(const char *resource, int64_t deadline, qm_config **ret,
     if (!qm__cluster_given(NULL, deadline, NULL, &given, error))
         return false;
     config = qm__given_config(given, resource);
-    if (config == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the cluster has no resource \"%s\"", resource);
-        return false;
-    }
+    if (config == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "the cluster has no resource \"%s\"", resource);
     if (!qm__config_check_vault(config, error))
         return false;
     *ret = g_steal_pointer(&config);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <corosync/cpg.h>
 #include "base/bounded.h"
+#include "base/fail.h"
 #include "internal.h"
 
 #define GROUP "attrd" /* Pacemaker counts the NUL, too */
@@ -39,12 +40,10 @@ load(void *box, GError **error)
         rc = cpg_membership_get(handle, &group, members, &n);
         (void) cpg_finalize(handle); /* only read */
     }
-    if (rc != CS_OK) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "corosync: cannot list Pacemaker's daemons: %s",
-                    cs_strerror(rc));
-        return false;
-    }
+    if (rc != CS_OK)
+        return qm__fail(error, QM_ERROR_IO,
+                        "corosync: cannot list Pacemaker's daemons: %s",
+                        cs_strerror(rc));
     for (int i = 0; i < n && i < CPG_MEMBERS_MAX; i++)
         g_array_append_val(nodes, members[i].nodeid);
     return true;

@@ -38,6 +38,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/cause.h"
+#include "base/fail.h"
 #include "internal.h"
 #include "placement.h"
 #include "base/timeouts.h"
@@ -206,11 +207,10 @@ has_owner(const qm_record *record, GError **error)
 {
     if (record->owner.id != 0 && record->owner.name[0] != '\0')
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "the record (%s, generation %" G_GUINT64_FORMAT
-                ") names no owner",
-                qm_state_name(record->state), record->generation);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "the record (%s, generation %" G_GUINT64_FORMAT
+                    ") names no owner",
+                    qm_state_name(record->state), record->generation);
 }
 
 static bool
@@ -227,11 +227,10 @@ gone_now(qm_cluster *c, const uint8_t *vm_uuid, const qm_record *record,
         self_gone(c, record, ret_gone, ret_why);
         return true;
     }
-    if (!look(c, vm_uuid, record, deadline, seen, error)) {
-        g_prefix_error(error, "cannot verify that %s has stopped the VM: ",
-                       record->owner.name);
-        return false;
-    }
+    if (!look(c, vm_uuid, record, deadline, seen, error))
+        return qm__fail_prefixed(
+            error,
+            "cannot verify that %s has stopped the VM: ", record->owner.name);
     gone = qm__gone_decide(record, seen);
     *ret_gone = gone != QM_GONE_NO;
     *ret_why = explain(record, seen, gone);

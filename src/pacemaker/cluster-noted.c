@@ -17,6 +17,7 @@
 #include "config.h"
 #include <errno.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "internal.h"
@@ -74,9 +75,8 @@ store(const char *node, GKeyFile *file, GError **error)
                                      G_FILE_SET_CONTENTS_DURABLE,
                                  0600, &why))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "writing %s: %s", path,
-                why != NULL ? why->message : g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "writing %s: %s", path,
+                    why != NULL ? why->message : g_strerror(errno));
 }
 
 /* "BOOT@TIME", as the node publishes it. */

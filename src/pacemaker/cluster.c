@@ -15,6 +15,7 @@
 #include <corosync/quorum.h>
 #include "base/boot.h"
 #include "base/bounded.h"
+#include "base/fail.h"
 #include "internal.h"
 #include "base/timeouts.h"
 
@@ -68,11 +69,11 @@ membership_clear(void *data)
 static bool
 corosync_failed(const char *what, cs_error_t rc, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "corosync: cannot %s: %s; %s",
-                what, cs_strerror(rc),
-                rc == CS_ERR_ACCESS ? "this needs root privileges"
-                                    : "is the cluster running on this node?");
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "corosync: cannot %s: %s; %s", what,
+                    cs_strerror(rc),
+                    rc == CS_ERR_ACCESS
+                        ? "this needs root privileges"
+                        : "is the cluster running on this node?");
 }
 
 /* Runs @fn on @box; from a hang on, nothing else. */
@@ -82,17 +83,14 @@ ask(qm_cluster *c, const char *what, qm_bounded_fn fn, void *box,
 {
     g_autoptr(GError) cause = NULL;
 
-    if (c->hung) {
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s: not tried, corosync did not answer an earlier call",
-                    what);
-        return false;
-    }
+    if (c->hung)
+        return qm__fail(
+            error, QM_ERROR_TIMEOUT,
+            "%s: not tried, corosync did not answer an earlier call", what);
     if (qm__bounded(what, fn, box, clear, deadline, &cause))
         return true;
     c->hung = g_error_matches(cause, QM_ERROR, QM_ERROR_TIMEOUT);
-    g_propagate_error(error, g_steal_pointer(&cause));
-    return false;
+    return qm__propagate(error, &cause);
 }
 
 /* --- node list --- */
@@ -255,11 +253,10 @@ check_id(const qm_node *node, GError **error)
 {
     if (node->id > 0 && node->id <= NODE_ID_MAX)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "node %s has corosync node id %" PRIu32 ": quickmig needs "
-                "ids from 1 to %u; set nodeid in corosync.conf",
-                node->name, node->id, NODE_ID_MAX);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "node %s has corosync node id %" PRIu32 ": quickmig needs "
+                    "ids from 1 to %u; set nodeid in corosync.conf",
+                    node->name, node->id, NODE_ID_MAX);
 }
 
 /* --- membership --- */
@@ -404,11 +401,9 @@ qm__cluster_node(qm_cluster *c, const char *name, qm_node *ret_node,
         ask_pacemaker(c, qm__deadline_in(CALL_LIMIT));
         node = find_node(c, 0, name);
     }
-    if (node == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no node of this cluster has the name %s", name);
-        return false;
-    }
+    if (node == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "no node of this cluster has the name %s", name);
     if (!check_id(node, error))
         return false;
     *ret_node = *node;
@@ -489,7 +484,6 @@ qm__cluster_still_whole(qm_cluster *c, GError **error)
     lost = what_is_lost(c);
     if (lost == NULL)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                "the move is cancelled: %s has left the cluster", lost);
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED,
+                    "the move is cancelled: %s has left the cluster", lost);
 }

@@ -3,6 +3,7 @@
 #include "config.h"
 #include <poll.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "internal.h"
 #include "fail-count.h"
@@ -38,11 +39,8 @@ get(const char *name, const char *node, int64_t deadline, int *ret,
     if (!qm__tool_run(argv, NULL, deadline, &code, &out, NULL, error))
         return false;
     if (code == 0 && qm__attribute_value(out, &value) &&
-        !g_ascii_string_to_signed(value, 10, G_MININT, G_MAXINT, &number,
-                                  NULL)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID, "%s is %s", name, value);
-        return false;
-    }
+        !g_ascii_string_to_signed(value, 10, G_MININT, G_MAXINT, &number, NULL))
+        return qm__fail(error, QM_ERROR_INVALID, "%s is %s", name, value);
     *ret = (int) number;
     return true;
 }

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include "base/fail.h"
 #include "fence-devices.h"
 #include "internal.h"
 
@@ -22,11 +23,9 @@ qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
     if (!qm__library_call(request, NULL, "read the fencing history", deadline,
                           &out, error))
         return false;
-    if (sscanf(out, "%" SCNd64 " %d", &fenced_us, &pending) != 2) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "cannot parse the fencing history of %s", name);
-        return false;
-    }
+    if (sscanf(out, "%" SCNd64 " %d", &fenced_us, &pending) != 2)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "cannot parse the fencing history of %s", name);
     *ret_fenced_us = fenced_us;
     *ret_fencing = pending != 0;
     return true;

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "change.h"
 #include "deferred.h"
 #include "internal.h"
@@ -79,10 +80,8 @@ qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
         return false;
     if (strcmp(published(nodes, node), value) == 0)
         return true;
-    if (qm__cluster_is_migrating(deadline)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "a VM is migrating");
-        return false;
-    }
+    if (qm__cluster_is_migrating(deadline))
+        return qm__fail(error, QM_ERROR_BUSY, "a VM is migrating");
     return qm__node_set_attribute(
         node, ATTRIBUTE, *value != '\0' ? value : NULL, deadline, error);
 }

@@ -9,6 +9,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/cause.h"
+#include "base/fail.h"
 #include "internal.h"
 #include "placement.h"
 
@@ -106,8 +107,7 @@ crm_resource(const char *const *argv, const char *what, int64_t deadline,
         return true;
     if (code == EXIT_NO_SUCH)
         why->code = QM_ERROR_NOT_FOUND;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool

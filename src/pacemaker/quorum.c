@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "internal.h"
 #include "quorum.h"
 
@@ -28,11 +29,9 @@ qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error)
     g_autoptr(GStrvBuilder) ids = g_strv_builder_new();
     g_auto(GStrv) lines = g_strsplit(text, "\n", -1);
 
-    if (quorum == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "corosync-quorumtool printed no votes");
-        return false;
-    }
+    if (quorum == 0)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "corosync-quorumtool printed no votes");
     for (char **line = lines; *line != NULL; line++) {
         char *end;
         guint64 id = g_ascii_strtoull(*line, &end, 10);

@@ -10,6 +10,7 @@
  */
 #include "config.h"
 #include <poll.h>
+#include "base/fail.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
@@ -90,15 +91,13 @@ qm__cluster_await_rest_of(const char *resource, int64_t deadline,
                 return true;
         } else if (!answered ||
                    !g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
+            return qm__propagate(error, &why);
         }
-        if (qm__remaining(deadline) < LOOK_MS * QM_MS) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "timed out waiting for the cluster to become idle; see "
-                        "crm_mon -1rf");
-            return false;
-        }
+        if (qm__remaining(deadline) < LOOK_MS * QM_MS)
+            return qm__fail(
+                error, QM_ERROR_TIMEOUT,
+                "timed out waiting for the cluster to become idle; see "
+                "crm_mon -1rf");
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
 }

@@ -35,6 +35,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "internal.h"
 #include "placement.h"
 #include "base/runtime.h"
@@ -82,14 +83,13 @@ may_settle(const uint8_t *uuid, bool asked_for, GError **error)
 {
     int64_t now = qm__now(), before = qm__settled_get(uuid);
 
-    if (!asked_for && !qm__settle_again(before, now)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "a move failed %" PRIi64
-                    " s ago, and Pacemaker would retry it: standby, scores or "
-                    "utilization place the VM on another node",
-                    (now - before) / QM_S);
-        return false;
-    }
+    if (!asked_for && !qm__settle_again(before, now))
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "a move failed %" PRIi64
+            " s ago, and Pacemaker would retry it: standby, scores or "
+            "utilization place the VM on another node",
+            (now - before) / QM_S);
     return qm__settled_set(uuid, now, error);
 }
 
@@ -108,10 +108,8 @@ clear_wish(const uint8_t *uuid, const char *resource, const char *self,
         !may_settle(uuid, cancelled || constraints->len > 0, error))
         return false;
     while (!clear_all(constraints, deadline, &why)) {
-        if (qm__remaining(deadline) < RETRY) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (qm__remaining(deadline) < RETRY)
+            return qm__propagate(error, &why);
         g_clear_error(&why);
         g_usleep(RETRY);
     }
@@ -156,11 +154,8 @@ qm__settle_move(qm_cluster *c, const uint8_t *uuid, const char *resource,
 
     if (!qm__cluster_shutting_down(c, deadline, &leaving, error))
         return false;
-    if (leaving) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "this node is shutting down");
-        return false;
-    }
+    if (leaving)
+        return qm__fail(error, QM_ERROR_REFUSED, "this node is shutting down");
     if (!clear_wish(uuid, resource, self, cancelled, deadline, &cleared, error))
         return false;
     QM_CRASH_POINT("wish-cleared");

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <crm/common/results.h>
+#include "base/fail.h"
 #include "internal.h"
 
 #define CLIENT QM_LIBEXECDIR "/quickmig/quickmig-pcmk"
@@ -50,13 +51,12 @@ qm__library_call(const char *const *request, const char *input,
         return true;
     }
     /* To callers NOT_FOUND means a missing resource, not a missing program. */
-    g_set_error(error, QM_ERROR,
-                why->code == QM_ERROR_NOT_FOUND ? QM_ERROR_IO : why->code,
-                "cannot %s: %s", what,
-                why->code == QM_ERROR_TIMEOUT
-                    ? "timed out waiting for Pacemaker, which may be hung"
-                    : why->message);
-    return false;
+    return qm__fail(error,
+                    why->code == QM_ERROR_NOT_FOUND ? QM_ERROR_IO : why->code,
+                    "cannot %s: %s", what,
+                    why->code == QM_ERROR_TIMEOUT
+                        ? "timed out waiting for Pacemaker, which may be hung"
+                        : why->message);
 }
 
 bool

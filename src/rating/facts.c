@@ -3,6 +3,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "facts.h"
 #include "base/timeouts.h"
 
@@ -112,11 +113,9 @@ qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error)
 
     if (strnlen(text, TEXT_MAX) < TEXT_MAX)
         root = json_from_string(text, NULL);
-    if (root == NULL || !JSON_NODE_HOLDS_OBJECT(root)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "cannot parse a node's published facts");
-        return false;
-    }
+    if (root == NULL || !JSON_NODE_HOLDS_OBJECT(root))
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "cannot parse a node's published facts");
     object = json_node_get_object(root);
     facts = g_new0(qm_node_facts, 1);
     facts->quickmig = name_in(object, "quickmig");

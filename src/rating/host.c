@@ -12,6 +12,7 @@
 #include <libvirt/libvirt.h>
 #include <libvirt/virterror.h>
 #include "base/bounded.h"
+#include "base/fail.h"
 #include "domain/cpu.h"
 #include "domain/cpu-check.h"
 #include "host.h"
@@ -298,9 +299,8 @@ ask(virConnectPtr conn, box *b, GError **error)
     if (virConnectIsAlive(conn) == 1)
         return true;
     /* Else what it did not answer would count as found out. */
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "lost the connection to libvirtd while querying this host");
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "lost the connection to libvirtd while querying this host");
 }
 
 static bool

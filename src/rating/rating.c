@@ -9,6 +9,7 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "rating.h"
 
 #define UNKNOWN    50
@@ -67,23 +68,21 @@ qm__rating_rules_parse(const char *policy, const char *weights,
     if (policy != NULL && strcmp(policy, "consolidate") == 0) {
         ret->policy = QM_POLICY_CONSOLIDATE;
     } else if (policy != NULL && strcmp(policy, "balance") != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "policy \"%s\": expected balance or consolidate", policy);
-        return false;
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "policy \"%s\": expected balance or consolidate",
+                        policy);
     }
     for (unsigned i = 0; words[i] != NULL; i++)
-        if (*words[i] != '\0' && !parse_weight(words[i], ret)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                        "weight \"%s\": expected cpu=, memory=, disk= or "
-                        "network= with a number from 0 to %d",
-                        words[i], WEIGHT_MAX);
-            return false;
-        }
+        if (*words[i] != '\0' && !parse_weight(words[i], ret))
+            return qm__fail(error, QM_ERROR_INVALID,
+                            "weight \"%s\": expected cpu=, memory=, disk= or "
+                            "network= with a number from 0 to %d",
+                            words[i], WEIGHT_MAX);
     if (has_weight(ret))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                "weights \"%s\": at least one must be greater than 0", weights);
-    return false;
+    return qm__fail(error, QM_ERROR_INVALID,
+                    "weights \"%s\": at least one must be greater than 0",
+                    weights);
 }
 
 /* @used: per cent of what there is, with the VM on it. */

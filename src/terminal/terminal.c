@@ -94,11 +94,9 @@ on_read_input(void *opaque, size_t max, char **ret, gsize *ret_length,
         if (text->len > max)
             break;
     }
-    if (ferror(stdin)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the domain XML from standard input");
-        return false;
-    }
+    if (ferror(stdin))
+        return qm__fail(error, QM_ERROR_IO,
+                        "cannot read the domain XML from standard input");
     *ret_length = text->len;
     *ret = g_string_free(g_steal_pointer(&text), FALSE);
     return true;

@@ -55,10 +55,9 @@ try_port(const char *address, GError **error)
     if (connection != NULL ||
         g_error_matches(why, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "QEMU cannot reach %s, ports 49152 to %d: %s", address, PORT,
-                why->message);
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "QEMU cannot reach %s, ports 49152 to %d: %s", address,
+                    PORT, why->message);
 }
 
 /* migration_host is in the other node's qemu.conf; this one's stands for it. */

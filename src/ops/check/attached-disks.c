@@ -160,11 +160,11 @@ qm__attached_disks_check_vault(const qm_domxml *dom, const qm_url *vault,
 
         if (!is_same(d->path, device))
             continue;
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "disk %s (%s) is the vault's LUN: a vault needs a LUN of "
-                    "its own",
-                    d->target, d->path);
-        return false;
+        return qm__fail(
+            error, QM_ERROR_INVALID,
+            "disk %s (%s) is the vault's LUN: a vault needs a LUN of "
+            "its own",
+            d->target, d->path);
     }
     return true;
 }

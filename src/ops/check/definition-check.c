@@ -67,10 +67,8 @@ qm__definition_check(const qm_op_context *ctx, bool lenient, char **xml,
         *xml = pinned;
         return true;
     }
-    if (g_error_matches(why, QM_ERROR, QM_ERROR_INVALID) && !lenient) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (g_error_matches(why, QM_ERROR, QM_ERROR_INVALID) && !lenient)
+        return qm__propagate(error, &why);
     if (why->code != QM_ERROR_INVALID && !is_cluster_node()) {
         qm__op_progress(ctx, "The domain XML is not validated: libvirt does "
                              "not answer on this host");

@@ -54,10 +54,8 @@ qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
     g_autofree char *data = NULL;
     gsize length;
 
-    if (!qm__file_load(file, &data, &length, error)) {
-        g_prefix_error(error, "cannot read the domain XML: ");
-        return false;
-    }
+    if (!qm__file_load(file, &data, &length, error))
+        return qm__fail_prefixed(error, "cannot read the domain XML: ");
     return qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);
 }
 
@@ -67,17 +65,13 @@ qm__domain_xml_decode(const char *file, const char *data, gsize length,
 {
     g_autofree char *xml = NULL;
 
-    if (length > QM_XML_FILE_MAX) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "%s: larger than %d KiB: that is no domain XML", file,
-                    XML_MAX / 1024);
-        return false;
-    }
+    if (length > QM_XML_FILE_MAX)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "%s: larger than %d KiB: that is no domain XML", file,
+                        XML_MAX / 1024);
     if (!qm__domxml_decode(data, length, &xml, error) ||
-        !qm__domxml_parse(xml, ret_dom, error)) {
-        g_prefix_error(error, "%s: ", file);
-        return false;
-    }
+        !qm__domxml_parse(xml, ret_dom, error))
+        return qm__fail_prefixed(error, "%s: ", file);
     *ret_xml = g_steal_pointer(&xml);
     return true;
 }
@@ -111,18 +105,15 @@ static bool
 check_geometry(const qm_lun_info *info, GError **error)
 {
     if (info->block_size < 512 || info->block_size > 4096 ||
-        (info->block_size & (info->block_size - 1)) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "blocks of %u bytes; quickmig serves 512 to 4096",
-                    info->block_size);
-        return false;
-    }
-    if (info->size < MIN_DISK) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "only %" G_GUINT64_FORMAT " bytes: is it the right LUN?",
-                    info->size);
-        return false;
-    }
+        (info->block_size & (info->block_size - 1)) != 0)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "blocks of %u bytes; quickmig serves 512 to 4096",
+                        info->block_size);
+    if (info->size < MIN_DISK)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "only %" G_GUINT64_FORMAT
+                        " bytes: is it the right LUN?",
+                        info->size);
     return true;
 }
 
@@ -134,20 +125,17 @@ check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
     g_autoptr(qm_lun) lun = NULL;
     g_autoptr(GError) e = NULL;
 
-    if (qm__url_same_lun(disk->url, vault)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "it is the vault's LUN: a vault needs a LUN of its own");
-        return false;
-    }
+    if (qm__url_same_lun(disk->url, vault))
+        return qm__fail(
+            error, QM_ERROR_INVALID,
+            "it is the vault's LUN: a vault needs a LUN of its own");
     if ((flags & QM_PREFLIGHT_SKIP) || disk->read_only) {
         check->result = QM_DISK_SKIPPED;
         return true;
     }
     if (!open_lun(ctx, disk->url, &lun, &e)) {
-        if (!is_unreachable(e)) {
-            g_propagate_error(error, g_steal_pointer(&e));
-            return false;
-        }
+        if (!is_unreachable(e))
+            return qm__propagate(error, &e);
         check->result = QM_DISK_UNREACHABLE;
         check->why = g_strdup(e->message);
         return true;
@@ -168,8 +156,7 @@ check_disk(const qm_op_context *ctx, unsigned flags, qm_disk_check *check,
                     disk->target);
         return true;
     }
-    g_propagate_error(error, g_steal_pointer(&e));
-    return false;
+    return qm__propagate(error, &e);
 }
 
 static void
@@ -195,11 +182,10 @@ qm__preflight_disks(const qm_op_context *ctx, unsigned flags,
 
         check->disk = dom->disks->pdata[i];
         g_ptr_array_add(checks, check);
-        if (!check_disk(ctx, flags, check, vault, error)) {
-            g_prefix_error(error, "disk %s (%s, LUN %d): ", check->disk->target,
-                           check->disk->url->iqn, check->disk->url->lun);
-            return false;
-        }
+        if (!check_disk(ctx, flags, check, vault, error))
+            return qm__fail_prefixed(
+                error, "disk %s (%s, LUN %d): ", check->disk->target,
+                check->disk->url->iqn, check->disk->url->lun);
     }
     *ret_checks = g_steal_pointer(&checks);
     return true;
@@ -233,11 +219,10 @@ check_size(const qm_domxml *dom, const qm_url *vault, uint64_t size,
         *ret_warning = live_warning(dom, size, QM_ROOM_BEFORE);
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                "vault %s has %s; %s with %s of memory needs at least %s "
-                "(%" G_GUINT64_FORMAT " bytes): make the LUN larger",
-                vault->text, has, dom->name, memory, wants, needed);
-    return false;
+    return qm__fail(error, QM_ERROR_NO_SPACE,
+                    "vault %s has %s; %s with %s of memory needs at least %s "
+                    "(%" G_GUINT64_FORMAT " bytes): make the LUN larger",
+                    vault->text, has, dom->name, memory, wants, needed);
 }
 
 static char *
@@ -276,11 +261,8 @@ qm__preflight_size(const qm_op_context *ctx, unsigned flags,
     if (flags & (QM_PREFLIGHT_SKIP | QM_PREFLIGHT_NO_IMAGE))
         return true;
     if (!qm__vault_login_url(ctx, vault, NULL, 0, &login, error) ||
-        !qm__vault_inspect(&login.params, qm__op_deadline(ctx), &space,
-                           error)) {
-        g_prefix_error(error, "vault %s: ", vault->text);
-        return false;
-    }
+        !qm__vault_inspect(&login.params, qm__op_deadline(ctx), &space, error))
+        return qm__fail_prefixed(error, "vault %s: ", vault->text);
     if ((flags & QM_PREFLIGHT_DIRECT) &&
         space.bytes >= qm__room_to_save(dom->memory) + QM_ROOM_BEFORE)
         return true;

@@ -157,12 +157,10 @@ find_vms(verification *v, const char *const *names, GError **error)
 
         if (!qm__vm_ref_find(v->ctx, *names, &ref, error))
             return false;
-        if (ref->resource == NULL) {
-            g_set_error(error, QM_USAGE_ERROR, 0,
-                        "%s: name the VM or its resource, not its vault",
-                        *names);
-            return false;
-        }
+        if (ref->resource == NULL)
+            return qm__fail_usage(
+                error, "%s: name the VM or its resource, not its vault",
+                *names);
         add_vm(v, ref->resource);
     }
     return true;
@@ -175,11 +173,9 @@ plan(verification *v, const char *only, GError **error)
         if (only != NULL ? strcmp(*n, only) == 0
                          : qm__told_is_online(v->told, *n))
             g_ptr_array_add(v->nodes, g_strdup(*n));
-    if (only != NULL && v->nodes->len == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the cluster has no node \"%s\"", only);
-        return false;
-    }
+    if (only != NULL && v->nodes->len == 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "the cluster has no node \"%s\"", only);
     for (guint i = 0; i < v->vms->len; i++)
         for (guint n = 0; n < v->nodes->len; n++) {
             task t = {.vm = v->vms->pdata[i],
@@ -313,15 +309,13 @@ await_results(verification *v, GError **error)
         ask(v);
         (void) poll(NULL, 0, ms);
         hear(v);
-        if (qm__op_cancelled(v->ctx) || qm__peer_lost(v->peer)) {
-            g_set_error(
-                error, QM_ERROR,
+        if (qm__op_cancelled(v->ctx) || qm__peer_lost(v->peer))
+            return qm__fail(
+                error,
                 qm__peer_lost(v->peer) ? QM_ERROR_IO : QM_ERROR_CANCELLED,
                 "%s; the nodes finish the rehearsals by themselves",
                 qm__peer_lost(v->peer) ? "lost the connection to corosync"
                                        : "cancelled");
-            return false;
-        }
         if (!read_cluster(v, error))
             return false;
     }

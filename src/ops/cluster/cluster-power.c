@@ -100,13 +100,11 @@ await_all(run *r, GError **error)
         if (idle && was_idle && r->now.monitor->dc)
             return qm__refuse(error, "not %s: %s; see quickmig status",
                               stop ? "stopped" : "started", left);
-        if (qm__op_cancelled(r->ctx) || qm__passed(r->deadline)) {
-            g_set_error(error, QM_ERROR,
-                        qm__passed(r->deadline) ? QM_ERROR_TIMEOUT
-                                                : QM_ERROR_CANCELLED,
-                        "no longer waiting for %s; Pacemaker continues", left);
-            return false;
-        }
+        if (qm__op_cancelled(r->ctx) || qm__passed(r->deadline))
+            return qm__fail(
+                error,
+                qm__passed(r->deadline) ? QM_ERROR_TIMEOUT : QM_ERROR_CANCELLED,
+                "no longer waiting for %s; Pacemaker continues", left);
         if (!qm__same(left, reported))
             qm__op_progress(r->ctx, "%s %s", stop ? "stopping" : "starting",
                             left);

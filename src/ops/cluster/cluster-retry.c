@@ -45,8 +45,7 @@ qm__placement_poll(const char *resource, const char *node,
             return true;
         if (may_ask_again(&until, why))
             continue;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
 }
 
@@ -55,16 +54,13 @@ qm__placement_poll(const char *resource, const char *node,
 static bool
 may_wait(const qm_op_context *ctx, int64_t deadline, GError **error)
 {
-    if (qm__op_cancelled(ctx)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "interrupted");
-        return false;
-    }
+    if (qm__op_cancelled(ctx))
+        return qm__fail(error, QM_ERROR_CANCELLED, "interrupted");
     if (qm__remaining(deadline) >= LOOK_MS * QM_MS)
         return true;
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_TIMEOUT,
+    return qm__fail(
+        error, QM_ERROR_TIMEOUT,
         "timed out waiting for the cluster to become idle; see crm_mon -1rf");
-    return false;
 }
 
 bool
@@ -86,8 +82,7 @@ qm__await_idle(const qm_op_context *ctx, int64_t deadline, GError **error)
         } else if (!may_wait(ctx, deadline, error)) {
             return false;
         } else if (!may_ask_again(&until, why)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
+            return qm__propagate(error, &why);
         }
     }
 }
@@ -131,11 +126,8 @@ qm__withdraw_moves(const qm_op_context *ctx, const GPtrArray *resources,
 
         if (withdraw_all(resources, from, to, deadline, &why))
             break;
-        if (qm__remaining(deadline) < LOOK_MS * QM_MS ||
-            qm__op_abandoned(ctx)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (qm__remaining(deadline) < LOOK_MS * QM_MS || qm__op_abandoned(ctx))
+            return qm__propagate(error, &why);
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
     return true;

@@ -57,8 +57,7 @@ qm__placement_lock(qm_lock **ret, GError **error)
                       &why) ||
         !g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 bool

@@ -283,10 +283,8 @@ make_any(backup *b, qm_backup_point **ret, GError **error)
         *ret = g_steal_pointer(&p);
         return true;
     }
-    if (why->code == QM_ERROR_CANCELLED || why->code == QM_ERROR_NO_SPACE) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (why->code == QM_ERROR_CANCELLED || why->code == QM_ERROR_NO_SPACE)
+        return qm__propagate(error, &why);
     qm__op_progress(b->session.ctx, "%s: starting a new chain: %s",
                     b->session.name, why->message);
     return make_full(b, ret, error);
@@ -330,10 +328,8 @@ prepare_dir(backup *b, GError **error)
         return qm__refuse(error, "the name of %s is not usable as a directory",
                           s->name);
     place.source = b->dir = g_build_filename(b->request->dir, s->name, NULL);
-    if (!qm__dir_make(b->request->dir, error) || !qm__dir_make(b->dir, error)) {
-        g_prefix_error(error, "on %s: ", s->local.self.name);
-        return false;
-    }
+    if (!qm__dir_make(b->request->dir, error) || !qm__dir_make(b->dir, error))
+        return qm__fail_prefixed(error, "on %s: ", s->local.self.name);
     if (qm__place_of(&place, qm__vault_in_file_system(vault) ? vault : NULL,
                      s->definition) == QM_SOURCE_HOST)
         qm__op_warn(

@@ -110,11 +110,9 @@ check_name(const qm_op_context *ctx, const char *name, GError **error)
     unsigned defined;
 
     if (name == NULL ||
-        !g_regex_match_simple("^\\w[\\w.+-]{0,62}\\z", name, G_REGEX_RAW, 0)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "the new name has up to 63 letters, digits and ._+-");
-        return false;
-    }
+        !g_regex_match_simple("^\\w[\\w.+-]{0,62}\\z", name, G_REGEX_RAW, 0))
+        return qm__fail_usage(
+            error, "the new name has up to 63 letters, digits and ._+-");
     if (qm__vm_ref_find(ctx, name, &ref, NULL))
         return qm__refuse(error, "the cluster has a VM %s already", name);
     return qm__vm_open(ctx->connect, nobody, qm__op_deadline(ctx), &host,
@@ -242,13 +240,11 @@ qm__new_vm_create(qm_session *s, qm_new_vm *vm,
             return false;
     if (!define(s->ctx, vm, firmware, ret_info, error))
         return false;
-    if (!qm__op_protect(s->ctx, &request, &unused, error)) {
-        g_prefix_error(
+    if (!qm__op_protect(s->ctx, &request, &unused, error))
+        return qm__fail_prefixed(
             error,
             "%s is complete, but needs quickmig protect %s --stopped on %s: ",
             request.vm, request.vm, g_get_host_name());
-        return false;
-    }
     if (!inherit_parameters(s->ctx, vm, &why))
         qm__op_warn(s->ctx, "%s does not have the original's parameters: %s",
                     request.vm, why->message);

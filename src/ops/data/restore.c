@@ -36,20 +36,16 @@ open_backup(restore *r, const char *vm, GError **error)
     g_autoptr(GPtrArray) points = NULL;
     const char *id = r->request->point;
 
-    if (!qm__points_find(r->request->dir, vm, &points, error)) {
-        g_prefix_error(error, "on %s: ", g_get_host_name());
-        return false;
-    }
+    if (!qm__points_find(r->request->dir, vm, &points, error))
+        return qm__fail_prefixed(error, "on %s: ", g_get_host_name());
     for (guint i = points->len; r->point == NULL && i-- > 0;)
         if (id == NULL ||
             strcmp(id, ((qm_backup_point *) points->pdata[i])->id) == 0)
             r->point = g_ptr_array_steal_index(points, i);
-    if (r->point == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "%s on %s has no %sbackup of %s", r->request->dir,
-                    g_get_host_name(), id != NULL ? "such " : "", vm);
-        return false;
-    }
+    if (r->point == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "%s on %s has no %sbackup of %s", r->request->dir,
+                        g_get_host_name(), id != NULL ? "such " : "", vm);
     r->result->point = g_strdup(r->point->id);
     r->result->time_us = r->point->time_us;
     return qm__backup_open(r->point, &r->backup, error) &&

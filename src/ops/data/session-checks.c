@@ -110,9 +110,8 @@ qm__need_space(const char *path, uint64_t bytes, GError **error)
         return true;
     has = qm__bytes(available);
     needs = qm__bytes(bytes);
-    g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                "%s has %s free, and about %s are needed", dir, has, needs);
-    return false;
+    return qm__fail(error, QM_ERROR_NO_SPACE,
+                    "%s has %s free, and about %s are needed", dir, has, needs);
 }
 
 uint64_t

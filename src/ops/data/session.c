@@ -62,10 +62,9 @@ is_undisturbed(const qm_session *s, const qm_record *now, GError **error)
     if (now->generation == s->local.record.generation &&
         now->state == s->local.record.state)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "%s was %s during the %s",
-                s->name, s->running ? "stopped or restarted" : "started",
-                s->job);
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED, "%s was %s during the %s",
+                    s->name, s->running ? "stopped or restarted" : "started",
+                    s->job);
 }
 
 static bool
@@ -137,8 +136,7 @@ has_reserve(const char *dir, GError **error)
         fs.f_bavail >= fs.f_blocks / 50 ||
         (uint64_t) fs.f_bavail * (uint64_t) fs.f_bsize >= RESERVE)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE, "%s is nearly full", dir);
-    return false;
+    return qm__fail(error, QM_ERROR_NO_SPACE, "%s is nearly full", dir);
 }
 
 /* A vault that does not answer is left to the next enter. */
@@ -147,10 +145,8 @@ qm__session_poll(qm_session *s, GError **error)
 {
     qm_record now;
 
-    if (qm__op_cancelled(s->ctx)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
-        return false;
-    }
+    if (qm__op_cancelled(s->ctx))
+        return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
     if (!has_reserve(s->filling, error))
         return false;
     if (s->lock == NULL || !qm__passed(s->check_due))
@@ -317,7 +313,6 @@ qm__session_start(qm_session *s, GError **error)
 {
     if (set_power(s, QM_POWER_START, error))
         return true;
-    g_prefix_error(error,
-                   "the %s is complete, but the start has failed: ", s->job);
-    return false;
+    return qm__fail_prefixed(
+        error, "the %s is complete, but the start has failed: ", s->job);
 }

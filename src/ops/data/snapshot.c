@@ -52,12 +52,10 @@ check_new(qm_session *s, const qm_snapshot_request *request, const char *name,
         strspn(name, G_CSET_DIGITS) == strlen(name) ||
         (request->description != NULL &&
          (strlen(request->description) > 500 ||
-          !g_utf8_validate(request->description, -1, NULL)))) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "a snapshot's name has up to 64 letters, digits and ._+-, "
-                    "not only digits; its description has up to 500 bytes");
-        return false;
-    }
+          !g_utf8_validate(request->description, -1, NULL))))
+        return qm__fail_usage(
+            error, "a snapshot's name has up to 64 letters, digits and ._+-, "
+                   "not only digits; its description has up to 500 bytes");
     if (qm__snapshots_find(s->snapshots, name) != NULL)
         return qm__refuse(error, "%s has a snapshot %s already", s->name, name);
     if (s->snapshots->len >= SNAPSHOTS_MAX)
@@ -195,12 +193,9 @@ check_change(qm_session *s, const qm_snapshot_request *request, GError **error)
     const qm_source_note *note = qm__session_note(s);
 
     if (request->action != QM_SNAPSHOT_CREATE &&
-        qm__snapshots_find(s->snapshots, request->name) == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "%s has no snapshot %s", s->name,
-                    request->name != NULL ? request->name : "");
-        return false;
-    }
+        qm__snapshots_find(s->snapshots, request->name) == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "%s has no snapshot %s",
+                        s->name, request->name != NULL ? request->name : "");
     if (note->data.deleting != NULL &&
         (request->action != QM_SNAPSHOT_DELETE ||
          g_strcmp0(request->name, note->data.deleting) != 0))

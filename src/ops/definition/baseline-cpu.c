@@ -52,10 +52,9 @@ add_node(baseline *b, const char *node, const char *line, GError **error)
     g_ptr_array_add(b->nodes, (gpointer) node);
     if (strcmp(cpu->type, b->dom->type) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the VM is of type %s, node %s has only domains of type %s",
-                b->dom->type, node, cpu->type);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "the VM is of type %s, node %s has only domains of type %s",
+                    b->dom->type, node, cpu->type);
 }
 
 static char *
@@ -87,13 +86,12 @@ read_nodes(const qm_op_context *ctx, bool force, const qm_told *told,
             return false;
     }
     missing = names(b->missing);
-    if (b->cpus->len == 0 || (b->missing->len > 0 && !force)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "it is not known what CPU %s has: is quickmigd running "
-                    "there?%s",
-                    missing, b->cpus->len > 0 ? " --force leaves it out" : "");
-        return false;
-    }
+    if (b->cpus->len == 0 || (b->missing->len > 0 && !force))
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "it is not known what CPU %s has: is quickmigd running "
+                        "there?%s",
+                        missing,
+                        b->cpus->len > 0 ? " --force leaves it out" : "");
     if (b->missing->len > 0)
         qm__op_warn(ctx, "%s left out: it is not known what CPU it has",
                     missing);

@@ -118,10 +118,8 @@ qm__disk_overrides_resolve(const qm_op_context *ctx, qm_vault *vault, bool old,
     bool any;
 
     if (!qm__source_note_read(vault, &note, &why)) {
-        if (!old || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!old || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
+            return qm__propagate(error, &why);
         note = qm__source_note_new(); /* replaces a damaged one */
     }
     any = (!old && (note->data.bases != NULL || note->data.journal != NULL)) ||

@@ -48,23 +48,21 @@ check_new_xml(const step *request, qm_vault *vault, const qm_domxml *dom,
     char uuid[UUID_STR_LEN];
 
     uuid_unparse_lower(info->uuid, uuid);
-    if (memcmp(dom->uuid, info->uuid, QM_UUID_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "the XML is of another VM: this vault belongs to %s (%s); "
-                    "the UUID cannot be changed",
-                    info->name, uuid);
-        return false;
-    }
+    if (memcmp(dom->uuid, info->uuid, QM_UUID_LEN) != 0)
+        return qm__fail(
+            error, QM_ERROR_MISMATCH,
+            "the XML is of another VM: this vault belongs to %s (%s); "
+            "the UUID cannot be changed",
+            info->name, uuid);
     if (!request->no_check && info->image_capacity < needed && needs_image &&
         !qm__vault_in_file_system(qm_vault_get_url(vault))) {
         g_autofree char *has = qm__bytes(info->image_capacity);
         g_autofree char *wants = qm__bytes(needed);
 
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_NO_SPACE,
+        return qm__fail(
+            error, QM_ERROR_NO_SPACE,
             "the vault has space for %s of saved state, this memory needs %s",
             has, wants);
-        return false;
     }
     return true;
 }
@@ -76,10 +74,9 @@ may_forget(const qm_record *record, void *opaque, GError **error)
 {
     if (record->state != QM_STATE_SAVING && record->state != QM_STATE_RESTORING)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the VM is %s on %s: wait until that has ended",
-                qm_state_name(record->state), record->owner.name);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "the VM is %s on %s: wait until that has ended",
+                    qm_state_name(record->state), record->owner.name);
 }
 
 /* The next start records the LUNs that it finds. */
@@ -224,10 +221,8 @@ run_editor(const qm_op_context *ctx, const qm_vault_edit_request *request,
         if (strcmp(old, text) == 0 ||
             qm__remote_run(ctx, &qm__remote_edit, s.vm, &s, ret, &why))
             return true;
-        if (!ret->rejected || !request->edit_again(request->opaque, why)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!ret->rejected || !request->edit_again(request->opaque, why))
+            return qm__propagate(error, &why);
     }
 }
 

@@ -60,10 +60,8 @@ qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
     if (qm_vault_read_xml(vault, ret, &e))
         return true;
     if (!(flags & QM_XML_REPAIR) ||
-        !g_error_matches(e, QM_ERROR, QM_ERROR_CORRUPT)) {
-        g_propagate_error(error, g_steal_pointer(&e));
-        return false;
-    }
+        !g_error_matches(e, QM_ERROR, QM_ERROR_CORRUPT))
+        return qm__propagate(error, &e);
     *ret = NULL;
     return true;
 }
@@ -115,12 +113,11 @@ check_disks(const qm_record *record, const char *old, const char *xml,
     changed = qm__sources_changed(before, after);
     if (same_disks(was, will, saved) && changed->len == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the VM %s: its disks cannot be changed before it is shut "
-                "down (quickmig shutdown); "
-                "quickmig attach, detach and move-disk work while it runs",
-                saved ? "is SAVED" : "runs");
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "the VM %s: its disks cannot be changed before it is shut "
+                    "down (quickmig shutdown); "
+                    "quickmig attach, detach and move-disk work while it runs",
+                    saved ? "is SAVED" : "runs");
 }
 
 /* libvirt and QEMU keep the name that it was started with. */
@@ -130,11 +127,11 @@ check_name(const qm_record *record, const char *was, const char *will,
 {
     if (record->state == QM_STATE_OFF || strcmp(was, will) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the VM runs as %s: it cannot be called %s before it is shut "
-                "down (quickmig shutdown)",
-                was, will);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_REFUSED,
+        "the VM runs as %s: it cannot be called %s before it is shut "
+        "down (quickmig shutdown)",
+        was, will);
 }
 
 /* After a failure, the VM's first monitor tries again. */
@@ -178,12 +175,10 @@ qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                           &self, qm__op_deadline(ctx), &record, error) ||
         !qm__xml_read(ctx, flags, vault, &now, error))
         return false;
-    if (g_strcmp0(now, old) != 0) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_CONFLICT,
+    if (g_strcmp0(now, old) != 0)
+        return qm__fail(
+            error, QM_ERROR_CONFLICT,
             "the XML was changed by someone else meanwhile: edit it again");
-        return false;
-    }
     if ((!(flags & QM_XML_FROM_RUNNING) &&
          !check_disks(&record, now, xml, error)) ||
         !qm__domxml_parse(xml, &dom, error) ||

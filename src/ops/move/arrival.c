@@ -28,12 +28,11 @@ qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
     if (error == NULL)
         return false;
     cause = qm__vault_whole_cause(vault, r.sequence, r.cause);
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "%s does not run on %s: its vault says %s%s%s: %s",
-                qm_vault_get_info(vault)->name, node, qm_state_name(r.state),
-                qm__has_owner(&r) ? " on " : "",
-                qm__has_owner(&r) ? r.owner.name : "", cause);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "%s does not run on %s: its vault says %s%s%s: %s",
+                    qm_vault_get_info(vault)->name, node,
+                    qm_state_name(r.state), qm__has_owner(&r) ? " on " : "",
+                    qm__has_owner(&r) ? r.owner.name : "", cause);
 }
 
 static bool
@@ -42,12 +41,10 @@ judge(const qm_op_context *ctx, const qm_vm_ref *target, const qm_placement *at,
 {
     guint n = at->nodes != NULL ? g_strv_length(at->nodes) : 0;
 
-    if (at->blocked) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "Pacemaker has blocked %s: crm_mon -1rf shows why",
-                    target->resource);
-        return false;
-    }
+    if (at->blocked)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "Pacemaker has blocked %s: crm_mon -1rf shows why",
+                        target->resource);
     if (at->pending != NULL || at->failed)
         return true;
     ret->nowhere = n == 0;

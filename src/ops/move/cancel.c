@@ -46,17 +46,16 @@ check_outcome(const char *name, const qm_migration *m, qm_job *ret,
         return true;
     case QM_PHASE_COMMITTED:
     case QM_PHASE_DONE:
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
             "too late: the state of %s is saved, and its move to %s completes",
             name, job->target_name);
-        return false;
     default:
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                    "%s does not answer: see quickmig status %s, and the log "
-                    "on %s",
-                    job->source_name, name, job->source_name);
-        return false;
+        return qm__fail(
+            error, QM_ERROR_TIMEOUT,
+            "%s does not answer: see quickmig status %s, and the log "
+            "on %s",
+            job->source_name, name, job->source_name);
     }
 }
 
@@ -77,11 +76,9 @@ qm__op_cancel(const qm_op_context *ctx, const char *vm, qm_job *ret,
         if (!qm__migrations_query(moves, peer, error))
             return false;
     m = qm__migrations_find(moves, vm);
-    if (m == NULL || qm__migration_ended(m)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no migration of %s is in progress", vm);
-        return false;
-    }
+    if (m == NULL || qm__migration_ended(m))
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "no migration of %s is in progress", vm);
     cancel.job = *qm__migration_lead(m);
     g_snprintf(cancel.job.text, sizeof cancel.job.text, "quickmig cancel on %s",
                g_get_host_name());

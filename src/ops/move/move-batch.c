@@ -183,10 +183,9 @@ qm__batch_init(qm_batch *batch, const qm_op_context *ctx,
     g_array_set_clear_func(batch->moves, clear_move);
     if (fork_launcher(batch, &l))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot start a process for the migrations: %s",
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "cannot start a process for the migrations: %s",
+                    g_strerror(errno));
 }
 
 void

@@ -21,11 +21,9 @@
 static bool
 check_place(const qm_place *place, const char *node, GError **error)
 {
-    if (!place->found) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "no node of this cluster has the name %s", node);
-        return false;
-    }
+    if (!place->found)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "no node of this cluster has the name %s", node);
     if (!place->online)
         return qm__refuse(error, "%s is offline", node);
     if (place->standby)
@@ -159,17 +157,14 @@ qm__move_add_constraint(const qm_op_context *ctx,
               qm__effects_recheck(effects, accepted, what, &why);
 
     /* Ctrl-C also kills the scheduler. */
-    if (qm__op_cancelled(ctx)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                    "%s runs on %s: the move was interrupted", job->name,
-                    job->source_name);
-        return false;
-    }
+    if (qm__op_cancelled(ctx))
+        return qm__fail(error, QM_ERROR_CANCELLED,
+                        "%s runs on %s: the move was interrupted", job->name,
+                        job->source_name);
     if (ok)
         return qm__placement_move(job->resource, job->target_name,
                                   qm__deadline_in(CALL), error);
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* False if unknown. */

@@ -168,11 +168,10 @@ choose(qm_move_plan *p, const char *node, GError **error)
     if (p->target != NULL &&
         g_strv_contains(qm__told_nodes(p->survey.told), p->target))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "%s",
-                p->target != NULL
-                    ? "no node of this cluster has that name"
-                    : "no other node can run it: see quickmig hosts");
-    return false;
+    return qm__fail(error, QM_ERROR_NOT_FOUND, "%s",
+                    p->target != NULL
+                        ? "no node of this cluster has that name"
+                        : "no other node can run it: see quickmig hosts");
 }
 
 /* NULL: its load is not measured. */

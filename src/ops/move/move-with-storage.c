@@ -104,14 +104,12 @@ move_and_wait(const storage_move *a, char **ret_node, GError **error)
         *ret_node = g_steal_pointer(&node);
         return true;
     }
-    g_set_error(
-        error, QM_ERROR,
-        qm__op_cancelled(a->ctx) ? QM_ERROR_CANCELLED : QM_ERROR_TIMEOUT,
+    return qm__fail(
+        error, qm__op_cancelled(a->ctx) ? QM_ERROR_CANCELLED : QM_ERROR_TIMEOUT,
         qm__op_cancelled(a->ctx) ? "%s: interrupted; Pacemaker finishes what "
                                    "it has begun, see crm_mon"
                                  : "%s has not arrived in time; see crm_mon",
         a->request->vm);
-    return false;
 }
 
 /* Reads downtime and size from the vault, if this node can access it. */

@@ -262,10 +262,9 @@ check_cancel(mover *v, GError **error)
         cancel(v, TOO_LONG);
     if (!qm__op_abandoned(v->ctx) && !qm__passed(v->deadline))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "%s has not arrived%s; see quickmig jobs", v->job.name,
-                !qm__op_abandoned(v->ctx) ? " in time" : " yet");
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT,
+                    "%s has not arrived%s; see quickmig jobs", v->job.name,
+                    !qm__op_abandoned(v->ctx) ? " in time" : " yet");
 }
 
 /* Without the constraint, colocated resources would pull the VM back. */

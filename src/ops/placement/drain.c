@@ -137,10 +137,9 @@ move_all(drain *d, GError **error)
             g_ptr_array_add(d->moved, g_strdup(t->resource));
     if (done && d->batch.failed == 0)
         return true;
-    g_set_error(error, QM_ERROR, done ? QM_ERROR_REFUSED : QM_ERROR_CANCELLED,
-                "%s is not drained: %s; it is not in standby", d->node,
-                done ? "a VM could not be moved" : "interrupted");
-    return false;
+    return qm__fail(error, done ? QM_ERROR_REFUSED : QM_ERROR_CANCELLED,
+                    "%s is not drained: %s; it is not in standby", d->node,
+                    done ? "a VM could not be moved" : "interrupted");
 }
 
 /* --- drain --------------------------------------------------------------- */
@@ -239,10 +238,8 @@ check_outcome(const drain *d, GError **error)
     const qm_effect *stopped = NULL;
 
     if (!qm__cib_query(qm__op_deadline(d->ctx), &cib, error) ||
-        !qm__schedule_compute(input = g_ref_string_new(cib), &now, error)) {
-        g_prefix_error(error, UNSURE, d->node);
-        return false;
-    }
+        !qm__schedule_compute(input = g_ref_string_new(cib), &now, error))
+        return qm__fail_prefixed(error, UNSURE, d->node);
     effects = qm__drain_outcome(d->before, now, d->node);
     QM_EACH_IN (const qm_effect, e, effects) {
         if (e->kind == QM_EFFECT_STAY)

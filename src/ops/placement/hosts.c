@@ -107,10 +107,8 @@ simulate_all(const qm_op_context *ctx, qm_hosts_result *r, GError **error)
         return false;
     for_each_parallel(r->nodes, simulate_node, r);
     QM_EACH_ITEM (qm_node_rating, h, r->nodes) {
-        if (h->error != NULL) {
-            g_propagate_error(error, g_steal_pointer(&h->error));
-            return false;
-        }
+        if (h->error != NULL)
+            return qm__propagate(error, &h->error);
         h->next = g_strcmp0(l->next, h->node) == 0 &&
                   (h->can_move || h->obstacle == NULL);
     }
@@ -247,10 +245,8 @@ qm__op_capacity(const qm_op_context *ctx, qm_capacity_result *ret,
         qm_node_failure_plan *f =
             &g_array_index(ret->nodes, qm_node_failure_plan, i);
 
-        if (f->error != NULL) {
-            g_propagate_error(error, g_steal_pointer(&f->error));
-            return false;
-        }
+        if (f->error != NULL)
+            return qm__propagate(error, &f->error);
         find_without_room(ret->capacity, i, f);
     }
     return true;

@@ -47,10 +47,8 @@ move_all(qm_balance_result *b, GError **error)
     QM_EACH_ITEM (const qm_shift, s, b->plan->shifts)
         qm__batch_add(&b->batch, qm__balance_resource(b, s->user),
                       qm__balance_node(b, s->to));
-    if (!qm__batch_run(&b->batch)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "interrupted");
-        return false;
-    }
+    if (!qm__batch_run(&b->batch))
+        return qm__fail(error, QM_ERROR_CANCELLED, "interrupted");
     return b->batch.failed == 0 ||
            qm__refuse(error, "%u of %u VMs could not be moved", b->batch.failed,
                       b->batch.moves->len);

@@ -167,10 +167,10 @@ bring_back(undrain *u, const qm_node_plan *plan, GError **error)
         return false;
     if (done)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                "interrupted: %s takes VMs again, and %u of them are elsewhere",
-                u->node, u->stayed->len);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_CANCELLED,
+        "interrupted: %s takes VMs again, and %u of them are elsewhere",
+        u->node, u->stayed->len);
 }
 
 static bool

@@ -46,10 +46,8 @@ store(const qm_op_context *ctx, qm_vault *vault, const qm_record *record,
     if (qm__state_read(item->path, item->most, 0, &data, &stamp, &why) &&
         qm__fw_store(vault, item, data, record->generation, NULL, &why))
         return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
+        return qm__propagate(error, &why);
     qm__op_warn(ctx, "%s: they stay on this host", why->message);
     return qm__fw_outdate(vault, item->part, record->generation, error);
 }

@@ -88,19 +88,15 @@ find_xml(protection *p, const char *name, GError **error)
                                error);
     if (read_libvirt_xml(p, name, &why))
         return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+        return qm__propagate(error, &why);
     if (p->before != NULL)
         p->xml = qm__protect_find_xml(p->ctx, p->before,
                                       p->url != NULL ? p->url->text : "", name);
     if (p->xml != NULL)
         return true;
-    if (p->url == NULL) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (p->url == NULL)
+        return qm__propagate(error, &why);
     p->reprotect =
         qm__reprotect_read_xml(p->ctx, p->url, name, why, &p->xml, error);
     return p->reprotect;
@@ -238,8 +234,7 @@ check_vault(protection *p, GError **error)
             (p->pool != NULL &&
              g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)))
             return true;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     if (memcmp(qm_vault_get_info(vault)->uuid, p->dom->uuid, QM_UUID_LEN) != 0)
         return (p->request->force && p->pool == NULL) ||

@@ -24,10 +24,8 @@ static bool
 as_requested(const qm_protect_result *p, const char *old_node,
              qm_migration_params *ret, GError **error)
 {
-    if (!qm__migration_uri_check(p->request->migration_uri, error)) {
-        g_prefix_error(error, "--migration-uri: ");
-        return false;
-    }
+    if (!qm__migration_uri_check(p->request->migration_uri, error))
+        return qm__fail_prefixed(error, "--migration-uri: ");
     ret->uri = g_strdup(p->request->migration_uri);
     return old_node == NULL ||
            qm__refuse(error,

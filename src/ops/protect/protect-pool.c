@@ -91,13 +91,12 @@ qm__protect_find_vault(protection *p, GError **error)
 
     if (p->request->vault != NULL)
         return qm__parse_address(p->request->vault, &p->url, error);
-    if (!qm__pools_load(p->ctx, &p->pools, &why)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "--vault VAULT is missing, and the cluster's vault pools "
-                    "cannot be read: %s",
-                    why->message);
-        return false;
-    }
+    if (!qm__pools_load(p->ctx, &p->pools, &why))
+        return qm__fail_usage(
+            error,
+            "--vault VAULT is missing, and the cluster's vault pools "
+            "cannot be read: %s",
+            why->message);
     if ((p->pools->len == 0 || p->request->pool != NULL) &&
         qm__pool_choose(p->pools, p->request->pool, NULL, error) == NULL)
         return false;

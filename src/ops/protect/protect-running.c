@@ -274,11 +274,11 @@ place(const protection *p)
 bool
 qm__protect_fail_unmanaged(const char *id, GError **error)
 {
-    g_prefix_error(error,
-                   "resource %s exists, but Pacemaker does not manage it; fix "
-                   "this, then repeat the command: ",
-                   id);
-    return false;
+    return qm__fail_prefixed(
+        error,
+        "resource %s exists, but Pacemaker does not manage it; fix "
+        "this, then repeat the command: ",
+        id);
 }
 
 static bool

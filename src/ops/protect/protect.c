@@ -144,11 +144,9 @@ shut_down(const protection *p, GError **error)
     if (!(p->defined & QM_DEFINED_ACTIVE))
         return true;
     qm__op_progress(p->ctx, "Asking the guest to shut down");
-    if (!qm__vm_shutdown(p->vm, qm__op_move_deadline(p->ctx), error)) {
-        g_prefix_error(
+    if (!qm__vm_shutdown(p->vm, qm__op_move_deadline(p->ctx), error))
+        return qm__fail_prefixed(
             error, "%s was not protected, it stays as it is: ", p->dom->name);
-        return false;
-    }
     return qm__vm_defined(p->vm, qm__op_deadline(p->ctx), &defined, error) &&
            (!(defined & QM_DEFINED_ACTIVE) ||
             qm__refuse(error, "%s was started again meanwhile", p->dom->name));
@@ -225,11 +223,11 @@ recreate_resource(const protection *p, const char *xml, GError **error)
          qm__reprobe(p->ctx, id, "quickmig", NULL, deadline, error)) &&
         qm__resource_unset(id, "is-managed", error))
         return true;
-    g_prefix_error(error,
-                   "resource %s exists, but Pacemaker does not manage it; fix "
-                   "this, then run quickmig protect %s: ",
-                   id, p->dom->name);
-    return false;
+    return qm__fail_prefixed(
+        error,
+        "resource %s exists, but Pacemaker does not manage it; fix "
+        "this, then run quickmig protect %s: ",
+        id, p->dom->name);
 }
 
 static bool

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <corosync/cpg.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "channel.h"
@@ -166,11 +167,9 @@ read_keys(const char *name, uint32_t id, int64_t deadline, published_keys *ret,
     QM_EACH (n, cib->nodes)
         if (name == NULL && !n->remote && n->id == id)
             node = n;
-    if (node == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "node %s is not in the CIB", name != NULL ? name : number);
-        return false;
-    }
+    if (node == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "node %s is not in the CIB",
+                        name != NULL ? name : number);
     ret->node = g_strdup(node->name);
     ret->permanent = g_strdup(qm__attr(node->attributes, PERMANENT_KEY));
     ret->transient =
@@ -222,11 +221,10 @@ static bool
 await_hello(qm_channel *c, int64_t deadline, GError **error)
 {
     for (dispatch(c); c->pid == 0; dispatch(c)) {
-        if (c->lost || qm__passed(deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "it does not answer; it may have an older quickmig");
-            return false;
-        }
+        if (c->lost || qm__passed(deadline))
+            return qm__fail(
+                error, QM_ERROR_TIMEOUT,
+                "it does not answer; it may have an older quickmig");
         await_input(c, qm__remaining_ms(deadline));
     }
     return true;
@@ -253,10 +251,9 @@ check_key(qm_channel *c, int64_t deadline, GError **error)
             return qm__cluster_tell_now(TRANSIENT_KEY, own, deadline, error) &&
                    qm__seal_meet(c->seal, &c->hello, error);
     } while (again(CS_ERR_TRY_AGAIN, deadline));
-    g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                "its key does not match its node attribute " PERMANENT_KEY
-                "; if the node was downgraded, delete that attribute");
-    return false;
+    return qm__fail(error, QM_ERROR_AUTH,
+                    "its key does not match its node attribute " PERMANENT_KEY
+                    "; if the node was downgraded, delete that attribute");
 }
 
 bool
@@ -296,11 +293,9 @@ qm__channel_call(uint32_t node, int64_t deadline, qm_channel **ret,
     m.job.image_id = (uint64_t) g_random_int() << 16 ^ (uint64_t) getpid();
     if (!qm__peer_open(false, deadline, &peer, error))
         return false;
-    if (!qm__peer_has_daemon(peer, node)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "quickmigd does not run on it");
-        return false;
-    }
+    if (!qm__peer_has_daemon(peer, node))
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "quickmigd does not run on it");
     c = open_channel(m.job.image_id, node, true, deadline, error);
     if (c == NULL)
         return false;

@@ -131,10 +131,9 @@ run_instead(const qm_op_context *ctx, const qm_remote_op *op,
 {
     if (op->run(ctx, request, ret, error))
         return true;
-    g_prefix_error(error,
-                   "cannot pass %s to %s (%s), and on this node: ", op->name,
-                   node->name, why->message);
-    return false;
+    return qm__fail_prefixed(
+        error, "cannot pass %s to %s (%s), and on this node: ", op->name,
+        node->name, why->message);
 }
 
 static bool
@@ -156,11 +155,10 @@ call(const qm_op_context *ctx, const qm_remote_op *op, const qm_node *node,
     done = await_result(ctx, op, channel);
     if (done != NULL)
         return take_result(op, done, ret, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                "lost the connection to %s during %s, so its outcome is "
-                "unknown: see quickmig history",
-                node->name, op->name);
-    return false;
+    return qm__fail(error, QM_ERROR_LOST,
+                    "lost the connection to %s during %s, so its outcome is "
+                    "unknown: see quickmig history",
+                    node->name, op->name);
 }
 
 bool

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "virt/virt-remote.h"
 #include "migration-params.h"
 
@@ -36,8 +37,7 @@ has_option(const virtual_domain *vd, const char *option)
 static bool
 unsupported(const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s", why);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s", why);
 }
 
 static bool

@@ -214,17 +214,12 @@ check_request(const qm_op_context *ctx, const qm_cib *cib, const change *c,
     const char *priority = c->request->priority, *home = c->request->home;
 
     if (priority != NULL && *priority != '\0' &&
-        !g_ascii_string_to_signed(priority, 10, -1000000, 1000000, NULL,
-                                  NULL)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "set: the priority must be a whole number");
-        return false;
-    }
-    if (home != NULL && *home != '\0' && qm__cib_node(cib, home) == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "the cluster has no node %s", home);
-        return false;
-    }
+        !g_ascii_string_to_signed(priority, 10, -1000000, 1000000, NULL, NULL))
+        return qm__fail_usage(error,
+                              "set: the priority must be a whole number");
+    if (home != NULL && *home != '\0' && qm__cib_node(cib, home) == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "the cluster has no node %s",
+                        home);
     if (!find_resources(ctx, c->apart, error) ||
         !find_resources(ctx, c->after, error))
         return false;

@@ -63,12 +63,10 @@ check_vault(const qm_cib *cib, const char *vault, GError **error)
         const char *its = given != NULL ? qm__given_get(given, n->id, "vault")
                                         : qm__attr(n->params, "vault");
 
-        if (n->vm && g_strcmp0(its, vault) == 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                        "resource %s has this vault already: it is protected",
-                        n->id);
-            return false;
-        }
+        if (n->vm && g_strcmp0(its, vault) == 0)
+            return qm__fail(
+                error, QM_ERROR_REFUSED,
+                "resource %s has this vault already: it is protected", n->id);
     }
     return true;
 }
@@ -86,9 +84,8 @@ check_free(const qm_cib *cib, const char *id, GError **error)
 {
     if (is_free(cib, id))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the cluster has something called %s already", id);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "the cluster has something called %s already", id);
 }
 
 /* Names that cannot be ids as they are may become the same one. */
@@ -163,8 +160,8 @@ find_allowed(const qm_cib *cib, qm_vm_config *p, GError **error)
     p->allowed = nodes_of(cib, p->clone);
     if (p->allowed[0] != NULL)
         return true;
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_REFUSED,
+    return qm__fail(
+        error, QM_ERROR_REFUSED,
         "symmetric-cluster is false, and no constraint allows quickmigd on any "
         "node; VMs run where it does.  Nothing was changed.  First: %scrm "
         "configure location quickmigd-on-NODE %s 0: NODE   # for each node",
@@ -174,7 +171,6 @@ find_allowed(const qm_cib *cib, qm_vm_config *p, GError **error)
               "clone " QM_CLONE_ID " " QM_DAEMON_ID " meta interleave=true; "
             : "",
         p->clone);
-    return false;
 }
 
 void
@@ -246,12 +242,12 @@ qm__require_managed(const qm_cib *cib, GError **error)
 
     if (!qm__cib_bool(new != NULL ? new : old, true) || can_fence(cib))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the cluster has no fence devices, so Pacemaker starts and "
-                "stops nothing.  Nothing was changed.  Set up fencing first, "
-                "or, to try things out: crm_attribute --type crm_config --name "
-                "stonith-enabled --update false");
-    return false;
+    return qm__fail(
+        error, QM_ERROR_REFUSED,
+        "the cluster has no fence devices, so Pacemaker starts and "
+        "stops nothing.  Nothing was changed.  Set up fencing first, "
+        "or, to try things out: crm_attribute --type crm_config --name "
+        "stonith-enabled --update false");
 }
 
 bool

@@ -51,13 +51,10 @@ parse_value(const setter *s, const char *name, const char *text, char **ret,
     g_autoptr(GError) why = NULL;
 
     if (p == NULL &&
-        (*text != '\0' || qm__config_given(s->target->config, name) == NULL)) {
-        g_set_error(
-            error, QM_USAGE_ERROR, 0,
-            "unknown parameter \"%s\"; quickmig set %s --list shows all", name,
-            s->target->resource);
-        return false;
-    }
+        (*text != '\0' || qm__config_given(s->target->config, name) == NULL))
+        return qm__fail_usage(
+            error, "unknown parameter \"%s\"; quickmig set %s --list shows all",
+            name, s->target->resource);
     if (p != NULL && !p->reloadable)
         return qm__refuse(error, "a change of %s would restart %s: use %s",
                           name, s->target->resource,
@@ -65,8 +62,7 @@ parse_value(const setter *s, const char *name, const char *text, char **ret,
                                                      : "crm or pcs");
     if (*text == '\0' || qm__parameter_parse(p, text, ret, &why))
         return true;
-    g_set_error_literal(error, QM_USAGE_ERROR, 0, why->message);
-    return false;
+    return qm__fail_usage(error, "%s", why->message);
 }
 
 static bool
@@ -76,14 +72,10 @@ parse_assignment(setter *s, const char *text, GError **error)
     g_autofree char *name = g_strndup(text, length);
     char *value = NULL;
 
-    if (text[length] != '=' || !g_utf8_validate(text, -1, NULL)) {
-        g_set_error(error, QM_USAGE_ERROR, 0, "%s: expected NAME=VALUE", name);
-        return false;
-    }
-    if (qm__ids_contain(s->result->names, name)) {
-        g_set_error(error, QM_USAGE_ERROR, 0, "%s is given twice", name);
-        return false;
-    }
+    if (text[length] != '=' || !g_utf8_validate(text, -1, NULL))
+        return qm__fail_usage(error, "%s: expected NAME=VALUE", name);
+    if (qm__ids_contain(s->result->names, name))
+        return qm__fail_usage(error, "%s is given twice", name);
     if (!parse_value(s, name, text + length + 1, &value, error))
         return false;
     g_ptr_array_add(s->result->names, g_steal_pointer(&name));
@@ -289,9 +281,8 @@ apply(const setter *s, GError **error)
                     id);
     if (qm__cluster_await_rest_of(id, s->deadline, error))
         return true;
-    g_prefix_error(
+    return qm__fail_prefixed(
         error, "the parameters of %s are stored, but not yet in effect: ", id);
-    return false;
 }
 
 static bool

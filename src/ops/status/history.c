@@ -114,10 +114,8 @@ qm__op_history(const qm_op_context *ctx, const char *vm, GPtrArray **ret,
 
         g_ptr_array_add(histories, p);
         read_history(p, (gpointer) ctx);
-        if (p->error != NULL) {
-            g_propagate_error(error, g_steal_pointer(&p->error));
-            return false;
-        }
+        if (p->error != NULL)
+            return qm__propagate(error, &p->error);
     } else {
         for (guint i = 0; i < targets->len; i++)
             g_ptr_array_add(histories, history_new(targets->pdata[i]));

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <poll.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "migrations.h"
 #include "pacemaker/model/list.h"
@@ -72,11 +73,9 @@ qm__migrations_receive(GArray *moves, qm_peer *peer, int64_t deadline,
 
         while (qm__peer_next(peer, &message))
             record_message(moves, &message);
-        if (qm__peer_lost(peer)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "lost the connection to corosync on this node");
-            return false;
-        }
+        if (qm__peer_lost(peer))
+            return qm__fail(error, QM_ERROR_IO,
+                            "lost the connection to corosync on this node");
         if (qm__passed(deadline) || (enough != NULL && enough(moves, opaque)))
             return true;
         if (poll(&p, 1, qm__remaining_ms(deadline)) < 0)

@@ -508,10 +508,8 @@ begin(watch *w, GError **error)
     qm__cib_news_clear(&ignored);
     if (!qm__status_select(w->ctx, w->request->vault, w->request->names, looks,
                            &why)) {
-        if (!w->all) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!w->all)
+            return qm__propagate(error, &why);
         publish_error(w, why);
         w->configured = true;
         refresh_soon(w, AGAIN);
@@ -523,10 +521,9 @@ begin(watch *w, GError **error)
         g_ptr_array_add(w->entries, entry_new(look));
         if (look->target->resource != NULL)
             continue;
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "status: --watch takes VMs of the cluster, not \"%s\"",
-                    look->target->vault);
-        return false;
+        return qm__fail_usage(
+            error, "status: --watch takes VMs of the cluster, not \"%s\"",
+            look->target->vault);
     }
     read_vaults(w, w->ctx, G_MAXUINT);
     refresh(w);

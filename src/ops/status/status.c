@@ -26,11 +26,9 @@ qm__status_select(const qm_op_context *ctx, const char *vault, char **names,
 {
     GPtrArray *all;
 
-    if (vault != NULL && !qm__is_address(vault)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "status: --vault takes an address, not \"%s\"", vault);
-        return false;
-    }
+    if (vault != NULL && !qm__is_address(vault))
+        return qm__fail_usage(
+            error, "status: --vault takes an address, not \"%s\"", vault);
     if (vault != NULL && !add_target(ctx, vault, vms, error))
         return false;
     for (char **arg = names; *arg != NULL; arg++)

@@ -280,13 +280,12 @@ qm__vm_ref_find(const qm_op_context *ctx, const char *what, qm_vm_ref **ret,
         *ret = qm__vm_ref_new(NULL, what, ctx->connect);
         return true;
     }
-    if (!qm__vm_refs_all(ctx, &targets, error)) {
-        g_prefix_error(error,
-                       "%s is not a vault address, and looking it up in the "
-                       "cluster failed: ",
-                       what);
-        return false;
-    }
+    if (!qm__vm_refs_all(ctx, &targets, error))
+        return qm__fail_prefixed(
+            error,
+            "%s is not a vault address, and looking it up in the "
+            "cluster failed: ",
+            what);
     for (guint i = 0; i < targets->len; i++) {
         const qm_vm_ref *t = targets->pdata[i];
 

@@ -32,16 +32,12 @@ qm__release_disks(const qm_op_context *ctx, const qm_vm_ref *target,
 {
     QM_EACH_IN (const qm_disk, disk, dom->disks)
         if (!disk->read_only &&
-            !release_lun(ctx, target, disk->url, node_id, error)) {
-            g_prefix_error(error, "disk %s: ", disk->target);
-            return false;
-        }
+            !release_lun(ctx, target, disk->url, node_id, error))
+            return qm__fail_prefixed(error, "disk %s: ", disk->target);
     QM_EACH_IN (const qm_disk, d, dom->devices)
         if (!qm__attached_free_path(d->path, node_id, qm__op_deadline(ctx),
-                                    error)) {
-            g_prefix_error(error, "disk %s: ", d->target);
-            return false;
-        }
+                                    error))
+            return qm__fail_prefixed(error, "disk %s: ", d->target);
     return true;
 }
 

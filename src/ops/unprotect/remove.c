@@ -117,12 +117,10 @@ remove_vault(const qm_op_context *ctx, const qm_vm_ref *ref,
         !qm__vault_login(ctx, ref->vault, ref->hypervisor, (uint16_t) self.id,
                          &login, error) ||
         !qm__vault_release(&login.params, qm__op_deadline(ctx), error) ||
-        !qm__vault_remove(&login.params, qm__op_deadline(ctx), error)) {
-        g_prefix_error(
+        !qm__vault_remove(&login.params, qm__op_deadline(ctx), error))
+        return qm__fail_prefixed(
             error,
             "its vault is left (quickmig remove %s deletes it): ", ref->vault);
-        return false;
-    }
     ret->vault = g_strdup(ref->vault);
     ret->vault_is_lun = qm__vault_is_reserved(ref->vault);
     ret->disks = list_disks(xml);

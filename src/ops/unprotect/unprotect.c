@@ -282,13 +282,12 @@ await_stop(removal *r, int64_t deadline, GError **error)
     const char *id = r->target->resource;
 
     if (!qm__await_resource(id, QM_AWAIT_STOPPED, deadline, NULL, error) ||
-        !read_vault(r, error)) {
-        g_prefix_error(error,
-                       "%s stays a resource of the cluster, which stops it; "
-                       "quickmig start %s starts it again: ",
-                       r->info.name, id);
-        return false;
-    }
+        !read_vault(r, error))
+        return qm__fail_prefixed(
+            error,
+            "%s stays a resource of the cluster, which stops it; "
+            "quickmig start %s starts it again: ",
+            r->info.name, id);
     return r->record.state == QM_STATE_OFF ||
            qm__refuse(error,
                       "%s is stopped, but its vault says %s: it stays a "
@@ -382,22 +381,19 @@ define_in_libvirt(removal *r, GError **error)
     g_autoptr(qm_vm) vm = NULL;
 
     if (!open_vm(r, deadline, &vm, error) ||
-        !qm__vm_define(vm, r->xml, deadline, error)) {
-        g_prefix_error(error,
-                       "%s is no longer a resource, and not yet defined in "
-                       "libvirt (quickmig vault show %s --xml has its XML): ",
-                       r->info.name, r->target->vault);
-        return false;
-    }
+        !qm__vm_define(vm, r->xml, deadline, error))
+        return qm__fail_prefixed(
+            error,
+            "%s is no longer a resource, and not yet defined in "
+            "libvirt (quickmig vault show %s --xml has its XML): ",
+            r->info.name, r->target->vault);
     qm__snapshots_export(r->ctx, r->target->vault, r->target->hypervisor);
     if (!r->running || r->request->stopped)
         return true;
-    if (!qm__vm_start_defined(vm, deadline, error)) {
-        g_prefix_error(error,
-                       "%s is defined in libvirt again, but does not start: ",
-                       r->info.name);
-        return false;
-    }
+    if (!qm__vm_start_defined(vm, deadline, error))
+        return qm__fail_prefixed(
+            error, "%s is defined in libvirt again, but does not start: ",
+            r->info.name);
     r->started = true;
     return true;
 }
@@ -448,11 +444,10 @@ hand_over(removal *r, GError **error)
     if (!stop(r, error))
         return false;
     if ((r->before == NULL && !remove_resource(r, error)) ||
-        !release_storage(r, error)) {
-        g_prefix_error(error, "%s is stopped and was not given to libvirt: ",
-                       r->info.name);
-        return false;
-    }
+        !release_storage(r, error))
+        return qm__fail_prefixed(
+            error,
+            "%s is stopped and was not given to libvirt: ", r->info.name);
     return r->before != NULL ? return_stopped(r, error)
                              : define_in_libvirt(r, error);
 }

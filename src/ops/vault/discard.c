@@ -28,21 +28,17 @@ may_discard(const qm_record *record, void *opaque, GError **error)
 
     facts.owner = qm_lifecycle_owner(record, &facts.self, false);
     qm_lifecycle_decide(record, QM_EVENT_DISCARD, &facts, &d);
-    if (d.row->action == QM_ACTION_REFUSE) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
-            "%s is %s%s%s, nothing was discarded: %s", r->info->name,
-            qm_state_name(record->state), qm__has_owner(record) ? " on " : "",
+    if (d.row->action == QM_ACTION_REFUSE)
+        return qm__fail(
+            error, QM_ERROR_REFUSED, "%s is %s%s%s, nothing was discarded: %s",
+            r->info->name, qm_state_name(record->state),
+            qm__has_owner(record) ? " on " : "",
             qm__has_owner(record) ? record->owner.name : "", d.row->why);
-        return false;
-    }
-    if (r->image_id != 0 && record->image_id != r->image_id) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "%s was started and saved again meanwhile, nothing was "
-                    "discarded: check its status, then try again",
-                    r->info->name);
-        return false;
-    }
+    if (r->image_id != 0 && record->image_id != r->image_id)
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "%s was started and saved again meanwhile, nothing was "
+                        "discarded: check its status, then try again",
+                        r->info->name);
     return true;
 }
 
@@ -59,17 +55,14 @@ confirm(const qm_op_context *ctx, const char *name, const qm_record *record,
                         name, size, time);
     qm_answer answer = qm__op_confirm(ctx, question);
 
-    if (answer == QM_ANSWER_NOBODY) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "not asked for confirmation, this is no terminal: use "
-                    "--yes to discard the saved state of %s",
-                    name);
-        return false;
-    }
+    if (answer == QM_ANSWER_NOBODY)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "not asked for confirmation, this is no terminal: use "
+                        "--yes to discard the saved state of %s",
+                        name);
     if (answer == QM_ANSWER_YES)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "nothing was discarded");
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED, "nothing was discarded");
 }
 
 static void

@@ -164,8 +164,7 @@ keep_waiting(const trial *t, GError **error)
         continue;
     if (!qm__op_cancelled(t->ctx))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
 }
 
 static bool
@@ -354,8 +353,7 @@ check_exclusion(const trial *t, GError **error)
                           t->self.name, writer);
     if (is_locked_out(why))
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 static bool
@@ -439,18 +437,14 @@ parse_request(const qm_pool_add_request *request, char **ret_address,
     g_autoptr(qm_url) url = NULL;
 
     if (!g_regex_match_simple(NAME_PATTERN, request->name,
-                              G_REGEX_DOLLAR_ENDONLY, 0)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "a pool's name has up to 32 letters, digits and _.-");
-        return false;
-    }
+                              G_REGEX_DOLLAR_ENDONLY, 0))
+        return qm__fail_usage(
+            error, "a pool's name has up to 32 letters, digits and _.-");
     if (!qm__parse_address(request->address, &url, error))
         return false;
-    if (!qm__pool_is_possible(url)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "%s is a LUN, which holds only one vault", url->text);
-        return false;
-    }
+    if (!qm__pool_is_possible(url))
+        return qm__fail_usage(error, "%s is a LUN, which holds only one vault",
+                              url->text);
     *ret_address =
         g_strdup(qm__vault_path(url) != NULL ? qm__vault_path(url) : url->text);
     return true;

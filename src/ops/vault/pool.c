@@ -188,10 +188,8 @@ qm__pool_vaults(const qm_op_context *ctx, const qm_pool *pool,
     g_auto(GStrv) names = NULL;
 
     if (!qm__vault_login(ctx, pool->address, NULL, 0, &login, error) ||
-        !qm__pool_names(&login.params, qm__op_deadline(ctx), &names, error)) {
-        g_prefix_error(error, "vault pool %s: ", pool->name);
-        return false;
-    }
+        !qm__pool_names(&login.params, qm__op_deadline(ctx), &names, error))
+        return qm__fail_prefixed(error, "vault pool %s: ", pool->name);
     for (char **name = names; *name != NULL; name++) {
         g_autofree char *address = qm__pool_address(pool->address, *name);
 

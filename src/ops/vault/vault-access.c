@@ -89,8 +89,7 @@ qm__parse_address(const char *text, qm_url **ret, GError **error)
         (*ret)->text = plain;
         return true;
     }
-    g_set_error_literal(error, QM_USAGE_ERROR, 0, e->message);
-    return false;
+    return qm__fail_usage(error, "%s", e->message);
 }
 
 bool
@@ -100,10 +99,9 @@ qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
     g_autoptr(GPtrArray) targets =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_ref_free);
 
-    if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, error)) {
-        g_prefix_error(error, "cannot read the cluster's resources: ");
-        return false;
-    }
+    if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, error))
+        return qm__fail_prefixed(error,
+                                 "cannot read the cluster's resources: ");
     QM_EACH_IN (const qm_resource, r, resources) {
         qm_vm_ref *t = qm__vm_ref_new(r->id, r->vault, r->params->hypervisor);
 
@@ -161,12 +159,10 @@ secret_from_file(const qm_op_context *ctx, const char *path, char **ret,
     ssize_t length = read_file(ctx, path, text, sizeof text - 1);
     bool ok;
 
-    if (length < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot read the CHAP secret: %s: %s", path,
-                    g_strerror(errno));
-        return false;
-    }
+    if (length < 0)
+        return qm__fail(error, QM_ERROR_IO,
+                        "cannot read the CHAP secret: %s: %s", path,
+                        g_strerror(errno));
     g_strchomp(text);
     ok = text[0] != '\0' && length <= SECRET_MAX &&
          strlen(text) + 2 >= (size_t) length;
@@ -211,8 +207,7 @@ qm__chap_secret(const qm_op_context *ctx, const qm_url *url,
         !qm__vm_secret(vm, name, deadline, ret, error)) {
         g_autofree char *login = qm__vault_backend(url)->describe_login(url);
 
-        g_prefix_error(error, "%s: ", login);
-        return false;
+        return qm__fail_prefixed(error, "%s: ", login);
     }
     return true;
 }
@@ -274,12 +269,11 @@ qm__vm_ref_open(const qm_op_context *ctx, const qm_vm_ref *t, uint16_t node_id,
     g_auto(qm_vault_login) login = {0};
     bool ok;
 
-    if (t->vault == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "resource %s names no vault: set its parameter \"vault\"",
-                    t->resource);
-        return false;
-    }
+    if (t->vault == NULL)
+        return qm__fail(
+            error, QM_ERROR_INVALID,
+            "resource %s names no vault: set its parameter \"vault\"",
+            t->resource);
     if (!qm__vault_login(ctx, t->vault, t->hypervisor, node_id, &login, error))
         return false;
     ok = qm_vault_open(&login.params, qm__op_deadline(ctx), ret, error);

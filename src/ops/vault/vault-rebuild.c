@@ -123,13 +123,11 @@ is_reachable(const rebuild *r, GError **error)
 static bool
 use_copy(rebuild *r, GError **error)
 {
-    if (r->copy == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "this node has no copy of the definition of %s: try "
-                    "another node, or give it with --xml FILE",
-                    r->target->resource);
-        return false;
-    }
+    if (r->copy == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "this node has no copy of the definition of %s: try "
+                        "another node, or give it with --xml FILE",
+                        r->target->resource);
     if (!r->request->force &&
         !qm__definition_newer_on(r->copy, qm__op_deadline(r->ctx), &r->newer_on,
                                  error))

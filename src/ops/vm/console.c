@@ -89,10 +89,8 @@ qm__op_console(const qm_op_context *ctx, const qm_console_request *request,
 
         if (!qm__remote_run(ctx, &qm__remote_console, again.vm, &again, &s,
                             &why) &&
-            first && why->code != QM_ERROR_LOST) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            first && why->code != QM_ERROR_LOST)
+            return qm__propagate(error, &why);
         again.force = false;
         if (qm__op_cancelled(ctx))
             break;

@@ -89,13 +89,12 @@ qm__disk_request_storage(const qm_disk_request *request, qm_disk **ret,
 
     if (address == NULL)
         return qm__storage_parse(request->element, ret, error);
-    if (address[0] != '/' && !qm__is_lun_address(address)) {
-        g_set_error(error, QM_USAGE_ERROR, 0,
-                    "%s is neither iscsi://host/iqn/lun nor an absolute path; "
-                    "describe other storage with --xml",
-                    address);
-        return false;
-    }
+    if (address[0] != '/' && !qm__is_lun_address(address))
+        return qm__fail_usage(
+            error,
+            "%s is neither iscsi://host/iqn/lun nor an absolute path; "
+            "describe other storage with --xml",
+            address);
     if (address[0] != '/' && !qm__parse_address(address, &url, error))
         return false;
     if (format == NULL)
@@ -205,11 +204,8 @@ resize_stopped(qm_local_vm *j, const char *target, uint64_t size, bool relative,
     g_autoptr(qm_source_note) note = NULL;
     g_autoptr(qm_disk) storage = NULL;
 
-    if (element == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
-                    target);
-        return false;
-    }
+    if (element == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "it has no disk %s", target);
     if (!qm__storage_parse(element, &storage, error) ||
         !qm__source_note_read(j->vault, &note, error))
         return false;
@@ -231,11 +227,8 @@ current_size(const qm_local_vm *j, const char *target, uint64_t *ret,
     g_autofree char *defined = qm__disk_text(j->xml, target);
     g_autoptr(qm_vm) vm = NULL;
 
-    if (defined == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
-                    target);
-        return false;
-    }
+    if (defined == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "it has no disk %s", target);
     return qm__vm_open(j->target->hypervisor, j->info.uuid, deadline, &vm,
                        error) &&
            qm__vm_disk_size(vm, target, deadline, ret, NULL, error);

@@ -73,8 +73,7 @@ await_copy(const qm_local_vm *j, const char *disk, GError **error)
             return true;
         g_usleep(POLL_EVERY);
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "cancelled");
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
 }
 
 /* With a new engine: the last one's time is up. */
@@ -107,10 +106,8 @@ move(const qm_disk_request *request, qm_local_vm *j, const qm_disk *to,
         return false;
     g_clear_pointer(&j->engine, qm__engine_free);
     ready = await_copy(j, request->disk, &why);
-    if (!end(j, ready, &moved, &also) && also->code != QM_ERROR_NOT_FOUND) {
-        g_propagate_error(error, g_steal_pointer(&also));
-        return false;
-    }
+    if (!end(j, ready, &moved, &also) && also->code != QM_ERROR_NOT_FOUND)
+        return qm__propagate(error, &also);
     if (also != NULL) {
         g_clear_error(&why);
         g_set_error(&why, QM_ERROR, QM_ERROR_CANCELLED,

@@ -223,18 +223,16 @@ may_wait(const power *p, GError **error)
     if (p->at.blocked)
         return qm__refuse(
             error, "Pacemaker has blocked %s: crm_mon -1rf shows why", p->name);
-    if (qm__op_cancelled(p->ctx)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                    "interrupted: Pacemaker continues the operation");
-        return false;
-    }
+    if (qm__op_cancelled(p->ctx))
+        return qm__fail(error, QM_ERROR_CANCELLED,
+                        "interrupted: Pacemaker continues the operation");
     if (!qm__passed(p->deadline))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "timed out waiting for %s; Pacemaker continues the operation: "
-                "see quickmig status",
-                p->name);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_TIMEOUT,
+        "timed out waiting for %s; Pacemaker continues the operation: "
+        "see quickmig status",
+        p->name);
 }
 
 static bool
@@ -444,11 +442,9 @@ turn_off(power *p, qm_stop action, GError **error)
                                : discard_memory(p, error)))
         return false;
     if (before && !p->known &&
-        !qm__vm_ref_open(p->ctx, p->target, 0, &vault, error)) {
-        g_prefix_error(error,
-                       "%s is stopped, but may have saved memory: ", p->name);
-        return false;
-    }
+        !qm__vm_ref_open(p->ctx, p->target, 0, &vault, error))
+        return qm__fail_prefixed(
+            error, "%s is stopped, but may have saved memory: ", p->name);
     if (p->known && p->record.state != QM_STATE_OFF)
         return qm__refuse(error, "%s is %s, not off: see quickmig history %s",
                           p->name, qm_state_name(p->record.state), p->id);

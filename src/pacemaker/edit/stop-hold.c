@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "stop-hold.h"
@@ -48,11 +49,9 @@ add_hold(const qm_cib *cib, const char *resource, const char *id,
     const char *policy = NULL;
     xmlNode *set;
 
-    if (r == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "resource %s no longer exists", resource);
-        return false;
-    }
+    if (r == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "resource %s no longer exists", resource);
     if (op != NULL)
         policy =
             op->on_fail != NULL ? op->on_fail : qm__attr(op->meta, "on-fail");
@@ -91,15 +90,12 @@ qm__stop_hold_remove(const char *resource, const qm_node *node,
     last = qm__cib_action(cib, resource, node->name, "last");
     failure = qm__cib_action(cib, resource, node->name, "last_failure");
     if (last != NULL && qm__same(last->operation, "stop") &&
-        last->status == QM_EXEC_PENDING) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "a stop of %s is pending",
-                    resource);
-        return false;
-    }
-    if (failure != NULL && qm__same(failure->operation, "stop")) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "the stop of %s has failed on %s", resource, node->name);
-        return false;
-    }
+        last->status == QM_EXEC_PENDING)
+        return qm__fail(error, QM_ERROR_BUSY, "a stop of %s is pending",
+                        resource);
+    if (failure != NULL && qm__same(failure->operation, "stop"))
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "the stop of %s has failed on %s", resource,
+                        node->name);
     return qm__cib_remove("meta_attributes", id, error);
 }

@@ -5,6 +5,7 @@
  * others.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "pacemaker/change.h"
 #include "pacemaker/internal.h"
 #include "temporary.h"
@@ -90,11 +91,9 @@ qm__temporary_edit(qm_draft *d, const char *resource, unsigned what,
     g_autofree char *stopped = id_of(resource, 1);
     g_autofree char *here = id_of(resource, 2);
 
-    if (primitive == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "resource %s no longer exists", resource);
-        return false;
-    }
+    if (primitive == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "resource %s no longer exists", resource);
     drop(cib, resource);
     return ((what & (QM_TEMPORARY_SHUTDOWN | QM_TEMPORARY_POWEROFF)) == 0 ||
             add_value(primitive, "instance_attributes", shutdown, "stop_action",

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "elements.h"
@@ -106,8 +107,7 @@ check_effects(const qm_cib *cib, const char *resource, qm_vm_size from,
             e->kind != QM_EFFECT_MOVE)
             continue;
         text = qm__effect_text(e);
-        g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED, text);
-        return false;
+        return qm__fail(error, QM_ERROR_REFUSED, "%s", text);
     }
     return true;
 }

@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "pacemaker/internal.h"
 #include "schedule.h"
 #include "base/xml-walk.h"
@@ -215,11 +216,9 @@ qm__schedule_parse(const char *xml, char *cib, qm_schedule **ret,
         return false;
     root = xmlDocGetRootElement(doc);
     status = qm__walk_child(root, "cluster_status");
-    if (status == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the output of crm_simulate has no cluster status");
-        return false;
-    }
+    if (status == NULL)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "the output of crm_simulate has no cluster status");
     t = g_atomic_rc_box_new0(qm_schedule);
     t->status = qm__status_of_element(status);
     t->primitives = g_ptr_array_new_with_free_func(free_primitive);
