@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "cli.h"
 #include "editor.h"
 #include "ops/vault/vault-contents.h"
@@ -52,11 +52,9 @@ show_text(const contents *c, GString *out)
     g_autoptr(cli_table) t = cli_table_new(NULL);
     const qm_record *r = &c->record;
     g_autofree char *time = qm__local_time(r->time_us);
-    char uuid[UUID_STR_LEN];
 
-    uuid_unparse_lower(c->info->uuid, uuid);
     add(t, "VM", c->info->name);
-    add(t, "UUID", uuid);
+    add(t, "UUID", QM_UUID_TEXT(c->info->uuid));
     add(t, "Vault", c->url);
     cli_table_printf(t, "Format", "%u", c->info->format);
     add_bytes(t, "Size", c->info->size);

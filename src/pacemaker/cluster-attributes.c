@@ -31,7 +31,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "change.h"
 #include "deferred.h"
 #include "internal.h"
@@ -247,10 +247,7 @@ qm__cluster_publish_boot(qm_cluster *c, int64_t deadline, GError **error)
 static char *
 released_name(const uint8_t *vm_uuid)
 {
-    char text[UUID_STR_LEN];
-
-    uuid_unparse_lower(vm_uuid, text);
-    return g_strconcat(ATTRIBUTE_RELEASED, text, NULL);
+    return g_strconcat(ATTRIBUTE_RELEASED, QM_UUID_TEXT(vm_uuid), NULL);
 }
 
 bool

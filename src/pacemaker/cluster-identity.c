@@ -11,6 +11,7 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include "base/runtime.h"
+#include "base/uuid-text.h"
 #include "internal.h"
 
 #define BOOTS_KEPT 32
@@ -24,10 +25,7 @@ boots_path(void)
 static bool
 is_listed(const char *boots, const uint8_t *boot)
 {
-    char text[UUID_STR_LEN];
-
-    uuid_unparse_lower(boot, text);
-    return strstr(boots, text) != NULL;
+    return strstr(boots, QM_UUID_TEXT(boot)) != NULL;
 }
 
 /* Returns the list, which includes @boot. */

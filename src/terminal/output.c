@@ -6,8 +6,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include <uuid/uuid.h>
 #include <quickmig/error.h>
+#include "base/uuid-text.h"
 #include "ops/vault/vault-access.h"
 #include "output.h"
 
@@ -364,10 +364,7 @@ cli_json_time(JsonBuilder *b, const char *key, int64_t time_us)
 void
 cli_json_uuid(JsonBuilder *b, const char *key, const uint8_t *uuid)
 {
-    char text[UUID_STR_LEN];
-
-    uuid_unparse_lower(uuid, text);
-    cli_json_string(b, key, text);
+    cli_json_string(b, key, QM_UUID_TEXT(uuid));
 }
 
 void

@@ -6,8 +6,8 @@
  */
 #include "config.h"
 #include <string.h>
-#include <uuid/uuid.h>
 #include "base/units.h"
+#include "base/uuid-text.h"
 #include "ops/check/definition-check.h"
 #include "disk-overrides.h"
 #include "ops/protect/firmware-transfer.h"
@@ -45,15 +45,13 @@ check_new_xml(const step *request, qm_vault *vault, const qm_domxml *dom,
 {
     const qm_vault_info *info = qm_vault_get_info(vault);
     uint64_t needed = qm__room_to_save(dom->memory);
-    char uuid[UUID_STR_LEN];
 
-    uuid_unparse_lower(info->uuid, uuid);
     if (memcmp(dom->uuid, info->uuid, QM_UUID_LEN) != 0)
         return qm__fail(
             error, QM_ERROR_MISMATCH,
             "the XML is of another VM: this vault belongs to %s (%s); "
             "the UUID cannot be changed",
-            info->name, uuid);
+            info->name, QM_UUID_TEXT(info->uuid));
     if (!request->no_check && info->image_capacity < needed && needs_image &&
         !qm__vault_in_file_system(qm_vault_get_url(vault))) {
         g_autofree char *has = qm__bytes(info->image_capacity);
