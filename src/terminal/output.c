@@ -282,14 +282,6 @@ begin_member(JsonBuilder *b, const char *key, bool known)
     return known;
 }
 
-bool
-cli_json_object_if(JsonBuilder *b, const char *key, bool known)
-{
-    if (begin_member(b, key, known))
-        json_builder_begin_object(b);
-    return known;
-}
-
 void
 cli_json_string(JsonBuilder *b, const char *key, const char *value)
 {

@@ -47,8 +47,11 @@ void cli_json_finish(JsonBuilder *b, GString *out);
 /* These open the member @key; the caller closes it. */
 void cli_json_array(JsonBuilder *b, const char *key);
 void cli_json_object(JsonBuilder *b, const char *key);
-/* Unless it is @known, the member is null.  Returns @known. */
-bool cli_json_object_if(JsonBuilder *b, const char *key, bool known);
+/* Unless it is @known, the member is null.  Returns @known; a macro, so that
+ * analyzers see that. */
+#define cli_json_object_if(b, key, known)                                      \
+    ((known) ? (cli_json_object(b, key), true)                                 \
+             : (cli_json_string(b, key, NULL), false))
 
 void cli_json_string(JsonBuilder *b, const char *key, const char *value);
 void cli_json_number(JsonBuilder *b, const char *key, uint64_t value);
