@@ -326,7 +326,7 @@ run_abort(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 void
 qm__vm_job_abort(qm_vm_job *job)
 {
-    static const qm__vm_op op = {"cancelling its save", run_abort, false};
+    static const qm__vm_op op = {"cancelling its save", run_abort, 0};
     bool done;
 
     g_mutex_lock(&job->mutex);

@@ -62,16 +62,12 @@ read_progress(int type, virTypedParameterPtr params, int n,
 static bool
 run_progress(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying its progress", error);
     virTypedParameterPtr params = NULL;
     qm_vm_progress p = {0};
     int type = VIR_DOMAIN_JOB_NONE, n = 0;
 
-    if (domain == NULL)
+    if (virDomainGetJobStats(args->domain, &type, &params, &n, 0) < 0)
         return false;
-    if (virDomainGetJobStats(domain, &type, &params, &n, 0) < 0)
-        return qm__vm_failed(vm, "querying its progress", error);
     read_progress(type, params, n, &p);
     virTypedParamsFree(params, n);
     args->out = g_strdup_printf("%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
@@ -85,7 +81,8 @@ bool
 qm__vm_progress(qm_vm *vm, int64_t deadline, qm_vm_progress *ret_progress,
                 GError **error)
 {
-    static const qm__vm_op op = {"querying its progress", run_progress, false};
+    static const qm__vm_op op = {"querying its progress", run_progress,
+                                 QM_CALL_DOMAIN};
     g_autofree char *text = NULL;
     qm_vm_progress p = {0};
     int active = 0;
@@ -111,20 +108,16 @@ static bool
 run_set_downtime(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                  GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "setting its maximum downtime", error);
     unsigned long long ms = g_ascii_strtoull(args->in, NULL, 10);
 
-    return domain != NULL &&
-           (virDomainMigrateSetMaxDowntime(domain, ms, 0) == 0 ||
-            qm__vm_failed(vm, "setting its maximum downtime", error));
+    return virDomainMigrateSetMaxDowntime(args->domain, ms, 0) == 0;
 }
 
 bool
 qm__vm_set_downtime(qm_vm *vm, unsigned ms, int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"setting its maximum downtime",
-                                 run_set_downtime, false};
+                                 run_set_downtime, QM_CALL_DOMAIN};
     g_autofree char *text = g_strdup_printf("%u", ms);
 
     return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
@@ -137,22 +130,18 @@ qm__vm_set_downtime(qm_vm *vm, unsigned ms, int64_t deadline, GError **error)
 static bool
 run_set_speed(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "setting its bandwidth limit", error);
     unsigned long speed = g_ascii_strtoull(args->in, NULL, 10) / SPEED_UNIT;
 
     if (speed == 0 || speed > SPEED_MAX)
         speed = SPEED_MAX;
-    return domain != NULL &&
-           (virDomainMigrateSetMaxSpeed(domain, speed, 0) == 0 ||
-            qm__vm_failed(vm, "setting its bandwidth limit", error));
+    return virDomainMigrateSetMaxSpeed(args->domain, speed, 0) == 0;
 }
 
 bool
 qm__vm_set_speed(qm_vm *vm, uint64_t speed, int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"setting its bandwidth limit", run_set_speed,
-                                 false};
+                                 QM_CALL_DOMAIN};
     g_autofree char *text = g_strdup_printf("%" PRIu64, speed);
 
     return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
@@ -162,17 +151,13 @@ qm__vm_set_speed(qm_vm *vm, uint64_t speed, int64_t deadline, GError **error)
 static bool
 run_pause(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying its downtime", error);
     virTypedParameterPtr params = NULL;
     int type = VIR_DOMAIN_JOB_NONE, n = 0;
 
-    if (domain == NULL)
-        return false;
-    if (virDomainGetJobStats(domain, &type, &params, &n,
+    if (virDomainGetJobStats(args->domain, &type, &params, &n,
                              VIR_DOMAIN_JOB_STATS_COMPLETED |
                                  VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
-        return qm__vm_failed(vm, "querying its downtime", error);
+        return false;
     args->out = g_strdup_printf("%" PRIi64 " %" PRIi64,
                                 get_ms(params, n, VIR_DOMAIN_JOB_TIME_ELAPSED),
                                 get_ms(params, n, VIR_DOMAIN_JOB_DOWNTIME));
@@ -184,7 +169,8 @@ bool
 qm__vm_pause(qm_vm *vm, int64_t deadline, int64_t *ret_elapsed,
              int64_t *ret_downtime)
 {
-    static const qm__vm_op op = {"querying its downtime", run_pause, false};
+    static const qm__vm_op op = {"querying its downtime", run_pause,
+                                 QM_CALL_DOMAIN};
     g_autoptr(GError) ignored = NULL;
     g_autofree char *text = NULL;
 
@@ -195,24 +181,6 @@ qm__vm_pause(qm_vm *vm, int64_t deadline, int64_t *ret_elapsed,
 }
 
 /* --- may it be done? ----------------------------------------------------- */
-
-/* Asks QEMU itself: @args->in is the command. */
-static bool
-run_query(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
-{
-    g_autoptr(virDomain) domain =
-        qm__vm_need(vm, conn, "querying its QEMU", error);
-    char *reply = NULL;
-    int rc;
-
-    if (domain == NULL)
-        return false;
-    rc = virDomainQemuMonitorCommand(domain, args->in, &reply, 0);
-    if (rc == 0)
-        args->out = g_strdup(reply);
-    free(reply);
-    return rc == 0 || qm__vm_failed(vm, "querying its QEMU", error);
-}
 
 /* 0: not understood. */
 static uint64_t
@@ -251,7 +219,7 @@ bool
 qm__vm_check_live(qm_vm *vm, bool emulated, int64_t deadline, char **ret_why,
                   GError **error)
 {
-    static const qm__vm_op ask = {"querying its QEMU", run_query, false};
+    static const qm__vm_op ask = {"querying its QEMU", qm__vm_run_monitor, 0};
     g_autofree char *about = NULL, *reply = NULL;
     uint64_t version, size;
 

@@ -16,8 +16,7 @@ static bool
 ask(qm_vm *vm, const char *command, int64_t deadline, char **ret_reply,
     GError **error)
 {
-    static const qm__vm_op op = {"measuring its load", qm__vm_run_monitor,
-                                 false};
+    static const qm__vm_op op = {"measuring its load", qm__vm_run_monitor, 0};
 
     return qm__vm_query(vm, &op, command, deadline, ret_reply, NULL, error);
 }

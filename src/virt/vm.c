@@ -171,34 +171,24 @@ run_create_paused(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
 static bool
 run_suspend(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "suspending it", error);
-
-    return domain != NULL && (virDomainSuspend(domain) == 0 ||
-                              qm__vm_failed(vm, "suspending it", error));
+    return virDomainSuspend(args->domain) == 0;
 }
 
 static bool
 run_resume(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "resuming it", error);
     int state = VIR_DOMAIN_NOSTATE;
 
-    if (domain == NULL)
-        return false;
-    if (virDomainGetState(domain, &state, NULL, 0) == 0 &&
+    if (virDomainGetState(args->domain, &state, NULL, 0) == 0 &&
         state == VIR_DOMAIN_RUNNING)
         return true; /* libvirt would call that an error */
-    return virDomainResume(domain) == 0 ||
-           qm__vm_failed(vm, "resuming it", error);
+    return virDomainResume(args->domain) == 0;
 }
 
 static bool
 run_wake(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, "waking it", error);
-
-    return domain != NULL && (virDomainPMWakeup(domain, 0) == 0 ||
-                              qm__vm_failed(vm, "waking it", error));
+    return virDomainPMWakeup(args->domain, 0) == 0;
 }
 
 /* libvirtd 9.0 crashes where a domain is destroyed while it is still finishing
@@ -271,21 +261,21 @@ run_release(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     return true;
 }
 
-static const qm__vm_op op_open = {"connecting to libvirt", run_open, false};
-static const qm__vm_op op_close = {"closing", run_close, true};
-static const qm__vm_op op_get_state = {"querying its state", run_get_state,
-                                       false};
-static const qm__vm_op op_create = {"starting it", run_create, true};
+static const qm__vm_op op_open = {"connecting to libvirt", run_open, 0};
+static const qm__vm_op op_close = {"closing", run_close, QM_CALL_ONCE};
+static const qm__vm_op op_get_state = {"querying its state", run_get_state, 0};
+static const qm__vm_op op_create = {"starting it", run_create, QM_CALL_ONCE};
 static const qm__vm_op op_create_paused = {"starting it", run_create_paused,
-                                           true};
-static const qm__vm_op op_suspend = {"suspending it", run_suspend, false};
-static const qm__vm_op op_resume = {"resuming it", run_resume, false};
-static const qm__vm_op op_wake = {"waking it", run_wake, true};
-static const qm__vm_op op_destroy = {"destroying it", run_destroy, false};
+                                           QM_CALL_ONCE};
+static const qm__vm_op op_suspend = {"suspending it", run_suspend,
+                                     QM_CALL_DOMAIN};
+static const qm__vm_op op_resume = {"resuming it", run_resume, QM_CALL_DOMAIN};
+static const qm__vm_op op_wake = {"waking it", run_wake,
+                                  QM_CALL_ONCE | QM_CALL_DOMAIN};
+static const qm__vm_op op_destroy = {"destroying it", run_destroy, 0};
 static const qm__vm_op op_shutdown = {"asking it to shut down", run_shutdown,
-                                      false};
-static const qm__vm_op op_release = {"cleaning up after it", run_release,
-                                     false};
+                                      0};
+static const qm__vm_op op_release = {"cleaning up after it", run_release, 0};
 
 /* --- for callers --- */
 
