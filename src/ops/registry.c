@@ -16,7 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/runtime.h"
-#include "pacemaker/model/list.h"
+#include "base/each.h"
 #include "registry.h"
 
 #define FIELDS 4 /* one a line: pid, start time, operation, subject */

@@ -18,7 +18,7 @@
 #include "host.h"
 #include "link-state.h"
 #include "base/timeouts.h"
-#include "pacemaker/model/list.h"
+#include "base/each.h"
 #include "virt/virt-open.h"
 #include "virt/descriptions.h"
 

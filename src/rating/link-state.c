@@ -11,7 +11,7 @@
 #include "base/spawn.h"
 #include "base/timeouts.h"
 #include "link-state.h"
-#include "pacemaker/model/list.h"
+#include "base/each.h"
 
 #define LOWER     "lower_"
 #define SPEED_MAX 10000000 /* Mbit/s */

@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include "base/timeouts.h"
 #include "jobs.h"
-#include "pacemaker/model/list.h"
+#include "base/each.h"
 #include "watch.h"
 
 #define REFRESH (500 * QM_MS) /* between two updates */

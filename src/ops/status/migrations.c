@@ -11,7 +11,7 @@
 #include "base/fail.h"
 #include "base/timeouts.h"
 #include "migrations.h"
-#include "pacemaker/model/list.h"
+#include "base/each.h"
 
 /* Both sides answer within a few milliseconds, unless the migration keeps their
  * host busy. */
