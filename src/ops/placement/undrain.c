@@ -179,12 +179,13 @@ check_returned(const undrain *u, GError **error)
     if (u->stayed->len == 0)
         return true;
     if (!u->up)
-        return qm__refuse(error,
-                          "%u VMs that ran on %s can't come back before it is "
-                          "up: then quickmig undrain %s",
-                          u->stayed->len, u->node, u->node);
+        return qm__refuse(
+            error,
+            "%u of the VMs that ran on %s can't come back before it is "
+            "up: then quickmig undrain %s",
+            u->stayed->len, u->node, u->node);
     return qm__refuse(
-        error, "%u VMs that ran on %s did not come back, %s first",
+        error, "%u of the VMs that ran on %s did not come back, %s first",
         u->stayed->len, u->node, (const char *) u->stayed->pdata[0]);
 }
 
