@@ -9,6 +9,8 @@
 #define STEP_MIN   (UINT64_C(4) << 20) /* bytes */
 #define STEP_MAX   (UINT64_C(128) << 20)
 #define LAST       (UINT64_C(8) << 20) /* with so many left it is awaited */
+#define TAIL_SHARE 4 /* after that, of what is copied in a second */
+#define TAIL_MIN   (UINT64_C(1) << 20)
 /* An older release does not report that its QEMU has started.  It has when more
  * is taken than pipes hold. */
 #define COLD_TAKEN (UINT64_C(6) << 20) /* bytes */
@@ -62,11 +64,20 @@ set_mark(qm_pace *p, const qm_pace_sample *s)
     p->next_mark = after(qm__pace_left(p, s->written));
 }
 
+/* After the last regular mark the guest may be paused at any moment, but short
+ * passes may still bring much.  Slow storage must not build up a backlog. */
+static uint64_t
+tail_step(const qm_pace_sample *s)
+{
+    return s->rate == 0 ? 2 * LAST
+                        : CLAMP(s->rate / TAIL_SHARE, TAIL_MIN, 2 * LAST);
+}
+
 static bool
 is_due(const qm_pace *p, const qm_pace_sample *s)
 {
-    if (p->next_mark == 0) /* more may come than was expected */
-        return s->landed >= p->mark + 2 * LAST;
+    if (p->next_mark == 0)
+        return s->landed >= p->mark + tail_step(s);
     return qm__pace_left(p, s->written) <= p->next_mark;
 }
 
@@ -96,6 +107,8 @@ qm__pace(qm_pace *p, const qm_pace_sample *s, bool *ret_mark)
         }
         return QM_PACE_COLD;
     }
+    if (p->next_mark == 0 && s->written - s->landed > tail_step(s))
+        return QM_PACE_FAR;
     if (s->followed >= p->mark)
         return go_on(p, s, ret_mark);
     return p->stays || is_due(p, s) ? QM_PACE_FAR : QM_PACE_GO;

@@ -37,6 +37,7 @@ typedef struct {
     uint64_t landed;   /* the same, without what is in flight */
     uint64_t followed; /* bytes that the target has taken, as it said last */
     bool slow;         /* QEMU was told to copy slowly */
+    uint64_t rate;     /* bytes/s; 0: unknown */
 } qm_pace_sample;
 
 typedef enum {

@@ -149,7 +149,7 @@ test_nothing_is_on_its_way_at_the_last(void **state)
     assert_int_equal(p.next_mark, 0);
     /* A QEMU that copies slowly is not held up: the target keeps up. */
     qm__pace_look(&p, 9 * MIB, 91 * MIB);
-    s = (qm_pace_sample){93 * MIB, 93 * MIB, 90 * MIB, true};
+    s = (qm_pace_sample){93 * MIB, 93 * MIB, 90 * MIB, true, 0};
     p.next_mark = 8 * MIB;
     assert_int_equal(qm__pace(&p, &s, &mark), QM_PACE_GO);
     assert_true(mark);
@@ -169,10 +169,36 @@ test_a_new_pass_has_marks_of_its_own(void **state)
     assert_int_equal(p.next_mark, 60 * MIB - 60 * MIB / 8);
 }
 
+/* How far the source gets in its last passes while the destination loads
+ * nothing. */
+static uint64_t
+backlog(uint64_t rate, bool lands)
+{
+    qm_pace p = {.warm = true};
+    qm_pace_sample s = {.rate = rate};
+    bool mark;
+
+    qm__pace_look(&p, MIB, 0);
+    while (s.written < 100 * MIB && qm__pace(&p, &s, &mark) == QM_PACE_GO) {
+        s.written += MIB;
+        s.landed = lands ? s.written : 0;
+    }
+    return s.written;
+}
+
+static void
+test_slow_storage_has_a_short_backlog(void **state)
+{
+    assert_int_equal(backlog(8 * MIB, true), 4 * MIB);
+    assert_int_equal(backlog(8 * MIB, false), 3 * MIB);
+    assert_int_equal(backlog(800 * MIB, true), 32 * MIB);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_slow_storage_has_a_short_backlog),
         cmocka_unit_test(test_a_cold_target_is_awaited),
         cmocka_unit_test(test_more_than_expected),
         cmocka_unit_test(test_a_large_guest_waits_too),

@@ -285,7 +285,8 @@ pace(watch *w, const qm_job *target)
     qm_pace_sample s = {.written = qm__image_written(w->w),
                         .landed = qm__image_landed(w->w),
                         .followed = target->bytes,
-                        .slow = w->slow};
+                        .slow = w->slow,
+                        .rate = w->slow ? 0 : qm__hints_job(w->e->hints)->rate};
     bool mark;
     qm_pace_verdict verdict = qm__pace(&w->pace, &s, &mark);
 
