@@ -169,6 +169,17 @@ longest_pause(const qm_converge *c)
     return can_throttle(c) ? limit / 2 : limit;
 }
 
+/* The first pass also waits for the destination's QEMU and for Pacemaker, and
+ * the guest dirties memory meanwhile.  Later passes do not wait. */
+static uint64_t
+first_dirty_rate(const qm_converge_sample *s)
+{
+    double rate =
+        (double) s->remaining * QM_S / (double) MAX(s->elapsed, QM_MS);
+
+    return MAX((uint64_t) rate, s->sampled_rate);
+}
+
 /* @sent: in the last pass.  A page that is rewritten in one pass counts once
  * there, so the sample of one second may be closer to the truth. */
 static bool
@@ -184,6 +195,8 @@ throttle_pass(qm_converge *c, const qm_converge_sample *s, uint64_t sent)
         return false;
     load.dirty_rate = (uint64_t) ((double) load.bandwidth *
                                   (double) s->remaining / (double) sent);
+    if (s->iteration == 2 && c->share == 0)
+        load.dirty_rate = MIN(load.dirty_rate, first_dirty_rate(s));
     goal = qm__throttle_goal(&load);
     if (goal == 0)
         return false;

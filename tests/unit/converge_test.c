@@ -276,10 +276,43 @@ test_expected_pause(void **state)
     assert_true(qm__converge_pause(&s) > 1000000);
 }
 
+/* 100 MiB take a second to copy, and all are dirty after the first pass. */
+static qm_converge_verdict
+after_first_pass(int64_t elapsed, uint64_t sampled_rate)
+{
+    qm_converge c = {.limits = {.downtime_limit_ms = 300,
+                                .max_throttle = 99,
+                                .until = 300 * QM_S},
+                     .downtime_ms = 20,
+                     .iteration = 1,
+                     .bandwidth = 100 * MIB};
+    const qm_converge_sample s = {.now = elapsed,
+                                  .elapsed = elapsed,
+                                  .iteration = 2,
+                                  .total = 100 * MIB,
+                                  .sent = 100 * MIB,
+                                  .remaining = 100 * MIB,
+                                  .room = UINT64_MAX,
+                                  .sampled_rate = sampled_rate};
+    const char *why;
+
+    return qm__converge(&c, &s, &why);
+}
+
+static void
+test_waiting_is_no_reason_to_throttle(void **state)
+{
+    assert_int_equal(after_first_pass(QM_S, 0), QM_CONVERGE_THROTTLE);
+    assert_int_equal(after_first_pass(5 * QM_S, 20 * MIB), QM_CONVERGE_WAIT);
+    assert_int_equal(after_first_pass(5 * QM_S, 90 * MIB),
+                     QM_CONVERGE_THROTTLE);
+}
+
 int
 main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_waiting_is_no_reason_to_throttle),
         cmocka_unit_test(test_begins_with_a_short_pause),
         cmocka_unit_test(test_converging_is_left_alone),
         cmocka_unit_test(test_never_converging_is_suspended),
