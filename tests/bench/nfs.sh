@@ -4,12 +4,18 @@
 #
 # A KVM guest on qcow2, on two emulated hosts with Linux's NFS server and a lease of
 # 90 s, under quickmig and under ocf:heartbeat:VirtualDomain.  Prints a JSON object, in
-# ms: the downtime of live migrations, and the time from fencing to the guest's first
+# ms: the downtime of live migrations, or the time from fencing to the guest's first
 # write.  Both are measured outside the hosts.
 #
-#   nfs.sh [ROUNDS]
+#   nfs.sh [ROUNDS [CASE]]    CASE: idle (the default), working or failover
 export QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
-PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse
+PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse CASE=${2:-idle}
+case $CASE in
+idle | failover) ;;
+working) PAIR_VM_GUEST=working ;;
+*) echo "usage: nfs.sh [ROUNDS [idle|working|failover]]" >&2
+    exit 2 ;;
+esac
 [[ -n ${QM_ISOLATED:-} ]] || TMPDIR=$(mktemp -d)
 # shellcheck source=tests/host/pair-nfs.sh
 . "$QM_SRC/tests/host/pair-nfs.sh" || exit 1
@@ -120,15 +126,18 @@ CRM
 exec 3>&1 >&2
 nfs_ready
 set_up
-VM=peer migrations virtualdomain
-VM=web migrations live
-VM=web migrations direct
-let_peer_wait
-for ((round = 0; round < ROUNDS; round++)); do
-    VM=web failover live quickmig
-    VM=peer failover virtualdomain virtualdomain
-done
-on n1 grep -E ' (nfs|owner|disks|boot): ' /var/log/quickmig/quickmig.log
+if [[ $CASE == failover ]]; then
+    let_peer_wait
+    for ((round = 0; round < ROUNDS; round++)); do
+        VM=web failover live quickmig
+        VM=peer failover virtualdomain virtualdomain
+    done
+    on n1 grep -E ' (nfs|owner|disks|boot): ' /var/log/quickmig/quickmig.log
+else
+    VM=peer migrations virtualdomain
+    VM=web migrations live
+    VM=web migrations direct
+fi
 jq -sc 'group_by(.name) | map({key: .[0].name, value: (map(.ms) | sort |
     {median: ((.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2), all: .})}) |
     from_entries' "$TMPDIR/figures" >&3

@@ -12,7 +12,8 @@
  * "bad" counts what has changed in its memory; "disk" is the last block that is
  * safely in the log on its disk (tests/lab/disklog).  The disk is the first one
  * on IDE.  Built with PULSE, it also sends "." to the second serial port at
- * each timer interrupt, and "W" after each write.
+ * each timer interrupt, and "W" after each write.  WORKING does that too, and
+ * dirties 4 MiB a second.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,6 +26,9 @@
 #define FILLED    (4u * 1024 * 1024)
 #define CHECKED   (64u * 1024) /* of it, each second */
 #define PIT_HZ    1193182
+#ifdef WORKING
+#define PULSE
+#endif
 #ifdef PULSE
 #define HZ 50
 #else
@@ -158,6 +162,18 @@ pulse(__attribute__((unused)) char kind)
 }
 
 static void
+work(void)
+{
+#ifdef WORKING
+    static volatile uint32_t pages[8192][BLOCK / 4];
+    static size_t next;
+
+    for (size_t i = 0; i < 1024 / HZ; i++)
+        pages[next++ % 8192][0]++;
+#endif
+}
+
+static void
 sleep_a_second(void)
 {
     uint32_t end = ticks + HZ;
@@ -172,6 +188,7 @@ sleep_a_second(void)
 #else
         __asm__ volatile("sti; hlt; cli" : : : "memory");
         pulse('.');
+        work();
 #endif
     }
 }

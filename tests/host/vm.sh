@@ -20,7 +20,7 @@ IQN=iqn.2026-11.org.example
 VAULT=iscsi://10.0.2.2/$IQN:web-vault/1
 VM=web
 VM_TYPE=kvm    # emulated, it often makes a Linux hang; or qemu
-VM_GUEST=linux # or small: guest.c, which starts at once; or its variants busy and pulse
+VM_GUEST=linux # or small: guest.c, which starts at once; or its variants busy, pulse, working
 VM_DISK=network VM_DRIVER="type='raw' cache='none'"
 VM_DEVICES='' # more of them, as XML
 VM_CACHE=${HOST_CACHE%/*}/guest
