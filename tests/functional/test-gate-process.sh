@@ -98,7 +98,7 @@ try() { # UID PATH: 0 if anything is answered
     setpriv --reuid "$1" --regid "$1" --clear-groups \
         "$TMPDIR/gate-tool" ask "$2" '{"do":"status"}' >/dev/null 2>&1
 }
-cp "$(readlink -f "$TOOL")" "$TMPDIR/gate-tool" && chmod 755 "$TMPDIR" "$TMPDIR/gate-tool"
+cp "$(readlink -f "$TOOL")" "$TMPDIR/gate-tool" && chmod a+rx "$TMPDIR" "$TMPDIR/gate-tool"
 try 12345 "$SOCK" || fail "QEMU's user was refused"
 logged "cannot check whether process [0-9]+ is this VM's QEMU" ||
     fail "no word of libvirt's notes"
