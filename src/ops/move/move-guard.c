@@ -12,9 +12,11 @@
 #include "move-guard.h"
 #include "ops/cluster/planning.h"
 #include "ops/diagnose/share-status.h"
+#include "pacemaker/rest.h"
 
 #define CALL     (20 * QM_S)
 #define MONITOR  (60 * QM_S)
+#define PROBE    (10 * QM_S)
 #define TRIES    3
 #define RETRY_MS 700
 
@@ -52,6 +54,25 @@ look_after_monitor(const qm_op_context *ctx, const char *resource,
     return false;
 }
 
+/* After a cancelled migration or a cleanup, a running VM counts as stopped
+ * until Pacemaker has probed it. */
+static bool
+look_after_probe(const qm_op_context *ctx, const char *resource,
+                 const char *node, qm_placement *at, qm_place *place,
+                 GError **error)
+{
+    g_autoptr(GError) ignored = NULL; /* the second look decides */
+
+    if (!look_after_monitor(ctx, resource, node, at, place, error))
+        return false;
+    if (!at->ours || !at->managed || qm__placement_node(at) != NULL)
+        return true;
+    qm__placement_clear_look(at);
+    (void) qm__cluster_await_rest_of(resource, qm__deadline_in(PROBE),
+                                     &ignored);
+    return look_after_monitor(ctx, resource, node, at, place, error);
+}
+
 bool
 qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
                const char *resource, const char *node, qm_job *job,
@@ -62,7 +83,7 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
     qm_node from, to;
 
     if (!qm__require_file_server(ctx, resource, error) ||
-        !look_after_monitor(ctx, resource, node, &at, &place, error))
+        !look_after_probe(ctx, resource, node, &at, &place, error))
         return false;
     if (!at.found || !at.ours)
         return qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
