@@ -167,15 +167,17 @@ start_all_on_n1() {
     done
 }
 
-# An old destination takes the offer of a direct migration for one through the vault.
-falls_back() {
+# A destination before 0.2.0 takes the offer of a direct migration for one through the vault.
+migrates_directly() { # COMMIT
+    local expected='direct migration: memory sent to n1' before
+    [[ $1 != efcbd89 ]] || expected='too old for that; using the vault'
     direct_up
+    before=$(log_count n2 "$expected")
     on n2 crm_resource -r vm1 -p migration_uri -v "$MIGRATION_URI"
     cluster_idle
     vm_remember vm1
     travels vm1 n2 n1
-    grep 'too old for that; using the vault' "$QM_LAB_DIR/nodes/n2/log/quickmig/quickmig.log" ||
-        die "n2 has not tried a direct migration"
+    log_count_exceeds n2 "$expected" "$before" || die "n2 does not log: $expected"
     on n2 crm_resource -r vm1 -d migration_uri
     cluster_idle
 }
@@ -197,8 +199,9 @@ mixed_pair() (
         saved vm2
         vaults_open
         restored_on vm2 n1
+        # The first release rejects the parameter.
+        [[ $release == eb2596c ]] || with_all migrates_directly "$release"
     done
-    with_all falls_back
     dies n1 "$NEW" vm1 vm2
 )
 
