@@ -109,6 +109,12 @@ gets() { # NODE DESTDIR
     cluster_idle
 }
 
+# A step of the downgrade guide.
+restart_daemon() { # NODE
+    on "$1" crm_resource --restart -r node-clone -N "$1"
+    cluster_idle
+}
+
 saved() { # VM
     say "$1 is saved on $(vm_node "$1")"
     ask_cluster crm_resource -r "$1" --meta -p target-role -v Stopped
@@ -228,13 +234,16 @@ up_and_down() ( # COMMIT
 
     say "--- down"
     gets n1 "$OLD"
+    restart_daemon n1
     vaults_open
     restored_on vm2 n1
     travels vm1 n1
     travels vm3 n3
     upgraded_in_a_move vm3 n2 n2 "$OLD"
+    restart_daemon n2
     saved vm3
     gets n3 "$OLD"
+    restart_daemon n3
     restored_on vm3 n3
     vaults_open
 )
