@@ -323,6 +323,8 @@ void qm__engine_pause_ended(qm_engine *e);
 bool qm__pause_is_ours(const uint8_t *uuid);
 /* Ends such a pause, unless somebody had paused the guest before. */
 bool qm__engine_resume_ours(qm_engine *e, GError **error);
+/* After a failed migration: waits for the destination to unlock the disks. */
+bool qm__engine_resume_when_unlocked(qm_engine *e, GError **error);
 /* Has somebody else paused it? */
 bool qm__engine_see_pause(qm_engine *e, bool *ret_suspended, GError **error);
 /* A guest that was restored, and had been paused by somebody, is so again. */

@@ -93,7 +93,7 @@ static bool
 resume_here(qm_engine *e, GError **error)
 {
     if (!qm__disks_mend(e, qm__engine_storage(e), error) ||
-        !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        !qm__engine_resume_when_unlocked(e, error))
         return false;
     qm__engine_pause_ended(e);
     return qm__engine_pause_again(e, error);

@@ -11,6 +11,7 @@
 #include <string.h>
 #include "base/cause.h"
 #include "base/crash.h"
+#include "base/fail.h"
 #include "base/patience.h"
 #include "base/urgent.h"
 #include "engine/engine-private.h"
@@ -29,17 +30,15 @@
 
 /* A destination that has loaded the whole state has locked the disk files.  Its
  * worker ends that QEMU as soon as it sees the changed record. */
-static bool
-resume_when_unlocked(qm_engine *e, GError **error)
+bool
+qm__engine_resume_when_unlocked(qm_engine *e, GError **error)
 {
     int64_t until = MIN(qm__deadline_in(UNLOCK_AT_MOST), qm__engine_half(e));
     GError *why = NULL;
 
     while (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why)) {
-        if (strstr(why->message, "\" lock") == NULL || qm__passed(until)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+        if (strstr(why->message, "\" lock") == NULL || qm__passed(until))
+            return qm__propagate(error, &why);
         g_clear_error(&why);
         if (e->precopy)
             qm__worker_alive(qm__engine_uuid(e));
@@ -57,7 +56,7 @@ resume_guest(qm_engine *e, GError **error)
         return false;
     if (e->record.suspended) /* by somebody, before */
         return true;
-    if (!resume_when_unlocked(e, error))
+    if (!qm__engine_resume_when_unlocked(e, error))
         return false;
     qm__engine_pause_ended(e);
     QM_CRASH_POINT("resumed-back");
@@ -290,7 +289,7 @@ wake(qm_engine *e, bool again, GError **error)
            qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
                             error) &&
            (state != QM_VM_PAUSED || (e->record.suspended && !again) ||
-            resume_when_unlocked(e, error));
+            qm__engine_resume_when_unlocked(e, error));
 }
 
 /* What had to be waited for before says nothing about how long the next save
