@@ -34,6 +34,9 @@
 #include <quickmig/error.h>
 #include <quickmig/names.h>
 
+/* libvirt writes NAME.xml there before QEMU runs its first instruction. */
+#define QM_LIBVIRT_STATUS_DIR "/run/libvirt/qemu"
+
 const char *qm__run_dir(void);
 /* What outlives a reboot: /var/lib/quickmig (QM_STATE_DIR in tests). */
 const char *qm__state_dir(void);

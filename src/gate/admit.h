@@ -10,10 +10,6 @@
 #include <quickmig/error.h>
 #include <quickmig/record.h>
 
-/* Where libvirt notes its running domains: one STATUS.xml each, written before
- * QEMU runs its first instruction. */
-#define ADMIT_LIBVIRT_DIR "/run/libvirt/qemu"
-
 /* By libvirt's notes in @dir, process @pid is the QEMU of VM @uuid (named
  * @name, where it looks first).  REFUSED: it is not.  UNSUPPORTED: no such
  * directory: this libvirt keeps its notes elsewhere. */

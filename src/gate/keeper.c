@@ -20,6 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/runtime.h"
 #include "base/timeouts.h"
 #include "storage/iscsi/portals.h"
 #include "keeper.h"
@@ -105,8 +106,8 @@ find_answer(const gate_settings *s, const question *q, answer *a,
     case ASK_QUORUM:
         return right_check_quorum(q->deadline, error);
     case ASK_PEER:
-        return admit_is_guest(ADMIT_LIBVIRT_DIR, s->vm_name, s->vm_uuid, q->pid,
-                              error);
+        return admit_is_guest(QM_LIBVIRT_STATUS_DIR, s->vm_name, s->vm_uuid,
+                              q->pid, error);
     case ASK_REMOVE:
         (void) unlink(s->socket); /* a gate that starts removes them too */
         (void) unlink(s->vhost);

@@ -69,8 +69,9 @@ set_mark(qm_pace *p, const qm_pace_sample *s)
 static uint64_t
 tail_step(const qm_pace_sample *s)
 {
-    return s->rate == 0 ? 2 * LAST
-                        : CLAMP(s->rate / TAIL_SHARE, TAIL_MIN, 2 * LAST);
+    return s->slow || s->rate == 0
+               ? 2 * LAST
+               : CLAMP(s->rate / TAIL_SHARE, TAIL_MIN, 2 * LAST);
 }
 
 static bool

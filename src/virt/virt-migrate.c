@@ -16,10 +16,10 @@
 #include <uuid/uuid.h>
 #include "base/bounded.h"
 #include "base/poll-interval.h"
+#include "base/runtime.h"
 #include "virt-migrate.h"
 #include "vm-internal.h"
 
-#define STATUS_DIR     "/run/libvirt/qemu"
 #define ABORT_AT_MOST  (2 * QM_S)
 #define LISTEN_AT_MOST (5 * QM_S)
 
@@ -238,8 +238,8 @@ watch_qemu(qm_virt_migration *m, bool early)
     path = g_strdup_printf("/proc/%d/statm", (int) pid);
     m->statm = open(path, O_RDONLY | O_CLOEXEC);
     if (early)
-        m->status =
-            g_strdup_printf(STATUS_DIR "/%s.xml", virDomainGetName(m->domain));
+        m->status = g_strdup_printf(QM_LIBVIRT_STATUS_DIR "/%s.xml",
+                                    virDomainGetName(m->domain));
 }
 
 bool

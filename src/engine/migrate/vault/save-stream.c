@@ -286,7 +286,7 @@ pace(watch *w, const qm_job *target)
                         .landed = qm__image_landed(w->w),
                         .followed = target->bytes,
                         .slow = w->slow,
-                        .rate = w->slow ? 0 : qm__hints_job(w->e->hints)->rate};
+                        .rate = qm__hints_job(w->e->hints)->rate};
     bool mark;
     qm_pace_verdict verdict = qm__pace(&w->pace, &s, &mark);
 
