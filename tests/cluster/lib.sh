@@ -50,6 +50,8 @@ declare -A VM_BOOT VM_VAULT VM_SEQ
 
 # shellcheck source=tests/lab/lib.sh
 . "$QM_SRC/tests/lab/lib.sh"
+# shellcheck source=tests/lab/crash-points.sh
+. "$QM_SRC/tests/lab/crash-points.sh"
 
 say() {
     printf '%s %s\n' "$(date +%H:%M:%S.%3N)" "$*"

@@ -11,7 +11,6 @@
 #                                  begins so, with the sed script GUIDE_SED
 #   guide_shows NODE PAGE COMMAND  and it prints the last line shown there
 #   plain_vm NODE NAME OPTION...   defines and starts a guest under plain libvirt
-#   use_crash_points               before cluster_up: programs that have them
 #   vault_of NAME                  its resource's vault
 #   other_node NAME                a node that does not run it
 
@@ -59,14 +58,6 @@ plain_vm() {
     on "$node" virsh -q define "$QM_LAB_DIR/$name.xml" >/dev/null
     on "$node" virsh -q start "$name" >/dev/null || die "virsh start $name"
     guest_wait_ticks "$name" 5 60 || die "$name does not tick"
-}
-
-use_crash_points() {
-    ! grep -q '^#define QM_CRASH_POINTS 1' "$QM_BUILD/config.h" || return 0
-    export QM_SRC QM_BUILD QM_DEST
-    "$QM_SRC/tests/build.sh" crash >"$QM_BUILD/crash.log" 2>&1 ||
-        die "$(tail -n 20 "$QM_BUILD/crash.log")"
-    QM_DEST=$QM_BUILD/crash/dest
 }
 
 vault_of() {

@@ -33,14 +33,6 @@ wanted() { # CASE
     return 1
 }
 
-build_crash_points() {
-    ! grep -q '^#define QM_CRASH_POINTS 1' "$QM_BUILD/config.h" || return 0
-    export QM_SRC QM_BUILD QM_DEST
-    "$QM_SRC/tests/build.sh" crash >"$QM_BUILD/crash.log" 2>&1 ||
-        die "$(tail -n 20 "$QM_BUILD/crash.log")"
-    QM_DEST=$QM_BUILD/crash/dest
-}
-
 # --- the commands
 
 # Sets OUT.
@@ -352,7 +344,7 @@ give_to_virtual_domain() {
     OWNER=heartbeat
 }
 
-build_crash_points
+use_crash_points
 set_up
 OUTSIDE=libvirt
 crash_cases "protect$DISK" "unprotect$DISK"

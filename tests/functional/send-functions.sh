@@ -8,7 +8,6 @@
 #
 #   send_up [VM-XML-OPTION...]   both hosts, and vm1 on n1; NODES: more hosts
 #   send_lab, send_vm            its two halves
-#   with_crash_points            before that: programs with crash points
 #   on NODE COMMAND...           lab exec
 #   uri NODE                     its libvirt, as the other one reaches it
 #   ssh_up NODE..., ssh_uri NODE the same by SSH
@@ -59,16 +58,6 @@ start_libvirt() {
     on "$1" libvirtd -d -l -p /run/libvirtd.pid
     lab_wait_until 20 virsh_on "$1" -c "$(uri "$1")" list >/dev/null ||
         fail "libvirt on $1 does not listen"
-}
-
-# Programs that have them, beside those of the build.
-with_crash_points() {
-    grep -q '^#define QM_CRASH_POINTS 1' "$QM_BUILD/config.h" && return
-    "$QM_SRC/tests/build.sh" crash >"$QM_BUILD/crash.log" 2>&1 || {
-        tail -n 20 "$QM_BUILD/crash.log"
-        fail "not built with crash points"
-    }
-    QM_DEST=$QM_BUILD/crash/dest
 }
 
 send_lab() {

@@ -11,6 +11,8 @@
 
 # shellcheck source=send-functions.sh
 . "$(dirname "$0")/send-functions.sh"
+# shellcheck source=tests/lab/crash-points.sh
+. "$QM_SRC/tests/lab/crash-points.sh"
 
 both=(vm1.img vm1-b.qcow2)
 HERE=n1 THERE=n2
@@ -119,7 +121,7 @@ target_is_lost() { # MODE
     again
 }
 
-with_crash_points
+use_crash_points
 send_up --ip 10.77.0.101
 while read -r scenario _ _ point side _; do
     [[ $# -eq 0 || " $* " == *" $point "* ]] || continue
