@@ -105,6 +105,7 @@ snapshot_reverted() {
 }
 
 backing_file_changed() {
+    local said
     say "one byte of a backing file changes"
     on n1 quickmig poweroff web
     on n1 crm_resource -r web -p on_restore_failure -v boot
@@ -112,7 +113,11 @@ backing_file_changed() {
     guest_wait_boot web "${VM_BOOT[web]}" 90
     save web
     echo | dd of="$(vm_disk_path web)" bs=1M seek=40 conv=notrunc status=none
-    boots_because web "web.img"
+    if said=$(on n1 quickmig start web 2>&1); then die "started: $said"; fi
+    [[ $said == *"web.img has changed"*--noted-disks* ]] || die "no reason: $said"
+    on n1 quickmig vault edit web --noted-disks
+    on n1 quickmig start web
+    guest_wait_boot web "${VM_BOOT[web]}" 90 || die "web has resumed"
 }
 
 vault_names_old_disk() {
