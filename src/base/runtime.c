@@ -11,6 +11,7 @@
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,6 +69,25 @@ qm__vm_path(const uint8_t *uuid, const char *file)
 {
     return g_build_filename(qm__run_dir(), "vm", QM_UUID_TEXT(uuid), file,
                             NULL);
+}
+
+void
+qm__unblock_saves(const uint8_t *uuid)
+{
+    g_autofree char *pattern = g_build_filename(
+        qm__run_dir(), "vm", uuid != NULL ? QM_UUID_TEXT(uuid) : "*",
+        "save-*.fifo", NULL);
+    glob_t found = {0};
+
+    (void) glob(pattern, GLOB_NOSORT, NULL, &found); /* usually no match */
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        int fd = open(found.gl_pathv[i],
+                      O_RDONLY | O_NONBLOCK | O_CLOEXEC | O_NOFOLLOW);
+
+        if (fd >= 0)
+            (void) close(fd);
+    }
+    globfree(&found);
 }
 
 char *

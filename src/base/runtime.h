@@ -16,18 +16,19 @@
  *   vm/UUID/reserved   disks of the host that are reserved; see reserved.h
  *   vm/UUID/firmware   UEFI variables and TPM, as the vault has them
  *   vm/UUID/permit     libvirt's hook admits the VM; see engine/guest/permit.h
- *   vm/UUID/summary    the domain at the last look; see
- * definition/disk-sources.h vm/UUID/images     the generation in which its
- * images were checked vm/UUID/disk-move  a disk is being moved; see
- * engine/hotplug/disk-journal.h hook               libvirt has run the hook
+ *   vm/UUID/summary    the domain at the last look; see disk-sources.h
+ *   vm/UUID/images     the generation in which its images were checked
+ *   vm/UUID/disk-move  a disk is being moved; see disk-journal.h
+ *   vm/UUID/save-….fifo  libvirt writes the memory to it; see image/stream.h
+ *   hook               libvirt has run the hook
  *   gate/UUID-vda.sock      NBD, owned by QEMU's user, 0600
  *   gate/UUID-vda.vhost.sock  the same for vhost-user
  *   gate/UUID-vda.control   control socket, root, 0600
  *   lun/…              one login a node and LUN (lock files)
- *   turn/UUID          whose memory is copied, or waits for that; see
- * migrate/queue.h storage-wait/, storage-retry/  see
- * engine/outage/storage-wait.h All of it vanishes at a reboot, as do the
- * processes it speaks of.
+ *   turn/UUID          whose memory is copied, or waits for that; see queue.h
+ *   storage-wait/, storage-retry/  see engine/outage/storage-wait.h
+ *
+ * All of it vanishes at a reboot, as do the processes it speaks of.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -50,6 +51,12 @@ char *qm__gate_control(const uint8_t *uuid, const char *disk);
 /* Makes and checks the directories.  @uuid NULL: only the common ones.
  * REFUSED: something there belongs to or is writable by somebody else. */
 bool qm__runtime_prepare(const uint8_t *uuid, GError **error);
+
+/* If a save's process dies before libvirt has opened its FIFO, libvirt waits
+ * for a reader with the domain locked, and even a lookup hangs.  This makes
+ * such a save fail.  It does not disturb a save that has its reader, so it
+ * needs no lock.  @uuid NULL: of all VMs. */
+void qm__unblock_saves(const uint8_t *uuid);
 
 /* The VM's node lock.  Lock order: this one, then LUN locks. */
 typedef struct qm_lock qm_lock;

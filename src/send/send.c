@@ -19,6 +19,7 @@ static bool
 find_vm(const send_host *here, const char *name, virDomainPtr *ret,
         GError **error)
 {
+    qm__unblock_saves(NULL);
     *ret = virDomainLookupByName(here->conn, name);
     if (*ret == NULL && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
         *ret = virDomainLookupByUUIDString(here->conn, name);

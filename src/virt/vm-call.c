@@ -15,6 +15,7 @@
 #include <string.h>
 #include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
+#include <uuid/uuid.h>
 #include "base/fail.h"
 #include "base/bounded.h"
 #include "vm-internal.h"
@@ -112,15 +113,26 @@ to_qm_error(int number)
     return QM_ERROR_IO;
 }
 
+/* A handle without a UUID stands for the host. */
+static bool
+name_domain(const qm_vm *vm, GError **error)
+{
+    if (!uuid_is_null(vm->uuid))
+        g_prefix_error(error, "domain %s: ", vm->uuid_text);
+    return false;
+}
+
 bool
 qm__vm_failed(const qm_vm *vm, const char *what, GError **error)
 {
     const virError *e = virGetLastError();
 
-    return qm__fail(error, to_qm_error(e != NULL ? e->code : VIR_ERR_OK),
-                    "domain %s: %s failed: %s", vm->uuid_text, what,
-                    e != NULL && e->message != NULL ? e->message
-                                                    : "libvirt gave no reason");
+    g_set_error(error, QM_ERROR,
+                (int) to_qm_error(e != NULL ? e->code : VIR_ERR_OK),
+                "%s failed: %s", what,
+                e != NULL && e->message != NULL ? e->message
+                                                : "libvirt gave no reason");
+    return name_domain(vm, error);
 }
 
 char *
@@ -305,8 +317,8 @@ qm__vm_thread(const char *what, void *(*run)(void *), void *data,
 static bool
 timed_out(const qm_vm *vm, const char *what, const char *why, GError **error)
 {
-    return qm__fail(error, QM_ERROR_TIMEOUT, "domain %s: %s: %s", vm->uuid_text,
-                    what, why);
+    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "%s: %s", what, why);
+    return name_domain(vm, error);
 }
 
 int64_t

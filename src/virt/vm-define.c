@@ -79,7 +79,7 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
                         "libvirt on this host has no domain called %s",
                         args->in);
     if (domain == NULL)
-        return qm__vm_failed(vm, "looking it up", error);
+        return qm__vm_failed(vm, "looking up the domain", error);
     if (virDomainGetUUID(domain, uuid) == 0 && qm__is_scratch(uuid))
         return qm__refuse(error, "%s is a scratch domain of quickmig, not a VM",
                           args->in);
@@ -96,7 +96,7 @@ bool
 qm__vm_find(qm_vm *vm, const char *name, int64_t deadline, char **ret_xml,
             unsigned *ret_defined, GError **error)
 {
-    static const qm__vm_op op = {"looking it up", run_find, 0};
+    static const qm__vm_op op = {"looking up the domain", run_find, 0};
     uint64_t number;
 
     if (!qm__vm_call(vm, &op, name, deadline, ret_xml, &number, error))

@@ -13,6 +13,7 @@
 #include <uuid/uuid.h>
 #include <libvirt/virterror.h>
 #include "vm-tpm.h"
+#include "base/runtime.h"
 #include "base/timeouts.h"
 #include "vm-states.h"
 
@@ -301,6 +302,7 @@ qm__vm_open(const char *uri, const uint8_t *uuid, int64_t deadline,
     vm->uri = g_strdup(uri);
     memcpy(vm->uuid, uuid, QM_UUID_LEN);
     uuid_unparse_lower(vm->uuid, vm->uuid_text);
+    qm__unblock_saves(uuid_is_null(uuid) ? NULL : uuid);
     if (!qm__vm_call(vm, &op_open, NULL, deadline, NULL, NULL, error))
         return false;
     *ret_vm = g_steal_pointer(&vm);

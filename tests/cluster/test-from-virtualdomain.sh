@@ -166,6 +166,8 @@ killed() {
     local back=('put-by: record: RUNNING -> SAVING'
         'put-by: record: SAVING -> SAVED' 'let-go: record: RESTORING -> RUNNING')
     local i
+    abandon_save n1 web || die "libvirt does not wait for the save's reader"
+    ends n1 0 quickmig protect web --vault "$VAULT" --dry-run
     for i in 0 1 2; do
         killed_at "take-in: record: ${there[i]}" \
             quickmig protect web --vault "$VAULT"

@@ -60,6 +60,13 @@ killed_at() { # MODE POINT SIDE
     again
 }
 
+killed_before_libvirt_saves() {
+    step "--- libvirt waits for a save's reader"
+    remember
+    abandon_save "$HERE" vm1 || fail "libvirt does not wait"
+    again
+}
+
 # On the way back, which a cancelled move takes.
 cancelled_and_killed_at() { # POINT
     local pid
@@ -132,6 +139,7 @@ while read -r scenario _ _ point side _; do
     esac
 done < <(grep '^send' "$QM_SRC/tests/crash/points")
 if [[ $# -eq 0 ]]; then
+    killed_before_libvirt_saves
     target_comes_back
     target_is_lost quick
     target_is_lost live

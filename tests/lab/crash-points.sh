@@ -13,3 +13,17 @@ use_crash_points() {
     fi
     QM_DEST=$QM_BUILD/crash/dest
 }
+
+# What a process leaves that dies right after it has asked for a save: libvirt waits for
+# the FIFO's reader with the domain locked.  No crash point hits that moment reliably.
+abandon_save() { # NODE VM
+    local dir disks
+    dir=/run/quickmig/vm/$(on "$1" virsh -q domuuid "$2")
+    mapfile -t disks < <(on "$1" virsh -q domblklist "$2" |
+        awk '{ print "--diskspec=" $1 ",snapshot=no" }')
+    on "$1" mkdir -p "$dir"
+    on "$1" mkfifo "$dir/save-0.fifo"
+    on "$1" virsh snapshot-create-as "$2" --no-metadata --memspec "$dir/save-0.fifo" \
+        "${disks[@]}" &
+    lab_wait_until 30 on "$1" sh -c 'grep -qs wait_for_partner /proc/[0-9]*/task/*/wchan'
+}
