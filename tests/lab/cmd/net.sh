@@ -84,14 +84,15 @@ net_shape() {
     local bytes burst
     if [[ $3 == cut ]]; then
         net_ns "$1" tc qdisc replace dev "$2" root blackhole
-    elif [[ $4 != none ]]; then
-        bytes=$(rate_bytes "$4")
-        burst=$((bytes / 100 > 20000 ? bytes / 100 : 20000))
-        net_ns "$1" tc qdisc replace dev "$2" root tbf \
-            rate "$4" burst "$burst" latency 100ms
-    else
-        net_ns "$1" tc qdisc del dev "$2" root 2>/dev/null || true
+        return
     fi
+    # A changed tbf keeps its queue, which a packet above the new burst blocks forever.
+    net_ns "$1" tc qdisc del dev "$2" root 2>/dev/null || true
+    [[ $4 != none ]] || return 0
+    bytes=$(rate_bytes "$4")
+    burst=$((bytes / 100 > 20000 ? bytes / 100 : 20000))
+    net_ns "$1" tc qdisc replace dev "$2" root tbf \
+        rate "$4" burst "$burst" latency 100ms
 }
 
 # Makes the cable be as its state file says.
