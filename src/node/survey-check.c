@@ -70,15 +70,27 @@ write_inputs(const checker *c, const survey_vm *vm, GString *state)
 }
 
 static bool
-is_carrier(const GPtrArray *carriers, const char *id)
+has_started_here(const survey_host *host, const char *id)
 {
-    QM_EACH_IN (const qm_carrier, carrier, carriers)
+    const qm_cib_action *last =
+        qm__cib_action(host->cib, id, host->self, "last");
+
+    return last != NULL && last->status == QM_EXEC_DONE && last->rc == 0 &&
+           g_strcmp0(last->operation, "stop") != 0;
+}
+
+/* Paths on storage that moves with the VM are not checked.  Those on a clone
+ * are, but it starts at the same time as quickmigd, and may be slower. */
+static bool
+is_accounted_for(const checker *c, const char *id)
+{
+    QM_EACH_IN (const qm_carrier, carrier, c->resolver.carriers)
         if (strcmp(carrier->own, id) == 0)
-            return true;
+            return !carrier->everywhere || has_started_here(c->host, id);
     return false;
 }
 
-/* Does Pacemaker start an unknown resource before the VM, on the same node?  It
+/* Does Pacemaker start another resource before the VM, on the same node?  It
  * may be what provides a path: a ZFS pool, an iSCSI session. */
 static bool
 has_provider(const checker *c, const char *resource)
@@ -89,7 +101,7 @@ has_provider(const checker *c, const char *resource)
         const qm_carrier other = {.own = (char *) n->id};
         bool with, after;
 
-        if (is_carrier(c->resolver.carriers, n->id) || n->vm || n->daemon)
+        if (is_accounted_for(c, n->id) || n->vm || n->daemon)
             continue;
         qm__carrier_ties(cib, &other, resource, &with, &after);
         if (with && after)

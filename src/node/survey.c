@@ -153,7 +153,7 @@ remove_probe_duplicates(const survey *s, const qm_cib *cib)
 static bool
 check(survey *s, const qm_cib *cib, GError **error)
 {
-    survey_host host = {s->dir, cib, s->given, s->view, s->deadline};
+    survey_host host = {s->dir, s->self, cib, s->given, s->view, s->deadline};
     g_autoptr(GHashTable) catalog = NULL;
 
     if (!survey_check(&host, s->vms, &catalog, error))

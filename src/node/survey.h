@@ -78,7 +78,7 @@ int64_t survey_facts_age(const char *dir);
 void survey_facts_told(const char *dir);
 
 typedef struct {
-    const char *dir;
+    const char *dir, *self;
     const qm_cib *cib;
     const qm_given *given;
     const qm_host_view *view;

@@ -56,6 +56,23 @@ in_standby() {
     says "web runs on n[13]"
     ends n2 0 quickmig show web
     [[ -z $(on n2 ls -A $DIR) ]] || die "n2 wrote below the mount point"
+}
+
+published() { # NAME
+    on n2 attrd_updater --query --name "quickmig-$1-web"
+}
+
+misses_the_vault() {
+    [[ $(published reason) == *"$DIR/"* ]]
+}
+
+mounted_after_quickmigd_starts() {
+    on n1 crm_resource --ban -r fs-clone -N n2
+    on n1 crm_standby -N n2 -v off
+    lab_wait_until 60 misses_the_vault || die "n2 does not check the VM"
+    cluster_idle
+    [[ $(published eligible) == *doubt* ]] || die "n2 refuses it: $(published eligible)"
+    on n1 crm_resource --clear -r fs-clone
     ends n2 0 quickmig undrain n2
     vm_wait_node web n2
     vm_same_boot web
@@ -79,6 +96,7 @@ cluster_up 3
 mount_everywhere
 protect_it
 in_standby
+mounted_after_quickmigd_starts
 saved_elsewhere
 constraint_is_missed
 say ok
