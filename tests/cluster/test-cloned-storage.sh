@@ -59,7 +59,7 @@ in_standby() {
 }
 
 published() { # NAME
-    on n2 attrd_updater --query --name "quickmig-$1-web"
+    on n2 attrd_updater --query --node n2 --name "quickmig-$1-web"
 }
 
 misses_the_vault() {
