@@ -97,7 +97,7 @@ is_false grep -q fencing out || fail "it can be reserved: $(<out)"
 step "a node with an earlier version"
 cluster '{"v":1}'
 quick vault create $VAULT_ID --xml /run/web.xml --force || fail "$(<out)"
-says "set reserve_disks=true on the resource when all do"
+says "when all do, run quickmig set VM reserve_disks=true"
 is_false grep -q "vault=$VAULT_ID reserve_disks=true" out || fail "$(<out)"
 
 step "more memory than the vault's LUN can take"
