@@ -109,12 +109,20 @@ new_id() {
     fails_over
 }
 
+# Pacemaker 2.1.5 may keep the history and the shutdown request of a node whose name has
+# changed only in case.  It then never becomes idle, or stops the node again.
+forget_status() { # NODE-ID
+    wait_for_cluster 90 dc_idle || die "no idle DC"
+    on n1 cibadmin --delete-all --force --xpath "//node_state[@id='$1']/*"
+}
+
 # The other nodes keep running, and so keep the name in its old case.
 new_case() {
     say "--- the name in capitals"
     move_to_n3
     maintenance true
     lab pacemaker n3 stop
+    forget_status 7
     rename "${NAME^^}"
     start_cluster n3
     resume_cluster
