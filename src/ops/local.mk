@@ -82,6 +82,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/diagnose/outage.h \
 	src/ops/diagnose/share-status.c \
 	src/ops/diagnose/share-status.h \
+	src/ops/diagnose/stale-owner.c \
+	src/ops/diagnose/stale-owner.h \
 	src/ops/diagnose/vm-problems.c \
 	src/ops/diagnose/vm-problems.h \
 	src/ops/move/arrival.c \

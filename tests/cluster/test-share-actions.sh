@@ -94,6 +94,7 @@ poweroff_is_obeyed() {
     share_cut_off "$here"
     await_health web no-storage
     ends "$there" 0 quickmig poweroff web
+    says "its vault says RUNNING until the next start"
     vm_is_gone web || die "web still runs"
     ends "$there" 0 quickmig start web
     vm_other_boot web

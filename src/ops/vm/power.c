@@ -23,6 +23,7 @@
 #include "pacemaker/edit/temporary.h"
 #include "ops/cluster/planning.h"
 #include "power.h"
+#include "ops/diagnose/stale-owner.h"
 #include "ops/registry.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/diagnose/share-status.h"
@@ -47,6 +48,7 @@ typedef struct {
     qm_record record;
     char *cause; /* the whole of the record's */
     bool known;  /* the record is: its vault can be read */
+    bool stale;  /* it says RUNNING, but that guest has ended */
     int64_t began, deadline;
     char *said;   /* the last progress report */
     bool changed; /* it was not in the requested state before */
@@ -312,6 +314,9 @@ await_stop(power *p, GError **error)
 {
     if (!await(p, is_nowhere, false, error))
         return false;
+    p->stale = p->known && p->request->action == QM_POWER_POWEROFF &&
+               qm__warn_if_owner_gone(p->ctx, p->target, &p->record);
+    p->known = p->known && !p->stale;
     if (p->known && qm__has_owner(&p->record))
         return qm__refuse(error,
                           "%s is stopped, but its vault says %s on %s: see "
@@ -419,7 +424,7 @@ discard_memory(power *p, GError **error)
 static void
 look_elsewhere(power *p)
 {
-    if (!p->known && is_nowhere(p))
+    if (!p->known && !p->stale && is_nowhere(p))
         p->known = qm__op_vault_record(p->ctx, p->target, &p->record, NULL);
 }
 
