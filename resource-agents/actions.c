@@ -325,6 +325,8 @@ is_pointless_to_wait(const qm_agent *a, const GError *why)
 static bool
 open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
 {
+    g_autofree char *logged = NULL;
+
     for (;;) {
         g_autoptr(GError) why = NULL;
         g_autoptr(GError) also = NULL;
@@ -348,7 +350,10 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
             g_propagate_error(error, g_steal_pointer(&why));
             return false;
         }
-        qm__warning("%s: %s; trying again", a->action->name, why->message);
+        if (g_strcmp0(logged, why->message) != 0)
+            qm__warning("%s: %s; trying again", a->action->name, why->message);
+        g_free(logged);
+        logged = g_strdup(why->message);
         end_engine(a);
         (void) poll(NULL, 0, RETRY_MS);
     }
