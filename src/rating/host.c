@@ -442,7 +442,7 @@ static bool
 read_host(box *b, const GArray *vms, int64_t deadline, qm_host_view **ret,
           GError **error)
 {
-    bool ok = qm__bounded("querying this host", ask_libvirt, b, clear_box,
+    bool ok = qm__bounded("querying libvirt", ask_libvirt, b, clear_box,
                           deadline, error);
 
     if (ok) {

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "virt/descriptions.h"
 #include "domain/cpu.h"
 #include "rating/host.h"
@@ -94,7 +95,8 @@ send_fit_look(const send_host *host, const char *xml, bool running,
         vm.running = cpu.xml;
     vm.needs = needs;
     g_array_append_val(vms, vm);
-    ok = qm__host_read_over(host->conn, vms, deadline, &view, error);
+    ok = qm__host_read_over(host->conn, vms, deadline, &view, error) ||
+         qm__fail_prefixed(error, "%s: ", host->name);
     qm__cpu_clear(&cpu);
     if (!ok)
         return false;
