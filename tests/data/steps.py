@@ -271,7 +271,11 @@ def check_plain_clone(vm, node, script):
     vm.must(node, "bash", "-ec", f"{script} -q --name {name} --auto-clone")
     new = Machine(vm.lab, name, vm.dice)
     new.node, new.dir = lambda: node, vm.dir
-    new.expect(vm.disks)
+    xml = new.xml()
+    for disk in xml.iter("disk"):  # as guides/other-tools.md advises
+        for stale in disk.findall("backingStore"):
+            disk.remove(stale)
+    new.expect(vm.disks, xml)
     new.virsh("undefine", "--nvram")
 
 
