@@ -185,7 +185,7 @@ cluster_diagnose() {
             echo "--- $f"
             grep -E '(error|crit|emerg): |pacemakerd .* notice: ' "$f" | tail -n 15 || true
         done
-        for f in "$QM_LAB_DIR"/console/*.log; do
+        for f in "$QM_LAB_DIR"/{console,nodes/*/log/libvirt/qemu}/*.log; do
             echo "--- $f"
             tail -n 5 "$f"
         done
