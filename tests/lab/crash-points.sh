@@ -23,7 +23,7 @@ abandon_save() { # NODE VM
         awk '{ print "--diskspec=" $1 ",snapshot=no" }')
     on "$1" mkdir -p "$dir"
     on "$1" mkfifo "$dir/save-0.fifo"
-    on "$1" virsh snapshot-create-as "$2" --no-metadata --memspec "$dir/save-0.fifo" \
+    on "$1" virsh snapshot-create-as "$2" --live --no-metadata --memspec "$dir/save-0.fifo" \
         "${disks[@]}" &
     lab_wait_until 30 on "$1" sh -c 'grep -qs wait_for_partner /proc/[0-9]*/task/*/wchan'
 }
