@@ -341,8 +341,8 @@ static const qm_parameter parameters[] = {
      .since = QM_RELEASE_0_2,
      .shortdesc = "parallel connections of a direct migration",
      .longdesc = "The number of connections over which a direct migration "
-                 "sends the memory. With 0, quickmig uses one for every four "
-                 "CPUs of the node, from 2 to 8.",
+                 "sends the memory. With 0, quickmig uses one. With more than "
+                 "one, QEMU can crash on the source if the migration fails.",
      NUMBER(migration_channels)},
     {.name = "compress",
      .type = "select",

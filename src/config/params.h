@@ -50,7 +50,7 @@ typedef struct {
     const char *migration_uri;     /* NULL: no direct migration */
     const char *migration_address; /* NULL: libvirt chooses */
     bool migration_tls;
-    unsigned migration_channels; /* 0: by the number of CPUs */
+    unsigned migration_channels; /* 0: one */
     const char *image_secret;    /* UUID of a libvirt secret; NULL: none */
     const char *network_map;     /* see netmap.h; NULL: none */
     bool protect_networks;

@@ -136,6 +136,7 @@ if [[ $CASE == failover ]]; then
 else
     VM=peer migrations virtualdomain
     VM=web migrations live
+    on n1 quickmig set web migration_channels=2
     VM=web migrations direct
 fi
 jq -sc 'group_by(.name) | map({key: .[0].name, value: (map(.ms) | sort |

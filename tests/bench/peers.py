@@ -210,7 +210,8 @@ class QuickmigDirect(Quickmig):
     key = "direct"
     label = "quickmig direct"
     net = "cluster"
-    params = ["mode=direct", "migration_uri=qemu+tcp://%n/system"]
+    params = ["mode=direct", "migration_uri=qemu+tcp://%n/system",
+              "migration_channels=2"]  # as many as --parallel
 
 
 class QuickmigFiles(QuickmigDirectory):

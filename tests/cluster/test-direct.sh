@@ -140,9 +140,27 @@ step_cancel() {
     full_speed
 }
 
+sends_in_parallel() {
+    on "$FROM" sh -c 'cat /proc/[0-9]*/task/*/comm 2>/dev/null || :' |
+        grep -E '^(multifdsend|mig/src/send)'
+}
+
+step_parallel() {
+    say "parallel connections are used on request"
+    set_parameter vm1 migration_channels 2
+    begin_slowly vm1
+    sends_in_parallel || die "migration_channels is ignored"
+    full_speed
+    vm_wait_node vm1 "$TO"
+    ask_cluster crm_resource --clear -r vm1
+    expect_moved vm1 direct
+    set_parameter vm1 migration_channels
+}
+
 step_destination_fails() {
     say "the destination fails during the copy"
     begin_slowly vm1
+    is_false sends_in_parallel || die "QEMU may crash when this migration fails"
     # The fallback to the vault must not end before Corosync misses the node.
     lab limit "$FROM" 20mbit storage
     lab kill "$TO"
@@ -375,7 +393,7 @@ step_doctor() {
 
 STEPS=("$@")
 [[ $# -gt 0 ]] || STEPS=(move)
-more=(fallback no_network cancel paused doctor
+more=(fallback no_network cancel parallel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
     source_fails encrypted)
 [[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")

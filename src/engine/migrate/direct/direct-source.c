@@ -30,7 +30,6 @@
 #define ABORT_EVERY     (200 * QM_MS)
 #define STALLED         (30 * QM_S) /* no memory has gone out for so long */
 #define CALL_ENDS       (5 * QM_S)  /* after the commit */
-#define CHANNELS_MAX    8
 /* A few more short passes cost less than sending their pages during the pause.
  */
 #define FIRST_PAUSE_MS 3
@@ -193,15 +192,13 @@ is_configured(const qm_engine *e, GError **error)
     return false;
 }
 
-/* Each channel is a thread on both nodes; 0: a single stream. */
+/* 0: a single stream, which is the default.  When a parallel migration fails,
+ * libvirt may turn multifd off before QEMU has cleaned up.  QEMU (7.2 to at
+ * least 10.0) then aborts, here at the source. */
 static unsigned
 channels(const qm_engine *e)
 {
-    unsigned n = e->params.migration_channels;
-
-    if (n == 0)
-        n = CLAMP(g_get_num_processors() / 4, 2, CHANNELS_MAX);
-    return n > 1 ? n : 0;
+    return e->params.migration_channels > 1 ? e->params.migration_channels : 0;
 }
 
 static bool
