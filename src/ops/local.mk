@@ -104,6 +104,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/move/move-with-storage.h \
 	src/ops/move/move.c \
 	src/ops/move/move.h \
+	src/ops/move/stall-watch.c \
+	src/ops/move/stall-watch.h \
 	src/ops/op.c \
 	src/ops/op.h \
 	src/ops/placement/drain.c \

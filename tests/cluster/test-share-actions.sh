@@ -62,7 +62,10 @@ during_copy() {
 }
 
 during_precopy() {
-    outage_at "$here" "RUNNING -> SAVING" quickmig move web "$there"
+    local output=$QM_LAB_DIR/move.out
+    outage_at "$here" "RUNNING -> SAVING" \
+        sh -c "quickmig move web $there --timeout $(patient 30) 2>$output"
+    grep -F "is waiting: $HUNG" "$output" || die "move names no server: $(<"$output")"
     cluster_idle
     recovers
 }

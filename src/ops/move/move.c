@@ -22,6 +22,7 @@
 #include "ops/registry.h"
 #include "ops/remote/remote-vault.h"
 #include "ops/resource/resource-plan.h"
+#include "stall-watch.h"
 
 #define ANSWER       (10 * QM_S) /* for the source's daemon to begin */
 #define SHOW_EVERY   (200 * QM_MS)
@@ -42,6 +43,7 @@ typedef struct {
     qm_cluster *cluster;
     qm_peer *peer;
     qm_boot_watch boots;
+    qm_stall_watch stall;
     GArray *moves;
     GPtrArray *effects; /* as simulated */
     qm_job job;         /* identifies the migration in messages */
@@ -71,11 +73,17 @@ notify(const mover *v, const char *format, ...)
 }
 
 static void
-report_progress(const mover *v)
+report_progress(mover *v)
 {
     const qm_migration *m = qm__migrations_of(v->moves, v->job.uuid);
+    g_autofree char *cause = NULL;
 
-    if (m != NULL && v->request->progress != NULL)
+    if (m == NULL)
+        return;
+    cause = qm__stall_watch_check(&v->stall, v->ctx, v->target, m);
+    if (cause != NULL)
+        notify(v, "the migration of %s is waiting: %s", v->job.name, cause);
+    if (v->request->progress != NULL)
         v->request->progress(v->request->opaque, m);
 }
 

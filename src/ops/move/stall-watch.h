@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_OPS_STALL_WATCH_H
+#define QM_OPS_STALL_WATCH_H
+
+/*
+ * Finds the file server that keeps a migration from making progress.
+ */
+#include "ops/status/migrations.h"
+#include "ops/vault/vault-access.h"
+
+/* Starts zeroed. */
+typedef struct {
+    uint64_t bytes;
+    int64_t check_at;
+    bool reported;
+} qm_stall_watch;
+
+/* Call it regularly.  Returns the cause once per stall, else NULL; the caller
+ * frees.  Only a stalled migration costs requests. */
+char *qm__stall_watch_check(qm_stall_watch *w, const qm_op_context *ctx,
+                            const qm_vm_ref *vm, const qm_migration *m);
+
+#endif
