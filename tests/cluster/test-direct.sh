@@ -133,8 +133,9 @@ step_no_network() {
 }
 
 step_cancel() {
-    say "a migration is cancelled"
+    say "a migration has one connection, and can be cancelled"
     begin_slowly vm1
+    is_false sends_in_parallel || die "QEMU may crash when this migration fails"
     on n3 quickmig cancel vm1
     expect_stayed vm1
     full_speed
@@ -160,7 +161,6 @@ step_parallel() {
 step_destination_fails() {
     say "the destination fails during the copy"
     begin_slowly vm1
-    is_false sends_in_parallel || die "QEMU may crash when this migration fails"
     # The fallback to the vault must not end before Corosync misses the node.
     lab limit "$FROM" 20mbit storage
     lab kill "$TO"
@@ -392,8 +392,8 @@ step_doctor() {
 }
 
 STEPS=("$@")
-[[ $# -gt 0 ]] || STEPS=(move)
-more=(fallback no_network cancel parallel paused doctor
+[[ $# -gt 0 ]] || STEPS=(move cancel)
+more=(fallback no_network parallel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
     source_fails encrypted)
 [[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")
