@@ -19,6 +19,6 @@ qm__stall_get(const uint8_t *uuid, uint64_t generation, char **ret_text);
 
 /* vm-orphan.c: the paths that its QEMU has open.  Neither libvirt nor their
  * file systems are queried.  NULL: it has no QEMU. */
-GStrv qm__vm_open_files(const uint8_t *uuid);
+GStrv qm__vm_open_files(const uint8_t *uuid, bool only_writable);
 
 #endif

@@ -21,6 +21,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -235,8 +236,17 @@ find_qemu(const uint8_t *uuid)
     return found;
 }
 
+/* The mode of a link in /proc/PID/fd is that of the descriptor. */
+static bool
+is_writable(const char *link)
+{
+    struct stat st;
+
+    return lstat(link, &st) == 0 && (st.st_mode & S_IWUSR) != 0;
+}
+
 GStrv
-qm__vm_open_files(const uint8_t *uuid)
+qm__vm_open_files(const uint8_t *uuid, bool only_writable)
 {
     g_autoptr(GStrvBuilder) files = g_strv_builder_new();
     g_autofree char *pid = find_qemu(uuid);
@@ -250,7 +260,8 @@ qm__vm_open_files(const uint8_t *uuid)
         g_autofree char *link = g_build_filename(path, name, NULL);
         g_autofree char *file = g_file_read_link(link, NULL);
 
-        if (file != NULL && file[0] == '/')
+        if (file != NULL && file[0] == '/' &&
+            (!only_writable || is_writable(link)))
             g_strv_builder_add(files, file);
     }
     return g_strv_builder_end(files);

@@ -63,6 +63,30 @@ share_is_full() {
     with_all await_health web unknown
 }
 
+is_saved() {
+    [[ $(vm_record web state) == SAVED ]]
+}
+
+stop_waits_for_space() {
+    say "a stop waits for space, instead of powering the guest off"
+    lab share fill
+    on n3 crm_resource -r web --meta -p target-role -v Stopped
+    await_postponed web
+    with_all await_health web no-storage
+    with_all answers n2 "$SHARED (sw:/share) is full" status
+    lab share free
+    LAB_POLL=1 lab_wait_until 60 is_saved || die "web is not saved"
+    await_no_hold
+    ends n2 0 quickmig start web
+    vm_same_boot web
+}
+
+poweroff_needs_no_space() {
+    lab share fill
+    ends n2 0 quickmig poweroff web
+    vm_is_gone web || die "web still runs"
+}
+
 not_mounted() { # NODE TEXT
     lab share unmount "$1"
     answers "$1" "$2" status
@@ -81,4 +105,6 @@ not_mounted n2 "$SHARED is not mounted on this node: mount it"
 on n3 sh -c "echo 'sw:/share $SHARED nfs noauto 0 0' >>/etc/fstab"
 not_mounted n3 "(sw:/share) is not mounted on this node: run mount $SHARED"
 has_not_failed web
+stop_waits_for_space
+with_all poweroff_needs_no_space
 nobody_is_fenced

@@ -8,7 +8,8 @@
  * the failure when the server is back.
  *
  * A single request that hangs counts as an outage, too.  It keeps the vault
- * locked, perhaps from another node, while the server answers all others.
+ * locked, perhaps from another node, while the server answers all others.  So
+ * does a full file system, on which the guest could not finish its shutdown.
  *
  * /var/lib/quickmig/postponed/RESOURCE holds "UUID PATH", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
@@ -108,24 +109,34 @@ set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
     return true;
 }
 
+static char *
+describe(const qm_engine *e, const qm_mount *m, bool full)
+{
+    if (full)
+        return g_strdup_printf("%s (%s) is full", m->dir, m->source);
+    if (e->locked_out)
+        return g_strdup_printf("its vault on %s (%s) is still locked", m->dir,
+                               m->source);
+    return qm__mount_outage_text(m);
+}
+
 /* True: it is postponed, and @error is replaced. */
 static bool
-postpone(qm_engine *e, const qm_local *vm, const qm_mount *hung, GError **error)
+postpone(qm_engine *e, const qm_local *vm, const qm_mount *hung, bool full,
+         GError **error)
 {
     g_autoptr(GError) why = NULL;
     g_autofree char *outage = NULL, *text = NULL;
 
     if (hung == NULL || e->resource == NULL || e->cluster == NULL)
         return false;
-    outage = e->locked_out
-                 ? g_strdup_printf("its vault on %s (%s) is still locked",
-                                   hung->dir, hung->source)
-                 : qm__mount_outage_text(hung);
+    outage = describe(e, hung, full);
     if (!set_hold(e, vm->uuid, hung, &why)) {
         qm__engine_report(e, "stop", "%s, and the stop cannot be postponed: %s",
                           outage, why->message);
         return false;
     }
+    e->postponed = true;
     text = g_strconcat("its stop is postponed: ", outage, NULL);
     (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE, text);
     g_clear_error(error);
@@ -200,15 +211,20 @@ has_memory_at_stake(const qm_local *vm)
 bool
 qm__stop_may_lose_memory(qm_engine *e, GError **error)
 {
-    g_autoptr(qm_mount) hung = NULL;
+    g_autoptr(qm_mount) hung = NULL, full = NULL;
     qm_local vm;
 
     if (!qm__engine_identify(e, &vm) || !has_memory_at_stake(&vm))
         return true;
     hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
                                                  : qm__outage_of_guest(vm.uuid);
-    if (hung == NULL || !is_poweroff(e, &vm))
-        return !postpone(e, &vm, hung, error);
+    if (hung == NULL) {
+        full = qm__full_mount_of_guest(vm.uuid);
+        return full == NULL || is_poweroff(e, &vm) ||
+               !postpone(e, &vm, full, true, error);
+    }
+    if (!is_poweroff(e, &vm))
+        return !postpone(e, &vm, hung, false, error);
     /* If QEMU cannot exit, there has to be time left to postpone. */
     e->t.end =
         MIN(e->t.end, qm__deadline_in(MIN(QM_OUTAGE_PATIENCE, e->t.call)));
@@ -241,7 +257,7 @@ qm__stop_failed(qm_engine *e, GError **error)
     if (!qm__engine_identify(e, &vm))
         return false;
     hung = find_cause(e, vm.uuid);
-    (void) postpone(e, &vm, hung, error); /* else the node is fenced */
+    (void) postpone(e, &vm, hung, false, error); /* else the node is fenced */
     return false;
 }
 
@@ -265,16 +281,20 @@ static bool
 can_succeed(const char *marker)
 {
     g_autofree char *text = NULL;
+    g_autoptr(qm_mount) full = NULL;
     uuid_t uuid;
 
     if (!g_file_get_contents(marker, &text, NULL, NULL) ||
         strlen(text) <= UUID_STR_LEN)
         return true;
     text[UUID_STR_LEN - 1] = '\0';
-    return (qm__path_responds(text + UUID_STR_LEN, NULL) &&
-            !is_locked_vault(text + UUID_STR_LEN)) ||
-           (uuid_parse(text, uuid) == 0 && !uuid_is_null(uuid) &&
-            qm__vm_started(uuid) == 0);
+    if (uuid_parse(text, uuid) == 0 && !uuid_is_null(uuid)) {
+        if (qm__vm_started(uuid) == 0)
+            return true;
+        full = qm__full_mount_of_guest(uuid);
+    }
+    return full == NULL && qm__path_responds(text + UUID_STR_LEN, NULL) &&
+           !is_locked_vault(text + UUID_STR_LEN);
 }
 
 static bool

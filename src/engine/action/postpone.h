@@ -4,7 +4,7 @@
 #define QM_POSTPONE_H
 
 /*
- * A stop that cannot be completed while a file server is unreachable.
+ * A stop that cannot be completed while a file server is unreachable or full.
  */
 #include "engine/engine.h"
 

@@ -4,7 +4,7 @@
  * stop: afterwards nothing of the VM runs here, and the record does not say
  * so either.  A stop that fails gets the node fenced, so it falls back from
  * save to shutdown to destroy within its time; it fails only where it cannot
- * tell.  While a file server is unreachable it is postponed (postpone.h).
+ * tell.  An unreachable or full file server postpones it (postpone.h).
  */
 #include "config.h"
 #include <inttypes.h>
@@ -391,6 +391,8 @@ stop_with_fallbacks(qm_engine *e, GError **error)
         return false;
     qm__room_use(qm__engine_uuid(e));
     if (!stop_locked(e, &why)) {
+        if (e->postponed)
+            return qm__propagate(error, &why);
         qm__engine_report(e, "stop", "%s: continuing without the vault",
                           why->message);
         return stop_without_vault(e, why, error);

@@ -11,6 +11,9 @@
 #include "share-outage.h"
 #include "vault/definition.h"
 
+/* Writes fail before a file system reports its last blocks as used. */
+#define FULL_BELOW (16 << 20) /* bytes */
+
 static qm_mount *
 outage_at(const char *path)
 {
@@ -19,21 +22,46 @@ outage_at(const char *path)
                : qm__remote_mount(path);
 }
 
-qm_mount *
-qm__outage_of_guest(const uint8_t *uuid)
+static qm_mount *
+full_at(const char *path)
+{
+    struct statfs fs;
+
+    return qm__path_statfs(path, &fs) == 0 && fs.f_blocks > 0 &&
+                   (uint64_t) fs.f_bavail * (uint64_t) fs.f_bsize < FULL_BELOW
+               ? qm__remote_mount(path)
+               : NULL;
+}
+
+/* Applies @check once to each remote mount that the guest uses. */
+static qm_mount *
+find_for_guest(const uint8_t *uuid, bool only_writable,
+               qm_mount *(*check)(const char *path))
 {
     g_autoptr(GPtrArray) mounts = qm__mounts_read();
     g_autoptr(GHashTable) checked = g_hash_table_new(NULL, NULL);
-    g_auto(GStrv) files = qm__vm_open_files(uuid);
-    qm_mount *hung = NULL;
+    g_auto(GStrv) files = qm__vm_open_files(uuid, only_writable);
+    qm_mount *found = NULL;
 
-    for (char **f = files; f != NULL && *f != NULL && hung == NULL; f++) {
+    for (char **f = files; f != NULL && *f != NULL && found == NULL; f++) {
         qm_mount *m = qm__mounts_find(mounts, *f);
 
         if (m != NULL && g_hash_table_add(checked, m))
-            hung = outage_at(m->dir);
+            found = check(m->dir);
     }
-    return hung;
+    return found;
+}
+
+qm_mount *
+qm__outage_of_guest(const uint8_t *uuid)
+{
+    return find_for_guest(uuid, false, outage_at);
+}
+
+qm_mount *
+qm__full_mount_of_guest(const uint8_t *uuid)
+{
+    return find_for_guest(uuid, true, full_at);
 }
 
 /* A QEMU that is starting or exiting waits for files that it does not list. */

@@ -19,6 +19,8 @@ qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
 /* Among all mounts: any of them can block libvirtd. */
 qm_mount *qm__outage_of_node(void);
+/* One that responds, but has no space for the guest's writes. */
+qm_mount *qm__full_mount_of_guest(const uint8_t *uuid);
 
 /* Only the VM's UUID and generation.  False: this node has never seen the VM.
  */
