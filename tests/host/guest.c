@@ -188,8 +188,8 @@ sleep_a_second(void)
 #else
         __asm__ volatile("sti; hlt; cli" : : : "memory");
         pulse('.');
-        work();
 #endif
+        work();
     }
 }
 
