@@ -325,6 +325,14 @@ qm__path_statfs(const char *path, struct statfs *ret)
     return qm__share_statfs(s, path, ret);
 }
 
+uint64_t
+qm__space_available(const struct statfs *fs)
+{
+    return fs->f_blocks == 0
+               ? UINT64_MAX
+               : (uint64_t) fs->f_bavail * (uint64_t) fs->f_frsize;
+}
+
 int
 qm__path_access(const char *path, int mode)
 {

@@ -89,6 +89,8 @@ GStrv qm__share_list(qm_share *s, int dir, const char *name);
 int qm__path_stat(const char *path, struct stat *ret);
 int qm__path_lstat(const char *path, struct stat *ret);
 int qm__path_statfs(const char *path, struct statfs *ret);
+/* Bytes, as df shows them.  UINT64_MAX: the file system reports no size. */
+uint64_t qm__space_available(const struct statfs *fs);
 int qm__path_access(const char *path, int mode);
 int qm__path_unlink(const char *path);
 /* Opens and closes it; O_CREAT gives it mode 0600. */

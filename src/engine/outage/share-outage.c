@@ -27,8 +27,8 @@ full_at(const char *path)
 {
     struct statfs fs;
 
-    return qm__path_statfs(path, &fs) == 0 && fs.f_blocks > 0 &&
-                   (uint64_t) fs.f_bavail * (uint64_t) fs.f_bsize < FULL_BELOW
+    return qm__path_statfs(path, &fs) == 0 &&
+                   qm__space_available(&fs) < FULL_BELOW
                ? qm__remote_mount(path)
                : NULL;
 }

@@ -105,8 +105,8 @@ qm__need_space(const char *path, uint64_t bytes, GError **error)
 
     if (qm__path_statfs(dir, &fs) != 0)
         return qm__refuse(error, "cannot use %s: %s", dir, g_strerror(errno));
-    available = (uint64_t) fs.f_bavail * (uint64_t) fs.f_bsize;
-    if (fs.f_blocks == 0 || available >= bytes)
+    available = qm__space_available(&fs);
+    if (available >= bytes)
         return true;
     has = qm__bytes(available);
     needs = qm__bytes(bytes);

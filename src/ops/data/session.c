@@ -133,8 +133,7 @@ has_reserve(const char *dir, GError **error)
     struct statfs fs;
 
     if (dir == NULL || qm__path_statfs(dir, &fs) != 0 ||
-        fs.f_bavail >= fs.f_blocks / 50 ||
-        (uint64_t) fs.f_bavail * (uint64_t) fs.f_bsize >= RESERVE)
+        fs.f_bavail >= fs.f_blocks / 50 || qm__space_available(&fs) >= RESERVE)
         return true;
     return qm__fail(error, QM_ERROR_NO_SPACE, "%s is nearly full", dir);
 }
