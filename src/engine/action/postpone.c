@@ -87,8 +87,7 @@ write_marker(const char *resource, const uint8_t *uuid, const char *awaited,
 
 /* A blocked resource would keep its node from shutting down. */
 static bool
-set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
-         GError **error)
+set_hold(qm_engine *e, const uint8_t *uuid, const char *awaited, GError **error)
 {
     int64_t deadline = qm__engine_call(e, e->began + e->t.action);
     g_autoptr(qm_lock) lock = NULL;
@@ -100,8 +99,7 @@ set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
     if (leaving)
         return qm__refuse(error, "this node is shutting down");
     if (!lock_hold(e->resource, deadline, &lock, error) ||
-        !write_marker(e->resource, uuid,
-                      e->locked_out ? e->params.vault : hung->dir, error) ||
+        !write_marker(e->resource, uuid, awaited, error) ||
         !qm__stop_hold_set(e->resource, qm__cluster_self(e->cluster), deadline,
                            error))
         return false;
@@ -109,40 +107,51 @@ set_hold(qm_engine *e, const uint8_t *uuid, const qm_mount *hung,
     return true;
 }
 
-static char *
-describe(const qm_engine *e, const qm_mount *m, bool full)
-{
-    if (full)
-        return g_strdup_printf("%s (%s) is full", m->dir, m->source);
-    if (e->locked_out)
-        return g_strdup_printf("its vault on %s (%s) is still locked", m->dir,
-                               m->source);
-    return qm__mount_outage_text(m);
-}
-
-/* True: it is postponed, and @error is replaced. */
+/* True: it is postponed, and @error is replaced.  @awaited: see PATH above. */
 static bool
-postpone(qm_engine *e, const qm_local *vm, const qm_mount *hung, bool full,
-         GError **error)
+postpone(qm_engine *e, const qm_local *vm, const char *awaited,
+         const char *cause, GError **error)
 {
     g_autoptr(GError) why = NULL;
-    g_autofree char *outage = NULL, *text = NULL;
+    g_autofree char *text = NULL;
 
-    if (hung == NULL || e->resource == NULL || e->cluster == NULL)
+    if (e->resource == NULL || e->cluster == NULL)
         return false;
-    outage = describe(e, hung, full);
-    if (!set_hold(e, vm->uuid, hung, &why)) {
+    if (!set_hold(e, vm->uuid, awaited, &why)) {
         qm__engine_report(e, "stop", "%s, and the stop cannot be postponed: %s",
-                          outage, why->message);
+                          cause, why->message);
         return false;
     }
     e->postponed = true;
-    text = g_strconcat("its stop is postponed: ", outage, NULL);
+    text = g_strconcat("its stop is postponed: ", cause, NULL);
     (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE, text);
     g_clear_error(error);
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "%s; quickmigd retries it",
                 text);
     return true;
+}
+
+static bool
+postpone_for_server(qm_engine *e, const qm_local *vm, const qm_mount *m,
+                    GError **error)
+{
+    g_autofree char *cause =
+        e->locked_out ? g_strdup_printf("its vault on %s (%s) is still locked",
+                                        m->dir, m->source)
+                      : qm__mount_outage_text(m);
+
+    return postpone(e, vm, e->locked_out ? e->params.vault : m->dir, cause,
+                    error);
+}
+
+static bool
+postpone_for_space(qm_engine *e, const qm_local *vm, const qm_mount *m,
+                   GError **error)
+{
+    g_autofree char *cause =
+        g_strdup_printf("%s (%s) is full", m->dir, m->source);
+
+    return postpone(e, vm, m->dir, cause, error);
 }
 
 static bool
@@ -221,10 +230,10 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
     if (hung == NULL) {
         full = qm__full_mount_of_guest(vm.uuid);
         return full == NULL || is_poweroff(e, &vm) ||
-               !postpone(e, &vm, full, true, error);
+               !postpone_for_space(e, &vm, full, error);
     }
     if (!is_poweroff(e, &vm))
-        return !postpone(e, &vm, hung, false, error);
+        return !postpone_for_server(e, &vm, hung, error);
     /* If QEMU cannot exit, there has to be time left to postpone. */
     e->t.end =
         MIN(e->t.end, qm__deadline_in(MIN(QM_OUTAGE_PATIENCE, e->t.call)));
@@ -254,10 +263,11 @@ qm__stop_failed(qm_engine *e, GError **error)
     g_autoptr(qm_mount) hung = NULL;
     qm_local vm;
 
-    if (!qm__engine_identify(e, &vm))
+    if (e->postponed || !qm__engine_identify(e, &vm))
         return false;
     hung = find_cause(e, vm.uuid);
-    (void) postpone(e, &vm, hung, false, error); /* else the node is fenced */
+    if (hung != NULL) /* if this fails, the node is fenced */
+        (void) postpone_for_server(e, &vm, hung, error);
     return false;
 }
 
@@ -282,19 +292,21 @@ can_succeed(const char *marker)
 {
     g_autofree char *text = NULL;
     g_autoptr(qm_mount) full = NULL;
+    const char *awaited;
     uuid_t uuid;
 
     if (!g_file_get_contents(marker, &text, NULL, NULL) ||
         strlen(text) <= UUID_STR_LEN)
         return true;
     text[UUID_STR_LEN - 1] = '\0';
+    awaited = text + UUID_STR_LEN;
     if (uuid_parse(text, uuid) == 0 && !uuid_is_null(uuid)) {
         if (qm__vm_started(uuid) == 0)
             return true;
         full = qm__full_mount_of_guest(uuid);
     }
-    return full == NULL && qm__path_responds(text + UUID_STR_LEN, NULL) &&
-           !is_locked_vault(text + UUID_STR_LEN);
+    return (full == NULL || strcmp(full->dir, awaited) != 0) &&
+           qm__path_responds(awaited, NULL) && !is_locked_vault(awaited);
 }
 
 static bool
