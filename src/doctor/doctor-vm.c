@@ -9,6 +9,7 @@
 #include "ops/resource/resource-defaults.h"
 #include "doctor.h"
 #include "image/room.h"
+#include "pacemaker/edit/stop-hold.h"
 #include "storage/scsi/reservation.h"
 #include "vault/vault-address.h"
 
@@ -296,10 +297,18 @@ cli_check_failures(cli_examination *x)
 
     QM_EACH (n, p->monitor->resources) {
         const qm_outage *down = down_of(p, n->id);
+        const char *postponed =
+            n->blocked ? qm__stop_hold_reason(p->cib, n->id) : NULL;
 
         if (!n->vm)
             continue;
-        if (down != NULL && !maintenance) {
+        if (postponed != NULL) {
+            cli_find(x, CLI_ERROR, n->id,
+                     g_strconcat("it is blocked: ", postponed, NULL),
+                     g_strdup_printf("repair its storage, or discard its "
+                                     "memory: quickmig poweroff %s",
+                                     n->id));
+        } else if (down != NULL && !maintenance) {
             g_autofree char *why = qm__outage_text(down);
 
             cli_find(x, CLI_ERROR, n->id,

@@ -32,6 +32,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster/old-nodes.h \
 	src/ops/cluster/planning.c \
 	src/ops/cluster/planning.h \
+	src/ops/cluster/postponed-stop.c \
+	src/ops/cluster/postponed-stop.h \
 	src/ops/cluster/resource-wait.c \
 	src/ops/cluster/resource-wait.h \
 	src/ops/cluster/storage-owner.c \

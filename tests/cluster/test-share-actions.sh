@@ -105,6 +105,21 @@ poweroff_is_obeyed() {
     lab share resume
 }
 
+# The same after a standby has asked for a stop.
+poweroff_after_postponed_stop() {
+    share_cut_off "$here"
+    await_health web no-storage
+    on n3 crm_standby -N "$here" -v on
+    await_postponed web
+    ends "$there" 0 quickmig poweroff web
+    vm_is_gone web || die "web still runs"
+    ends "$there" 0 quickmig start web
+    vm_other_boot web
+    lab share resume
+    on n3 crm_standby -N "$here" -v off
+    await_no_hold
+}
+
 shared_cluster_up
 vm_create web file -- --live-safe
 # As protect does: quickmigd stops after the VM.
@@ -113,7 +128,8 @@ on n1 cibadmin --create --scope constraints --xml-text "<rsc_order id='web-node'
     symmetrical='false'/>"
 start_impatient web
 for step in ${QM_STEPS:-during_copy after_commit during_stop during_precopy \
-    standby_of_cut_node during_direct poweroff_is_obeyed}; do
+    standby_of_cut_node during_direct poweroff_is_obeyed \
+    poweroff_after_postponed_stop}; do
     cluster_idle
     here=$(vm_node web)
     there=$(other_node web)

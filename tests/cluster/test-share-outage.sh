@@ -13,6 +13,8 @@ set -euo pipefail
 # shellcheck source=tests/cluster/share-outage.sh
 . "$(dirname "$0")/share-outage.sh"
 
+FULL="$SHARED (sw:/share) is full"
+
 # As an open page does.  Nothing else happens that could make it read a vault.
 watch_notices() {
     local file=$QM_LAB_DIR/watch began
@@ -70,10 +72,11 @@ is_saved() {
 stop_waits_for_space() {
     say "a stop waits for space, instead of powering the guest off"
     lab share fill
-    on n3 crm_resource -r web --meta -p target-role -v Stopped
-    await_postponed web
+    ends n3 4 quickmig stop web
+    says "its stop is postponed: $FULL"
+    with_all answers n2 "quickmig poweroff web" doctor
     with_all await_health web no-storage
-    with_all answers n2 "$SHARED (sw:/share) is full" status
+    with_all answers n2 "$FULL" status
     lab share free
     LAB_POLL=1 lab_wait_until 60 is_saved || die "web is not saved"
     await_no_hold
@@ -85,6 +88,20 @@ poweroff_needs_no_space() {
     lab share fill
     ends n2 0 quickmig poweroff web
     vm_is_gone web || die "web still runs"
+}
+
+poweroff_ends_postponed_stop() {
+    lab share free
+    ends n2 0 quickmig start web
+    vm_other_boot web
+    lab share fill
+    on n3 crm_resource -r web --meta -p target-role -v Stopped
+    await_postponed web
+    ends n2 4 quickmig start web
+    says "its stop is postponed: $FULL"
+    ends n2 0 quickmig poweroff web
+    vm_is_gone web || die "web still runs"
+    await_no_hold
 }
 
 not_mounted() { # NODE TEXT
@@ -107,4 +124,5 @@ not_mounted n3 "(sw:/share) is not mounted on this node: run mount $SHARED"
 has_not_failed web
 stop_waits_for_space
 with_all poweroff_needs_no_space
+with_all poweroff_ends_postponed_stop
 nobody_is_fenced

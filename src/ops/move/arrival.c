@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "arrival.h"
+#include "ops/cluster/postponed-stop.h"
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
 #include "pacemaker/placement.h"
@@ -42,9 +43,7 @@ judge(const qm_op_context *ctx, const qm_vm_ref *target, const qm_placement *at,
     guint n = at->nodes != NULL ? g_strv_length(at->nodes) : 0;
 
     if (at->blocked)
-        return qm__fail(error, QM_ERROR_REFUSED,
-                        "Pacemaker has blocked %s: crm_mon -1rf shows why",
-                        target->resource);
+        return qm__refuse_blocked(ctx, target->resource, error);
     if (at->pending != NULL || at->failed)
         return true;
     ret->nowhere = n == 0;

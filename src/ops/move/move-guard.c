@@ -8,6 +8,7 @@
 #include <poll.h>
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
+#include "ops/cluster/postponed-stop.h"
 #include "ops/diagnose/explain.h"
 #include "move-guard.h"
 #include "ops/cluster/planning.h"
@@ -88,10 +89,10 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
     if (!at.found || !at.ours)
         return qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
                           resource);
+    if (at.blocked)
+        return qm__refuse_blocked(ctx, resource, error);
     if (!at.managed)
         return qm__refuse_unmanaged(ctx, resource, error);
-    if (at.blocked)
-        return qm__refuse(error, "Pacemaker does not manage %s now", resource);
     if (qm__placement_node(&at) == NULL)
         return qm__refuse(error, "%s does not run", resource);
     if (at.pending != NULL)

@@ -22,6 +22,7 @@
 #include "engine/action/stop-request.h"
 #include "pacemaker/edit/temporary.h"
 #include "ops/cluster/planning.h"
+#include "ops/cluster/postponed-stop.h"
 #include "power.h"
 #include "ops/diagnose/stale-owner.h"
 #include "ops/registry.h"
@@ -168,7 +169,10 @@ begin(power *p, GError **error)
     if (action != QM_POWER_START && action != QM_POWER_POWEROFF &&
         !is_nowhere(p) && !qm__require_file_server(p->ctx, p->id, error))
         return false;
-    if (!p->at.managed)
+    if (p->at.blocked &&
+        (action != QM_POWER_POWEROFF || !qm__is_postponed(p->ctx, p->id)))
+        return qm__refuse_blocked(p->ctx, p->id, error);
+    if (!p->at.blocked && !p->at.managed)
         return qm__refuse_unmanaged(p->ctx, p->name, error);
     /* A saved guest is resumed for its shutdown. */
     starts = action == QM_POWER_START || action == QM_POWER_REBOOT ||
@@ -223,8 +227,7 @@ static bool
 may_wait(const power *p, GError **error)
 {
     if (p->at.blocked)
-        return qm__refuse(
-            error, "Pacemaker has blocked %s: crm_mon -1rf shows why", p->name);
+        return qm__refuse_blocked(p->ctx, p->id, error);
     if (qm__op_cancelled(p->ctx))
         return qm__fail(error, QM_ERROR_CANCELLED,
                         "interrupted: Pacemaker continues the operation");
@@ -406,6 +409,7 @@ request_stop(power *p, qm_stop action, bool override, GError **error)
         request = qm__stop_request_new(action, p->record.generation,
                                        g_get_real_time() / QM_S);
     return qm__role_stop(p->ctx, p->id, request, error) &&
+           (!p->at.blocked || qm__retry_postponed(p->id, p->deadline, error)) &&
            await_stop(p, error) &&
            qm__role_withdraw(p->ctx, p->id, p->deadline, error);
 }

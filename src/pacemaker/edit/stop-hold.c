@@ -15,10 +15,18 @@
 #include "base/refuse.h"
 
 static char *
-hold_id(const char *resource, const qm_node *node)
+hold_id(const char *resource, uint32_t node)
 {
-    return g_strdup_printf("%s-stop-postponed-%u", resource,
-                           (unsigned) node->id);
+    return g_strdup_printf("%s-stop-postponed-%u", resource, (unsigned) node);
+}
+
+static const qm_cib_action *
+failed_stop(const qm_cib *cib, const char *resource, const char *node)
+{
+    const qm_cib_action *a =
+        qm__cib_action(cib, resource, node, "last_failure");
+
+    return a != NULL && qm__same(a->operation, "stop") ? a : NULL;
 }
 
 /* An operation without attributes changes nothing, so it can stay. */
@@ -69,7 +77,7 @@ bool
 qm__stop_hold_set(const char *resource, const qm_node *node, int64_t deadline,
                   GError **error)
 {
-    g_autofree char *id = hold_id(resource, node);
+    g_autofree char *id = hold_id(resource, node->id);
     g_autoptr(qm_cib) cib = NULL;
 
     return qm__cib_load(deadline, &cib, error) &&
@@ -81,21 +89,35 @@ bool
 qm__stop_hold_remove(const char *resource, const qm_node *node,
                      int64_t deadline, GError **error)
 {
-    g_autofree char *id = hold_id(resource, node);
+    g_autofree char *id = hold_id(resource, node->id);
     g_autoptr(qm_cib) cib = NULL;
-    const qm_cib_action *last, *failure;
+    const qm_cib_action *last;
 
     if (!qm__cib_load(deadline, &cib, error))
         return false;
     last = qm__cib_action(cib, resource, node->name, "last");
-    failure = qm__cib_action(cib, resource, node->name, "last_failure");
     if (last != NULL && qm__same(last->operation, "stop") &&
         last->status == QM_EXEC_PENDING)
         return qm__fail(error, QM_ERROR_BUSY, "a stop of %s is pending",
                         resource);
-    if (failure != NULL && qm__same(failure->operation, "stop"))
+    if (failed_stop(cib, resource, node->name) != NULL)
         return qm__fail(error, QM_ERROR_CONFLICT,
                         "the stop of %s has failed on %s", resource,
                         node->name);
     return qm__cib_remove("meta_attributes", id, error);
+}
+
+const char *
+qm__stop_hold_reason(const qm_cib *cib, const char *resource)
+{
+    QM_EACH (node, cib->nodes) {
+        g_autofree char *id = hold_id(resource, node->id);
+        const qm_cib_action *stop = failed_stop(cib, resource, node->name);
+
+        if (stop != NULL && g_hash_table_contains(cib->ids, id))
+            return stop->exit_reason != NULL && *stop->exit_reason != '\0'
+                       ? stop->exit_reason
+                       : "its stop has failed";
+    }
+    return NULL;
 }

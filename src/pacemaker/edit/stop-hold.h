@@ -9,6 +9,7 @@
  */
 #include <quickmig/error.h>
 #include <quickmig/record.h>
+#include "pacemaker/model/cib-model.h"
 
 /* REFUSED: the administrator has chosen another on-fail for the stop. */
 bool qm__stop_hold_set(const char *resource, const qm_node *node,
@@ -17,5 +18,8 @@ bool qm__stop_hold_set(const char *resource, const qm_node *node,
  * BUSY: a stop is pending. */
 bool qm__stop_hold_remove(const char *resource, const qm_node *node,
                           int64_t deadline, GError **error);
+/* The exit reason of the failed stop that a hold covers; NULL: there is none.
+ */
+const char *qm__stop_hold_reason(const qm_cib *cib, const char *resource);
 
 #endif
