@@ -70,6 +70,9 @@ host_start() { # DISK [ARGUMENT...]
 host_build() {
     [[ ${QM_ISOLATED:-} != "$0" ]] || return 0
     "$QM_SRC/tests/host/build" "$HOST_CACHE" || fail "no host"
+    # This fills npm's cache: the package is built where there is no network.
+    ! command -v npm >/dev/null ||
+        "$QM_SRC/src/cockpit/build-page" "$HOST_CACHE/page" >&2 || fail "no Cockpit page"
 }
 
 host_hold() {
