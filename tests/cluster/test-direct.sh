@@ -190,6 +190,19 @@ step_source_fails() {
     cluster_idle
 }
 
+step_qemu_fails() {
+    say "the source's QEMU dies during the copy"
+    begin_slowly vm1
+    on "$FROM" pkill -KILL -F /run/libvirt/qemu/vm1.pid
+    full_speed
+    vm_other_boot vm1
+    grep -F "QEMU has exited on the source" "$(log_of "$FROM")" ||
+        die "the log does not name the cause"
+    ask_cluster crm_resource --clear -r vm1
+    ask_cluster crm_resource --cleanup
+    cluster_idle
+}
+
 step_libvirt_fails() {
     say "the destination's libvirt is restarted during the copy"
     begin_slowly vm1
@@ -395,7 +408,7 @@ STEPS=("$@")
 [[ $# -gt 0 ]] || STEPS=(move cancel)
 more=(fallback no_network parallel paused doctor
     small_vault virtualdomain files qcow2 firmware vhost libvirt_fails destination_fails
-    source_fails encrypted)
+    source_fails qemu_fails encrypted)
 [[ $# -gt 0 ]] || ! wants_all "${more[@]}" || STEPS+=("${more[@]}")
 
 cluster_up 3

@@ -364,6 +364,12 @@ fail(migration *m, GError **error)
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "libvirt has not completed the migration on this node; see "
                     "its log");
+    /* libvirt's message may then be about a step of its cleanup. */
+    if (!m->state.arrived && qm__vm_started(qm__engine_uuid(e)) == 0)
+        g_prefix_error(error,
+                       "QEMU has exited on the source; see "
+                       "/var/log/libvirt/qemu/%s.log: ",
+                       qm_vault_get_info(e->vault)->name);
     return false;
 }
 
