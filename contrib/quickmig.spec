@@ -107,15 +107,17 @@ pcs.
 
 %build
 %if %{with bundled_libiscsi}
-pushd libiscsi-%{libiscsi}
+cd libiscsi-%{libiscsi}
 ./autogen.sh
+# It would use libgcrypt and RDMA wherever their headers happen to be installed.
 %configure --disable-shared --enable-static --with-pic --disable-werror \
-    --disable-manpages --disable-test-tool --disable-examples
+    --disable-manpages --disable-test-tool --disable-examples \
+    ac_cv_lib_gcrypt_gcry_control=no libiscsi_cv_HAVE_LINUX_ISER=no
 %make_build -C lib
 # The headers are included as <iscsi/iscsi.h>, as if they were installed.
 mkdir -p staged/iscsi
 cp include/iscsi.h include/scsi-lowlevel.h staged/iscsi
-popd
+cd ..
 export LIBISCSI_CFLAGS="-I$PWD/libiscsi-%{libiscsi}/staged"
 export LIBISCSI_LIBS="$PWD/libiscsi-%{libiscsi}/lib/.libs/libiscsi.a"
 %endif
