@@ -40,6 +40,12 @@ has_no_duplicate() {
     cib=$(on n1 cibadmin --query) && [[ $cib != *'"web_last_failure_0"'* ]]
 }
 
+# Pacemaker logs this since 2.1.7.
+caused_no_election() {
+    is_false grep 'an election after .* triggered by quickmig' \
+        "$QM_LAB_DIR"/nodes/*/log/pacemaker/pacemaker.log
+}
+
 reprobe() {
     on n1 crm_resource --refresh -r web >/dev/null
     cluster_idle
@@ -219,4 +225,5 @@ for step in "${steps[@]}"; do
     "step_$step"
 done
 [[ $(vm_copies web) == 1 ]] || die "web has $(vm_copies web) copies"
+caused_no_election || die "quickmig has started a DC election"
 say ok

@@ -19,15 +19,23 @@
 /* Returns a legacy return code, as libcib does. */
 typedef int (*cib_request)(cib_t *cib, char **args);
 
+/* Since Pacemaker 2.1.7, a change of the nodes or the status starts a DC
+ * election that rewrites all resource history, unless the client's name is that
+ * of the tool for such changes.  Access control goes by the user, not by this
+ * name. */
+#define OWN_NAME        "quickmig"
+#define ATTRIBUTES_TOOL "crm_attribute"
+#define HISTORY_TOOL    "crm_resource"
+
 static int
-with_cib(cib_request request, char **args)
+with_cib(const char *name, cib_request request, char **args)
 {
     cib_t *cib = cib_new();
     int rc, written;
 
     if (cib == NULL)
         return ENOMEM;
-    rc = cib->cmds->signon(cib, "quickmig", cib_command);
+    rc = cib->cmds->signon(cib, name, cib_command);
     if (rc != pcmk_ok)
         return pcmk_legacy2rc(rc);
     rc = request(cib, args);
@@ -98,23 +106,25 @@ node_attribute(cib_t *cib, char **args)
 int
 client_query(char **args)
 {
-    return with_cib(query, args);
+    return with_cib(OWN_NAME, query, args);
 }
 
 int
 client_modify(char **args)
 {
-    return with_cib(modify, args);
+    return with_cib(OWN_NAME, modify, args);
 }
 
 int
 client_delete(char **args)
 {
-    return with_cib(delete_first, args);
+    bool history = g_str_has_prefix(args[0], "/cib/status/");
+
+    return with_cib(history ? HISTORY_TOOL : OWN_NAME, delete_first, args);
 }
 
 int
 client_node_attribute(char **args)
 {
-    return with_cib(node_attribute, args);
+    return with_cib(ATTRIBUTES_TOOL, node_attribute, args);
 }
