@@ -146,6 +146,14 @@ open_hints(qm_engine *e, const qm_node *target)
     e->hints = qm__hints_new(&job);
 }
 
+/* Pacemaker recovers nothing until migrate_to has ended. */
+static bool
+may_wait(qm_engine *e, GError **error)
+{
+    return qm__hints_check(e->hints, error) &&
+           qm__cluster_still_whole(e->cluster, error);
+}
+
 /* Until the target has logged in to the storage, or steps aside. */
 static bool
 await_target(qm_engine *e, const qm_node *node, GError **error)
@@ -156,7 +164,7 @@ await_target(qm_engine *e, const qm_node *node, GError **error)
     while (!qm__passed(until)) {
         struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
 
-        if (!qm__hints_check(e->hints, error))
+        if (!may_wait(e, error))
             return false;
         target = qm__hints_other(e->hints, &age);
         if (target != NULL && qm__job_steps_aside(target)) {
@@ -201,7 +209,7 @@ await_daemon(qm_engine *e, const qm_node *target, GError **error)
     while (!qm__hints_has_daemon(e->hints, target->id) &&
            qm__hints_has_daemon(e->hints, qm__cluster_self(e->cluster)->id) &&
            !qm__passed(until)) {
-        if (!qm__hints_check(e->hints, error))
+        if (!may_wait(e, error))
             return false;
         g_usleep(DAEMON_EVERY);
     }
