@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# timeout: 300
 #
 # Variations of logic, on the simulated cluster.
 cd "$(dirname "$0")" || exit
