@@ -129,9 +129,15 @@ qm__resource_unset(const char *id, const char *name, GError **error)
     const char *argv[] = {
         "crm_resource", "--resource", id,  "--delete-parameter",
         name,           "--meta",     NULL};
+    g_autofree char *err = NULL;
+    int code;
 
-    return qm__tool_check(argv, NULL, "remove a parameter of the resource",
-                          qm__deadline_in(CALL), error);
+    /* Pacemaker 3 fails if it is not set. */
+    return qm__tool_run(argv, NULL, qm__deadline_in(CALL), &code, NULL, &err,
+                        error) &&
+           (code == 0 || code == QM_EXIT_NO_SUCH ||
+            qm__spawn_failed(argv[0], "remove a parameter of the resource",
+                             code, err, error));
 }
 
 bool

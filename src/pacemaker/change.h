@@ -23,7 +23,7 @@ bool qm__resource_delete(const char *id, GStrv constraints, GError **error);
 /* Sets a parameter or a meta attribute of a resource. */
 bool qm__resource_set(const char *id, bool meta, const char *name,
                       const char *value, GError **error);
-/* Removes a meta attribute. */
+/* Removes a meta attribute, if it is set. */
 bool qm__resource_unset(const char *id, const char *name, GError **error);
 /* Clears the history and failures of a resource and its group; all nodes probe
  * them again. */

@@ -46,13 +46,12 @@
 #define ATTRIBUTE_FAILURE  "quickmig-failure-"
 #define ATTRIBUTE_SHUTDOWN "shutdown" /* Pacemaker's own */
 #define PRINTED            "attributes as printed by attrd_updater"
-#define EXIT_NO_SUCH       105 /* CRM_EX_NOSUCH: no such attribute */
-#define EXIT_CONFIG        78  /* CRM_EX_CONFIG: so attrd_updater 2.1.5 */
+#define EXIT_CONFIG        78 /* CRM_EX_CONFIG: so attrd_updater 2.1.5 */
 
 static bool
 says_no_such(int code, const char *text)
 {
-    return code == EXIT_NO_SUCH ||
+    return code == QM_EXIT_NO_SUCH ||
            (code == EXIT_CONFIG && strstr(text, "does not exist") != NULL);
 }
 

@@ -13,6 +13,8 @@
 #include "base/xml-walk.h"
 #include "cib-news.h"
 
+#define QM_EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH, of Pacemaker's tools */
+
 #define CLOCK_SKEW (5 * QM_S) /* what clocks of two nodes may be apart */
 
 /* What can be seen of the node that owns a VM. */

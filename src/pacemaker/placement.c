@@ -13,8 +13,6 @@
 #include "internal.h"
 #include "placement.h"
 
-#define EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH */
-
 /* --- constraints --------------------------------------------------------- */
 
 static void
@@ -105,7 +103,7 @@ crm_resource(const char *const *argv, const char *what, int64_t deadline,
         return false;
     if (code == 0 || qm__spawn_failed(argv[0], what, code, err, &why))
         return true;
-    if (code == EXIT_NO_SUCH)
+    if (code == QM_EXIT_NO_SUCH)
         why->code = QM_ERROR_NOT_FOUND;
     return qm__propagate(error, &why);
 }
