@@ -59,6 +59,24 @@ step_owner() {
     is_false grep error_policy "$QM_LAB_DIR/stored.xml" || die "the definition has changed"
 }
 
+# quickmigd and commands take the VM's lock at any time.
+step_busy() {
+    local holder=/run/holder.pid
+    lose_locks
+    on "$HOST" setsid --fork python3 -c '
+import fcntl, os, pathlib, signal, sys
+lock = open(sys.argv[1], "r+")
+fcntl.lockf(lock, fcntl.LOCK_EX)
+pathlib.Path(sys.argv[2]).write_text(str(os.getpid()))
+signal.pause()' "/run/quickmig/vm/$(on "$HOST" virsh -q domuuid vm)/lock" $holder
+    lab_wait_until 10 on "$HOST" test -s $holder || die "the lock is not taken"
+    monitor || die "the monitor fails while another action has the lock"
+    expect_no_renewal
+    on "$HOST" pkill --pidfile $holder
+    monitor || die "the monitor failed"
+    vm_same_boot vm
+}
+
 step_other_writer() {
     lose_locks
     on "$OTHER" qemu-nbd --fork --pid-file /run/writer.pid -k /run/writer -f raw \
@@ -156,7 +174,7 @@ node_daemons_up
 MONITOR_INTERVAL=3600s vm_create vm file -- --memory 96 --fill 4
 vm_start vm
 # shellcheck disable=SC2046 # a list of words
-[[ $# -gt 0 ]] || set -- owner other_writer migration \
+[[ $# -gt 0 ]] || set -- owner busy other_writer migration \
     $(with_all echo stop page_cache own_policy unprotect) false_fencing
 for step; do
     say "--- ${step//_/ }"

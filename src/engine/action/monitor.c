@@ -13,6 +13,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/firmware/firmware.h"
+#include "virt/remote-disks.h"
 #include "virt/vm-crash.h"
 #include "virt/vm-room.h"
 #include "reclaim.h"
@@ -65,6 +66,18 @@ waits_for_files(qm_engine *e)
     return true;
 }
 
+/* Only the lock's holder may resume the guest.  If another action keeps the
+ * lock, the guest waits for the next monitor. */
+static bool
+waits_for_lock(qm_engine *e)
+{
+    int64_t deadline = qm__engine_call(e, e->t.end);
+    g_autofree char *full = NULL;
+
+    return (qm__vm_no_room(e->vm, deadline, &full, NULL) && full != NULL) ||
+           qm__vm_waits_for_server(e->vm, deadline);
+}
+
 static bool
 check_running(qm_engine *e, const qm_state_row *row, bool locked,
               GError **error)
@@ -77,8 +90,8 @@ check_running(qm_engine *e, const qm_state_row *row, bool locked,
             "VM %s: %s was interrupted; the next stop or start recovers it",
             qm_vault_get_info(e->vault)->name, qm_state_name(e->record.state));
     }
-    if (row->monitor == QM_MONITOR_IO_ERROR && locked &&
-        (waits_for_room(e) || waits_for_files(e)))
+    if (row->monitor == QM_MONITOR_IO_ERROR &&
+        (locked ? waits_for_room(e) || waits_for_files(e) : waits_for_lock(e)))
         return true;
     if (row->monitor == QM_MONITOR_IO_ERROR) {
         g_autofree char *why =
@@ -153,7 +166,7 @@ refuse(qm_engine *e, bool probe, const qm_facts *facts, const qm_decision *d,
 /* One look.  BUSY: record and domain contradict each other, and that is the
  * business of an action that is under way. */
 static bool
-look(qm_engine *e, bool probe, bool *ret_running, GError **error)
+look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
 {
     bool locked = qm__engine_try_lock(e);
     g_autoptr(GError) why = NULL;
@@ -186,6 +199,8 @@ look(qm_engine *e, bool probe, bool *ret_running, GError **error)
         *ret_running = false;
         return refuse(e, probe, &facts, &d, error);
     }
+    if (!locked && patient && row->monitor == QM_MONITOR_IO_ERROR)
+        return qm__fail(error, QM_ERROR_BUSY, "another action is in progress");
     if (facts.owner == QM_OWNER_SELF && row->monitor != QM_MONITOR_STOPPED) {
         *ret_running = true;
         if (!check_running(e, row, locked, error))
@@ -224,9 +239,10 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
         return false;
     *ret_running = qm__engine_is_stalled(e, NULL);
     while (!*ret_running) {
+        bool patient = !qm__passed(MIN(until, e->t.work));
         g_autoptr(GError) why = NULL;
 
-        if (look(e, probe, ret_running, &why)) {
+        if (look(e, probe, patient, ret_running, &why)) {
             if (*ret_running && !probe)
                 qm__sources_watch(e);
             else if (!*ret_running && e->lock != NULL)
@@ -234,8 +250,8 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
             return true;
         }
         *ret_running = qm__engine_is_stalled(e, why);
-        if (!*ret_running && (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-                              qm__passed(MIN(until, e->t.work))))
+        if (!*ret_running &&
+            (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) || !patient))
             return qm__propagate(error, &why);
         g_usleep(LOOK_AGAIN);
     }
