@@ -25,7 +25,7 @@ export QM_TARGET=lio
 . "${QM_SRC:?the source directory}/tests/functional/storage-functions.sh" || exit 1
 
 LIO_IMAGE=attached
-INITIATOR=$LIO_CACHE/guest/open-iscsi
+INITIATOR=$LIO_CACHE/guest/open-iscsi${QM_RELEASE:+-$QM_RELEASE}
 SESSIONS='/sys/class/iscsi_session/*/device/target*/*/block/*'
 ATTACHED_MEMORY=512 ATTACHED_ARGUMENTS=() # MiB; more of QEMU's
 declare -A DEVICE=() PATHS=() VAULT=()

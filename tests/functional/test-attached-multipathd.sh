@@ -16,7 +16,7 @@ cd "$TMPDIR" || exit 1
 
 # As if they were installed: its plugins are where Debian has them, or nowhere.
 for dir in sbin lib; do
-    mount -t overlay -o "lowerdir=$LIO_CACHE/guest/multipath/$dir:/usr/$dir" tools /usr/$dir ||
+    mount -t overlay -o "lowerdir=$LIO_CACHE/guest/multipath${QM_RELEASE:+-$QM_RELEASE}/$dir:/usr/$dir" tools /usr/$dir ||
         fail "no multipath-tools in /usr/$dir"
 done
 mkdir -p /etc/multipath

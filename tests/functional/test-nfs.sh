@@ -9,7 +9,7 @@
 # shellcheck source-path=SCRIPTDIR source=attached-functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/attached-functions.sh" || exit 1
 LIO_IMAGE=nfs LIO_LIMIT=150 QM_LIO_CPUS=1
-PROGRAMS=$LIO_CACHE/guest/nfs-servers
+PROGRAMS=$LIO_CACHE/guest/nfs-servers${QM_RELEASE:+-$QM_RELEASE}
 NFSD=10.99.0.2 GANESHA=10.99.0.1
 requires_built tests/functional/nfs-{vault,lease}-tool
 isolate "$@"
