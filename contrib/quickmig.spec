@@ -117,9 +117,11 @@ cd libiscsi-%{libiscsi}
 # The headers are included as <iscsi/iscsi.h>, as if they were installed.
 mkdir -p staged/iscsi
 cp include/iscsi.h include/scsi-lowlevel.h staged/iscsi
+# libtool passes -l on to the programs, but not the path of an archive.
+cp lib/.libs/libiscsi.a staged
 cd ..
 export LIBISCSI_CFLAGS="-I$PWD/libiscsi-%{libiscsi}/staged"
-export LIBISCSI_LIBS="$PWD/libiscsi-%{libiscsi}/lib/.libs/libiscsi.a"
+export LIBISCSI_LIBS="-L$PWD/libiscsi-%{libiscsi}/staged -liscsi"
 %endif
 ./autogen.sh
 mkdir build

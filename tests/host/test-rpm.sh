@@ -48,7 +48,8 @@ else
 fi
 unpack
 root/usr/sbin/quickmig --version || fail "quickmig does not run"
-root/usr/lib/ocf/resource.d/quickmig/VirtualMachine meta-data | grep -q '<resource-agent' ||
+[[ -x root/usr/lib/ocf/resource.d/quickmig/VirtualMachine ]] || fail "no agent"
+root/usr/libexec/quickmig/VirtualMachine meta-data | grep '<resource-agent' ||
     fail "the agent does not run"
 rpm --query --requires --package RPMS/*/*.rpm >requires || fail "rpm cannot read them"
 grep -q '^libvirt\.so' requires || fail "no libraries are required: $(<requires)"
