@@ -238,10 +238,12 @@ step_check_file_system() {
     on "$SURVIVOR" quickmig shutdown db
     [[ $(vm_record db state) == OFF ]] || die "db is not off"
     on sw qemu-img convert -O raw "$DISK_FILE" "$raw"
-    superblock=$(dumpe2fs -h "$raw?offset=1048576")
+    # dumpe2fs 1.47.2 does not understand "FILE?offset=N".
+    dd if="$raw" of="$raw.1" bs=1M skip=1 conv=sparse status=none
+    superblock=$(dumpe2fs -h "$raw.1")
     [[ $superblock != *needs_recovery* ]] || die "the guest did not shut down cleanly"
     [[ $superblock != *'FS Error count'* ]] || die "ext4 recorded errors: $superblock"
-    e2fsck -fn "$raw?offset=1048576" || die "e2fsck found damage"
+    e2fsck -fn "$raw.1" || die "e2fsck found damage"
 }
 
 # The storage faults need the error policy, which the first migration brings.
