@@ -47,10 +47,10 @@ man_MANS =
 bin_PROGRAMS =
 helperdir = $(libexecdir)/quickmig
 helper_PROGRAMS =
-noinst_PROGRAMS =
 noinst_LTLIBRARIES =
 lib_LTLIBRARIES =
 check_PROGRAMS =
+check_LTLIBRARIES =
 TESTS =
 dist_noinst_SCRIPTS =
 

@@ -2,40 +2,40 @@
 # Copyright (C) 2026 the quickmig authors
 
 # Damages vaults, for tests of the programs that read them.
-noinst_PROGRAMS += tests/functional/vault-poke
+check_PROGRAMS += tests/functional/vault-poke
 tests_functional_vault_poke_SOURCES = tests/functional/vault-poke.c
 tests_functional_vault_poke_LDADD = src/libqmcore.la
 
 # A directory vault and its leases on NFS, for functional/nfs.
-noinst_PROGRAMS += tests/functional/nfs-vault-tool
+check_PROGRAMS += tests/functional/nfs-vault-tool
 tests_functional_nfs_vault_tool_SOURCES = tests/functional/nfs-vault-tool.c
 tests_functional_nfs_vault_tool_LDADD = src/libqmcore.la
-noinst_PROGRAMS += tests/functional/nfs-lease-tool
+check_PROGRAMS += tests/functional/nfs-lease-tool
 tests_functional_nfs_lease_tool_SOURCES = tests/functional/nfs-lease-tool.c
 tests_functional_nfs_lease_tool_LDADD = src/libqmcore.la
 
 # One step with a libvirt domain, for tests of the library's part for it.
-noinst_PROGRAMS += tests/functional/vm-tool
+check_PROGRAMS += tests/functional/vm-tool
 tests_functional_vm_tool_SOURCES = tests/functional/vm-tool.c
 tests_functional_vm_tool_LDADD = src/libqmcore.la
 
 # The library's view of the cluster, one question a run.
-noinst_PROGRAMS += tests/functional/cluster-tool
+check_PROGRAMS += tests/functional/cluster-tool
 tests_functional_cluster_tool_SOURCES = tests/functional/cluster-tool.c
 tests_functional_cluster_tool_LDADD = src/libqmcore.la
 
 # Where VMs go, told to a CIB on paper.
-noinst_PROGRAMS += tests/functional/spread-tool
+check_PROGRAMS += tests/functional/spread-tool
 tests_functional_spread_tool_SOURCES = tests/functional/spread-tool.c
 tests_functional_spread_tool_LDADD = src/libqmcore.la
 
 # Plans of moves, drains and failovers for a CIB file.
-noinst_PROGRAMS += tests/functional/planner-tool
+check_PROGRAMS += tests/functional/planner-tool
 tests_functional_planner_tool_SOURCES = tests/functional/planner-tool.c
 tests_functional_planner_tool_LDADD = src/cli/libqmcli.la
 
 # A vault that says who may, and the gate's client.
-noinst_PROGRAMS += tests/functional/gate-tool
+check_PROGRAMS += tests/functional/gate-tool
 tests_functional_gate_tool_SOURCES = tests/functional/gate-tool.c
 tests_functional_gate_tool_LDADD = src/libqmcore.la
 
@@ -51,15 +51,15 @@ dist-hook:
 	tar cf - -T -) | (cd $(distdir) && tar xf -)
 
 # One login to one LUN, step by step, for tests of reservations and barriers.
-noinst_PROGRAMS += tests/functional/lun-tool
+check_PROGRAMS += tests/functional/lun-tool
 tests_functional_lun_tool_SOURCES = tests/functional/lun-tool.c
 tests_functional_lun_tool_LDADD = src/libqmcore.la $(LIBISCSI_LIBS)
 
 # LUNs that the kernel has attached, step by step.
-noinst_PROGRAMS += tests/functional/attached-tool
+check_PROGRAMS += tests/functional/attached-tool
 tests_functional_attached_tool_SOURCES = tests/functional/attached-tool.c
 tests_functional_attached_tool_LDADD = src/libqmcore.la
-noinst_PROGRAMS += tests/functional/attached-vm
+check_PROGRAMS += tests/functional/attached-vm
 tests_functional_attached_vm_SOURCES = tests/functional/attached-vm.c
 tests_functional_attached_vm_LDADD = src/libqmcore.la $(LIBVIRT_LIBS)
 
@@ -80,12 +80,12 @@ check-security:
 	    $(srcdir)/tests/security/check
 
 # Takeovers under load.
-noinst_PROGRAMS += tests/functional/lun-stress
+check_PROGRAMS += tests/functional/lun-stress
 tests_functional_lun_stress_SOURCES = tests/functional/lun-stress.c
 tests_functional_lun_stress_LDADD = src/libqmcore.la
 
 # Preloaded into a target: a slow medium.
-noinst_LTLIBRARIES += tests/functional/slow-pwrite.la
+check_LTLIBRARIES += tests/functional/slow-pwrite.la
 tests_functional_slow_pwrite_la_SOURCES = tests/functional/slow-pwrite.c
 tests_functional_slow_pwrite_la_LIBADD = -ldl
 # Without a sanitizer, also where all else has one: the target has none.
@@ -94,7 +94,7 @@ tests_functional_slow_pwrite_la_LDFLAGS = \
 	-module -avoid-version -shared -rpath /nowhere
 
 # Preloaded into a target: a cache that a power cut empties.
-noinst_LTLIBRARIES += tests/functional/lost-cache.la
+check_LTLIBRARIES += tests/functional/lost-cache.la
 tests_functional_lost_cache_la_SOURCES = tests/functional/lost-cache.c
 tests_functional_lost_cache_la_LIBADD = -ldl
 tests_functional_lost_cache_la_CFLAGS = $(GLIB_CFLAGS) -Wall
@@ -102,39 +102,39 @@ tests_functional_lost_cache_la_LDFLAGS = \
 	-module -avoid-version -shared -rpath /nowhere
 
 # Preloaded into a node's programs: a clock that is wrong.
-noinst_LTLIBRARIES += tests/cluster/skewed-clock.la
+check_LTLIBRARIES += tests/cluster/skewed-clock.la
 tests_cluster_skewed_clock_la_SOURCES = tests/cluster/skewed-clock.c
 tests_cluster_skewed_clock_la_CFLAGS = -Wall
 tests_cluster_skewed_clock_la_LDFLAGS = \
 	-module -avoid-version -shared -rpath /nowhere
 
 # Vaults on LUNs, as several nodes see them.
-noinst_PROGRAMS += tests/functional/vault-lun-test
+check_PROGRAMS += tests/functional/vault-lun-test
 tests_functional_vault_lun_test_SOURCES = tests/functional/vault-lun-test.c \
 	tests/functional/deadline.h
 tests_functional_vault_lun_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
 # What libiscsi and a target can do, to compare ours with.
-noinst_PROGRAMS += tests/bench/bare-stream
+check_PROGRAMS += tests/bench/bare-stream
 tests_bench_bare_stream_SOURCES = tests/bench/bare-stream.c
 tests_bench_bare_stream_LDADD = $(LIBISCSI_LIBS)
 
 # Several nodes against each other.
-noinst_PROGRAMS += tests/functional/lun-race
+check_PROGRAMS += tests/functional/lun-race
 tests_functional_lun_race_SOURCES = tests/functional/lun-race.c
 tests_functional_lun_race_LDADD = src/libqmcore.la
 
 # An image through our own reader and writer; see tests/bench/stream.sh.
-noinst_PROGRAMS += tests/bench/stream
+check_PROGRAMS += tests/bench/stream
 tests_bench_stream_SOURCES = tests/bench/stream.c
 tests_bench_stream_LDADD = src/libqmcore.la
 
 # What each step of it costs.
-noinst_PROGRAMS += tests/bench/stream-cost
+check_PROGRAMS += tests/bench/stream-cost
 tests_bench_stream_cost_SOURCES = tests/bench/stream-cost.c
 tests_bench_stream_cost_LDADD = src/libqmcore.la
 
 # What a guest's requests cost a gate that serves its queue.
-noinst_PROGRAMS += tests/bench/queue
+check_PROGRAMS += tests/bench/queue
 tests_bench_queue_SOURCES = tests/bench/queue.c
 tests_bench_queue_LDADD = src/gate/libqmgate.la

@@ -27,6 +27,6 @@ tests_fuzz_fuzz_LDFLAGS = $(AM_LDFLAGS) -fsanitize=fuzzer
 endif
 
 # Makes the corpora's first files, of real objects.
-noinst_PROGRAMS += tests/fuzz/seeds
+check_PROGRAMS += tests/fuzz/seeds
 tests_fuzz_seeds_SOURCES = tests/fuzz/seeds.c
 tests_fuzz_seeds_LDADD = src/libqmcore.la $(LZ4_LIBS)

@@ -5,7 +5,7 @@
 SIM_MODULE = -module -avoid-version -shared -rpath /nowhere -Wl,-z,now
 
 # Preloaded into quickmig's programs.
-noinst_LTLIBRARIES += tests/sim/shim.la
+check_LTLIBRARIES += tests/sim/shim.la
 tests_sim_shim_la_SOURCES = \
 	tests/sim/shim/clock.c \
 	tests/sim/shim/corosync.c \
@@ -23,11 +23,11 @@ tests_sim_shim_la_LIBADD = $(UUID_LIBS) -ldl -lpthread
 tests_sim_shim_la_LDFLAGS = $(SIM_MODULE)
 
 # Preloaded into Pacemaker's tools.
-noinst_LTLIBRARIES += tests/sim/clock.la
+check_LTLIBRARIES += tests/sim/clock.la
 tests_sim_clock_la_SOURCES = tests/sim/shim/clock.c
 tests_sim_clock_la_LDFLAGS = $(SIM_MODULE)
 
-noinst_PROGRAMS += tests/sim/stand-in
+check_PROGRAMS += tests/sim/stand-in
 tests_sim_stand_in_SOURCES = tests/sim/shim/stand-in.c tests/sim/shim/wire.c
 # Its own flags give it its own wire.o, which libtool does not build.
 tests_sim_stand_in_CFLAGS = $(AM_CFLAGS)
@@ -42,7 +42,7 @@ tests/sim/stubs/stamp: tests/sim/make-stub
 	done && touch $@
 
 # The agent with a protection switched off, for sim/oracle.
-noinst_PROGRAMS += tests/sim/unsafe-agent
+check_PROGRAMS += tests/sim/unsafe-agent
 tests_sim_unsafe_agent_SOURCES = \
 	$(resource_agents_VirtualMachine_SOURCES) \
 	tests/sim/unsafe-agent.c \

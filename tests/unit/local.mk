@@ -560,7 +560,7 @@ tests_unit_agent_codes_test_LDADD = \
 	resource-agents/libqmagent.la $(CMOCKA_LIBS)
 
 # The lifecycle table as a document and a graph, kept in doc/.
-noinst_PROGRAMS += tests/unit/lifecycle-doc
+check_PROGRAMS += tests/unit/lifecycle-doc
 tests_unit_lifecycle_doc_SOURCES = tests/unit/lifecycle-doc.c
 tests_unit_lifecycle_doc_LDADD = src/libqmcore.la
 
