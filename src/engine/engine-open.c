@@ -170,6 +170,7 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->url, qm_url_free);
     g_clear_pointer(&e->vault_secret, qm__secret_free);
     g_clear_pointer(&e->image_key, qm__image_key_free);
+    g_clear_pointer(&e->was_full, qm__mount_unref);
     g_clear_pointer(&e->mount, g_free);
     g_clear_pointer(&e->mounted_by, g_free);
     g_clear_pointer(&e->xml, g_free);

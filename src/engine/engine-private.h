@@ -15,6 +15,7 @@
 #include "virt/live.h"
 #include "local.h"
 #include "engine/migrate/queue.h"
+#include "base/mounts.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "vault/disk-note.h"
@@ -54,6 +55,7 @@ struct qm_engine {
     bool storage_failed;     /* the vault or a LUN was waited for in vain */
     bool locked_out;         /* so was its lock, in the last acquire */
     bool postponed;          /* this stop is; see postpone.h */
+    qm_mount *was_full;      /* when this stop began; NULL: none was */
     char *vault_secret;      /* CHAP; NULL: none */
     qm_image_key *image_key; /* NULL: not yet, or none */
     qm_vm *vm;

@@ -104,6 +104,23 @@ poweroff_ends_postponed_stop() {
     await_no_hold
 }
 
+space_comes_late() {
+    local node stop
+    say "space is freed just after a stop's save has failed"
+    node=$(vm_node web)
+    on "$node" sh -c 'echo rolled-back VirtualMachine stop >/run/quickmig/crash'
+    lab share fill
+    on n1 crm_resource -r web --meta -p target-role -v Stopped
+    lab_wait_until 60 on "$node" pgrep -r T -x VirtualMachine || die "the save does not fail"
+    stop=$(on "$node" pgrep -r T -x VirtualMachine)
+    lab share free
+    on "$node" kill -CONT "$stop"
+    LAB_POLL=1 lab_wait_until 60 is_saved || die "web is not saved"
+    await_no_hold
+    ends n2 0 quickmig start web
+    vm_same_boot web
+}
+
 not_mounted() { # NODE TEXT
     lab share unmount "$1"
     answers "$1" "$2" status
@@ -111,6 +128,7 @@ not_mounted() { # NODE TEXT
     lab share mount "$1"
 }
 
+[[ ${QM_ALL:-no} == no ]] || use_crash_points
 shared_cluster_up
 on n1 crm_resource -r node -p metrics -v /run/quickmig.prom
 vm_create web file
@@ -123,6 +141,7 @@ on n3 sh -c "echo 'sw:/share $SHARED nfs noauto 0 0' >>/etc/fstab"
 not_mounted n3 "(sw:/share) is not mounted on this node: run mount $SHARED"
 has_not_failed web
 stop_waits_for_space
+with_all space_comes_late
 with_all poweroff_needs_no_space
 with_all poweroff_ends_postponed_stop
 nobody_is_fenced

@@ -199,8 +199,10 @@ qm__stop_await_server(qm_engine *e, GError **error)
     for (;;) {
         g_autoptr(qm_mount) hung = qm__outage_of_guest(qm__engine_uuid(e));
 
-        if (hung == NULL)
+        if (hung == NULL) {
+            e->was_full = qm__full_mount_of_guest(qm__engine_uuid(e));
             return true;
+        }
         if (!qm__engine_is_patient(e))
             return qm__stop_may_lose_memory(e, error);
         g_usleep(POLL);
@@ -228,7 +230,9 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
     hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
                                                  : qm__outage_of_guest(vm.uuid);
     if (hung == NULL) {
-        full = qm__full_mount_of_guest(vm.uuid);
+        /* Space that was freed meanwhile came too late for this attempt. */
+        full = e->was_full != NULL ? g_steal_pointer(&e->was_full)
+                                   : qm__full_mount_of_guest(vm.uuid);
         return full == NULL || is_poweroff(e, &vm) ||
                !postpone_for_space(e, &vm, full, error);
     }
