@@ -5,7 +5,7 @@
 # A KVM guest on qcow2, on two emulated hosts with Linux's NFS server and a lease of
 # 90 s, under quickmig and under ocf:heartbeat:VirtualDomain.  Prints a JSON object, in
 # ms: the downtime of live migrations, or the time from fencing to the guest's first
-# write.  Both are measured outside the hosts.
+# write.  Both are measured outside the hosts.  A round has two migrations of each kind.
 #
 #   nfs.sh [ROUNDS [CASE]]    CASE: idle (the default), working or failover
 export QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
@@ -51,14 +51,22 @@ move_to() { # NODE METHOD
     same_boot "$1"
 }
 
-# The first one is not counted: the emulator translates all of the code.
-migrations() { # METHOD
-    local i
-    for ((i = 0; i <= ROUNDS; i++)); do
-        move_to n$((2 - i % 2)) "$1"
-        [[ $i -eq 0 ]] || record "downtime_$1" "$(last gap)"
+# The direction matters, because n1 is also the NFS server.
+there_and_back() { # METHOD NAME
+    local node
+    for node in n2 n1; do
+        move_to $node "$1"
+        record "$2_$1" "$(last gap)"
     done
-    [[ $((ROUNDS % 2)) -eq 1 ]] || move_to n1 "$1"
+}
+
+# Only the migrating guest runs: each host has one CPU.
+migrations() { # NAME
+    works n1 virsh 'suspend web; resume peer'
+    VM=peer there_and_back virtualdomain "$1"
+    works n1 virsh 'suspend peer; resume web'
+    VM=web there_and_back live "$1"
+    VM=web there_and_back direct "$1"
 }
 
 has_written_since() { # TIME
@@ -134,10 +142,9 @@ if [[ $CASE == failover ]]; then
     done
     on n1 grep -E ' (nfs|owner|disks|boot): ' /var/log/quickmig/quickmig.log
 else
-    VM=peer migrations virtualdomain
-    VM=web migrations live
-    on n1 quickmig set web migration_channels=2
-    VM=web migrations direct
+    works n1 virsh suspend peer
+    migrations warmup # the emulator translates all of the code
+    for ((round = 0; round < ROUNDS; round++)); do migrations downtime; done
 fi
 jq -sc 'group_by(.name) | map({key: .[0].name, value: (map(.ms) | sort |
     {median: ((.[(length - 1) / 2 | floor] + .[length / 2 | floor]) / 2), all: .})}) |

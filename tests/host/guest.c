@@ -12,8 +12,8 @@
  * "bad" counts what has changed in its memory; "disk" is the last block that is
  * safely in the log on its disk (tests/lab/disklog).  The disk is the first one
  * on IDE.  Built with PULSE, it also sends "." to the second serial port at
- * each timer interrupt, and "W" after each write.  WORKING does that too, and
- * dirties 4 MiB a second.
+ * each timer interrupt and while it drives the disk, and "W" after each write.
+ * WORKING does that too, and dirties 4 MiB a second.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -199,13 +199,16 @@ sleep_a_second(void)
 static bool
 disk_ready(bool data)
 {
+    unsigned polls = 0;
     uint8_t status;
 
     /* Before QEMU retries a failed write, it shows neither busy nor an error.
      */
     while (((status = in8(0x1F7)) & 0x80) != 0 ||
            (data && (status & 0x29) == 0))
-        ;
+        if (++polls % 32 == 0)
+            pulse('.');
+    pulse('.');
     return (status & 0x21) == 0;
 }
 
