@@ -337,7 +337,10 @@ follow(mover *v, char **ret_node, GError **error)
             m != NULL && m->has_target && m->target.phase == QM_PHASE_DONE;
         if (v->done && !was_done)
             poll_at = qm__deadline_in(POLL_SOON);
-        if (!qm__passed(poll_at))
+        /* Pacemaker has no news during the copy, and a query that coincides
+         * with the switchover would compete with it for the CPU. */
+        if (!qm__passed(poll_at) || (v->cancelled == NULL && !v->done &&
+                                     qm__stall_watch_is_copying(&v->stall, m)))
             continue;
         poll_at = qm__deadline_in(v->done ? POLL_SOON : POLL_EVERY);
         if (v->cancelled != NULL)

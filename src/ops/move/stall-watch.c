@@ -10,6 +10,7 @@
 #include "stall-watch.h"
 
 #define STALLED_AFTER (5 * QM_S)
+#define COPYING_FOR   (2 * QM_S) /* after a report of progress */
 
 char *
 qm__stall_watch_check(qm_stall_watch *w, const qm_op_context *ctx,
@@ -21,6 +22,7 @@ qm__stall_watch_check(qm_stall_watch *w, const qm_op_context *ctx,
 
     if (w->check_at == 0 || bytes != w->bytes)
         *w = (qm_stall_watch){.bytes = bytes,
+                              .advanced_at = qm__now(),
                               .check_at = qm__deadline_in(STALLED_AFTER)};
     if (w->reported || !qm__passed(w->check_at) || qm__migration_ended(m))
         return NULL;
@@ -30,4 +32,11 @@ qm__stall_watch_check(qm_stall_watch *w, const qm_op_context *ctx,
     w->reported = cause != NULL;
     w->check_at = qm__deadline_in(STALLED_AFTER);
     return cause;
+}
+
+bool
+qm__stall_watch_is_copying(const qm_stall_watch *w, const qm_migration *m)
+{
+    return m != NULL && m->has_source && m->source.phase < QM_PHASE_COMMITTED &&
+           !qm__passed(w->advanced_at + COPYING_FOR);
 }

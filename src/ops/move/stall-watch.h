@@ -12,6 +12,7 @@
 /* Starts zeroed. */
 typedef struct {
     uint64_t bytes;
+    int64_t advanced_at; /* when that last changed */
     int64_t check_at;
     bool reported;
 } qm_stall_watch;
@@ -20,5 +21,7 @@ typedef struct {
  * frees.  Only a stalled migration costs requests. */
 char *qm__stall_watch_check(qm_stall_watch *w, const qm_op_context *ctx,
                             const qm_vm_ref *vm, const qm_migration *m);
+/* Has the copy advanced lately, as of the last check?  @m may be NULL. */
+bool qm__stall_watch_is_copying(const qm_stall_watch *w, const qm_migration *m);
 
 #endif
