@@ -33,6 +33,7 @@ struct qm_live {
     bool asked;    /* for a suspend */
     uint64_t slow; /* asked for: this speed, bytes/s; 0: not */
     uint64_t room;
+    int64_t quiet_until; /* QEMU is not queried before */
     qm_live_view view;
 };
 
@@ -324,9 +325,10 @@ live_thread(void *data)
     g_mutex_lock(&live->mutex);
     while (!live->end) {
         gint64 from = g_get_monotonic_time();
+        bool quiet = !qm__passed(live->quiet_until);
 
         g_mutex_unlock(&live->mutex);
-        if (!suspend_if_asked(live) && !slow_down_if_asked(live))
+        if (!suspend_if_asked(live) && !slow_down_if_asked(live) && !quiet)
             look(live);
         g_mutex_lock(&live->mutex);
         nap(live, from + (live->converge.speed != 0 ? SLOW_LOOK : LOOK_EVERY));
@@ -409,6 +411,14 @@ qm__live_slow_down(qm_live *live, uint64_t speed)
     live->slow = speed;
     live->view.slow = true;
     g_cond_signal(&live->changed);
+    g_mutex_unlock(&live->mutex);
+}
+
+void
+qm__live_quiet(qm_live *live, int64_t until)
+{
+    g_mutex_lock(&live->mutex);
+    live->quiet_until = until;
     g_mutex_unlock(&live->mutex);
 }
 

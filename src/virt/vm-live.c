@@ -147,6 +147,25 @@ qm__vm_set_speed(qm_vm *vm, uint64_t speed, int64_t deadline, GError **error)
     return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
 }
 
+/* Any query of QEMU waits for that job; this is the cheapest. */
+static bool
+run_await_incoming(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
+                   GError **error)
+{
+    unsigned long long ms;
+
+    return virDomainMigrateGetMaxDowntime(args->domain, &ms, 0) == 0;
+}
+
+void
+qm__vm_await_incoming(qm_vm *vm, int64_t deadline)
+{
+    static const qm__vm_op op = {"waiting for its migration",
+                                 run_await_incoming, QM_CALL_DOMAIN};
+
+    (void) qm__vm_query(vm, &op, NULL, deadline, NULL, NULL, NULL);
+}
+
 /* As "elapsed downtime". */
 static bool
 run_pause(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)

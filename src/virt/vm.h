@@ -124,6 +124,9 @@ qm__vm_set_downtime(qm_vm *vm, unsigned ms, int64_t deadline, GError **error);
  * as it can.  Of a save under way: libvirt sets it back when that ends. */
 bool
 qm__vm_set_speed(qm_vm *vm, uint64_t speed, int64_t deadline, GError **error);
+/* Waits until libvirt has ended the job of an incoming migration.  Proves
+ * nothing: it also returns after an error. */
+void qm__vm_await_incoming(qm_vm *vm, int64_t deadline);
 /* Of a live save whose last part is out: µs from the job's begin to its end,
  * and for how many of them, the last ones, the guest was paused.  false:
  * libvirt does not say, or not yet. */

@@ -60,6 +60,8 @@ FORWARD(virDomainMemoryStats, (virDomainPtr d, virDomainMemoryStatPtr ret,
                                unsigned n, unsigned flags))
 FORWARD(virDomainMigrateSetMaxDowntime,
         (virDomainPtr d, unsigned long long ms, unsigned flags))
+FORWARD(virDomainMigrateGetMaxDowntime,
+        (virDomainPtr d, unsigned long long *ret, unsigned flags))
 FORWARD(virDomainMigrateSetMaxSpeed,
         (virDomainPtr d, unsigned long speed, unsigned flags))
 FORWARD(virDomainSetMetadata,

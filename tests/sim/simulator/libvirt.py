@@ -141,6 +141,7 @@ class Libvirt:
     virDomainGetBlockJobInfo = virDomainGetDiskErrors = needs_qemu
     virDomainGetControlInfo = virDomainMemoryStats = needs_qemu
     virDomainMigrateSetMaxDowntime = virDomainMigrateSetMaxSpeed = needs_qemu
+    virDomainMigrateGetMaxDowntime = needs_qemu
 
     def virDomainIsActive(self, call, uuid):
         self.tree(uuid)

@@ -131,6 +131,8 @@ await_outcome(arrival *a, qm_virt_migration *incoming, GError **error)
             a->arrived_at = qm__now();
             qm__hints_soon(a->e->hints, QM_PHASE_LOADED);
             QM_CRASH_POINT("arrived");
+            /* The commit cannot come sooner, and polling would delay it. */
+            qm__vm_await_incoming(a->e->vm, a->arrived_at + COMMIT_SOON);
             if (await_unlock(a))
                 return COMMITTED;
         }

@@ -28,8 +28,9 @@
 #define LOOK_EVERY      (50 * QM_MS)
 #define AROUND_EVERY    (200 * QM_MS) /* at the membership and the firmware */
 #define ABORT_EVERY     (200 * QM_MS)
-#define STALLED         (30 * QM_S) /* no memory has gone out for so long */
-#define CALL_ENDS       (5 * QM_S)  /* after the commit */
+#define QUIET           (500 * QM_MS) /* no polling at the start of the pause */
+#define STALLED         (30 * QM_S)   /* no memory has gone out for so long */
+#define CALL_ENDS       (5 * QM_S)    /* after the commit */
 /* A few more short passes cost less than sending their pages during the pause.
  */
 #define FIRST_PAUSE_MS 3
@@ -239,7 +240,7 @@ typedef struct {
     unsigned changes; /* of the live view, as logged */
     uint64_t sent;    /* bytes */
     int64_t sent_at;  /* when that last grew; 0: QEMU has not begun */
-    int64_t next_around, next_abort;
+    int64_t next_around, next_abort, quiet_until;
     GError *abort; /* why it is to end; NULL: it is not */
     bool lost;     /* the destination may be unreachable */
 } migration;
@@ -299,6 +300,10 @@ static void
 on_pause(migration *m)
 {
     qm__urgent_begin();
+    if (m->e->copy == QM_COPY_LIVE && m->sent > 0) {
+        m->quiet_until = m->state.paused_at + QUIET;
+        qm__live_quiet(m->e->live, m->quiet_until);
+    }
     if (m->e->paused_at == 0)
         m->e->paused_at = m->state.paused_at;
     qm__hints_soon(m->e->hints, QM_PHASE_PAUSED);
@@ -320,7 +325,7 @@ follow(migration *m)
             qm__live_ended(m->e->live);
             QM_CRASH_POINT("arrived");
         }
-        if (!qm__passed(until) || m->state.arrived)
+        if (!qm__passed(MAX(until, m->quiet_until)) || m->state.arrived)
             continue;
         if ((m->abort != NULL || !look(m, &m->abort)) &&
             qm__passed(m->next_abort)) {
