@@ -156,6 +156,7 @@ qm__engine_close(qm_engine *e)
 {
     g_clear_pointer(&e->live, qm__live_free);
     g_clear_pointer(&e->link, qm__link_free);
+    g_clear_pointer(&e->written, qm__image_writer_free);
     g_clear_pointer(&e->hints, qm__hints_free);
     g_clear_pointer(&e->turn, qm__turn_end);
     g_clear_pointer(&e->lock, qm__lock_release);

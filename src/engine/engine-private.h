@@ -12,6 +12,7 @@
 #include "engine/fencing/iscsi/gate-client.h"
 #include "hints/hints.h"
 #include "image/image-crypt.h"
+#include "image/image.h"
 #include "virt/live.h"
 #include "local.h"
 #include "engine/migrate/queue.h"
@@ -52,12 +53,13 @@ struct qm_engine {
     char *mounted_by; /* its resource; NULL: none, or not asked */
     bool mount_moves; /* to one node at a time */
     bool unmounted;   /* it is not here: why the engine could not be opened */
-    bool storage_failed;     /* the vault or a LUN was waited for in vain */
-    bool locked_out;         /* so was its lock, in the last acquire */
-    bool postponed;          /* this stop is; see postpone.h */
-    qm_mount *was_full;      /* when this stop began; NULL: none was */
-    char *vault_secret;      /* CHAP; NULL: none */
-    qm_image_key *image_key; /* NULL: not yet, or none */
+    bool storage_failed;      /* the vault or a LUN was waited for in vain */
+    bool locked_out;          /* so was its lock, in the last acquire */
+    bool postponed;           /* this stop is; see postpone.h */
+    qm_mount *was_full;       /* when this stop began; NULL: none was */
+    char *vault_secret;       /* CHAP; NULL: none */
+    qm_image_key *image_key;  /* NULL: not yet, or none */
+    qm_image_writer *written; /* of the last save; NULL: none */
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
     GHashTable *open_disks;  /* a fencing method's connections; or NULL */
@@ -382,6 +384,7 @@ typedef struct {
 typedef struct {
     struct qm_fifo *fifo;
     qm_vm_job *job;
+    qm_image_reader *reader; /* stopped; NULL: none */
     uint64_t image_id;
     uint64_t bytes; /* of the log */
     int64_t began;
@@ -415,9 +418,10 @@ bool qm__engine_save_image(qm_engine *e, const qm_node *target,
                            int64_t deadline, GError **error);
 /* Part of it, record SAVING: the guest's state into the vault, all of it but
  * the commit.  Afterwards the guest is paused, or @error tells why it is not
- * saved, and it runs as before. */
+ * saved, and it runs as before.  @ret_writer has finished; freeing it takes
+ * time. */
 bool qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
-                       uint64_t *ret_length, GError **error);
+                       qm_image_writer **ret_writer, GError **error);
 /* @xml of the running domain, with gates for the LUNs that it uses directly.
  * The qm_engine is @engine. */
 bool qm__engine_add_gates(void *engine, const char *xml, char **ret_xml,

@@ -321,7 +321,7 @@ qm__ahead_forget(qm_ahead *a, const qm_ahead_patience *p, GError **error)
 }
 
 bool
-qm__ahead_free(qm_ahead *a)
+qm__ahead_stop(qm_ahead *a)
 {
     qm_ahead_patience p = {.deadline = qm__deadline_in(2 * QM_S),
                            .wake_fd = -1};
@@ -329,7 +329,14 @@ qm__ahead_free(qm_ahead *a)
 
     if (a->wide)
         (void) a->store->ops->widen(a->store, 0);
-    if (!settle(a, &p, &ignored) && a->in_flight > 0)
+    a->wide = false;
+    return settle(a, &p, &ignored) || a->in_flight == 0;
+}
+
+bool
+qm__ahead_free(qm_ahead *a)
+{
+    if (!qm__ahead_stop(a))
         return false; /* better a leak than a read into freed memory */
     for (unsigned i = 0; i < a->n_windows; i++)
         free(a->windows[i].buf);

@@ -26,6 +26,8 @@ typedef struct {
 qm_ahead *qm__ahead_new(qm_store *store);
 /* false: reads are still in flight, and it has to stay. */
 bool qm__ahead_free(qm_ahead *a);
+/* Its first half: afterwards the store is not used any more. */
+bool qm__ahead_stop(qm_ahead *a);
 
 /* TIMEOUT; what the others say. */
 bool qm__ahead_may_wait(const qm_ahead_patience *p, GError **error);

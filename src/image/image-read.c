@@ -366,6 +366,12 @@ qm__image_reader_is_there(qm_image_reader *r, uint64_t end)
     r->there = end;
 }
 
+bool
+qm__image_reader_stop(qm_image_reader *r)
+{
+    return qm__ahead_stop(r->log);
+}
+
 void
 qm__image_reader_free(qm_image_reader *r)
 {

@@ -49,6 +49,7 @@ struct qm_image_writer {
     uint64_t flush_every, flushed; /* bytes */
     bool flushing;                 /* beside the copy */
     /* codec AUTO */
+    bool prefer_lz4; /* overrides the choice */
     qm_codec_choice choice;
     qm_codec_round round;
     int64_t round_began; /* 0: not yet */
@@ -201,7 +202,8 @@ static bool
 compresses(const qm_image_writer *w)
 {
     return w->codec == QM_CODEC_LZ4 ||
-           (w->codec == QM_CODEC_AUTO && qm__codec_on(&w->choice));
+           (w->codec == QM_CODEC_AUTO &&
+            (w->prefer_lz4 || qm__codec_on(&w->choice)));
 }
 
 /* --- chunks on their way ------------------------------------------------- */
@@ -530,6 +532,12 @@ void
 qm__image_writer_eager(qm_image_writer *w, bool eager)
 {
     qm__intake_eager(w->intake, eager);
+}
+
+void
+qm__image_writer_prefer_lz4(qm_image_writer *w, bool prefer)
+{
+    w->prefer_lz4 = prefer;
 }
 
 void

@@ -105,6 +105,8 @@ void qm__image_writer_flush_every(qm_image_writer *w, uint64_t bytes);
  * not full.  A following reader of release 0.2.0 takes that for the stream's
  * end. */
 void qm__image_writer_eager(qm_image_writer *w, bool eager);
+/* With codec AUTO: compresses even if the storage is not the bottleneck. */
+void qm__image_writer_prefer_lz4(qm_image_writer *w, bool prefer);
 /* How far the log may reach for now, bytes; asked before more is taken from
  * the stream, and again when @wake_fd (-1: none) is readable.  @ret_storage
  * (true): to wait for it is to wait for the storage, as who follows does. */
@@ -125,6 +127,8 @@ typedef struct qm_image_reader qm_image_reader;
 
 qm_image_reader *qm__image_reader_new(qm_store *store, const uint8_t *vm_uuid,
                                       uint64_t image_id);
+/* Ends its use of the store.  False: reads hang, and it must not be freed. */
+bool qm__image_reader_stop(qm_image_reader *r);
 void qm__image_reader_free(qm_image_reader *r);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_image_reader, qm__image_reader_free)
 

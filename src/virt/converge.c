@@ -16,9 +16,13 @@
 /* Of what goes out in a second: */
 #define SLOW_LEFT   10 /* with one part of it left the copy slows down */
 #define SLOW_SPEED  4  /* to one part of it, */
-#define SLOW_WRITES 16 /* if the guest writes no more than this part */
+#define SLOW_WRITES 16 /* if the guest writes no more than this part, */
+#define LINK_WRITES 5  /* or this one on a slow link; */
+#define SLOW_LEAD   3  /* but it stays so many times as fast as the guest */
 #define SLOW_PASSES 5  /* then it was no good idea */
-#define SLOW_MIN    (UINT64_C(16) << 20) /* bytes/s */
+#define SLOW_MIN    (UINT64_C(4) << 20) /* bytes/s */
+/* Bytes/s.  A faster link empties its buffers within a few ms. */
+#define SLOW_LINK (UINT64_C(200) << 20)
 
 /* What may have to be written if the guest is suspended now: the rest of this
  * pass, and what was written since it began, which QEMU will only find out at
@@ -278,9 +282,12 @@ qm__converge(qm_converge *c, const qm_converge_sample *s, const char **ret_why)
 uint64_t
 qm__converge_slow(uint64_t rate, uint64_t remaining, uint64_t dirty_rate)
 {
-    if (remaining > rate / SLOW_LEFT || dirty_rate > rate / SLOW_WRITES)
+    uint64_t least = MAX(SLOW_LEAD * dirty_rate, SLOW_MIN);
+
+    if (remaining > rate / SLOW_LEFT ||
+        dirty_rate > rate / (rate < SLOW_LINK ? LINK_WRITES : SLOW_WRITES))
         return 0;
-    return MAX(rate / SLOW_SPEED, SLOW_MIN);
+    return MAX(rate / SLOW_SPEED, least);
 }
 
 /* In the first pass most of a large guest's memory may be empty: hardly

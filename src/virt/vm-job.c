@@ -51,17 +51,18 @@ job_unref(qm_vm_job *job)
 /* On a connection of its own: in libvirt before 10.0 a call that is made while
  * another thread waits in the same connection may not be sent until that one
  * has its answer, and this one takes as long as the whole job. */
-static void
+static virConnectPtr
 run_job(qm_vm_job *job, GError **error)
 {
     const char *uri = job->vm->uri != NULL ? job->vm->uri : "qemu:///system";
-    g_autoptr(virConnect) conn = virConnectOpen(uri);
+    virConnectPtr conn = virConnectOpen(uri);
 
     if (conn != NULL)
         (void) job->run(job, conn, error); /* @error tells */
     else
         qm__vm_failed(job->vm, "connecting to libvirt (is libvirtd running?)",
                       error);
+    return conn;
 }
 
 static void *
@@ -70,8 +71,9 @@ job_thread(void *data)
     qm_vm_job *job = data;
     const uint64_t one = 1;
     g_autoptr(GError) why = NULL;
+    /* Closed last, because a paused guest waits for the result. */
+    g_autoptr(virConnect) conn = run_job(job, &why);
 
-    run_job(job, &why);
     g_mutex_lock(&job->mutex);
     job->failed = g_steal_pointer(&why);
     job->done = true;

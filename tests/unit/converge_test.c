@@ -148,7 +148,16 @@ test_slow_speed(void **state)
     assert_int_equal(qm__converge_slow(800 * MIB, 81 * MIB, 0), 0);
     assert_int_equal(qm__converge_slow(800 * MIB, MIB, 50 * MIB), 200 * MIB);
     assert_int_equal(qm__converge_slow(800 * MIB, MIB, 51 * MIB), 0);
-    assert_int_equal(qm__converge_slow(MIB, 1, 0), 16 * MIB);
+    assert_int_equal(qm__converge_slow(MIB, 1, 0), 4 * MIB);
+}
+
+static void
+test_slow_link_allows_more_writes(void **state)
+{
+    assert_int_equal(qm__converge_slow(100 * MIB, MIB, 5 * MIB), 25 * MIB);
+    assert_int_equal(qm__converge_slow(100 * MIB, MIB, 20 * MIB), 60 * MIB);
+    assert_int_equal(qm__converge_slow(100 * MIB, MIB, 21 * MIB), 0);
+    assert_int_equal(qm__converge_slow(200 * MIB, MIB, 20 * MIB), 0);
 }
 
 /* The first pass does not tell how much the guest writes; and it shall end. */
@@ -320,6 +329,7 @@ main(void)
         cmocka_unit_test(test_time_is_over),
         cmocka_unit_test(test_copied_once),
         cmocka_unit_test(test_slow_speed),
+        cmocka_unit_test(test_slow_link_allows_more_writes),
         cmocka_unit_test(test_slow_until_it_does_not_help),
         cmocka_unit_test(test_slow_allows_more),
         cmocka_unit_test(test_large_guest),

@@ -367,6 +367,52 @@ full_chunks_are_read_whole(void **state)
     assert_true(f->reads <= 30 + 3); /* to the end of the store */
 }
 
+static uint64_t
+stored_size(qm_codec codec, bool prefer_lz4)
+{
+    g_autoptr(fake_store) f = fake_store_new(4 * MIB, MIB);
+    g_autofree uint8_t *data = stream_new(2 * MIB, STREAM_SOFT);
+    g_autoptr(qm_image_writer) w =
+        qm__image_writer_new(&f->base, image_vm, IMAGE_ID, codec);
+    int fd = stream_fd(data, 2 * MIB);
+
+    qm__image_writer_threads(w, image_threads);
+    qm__image_writer_prefer_lz4(w, prefer_lz4);
+    CHECK_OK(qm__image_write_from(w, fd, NULL, 0, SOON, NULL, NULL, &err));
+    CHECK_OK(qm__image_write_last(w, SOON, &err));
+    assert_int_equal(close(fd), 0);
+    check_restore(f, false, data, 2 * MIB);
+    return qm__image_written(w);
+}
+
+static void
+preference_overrides_only_auto(void **state)
+{
+    assert_true(stored_size(QM_CODEC_AUTO, true) < MIB);
+    assert_true(stored_size(QM_CODEC_AUTO, false) > 2 * MIB);
+    assert_true(stored_size(QM_CODEC_NONE, true) > 2 * MIB);
+}
+
+/* A takeover may replace the store before the reader is freed. */
+static void
+stopped_reader_outlives_its_store(void **state)
+{
+    fake_store *f = fake_store_new(30 * MIB, MIB);
+    g_autofree uint8_t *data = stream_new(MIB, STREAM_RANDOM);
+    g_autoptr(qm_image_reader) r =
+        qm__image_reader_new(&f->base, image_vm, IMAGE_ID);
+    int fd = memfd_create("restored", MFD_CLOEXEC);
+
+    image_save(f, data, MIB);
+    f->delayed = true;
+    qm__image_reader_threads(r, image_threads);
+    CHECK_OK(qm__image_read_to(r, fd, false, SOON, NULL, NULL, &err));
+    assert_true(qm__image_reader_stop(r));
+    assert_int_equal(f->pending.length, 0);
+    fake_store_free(f);
+    assert_int_equal(close(fd), 0);
+}
+
 int
 main(void)
 {
@@ -384,6 +430,8 @@ main(void)
         cmocka_unit_test(fifo_without_writer_is_waited_for),
         cmocka_unit_test(store_is_served_without_events),
         cmocka_unit_test(full_chunks_are_read_whole),
+        cmocka_unit_test(preference_overrides_only_auto),
+        cmocka_unit_test(stopped_reader_outlives_its_store),
     };
 
     run_image_tests(tests);

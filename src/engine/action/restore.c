@@ -99,7 +99,7 @@ stream_in(qm_engine *e, const qm_following *following, qm_load *load,
 {
     static const qm_following complete;
     const qm_following *f = following != NULL ? following : &complete;
-    g_autoptr(qm_image_reader) r = NULL;
+    qm_image_reader *r;
     qm_store *store;
     bool ok;
 
@@ -120,6 +120,9 @@ stream_in(qm_engine *e, const qm_following *following, qm_load *load,
     load->bytes = qm__image_read_bytes(r);
     load->unread = !ok && is_open(qm__fifo_fd(load->fifo));
     qm__fifo_close(load->fifo);
+    /* Reads must not outlive the store; buffers can wait for the resume. */
+    if (qm__image_reader_stop(r))
+        load->reader = r;
     QM_CRASH_POINT("image-fed");
     return ok;
 }
@@ -245,6 +248,7 @@ qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
 void
 qm__engine_load_clear(qm_load *load)
 {
+    g_clear_pointer(&load->reader, qm__image_reader_free);
     g_clear_pointer(&load->fifo, qm__fifo_free);
     g_clear_pointer(&load->job, qm__vm_job_free);
 }

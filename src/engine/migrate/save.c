@@ -228,7 +228,7 @@ let_target_go_first(qm_engine *e)
         if (!qm__hints_check(e->hints, &ignored))
             g_clear_error(&ignored);
         target = qm__hints_other(e->hints, &age);
-        if (target == NULL || age > TARGET_FIRST ||
+        if (target == NULL || age > 2 * TARGET_FIRST ||
             qm__job_steps_aside(target) || qm__phase_ended(target->phase))
             return;
         (void) poll(&p, 1, qm__remaining_ms(until));
@@ -298,11 +298,11 @@ bool
 qm__engine_save_image(qm_engine *e, const qm_node *target, int64_t deadline,
                       GError **error)
 {
-    uint64_t length;
     int64_t began = qm__now();
 
-    return qm__engine_stream(e, target, deadline, &length, error) &&
-           commit(e, length, began, error);
+    g_clear_pointer(&e->written, qm__image_writer_free);
+    return qm__engine_stream(e, target, deadline, &e->written, error) &&
+           commit(e, qm__image_written(e->written), began, error);
 }
 
 /* From the entry to SAVING up to the commit.  @error: not NULL. */

@@ -41,9 +41,12 @@
 #define ASK_EVERY     (5 * QM_MS)
 /* What comes behind the stream: one killed there leaves a guest that cannot be
  * moved before it has been mended. */
-#define END_AT_MOST  (15 * QM_S)
-#define PAUSE_KNOWN  (20 * QM_MS) /* libvirt need not ask QEMU for it */
-#define FAR_FROM_END (4 * QM_NEAR_END)
+#define END_AT_MOST (15 * QM_S)
+#define PAUSE_KNOWN (20 * QM_MS) /* libvirt need not ask QEMU for it */
+/* Bytes/s.  Below that, lz4 shortens the path of the last chunks even if the
+ * storage keeps up: they cross the network twice while the guest is paused. */
+#define SLOWER_THAN_LZ4 (UINT64_C(100) << 20)
+#define FAR_FROM_END    (4 * QM_NEAR_END)
 
 typedef struct {
     qm_engine *e;
@@ -51,6 +54,7 @@ typedef struct {
     qm_save *save;
     bool move;
     int64_t began;     /* of the copy */
+    uint64_t sent;     /* bytes before compression */
     uint64_t zeros;    /* bytes of this pass that were never touched */
     bool gentle;       /* the first pass of a small guest, at a low speed */
     uint64_t followed; /* bytes, as the target reported */
@@ -104,32 +108,45 @@ look_at_live(watch *w, qm_job *job, GError **error)
     if (job == NULL)
         return true;
     qm__pace_look(&w->pace, left_to_send(w, &view.progress), written);
+    w->sent = view.progress.processed;
     w->zeros = view.progress.remaining - w->pace.left;
     w->gentle &= view.progress.iteration <= 1 &&
                  view.progress.processed <= w->save->touched;
     w->slow = view.slow;
     /* A partly filled chunk would be written and loaded during the pause. */
     qm__image_writer_eager(w->w, w->save->primed && w->slow);
+    qm__image_writer_prefer_lz4(w->w, view.progress.active &&
+                                          w->pace.left <= QM_NEAR_END &&
+                                          job->rate < SLOWER_THAN_LZ4);
     if (view.progress.active)
         job->total = written + w->pace.left;
     return true;
 }
 
+/* Per second of the copy, without the waits for other nodes. */
+static uint64_t
+rate_of(const watch *w, uint64_t bytes)
+{
+    int64_t took = qm__now() - w->began - qm__image_idle(w->w);
+
+    return (uint64_t) ((double) bytes * QM_S / (double) MAX(took, 1));
+}
+
 /* What lies in pipes and helpers when QEMU pauses the guest, or has not been
  * loaded by the target, prolongs the pause.  The last of a pass may be the last
  * of all: slowly, so that all of them keep up.  Not before the target does:
- * QEMU might come to its end while the writer waits for it; and not of a
- * pre-copy, for which Pacemaker waits. */
+ * QEMU might come to its end while the writer waits for it. */
 static void
 slow_down(watch *w, const qm_job *job, const qm_job *target)
 {
     uint64_t left = qm__pace_left(&w->pace, qm__image_written(w->w)), speed;
 
-    if (w->slow || w->pace.left == 0 || w->e->precopy ||
+    if (w->slow || w->pace.left == 0 || (w->e->precopy && !w->asked) ||
         w->e->copy != QM_COPY_LIVE || target == NULL ||
         !qm__pace_has_come(&w->pace, target->bytes))
         return;
-    speed = qm__converge_slow(job->rate, left + w->zeros, job->dirty_rate);
+    speed = qm__converge_slow(rate_of(w, w->sent), left + w->zeros,
+                              job->dirty_rate);
     if (speed == 0)
         return;
     w->slow = true;
@@ -216,7 +233,6 @@ keep_going(void *opaque, GError **error)
     watch *w = opaque;
     qm_hints *h = w->e->hints;
     qm_job *job = h != NULL ? qm__hints_job(h) : NULL;
-    int64_t took = qm__now() - w->began - qm__image_idle(w->w);
     g_autofree char *decision = qm__image_writer_decision(w->w);
 
     if (decision != NULL)
@@ -235,8 +251,7 @@ keep_going(void *opaque, GError **error)
         return false;
     if (h != NULL) {
         job->bytes = qm__image_landed(w->w);
-        job->rate =
-            (uint64_t) ((double) job->bytes * QM_S / (double) MAX(took, 1));
+        job->rate = rate_of(w, job->bytes);
         qm__hints_progress(h);
         if (!qm__hints_check(h, error) || !check_follower(w, error))
             return false;
@@ -478,7 +493,7 @@ allowance(const qm_engine *e)
 
 bool
 qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
-                  uint64_t *ret_length, GError **error)
+                  qm_image_writer **ret_writer, GError **error)
 {
     g_autoptr(qm_image_writer) writer = NULL;
     watch w = {.e = e,
@@ -502,7 +517,7 @@ qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
         qm__save_abort(&save, error);
         return false;
     }
-    *ret_length = qm__image_written(writer);
+    *ret_writer = g_steal_pointer(&writer);
     return true;
 }
 
