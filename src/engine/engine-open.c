@@ -163,6 +163,7 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->vm, qm__vm_close);
     g_clear_pointer(&e->vault, qm_vault_close);
     g_clear_pointer(&e->cluster, qm__cluster_close);
+    g_clear_pointer(&e->recalls, g_ptr_array_unref);
     g_clear_pointer(&e->open_disks, g_hash_table_unref);
     g_datalist_clear(&e->volume_paths);
     g_clear_pointer(&e->disk_notes, g_array_unref);

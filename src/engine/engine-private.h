@@ -62,6 +62,7 @@ struct qm_engine {
     qm_image_writer *written; /* of the last save; NULL: none */
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
+    GPtrArray *recalls;      /* qm_nfs_recall; or NULL */
     GHashTable *open_disks;  /* a fencing method's connections; or NULL */
     GData *volume_paths;     /* of pool volumes, by their layers' names */
     bool disks_new;          /* they say what the vault does not yet */

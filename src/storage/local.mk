@@ -64,9 +64,11 @@ src_libqmvault_la_SOURCES += \
 	src/storage/scsi/reservation.h \
 	$(NULL)
 
-# NFS leases.  rpcgen declares variables that it does not use.
+# NFS leases and delegations.  rpcgen declares variables that it does not use.
 noinst_LTLIBRARIES += src/storage/libqmnfs.la
 src_storage_libqmnfs_la_SOURCES = \
+	src/storage/nfs-delegation.c \
+	src/storage/nfs-delegation.h \
 	src/storage/nfs-lease.c \
 	src/storage/nfs-lease.h \
 	src/storage/nfs-mount.c \

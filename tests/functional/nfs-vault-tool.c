@@ -12,6 +12,7 @@
  *   read A           prints the generation
  *   write A          raises it
  *   late A COMMAND   holds the vault while COMMAND revokes A's lock
+ *   recall B COMMAND prevents delegations of a file while COMMAND runs
  */
 #include "config.h"
 #include <fcntl.h>
@@ -23,6 +24,7 @@
 #include <sys/stat.h>
 #include "base/timeouts.h"
 #include "disk/disk.h"
+#include "storage/nfs-delegation.h"
 #include "vault/part.h"
 #include "vault/vault-backend.h"
 
@@ -238,16 +240,26 @@ late(const char *a, const char *command)
     MUST(acquire(vault).generation == before + 1);
 }
 
+static void
+recall(const char *b, const char *command)
+{
+    qm_nfs_recall *r = qm__nfs_recall(b);
+
+    MUST(r != NULL);
+    MUST(system(command) == 0);
+    qm__nfs_recall_free(r);
+}
+
 int
 main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*run)(const char *, const char *);
-    } steps[] = {{"create", create},    {"records", records},
-                 {"image", image},      {"replaced", replaced},
-                 {"mtime", mtime},      {"read", read_only},
-                 {"write", write_once}, {"late", late}};
+    } steps[] = {
+        {"create", create},     {"records", records}, {"image", image},
+        {"replaced", replaced}, {"mtime", mtime},     {"read", read_only},
+        {"write", write_once},  {"late", late},       {"recall", recall}};
 
     for (size_t i = 0; argc >= 3 && i < G_N_ELEMENTS(steps); i++)
         if (strcmp(argv[1], steps[i].name) == 0) {

@@ -76,6 +76,8 @@ for squash in root_squash no_root_squash; do
 done
 step "a failed node that had read the vault delays nobody"
 machine failed_reader
+step "a migration's destination recalls the delegations of a disk, and prevents new ones"
+machine disk_delegations
 leases 600
 
 step "NFS-Ganesha"

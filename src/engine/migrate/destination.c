@@ -18,6 +18,7 @@
 #include "base/poll-interval.h"
 #include "base/urgent.h"
 #include "engine/definition/disk-sources.h"
+#include "engine/fencing/file/nfs-unblock.h"
 #include "engine/firmware/firmware.h"
 #include "virt/vm-load.h"
 #include "hints/pace.h"
@@ -259,6 +260,7 @@ qm__receive_prepare(qm_engine *e, const qm_message *offer, GError **error)
         !qm__disks_check_identity(e, qm__engine_call(e, e->t.end), error))
         return false;
     qm__engine_need_fencing(e);
+    qm__engine_recall_disks(e);
     qm__vault_prepare(e->vault);
     e->source_ahead =
         qm__hints_source_clock(e->hints, qm__deadline_in(CLOCK_AT_MOST));

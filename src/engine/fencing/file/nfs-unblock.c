@@ -5,6 +5,7 @@
 #include "engine/engine-private.h"
 #include "virt/disk-host.h"
 #include "nfs-takeover.h"
+#include "storage/nfs-delegation.h"
 #include "storage/nfs-mount.h"
 #include "vault/vm-disks.h"
 
@@ -50,8 +51,8 @@ volume_path(qm_engine *e, const qm_disk *layer)
 }
 
 /* The start reports a definition or a volume that cannot be read. */
-GPtrArray *
-qm__engine_disk_paths(qm_engine *e, bool boot)
+static GPtrArray *
+list_paths(qm_engine *e, bool boot, bool only_written)
 {
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) layers = NULL;
@@ -65,10 +66,29 @@ qm__engine_disk_paths(qm_engine *e, bool boot)
         const char *path =
             layer->pool != NULL ? volume_path(e, layer) : layer->path;
 
-        if (path != NULL)
+        if (path != NULL && (!only_written || layer->use == QM_USE_EXCLUSIVE))
             g_ptr_array_add(paths, g_strdup(path));
     }
     return paths;
+}
+
+GPtrArray *
+qm__engine_disk_paths(qm_engine *e, bool boot)
+{
+    return list_paths(e, boot, false);
+}
+
+void
+qm__engine_recall_disks(qm_engine *e)
+{
+    g_autoptr(GPtrArray) mounts = qm__nfs_mounts(NULL), paths = NULL;
+
+    if (mounts->len == 0 || e->recalls != NULL)
+        return;
+    paths = list_paths(e, false, true);
+    e->recalls = g_ptr_array_new_with_free_func(qm__nfs_recall_free);
+    for (guint i = 0; i < paths->len; i++)
+        g_ptr_array_add(e->recalls, qm__nfs_recall(paths->pdata[i]));
 }
 
 void
