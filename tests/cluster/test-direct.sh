@@ -374,7 +374,7 @@ step_encrypted() {
     say "a VM with image_secret never travels unencrypted"
     migrate_overheard vm1
     ((OVERHEARD_HITS > 0)) || die "this test cannot see plain memory"
-    head -c 32 /dev/urandom >"$QM_LAB_DIR/secret"
+    head -c 32 /dev/urandom | base64 -w 0 >"$QM_LAB_DIR/secret"
     for node in $NODES; do _define_secret "$node" $uuid; done
     set_parameter vm1 image_secret $uuid
     refused vm1 /etc/pki/qemu --mode direct
