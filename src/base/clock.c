@@ -59,3 +59,13 @@ qm__passed(int64_t deadline)
 {
     return qm__now() >= deadline;
 }
+
+bool
+qm__poll_again(int64_t interval, int64_t deadline)
+{
+    int64_t left = qm__remaining(deadline);
+
+    if (left > 0)
+        g_usleep((gulong) MIN(interval, left));
+    return left > 0;
+}

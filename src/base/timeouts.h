@@ -19,6 +19,9 @@ int64_t qm__deadline_in(int64_t us);           /* qm__now() + us, saturating */
 int64_t qm__remaining(int64_t deadline);       /* µs, never negative */
 int qm__remaining_ms(int64_t deadline);        /* for poll(), rounded up */
 bool qm__passed(int64_t deadline);
+/* The step of a polling loop.  False if @deadline has passed; otherwise it
+ * sleeps for @interval, or until @deadline. */
+bool qm__poll_again(int64_t interval, int64_t deadline);
 
 /* The parts of one action's time.  See the worst-case timeline in
  * timeouts.c. */
