@@ -142,6 +142,22 @@ qm__hints_progress(qm_hints *h)
 
 /* --- hearing ------------------------------------------------------------- */
 
+/* A worker that starts late misses the end of its own attempt. */
+static void
+hear_other(qm_hints *h, const qm_job *other)
+{
+    int order = qm__job_compare(other, &h->job);
+
+    if (order < 0 || (order > 0 && h->job.side == QM_SIDE_SOURCE))
+        return;
+    h->other = *other;
+    h->heard = qm__now();
+    if (order > 0) {
+        h->other.phase = QM_PHASE_FAILED;
+        qm__job_set_text(&h->other, "it has begun a new attempt");
+    }
+}
+
 static void
 hear(qm_hints *h, const qm_message *m)
 {
@@ -155,8 +171,7 @@ hear(qm_hints *h, const qm_message *m)
     } else if (m->kind == QM_MESSAGE_PROGRESS && ours &&
                m->job.side != h->job.side &&
                m->job.image_id == h->job.image_id) {
-        h->other = m->job;
-        h->heard = qm__now();
+        hear_other(h, &m->job);
     }
 }
 

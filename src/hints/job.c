@@ -53,6 +53,16 @@ qm__phase_ended(qm_phase phase)
     return phase >= QM_PHASE_DONE && phase < QM_PHASE_COUNT;
 }
 
+int
+qm__job_compare(const qm_job *a, const qm_job *b)
+{
+    if (a->image_id != b->image_id)
+        return a->image_id > b->image_id ? 1 : -1;
+    if (a->attempt == 0 || b->attempt == 0 || a->source != b->source)
+        return 0;
+    return (a->attempt > b->attempt) - (a->attempt < b->attempt);
+}
+
 bool
 qm__job_steps_aside(const qm_job *target)
 {
@@ -90,6 +100,7 @@ static const field job_fields[] = {
     OF(qm_job, FIELD_TEXT, name),
     OF(qm_job, FIELD_TEXT, resource),
     OF(qm_job, FIELD_U64, image_id),
+    OF(qm_job, FIELD_U64, attempt),
     OF(qm_job, FIELD_U32, source),
     OF(qm_job, FIELD_U32, target),
     OF(qm_job, FIELD_TEXT, source_name),

@@ -53,6 +53,9 @@ typedef struct {
     char name[QM_NAME_MAX];     /* of the VM */
     char resource[QM_NAME_MAX]; /* cluster resource */
     uint64_t image_id;
+    /* The source's monotonic clock.  A migration that fails before SAVING
+     * leaves its image ID to the next one.  Releases before 0.3.0 omit it. */
+    uint64_t attempt;
     qm_side side;
     uint32_t source, target; /* node ids */
     char source_name[QM_NAME_MAX], target_name[QM_NAME_MAX];
@@ -72,6 +75,10 @@ typedef struct {
     uint32_t elapsed_ms;        /* since the move began */
     char text[QM_JOB_TEXT_MAX]; /* one line; empty: none */
 } qm_job;
+
+/* Orders the migrations of one VM by age, like strcmp().  0: the same one, as
+ * far as the reports tell. */
+int qm__job_compare(const qm_job *a, const qm_job *b);
 
 /* Sets the text, so that every release accepts the message.  May be NULL. */
 void qm__job_set_text(qm_job *job, const char *text);

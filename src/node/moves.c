@@ -27,8 +27,7 @@
 typedef struct {
     qm_moves *moves; /* NULL: the daemon has let go of it */
     GPid pid;
-    uint8_t uuid[QM_UUID_LEN];
-    uint64_t image_id; /* 0: a pre-copy */
+    qm_job job; /* image_id 0: a pre-copy */
 } child;
 
 struct qm_moves {
@@ -104,8 +103,8 @@ child_ended(GPid pid, gint status, gpointer data)
 
     if (c->moves != NULL)
         g_ptr_array_remove_fast(c->moves->children, c);
-    if (c->image_id == 0 && WIFSIGNALED(status))
-        show_no_move(c->uuid);
+    if (c->job.image_id == 0 && WIFSIGNALED(status))
+        show_no_move(c->job.uuid);
     g_free(c);
     (void) g_atomic_int_add(&workers, -1);
 }
@@ -114,7 +113,7 @@ static child *
 find(qm_moves *moves, const uint8_t *uuid)
 {
     QM_EACH_IN (child, c, moves->children)
-        if (memcmp(c->uuid, uuid, QM_UUID_LEN) == 0)
+        if (memcmp(c->job.uuid, uuid, QM_UUID_LEN) == 0)
             return c;
     return NULL;
 }
@@ -173,8 +172,8 @@ start(qm_moves *moves, const qm_message *m, bool send)
         return;
     }
     c->moves = moves;
-    c->image_id = send ? 0 : m->job.image_id;
-    memcpy(c->uuid, m->job.uuid, QM_UUID_LEN);
+    c->job = m->job;
+    c->job.image_id = send ? 0 : m->job.image_id;
     g_ptr_array_add(moves->children, c);
     g_atomic_int_inc(&workers);
     qm__info("%s: worker %d %s saved state %" G_GUINT64_FORMAT, m->job.name,
@@ -210,12 +209,15 @@ qm__moves_handle(qm_moves *moves, const qm_message *m)
     if (!offer && !precopy)
         return;
     old = find(moves, m->job.uuid);
-    if (old != NULL && (precopy || m->job.image_id <= old->image_id)) {
+    if (old != NULL && (precopy || qm__job_compare(&m->job, &old->job) <= 0)) {
         qm__info("%s: worker %d does that already", m->job.name,
                  (int) old->pid);
         return;
     }
-    if (old != NULL)
+    if (old != NULL) {
         (void) kill(old->pid, SIGKILL); /* not reaped yet: the id is its own */
+        g_ptr_array_remove_fast(moves->children, old);
+        old->moves = NULL;
+    }
     start(moves, m, precopy);
 }

@@ -101,8 +101,22 @@ not_ready() { # LOG-LINE PKILL-ARGUMENT...
     on "$to" pkill "${@:2}"
     lab_wait_until 90 _more "$to is not ready" "$failed" || die "it did not fail"
     lab slow-qemu "$to" 0
-    on "$to" pkill -CONT -x quickmigd
+    [[ ${RESUME:-yes} == no ]] || on "$to" pkill -CONT -x quickmigd
     arrive vm1 "$from"
+}
+
+# A quickmigd that was stopped starts a worker for an offer that has long failed.  The
+# next migration has the same image ID, and must not be confused with that one.
+late_offer() {
+    local to seen
+    to=$(other_of vm1)
+    RESUME=no not_ready '' -STOP -x quickmigd
+    say "the worker of a late offer is replaced"
+    on "$to" pkill -CONT -x quickmigd
+    lab_wait_until 30 on "$to" pkill -STOP -f 'quickmigd --receive' || die "no worker has started"
+    seen=$(count 'receive: resume')
+    move vm1 "$to"
+    _more 'receive: resume' "$seen" || die "the destination did not follow"
 }
 
 daemon_gone() {
@@ -239,6 +253,7 @@ there_and_back
 with_all not_ready 'target: .* is ready' -KILL -f 'quickmigd --receive'
 worker_killed "the guest is paused" 'live: the copy converged'
 with_all worker_killed "it takes over" 'record: SAVED -> RESTORING'
+with_all late_offer
 with_all not_ready '' -STOP -x quickmigd
 with_all daemon_gone
 with_all agent_killed 'RUNNING -> SAVING'

@@ -24,6 +24,7 @@ sample(void)
     m.job.phase = QM_PHASE_PAUSED;
     m.job.live = true;
     m.job.image_id = UINT64_C(1795431608855536);
+    m.job.attempt = UINT64_C(86400000000);
     m.job.source = 1;
     m.job.target = UINT32_MAX;
     m.job.bytes = UINT64_C(1) << 41;
@@ -280,6 +281,22 @@ test_steps_aside(void **state)
     assert_false(qm__job_steps_aside(&target));
 }
 
+static void
+test_attempts_are_ordered(void **state)
+{
+    const qm_job first = {.image_id = 7, .attempt = 100};
+    const qm_job retry = {.image_id = 7, .attempt = 200};
+    const qm_job after_reboot = {.image_id = 8, .attempt = 5};
+    const qm_job old_release = {.image_id = 7};
+
+    assert_int_equal(qm__job_compare(&first, &first), 0);
+    assert_true(qm__job_compare(&first, &retry) < 0);
+    assert_true(qm__job_compare(&retry, &first) > 0);
+    assert_true(qm__job_compare(&after_reboot, &retry) > 0);
+    assert_int_equal(qm__job_compare(&old_release, &retry), 0);
+    assert_int_equal(qm__job_compare(&retry, &old_release), 0);
+}
+
 int
 main(void)
 {
@@ -296,6 +313,7 @@ main(void)
         cmocka_unit_test(test_damaged),
         cmocka_unit_test(test_ended),
         cmocka_unit_test(test_steps_aside),
+        cmocka_unit_test(test_attempts_are_ordered),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

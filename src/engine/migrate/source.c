@@ -135,6 +135,7 @@ open_hints(qm_engine *e, const qm_node *target)
         .phase = QM_PHASE_PREPARE,
         .total = e->dom != NULL ? e->dom->memory : 0,
         .image_id = e->record.image_id + 1, /* SAVING raises it */
+        .attempt = (uint64_t) qm__now(),
     };
 
     memcpy(job.uuid, qm__engine_uuid(e), QM_UUID_LEN);
