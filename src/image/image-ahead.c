@@ -311,12 +311,13 @@ settle(qm_ahead *a, const qm_ahead_patience *p, GError **error)
 }
 
 bool
-qm__ahead_forget(qm_ahead *a, const qm_ahead_patience *p, GError **error)
+qm__ahead_seek(qm_ahead *a, uint64_t position, const qm_ahead_patience *p,
+               GError **error)
 {
     if (!settle(a, p, error))
         return false;
     a->first = a->count = 0;
-    a->next = a->position;
+    a->next = a->position = position;
     return true;
 }
 

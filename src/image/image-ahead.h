@@ -55,7 +55,9 @@ void qm__ahead_exchange(qm_ahead *a, uint32_t length, uint8_t **buf);
 /* Goes on behind them. */
 void qm__ahead_advance(qm_ahead *a, uint32_t length);
 uint64_t qm__ahead_position(const qm_ahead *a);
-/* Forgets what was read ahead: it may have been too early. */
-bool qm__ahead_forget(qm_ahead *a, const qm_ahead_patience *p, GError **error);
+/* Continues at @position, and forgets what was read ahead: it may have been too
+ * early. */
+bool qm__ahead_seek(qm_ahead *a, uint64_t position, const qm_ahead_patience *p,
+                    GError **error);
 
 #endif

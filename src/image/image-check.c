@@ -6,73 +6,24 @@
  * first release do not say it: there all headers are read, one after the other.
  */
 #include "config.h"
-#include <errno.h>
-#include <poll.h>
-#include <stdlib.h>
 #include <string.h>
-#include "image.h"
-#include "base/timeouts.h"
-
-#define LOOK_AROUND_MS 50
-#define SETTLE         (2 * QM_S) /* for an answer that nobody waits for */
+#include "image-ahead.h"
 
 typedef struct {
     qm_store *store;
-    uint8_t *block; /* QM_CHUNK_HEADER bytes, the store's until done */
-    bool done;
-    GError *failed;
+    qm_ahead *log;
+    const uint8_t *block;                   /* the header at position */
     uint64_t sequence, position, raw_total; /* of the next chunk; bytes */
     GChecksum *digest;
 } walker;
 
-static void
-on_read(void *opaque, const GError *error)
-{
-    walker *w = opaque;
-
-    w->done = true;
-    if (error != NULL)
-        w->failed = g_error_copy(error);
-}
-
-static bool
-await(walker *w, int64_t deadline, GError **error)
-{
-    while (!w->done) {
-        struct pollfd p = {.fd = w->store->ops->get_fd(w->store),
-                           .events = w->store->ops->events(w->store)};
-
-        if (qm__passed(deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "reading the saved state: timed out");
-            return false;
-        }
-        if (poll(&p, 1, LOOK_AROUND_MS) < 0 && errno != EINTR) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO, "poll: %s",
-                        g_strerror(errno));
-            return false;
-        }
-        if (!w->store->ops->service(w->store, p.revents, error))
-            return false;
-    }
-    return true;
-}
-
 static bool
 read_header(walker *w, int64_t deadline, GError **error)
 {
-    w->done = false;
-    if (!w->store->ops->read(w->store, w->position, w->block, QM_CHUNK_HEADER,
-                             on_read, w, error)) {
-        w->done = true;
-        return false;
-    }
-    if (!await(w, deadline, error))
-        return false;
-    if (w->failed == NULL)
-        return true;
-    g_propagate_error(error, g_error_copy(w->failed));
-    return false;
+    const qm_ahead_patience p = {.deadline = deadline, .wake_fd = -1};
+
+    return qm__ahead_seek(w->log, w->position, &p, error) &&
+           qm__ahead_get(w->log, QM_CHUNK_HEADER, &p, &w->block, error);
 }
 
 static bool
@@ -136,36 +87,17 @@ walk(walker *w, const uint8_t *vm_uuid, uint64_t image_id, int64_t deadline,
     return true;
 }
 
-static void
-walker_free(walker *w)
-{
-    g_autoptr(GError) ignored = NULL;
-
-    g_checksum_free(w->digest);
-    if (!w->done && !await(w, qm__deadline_in(SETTLE), &ignored) && !w->done)
-        return; /* better a leak than a read into freed memory */
-    g_clear_error(&w->failed);
-    free(w->block);
-    g_free(w);
-}
-
 bool
 qm__image_check(qm_store *store, const uint8_t *vm_uuid, uint64_t image_id,
                 int64_t deadline, bool *ret_complete, uint64_t *ret_length,
                 GError **error)
 {
-    walker *w = g_new0(walker, 1);
-    bool ok;
+    g_autoptr(GChecksum) digest = g_checksum_new(G_CHECKSUM_SHA256);
+    walker w = {.store = store, .log = qm__ahead_new(store), .digest = digest};
+    bool ok = walk(&w, vm_uuid, image_id, deadline, ret_complete, error);
 
-    w->store = store;
-    w->done = true;
-    w->digest = g_checksum_new(G_CHECKSUM_SHA256);
-    w->block = aligned_alloc(QM_CHUNK_HEADER, QM_CHUNK_HEADER);
-    if (w->block == NULL)
-        g_error("out of memory");
-    ok = walk(w, vm_uuid, image_id, deadline, ret_complete, error);
     if (ok)
-        *ret_length = w->position;
-    walker_free(w);
+        *ret_length = w.position;
+    (void) qm__ahead_free(w.log); /* leaked while a read hangs */
     return ok;
 }

@@ -136,7 +136,8 @@ nap(qm_image_reader *r, int64_t read_began, const qm_ahead_patience *p,
     (void) poll(&threads, 1,
                 (int) CLAMP(ms, FOLLOW_MS,
                             10 * FOLLOW_MS)); /* a signal may shorten it */
-    return qm__ahead_may_wait(p, error) && qm__ahead_forget(r->log, p, error);
+    return qm__ahead_may_wait(p, error) &&
+           qm__ahead_seek(r->log, qm__ahead_position(r->log), p, error);
 }
 
 /* The next chunk, also if the writer has yet to write it. */

@@ -93,9 +93,13 @@ qm__image_writer_threads(qm_image_writer *w, unsigned threads)
 
 /* --- waiting for the store ----------------------------------------------- */
 
+/* Completes any request to the store. */
 static void
-note_failure(qm_image_writer *w, const GError *error)
+on_done(void *opaque, const GError *error)
 {
+    qm_image_writer *w = opaque;
+
+    w->in_flight--;
     if (error != NULL && w->failed == NULL)
         w->failed = g_error_copy(error);
 }
@@ -219,10 +223,9 @@ on_written(void *opaque, const GError *error)
     while (w->on_way[i] != p)
         i++;
     w->on_way[i] = w->on_way[--w->n_on_way];
-    w->in_flight--;
     w->round.landed += p->span;
     qm__depth_answer(&w->depth, p->span, qm__now());
-    note_failure(w, error);
+    on_done(w, error);
     qm__intake_return(w->intake, p);
 }
 
@@ -284,8 +287,7 @@ on_flushed(void *opaque, const GError *error)
     qm_image_writer *w = opaque;
 
     w->flushing = false;
-    w->in_flight--;
-    note_failure(w, error);
+    on_done(w, error);
 }
 
 /* Beside the copy as much again is written until it is done. */
@@ -447,15 +449,6 @@ qm__image_write_from(qm_image_writer *w, int fd, const void *prefix,
     return !w->closed;
 }
 
-static void
-on_end_told(void *opaque, const GError *error)
-{
-    qm_image_writer *w = opaque;
-
-    w->in_flight--;
-    note_failure(w, error);
-}
-
 /* Whoever finds a save that was cut off asks whether it is whole, and need not
  * go through all of it.  The first chunk must have landed: two writes of one
  * place may be carried out in any order. */
@@ -467,7 +460,7 @@ tell_end(qm_image_writer *w, int64_t deadline, GError **error)
     qm__chunk_set_end(w->first, w->offset);
     w->first_iov = (struct iovec){w->first, QM_CHUNK_HEADER};
     w->in_flight++;
-    if (!w->store->ops->write(w->store, 0, &w->first_iov, 1, on_end_told, w,
+    if (!w->store->ops->write(w->store, 0, &w->first_iov, 1, on_done, w,
                               error)) {
         w->in_flight--;
         return false;
