@@ -47,6 +47,7 @@ tell(qm_codec_choice *c, bool use, char *text, char **ret_text)
     }
     c->told++;
     c->used = use;
+    g_free(*ret_text);
     *ret_text = text;
 }
 
@@ -94,4 +95,14 @@ qm__codec_judge(qm_codec_choice *c, const qm_codec_round *round,
         judge_plain(c, round, ret_text);
     else
         judge_lz4(c, round, ret_text);
+}
+
+void
+qm__codec_prefer(qm_codec_choice *c, bool prefer, char **text)
+{
+    if (prefer && !c->preferred)
+        tell(c, true,
+             g_strdup("the end of the copy uses lz4, to shorten the downtime"),
+             text);
+    c->preferred = prefer;
 }

@@ -38,6 +38,7 @@ typedef struct {
                            bottleneck */
     unsigned told;      /* decisions so far */
     bool used;          /* the last one */
+    bool preferred;     /* lz4 is used in any phase */
 } qm_codec_choice;
 
 /* Is it compressed in the round that begins? */
@@ -48,5 +49,8 @@ bool qm__codec_due(const qm_codec_choice *c, const qm_codec_round *round);
  * caller frees. */
 void qm__codec_judge(qm_codec_choice *c, const qm_codec_round *round,
                      char **ret_text);
+/* Overrides the measurements while @prefer.  Replaces *@text if that changes
+ * the decision. */
+void qm__codec_prefer(qm_codec_choice *c, bool prefer, char **text);
 
 #endif

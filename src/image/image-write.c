@@ -49,7 +49,6 @@ struct qm_image_writer {
     uint64_t flush_every, flushed; /* bytes */
     bool flushing;                 /* beside the copy */
     /* codec AUTO */
-    bool prefer_lz4; /* overrides the choice */
     qm_codec_choice choice;
     qm_codec_round round;
     int64_t round_began; /* 0: not yet */
@@ -207,7 +206,7 @@ compresses(const qm_image_writer *w)
 {
     return w->codec == QM_CODEC_LZ4 ||
            (w->codec == QM_CODEC_AUTO &&
-            (w->prefer_lz4 || qm__codec_on(&w->choice)));
+            (w->choice.preferred || qm__codec_on(&w->choice)));
 }
 
 /* --- chunks on their way ------------------------------------------------- */
@@ -530,7 +529,8 @@ qm__image_writer_eager(qm_image_writer *w, bool eager)
 void
 qm__image_writer_prefer_lz4(qm_image_writer *w, bool prefer)
 {
-    w->prefer_lz4 = prefer;
+    if (w->codec == QM_CODEC_AUTO)
+        qm__codec_prefer(&w->choice, prefer, &w->decision);
 }
 
 void

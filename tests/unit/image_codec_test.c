@@ -120,6 +120,23 @@ test_changes_its_mind(void **state)
     assert_int_equal(told, 1);
 }
 
+static void
+test_override_is_logged_once(void **state)
+{
+    qm_codec_choice c = {0};
+    char *text = NULL;
+
+    qm__codec_prefer(&c, false, &text);
+    assert_null(text);
+    qm__codec_prefer(&c, true, &text);
+    assert_true(c.preferred);
+    assert_non_null(text);
+    g_clear_pointer(&text, g_free);
+    qm__codec_prefer(&c, false, &text);
+    qm__codec_prefer(&c, true, &text);
+    assert_null(text);
+}
+
 int
 main(void)
 {
@@ -129,6 +146,7 @@ main(void)
         cmocka_unit_test(test_fast_storage),
         cmocka_unit_test(test_slow_processor),
         cmocka_unit_test(test_changes_its_mind),
+        cmocka_unit_test(test_override_is_logged_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
