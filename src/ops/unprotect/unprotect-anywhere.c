@@ -3,7 +3,8 @@
 #include "config.h"
 #include <string.h>
 #include "ops/resource/storage-deps.h"
-#include "unprotect-anywhere.h"
+#include "ops/registry.h"
+#include "unprotect-running.h"
 
 /* Its constraints had Pacemaker stop the VM first. */
 static GStrv
@@ -28,18 +29,19 @@ warn_of_storage(const qm_op_context *ctx, const qm_unprotect_result *r)
 static bool
 run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
+    const qm_unprotect_request *request = in;
+    g_autoptr(qm_op_entry) entry =
+        request->dry_run ? NULL : qm__op_register("unprotect", request->vm);
     g_auto(qm_unprotect_result) r = {0};
     qm_unprotected *ret = out;
 
-    if (!qm__op_unprotect(ctx, in, &r, error))
+    if (!request->dry_run &&
+        !qm__hand_back_finish(ctx, request->vm, ret, error))
         return false;
-    if (r.completed.vd != NULL) {
-        *ret = (qm_unprotected){.vm = g_strdup(r.completed.vd->vm),
-                                .resource = g_strdup(r.completed.vd->id),
-                                .node = g_strdup(r.completed.node.name),
-                                .started = r.completed.runs};
+    if (ret->resource != NULL)
         return true;
-    }
+    if (!qm__op_unprotect(ctx, request, &r, error))
+        return false;
     *ret = (qm_unprotected){
         .vm = g_strdup(r.info.name),
         .resource = g_strdup(r.target->resource),

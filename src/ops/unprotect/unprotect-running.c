@@ -23,24 +23,29 @@
 #include "ops/protect/protect-running.h"
 #include "ops/protect/snapshot-transfer.h"
 #include "pacemaker/rest.h"
+#include "ops/resource/resource-defaults.h"
+
+typedef qm_unprotect_result removal;
 
 /* --- libvirt ------------------------------------------------------------- */
 
 static bool
-undefine(const qm_hand_back *l, GError **error)
+undefine(const removal *l, GError **error)
 {
     g_autoptr(qm_vm) vm = NULL;
 
-    return qm__op_open_vm(l->ctx, l->target->hypervisor, l->uuid, &vm, error) &&
+    return qm__op_open_vm(l->ctx, l->target->hypervisor, l->info.uuid, &vm,
+                          error) &&
            qm__protect_undefine(l->ctx, vm, l->before, error);
 }
 
 static bool
-define(const qm_hand_back *l, bool boot, GError **error)
+define(const removal *l, bool boot, GError **error)
 {
     g_autoptr(qm_vm) vm = NULL;
 
-    if (!qm__op_open_vm(l->ctx, l->target->hypervisor, l->uuid, &vm, error) ||
+    if (!qm__op_open_vm(l->ctx, l->target->hypervisor, l->info.uuid, &vm,
+                        error) ||
         !qm__vm_define(vm, l->xml, qm__op_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("defined");
@@ -52,7 +57,7 @@ define(const qm_hand_back *l, bool boot, GError **error)
 /* VirtualDomain starts the VM from this file, and finds it by the name
  * there. */
 static void
-need_config(const qm_hand_back *l)
+need_config(const removal *l)
 {
     const char *config = l->before->config;
     g_autoptr(GError) why = NULL;
@@ -72,7 +77,7 @@ need_config(const qm_hand_back *l)
 /* --- the resource -------------------------------------------------------- */
 
 static bool
-restore_resource(const qm_hand_back *l, GError **error)
+restore_resource(const removal *l, GError **error)
 {
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_draft) d = NULL;
@@ -86,7 +91,7 @@ restore_resource(const qm_hand_back *l, GError **error)
 
 /* @node: where it runs; NULL: nowhere. */
 static bool
-return_resource(const qm_hand_back *l, const char *node, GError **error)
+return_resource(const removal *l, const char *node, GError **error)
 {
     need_config(l);
     if (!restore_resource(l, error))
@@ -103,7 +108,7 @@ return_resource(const qm_hand_back *l, const char *node, GError **error)
 }
 
 static bool
-is_probed_stopped(const qm_hand_back *l)
+is_probed_stopped(const removal *l)
 {
     g_autoptr(qm_cib) cib = NULL;
     bool done;
@@ -115,17 +120,17 @@ is_probed_stopped(const qm_hand_back *l)
 /* --- the guest ----------------------------------------------------------- */
 
 static bool
-tell(const qm_hand_back *l, qm_handover_state guest, GError **error)
+tell(const removal *l, qm_handover_state guest, GError **error)
 {
     const char *id = l->target->resource;
 
     if (guest == QM_HANDOVER_GATED && qm__resource_release(id, NULL))
-        g_prefix_error(error, "%s stays as it is: ", l->name);
+        g_prefix_error(error, "%s stays as it is: ", l->info.name);
     else
         g_prefix_error(error,
                        "%s %s, and Pacemaker does not manage it; fix this, "
                        "then repeat the command: ",
-                       l->name,
+                       l->info.name,
                        guest == QM_HANDOVER_SAVED   ? "is saved in its vault"
                        : guest == QM_HANDOVER_PLAIN ? "runs under libvirt"
                                                     : "is being handed over");
@@ -133,10 +138,10 @@ tell(const qm_hand_back *l, qm_handover_state guest, GError **error)
 }
 
 static bool
-step(const qm_hand_back *l, const char *action, qm_handover_state *ret_guest,
+step(removal *l, const char *action, qm_handover_state *ret_guest,
      GError **error)
 {
-    return qm__handover(l->ctx, action, l->target->resource, NULL, l->handover,
+    return qm__handover(l->ctx, action, l->target->resource, NULL, &l->handover,
                         ret_guest, error) ||
            tell(l, *ret_guest, error);
 }
@@ -144,7 +149,7 @@ step(const qm_hand_back *l, const char *action, qm_handover_state *ret_guest,
 /* A guest that an interrupted run has already handed back is not saved,
  * unless a probe has found it since. */
 static bool
-put_by(const qm_hand_back *l, qm_handover_state *ret_guest, GError **error)
+put_by(removal *l, qm_handover_state *ret_guest, GError **error)
 {
     if (!step(l, "look", ret_guest, error))
         return false;
@@ -166,8 +171,7 @@ put_by(const qm_hand_back *l, qm_handover_state *ret_guest, GError **error)
 }
 
 static bool
-leave_by_vault(const qm_hand_back *l, qm_handover_state *ret_guest,
-               GError **error)
+leave_by_vault(removal *l, qm_handover_state *ret_guest, GError **error)
 {
     if (!put_by(l, ret_guest, error))
         return false;
@@ -175,14 +179,13 @@ leave_by_vault(const qm_hand_back *l, qm_handover_state *ret_guest,
         return step(l, "let-go", ret_guest, error);
     qm__op_warn(l->ctx,
                 "%s is not running and has no saved memory: it will be booted",
-                l->name);
+                l->info.name);
     return step(l, "release", ret_guest, error);
 }
 
 /* Otherwise libvirt's definition replaces the working copy. */
 static bool
-leave_in_place(const qm_hand_back *l, qm_handover_state *ret_guest,
-               GError **error)
+leave_in_place(removal *l, qm_handover_state *ret_guest, GError **error)
 {
     return step(l, "leave", ret_guest, error) &&
            (l->before == NULL || undefine(l, error) ||
@@ -192,7 +195,7 @@ leave_in_place(const qm_hand_back *l, qm_handover_state *ret_guest,
 /* Pacemaker keeps listing a deleted resource that it may not stop.  The guest
  * does not depend on either call. */
 static void
-await_forgotten(const qm_hand_back *l)
+await_forgotten(const removal *l)
 {
     const char *id = l->target->resource;
 
@@ -202,8 +205,8 @@ await_forgotten(const qm_hand_back *l)
 }
 
 bool
-qm__hand_back(const qm_hand_back *l,
-              bool (*forget)(void *opaque, GError **error), void *opaque,
+qm__hand_back(removal *l,
+
               GError **error)
 {
     qm_handover_state guest;
@@ -213,27 +216,28 @@ qm__hand_back(const qm_hand_back *l,
                            qm__op_move_deadline(l->ctx), error))
         return false;
     QM_CRASH_POINT("resource-held");
-    qm__handover_announce(l->ctx, l->handover);
-    if (!(l->handover->in_place ? leave_in_place : leave_by_vault)(l, &guest,
-                                                                   error))
+    qm__handover_announce(l->ctx, &l->handover);
+    if (!(l->handover.in_place ? leave_in_place : leave_by_vault)(l, &guest,
+                                                                  error))
         return false;
     lost = guest == QM_HANDOVER_NOWHERE;
     QM_CRASH_POINT("guest-returned");
     if (l->before != NULL && !lost)
         qm__snapshots_export(l->ctx, l->target->vault, l->target->hypervisor);
     if (l->before != NULL)
-        return return_resource(l, lost ? NULL : l->node, error) ||
+        return return_resource(l, lost ? NULL : l->self.name, error) ||
                tell(l, guest, error);
-    if (!define(l, lost, error) || !forget(opaque, error))
+    if (!define(l, lost, error) ||
+        !qm__resource_delete(l->target->resource, l->own, error))
         return tell(l, guest, error);
     QM_CRASH_POINT("resource-deleted");
-    if (l->handover->in_place)
+    if (l->handover.in_place)
         await_forgotten(l);
     return true;
 }
 
 bool
-qm__hand_back_off(const qm_hand_back *l, GError **error)
+qm__hand_back_off(const removal *l, GError **error)
 {
     return qm__resource_hold(l->ctx, l->target->resource,
                              qm__op_move_deadline(l->ctx), error) &&
@@ -261,9 +265,10 @@ check_no_protect(const qm_vd *vd, GError **error)
 
 bool
 qm__hand_back_finish(const qm_op_context *ctx, const char *name,
-                     qm_handed_back *ret, GError **error)
+                     qm_unprotected *ret, GError **error)
 {
-    int64_t deadline = qm__op_move_deadline(ctx);
+    int64_t deadline =
+        qm__deadline_in(qm__move_time(ctx->move_timeout, 0, 0) * QM_S);
     g_autoptr(qm_cib) cib = NULL;
     g_autoptr(qm_vd) vd = NULL;
     g_autoptr(qm_vm) vm = NULL;
@@ -272,7 +277,6 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
     qm_node self;
     bool runs;
 
-    *ret = (qm_handed_back){0};
     if (!qm__cib_load(qm__op_deadline(ctx), &cib,
                       NULL)) /* reported by the next step */
         return true;
@@ -289,6 +293,9 @@ qm__hand_back_finish(const qm_op_context *ctx, const char *name,
                      deadline, error) ||
         !qm__resource_release(vd->id, error))
         return false;
-    *ret = (qm_handed_back){g_steal_pointer(&vd), self, runs};
+    *ret = (qm_unprotected){.vm = g_strdup(vd->vm),
+                            .resource = g_strdup(vd->id),
+                            .node = g_strdup(self.name),
+                            .started = runs};
     return true;
 }

@@ -17,12 +17,11 @@
 #include "ops/protect/handover.h"
 #include "pacemaker/rest.h"
 #include "pacemaker/edit/temporary.h"
-#include "ops/registry.h"
-#include "ops/resource/resource-defaults.h"
 #include "ops/cluster/resource-wait.h"
 #include "ops/resource/storage-deps.h"
 #include "release-disks.h"
-#include "unprotect.h"
+#include "unprotect-running.h"
+#include "virt/vm-define.h"
 #include "ops/status/vm-report.h"
 #include "vault/vault-backend.h"
 #include "vault/vault-storage.h"
@@ -42,7 +41,6 @@ qm__unprotect_result_clear(removal *r)
     g_strfreev(r->own);
     g_clear_pointer(&r->ties, g_ptr_array_unref);
     qm__vd_free(r->before);
-    qm__vd_free(r->completed.vd);
     qm__image_key_free(r->key);
 }
 
@@ -201,15 +199,6 @@ check_placement(const removal *r, GError **error)
 }
 
 static bool
-open_vm(const removal *r, int64_t deadline, qm_vm **ret, GError **error)
-{
-    const char *uri =
-        r->ctx->connect != NULL ? r->ctx->connect : r->target->hypervisor;
-
-    return qm__vm_open(uri, r->info.uuid, deadline, ret, error);
-}
-
-static bool
 plan_handover(removal *r, GError **error)
 {
     g_autoptr(GPtrArray) reserved = qm__reserved_read(r->info.uuid);
@@ -221,7 +210,8 @@ plan_handover(removal *r, GError **error)
     g_autoptr(qm_vm) vm = NULL;
     qm_vm_state state;
 
-    if (!open_vm(r, qm__op_deadline(r->ctx), &vm, error) ||
+    if (!qm__op_open_vm(r->ctx, r->target->hypervisor, r->info.uuid, &vm,
+                        error) ||
         !qm__vm_get_state(vm, qm__op_deadline(r->ctx), &state, error))
         return false;
     if (state == QM_VM_NONE)
@@ -310,14 +300,6 @@ stop(removal *r, GError **error)
     return false;
 }
 
-static bool
-remove_resource(void *opaque, GError **error)
-{
-    const removal *r = opaque;
-
-    return qm__resource_delete(r->target->resource, r->own, error);
-}
-
 /* So that quickmig pool recover leaves the VM to libvirt. */
 static bool
 mark_unprotected(const removal *r, GError **error)
@@ -378,9 +360,11 @@ static bool
 define_in_libvirt(removal *r, GError **error)
 {
     int64_t deadline = qm__op_move_deadline(r->ctx);
+    const char *uri =
+        r->ctx->connect != NULL ? r->ctx->connect : r->target->hypervisor;
     g_autoptr(qm_vm) vm = NULL;
 
-    if (!open_vm(r, deadline, &vm, error) ||
+    if (!qm__vm_open(uri, r->info.uuid, deadline, &vm, error) ||
         !qm__vm_define(vm, r->xml, deadline, error))
         return qm__fail_prefixed(
             error,
@@ -398,26 +382,12 @@ define_in_libvirt(removal *r, GError **error)
     return true;
 }
 
-static qm_hand_back
-hand_back_request(removal *r)
-{
-    return (qm_hand_back){.ctx = r->ctx,
-                          .target = r->target,
-                          .node = r->self.name,
-                          .name = r->info.name,
-                          .uuid = r->info.uuid,
-                          .xml = r->xml,
-                          .before = r->before,
-                          .handover = &r->handover};
-}
-
 static bool
 hand_over_running(removal *r, GError **error)
 {
-    const qm_hand_back l = hand_back_request(r);
     g_autoptr(GError) why = NULL;
 
-    if (!qm__hand_back(&l, remove_resource, r, error))
+    if (!qm__hand_back(r, error))
         return false;
     r->started = true;
     if (!release_vault(r, &why))
@@ -429,9 +399,7 @@ hand_over_running(removal *r, GError **error)
 static bool
 return_stopped(removal *r, GError **error)
 {
-    const qm_hand_back l = hand_back_request(r);
-
-    return qm__hand_back_off(&l, error) &&
+    return qm__hand_back_off(r, error) &&
            (!r->running || r->request->stopped ||
             qm__resource_unset(r->target->resource, "target-role", error));
 }
@@ -443,7 +411,8 @@ hand_over(removal *r, GError **error)
         return hand_over_running(r, error);
     if (!stop(r, error))
         return false;
-    if ((r->before == NULL && !remove_resource(r, error)) ||
+    if ((r->before == NULL &&
+         !qm__resource_delete(r->target->resource, r->own, error)) ||
         !release_storage(r, error))
         return qm__fail_prefixed(
             error,
@@ -456,20 +425,11 @@ bool
 qm__op_unprotect(const qm_op_context *ctx, const qm_unprotect_request *request,
                  qm_unprotect_result *ret, GError **error)
 {
-    g_autoptr(qm_op_entry) entry =
-        request->dry_run ? NULL : qm__op_register("unprotect", request->vm);
     qm_op_context timed = *ctx;
     bool ok;
 
-    timed.move_timeout = qm__move_time(ctx->move_timeout, 0, 0);
-    if (!request->dry_run &&
-        !qm__hand_back_finish(&timed, request->vm, &ret->completed, error))
-        return false;
-    if (ret->completed.vd != NULL)
-        return true;
     ret->ctx = &timed;
     ret->request = request;
-    timed.move_timeout = ctx->move_timeout;
     ok = inspect(ret, error);
     timed.move_timeout = ret->time;
     ok = ok && (request->dry_run || hand_over(ret, error));

@@ -7,7 +7,9 @@
  * Turns a cluster resource back into a libvirt VM on this host.
  */
 #include "domain/domxml.h"
-#include "unprotect-running.h"
+#include "ops/protect/handover-plan.h"
+#include "ops/resource/virtual-domain.h"
+#include "ops/vault/vault-access.h"
 #include "image/image-crypt.h"
 
 typedef struct {
@@ -21,9 +23,6 @@ typedef struct {
 typedef struct {
     const qm_op_context *ctx; /* NULL afterwards */
     const qm_unprotect_request *request;
-    /* If its vd is set, an interrupted run was only completed, and there is no
-     * other result. */
-    qm_handed_back completed;
     qm_vm_ref *target;
     qm_vault_info info;
     qm_record record;
