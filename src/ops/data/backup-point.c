@@ -195,7 +195,7 @@ bool
 qm__firmware_state_read(const char *xml, qm_firmware_state *ret, GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS];
-    qm_firmware files = {0};
+    g_auto(qm_firmware) files = {0};
     bool ok = qm__firmware_parse(xml, &files, error);
     qm_stamp stamp;
 
@@ -206,7 +206,6 @@ qm__firmware_state_read(const char *xml, qm_firmware_state *ret, GError **error)
              qm__state_read(items[i].path, items[i].most,
                             qm__deadline_in(30 * QM_S), &ret->items[i], &stamp,
                             error);
-    qm__firmware_clear(&files);
     return ok;
 }
 
@@ -215,14 +214,13 @@ qm__firmware_state_write(const char *xml, const qm_firmware_state *state,
                          GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS];
-    qm_firmware files = {0};
+    g_auto(qm_firmware) files = {0};
     bool ok = qm__firmware_parse(xml, &files, error);
 
     qm__fw_items(&files, items);
     for (int i = 0; ok && i < QM_FW_ITEMS; i++)
         ok = items[i].path == NULL || state->items[i] == NULL ||
              qm__fw_write(&items[i], state->items[i], error);
-    qm__firmware_clear(&files);
     return ok;
 }
 

@@ -20,33 +20,25 @@ typedef struct {
 
 /* --- on the holder ------------------------------------------------------- */
 
-static bool
-hold(qm_local_vm *j, bool claim, GError **error)
-{
-    if (!qm__local_vm_engine(j, "define", error) ||
-        !qm__engine_lock(j->engine, QM_WORKER_WAIT, qm__op_deadline(j->ctx),
-                         error) ||
-        !qm__engine_read_record(j->engine, error))
-        return false;
-    if (qm__idle_exists(qm__engine_uuid(j->engine)))
-        qm__idle_sync(j->engine);
-    if (!claim || qm__idle_exists(qm__engine_uuid(j->engine)))
-        return true;
-    return qm__idle_claim(j->engine, error) &&
-           (qm__idle_exists(qm__engine_uuid(j->engine)) ||
-            qm__refuse(error, "%s cannot be defined in libvirt",
-                       j->target->resource));
-}
-
 bool
 qm__hold_here(const qm_op_context *ctx, const qm_vm_ref *ref, bool claim,
               GError **error)
 {
-    qm_local_vm j = {.ctx = ctx, .target = qm__vm_ref_copy(ref)};
-    bool ok = hold(&j, claim, error);
+    g_auto(qm_local_vm) j = {.ctx = ctx, .target = qm__vm_ref_copy(ref)};
 
-    qm__local_vm_clear(&j);
-    return ok;
+    if (!qm__local_vm_engine(&j, "define", error) ||
+        !qm__engine_lock(j.engine, QM_WORKER_WAIT, qm__op_deadline(ctx),
+                         error) ||
+        !qm__engine_read_record(j.engine, error))
+        return false;
+    if (qm__idle_exists(qm__engine_uuid(j.engine)))
+        qm__idle_sync(j.engine);
+    if (!claim || qm__idle_exists(qm__engine_uuid(j.engine)))
+        return true;
+    return qm__idle_claim(j.engine, error) &&
+           (qm__idle_exists(qm__engine_uuid(j.engine)) ||
+            qm__refuse(error, "%s cannot be defined in libvirt",
+                       ref->resource));
 }
 
 static bool

@@ -27,11 +27,10 @@ static bool
 must_be_external(const qm_session *s, bool no_memory)
 {
     g_autoptr(qm_domxml) dom = NULL;
-    qm_firmware files = {0};
+    g_auto(qm_firmware) files = {0};
     bool external =
         !qm__firmware_parse(s->xml, &files, NULL) || files.nvram != NULL;
 
-    qm__firmware_clear(&files);
     QM_EACH_IN (qm_disk, disk, s->disks)
         external |= strcmp(disk->format, "qcow2") != 0;
     for (guint i = 0; i < s->snapshots->len; i++)

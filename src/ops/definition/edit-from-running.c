@@ -95,30 +95,11 @@ read_running(qm_local_vm *node, char **ret_old, char **ret_new, GError **error)
 static void
 find_resource(qm_local_vm *node)
 {
-    qm_local local;
+    g_auto(qm_local) local = {0};
 
-    if (node->target->resource != NULL ||
-        !qm__local_find_vm(node->info.uuid, &local))
-        return;
-    node->target->resource = g_steal_pointer(&local.resource);
-    qm__local_clear(&local);
-}
-
-static bool
-edit(qm_local_vm *node, bool *ret_changed, GError **error)
-{
-    g_autofree char *old = NULL, *new = NULL;
-
-    find_resource(node);
-    if (!read_running(node, &old, &new, error))
-        return false;
-    *ret_changed = strcmp(node->xml, new) != 0;
-    return strcmp(old, new) == 0 ||
-           (qm__check_owner(node->ctx, new, NULL, false, error) &&
-            qm__vm_ref_open(node->ctx, node->target, (uint16_t) node->self.id,
-                            &node->vault, error) &&
-            qm__xml_change(node->ctx, QM_XML_FROM_RUNNING, node->vault, old,
-                           new, error));
+    if (node->target->resource == NULL &&
+        qm__local_find_vm(node->info.uuid, &local))
+        node->target->resource = g_steal_pointer(&local.resource);
 }
 
 bool
@@ -126,12 +107,22 @@ qm__edit_from_running(const qm_op_context *ctx, const char *vm,
                       qm_vault_info *ret_info, bool *ret_changed,
                       GError **error)
 {
-    qm_local_vm node = {.ctx = ctx};
-    bool ok =
-        qm__local_vm_open(&node, vm, error) && edit(&node, ret_changed, error);
+    g_auto(qm_local_vm) node = {.ctx = ctx};
+    g_autofree char *old = NULL, *new = NULL;
 
-    if (ok)
-        *ret_info = node.info;
-    qm__local_vm_clear(&node);
-    return ok;
+    if (!qm__local_vm_open(&node, vm, error))
+        return false;
+    find_resource(&node);
+    if (!read_running(&node, &old, &new, error))
+        return false;
+    *ret_changed = strcmp(node.xml, new) != 0;
+    if (strcmp(old, new) != 0 &&
+        (!qm__check_owner(ctx, new, NULL, false, error) ||
+         !qm__vm_ref_open(ctx, node.target, (uint16_t) node.self.id,
+                          &node.vault, error) ||
+         !qm__xml_change(ctx, QM_XML_FROM_RUNNING, node.vault, old, new,
+                         error)))
+        return false;
+    *ret_info = node.info;
+    return true;
 }

@@ -10,12 +10,10 @@
 bool
 qm__has_firmware_state(const char *xml)
 {
-    qm_firmware files = {0};
-    bool there = qm__firmware_parse(xml, &files, NULL) &&
-                 (files.nvram != NULL || files.tpm != NULL);
+    g_auto(qm_firmware) files = {0};
 
-    qm__firmware_clear(&files);
-    return there;
+    return qm__firmware_parse(xml, &files, NULL) &&
+           (files.nvram != NULL || files.tpm != NULL);
 }
 
 /* --- in and out ----------------------------------------------------------- */
@@ -75,18 +73,14 @@ qm__firmware_import(const qm_op_context *ctx, const char *url,
                     const qm_domxml *dom, const char *xml, GError **error)
 {
     qm_fw_item items[QM_FW_ITEMS];
-    qm_firmware files = {0};
-    bool ok;
+    g_auto(qm_firmware) files = {0};
 
     if (!qm__firmware_parse(xml, &files, error))
         return false;
     qm__fw_items(&files, items);
-    ok = (files.nvram == NULL && files.tpm == NULL) ||
-         store_all(ctx, url, dom, items, error);
-    if (!ok)
-        g_prefix_error(error, "%s was not protected: ", dom->name);
-    qm__firmware_clear(&files);
-    return ok;
+    return (files.nvram == NULL && files.tpm == NULL) ||
+           store_all(ctx, url, dom, items, error) ||
+           qm__fail_prefixed(error, "%s was not protected: ", dom->name);
 }
 
 /* What libvirt's guest changes here no vault will hear of. */
@@ -114,19 +108,16 @@ qm__firmware_export(const qm_op_context *ctx, qm_vault *vault,
     /* libvirt gives the file to QEMU when it starts it. */
     const qm_fw_fetch f = {
         .vault = vault, .record = *record, .self = self->id, .key = key};
-    qm_firmware files = {0};
+    g_auto(qm_firmware) files = {0};
     qm_fw_item items[QM_FW_ITEMS];
-    bool ok;
 
     if (!qm__firmware_parse(xml, &files, error))
         return false;
     qm__fw_items(&files, items);
-    ok =
-        (files.nvram == NULL && files.tpm == NULL) ||
-        (fetch(ctx, &f, &items[0], error) && fetch(ctx, &f, &items[1], error) &&
-         set_last(vault, record, self, error));
-    qm__firmware_clear(&files);
-    return ok;
+    return (files.nvram == NULL && files.tpm == NULL) ||
+           (fetch(ctx, &f, &items[0], error) &&
+            fetch(ctx, &f, &items[1], error) &&
+            set_last(vault, record, self, error));
 }
 
 bool

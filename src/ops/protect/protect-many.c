@@ -107,16 +107,13 @@ resume_interrupted(const qm_op_context *ctx, const qm_protect_request *request,
 static bool
 is_managed(const qm_discovery *d, const qm_discovered_vm *vm)
 {
-    qm_local note = {0};
-    bool managed = vm->report != NULL;
+    g_auto(qm_local) note = {0};
 
     if (qm__local_find_vm(vm->domain->uuid, &note))
-        for (guint i = 0; i < d->reports->len; i++)
-            managed |= g_strcmp0(((const qm_vm_report *) d->reports->pdata[i])
-                                     ->target->resource,
-                                 note.resource) == 0;
-    qm__local_clear(&note);
-    return managed;
+        QM_EACH_IN (const qm_vm_report, report, d->reports)
+            if (g_strcmp0(report->target->resource, note.resource) == 0)
+                return true;
+    return vm->report != NULL;
 }
 
 static void

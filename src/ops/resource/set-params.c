@@ -219,14 +219,11 @@ check_space(const setter *s, GError **error)
 static bool
 check_secret(const setter *s, const char *secret, GError **error)
 {
-    qm_image_key *key = NULL;
+    g_autoptr(qm_image_key) key = NULL;
 
     if (s->node == NULL)
         return qm__refuse(error, "change image_secret only while the VM runs");
-    if (!qm__image_key_fetch(s->ctx, s->target, secret, &key, error))
-        return false;
-    qm__image_key_free(key);
-    return true;
+    return qm__image_key_fetch(s->ctx, s->target, secret, &key, error);
 }
 
 /* Only what this change makes worse. */

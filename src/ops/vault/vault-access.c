@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/boot.h"
+#include "base/fd.h"
 #include "base/url.h"
 #include "pacemaker/cluster.h"
 #include "base/timeouts.h"
@@ -134,7 +135,7 @@ warn_if_open(const qm_op_context *ctx, const char *path, int fd)
 static ssize_t
 read_file(const qm_op_context *ctx, const char *path, char *buf, size_t size)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), saved;
+    g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
     size_t length = 0;
     ssize_t n;
 
@@ -145,9 +146,6 @@ read_file(const qm_op_context *ctx, const char *path, char *buf, size_t size)
         n = read(fd, buf + length, size - length);
         length += n > 0 ? (size_t) n : 0;
     } while ((n > 0 && length < size) || (n < 0 && errno == EINTR));
-    saved = errno;
-    (void) close(fd); /* it was only read */
-    errno = saved;
     return n < 0 ? -1 : (ssize_t) length;
 }
 

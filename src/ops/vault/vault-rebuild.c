@@ -385,17 +385,14 @@ write_vault(rebuild *r, GError **error)
 static bool
 complete(rebuild *r, GError **error)
 {
-    qm_local_vm node = {.ctx = r->ctx, .target = qm__vm_ref_copy(r->target)};
-    bool ok;
+    g_auto(qm_local_vm)
+        node = {.ctx = r->ctx, .target = qm__vm_ref_copy(r->target)};
 
     qm__fw_note_remove(r->dom->uuid);
-    ok = qm__local_vm_engine(&node, "rebuild", error);
-    if (ok) {
-        qm__engine_set_lock(node.engine, g_steal_pointer(&r->lock));
-        ok = qm__engine_record_guest(node.engine, error);
-    }
-    qm__local_vm_clear(&node);
-    return ok;
+    if (!qm__local_vm_engine(&node, "rebuild", error))
+        return false;
+    qm__engine_set_lock(node.engine, g_steal_pointer(&r->lock));
+    return qm__engine_record_guest(node.engine, error);
 }
 
 /* --- the operation ------------------------------------------------------- */

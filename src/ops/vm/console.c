@@ -49,7 +49,7 @@ static bool
 run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
     const qm_console_request *request = in;
-    qm_local_vm j = {.ctx = ctx};
+    g_auto(qm_local_vm) j = {.ctx = ctx};
     bool ok = qm__local_vm_open(&j, request->vm, error) ||
               j.record.state == QM_STATE_SAVED;
 
@@ -58,9 +58,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
         g_clear_error(error);
         ok = qm__refuse(error, "%s does not run", j.info.name);
     }
-    ok = ok && relay(&j, request->force, out, error);
-    qm__local_vm_clear(&j);
-    return ok;
+    return ok && relay(&j, request->force, out, error);
 }
 
 const qm_remote_op qm__remote_console = {

@@ -99,9 +99,9 @@ void
 qm__local_vm_sync(const qm_op_context *ctx, const qm_vm_ref *target)
 {
     qm_op_context quiet = *ctx;
-    qm_local_vm j = {.ctx = &quiet, .target = qm__vm_ref_copy(target)};
+    g_auto(qm_local_vm) j = {.ctx = &quiet, .target = qm__vm_ref_copy(target)};
     g_autoptr(GError) why = NULL;
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
 
     quiet.callbacks = NULL;
     if (qm__local_read(target->vault, &note, NULL) && note.generation != 0 &&
@@ -114,6 +114,4 @@ qm__local_vm_sync(const qm_op_context *ctx, const qm_vm_ref *target)
     } else {
         qm__holder_sync(&quiet, target);
     }
-    qm__local_clear(&note);
-    qm__local_vm_clear(&j);
 }

@@ -30,6 +30,7 @@ bool qm__local_vm_need_storage(const qm_local_vm *j, GError **error);
 /* Opens @j->engine, which reads the VM's state again under its lock. */
 bool qm__local_vm_engine(qm_local_vm *j, const char *action, GError **error);
 void qm__local_vm_clear(qm_local_vm *j);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_local_vm, qm__local_vm_clear)
 
 /* If the VM runs on this node, or is off: brings its vault and libvirt's
  * working copy in step now, instead of at the next monitor.  A failure is only

@@ -138,37 +138,35 @@ run_move(const qm_op_context *ctx, const void *in, void *out, GError **error)
     const qm_disk_request *request = in;
     g_autoptr(qm_op_entry) entry = qm__op_register("move-disk", request->vm);
     g_autoptr(qm_disk) to = NULL;
-    qm_local_vm j = {.ctx = ctx};
+    g_auto(qm_local_vm) j = {.ctx = ctx};
     qm_disk_change *ret = out;
     bool ok = qm__disk_request_storage(request, &to, error) &&
               qm__local_vm_open(&j, request->vm, error) &&
               qm__local_vm_need_storage(&j, error);
 
-    if (ok && (ret->from = old_storage(j.xml, request->disk)) == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "%s has no hard disk %s", j.info.name, request->disk);
-        ok = false;
-    }
-    ok = ok && check_destination(request, &j, to, error);
-    if (ok && j.record.state == QM_STATE_OFF) {
-        g_clear_pointer(&entry, qm__op_unregister);
-        g_clear_pointer(&j.vault, qm_vault_close);
-        g_clear_pointer(&ret->from, g_free);
-        ok = qm__move_file(ctx, request->vm, request->disk, to, &ret->from,
-                           error);
-    } else {
-        ok = ok && move(request, &j, to, error);
-    }
     ret->info = j.info;
-    qm__local_vm_clear(&j);
-    return ok;
+    if (!ok)
+        return false;
+    ret->from = old_storage(j.xml, request->disk);
+    if (ret->from == NULL)
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "%s has no hard disk %s",
+                        j.info.name, request->disk);
+    if (!check_destination(request, &j, to, error))
+        return false;
+    if (j.record.state != QM_STATE_OFF)
+        return move(request, &j, to, error);
+    g_clear_pointer(&entry, qm__op_unregister);
+    g_clear_pointer(&j.vault, qm_vault_close);
+    g_clear_pointer(&ret->from, g_free);
+    return qm__move_file(ctx, request->vm, request->disk, to, &ret->from,
+                         error);
 }
 
 static bool
 run_cancel(const qm_op_context *ctx, const void *in, void *out, GError **error)
 {
     const qm_disk_request *request = in;
-    qm_local_vm j = {.ctx = ctx};
+    g_auto(qm_local_vm) j = {.ctx = ctx};
     qm_disk_change *ret = out;
     bool moved = false;
     bool ok = qm__local_vm_open(&j, request->vm, error);
@@ -179,7 +177,6 @@ run_cancel(const qm_op_context *ctx, const void *in, void *out, GError **error)
     ok = ok && (ret->moving ? end(&j, false, &moved, error)
                             : qm__refuse(error, "no disk is being moved"));
     ret->info = j.info;
-    qm__local_vm_clear(&j);
     return ok &&
            (!moved || qm__refuse(error, "too late: the disk has been moved"));
 }
