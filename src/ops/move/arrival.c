@@ -63,10 +63,3 @@ qm__arrival_poll(const qm_op_context *ctx, const qm_vm_ref *target,
         return false;
     return judge(ctx, target, &at, ret, error);
 }
-
-void
-qm__arrival_clear(qm_arrival *arrival)
-{
-    g_clear_pointer(&arrival->node, g_free);
-    arrival->nowhere = false;
-}

@@ -14,10 +14,9 @@ typedef struct {
     bool nowhere; /* it does not run, and no action is pending */
 } qm_arrival;
 
-/* Polls once.  REFUSED: the resource is blocked. */
+/* Polls once.  REFUSED: the resource is blocked.  The caller frees the node. */
 bool qm__arrival_poll(const qm_op_context *ctx, const qm_vm_ref *target,
                       qm_arrival *ret, GError **error);
-void qm__arrival_clear(qm_arrival *arrival);
 
 /* Does the record show the VM running on @node?  REFUSED: no. */
 bool qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,

@@ -75,24 +75,23 @@ look_after_probe(const qm_op_context *ctx, const char *resource,
 }
 
 bool
-qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
-               const char *resource, const char *node, qm_job *job,
-               GError **error)
+qm__move_check(qm_mover *v, const char *node, GError **error)
 {
+    const char *resource = v->target->resource;
     g_auto(qm_placement) at = {0};
     qm_place place = {0};
     qm_node from, to;
 
-    if (!qm__require_file_server(ctx, resource, error) ||
-        !look_after_probe(ctx, resource, node, &at, &place, error))
+    if (!qm__require_file_server(v->ctx, resource, error) ||
+        !look_after_probe(v->ctx, resource, node, &at, &place, error))
         return false;
     if (!at.found || !at.ours)
         return qm__refuse(error, "%s is not an ocf:quickmig:VirtualMachine",
                           resource);
     if (at.blocked)
-        return qm__refuse_blocked(ctx, resource, error);
+        return qm__refuse_blocked(v->ctx, resource, error);
     if (!at.managed)
-        return qm__refuse_unmanaged(ctx, resource, error);
+        return qm__refuse_unmanaged(v->ctx, resource, error);
     if (qm__placement_node(&at) == NULL)
         return qm__refuse(error, "%s does not run", resource);
     if (at.pending != NULL)
@@ -104,41 +103,40 @@ qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
         return qm__refuse(error, "%s cannot be moved now: it runs on two nodes",
                           resource);
     if (!check_place(&place, node, error) ||
-        !qm__cluster_node(cluster, at.nodes[0], &from, error) ||
-        !qm__cluster_node(cluster, node, &to, error))
+        !qm__cluster_node(v->cluster, at.nodes[0], &from, error) ||
+        !qm__cluster_node(v->cluster, node, &to, error))
         return false;
-    g_strlcpy(job->resource, resource, sizeof job->resource);
-    job->source = from.id;
-    job->target = to.id;
-    g_strlcpy(job->source_name, from.name, sizeof job->source_name);
-    g_strlcpy(job->target_name, to.name, sizeof job->target_name);
+    g_strlcpy(v->job.resource, resource, sizeof v->job.resource);
+    v->job.source = from.id;
+    v->job.target = to.id;
+    g_strlcpy(v->job.source_name, from.name, sizeof v->job.source_name);
+    g_strlcpy(v->job.target_name, to.name, sizeof v->job.target_name);
     return true;
 }
 
 bool
-qm__move_choose(const qm_op_context *ctx, const qm_move_request *request,
-                const char *resource, char **ret_node, GPtrArray **ret_effects,
-                GError **error)
+qm__move_choose(qm_mover *v, char **ret_node, GError **error)
 {
-    const qm_move_query query = {resource, request->node,
-                                 request->only_migrate};
+    const qm_move_query query = {v->target->resource, v->request->node,
+                                 v->request->only_migrate};
     g_autoptr(qm_planner) p = NULL;
 
-    return qm__planner_query(ctx, true, &p, error) &&
-           qm__plan_best_move(p, &query, ret_node, ret_effects, error) &&
+    return qm__planner_query(v->ctx, true, &p, error) &&
+           qm__plan_best_move(p, &query, ret_node, &v->effects, error) &&
            (*ret_node != NULL ||
             qm__refuse(error, "no other node can run %s: see quickmig hosts",
-                       request->vm));
+                       v->request->vm));
 }
 
 static bool
-simulate(const qm_op_context *ctx, const qm_job *job, bool only_migrate,
-         GPtrArray **ret_effects, GError **error)
+simulate(const qm_mover *v, bool only_migrate, GPtrArray **ret_effects,
+         GError **error)
 {
-    const qm_move_query query = {job->resource, job->target_name, only_migrate};
+    const qm_move_query query = {v->job.resource, v->job.target_name,
+                                 only_migrate};
     g_autoptr(qm_planner) p = NULL;
 
-    return qm__planner_query(ctx, false, &p, error) &&
+    return qm__planner_query(v->ctx, false, &p, error) &&
            qm__plan_move(p, &query, ret_effects, error);
 }
 
@@ -150,41 +148,39 @@ refusal(const qm_job *job)
 }
 
 bool
-qm__move_approve(const qm_op_context *ctx, const qm_move_request *request,
-                 const qm_job *job, GPtrArray **effects, GError **error)
+qm__move_approve(qm_mover *v, GError **error)
 {
-    g_autofree char *what = refusal(job);
+    g_autofree char *what = refusal(&v->job);
     g_autofree char *harm = NULL;
 
-    if (*effects == NULL &&
-        !simulate(ctx, job, request->only_migrate, effects, error))
+    if (v->effects == NULL &&
+        !simulate(v, v->request->only_migrate, &v->effects, error))
         return false;
-    if (qm__effects_can_force(*effects, job->resource))
-        return qm__effects_accept(ctx, *effects, request->force, what, error);
-    harm = qm__effects_harm(*effects);
+    if (qm__effects_can_force(v->effects, v->job.resource))
+        return qm__effects_accept(v->ctx, v->effects, v->request->force, what,
+                                  error);
+    harm = qm__effects_harm(v->effects);
     return qm__refuse(error, "%s: %s", what, harm);
 }
 
 bool
-qm__move_add_constraint(const qm_op_context *ctx,
-                        const qm_move_request *request, const qm_job *job,
-                        const GPtrArray *accepted, GError **error)
+qm__move_add_constraint(const qm_mover *v, GError **error)
 {
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GPtrArray) effects = NULL;
     g_autoptr(GError) why = NULL;
-    g_autofree char *what = refusal(job);
+    g_autofree char *what = refusal(&v->job);
     bool ok = qm__placement_lock(&lock, &why) &&
-              simulate(ctx, job, request->only_migrate, &effects, &why) &&
-              qm__effects_recheck(effects, accepted, what, &why);
+              simulate(v, v->request->only_migrate, &effects, &why) &&
+              qm__effects_recheck(effects, v->effects, what, &why);
 
     /* Ctrl-C also kills the scheduler. */
-    if (qm__op_cancelled(ctx))
+    if (qm__op_cancelled(v->ctx))
         return qm__fail(error, QM_ERROR_CANCELLED,
-                        "%s runs on %s: the move was interrupted", job->name,
-                        job->source_name);
+                        "%s runs on %s: the move was interrupted", v->job.name,
+                        v->job.source_name);
     if (ok)
-        return qm__placement_move(job->resource, job->target_name,
+        return qm__placement_move(v->job.resource, v->job.target_name,
                                   qm__deadline_in(CALL), error);
     return qm__propagate(error, &why);
 }
@@ -235,15 +231,13 @@ qm__move_remove_constraint(const qm_op_context *ctx, const char *resource,
 }
 
 bool
-qm__move_refuse_unmoved(const qm_op_context *ctx, const qm_job *job,
-                        const char *node, GError **error)
+qm__move_refuse_unmoved(const qm_mover *v, const char *node, GError **error)
 {
     g_autoptr(GPtrArray) effects = NULL;
-    g_autofree char *harm = simulate(ctx, job, false, &effects, NULL)
-                                ? qm__effects_harm(effects)
-                                : NULL;
+    g_autofree char *harm =
+        simulate(v, false, &effects, NULL) ? qm__effects_harm(effects) : NULL;
 
-    return qm__refuse(error, "%s runs on %s: %s", job->name, node,
+    return qm__refuse(error, "%s runs on %s: %s", v->job.name, node,
                       harm != NULL ? harm
                                    : "Pacemaker did not move it; see its "
                                      "failures and scores (crm_mon -1rf, "

@@ -7,26 +7,44 @@
  * The steps of a move that consult Pacemaker.
  */
 #include "move.h"
+#include "ops/vault/vault-access.h"
 #include "pacemaker/cluster.h"
+#include "boot-watch.h"
+#include "stall-watch.h"
 
-/* Is there something to move, and is @node up?  Sets @job's resource and nodes.
- */
-bool qm__move_check(const qm_op_context *ctx, qm_cluster *cluster,
-                    const char *resource, const char *node, qm_job *job,
-                    GError **error);
-/* The best destination, and the effects of a move there.  @request->node is
+/* The working state of a move. */
+typedef struct {
+    const qm_op_context *ctx;
+    const qm_move_request *request;
+    qm_vm_ref *target; /* resource and vault */
+    qm_cluster *cluster;
+    qm_peer *peer;
+    qm_boot_watch boots;
+    qm_stall_watch stall;
+    GArray *moves;
+    GPtrArray *effects; /* as simulated */
+    qm_job job;         /* identifies the migration in messages */
+    int64_t began, deadline;
+    int64_t begin_by; /* Pacemaker starts the migration by then, or never */
+    bool constrained; /* our location constraint may exist */
+    const char *cancelled; /* the reason; NULL: not cancelled */
+    bool mode_set;         /* the source node has the mode attribute */
+    bool done;             /* the destination has reported success */
+    bool tied;             /* other resources move, too */
+    bool idle;             /* Pacemaker has become idle since the move */
+} qm_mover;
+
+/* Is there something to move, and is @node up?  Sets the job's resource and
+ * nodes. */
+bool qm__move_check(qm_mover *v, const char *node, GError **error);
+/* The best destination, and the effects of a move there.  The requested node is
  * preferred. */
-bool qm__move_choose(const qm_op_context *ctx, const qm_move_request *request,
-                     const char *resource, char **ret_node,
-                     GPtrArray **ret_effects, GError **error);
-/* REFUSED: the move is impossible, or harmful and not forced.  @effects: those
- * from above, or NULL; then it is set. */
-bool qm__move_approve(const qm_op_context *ctx, const qm_move_request *request,
-                      const qm_job *job, GPtrArray **effects, GError **error);
-/* Adds its constraint, unless that would now do more harm than @accepted. */
-bool qm__move_add_constraint(const qm_op_context *ctx,
-                             const qm_move_request *request, const qm_job *job,
-                             const GPtrArray *accepted, GError **error);
+bool qm__move_choose(qm_mover *v, char **ret_node, GError **error);
+/* REFUSED: the move is impossible, or harmful and not forced.  Sets the
+ * effects, unless qm__move_choose() has. */
+bool qm__move_approve(qm_mover *v, GError **error);
+/* Adds its constraint, unless that would now do more harm than approved. */
+bool qm__move_add_constraint(const qm_mover *v, GError **error);
 /* Must the constraint stay, because other constraints would move the VM off
  * @node again?  Warns if so, unless @quiet. */
 bool qm__move_keeps_constraint(const qm_op_context *ctx, const char *resource,
@@ -35,7 +53,7 @@ bool qm__move_keeps_constraint(const qm_op_context *ctx, const char *resource,
 void qm__move_remove_constraint(const qm_op_context *ctx, const char *resource,
                                 const char *from, const char *to);
 /* Sets the error for a VM that Pacemaker has left on @node; returns false. */
-bool qm__move_refuse_unmoved(const qm_op_context *ctx, const qm_job *job,
-                             const char *node, GError **error);
+bool
+qm__move_refuse_unmoved(const qm_mover *v, const char *node, GError **error);
 
 #endif

@@ -11,39 +11,26 @@
 #include "arrival.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/diagnose/explain.h"
-#include "move-guard.h"
 #include "move-with-storage.h"
 #include "pacemaker/cib.h"
 #include "ops/remote/remote-vault.h"
 #include "ops/resource/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
 
-typedef struct {
-    const qm_op_context *ctx;
-    const qm_move_request *request;
-    const qm_vm_ref *target;
-    const qm_job *job;
-    const char *from, *to;
-    const GPtrArray *effects, *carriers;
-    int64_t began, deadline;
-} storage_move;
-
 /* "fs_web, vg_web" */
 static char *
-storage_names(const storage_move *a)
+storage_names(const GPtrArray *carriers)
 {
     g_autoptr(GString) text = g_string_new(NULL);
 
-    for (guint i = 0; i < a->carriers->len; i++)
-        g_string_append_printf(
-            text, "%s%s", i > 0 ? ", " : "",
-            ((const qm_carrier *) a->carriers->pdata[i])->id);
+    QM_EACH_IN (const qm_carrier, c, carriers)
+        g_string_append_printf(text, "%s%s", text->len > 0 ? ", " : "", c->id);
     return g_string_free(g_steal_pointer(&text), FALSE);
 }
 
 /* There is no plan to show if this node cannot read the vault. */
 static bool
-confirm(const storage_move *a, GError **error)
+confirm(const qm_mover *a, GError **error)
 {
     g_autoptr(qm_remote_vault) remote = NULL;
     g_autofree char *question = NULL;
@@ -53,14 +40,16 @@ confirm(const storage_move *a, GError **error)
     remote =
         qm__remote_vault_find(a->ctx, a->target->resource, a->target->vault);
     if (remote == NULL)
-        return a->request->confirm(a->request->opaque, a->to, error);
-    question = g_strdup_printf("Move %s to %s?", a->request->vm, a->to);
+        return a->request->confirm(a->request->opaque, a->job.target_name,
+                                   error);
+    question =
+        g_strdup_printf("Move %s to %s?", a->request->vm, a->job.target_name);
     return qm__op_confirm(a->ctx, question) == QM_ANSWER_YES ||
            qm__refuse(error, "not confirmed");
 }
 
 static int
-time_limit(const storage_move *a)
+time_limit(const qm_mover *a)
 {
     g_autoptr(qm_cib) cib = NULL;
 
@@ -73,11 +62,12 @@ time_limit(const storage_move *a)
 
 /* @ret_node NULL: it runs nowhere. */
 static bool
-poll_node(const storage_move *a, char **ret_node, GError **error)
+poll_node(const qm_mover *a, char **ret_node, GError **error)
 {
     g_auto(qm_placement) at = {0};
 
-    if (!qm__placement_poll(a->target->resource, a->to, &at, NULL, error))
+    if (!qm__placement_poll(a->target->resource, a->job.target_name, &at, NULL,
+                            error))
         return false;
     *ret_node = at.nodes != NULL && !at.failed ? g_strdup(at.nodes[0]) : NULL;
     return true;
@@ -85,19 +75,20 @@ poll_node(const storage_move *a, char **ret_node, GError **error)
 
 /* The constraint stays where the VM would leave again without it. */
 static bool
-move_and_wait(const storage_move *a, char **ret_node, GError **error)
+move_and_wait(const qm_mover *a, char **ret_node, GError **error)
 {
     g_autofree char *node = NULL;
     bool idle, known;
 
-    if (!qm__move_add_constraint(a->ctx, a->request, a->job, a->effects, error))
+    if (!qm__move_add_constraint(a, error))
         return false;
     idle = qm__await_idle(a->ctx, a->deadline, NULL);
     known = poll_node(a, &node, error);
-    if (!idle || g_strcmp0(node, a->to) != 0 ||
-        !qm__move_keeps_constraint(a->ctx, a->target->resource, a->to,
-                                   a->request->draining))
-        qm__move_remove_constraint(a->ctx, a->target->resource, a->from, a->to);
+    if (!idle || g_strcmp0(node, a->job.target_name) != 0 ||
+        !qm__move_keeps_constraint(a->ctx, a->target->resource,
+                                   a->job.target_name, a->request->draining))
+        qm__move_remove_constraint(a->ctx, a->target->resource,
+                                   a->job.source_name, a->job.target_name);
     if (!known)
         return false;
     if (idle) {
@@ -114,7 +105,7 @@ move_and_wait(const storage_move *a, char **ret_node, GError **error)
 
 /* Reads downtime and size from the vault, if this node can access it. */
 static void
-measure(const storage_move *a, qm_migration *ret)
+measure(const qm_mover *a, qm_migration *ret)
 {
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(GArray) entries = NULL;
@@ -133,10 +124,10 @@ measure(const storage_move *a, qm_migration *ret)
 }
 
 static bool
-set_result(const storage_move *a, const char *node, qm_move_result *ret,
+set_result(const qm_mover *a, const char *node, qm_move_result *ret,
            GError **error)
 {
-    bool moved = g_strcmp0(node, a->to) == 0;
+    bool moved = g_strcmp0(node, a->job.target_name) == 0;
     qm_migration m;
 
     measure(a, &m);
@@ -151,33 +142,23 @@ set_result(const storage_move *a, const char *node, qm_move_result *ret,
     }
     if (node == NULL)
         return qm__refuse_down(a->ctx, a->target, a->request->vm, error);
-    return qm__move_refuse_unmoved(a->ctx, a->job, node, error);
+    return qm__move_refuse_unmoved(a, node, error);
 }
 
 bool
-qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
-                      const qm_vm_ref *target, const qm_job *job,
-                      const GPtrArray *effects, const GPtrArray *carriers,
+qm__move_with_storage(qm_mover *a, const GPtrArray *carriers,
                       qm_move_result *ret, GError **error)
 {
-    storage_move a = {.ctx = ctx,
-                      .request = request,
-                      .target = target,
-                      .job = job,
-                      .from = job->source_name,
-                      .to = job->target_name,
-                      .effects = effects,
-                      .carriers = carriers,
-                      .began = qm__now()};
-    g_autofree char *with = storage_names(&a);
+    g_autofree char *with = storage_names(carriers);
     g_autofree char *node = NULL;
 
-    if (!confirm(&a, error))
+    a->began = qm__now();
+    if (!confirm(a, error))
         return false;
-    a.deadline = qm__deadline_in(time_limit(&a) * QM_S);
+    a->deadline = qm__deadline_in(time_limit(a) * QM_S);
     if (carriers->len > 0)
-        qm__op_progress(ctx, "%s is saved, moves with %s, and resumes there",
-                        request->vm, with);
-    qm__op_begin_changes(ctx);
-    return move_and_wait(&a, &node, error) && set_result(&a, node, ret, error);
+        qm__op_progress(a->ctx, "%s is saved, moves with %s, and resumes there",
+                        a->request->vm, with);
+    qm__op_begin_changes(a->ctx);
+    return move_and_wait(a, &node, error) && set_result(a, node, ret, error);
 }

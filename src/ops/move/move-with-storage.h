@@ -6,15 +6,11 @@
 /*
  * The move of a VM whose storage Pacemaker moves, too.
  */
-#include "move.h"
-#include "ops/vault/vault-access.h"
+#include "move-guard.h"
 
-/* Moves @target with its storage resources @carriers: Pacemaker stops (saves)
- * it, moves the storage, and starts (restores) it.  @effects: as approved. */
-bool
-qm__move_with_storage(const qm_op_context *ctx, const qm_move_request *request,
-                      const qm_vm_ref *target, const qm_job *job,
-                      const GPtrArray *effects, const GPtrArray *carriers,
-                      qm_move_result *ret, GError **error);
+/* Moves the VM with its storage resources @carriers: Pacemaker stops (saves)
+ * it, moves the storage, and starts (restores) it. */
+bool qm__move_with_storage(qm_mover *a, const GPtrArray *carriers,
+                           qm_move_result *ret, GError **error);
 
 #endif

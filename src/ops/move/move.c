@@ -9,7 +9,6 @@
 #include <string.h>
 #include "arrival.h"
 #include "base/timeouts.h"
-#include "boot-watch.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/definition/disk-overrides.h"
 #include "ops/diagnose/explain.h"
@@ -22,7 +21,6 @@
 #include "ops/registry.h"
 #include "ops/remote/remote-vault.h"
 #include "ops/resource/resource-plan.h"
-#include "stall-watch.h"
 
 #define ANSWER       (10 * QM_S) /* for the source's daemon to begin */
 #define SHOW_EVERY   (200 * QM_MS)
@@ -36,26 +34,7 @@
 
 #define TOO_LONG "took longer than its --timeout"
 
-typedef struct {
-    const qm_op_context *ctx;
-    const qm_move_request *request;
-    qm_vm_ref *target; /* resource and vault */
-    qm_cluster *cluster;
-    qm_peer *peer;
-    qm_boot_watch boots;
-    qm_stall_watch stall;
-    GArray *moves;
-    GPtrArray *effects; /* as simulated */
-    qm_job job;         /* identifies the migration in messages */
-    int64_t began, deadline;
-    int64_t begin_by; /* Pacemaker starts the migration by then, or never */
-    bool constrained; /* our location constraint may exist */
-    const char *cancelled; /* the reason; NULL: not cancelled */
-    bool mode_set;         /* the source node has the mode attribute */
-    bool done;             /* the destination has reported success */
-    bool tied;             /* other resources move, too */
-    bool idle;             /* Pacemaker has become idle since the move */
-} mover;
+typedef qm_mover mover;
 
 static void notify(const mover *v, const char *format, ...) G_GNUC_PRINTF(2, 3);
 
@@ -351,7 +330,7 @@ follow(mover *v, char **ret_node, GError **error)
             *ret_node = at.node;
             return true;
         }
-        qm__arrival_clear(&at);
+        g_free(at.node);
     }
 }
 
@@ -409,7 +388,7 @@ fail_unmoved(const mover *v, const char *node, GError **error)
                           "%s runs on %s: the move is cancelled: quickmig "
                           "move %s",
                           v->job.name, node, v->cancelled);
-    return qm__move_refuse_unmoved(v->ctx, &v->job, node, error);
+    return qm__move_refuse_unmoved(v, node, error);
 }
 
 static bool
@@ -433,9 +412,7 @@ migrate(mover *v, qm_move_result *ret, GError **error)
         cancel(v, TOO_LONG);
     } else {
         v->constrained = true;
-        if (!set_mode(v, error) ||
-            !qm__move_add_constraint(v->ctx, v->request, &v->job, v->effects,
-                                     error)) {
+        if (!set_mode(v, error) || !qm__move_add_constraint(v, error)) {
             cancel(v, "failed"); /* discards the pre-copy */
             return false;
         }
@@ -466,8 +443,7 @@ choose(mover *v, char **ret_node, GError **error)
         *ret_node = g_strdup(request->node);
         return true;
     }
-    if (!qm__move_choose(v->ctx, request, v->target->resource, ret_node,
-                         &v->effects, error))
+    if (!qm__move_choose(v, ret_node, error))
         return false;
     if (g_strcmp0(*ret_node, request->node) != 0 &&
         qm__effects_count(v->effects, QM_IMPACT_HARMFUL) == 0)
@@ -479,7 +455,7 @@ choose(mover *v, char **ret_node, GError **error)
 static bool
 approve(mover *v, qm_move_result *ret, GError **error)
 {
-    if (!qm__move_approve(v->ctx, v->request, &v->job, &v->effects, error)) {
+    if (!qm__move_approve(v, error)) {
         if (v->effects != NULL)
             ret->outcome = qm__effects_can_force(v->effects, v->job.resource)
                                ? QM_MOVE_HARMFUL
@@ -503,9 +479,7 @@ move(mover *v, qm_move_result *ret, GError **error)
     if (v->target->resource == NULL)
         return qm__refuse(error, "%s is not a resource of this cluster",
                           request->vm);
-    if (!choose(v, &node, error) ||
-        !qm__move_check(v->ctx, v->cluster, v->target->resource, node, &v->job,
-                        error))
+    if (!choose(v, &node, error) || !qm__move_check(v, node, error))
         return false;
     g_strlcpy(v->job.name, request->vm, sizeof v->job.name);
     if (strcmp(v->job.source_name, v->job.target_name) == 0) {
@@ -526,8 +500,7 @@ move(mover *v, qm_move_result *ret, GError **error)
         return false;
     qm__boot_watch_add(&v->boots, v->ctx, v->job.resource);
     if (blind)
-        return qm__move_with_storage(v->ctx, request, v->target, &v->job,
-                                     v->effects, carriers, ret, error);
+        return qm__move_with_storage(v, carriers, ret, error);
     if (request->confirm != NULL &&
         !request->confirm(request->opaque, node, error))
         return false;
