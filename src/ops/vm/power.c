@@ -282,16 +282,9 @@ bring_up(power *p, GError **error)
 static bool
 start(power *p, GError **error)
 {
-    bool before;
-
-    if (!begin(p, error))
-        return false;
-    before = runs(p);
-    if (!qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||
-        !bring_up(p, error))
-        return false;
-    p->changed = !before;
-    return true;
+    p->changed = !runs(p);
+    return qm__role_withdraw(p->ctx, p->id, p->deadline, error) &&
+           bring_up(p, error);
 }
 
 static bool
@@ -344,22 +337,18 @@ check_can_save(const power *p, GError **error)
 static bool
 stop(power *p, GError **error)
 {
-    bool before;
-
-    if (!begin(p, error) || !check_can_save(p, error))
-        return false;
-    before = is_nowhere(p);
-    if (!qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||
+    p->changed = !is_nowhere(p);
+    if (!check_can_save(p, error) ||
+        !qm__role_withdraw(p->ctx, p->id, p->deadline, error) ||
         !qm__resource_set(p->id, true, "target-role", "Stopped", error) ||
         !await_stop(p, error))
         return false;
-    if (!before && p->known && p->record.state == QM_STATE_OFF &&
+    if (p->changed && p->known && p->record.state == QM_STATE_OFF &&
         has_stop_action(p, QM_STOP_SAVE))
         qm__op_warn(p->ctx,
                     "%s: its memory was NOT saved: %s; see the log of the node "
                     "that ran it",
                     p->name, p->cause);
-    p->changed = !before;
     return true;
 }
 
@@ -435,14 +424,12 @@ look_elsewhere(power *p)
 static bool
 turn_off(power *p, qm_stop action, GError **error)
 {
-    bool clean = action == QM_STOP_SHUTDOWN, before, override;
+    bool clean = action == QM_STOP_SHUTDOWN, override;
     g_autoptr(qm_vault) vault = NULL;
 
-    if (!begin(p, error))
-        return false;
     override = !p->known || (clean && has_stop_action(p, QM_STOP_POWEROFF));
     look_elsewhere(p);
-    before = is_nowhere(p) && !is_saved(p);
+    p->changed = !is_nowhere(p) || is_saved(p);
     if (!request_stop(p, action, override, error))
         return false;
     look_elsewhere(p);
@@ -450,16 +437,15 @@ turn_off(power *p, qm_stop action, GError **error)
     if (is_saved(p) && !(clean ? request_stop(p, action, true, error)
                                : discard_memory(p, error)))
         return false;
-    if (before && !p->known &&
+    if (!p->changed && !p->known &&
         !qm__vm_ref_open(p->ctx, p->target, 0, &vault, error))
         return qm__fail_prefixed(
             error, "%s is stopped, but may have saved memory: ", p->name);
     if (p->known && p->record.state != QM_STATE_OFF)
         return qm__refuse(error, "%s is %s, not off: see quickmig history %s",
                           p->name, qm_state_name(p->record.state), p->id);
-    if (clean && !before)
+    if (clean && p->changed)
         warn_if_forced(p);
-    p->changed = !before;
     return true;
 }
 
@@ -509,8 +495,6 @@ reboot(power *p, GError **error)
     g_autoptr(GError) why = NULL;
     bool ok;
 
-    if (!begin(p, error))
-        return false;
     if (!runs(p) && p->lost)
         return qm__refuse_down(p->ctx, p->target, p->name, error);
     if (!runs(p))
@@ -521,10 +505,8 @@ reboot(power *p, GError **error)
     if (!set_temporary(p, 0, NULL, &why))
         qm__op_warn(p->ctx, "settings of this reboot stay for some minutes: %s",
                     why->message);
-    if (!ok)
-        return false;
     p->changed = true;
-    return true;
+    return ok;
 }
 
 /* --- the operation ------------------------------------------------------- */
@@ -567,7 +549,7 @@ qm__op_power(const qm_op_context *ctx, const qm_power_request *request,
     g_autoptr(qm_op_entry) entry =
         qm__op_register(names[request->action], request->vm);
     power p = {.ctx = ctx, .request = request};
-    bool ok = run(&p, error);
+    bool ok = begin(&p, error) && run(&p, error);
 
     if (ok)
         *ret = (qm_power_result){
