@@ -5,8 +5,8 @@
  * sends is believed before it went through here.
  */
 #include "config.h"
-#include <endian.h>
 #include <string.h>
+#include "storage/big-endian.h"
 #include "nbd-proto.h"
 
 #define MAGIC_SERVER  UINT64_C(0x4e42444d41474943) /* "NBDMAGIC" */
@@ -22,57 +22,6 @@
 #define INFO_BLOCK_SIZE 3
 #define PREFERRED_BLOCK 4096 /* bytes */
 #define EXPORT_PADDING  124  /* bytes of zeros after EXPORT_NAME's reply */
-
-static uint16_t
-get16(const uint8_t *p)
-{
-    uint16_t v;
-
-    memcpy(&v, p, sizeof v);
-    return be16toh(v);
-}
-
-static uint32_t
-get32(const uint8_t *p)
-{
-    uint32_t v;
-
-    memcpy(&v, p, sizeof v);
-    return be32toh(v);
-}
-
-static uint64_t
-get64(const uint8_t *p)
-{
-    uint64_t v;
-
-    memcpy(&v, p, sizeof v);
-    return be64toh(v);
-}
-
-static uint8_t *
-put16(uint8_t *p, uint16_t v)
-{
-    v = htobe16(v);
-    memcpy(p, &v, sizeof v);
-    return p + sizeof v;
-}
-
-static uint8_t *
-put32(uint8_t *p, uint32_t v)
-{
-    v = htobe32(v);
-    memcpy(p, &v, sizeof v);
-    return p + sizeof v;
-}
-
-static uint8_t *
-put64(uint8_t *p, uint64_t v)
-{
-    v = htobe64(v);
-    memcpy(p, &v, sizeof v);
-    return p + sizeof v;
-}
 
 uint16_t
 nbd_export_flags(const nbd_export *e)
@@ -105,15 +54,15 @@ preferred_block(const nbd_export *e)
 void
 nbd_greeting_out(uint8_t *buf)
 {
-    buf = put64(buf, MAGIC_SERVER);
-    buf = put64(buf, MAGIC_OPTION);
-    put16(buf, HANDSHAKE_FIXED_NEWSTYLE | HANDSHAKE_NO_ZEROES);
+    buf = qm__put_be64(buf, MAGIC_SERVER);
+    buf = qm__put_be64(buf, MAGIC_OPTION);
+    qm__put_be16(buf, HANDSHAKE_FIXED_NEWSTYLE | HANDSHAKE_NO_ZEROES);
 }
 
 bool
 nbd_client_flags_in(const uint8_t *buf, bool *ret_no_zeroes)
 {
-    uint32_t flags = get32(buf);
+    uint32_t flags = qm__get_be32(buf);
 
     if (flags & ~(uint32_t) (HANDSHAKE_FIXED_NEWSTYLE | HANDSHAKE_NO_ZEROES))
         return false;
@@ -124,10 +73,10 @@ nbd_client_flags_in(const uint8_t *buf, bool *ret_no_zeroes)
 bool
 nbd_option_in(const uint8_t *buf, nbd_option *ret_option)
 {
-    if (get64(buf) != MAGIC_OPTION)
+    if (qm__get_be64(buf) != MAGIC_OPTION)
         return false;
-    ret_option->code = get32(buf + 8);
-    ret_option->length = get32(buf + 12);
+    ret_option->code = qm__get_be32(buf + 8);
+    ret_option->length = qm__get_be32(buf + 12);
     return true;
 }
 
@@ -138,10 +87,10 @@ nbd_info_request_valid(const uint8_t *data, uint32_t length)
 
     if (length < 4 + 2)
         return false;
-    name = get32(data);
+    name = qm__get_be32(data);
     if (name > NBD_NAME_MAX || name > length - 4 - 2)
         return false;
-    items = get16(data + 4 + name);
+    items = qm__get_be16(data + 4 + name);
     return length == 4 + name + 2 + items * 2;
 }
 
@@ -149,11 +98,11 @@ size_t
 nbd_option_reply_out(uint8_t *buf, uint32_t option, uint32_t type,
                      uint32_t length)
 {
-    uint8_t *p = put64(buf, MAGIC_ANSWER);
+    uint8_t *p = qm__put_be64(buf, MAGIC_ANSWER);
 
-    p = put32(p, option);
-    p = put32(p, type);
-    return (size_t) (put32(p, length) - buf);
+    p = qm__put_be32(p, option);
+    p = qm__put_be32(p, type);
+    return (size_t) (qm__put_be32(p, length) - buf);
 }
 
 size_t
@@ -162,14 +111,14 @@ nbd_info_reply_out(uint8_t *buf, uint32_t option, const nbd_export *e)
     uint8_t *p = buf;
 
     p += nbd_option_reply_out(p, option, NBD_REP_INFO, 12);
-    p = put16(p, INFO_EXPORT);
-    p = put64(p, e->size);
-    p = put16(p, nbd_export_flags(e));
+    p = qm__put_be16(p, INFO_EXPORT);
+    p = qm__put_be64(p, e->size);
+    p = qm__put_be16(p, nbd_export_flags(e));
     p += nbd_option_reply_out(p, option, NBD_REP_INFO, 14);
-    p = put16(p, INFO_BLOCK_SIZE);
-    p = put32(p, e->block_size);
-    p = put32(p, preferred_block(e));
-    p = put32(p, NBD_MAX_PAYLOAD);
+    p = qm__put_be16(p, INFO_BLOCK_SIZE);
+    p = qm__put_be32(p, e->block_size);
+    p = qm__put_be32(p, preferred_block(e));
+    p = qm__put_be32(p, NBD_MAX_PAYLOAD);
     p += nbd_option_reply_out(p, option, NBD_REP_ACK, 0);
     return (size_t) (p - buf);
 }
@@ -177,9 +126,9 @@ nbd_info_reply_out(uint8_t *buf, uint32_t option, const nbd_export *e)
 size_t
 nbd_export_name_reply_out(uint8_t *buf, const nbd_export *e, bool no_zeroes)
 {
-    uint8_t *p = put64(buf, e->size);
+    uint8_t *p = qm__put_be64(buf, e->size);
 
-    p = put16(p, nbd_export_flags(e));
+    p = qm__put_be16(p, nbd_export_flags(e));
     if (!no_zeroes) {
         memset(p, 0, EXPORT_PADDING);
         p += EXPORT_PADDING;
@@ -192,13 +141,13 @@ nbd_export_name_reply_out(uint8_t *buf, const nbd_export *e, bool no_zeroes)
 bool
 nbd_request_in(const uint8_t *buf, nbd_command_header *ret_request)
 {
-    if (get32(buf) != MAGIC_REQUEST)
+    if (qm__get_be32(buf) != MAGIC_REQUEST)
         return false;
-    ret_request->flags = get16(buf + 4);
-    ret_request->command = get16(buf + 6);
+    ret_request->flags = qm__get_be16(buf + 4);
+    ret_request->command = qm__get_be16(buf + 6);
     memcpy(&ret_request->cookie, buf + 8, 8);
-    ret_request->offset = get64(buf + 16);
-    ret_request->length = get32(buf + 24);
+    ret_request->offset = qm__get_be64(buf + 16);
+    ret_request->length = qm__get_be32(buf + 24);
     return true;
 }
 
@@ -257,7 +206,7 @@ nbd_request_check(const nbd_command_header *r, const nbd_export *e)
 void
 nbd_reply_out(uint8_t *buf, uint32_t error, uint64_t cookie)
 {
-    buf = put32(buf, MAGIC_REPLY);
-    buf = put32(buf, error);
+    buf = qm__put_be32(buf, MAGIC_REPLY);
+    buf = qm__put_be32(buf, error);
     memcpy(buf, &cookie, 8);
 }

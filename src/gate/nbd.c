@@ -17,6 +17,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include <glib.h>
+#include "storage/iov.h"
 #include "nbd.h"
 
 #define IN_SIZE      65536 /* bytes of the input buffer */
@@ -534,14 +535,11 @@ send_vector(nbd_conn *c, struct iovec *iov, int n, size_t *ret_sent)
 {
     struct msghdr m = {.msg_iov = iov, .msg_iovlen = (size_t) n};
     ssize_t sent = sendmsg(c->fd, &m, MSG_DONTWAIT | MSG_NOSIGNAL);
-    size_t total = 0;
 
-    for (int i = 0; i < n; i++)
-        total += iov[i].iov_len;
     if (sent < 0 && errno != EAGAIN && errno != EINTR)
         return end(c, "cannot send to the client");
     *ret_sent = sent > 0 ? (size_t) sent : 0;
-    c->blocked = *ret_sent < total;
+    c->blocked = *ret_sent < qm__iov_size(iov, n);
     return true;
 }
 

@@ -9,6 +9,7 @@
 #include "config.h"
 #include <linux/virtio_blk.h>
 #include <string.h>
+#include "storage/iov.h"
 #include "vhost-internal.h"
 
 #define SECTOR 512u /* bytes: in these the protocol counts */
@@ -114,16 +115,6 @@ take_last(buffers *b)
     if (last->iov_len == 0)
         b->n--;
     return (uint8_t *) last->iov_base + last->iov_len;
-}
-
-static uint64_t
-size_of(const buffers *b)
-{
-    uint64_t size = 0;
-
-    for (unsigned i = 0; i < b->n; i++)
-        size += b->iov[i].iov_len;
-    return size;
 }
 
 /* --- answers ------------------------------------------------------------- */
@@ -257,7 +248,7 @@ understand(const vhost *v, const struct virtio_blk_outhdr *head, buffers *out,
         o.known = false;
         return o;
     }
-    size = size_of(&o.data);
+    size = qm__iov_size(o.data.iov, (int) o.data.n);
     o.h.length = size <= NBD_MAX_PAYLOAD ? (uint32_t) size : 0;
     o.h.offset = sector <= UINT64_MAX / SECTOR ? sector * SECTOR : UINT64_MAX;
     return o;

@@ -9,6 +9,16 @@
 #include <stdint.h>
 #include <sys/uio.h>
 
+static inline uint64_t
+qm__iov_size(const struct iovec *iov, int n_iov)
+{
+    uint64_t size = 0;
+
+    for (int i = 0; i < n_iov; i++)
+        size += iov[i].iov_len;
+    return size;
+}
+
 /* Describes @length bytes of @iov, from @offset on, in at most @max elements of
  * @ret.  Returns how many. */
 int qm__iov_slice(const struct iovec *iov, int n_iov, uint32_t offset,

@@ -3,6 +3,7 @@
 # LUNs and reservations.
 
 src_libqmvault_la_SOURCES += \
+	src/storage/big-endian.h \
 	src/storage/ceph/ceph-internal.h \
 	src/storage/ceph/ceph-library.c \
 	src/storage/ceph/ceph-library.h \

@@ -39,7 +39,7 @@ fake_link_submit(qm_link *link, qm_link_command *c)
 static inline void
 fake_link_carry_out(const fake_link *f, const qm_link_command *c)
 {
-    uint8_t *at = f->memory + qm__be64(c->request->cdb + 2) * FAKE_BLOCK;
+    uint8_t *at = f->memory + qm__get_be64(c->request->cdb + 2) * FAKE_BLOCK;
 
     for (int i = 0; i < c->n_iov; at += c->iov[i++].iov_len)
         if (c->request->direction == SCSI_XFER_WRITE)

@@ -81,9 +81,9 @@ test_write_asked_for(void **state)
     assert_memory_equal(data, r->memory + GUARD, PIECE);
     tag = qm__get_be32(bhs + QM_AT_TAG);
     make(&s, r2t, QM_OP_R2T, QM_PDU_FINAL, tag, 0);
-    qm__set_be32(r2t + QM_AT_TARGET_TAG, 0x4711);
-    qm__set_be32(r2t + QM_AT_OFFSET, PIECE);
-    qm__set_be32(r2t + QM_AT_WANTED, 2 * PIECE);
+    qm__put_be32(r2t + QM_AT_TARGET_TAG, 0x4711);
+    qm__put_be32(r2t + QM_AT_OFFSET, PIECE);
+    qm__put_be32(r2t + QM_AT_WANTED, 2 * PIECE);
     put_pdu(out, r2t, NULL);
     assert_true(deliver(&s, out, 5));
     for (uint32_t i = 0; i < 2; i++) {
@@ -281,7 +281,7 @@ test_pong(void **state)
 
     begin(&s);
     make(&s, bhs, QM_OP_NOP_IN, QM_PDU_FINAL, QM_TAG_NONE, 0);
-    qm__set_be32(bhs + QM_AT_TARGET_TAG, 0x1234);
+    qm__put_be32(bhs + QM_AT_TARGET_TAG, 0x1234);
     put_pdu(out, bhs, NULL);
     assert_true(deliver(&s, out, out->len));
     (void) take(&s, bhs, NULL, 0);
@@ -333,7 +333,7 @@ test_bad(void **state)
         take_command(&s, bhs);
         make(&s, bhs, bad[i].opcode, bad[i].flags, r->task.tag, bad[i].length);
         if (bad[i].at != 0)
-            qm__set_be32(bhs + bad[i].at, bad[i].value);
+            qm__put_be32(bhs + bad[i].at, bad[i].value);
         put_pdu(out, bhs, data);
         if (deliver(&s, out, out->len))
             fail_msg("%s: the session goes on", bad[i].what);
@@ -375,8 +375,8 @@ test_damage(void **state)
         r[2] = ask(&s, QM_WIRE_READ, 700);
         put_data_in(&s, out, r[0]->task.tag, 0, data, 4096, true);
         make(&s, bhs, QM_OP_R2T, QM_PDU_FINAL, r[1]->task.tag, 0);
-        qm__set_be32(bhs + QM_AT_OFFSET, PIECE);
-        qm__set_be32(bhs + QM_AT_WANTED, PIECE);
+        qm__put_be32(bhs + QM_AT_OFFSET, PIECE);
+        qm__put_be32(bhs + QM_AT_WANTED, PIECE);
         put_pdu(out, bhs, NULL);
         put_data_in(&s, out, r[2]->task.tag, 0, data, 700, true);
         put_response(&s, out, r[1]->task.tag, GOOD, NULL, 0);

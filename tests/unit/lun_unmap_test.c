@@ -266,13 +266,13 @@ never_after_a_reset(void **state)
 static uint64_t
 cdb_place(guint i)
 {
-    return qm__be64(((qm_link_command *) out->pdata[i])->request->cdb + 2);
+    return qm__get_be64(((qm_link_command *) out->pdata[i])->request->cdb + 2);
 }
 
 static uint32_t
 cdb_blocks(guint i)
 {
-    return qm__be32(((qm_link_command *) out->pdata[i])->request->cdb + 10);
+    return qm__get_be32(((qm_link_command *) out->pdata[i])->request->cdb + 10);
 }
 
 /* Units begin at 4096 and are 65536 long: none is divided. */
@@ -294,9 +294,9 @@ pieces(void **state)
 
         expect_out("42");
         assert_int_equal(c->request->length, 24);
-        assert_int_equal(qm__be32(list), 22 << 16 | 16);
-        assert_int_equal(qm__be64(list + 8), at / 512);
-        at += qm__be32(list + 16) * UINT64_C(512);
+        assert_int_equal(qm__get_be32(list), 22 << 16 | 16);
+        assert_int_equal(qm__get_be64(list + 8), at / 512);
+        at += qm__get_be32(list + 16) * UINT64_C(512);
         assert_int_equal(at, ends[i]);
         good(&lun);
     }

@@ -83,7 +83,7 @@ static void
 reserve_out(path *p, int action, const uint8_t *buf)
 {
     if (action == REGISTER_AND_IGNORE) {
-        p->key = qm__be64(buf + 8);
+        p->key = qm__get_be64(buf + 8);
         if (t.paths[0].key != t.holder && t.paths[1].key != t.holder &&
             t.other != t.holder)
             t.holder = 0;

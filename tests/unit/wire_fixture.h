@@ -170,10 +170,10 @@ make(session *s, uint8_t *bhs, uint8_t opcode, uint8_t flags, uint32_t tag,
     bhs[0] = opcode;
     bhs[QM_AT_FLAGS] = flags;
     qm__put_be24(bhs + QM_AT_LENGTH, length);
-    qm__set_be32(bhs + QM_AT_TAG, tag);
-    qm__set_be32(bhs + QM_AT_STAT_SN, s->stat_sn);
-    qm__set_be32(bhs + QM_AT_EXP_CMD_SN, SN);
-    qm__set_be32(bhs + QM_AT_MAX_CMD_SN, SN + WINDOW);
+    qm__put_be32(bhs + QM_AT_TAG, tag);
+    qm__put_be32(bhs + QM_AT_STAT_SN, s->stat_sn);
+    qm__put_be32(bhs + QM_AT_EXP_CMD_SN, SN);
+    qm__put_be32(bhs + QM_AT_MAX_CMD_SN, SN + WINDOW);
 }
 
 static inline void
@@ -211,8 +211,8 @@ put_data_in(session *s, GByteArray *out, uint32_t tag, uint32_t offset,
 
     make(s, bhs, QM_OP_DATA_IN,
          last ? QM_PDU_FINAL | QM_DATA_STATUS : QM_PDU_FINAL, tag, length);
-    qm__set_be32(bhs + QM_AT_OFFSET, offset);
-    qm__set_be32(bhs + QM_AT_TARGET_TAG, QM_TAG_NONE);
+    qm__put_be32(bhs + QM_AT_OFFSET, offset);
+    qm__put_be32(bhs + QM_AT_TARGET_TAG, QM_TAG_NONE);
     put_pdu(out, bhs, data);
     s->stat_sn += last;
 }

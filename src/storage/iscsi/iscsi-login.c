@@ -101,9 +101,9 @@ send_pdu(int fd, const qm_login_identity *identity, uint8_t flags,
     pdu[QM_AT_FLAGS] = flags;
     qm__put_be24(pdu + QM_AT_LENGTH, text->len);
     memcpy(pdu + QM_AT_ISID, identity->isid, QM_ISID);
-    qm__set_be32(pdu + QM_AT_TAG, TAG);
-    qm__set_be32(pdu + QM_AT_CMD_SN, FIRST_SN);
-    qm__set_be32(pdu + QM_AT_EXP_STAT_SN, exp_stat_sn);
+    qm__put_be32(pdu + QM_AT_TAG, TAG);
+    qm__put_be32(pdu + QM_AT_CMD_SN, FIRST_SN);
+    qm__put_be32(pdu + QM_AT_EXP_STAT_SN, exp_stat_sn);
     if (text->len > 0)
         memcpy(pdu + QM_BHS, text->data, text->len);
     ok = qm__iscsi_send(fd, pdu, QM_BHS + padded, deadline, error);

@@ -11,6 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include "base/codec.h"
+#include "storage/big-endian.h"
 
 #define QM_BHS          48   /* bytes of a header */
 #define QM_DIGEST       4    /* bytes of a digest */
@@ -91,34 +93,19 @@ qm__put_be24(uint8_t *p, uint32_t v)
     p[2] = (uint8_t) v;
 }
 
-static inline uint32_t
-qm__get_be32(const uint8_t *p)
-{
-    return (uint32_t) p[0] << 24 | qm__get_be24(p + 1);
-}
-
-static inline void
-qm__set_be32(uint8_t *p, uint32_t v)
-{
-    p[0] = (uint8_t) (v >> 24);
-    qm__put_be24(p + 1, v);
-}
+#define qm__set_be32 qm__put_be32 /* for tests/fuzz/seeds.c */
 
 /* A CRC32C as it is sent. */
 static inline void
 qm__put_digest(uint8_t *p, uint32_t crc)
 {
-    for (int i = 0; i < QM_DIGEST; i++)
-        p[i] = (uint8_t) (crc >> 8 * i);
+    qm__put32(p, crc);
 }
 
 static inline bool
 qm__is_digest(const uint8_t *p, uint32_t crc)
 {
-    uint8_t expected[QM_DIGEST];
-
-    qm__put_digest(expected, crc);
-    return memcmp(p, expected, QM_DIGEST) == 0;
+    return qm__get32(p) == crc;
 }
 
 /* Zeros that fill @length up to whole words. */
@@ -146,8 +133,7 @@ qm__lun_address(int lun)
 static inline void
 qm__put_lun(uint8_t *bhs, int lun)
 {
-    bhs[QM_AT_LUN] = (uint8_t) (qm__lun_address(lun) >> 8);
-    bhs[QM_AT_LUN + 1] = (uint8_t) lun;
+    qm__put_be16(bhs + QM_AT_LUN, qm__lun_address(lun));
 }
 
 #endif

@@ -220,9 +220,9 @@ take_nop(qm_wire *w, const uint8_t *bhs)
         return true; /* numbers only */
     pong = qm__wire_pdu_new(QM_OP_NOP_OUT | QM_OP_IMMEDIATE, QM_PDU_FINAL);
     memcpy(pong->bhs + QM_AT_LUN, bhs + QM_AT_LUN, 8);
-    qm__set_be32(pong->bhs + QM_AT_TAG, QM_TAG_NONE);
+    qm__put_be32(pong->bhs + QM_AT_TAG, QM_TAG_NONE);
     memcpy(pong->bhs + QM_AT_TARGET_TAG, bhs + QM_AT_TARGET_TAG, 4);
-    qm__set_be32(pong->bhs + QM_AT_CMD_SN, w->cmd_sn);
+    qm__put_be32(pong->bhs + QM_AT_CMD_SN, w->cmd_sn);
     qm__wire_enqueue(w, pong);
     return true;
 }
@@ -350,7 +350,6 @@ input_vector(qm_wire *w, struct iovec *iov, size_t *ret_direct)
     const qm_wire_task *t = w->into;
     int n = 0;
 
-    *ret_direct = 0;
     if (w->in_start > 0) {
         memmove(w->in, w->in + w->in_start, w->in_end - w->in_start);
         w->in_end -= w->in_start;
@@ -359,8 +358,7 @@ input_vector(qm_wire *w, struct iovec *iov, size_t *ret_direct)
     if (w->into_left > 0)
         n = qm__iov_slice(t->iov, t->n_iov, t->moved, w->into_left, iov,
                           VECTOR);
-    for (int i = 0; i < n; i++)
-        *ret_direct += iov[i].iov_len;
+    *ret_direct = qm__iov_size(iov, n);
     if (*ret_direct < w->into_left)
         return n; /* more pieces than fit: nothing behind them yet */
     iov[n].iov_base = w->in + w->in_end;
@@ -373,13 +371,11 @@ static bool
 receive_once(qm_wire *w, bool *ret_more)
 {
     struct iovec iov[VECTOR + 1];
-    size_t direct, room = 0;
+    size_t direct;
     int n_iov = input_vector(w, iov, &direct);
     struct msghdr m = {.msg_iov = iov, .msg_iovlen = (size_t) n_iov};
     ssize_t n;
 
-    for (int i = 0; i < n_iov; i++)
-        room += iov[i].iov_len;
     *ret_more = false;
     n = recvmsg(w->fd, &m, MSG_DONTWAIT);
     if (n == 0)
@@ -387,7 +383,7 @@ receive_once(qm_wire *w, bool *ret_more)
     if (n < 0)
         return errno == EAGAIN || errno == EINTR ||
                qm__wire_lose(w, "receiving: %s", g_strerror(errno));
-    *ret_more = (size_t) n == room;
+    *ret_more = (size_t) n == qm__iov_size(iov, n_iov);
     direct = MIN(direct, (size_t) n);
     if (direct > 0)
         arrived(w, direct);

@@ -161,7 +161,7 @@ void
 qm__wire_enqueue(qm_wire *w, qm_wire_pdu *pdu)
 {
     qm__put_be24(pdu->bhs + QM_AT_LENGTH, pdu->length);
-    qm__set_be32(pdu->bhs + QM_AT_EXP_STAT_SN, w->exp_stat_sn);
+    qm__put_be32(pdu->bhs + QM_AT_EXP_STAT_SN, w->exp_stat_sn);
     add_digests(w, pdu);
     pdu->next = NULL;
     *w->out_end = pdu;
@@ -203,16 +203,6 @@ pdu_vector(const qm_wire_pdu *pdu, size_t skip, struct iovec *iov, int max)
         iov[n++].iov_len = pdu_size(pdu) - skip;
     }
     return n;
-}
-
-static size_t
-vector_size(const struct iovec *iov, int n)
-{
-    size_t size = 0;
-
-    for (int i = 0; i < n; i++)
-        size += iov[i].iov_len;
-    return size;
 }
 
 /* --- sending ------------------------------------------------------------- */
@@ -257,7 +247,7 @@ fill(const qm_wire *w, struct iovec *iov, size_t *ret_size)
     for (const qm_wire_pdu *p = w->out;
          p != NULL && n < BATCH && *ret_size < BATCH_BYTES; p = p->next) {
         int pieces = pdu_vector(p, skip, iov + n, BATCH - n);
-        size_t size = vector_size(iov + n, pieces);
+        size_t size = qm__iov_size(iov + n, pieces);
 
         n += pieces;
         *ret_size += size;
@@ -310,9 +300,9 @@ issue(qm_wire *w, qm_wire_task *t)
     pdu->bhs[0] = QM_OP_COMMAND;
     pdu->bhs[QM_AT_FLAGS] = QM_PDU_FINAL | QM_COMMAND_SIMPLE | ways[t->way];
     qm__put_lun(pdu->bhs, w->lun);
-    qm__set_be32(pdu->bhs + QM_AT_TAG, t->tag);
-    qm__set_be32(pdu->bhs + QM_AT_EXPECTED, t->length);
-    qm__set_be32(pdu->bhs + QM_AT_CMD_SN, w->cmd_sn++);
+    qm__put_be32(pdu->bhs + QM_AT_TAG, t->tag);
+    qm__put_be32(pdu->bhs + QM_AT_EXPECTED, t->length);
+    qm__put_be32(pdu->bhs + QM_AT_CMD_SN, w->cmd_sn++);
     memcpy(pdu->bhs + QM_AT_CDB, t->cdb, QM_CDB);
     qm__wire_enqueue(w, pdu);
 }
@@ -448,10 +438,10 @@ qm__wire_send_data(qm_wire *w, qm_wire_task *t, const uint8_t *r2t)
             QM_OP_DATA_OUT, at + length == end ? QM_PDU_FINAL : 0);
 
         memcpy(pdu->bhs + QM_AT_LUN, r2t + QM_AT_LUN, 8);
-        qm__set_be32(pdu->bhs + QM_AT_TAG, t->tag);
+        qm__put_be32(pdu->bhs + QM_AT_TAG, t->tag);
         memcpy(pdu->bhs + QM_AT_TARGET_TAG, r2t + QM_AT_TARGET_TAG, 4);
-        qm__set_be32(pdu->bhs + QM_AT_DATA_SN, number++);
-        qm__set_be32(pdu->bhs + QM_AT_OFFSET, at);
+        qm__put_be32(pdu->bhs + QM_AT_DATA_SN, number++);
+        qm__put_be32(pdu->bhs + QM_AT_OFFSET, at);
         pdu->task = t;
         pdu->offset = at;
         pdu->length = length;
@@ -474,8 +464,8 @@ call(qm_wire *w, uint8_t opcode, uint8_t flags, uint8_t answer,
     w->call_tag = (w->call_tag + 0x10000) | 0xfffe;
     *c = (wire_call){w->calls, w->call_tag, answer, done, opaque};
     w->calls = c;
-    qm__set_be32(pdu->bhs + QM_AT_TAG, c->tag);
-    qm__set_be32(pdu->bhs + QM_AT_CMD_SN, w->cmd_sn);
+    qm__put_be32(pdu->bhs + QM_AT_TAG, c->tag);
+    qm__put_be32(pdu->bhs + QM_AT_CMD_SN, w->cmd_sn);
     return pdu;
 }
 
@@ -501,7 +491,7 @@ qm__wire_ping(qm_wire *w, qm_wire_done done, void *opaque)
     qm_wire_pdu *pdu =
         call(w, QM_OP_NOP_OUT, QM_PDU_FINAL, QM_OP_NOP_IN, done, opaque);
 
-    qm__set_be32(pdu->bhs + QM_AT_TARGET_TAG, QM_TAG_NONE);
+    qm__put_be32(pdu->bhs + QM_AT_TARGET_TAG, QM_TAG_NONE);
     qm__wire_enqueue(w, pdu);
 }
 
@@ -512,7 +502,7 @@ qm__wire_reset_lun(qm_wire *w, qm_wire_done done, void *opaque)
                             QM_OP_TASK_RESPONSE, done, opaque);
 
     qm__put_lun(pdu->bhs, w->lun);
-    qm__set_be32(pdu->bhs + QM_AT_TARGET_TAG, QM_TAG_NONE); /* no task */
+    qm__put_be32(pdu->bhs + QM_AT_TARGET_TAG, QM_TAG_NONE); /* no task */
     qm__wire_enqueue(w, pdu);
 }
 

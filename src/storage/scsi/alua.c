@@ -68,7 +68,7 @@ qm__alua_prefers_other(const uint8_t *answer, size_t length, int group)
 
     if (length < 4)
         return false;
-    end = MIN(length, 4 + (size_t) qm__be32(answer));
+    end = MIN(length, 4 + (size_t) qm__get_be32(answer));
     while (at + GROUP_LENGTH <= end) {
         const uint8_t *g = answer + at;
         int rank = rank_of(g[0]);

@@ -9,6 +9,7 @@
 #include "config.h"
 #include <limits.h>
 #include <poll.h>
+#include "storage/iov.h"
 #include "lun-internal.h"
 
 #define INVALID_OPCODE 0x2000 /* ASC << 8 | ASCQ */
@@ -354,7 +355,7 @@ qm__lun_submit(qm_lun *lun, qm_lun_op op, uint64_t offset, struct iovec *iov,
                int n_iov, bool fua, qm_lun_cb cb, void *opaque)
 {
     qm_scsi_request request;
-    uint64_t length = 0;
+    uint64_t length;
     io *p;
 
     if (lun->lost)
@@ -363,8 +364,7 @@ qm__lun_submit(qm_lun *lun, qm_lun_op op, uint64_t offset, struct iovec *iov,
         return submit_flush(lun, cb, opaque);
     if (op >= QM_LUN_UNMAP)
         return qm__lun_submit_range(lun, op, offset, iov->iov_len, cb, opaque);
-    for (int i = 0; i < n_iov; i++)
-        length += iov[i].iov_len;
+    length = qm__iov_size(iov, n_iov);
     g_return_val_if_fail(in_bounds(lun, offset, length, n_iov), false);
     p = g_new(io, 1);
     *p = (io){.cb = cb, .opaque = opaque};

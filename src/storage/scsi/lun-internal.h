@@ -184,38 +184,6 @@ bool qm__lun_drain(qm_lun *lun, int64_t deadline, GError **error);
 bool
 qm__lun_barrier(qm_lun *lun, uint64_t key, int64_t deadline, GError **error);
 
-/* Big-endian fields of CDBs and of what a LUN answers. */
-static inline uint64_t
-qm__be64(const uint8_t *p)
-{
-    uint64_t v = 0;
-
-    for (int i = 0; i < 8; i++)
-        v = v << 8 | p[i];
-    return v;
-}
-
-static inline uint32_t
-qm__be32(const uint8_t *p)
-{
-    return (uint32_t) p[0] << 24 | (uint32_t) p[1] << 16 |
-           (uint32_t) p[2] << 8 | p[3];
-}
-
-static inline void
-qm__put_be64(uint8_t *p, uint64_t v)
-{
-    for (int i = 7; i >= 0; i--, v >>= 8)
-        p[i] = (uint8_t) v;
-}
-
-static inline void
-qm__put_be32(uint8_t *p, uint32_t v)
-{
-    for (int i = 3; i >= 0; i--, v >>= 8)
-        p[i] = (uint8_t) v;
-}
-
 /* libiscsi's name for ASC and ASCQ, which it has only for some; never NULL. */
 const char *qm__ascq_text(int ascq);
 

@@ -52,8 +52,8 @@ bool
 qm__lun_take_capacity(const uint8_t *answer, size_t length, uint32_t *ret_block,
                       uint64_t *ret_size)
 {
-    uint64_t last = length >= 12 ? qm__be64(answer) : 0;
-    uint32_t block = length >= 12 ? qm__be32(answer + 8) : 0;
+    uint64_t last = length >= 12 ? qm__get_be64(answer) : 0;
+    uint32_t block = length >= 12 ? qm__get_be32(answer + 8) : 0;
 
     if (block < BLOCK_MIN || block > BLOCK_MAX || (block & (block - 1)) != 0 ||
         last >= (uint64_t) INT64_MAX / block)
@@ -81,8 +81,7 @@ take_best_size(qm_lun_info *info, const qm_lun_page *capacity,
     info->physical = (uint32_t) best;
     if (has(limits, LIMITS_OLD))
         unit = (uint64_t) info->block_size *
-               ((uint32_t) limits->page[AT_UNIT_OF_TRANSFER] << 8 |
-                limits->page[AT_UNIT_OF_TRANSFER + 1]);
+               qm__get_be16(limits->page + AT_UNIT_OF_TRANSFER);
     if (unit > best && (unit & (unit - 1)) == 0)
         best = unit;
     info->best_size =
@@ -92,8 +91,8 @@ take_best_size(qm_lun_info *info, const qm_lun_page *capacity,
 static void
 take_unit(qm_lun_info *info, const uint8_t *page)
 {
-    uint64_t unit = (uint64_t) qm__be32(page + AT_UNIT) * info->block_size;
-    uint32_t alignment = qm__be32(page + AT_UNIT_ALIGNMENT);
+    uint64_t unit = (uint64_t) qm__get_be32(page + AT_UNIT) * info->block_size;
+    uint32_t alignment = qm__get_be32(page + AT_UNIT_ALIGNMENT);
 
     if (unit == 0 || unit > UNIT_MAX)
         return;
@@ -121,8 +120,8 @@ take_commands(qm_lun_thin *thin, const qm_lun_page *capacity,
         same = (commands & BY_SAME) != 0;
         zeroes |= (commands & ZEROES_MASK) == ZEROES;
     } else {
-        unmap =
-            has(limits, LIMITS) && qm__be32(limits->page + AT_UNMAP_BLOCKS) > 0;
+        unmap = has(limits, LIMITS) &&
+                qm__get_be32(limits->page + AT_UNMAP_BLOCKS) > 0;
         same = !unmap;
     }
     thin->unmap = unmap || same;
@@ -149,7 +148,7 @@ qm__lun_take_limits(qm_lun_info *info, uint32_t transfer_max,
     uint64_t most = transfer_max, blocks = 0;
 
     if (has(limits, AT_TRANSFER_MAX + 4))
-        blocks = qm__be32(limits->page + AT_TRANSFER_MAX);
+        blocks = qm__get_be32(limits->page + AT_TRANSFER_MAX);
     if (blocks > 0)
         most = MIN(most, blocks * info->block_size);
     info->max_transfer = (uint32_t) (most - most % info->block_size);
@@ -160,8 +159,8 @@ qm__lun_take_limits(qm_lun_info *info, uint32_t transfer_max,
         return;
     take_unit(info, limits->page);
     info->thin.unmap_max =
-        piece_max(info, qm__be32(limits->page + AT_UNMAP_BLOCKS));
-    blocks = qm__be64(limits->page + AT_SAME_BLOCKS);
+        piece_max(info, qm__get_be32(limits->page + AT_UNMAP_BLOCKS));
+    blocks = qm__get_be64(limits->page + AT_SAME_BLOCKS);
     if (blocks > 0)
         info->thin.same_max = piece_max(info, blocks);
 }

@@ -136,7 +136,7 @@ read_capacity(qm_lun *lun, uint8_t *buf, int64_t deadline, GError **error)
         return qm__fail(error, QM_ERROR_UNSUPPORTED,
                         "%s: blocks of %" PRIu32 " bytes, last block %" PRIu64
                         ": not supported",
-                        lun->name, qm__be32(buf + 8), qm__be64(buf));
+                        lun->name, qm__get_be32(buf + 8), qm__get_be64(buf));
     return true;
 }
 

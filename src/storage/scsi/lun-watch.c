@@ -27,8 +27,8 @@ on_reservation(void *opaque, const qm_scsi_status *status, uint32_t received)
     uint64_t holder = 0;
 
     if (status->result == QM_SCSI_GOOD && received >= sizeof p->buf &&
-        qm__be32(p->buf + 4) >= RESERVATION)
-        holder = qm__be64(p->buf + HEADER);
+        qm__get_be32(p->buf + 4) >= RESERVATION)
+        holder = qm__get_be64(p->buf + HEADER);
     p->cb(p->opaque, status, holder);
     g_free(p);
 }

@@ -234,8 +234,8 @@ read_holder(qm_lun *lun, int64_t deadline, qm_pr_state *state, GError **error)
         return false;
     state->holder = 0;
     state->type = 0;
-    if (length >= 24 && qm__be32(buf + 4) >= 16) {
-        state->holder = qm__be64(buf + 8);
+    if (length >= 24 && qm__get_be32(buf + 4) >= 16) {
+        state->holder = qm__get_be64(buf + 8);
         state->type = buf[21] & 0x0f;
     }
     return true;
@@ -257,11 +257,11 @@ read_keys(qm_lun *lun, int64_t deadline, qm_pr_state *state, GError **error)
                     lun->name, length);
         return false;
     }
-    listed = MIN(qm__be32(buf + 4), length - 8) / 8;
-    state->generation = qm__be32(buf);
+    listed = MIN(qm__get_be32(buf + 4), length - 8) / 8;
+    state->generation = qm__get_be32(buf);
     g_array_set_size(state->keys, 0);
     for (uint32_t i = 0; i < listed; i++) {
-        uint64_t key = qm__be64(buf + 8 + 8 * i);
+        uint64_t key = qm__get_be64(buf + 8 + 8 * i);
 
         g_array_append_val(state->keys, key);
     }
