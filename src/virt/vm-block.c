@@ -4,36 +4,10 @@
 #include "vm-block.h"
 #include "vm-internal.h"
 
-/* For a call whose number is one result, and whose text is the other. */
-static void
-put_pair(qm__vm_args *args, uint64_t first, uint64_t second)
-{
-    args->number = first;
-    args->out = g_strdup_printf("%" G_GUINT64_FORMAT, second);
-}
-
-static bool
-get_pair(qm_vm *vm, const qm__vm_op *op, const char *target, int64_t deadline,
-         uint64_t *ret_first, uint64_t *ret_second, GError **error)
-{
-    g_autofree char *text = NULL;
-
-    if (!qm__vm_call(vm, op, target, deadline, &text, ret_first, error))
-        return false;
-    if (ret_second != NULL)
-        *ret_second = g_ascii_strtoull(text, NULL, 10);
-    return true;
-}
-
 static bool
 run_size(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    virDomainBlockInfo info;
-
-    if (virDomainGetBlockInfo(args->domain, args->in, &info, 0) != 0)
-        return false;
-    put_pair(args, info.capacity, info.physical);
-    return true;
+    return virDomainGetBlockInfo(args->domain, args->in, args->data, 0) == 0;
 }
 
 bool
@@ -42,19 +16,25 @@ qm__vm_disk_size(qm_vm *vm, const char *target, int64_t deadline,
 {
     static const qm__vm_op op = {"querying a disk's size", run_size,
                                  QM_CALL_DOMAIN};
+    virDomainBlockInfo info;
 
-    return get_pair(vm, &op, target, deadline, ret_size, ret_device, error);
+    if (!qm__vm_call(vm, &op, target, deadline, NULL, QM_VM_OUT(&info), error))
+        return false;
+    *ret_size = info.capacity;
+    if (ret_device != NULL)
+        *ret_device = info.physical;
+    return true;
 }
 
-/* As "TARGET FLAGS DESTINATION". */
+/* As "TARGET DESTINATION". */
 static bool
 run_copy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_auto(GStrv) words = g_strsplit(args->in, " ", 3);
+    g_auto(GStrv) words = g_strsplit(args->in, " ", 2);
+    const unsigned *flags = args->data;
 
-    return virDomainBlockCopy(
-               args->domain, words[0], words[2], NULL, 0,
-               (unsigned) g_ascii_strtoull(words[1], NULL, 10)) == 0;
+    return virDomainBlockCopy(args->domain, words[0], words[1], NULL, 0,
+                              *flags) == 0;
 }
 
 bool
@@ -63,23 +43,17 @@ qm__vm_copy_disk(qm_vm *vm, const char *target, const char *destination,
 {
     static const qm__vm_op op = {"copying a disk", run_copy,
                                  QM_CALL_DOMAIN | QM_CALL_ONCE};
-    int flags = VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB |
-                (reuse ? VIR_DOMAIN_BLOCK_COPY_REUSE_EXT : 0);
-    g_autofree char *text =
-        g_strdup_printf("%s %d %s", target, flags, destination);
+    unsigned flags = VIR_DOMAIN_BLOCK_COPY_TRANSIENT_JOB |
+                     (reuse ? VIR_DOMAIN_BLOCK_COPY_REUSE_EXT : 0);
+    g_autofree char *text = g_strconcat(target, " ", destination, NULL);
 
-    return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
+    return qm__vm_call(vm, &op, text, deadline, NULL, QM_VM_IN(&flags), error);
 }
 
 static bool
 run_progress(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    virDomainBlockJobInfo info = {0};
-
-    if (virDomainGetBlockJobInfo(args->domain, args->in, &info, 0) < 0)
-        return false;
-    put_pair(args, info.cur, info.end);
-    return true;
+    return virDomainGetBlockJobInfo(args->domain, args->in, args->data, 0) >= 0;
 }
 
 bool
@@ -88,19 +62,21 @@ qm__vm_copy_progress(qm_vm *vm, const char *target, int64_t deadline,
 {
     static const qm__vm_op op = {"querying a copy", run_progress,
                                  QM_CALL_DOMAIN};
+    virDomainBlockJobInfo info;
 
-    return get_pair(vm, &op, target, deadline, ret_done, ret_total, error);
+    if (!qm__vm_call(vm, &op, target, deadline, NULL, QM_VM_OUT(&info), error))
+        return false;
+    *ret_done = info.cur;
+    *ret_total = info.end;
+    return true;
 }
 
-/* As "TARGET" or "TARGET pivot". */
 static bool
 run_end(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_auto(GStrv) words = g_strsplit(args->in, " ", 2);
-    unsigned flags = VIR_DOMAIN_BLOCK_JOB_ABORT_ASYNC |
-                     (words[1] != NULL ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
+    const unsigned *flags = args->data;
 
-    return virDomainBlockJobAbort(args->domain, words[0], flags) == 0;
+    return virDomainBlockJobAbort(args->domain, args->in, *flags) == 0;
 }
 
 bool
@@ -109,7 +85,9 @@ qm__vm_end_copy(qm_vm *vm, const char *target, bool pivot, int64_t deadline,
 {
     static const qm__vm_op op = {"ending a copy", run_end,
                                  QM_CALL_DOMAIN | QM_CALL_ONCE};
-    g_autofree char *text = g_strconcat(target, pivot ? " pivot" : "", NULL);
+    unsigned flags = VIR_DOMAIN_BLOCK_JOB_ABORT_ASYNC |
+                     (pivot ? VIR_DOMAIN_BLOCK_JOB_ABORT_PIVOT : 0);
 
-    return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
+    return qm__vm_call(vm, &op, target, deadline, NULL, QM_VM_IN(&flags),
+                       error);
 }

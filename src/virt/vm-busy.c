@@ -50,12 +50,13 @@ run_migrating(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     virTypedParameterPtr params = NULL;
     int type = VIR_DOMAIN_JOB_NONE, n = 0, operation = 0;
+    bool *migrating = args->data;
 
     if (virDomainGetJobStats(args->domain, &type, &params, &n, 0) < 0)
         type = VIR_DOMAIN_JOB_UNBOUNDED; /* the domain may just be ending */
     (void) virTypedParamsGetInt(params, n, VIR_DOMAIN_JOB_OPERATION,
                                 &operation);
-    args->number =
+    *migrating =
         type != VIR_DOMAIN_JOB_NONE &&
         (n == 0 || operation == VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT);
     virTypedParamsFree(params, n);
@@ -68,12 +69,9 @@ qm__vm_migrating(qm_vm *vm, int64_t deadline, bool *ret_migrating,
 {
     static const qm__vm_op op = {"querying its job", run_migrating,
                                  QM_CALL_IF_DOMAIN};
-    uint64_t migrating;
 
-    if (!qm__vm_call(vm, &op, NULL, deadline, NULL, &migrating, error))
-        return false;
-    *ret_migrating = migrating != 0;
-    return true;
+    return qm__vm_call(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret_migrating),
+                       error);
 }
 
 static const char *

@@ -75,6 +75,7 @@ call_unref(call *c)
     if (!g_atomic_ref_count_dec(&c->refs))
         return;
     g_free(c->args.in);
+    g_free(c->args.data);
     qm__secret_free(c->args.out);
     g_clear_error(&c->error);
     g_mutex_clear(&c->mutex);
@@ -389,7 +390,8 @@ await(call *c, int64_t deadline)
 
 static bool
 dispatch(qm_vm *vm, const qm__vm_op *op, bool optional, const char *in,
-         int64_t deadline, char **ret_out, uint64_t *ret_number, GError **error)
+         int64_t deadline, char **ret_out, const qm__vm_data *data,
+         GError **error)
 {
     call *c;
     bool ok = false;
@@ -400,6 +402,9 @@ dispatch(qm_vm *vm, const qm__vm_op *op, bool optional, const char *in,
         return timed_out(vm, op->what, "not tried, no time is left", error);
     c = call_new(vm, op, in);
     c->optional = optional;
+    if (data != NULL)
+        c->args.data = data->in != NULL ? g_memdup2(data->in, data->size)
+                                        : g_malloc0(data->size);
     g_atomic_ref_count_inc(&c->refs);
     if (!qm__vm_thread(op->what, call_thread, c, error)) {
         call_unref(c);
@@ -415,8 +420,8 @@ dispatch(qm_vm *vm, const qm__vm_op *op, bool optional, const char *in,
         g_propagate_error(error, g_steal_pointer(&c->error));
     if (ok && ret_out != NULL)
         *ret_out = g_steal_pointer(&c->args.out);
-    if (ok && ret_number != NULL)
-        *ret_number = c->args.number;
+    if (ok && data != NULL && data->out != NULL)
+        memcpy(data->out, c->args.data, data->size);
 out:
     call_unref(c);
     return ok;
@@ -424,14 +429,14 @@ out:
 
 bool
 qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
-            char **ret_out, uint64_t *ret_number, GError **error)
+            char **ret_out, const qm__vm_data *data, GError **error)
 {
-    return dispatch(vm, op, false, in, deadline, ret_out, ret_number, error);
+    return dispatch(vm, op, false, in, deadline, ret_out, data, error);
 }
 
 bool
 qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
-             char **ret_out, uint64_t *ret_number, GError **error)
+             char **ret_out, const qm__vm_data *data, GError **error)
 {
     unsigned late;
 
@@ -442,5 +447,5 @@ qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
         return timed_out(vm, op->what,
                          "not tried, earlier queries are still unanswered",
                          error);
-    return dispatch(vm, op, true, in, deadline, ret_out, ret_number, error);
+    return dispatch(vm, op, true, in, deadline, ret_out, data, error);
 }

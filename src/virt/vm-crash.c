@@ -232,7 +232,7 @@ static bool
 run_sample(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     qm_guest_health crash = QM_GUEST_UNKNOWN;
-    uint64_t io = 0;
+    uint64_t io = 0, *sample = args->data;
     int state;
 
     if (virDomainGetState(args->domain, &state, NULL, 0) != 0)
@@ -249,7 +249,7 @@ run_sample(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     }
     if (crash != QM_GUEST_UNKNOWN && is_dumping(args->domain))
         return busy(vm, "a core dump is in progress", error);
-    args->number = io << KIND_BITS | crash;
+    *sample = io << KIND_BITS | crash;
     return true;
 }
 
@@ -262,7 +262,7 @@ take_sample(qm_vm *vm, int64_t deadline, uint64_t *ret_sample, GError **error)
 
     return qm__vm_query(vm, &op, NULL,
                         MIN(deadline, qm__deadline_in(SAMPLE_TIME)), NULL,
-                        ret_sample, error);
+                        QM_VM_OUT(ret_sample), error);
 }
 
 bool

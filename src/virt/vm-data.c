@@ -73,17 +73,16 @@ make(virDomainPtr domain, qm_vm_change change, const char *argument,
     g_assert_not_reached();
 }
 
-/* As a letter for the change, followed by its argument. */
 static bool
 run_change(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    qm_vm_change change = (qm_vm_change) (args->in[0] - 'a');
+    qm_vm_change change = *(qm_vm_change *) args->data;
     g_autoptr(virDomain) domain = qm__vm_need(vm, conn, doing[change], error);
     g_autoptr(virDomainCheckpoint) checkpoint = NULL;
     g_autoptr(virDomainSnapshot) snapshot = NULL;
 
     return domain != NULL &&
-           (make(domain, change, args->in + 1, &snapshot, &checkpoint) ||
+           (make(domain, change, args->in, &snapshot, &checkpoint) ||
             qm__vm_failed(vm, doing[change], error));
 }
 
@@ -93,10 +92,9 @@ qm__vm_change(qm_vm *vm, qm_vm_change change, const char *argument,
 {
     static const qm__vm_op op = {"working on its disks", run_change,
                                  QM_CALL_ONCE};
-    g_autofree char *text =
-        g_strdup_printf("%c%s", 'a' + (int) change, argument);
 
-    return qm__vm_query(vm, &op, text, deadline, NULL, NULL, error);
+    return qm__vm_query(vm, &op, argument, deadline, NULL, QM_VM_IN(&change),
+                        error);
 }
 
 static bool
@@ -107,6 +105,7 @@ run_percent(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     int type = VIR_DOMAIN_JOB_NONE, n = 0, operation = 0;
     unsigned long long done = 0, total = 0;
     virTypedParameterPtr params = NULL;
+    uint64_t *percent = args->data;
     bool ok;
 
     if (domain == NULL)
@@ -124,9 +123,9 @@ run_percent(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     (void) virTypedParamsGetULLong(params, n, VIR_DOMAIN_JOB_DISK_TOTAL,
                                    &total);
     (void) virTypedParamsGetString(params, n, VIR_DOMAIN_JOB_ERRMSG, &why);
-    args->number = type == VIR_DOMAIN_JOB_COMPLETED
-                       ? 100
-                       : MIN(done * 100 / MAX(total, 1), 99);
+    *percent = type == VIR_DOMAIN_JOB_COMPLETED
+                   ? 100
+                   : MIN(done * 100 / MAX(total, 1), 99);
     ok = operation == VIR_DOMAIN_JOB_OPERATION_BACKUP &&
          type != VIR_DOMAIN_JOB_FAILED && type != VIR_DOMAIN_JOB_CANCELLED;
     if (!ok)
@@ -142,5 +141,5 @@ qm__vm_backup_percent(qm_vm *vm, int64_t deadline, uint64_t *ret,
 {
     static const qm__vm_op op = {"querying a copy", run_percent, 0};
 
-    return qm__vm_query(vm, &op, NULL, deadline, NULL, ret, error);
+    return qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret), error);
 }

@@ -71,6 +71,7 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(virDomain) domain = virDomainLookupByName(conn, args->in);
     uint8_t uuid[QM_UUID_LEN];
+    unsigned *defined = args->data;
     char *xml;
 
     if (domain != NULL ? is_idle_copy(vm, domain)
@@ -88,7 +89,7 @@ run_find(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (xml == NULL)
         return qm__vm_failed(vm, "reading its definition", error);
     args->out = xml;
-    args->number = look(vm, domain);
+    *defined = look(vm, domain);
     return true;
 }
 
@@ -97,18 +98,17 @@ qm__vm_find(qm_vm *vm, const char *name, int64_t deadline, char **ret_xml,
             unsigned *ret_defined, GError **error)
 {
     static const qm__vm_op op = {"looking up the domain", run_find, 0};
-    uint64_t number;
 
-    if (!qm__vm_call(vm, &op, name, deadline, ret_xml, &number, error))
-        return false;
-    *ret_defined = (unsigned) number;
-    return true;
+    return qm__vm_call(vm, &op, name, deadline, ret_xml, QM_VM_OUT(ret_defined),
+                       error);
 }
 
 static bool
 run_defined(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    args->number = is_idle_copy(vm, args->domain) ? 0 : look(vm, args->domain);
+    unsigned *defined = args->data;
+
+    *defined = is_idle_copy(vm, args->domain) ? 0 : look(vm, args->domain);
     return true;
 }
 
@@ -118,12 +118,9 @@ qm__vm_defined(qm_vm *vm, int64_t deadline, unsigned *ret_defined,
 {
     static const qm__vm_op op = {"reading its definition", run_defined,
                                  QM_CALL_IF_DOMAIN};
-    uint64_t number;
 
-    if (!qm__vm_call(vm, &op, NULL, deadline, NULL, &number, error))
-        return false;
-    *ret_defined = (unsigned) number;
-    return true;
+    return qm__vm_call(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret_defined),
+                       error);
 }
 
 static bool

@@ -29,6 +29,9 @@ run_capabilities(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
     return args->out != NULL;
 }
 
+static const qm__vm_op op_capabilities = {"reading the host's capabilities",
+                                          run_capabilities, 0};
+
 /* "+64055:+64055" */
 static bool
 parse_label(const char *text, uid_t *ret_uid, gid_t *ret_gid)
@@ -89,24 +92,21 @@ bool
 qm__vm_qemu_user(qm_vm *vm, int64_t deadline, uid_t *ret_uid, gid_t *ret_gid,
                  GError **error)
 {
-    static const qm__vm_op op = {"reading the host's capabilities",
-                                 run_capabilities, 0};
     g_autofree char *text = NULL;
 
-    return qm__vm_call(vm, &op, NULL, deadline, &text, NULL, error) &&
+    return qm__vm_call(vm, &op_capabilities, NULL, deadline, &text, NULL,
+                       error) &&
            qm__vm_qemu_user_in(text, ret_uid, ret_gid, error);
 }
 
 bool
 qm__vm_has_selinux(qm_vm *vm, int64_t deadline)
 {
-    static const qm__vm_op op = {"reading the host's capabilities",
-                                 run_capabilities, 0};
-    g_autoptr(GError) ignored = NULL;
     g_autofree char *text = NULL;
 
     return g_file_test("/sys/fs/selinux/enforce", G_FILE_TEST_EXISTS) &&
-           qm__vm_call(vm, &op, NULL, deadline, &text, NULL, &ignored) &&
+           qm__vm_call(vm, &op_capabilities, NULL, deadline, &text, NULL,
+                       NULL) &&
            strstr(text, "<model>selinux</model>") != NULL;
 }
 
@@ -208,8 +208,10 @@ static bool
 run_free_memory(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                 GError **error)
 {
-    args->number = virNodeGetFreeMemory(conn);
-    return args->number != 0;
+    uint64_t *bytes = args->data;
+
+    *bytes = virNodeGetFreeMemory(conn);
+    return *bytes != 0;
 }
 
 /* The kernel's own estimate of what can be had without swapping; libvirt
@@ -241,5 +243,6 @@ qm__vm_free_memory(qm_vm *vm, int64_t deadline, uint64_t *ret_bytes,
                                  run_free_memory, 0};
 
     return available_memory(ret_bytes) ||
-           qm__vm_query(vm, &op, NULL, deadline, NULL, ret_bytes, error);
+           qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret_bytes),
+                        error);
 }

@@ -31,9 +31,20 @@ void qm__vm_unref(qm_vm *vm);
 typedef struct {
     char *in;            /* NULL: nothing */
     char *out;           /* NULL: nothing; wiped when freed */
-    uint64_t number;     /* whatever the call says */
+    void *data;          /* see qm__vm_data */
     virDomainPtr domain; /* while the call runs, if its flags ask for it */
 } qm__vm_args;
+
+/* An argument or a result that is no text, and owns no memory.  The call works
+ * on a copy.  A result starts as zeros, and is returned only on success. */
+typedef struct {
+    const void *in;
+    void *out;
+    size_t size;
+} qm__vm_data;
+
+#define QM_VM_IN(p)  (&(qm__vm_data){.in = (p), .size = sizeof *(p)})
+#define QM_VM_OUT(p) (&(qm__vm_data){.out = (p), .size = sizeof *(p)})
 
 /* False without @error: libvirt's last error is the reason. */
 typedef bool (*qm__vm_fn)(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
@@ -52,15 +63,15 @@ typedef struct {
 } qm__vm_op;
 
 /* Runs @op on a thread of its own until @deadline.  @in is copied; @ret_out
- * (wiped by qm__secret_free()) and @ret_number may be NULL. */
+ * (wiped by qm__secret_free()) and @data may be NULL. */
 bool
 qm__vm_call(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
-            char **ret_out, uint64_t *ret_number, GError **error);
+            char **ret_out, const qm__vm_data *data, GError **error);
 /* The same for an optional query (guest agent, statistics).  One that times out
  * takes its connection with it, and later calls open a new one. */
 bool
 qm__vm_query(qm_vm *vm, const qm__vm_op *op, const char *in, int64_t deadline,
-             char **ret_out, uint64_t *ret_number, GError **error);
+             char **ret_out, const qm__vm_data *data, GError **error);
 /* false + TIMEOUT when an earlier call hangs.  Gives it a moment, but not
  * beyond @deadline: it may be about to come back. */
 bool qm__vm_check_stuck(qm_vm *vm, const char *what, int64_t deadline,

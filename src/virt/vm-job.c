@@ -13,6 +13,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
 #include "vm-internal.h"
 #include "base/timeouts.h"
 #include "domain/disks.h"
@@ -96,11 +97,9 @@ job_begin(qm_vm *vm, const char *what,
     if (!qm__vm_check_stuck(vm, what, INT64_MAX, error))
         return false;
     fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (fd < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "domain %s: %s: eventfd: %s",
-                    vm->uuid_text, what, g_strerror(errno));
-        return false;
-    }
+    if (fd < 0)
+        return qm__fail(error, QM_ERROR_IO, "domain %s: %s: eventfd: %s",
+                        vm->uuid_text, what, g_strerror(errno));
     job = g_new0(qm_vm_job, 1);
     g_atomic_ref_count_init(&job->refs);
     job->vm = qm__vm_ref(vm);
@@ -189,11 +188,10 @@ check_state(const qm_vm_job *job, virDomainPtr domain, GError **error)
     if (domain != NULL &&
         (virDomainGetState(domain, &state, NULL, 0) < 0 || state == expected))
         return true;
-    g_set_error(error, QM_ERROR,
-                domain == NULL ? QM_ERROR_NOT_FOUND : QM_ERROR_REFUSED,
-                "domain %s: not saved: it is not %s", job->vm->uuid_text,
-                job->live ? "running" : "suspended");
-    return false;
+    return qm__fail(error,
+                    domain == NULL ? QM_ERROR_NOT_FOUND : QM_ERROR_REFUSED,
+                    "domain %s: not saved: it is not %s", job->vm->uuid_text,
+                    job->live ? "running" : "suspended");
 }
 
 static bool
@@ -254,12 +252,10 @@ run_restore(qm_vm_job *job, virConnectPtr conn, GError **error)
 
     if (!qm__vm_look(job->vm, conn, &state, error))
         return false;
-    if (state != QM_VM_NONE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "domain %s: not restored: it is active here already",
-                    job->vm->uuid_text);
-        return false;
-    }
+    if (state != QM_VM_NONE)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "domain %s: not restored: it is active here already",
+                        job->vm->uuid_text);
     if (virDomainRestoreFlags(conn, job->fifo, job->xml,
                               VIR_DOMAIN_SAVE_PAUSED) < 0) {
         qm__vm_failed(job->vm, "restoring it", error);
@@ -270,11 +266,11 @@ run_restore(qm_vm_job *job, virConnectPtr conn, GError **error)
         return false;
     if (state == QM_VM_PAUSED)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                "domain %s: libvirt finished the restore, but this domain is "
-                "missing or not paused",
-                job->vm->uuid_text);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_MISMATCH,
+        "domain %s: libvirt finished the restore, but this domain is "
+        "missing or not paused",
+        job->vm->uuid_text);
 }
 
 bool
@@ -317,18 +313,14 @@ qm__vm_job_wait(qm_vm_job *job, int64_t deadline, GError **error)
 static bool
 run_abort(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = NULL;
-
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    return domain == NULL || virDomainAbortJob(domain) == 0 ||
-           qm__vm_failed(vm, "cancelling its save", error);
+    return virDomainAbortJob(args->domain) == 0;
 }
 
 void
 qm__vm_job_abort(qm_vm_job *job)
 {
-    static const qm__vm_op op = {"cancelling its save", run_abort, 0};
+    static const qm__vm_op op = {"cancelling its save", run_abort,
+                                 QM_CALL_IF_DOMAIN};
     bool done;
 
     g_mutex_lock(&job->mutex);

@@ -6,7 +6,6 @@
  */
 #include "config.h"
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
@@ -58,22 +57,16 @@ read_progress(int type, virTypedParameterPtr params, int n,
     ret_progress->elapsed = get_ms(params, n, VIR_DOMAIN_JOB_TIME_ELAPSED);
 }
 
-/* As "total processed remaining rate dirty iteration elapsed active". */
 static bool
 run_progress(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     virTypedParameterPtr params = NULL;
-    qm_vm_progress p = {0};
     int type = VIR_DOMAIN_JOB_NONE, n = 0;
 
     if (virDomainGetJobStats(args->domain, &type, &params, &n, 0) < 0)
         return false;
-    read_progress(type, params, n, &p);
+    read_progress(type, params, n, args->data);
     virTypedParamsFree(params, n);
-    args->out = g_strdup_printf("%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
-                                " %" PRIu64 " %" PRIu64 " %" PRIi64 " %d",
-                                p.total, p.processed, p.remaining, p.rate,
-                                p.dirty_rate, p.iteration, p.elapsed, p.active);
     return true;
 }
 
@@ -83,23 +76,9 @@ qm__vm_progress(qm_vm *vm, int64_t deadline, qm_vm_progress *ret_progress,
 {
     static const qm__vm_op op = {"querying its progress", run_progress,
                                  QM_CALL_DOMAIN};
-    g_autofree char *text = NULL;
-    qm_vm_progress p = {0};
-    int active = 0;
 
-    if (!qm__vm_query(vm, &op, NULL, deadline, &text, NULL, error))
-        return false;
-    if (sscanf(text,
-               "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64
-               " %" SCNu64 " %" SCNi64 " %d",
-               &p.total, &p.processed, &p.remaining, &p.rate, &p.dirty_rate,
-               &p.iteration, &p.elapsed, &active) != 8) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL, "progress: %s", text);
-        return false;
-    }
-    p.active = active != 0;
-    *ret_progress = p;
-    return true;
+    return qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret_progress),
+                        error);
 }
 
 /* --- its end: how fast, how long a pause --------------------------------- */
@@ -108,9 +87,9 @@ static bool
 run_set_downtime(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
                  GError **error)
 {
-    unsigned long long ms = g_ascii_strtoull(args->in, NULL, 10);
+    const unsigned *ms = args->data;
 
-    return virDomainMigrateSetMaxDowntime(args->domain, ms, 0) == 0;
+    return virDomainMigrateSetMaxDowntime(args->domain, *ms, 0) == 0;
 }
 
 bool
@@ -118,9 +97,8 @@ qm__vm_set_downtime(qm_vm *vm, unsigned ms, int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"setting its maximum downtime",
                                  run_set_downtime, QM_CALL_DOMAIN};
-    g_autofree char *text = g_strdup_printf("%u", ms);
 
-    return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
+    return qm__vm_call(vm, &op, NULL, deadline, NULL, QM_VM_IN(&ms), error);
 }
 
 /* libvirt counts it in MiB/s, and refuses more than QEMU can count in bytes. */
@@ -130,7 +108,7 @@ qm__vm_set_downtime(qm_vm *vm, unsigned ms, int64_t deadline, GError **error)
 static bool
 run_set_speed(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    unsigned long speed = g_ascii_strtoull(args->in, NULL, 10) / SPEED_UNIT;
+    unsigned long speed = *(uint64_t *) args->data / SPEED_UNIT;
 
     if (speed == 0 || speed > SPEED_MAX)
         speed = SPEED_MAX;
@@ -142,9 +120,8 @@ qm__vm_set_speed(qm_vm *vm, uint64_t speed, int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"setting its bandwidth limit", run_set_speed,
                                  QM_CALL_DOMAIN};
-    g_autofree char *text = g_strdup_printf("%" PRIu64, speed);
 
-    return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
+    return qm__vm_call(vm, &op, NULL, deadline, NULL, QM_VM_IN(&speed), error);
 }
 
 /* Any query of QEMU waits for that job; this is the cheapest. */
@@ -166,20 +143,23 @@ qm__vm_await_incoming(qm_vm *vm, int64_t deadline)
     (void) qm__vm_query(vm, &op, NULL, deadline, NULL, NULL, NULL);
 }
 
-/* As "elapsed downtime". */
+typedef struct {
+    int64_t elapsed, downtime; /* µs */
+} job_times;
+
 static bool
 run_pause(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     virTypedParameterPtr params = NULL;
     int type = VIR_DOMAIN_JOB_NONE, n = 0;
+    job_times *times = args->data;
 
     if (virDomainGetJobStats(args->domain, &type, &params, &n,
                              VIR_DOMAIN_JOB_STATS_COMPLETED |
                                  VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0)
         return false;
-    args->out = g_strdup_printf("%" PRIi64 " %" PRIi64,
-                                get_ms(params, n, VIR_DOMAIN_JOB_TIME_ELAPSED),
-                                get_ms(params, n, VIR_DOMAIN_JOB_DOWNTIME));
+    times->elapsed = get_ms(params, n, VIR_DOMAIN_JOB_TIME_ELAPSED);
+    times->downtime = get_ms(params, n, VIR_DOMAIN_JOB_DOWNTIME);
     virTypedParamsFree(params, n);
     return true;
 }
@@ -190,13 +170,13 @@ qm__vm_pause(qm_vm *vm, int64_t deadline, int64_t *ret_elapsed,
 {
     static const qm__vm_op op = {"querying its downtime", run_pause,
                                  QM_CALL_DOMAIN};
-    g_autoptr(GError) ignored = NULL;
-    g_autofree char *text = NULL;
+    job_times times;
 
-    return qm__vm_query(vm, &op, NULL, deadline, &text, NULL, &ignored) &&
-           sscanf(text, "%" SCNi64 " %" SCNi64, ret_elapsed, ret_downtime) ==
-               2 &&
-           *ret_downtime > 0;
+    if (!qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(&times), NULL))
+        return false;
+    *ret_elapsed = times.elapsed;
+    *ret_downtime = times.downtime;
+    return times.downtime > 0;
 }
 
 /* --- may it be done? ----------------------------------------------------- */

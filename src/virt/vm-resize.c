@@ -4,7 +4,6 @@
  * A disk's new size, on its way to the guest.
  */
 #include "config.h"
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <json-glib/json-glib.h>
@@ -13,14 +12,12 @@
 #include "vm-internal.h"
 #include "vm-resize.h"
 
-/* As "TARGET SIZE". */
 static bool
 run_resize(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_auto(GStrv) words = g_strsplit(args->in, " ", 2);
+    const uint64_t *size = args->data;
 
-    return virDomainBlockResize(args->domain, words[0],
-                                g_ascii_strtoull(words[1], NULL, 10),
+    return virDomainBlockResize(args->domain, args->in, *size,
                                 VIR_DOMAIN_BLOCK_RESIZE_BYTES) == 0;
 }
 
@@ -29,9 +26,8 @@ qm__vm_resize_disk(qm_vm *vm, const char *target, uint64_t size,
                    int64_t deadline, GError **error)
 {
     static const qm__vm_op op = {"resizing a disk", run_resize, QM_CALL_DOMAIN};
-    g_autofree char *text = g_strdup_printf("%s %" PRIu64, target, size);
 
-    return qm__vm_call(vm, &op, text, deadline, NULL, NULL, error);
+    return qm__vm_call(vm, &op, target, deadline, NULL, QM_VM_IN(&size), error);
 }
 
 /* The block node that is connected to this socket. */

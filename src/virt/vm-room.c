@@ -19,8 +19,9 @@ add_disks(GString *text, virDomainDiskErrorPtr found, int n, bool only_full)
 }
 
 static bool
-list_disks(bool only_full, qm__vm_args *args)
+run_list(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
+    const bool *only_full = args->data;
     g_autofree virDomainDiskErrorPtr found =
         g_new0(virDomainDiskError, DISKS_MAX);
     g_autoptr(GString) text = g_string_new(NULL);
@@ -28,39 +29,32 @@ list_disks(bool only_full, qm__vm_args *args)
 
     if (n < 0)
         return false;
-    add_disks(text, found, n, only_full);
+    add_disks(text, found, n, *only_full);
     if (text->len > 0)
         args->out = g_string_free(g_steal_pointer(&text), FALSE);
     return true;
 }
 
 static bool
-run_no_room(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
+list_disks(qm_vm *vm, bool only_full, int64_t deadline, char **ret_disks,
+           GError **error)
 {
-    return list_disks(true, args);
-}
+    static const qm__vm_op op = {"querying its disk errors", run_list,
+                                 QM_CALL_DOMAIN};
 
-static bool
-run_failed(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
-{
-    return list_disks(false, args);
+    return qm__vm_query(vm, &op, NULL, deadline, ret_disks,
+                        QM_VM_IN(&only_full), error);
 }
 
 bool
 qm__vm_failed_disks(qm_vm *vm, int64_t deadline, char **ret_disks,
                     GError **error)
 {
-    static const qm__vm_op op = {"querying its disk errors", run_failed,
-                                 QM_CALL_DOMAIN};
-
-    return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);
+    return list_disks(vm, false, deadline, ret_disks, error);
 }
 
 bool
 qm__vm_no_room(qm_vm *vm, int64_t deadline, char **ret_disks, GError **error)
 {
-    static const qm__vm_op op = {"querying its disk errors", run_no_room,
-                                 QM_CALL_DOMAIN};
-
-    return qm__vm_query(vm, &op, NULL, deadline, ret_disks, NULL, error);
+    return list_disks(vm, true, deadline, ret_disks, error);
 }

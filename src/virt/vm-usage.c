@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include "base/timeouts.h"
 #include "vm-internal.h"
@@ -33,13 +31,13 @@ used_memory(virDomainPtr domain)
                 : kib[VIR_DOMAIN_MEMORY_STAT_RSS]);
 }
 
-/* As "VCPUS PERCENT MEMORY USED". */
 static bool
 run_usage(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     int64_t began = qm__now();
     virDomainInfo before, info;
-    uint64_t capacity, percent;
+    qm_usage *usage = args->data;
+    uint64_t capacity;
 
     if (virDomainGetInfo(args->domain, &before) != 0)
         return false;
@@ -47,10 +45,11 @@ run_usage(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
     if (virDomainGetInfo(args->domain, &info) != 0)
         return false;
     capacity = (uint64_t) (qm__now() - began) * 1000 * MAX(info.nrVirtCpu, 1);
-    percent = MIN((info.cpuTime - before.cpuTime) * 100 / capacity, 100);
-    args->out = g_strdup_printf(
-        "%u %" PRIu64 " %" PRIu64 " %" PRIu64, info.nrVirtCpu, percent,
-        (uint64_t) info.memory * 1024, used_memory(args->domain));
+    usage->cpu_percent =
+        (unsigned) MIN((info.cpuTime - before.cpuTime) * 100 / capacity, 100);
+    usage->vcpus = info.nrVirtCpu;
+    usage->memory = (uint64_t) info.memory * 1024;
+    usage->memory_used = used_memory(args->domain);
     return true;
 }
 
@@ -95,12 +94,10 @@ qm__vm_usage(qm_vm *vm, int64_t deadline, qm_usage *ret, GError **error)
                                     QM_CALL_DOMAIN};
     static const qm__vm_op addresses = {"querying its addresses", run_addresses,
                                         QM_CALL_DOMAIN};
-    g_autofree char *text = NULL, *list = NULL;
+    g_autofree char *list = NULL;
 
-    if (!qm__vm_query(vm, &usage, NULL, deadline, &text, NULL, error))
+    if (!qm__vm_query(vm, &usage, NULL, deadline, NULL, QM_VM_OUT(ret), error))
         return false;
-    (void) sscanf(text, "%u %u %" SCNu64 " %" SCNu64, &ret->vcpus,
-                  &ret->cpu_percent, &ret->memory, &ret->memory_used);
     ret->memory_used = MIN(ret->memory_used, ret->memory);
     if (qm__vm_query(vm, &addresses, NULL,
                      MIN(deadline, qm__deadline_in(ASK_AGENT)), &list, NULL,

@@ -12,6 +12,8 @@
 #include <string.h>
 #include <uuid/uuid.h>
 #include <libvirt/virterror.h>
+#include "base/fail.h"
+#include "virt-open.h"
 #include "vm-tpm.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -143,28 +145,15 @@ run_close(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 static bool
 run_get_state(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    const qm_state_row *row;
-
-    if (!find_row(vm, conn, &row, error))
-        return false;
-    args->number = (uintptr_t) row;
-    return true;
+    return find_row(vm, conn, args->data, error);
 }
 
 static bool
 run_create(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = virDomainCreateXML(conn, args->in, 0);
-
-    return domain != NULL || qm__vm_failed(vm, "starting it", error);
-}
-
-static bool
-run_create_paused(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
-                  GError **error)
-{
-    g_autoptr(virDomain) domain =
-        virDomainCreateXML(conn, args->in, VIR_DOMAIN_START_PAUSED);
+    const bool *paused = args->data;
+    g_autoptr(virDomain) domain = virDomainCreateXML(
+        conn, args->in, *paused ? VIR_DOMAIN_START_PAUSED : 0);
 
     return domain != NULL || qm__vm_failed(vm, "starting it", error);
 }
@@ -208,7 +197,7 @@ let_restore_end(virDomainPtr domain)
 static bool
 run_destroy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    qm_kill_reason reason = (qm_kill_reason) g_ascii_digit_value(args->in[0]);
+    qm_kill_reason reason = *(qm_kill_reason *) args->data;
     g_autoptr(virDomain) domain = NULL;
     int code;
 
@@ -234,31 +223,22 @@ run_destroy(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 static bool
 run_shutdown(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = NULL;
+    bool *holds = args->data;
     int code;
 
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    if (domain != NULL)
-        args->number = qm__vm_tpm_hold(conn, domain);
+    *holds = qm__vm_tpm_hold(conn, args->domain);
     /* Not through the guest agent: libvirt waits a minute for a hung one. */
-    if (domain == NULL ||
-        virDomainShutdownFlags(domain, VIR_DOMAIN_SHUTDOWN_ACPI_POWER_BTN) == 0)
+    if (virDomainShutdownFlags(args->domain,
+                               VIR_DOMAIN_SHUTDOWN_ACPI_POWER_BTN) == 0)
         return true;
     code = virGetLastErrorCode();
-    return code == VIR_ERR_NO_DOMAIN || code == VIR_ERR_OPERATION_INVALID ||
-           qm__vm_failed(vm, "asking it to shut down", error);
+    return code == VIR_ERR_NO_DOMAIN || code == VIR_ERR_OPERATION_INVALID;
 }
 
 static bool
 run_release(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
-    g_autoptr(virDomain) domain = NULL;
-
-    if (!qm__vm_lookup(vm, conn, &domain, error))
-        return false;
-    if (domain != NULL)
-        qm__vm_tpm_release(conn, domain);
+    qm__vm_tpm_release(conn, args->domain);
     return true;
 }
 
@@ -266,8 +246,6 @@ static const qm__vm_op op_open = {"connecting to libvirt", run_open, 0};
 static const qm__vm_op op_close = {"closing", run_close, QM_CALL_ONCE};
 static const qm__vm_op op_get_state = {"querying its state", run_get_state, 0};
 static const qm__vm_op op_create = {"starting it", run_create, QM_CALL_ONCE};
-static const qm__vm_op op_create_paused = {"starting it", run_create_paused,
-                                           QM_CALL_ONCE};
 static const qm__vm_op op_suspend = {"suspending it", run_suspend,
                                      QM_CALL_DOMAIN};
 static const qm__vm_op op_resume = {"resuming it", run_resume, QM_CALL_DOMAIN};
@@ -275,15 +253,11 @@ static const qm__vm_op op_wake = {"waking it", run_wake,
                                   QM_CALL_ONCE | QM_CALL_DOMAIN};
 static const qm__vm_op op_destroy = {"destroying it", run_destroy, 0};
 static const qm__vm_op op_shutdown = {"asking it to shut down", run_shutdown,
-                                      0};
-static const qm__vm_op op_release = {"cleaning up after it", run_release, 0};
+                                      QM_CALL_IF_DOMAIN};
+static const qm__vm_op op_release = {"cleaning up after it", run_release,
+                                     QM_CALL_IF_DOMAIN};
 
 /* --- for callers --- */
-
-static void
-ignore_error(void *opaque, virErrorPtr error)
-{
-}
 
 bool
 qm__vm_open(const char *uri, const uint8_t *uuid, int64_t deadline,
@@ -293,7 +267,7 @@ qm__vm_open(const char *uri, const uint8_t *uuid, int64_t deadline,
     g_autoptr(qm_vm) vm = g_new0(qm_vm, 1);
 
     if (g_once_init_enter(&once)) {
-        virSetErrorFunc(NULL, ignore_error); /* else libvirt prints them */
+        qm__virt_silence();
         g_once_init_leave(&once, 1);
     }
     g_atomic_ref_count_init(&vm->refs);
@@ -330,12 +304,8 @@ bool
 qm__vm_get_row(qm_vm *vm, int64_t deadline, const qm_state_row **ret_row,
                GError **error)
 {
-    uint64_t row;
-
-    if (!qm__vm_call(vm, &op_get_state, NULL, deadline, NULL, &row, error))
-        return false;
-    *ret_row = (const qm_state_row *) (uintptr_t) row;
-    return true;
+    return qm__vm_call(vm, &op_get_state, NULL, deadline, NULL,
+                       QM_VM_OUT(ret_row), error);
 }
 
 bool
@@ -371,8 +341,8 @@ bool
 qm__vm_create(qm_vm *vm, const char *xml, bool paused, int64_t deadline,
               GError **error)
 {
-    return qm__vm_call(vm, paused ? &op_create_paused : &op_create, xml,
-                       deadline, NULL, NULL, error);
+    return qm__vm_call(vm, &op_create, xml, deadline, NULL, QM_VM_IN(&paused),
+                       error);
 }
 
 bool
@@ -408,10 +378,10 @@ bool
 qm__vm_destroy(qm_vm *vm, qm_kill_reason reason, int64_t deadline,
                GError **error)
 {
-    const char digit[] = {(char) ('0' + reason), '\0'};
     bool gone;
 
-    if (!qm__vm_call(vm, &op_destroy, digit, deadline, NULL, NULL, error) ||
+    if (!qm__vm_call(vm, &op_destroy, NULL, deadline, NULL, QM_VM_IN(&reason),
+                     error) ||
         !wait_gone(vm, deadline - ONE_CALL, deadline, &gone, error))
         return false;
     if (!gone)
@@ -433,12 +403,10 @@ make_it_run(qm_vm *vm, int64_t deadline, unsigned *tries, GError **error)
         *tries = 0;
         return true;
     }
-    if (row->stop == QM_ON_STOP_POWER_OFF || ++*tries > RESUME_TRIES) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "domain %s cannot shut down: it is %s", vm->uuid_text,
-                    row->name);
-        return false;
-    }
+    if (row->stop == QM_ON_STOP_POWER_OFF || ++*tries > RESUME_TRIES)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "domain %s cannot shut down: it is %s", vm->uuid_text,
+                        row->name);
     /* The next round shows whether it has worked. */
     (void) qm__vm_call(vm, row->stop == QM_ON_STOP_WAKE ? &op_wake : &op_resume,
                        NULL, deadline, NULL, NULL, NULL);
@@ -457,19 +425,18 @@ qm__vm_shutdown_while(qm_vm *vm, int64_t deadline,
                       GError **error)
 {
     unsigned tries = 0;
-    uint64_t holds;
-    bool gone = false, held = false;
+    bool gone = false, held = false, holds;
 
     while (!gone && qm__remaining(deadline) > ONE_CALL) {
         int64_t until = MIN(qm__deadline_in(ASK_AGAIN), deadline - ONE_CALL);
 
         if (!make_it_run(vm, deadline, &tries, error) ||
-            !qm__vm_call(vm, &op_shutdown, NULL, deadline, NULL, &holds,
-                         error) ||
+            !qm__vm_call(vm, &op_shutdown, NULL, deadline, NULL,
+                         QM_VM_OUT(&holds), error) ||
             !wait_gone(vm, until, deadline, &gone, error) ||
             (!gone && keep_waiting != NULL && !keep_waiting(opaque, error)))
             return false;
-        held |= holds != 0;
+        held |= holds;
     }
     if (gone && held) /* what this leaves, the next start takes away */
         (void) qm__vm_call(vm, &op_release, NULL, deadline, NULL, NULL, NULL);
