@@ -199,7 +199,8 @@ paths_is_shut(const gate *g)
 }
 
 static void
-preference_told(void *opaque, bool second_best)
+preference_told(void *opaque, const qm_scsi_status *status,
+                uint64_t second_best)
 {
     gate *g = opaque;
 

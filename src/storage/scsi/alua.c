@@ -10,9 +10,6 @@
 #include "alua.h"
 #include "lun-internal.h"
 
-#define GROUPS_LENGTH 1024 /* bytes of an answer: 85 groups of two ports */
-#define PAGE_LENGTH   252
-
 enum {
     SCSI_MAINTENANCE_IN = 0xA3,
     REPORT_GROUPS = 0x0A,
@@ -84,83 +81,25 @@ qm__alua_prefers_other(const uint8_t *answer, size_t length, int group)
 
 /* --- asking -------------------------------------------------------------- */
 
-static void
-fill(qm_scsi_request *r)
-{
-    *r = (qm_scsi_request){
-        .cdb = {SCSI_MAINTENANCE_IN, REPORT_GROUPS, [8] = GROUPS_LENGTH >> 8},
-        .cdb_length = 12,
-        .direction = SCSI_XFER_READ,
-        .length = GROUPS_LENGTH,
-        .short_ok = true};
-    G_STATIC_ASSERT((GROUPS_LENGTH & 0xff) == 0);
-}
+const qm_scsi_request qm__lun_ask_groups = {
+    .cdb = {SCSI_MAINTENANCE_IN, REPORT_GROUPS, [8] = QM_LUN_GROUPS >> 8},
+    .cdb_length = 12,
+    .direction = SCSI_XFER_READ,
+    .length = QM_LUN_GROUPS,
+    .short_ok = true};
+G_STATIC_ASSERT((QM_LUN_GROUPS & 0xff) == 0);
 
-/* A target that refuses to say has no preference. */
-bool
-qm__lun_read_access(qm_lun *lun, int64_t deadline, GError **error)
+static bool
+parse_groups(qm_lun *lun, const uint8_t *answer, uint32_t length,
+             uint64_t *ret_second_best)
 {
-    const qm_scsi_request identify = {
-        .cdb = {SCSI_OPCODE_INQUIRY, 1, PAGE_IDENTIFICATION, 0, PAGE_LENGTH},
-        .cdb_length = 6,
-        .direction = SCSI_XFER_READ,
-        .length = PAGE_LENGTH,
-        .short_ok = true};
-    uint8_t page[PAGE_LENGTH] = {0}, groups[GROUPS_LENGTH] = {0};
-    qm_scsi_request ask;
-    qm_scsi_status status;
-    uint32_t length = 0;
-
-    lun->info.second_best = false;
-    if (!qm__scsi_execute(lun, "asking", &identify, page, deadline, &status,
-                          &length, error))
-        return false;
-    lun->port_group =
-        status.result == QM_SCSI_GOOD ? qm__alua_group(page, length) : -1;
-    if (lun->port_group < 0)
-        return true;
-    fill(&ask);
-    if (!qm__scsi_execute(lun, "asking", &ask, groups, deadline, &status,
-                          &length, error))
-        return false;
-    if (status.result == QM_SCSI_GOOD)
-        lun->info.second_best =
-            qm__alua_prefers_other(groups, length, lun->port_group);
+    *ret_second_best = qm__alua_prefers_other(answer, length, lun->port_group);
     return true;
 }
 
-typedef struct {
-    uint8_t buf[GROUPS_LENGTH];
-    struct iovec iov;
-    int group;
-    qm_alua_cb cb;
-    void *opaque;
-} question;
-
-static void
-on_groups(void *opaque, const qm_scsi_status *status, uint32_t received)
-{
-    question *q = opaque;
-
-    q->cb(q->opaque, status->result == QM_SCSI_GOOD &&
-                         qm__alua_prefers_other(q->buf, received, q->group));
-    g_free(q);
-}
-
 bool
-qm__alua_ask(qm_lun *lun, qm_alua_cb cb, void *opaque)
+qm__alua_ask(qm_lun *lun, qm_lun_query_cb cb, void *opaque)
 {
-    question *q;
-    qm_scsi_request r;
-
-    if (lun->lost || lun->port_group < 0)
-        return false;
-    q = g_new0(question, 1);
-    *q = (question){.group = lun->port_group, .cb = cb, .opaque = opaque};
-    q->iov = (struct iovec){q->buf, sizeof q->buf};
-    fill(&r);
-    if (qm__scsi_submit(lun, &r, &q->iov, 1, on_groups, q))
-        return true;
-    g_free(q);
-    return false;
+    return !lun->lost && lun->port_group >= 0 &&
+           qm__scsi_query(lun, &qm__lun_ask_groups, parse_groups, cb, opaque);
 }

@@ -17,9 +17,8 @@ int qm__alua_group(const uint8_t *page, size_t length);
 /* Does an answer to REPORT TARGET PORT GROUPS prefer another group to ours? */
 bool qm__alua_prefers_other(const uint8_t *answer, size_t length, int group);
 
-typedef void (*qm_alua_cb)(void *opaque, bool second_best);
 /* Asks again, on a session that is in use.  false: it is lost, or there is
- * nothing to ask; @cb is not called. */
-bool qm__alua_ask(qm_lun *lun, qm_alua_cb cb, void *opaque);
+ * nothing to ask; @cb is not called.  Value 1: another path is preferred. */
+bool qm__alua_ask(qm_lun *lun, qm_lun_query_cb cb, void *opaque);
 
 #endif

@@ -70,27 +70,15 @@ open_paths(const qm_attached *a, bool bare, int64_t deadline,
     return true;
 }
 
-static bool
-open_one(const qm_attached *a, bool bare, int64_t deadline, qm_lun **ret_lun,
-         GError **error)
-{
-    g_autoptr(GPtrArray) luns = NULL;
-
-    if (!open_paths(a, bare, deadline, &luns, error))
-        return false;
-    *ret_lun = g_ptr_array_steal_index(luns, 0);
-    return true;
-}
-
 bool
 qm__attached_identify(const qm_attached *a, int64_t deadline,
                       qm_lun_info *ret_info, GError **error)
 {
-    g_autoptr(qm_lun) lun = NULL;
+    g_autoptr(GPtrArray) luns = NULL;
 
-    if (!open_one(a, false, deadline, &lun, error))
+    if (!open_paths(a, false, deadline, &luns, error))
         return false;
-    *ret_info = *qm__lun_info(lun);
+    *ret_info = *qm__lun_info(luns->pdata[0]);
     return true;
 }
 
@@ -98,7 +86,7 @@ static bool
 read_state(qm_lun *lun, int64_t deadline, qm_attached_state *ret_state,
            GError **error)
 {
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
 
     if (!qm__pr_read(lun, deadline, &state, error))
         return false;
@@ -109,7 +97,6 @@ read_state(qm_lun *lun, int64_t deadline, qm_attached_state *ret_state,
         ret_state->joined += state.holder != 0 && key == state.holder;
         ret_state->foreign |= !qm__key_is_ours(key);
     }
-    qm__pr_state_clear(&state);
     return true;
 }
 
@@ -154,13 +141,8 @@ leave(qm_lun *lun, int64_t deadline, GError **error)
 static bool
 lasts(qm_lun *lun, int64_t deadline, GError **error)
 {
-    const qm_scsi_request report = {
-        .cdb = {SCSI_OPCODE_PERSISTENT_RESERVE_IN,
-                REPORT_CAPABILITIES, [8] = CAPABILITIES},
-        .cdb_length = 10,
-        .direction = SCSI_XFER_READ,
-        .length = CAPABILITIES,
-        .short_ok = true};
+    const qm_scsi_request report =
+        qm__pr_in_request(REPORT_CAPABILITIES, CAPABILITIES);
     uint8_t buf[CAPABILITIES] = {0};
     qm_scsi_status status;
 
@@ -296,12 +278,6 @@ qm__attached_leave(const qm_attached *a, int64_t deadline, GError **error)
     return ok;
 }
 
-static bool
-always(void *opaque, GError **error)
-{
-    return true;
-}
-
 /* What cannot be reserved is free. */
 bool
 qm__attached_free_path(const char *path, uint16_t node_id, int64_t deadline,
@@ -320,7 +296,7 @@ qm__attached_free_path(const char *path, uint16_t node_id, int64_t deadline,
         return false;
     }
     return !qm__key_is_ours(state.holder) || state.foreign ||
-           (qm__attached_take(a, node_id, always, NULL, deadline, &key,
+           (qm__attached_take(a, node_id, qm__pr_always, NULL, deadline, &key,
                               error) &&
             qm__attached_leave(a, deadline, error));
 }

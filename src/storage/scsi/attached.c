@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "attached.h"
 #include "base/share.h"
@@ -109,11 +110,9 @@ add_slaves(qm_attached *a, GStrvBuilder *paths, const char *sys,
            const char *device)
 {
     g_autofree char *path = g_build_filename(sys, device, "slaves", NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
     g_autoptr(GPtrArray) disks = g_ptr_array_new_with_free_func(g_free);
-    const char *disk;
 
-    while (dir != NULL && (disk = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (disk, path)
         if (is_scsi_disk(sys, disk))
             g_ptr_array_add(disks, g_strdup(disk));
     g_ptr_array_sort(disks, by_name);

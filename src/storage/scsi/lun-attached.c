@@ -128,21 +128,6 @@ open_any(const qm_attached *a, const qm_lun_params *params, int64_t deadline,
     return qm__propagate(error, &why);
 }
 
-/* The one that is used, and the others. */
-static void
-note_ways(qm_lun *lun, GStrv paths)
-{
-    for (guint i = 0; paths[i] != NULL; i++)
-        if (strcmp(paths[i], lun->ways[0]) == 0) {
-            char *used = paths[i];
-
-            memmove(paths + 1, paths, i * sizeof *paths);
-            paths[0] = used;
-        }
-    g_strfreev(lun->ways);
-    lun->ways = paths;
-}
-
 bool
 qm__lun_open_attached(const qm_lun_params *params, int64_t deadline,
                       qm_lun **ret_lun, GError **error)
@@ -160,7 +145,7 @@ qm__lun_open_attached(const qm_lun_params *params, int64_t deadline,
         return false;
     lun->reads_only = params->reads_only;
     lun->lock = g_steal_pointer(&lock);
-    note_ways(lun, g_steal_pointer(&a->paths));
+    qm__lun_set_ways(lun, a->paths, lun->ways[0]);
     *ret_lun = lun;
     return true;
 }

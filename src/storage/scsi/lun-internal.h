@@ -73,6 +73,8 @@ bool qm__sense_is_deferred(const struct scsi_sense *sense);
 
 /* For messages.  Caller frees. */
 char *qm__lun_name(const qm_url *url);
+/* Sets qm__lun_ways(): the one that is used, and the others. */
+void qm__lun_set_ways(qm_lun *lun, char *const *all, const char *used);
 
 /* --- lun-attached.c --- */
 
@@ -111,8 +113,20 @@ bool qm__lun_read_mode(qm_lun *lun, int64_t deadline, GError **error);
 
 /* --- alua.c --- */
 
-/* Which paths the target prefers, as far as it tells. */
-bool qm__lun_read_access(qm_lun *lun, int64_t deadline, GError **error);
+#define QM_LUN_GROUPS 1024 /* bytes of an answer: 85 groups of two ports */
+
+extern const qm_scsi_request qm__lun_ask_groups;
+
+/* --- lun-watch.c --- */
+
+/* Reads the value from a GOOD answer.  false: it counts as an ERROR. */
+typedef bool (*qm_scsi_parser)(qm_lun *lun, const uint8_t *answer,
+                               uint32_t length, uint64_t *ret_value);
+/* As qm__lun_submit().  The value is 0 unless @parse sets it. */
+bool qm__scsi_query(qm_lun *lun, const qm_scsi_request *request,
+                    qm_scsi_parser parse, qm_lun_query_cb cb, void *opaque);
+/* PERSISTENT RESERVE IN, for up to @length bytes. */
+qm_scsi_request qm__pr_in_request(uint8_t action, uint32_t length);
 
 /* --- lun-command.c --- */
 

@@ -8,11 +8,10 @@
  */
 #include "config.h"
 #include <poll.h>
-#include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
+#include "base/bounded.h"
 #include "base/timeouts.h"
 #include "lun-lanes.h"
 
@@ -58,9 +57,7 @@ struct qm_lanes {
 static void
 set(int fd)
 {
-    uint64_t one = 1;
-
-    (void) !write(fd, &one, sizeof one); /* full: it is set */
+    (void) eventfd_write(fd, 1); /* full: it is set */
 }
 
 static void
@@ -232,18 +229,13 @@ work(void *opaque)
 
 /* --- the owner ----------------------------------------------------------- */
 
-/* Signals are the main thread's business. */
 static bool
 start(lane *l)
 {
-    sigset_t every, old;
     GThread *thread;
 
-    (void) sigfillset(&every);
-    (void) pthread_sigmask(SIG_SETMASK, &every, &old);
     (void) g_atomic_rc_box_acquire(l->all);
-    thread = g_thread_try_new("lane", work, l, NULL);
-    (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
+    thread = qm__thread_new("lane", work, l, NULL);
     if (thread == NULL) {
         g_atomic_rc_box_release_full(l->all, clear);
         return false;

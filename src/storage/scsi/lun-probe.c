@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "alua.h"
 #include "base/fail.h"
 #include "lun-internal.h"
 
@@ -247,6 +248,27 @@ qm__lun_find_protection(qm_lun *lun, int64_t deadline, GError **error)
     return true;
 }
 
+/* Which paths the target prefers.  One that refuses to say has no preference.
+ */
+static bool
+read_access(qm_lun *lun, int64_t deadline, GError **error)
+{
+    uint8_t page[ANSWER_MAX], groups[QM_LUN_GROUPS];
+    size_t length;
+
+    lun->info.second_best = false;
+    if (!inquire(lun, PAGE_IDENTIFICATION, page, deadline, &length, error))
+        return false;
+    lun->port_group = qm__alua_group(page, length);
+    if (lun->port_group < 0)
+        return true;
+    if (!ask(lun, &qm__lun_ask_groups, groups, deadline, &length, error))
+        return false;
+    lun->info.second_best =
+        qm__alua_prefers_other(groups, length, lun->port_group);
+    return true;
+}
+
 /* --- identity ------------------------------------------------------------ */
 
 /* Printable text without outer blanks. */
@@ -331,5 +353,5 @@ qm__lun_probe(qm_lun *lun, int64_t deadline, GError **error)
            read_limits(lun, deadline, error) &&
            qm__lun_read_mode(lun, deadline, error) &&
            read_identity(lun, deadline, error) &&
-           (lun->port_group < 0 || qm__lun_read_access(lun, deadline, error));
+           (lun->port_group < 0 || read_access(lun, deadline, error));
 }

@@ -14,14 +14,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <pthread.h>
 #include <scsi/sg.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "base/bounded.h"
 #include "lun-link.h"
 
 /* Commands that the driver takes at a time, but for a ping. */
@@ -287,32 +286,19 @@ run_reset(gpointer data)
     return NULL;
 }
 
-/* Signals are the main thread's business. */
-static bool
-start_thread(reset *r)
-{
-    sigset_t all, old;
-    GThread *thread;
-
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    thread = g_thread_try_new("reset", run_reset, r, NULL);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    if (thread != NULL)
-        g_thread_unref(thread);
-    return thread != NULL;
-}
-
 static bool
 reset_lun(qm_link *link, qm_link_done done, void *opaque)
 {
     sg_link *l = self(link);
     reset_call call = {g_atomic_rc_box_new0(reset), done, opaque};
+    GThread *thread;
 
     call.reset->fd = fcntl(l->fd, F_DUPFD_CLOEXEC, 0);
     call.reset->told = fcntl(l->told, F_DUPFD_CLOEXEC, 0);
     g_atomic_rc_box_acquire(call.reset);
-    if (start_thread(call.reset)) {
+    thread = qm__thread_new("reset", run_reset, call.reset, NULL);
+    if (thread != NULL) {
+        g_thread_unref(thread); /* detached */
         g_array_append_val(l->resets, call);
         return true;
     }

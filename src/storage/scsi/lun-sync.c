@@ -216,21 +216,16 @@ qm__lun_write(qm_lun *lun, uint64_t offset, const void *buf, size_t length,
                     length, deadline, error);
 }
 
-typedef struct {
-    bool done;
-    qm_scsi_status status;
-} flushed;
-
 static void
 on_flush(void *opaque, const qm_scsi_status *status)
 {
-    *(flushed *) opaque = (flushed){.done = true, .status = *status};
+    on_answer(opaque, status, 0);
 }
 
 bool
 qm__lun_flush(qm_lun *lun, int64_t deadline, GError **error)
 {
-    flushed f = {.done = false};
+    answer f = {.done = false};
 
     if (!qm__lun_submit(lun, QM_LUN_FLUSH, 0, NULL, 0, false, on_flush, &f))
         return qm__lun_lost_error(lun, "flushing", deadline, error);

@@ -23,12 +23,7 @@
 #define WRITTEN_MAX (64 * 1024u)
 #define UNMAP_LIST  24 /* bytes, with one range */
 
-enum {
-    OPCODE_UNMAP = 0x42,
-    OPCODE_WRITE_SAME16 = 0x93,
-    OPCODE_WRITE16 = 0x8a,
-    SAME_UNMAP = 0x08 /* WRITE SAME: byte 1 */
-};
+#define SAME_UNMAP 0x08 /* WRITE SAME: byte 1 */
 
 static uint8_t zeroes[ZEROES];
 
@@ -72,7 +67,7 @@ fill_unmap(range *r, qm_scsi_request *request)
     qm__put_be64(r->list + 8, r->at / block);
     qm__put_be32(r->list + 16, (uint32_t) (r->length / block));
     r->iov[0] = (struct iovec){r->list, UNMAP_LIST};
-    request->cdb[0] = OPCODE_UNMAP;
+    request->cdb[0] = SCSI_OPCODE_UNMAP;
     request->cdb[8] = UNMAP_LIST;
     request->cdb_length = 10;
     request->length = UNMAP_LIST;
@@ -98,7 +93,7 @@ fill_same(range *r, qm_scsi_request *request)
     const qm_lun_thin *thin = &r->lun->info.thin;
 
     r->length = piece(r, thin->same_max > 0 ? thin->same_max : thin->unmap_max);
-    fill_place(r, request, OPCODE_WRITE_SAME16);
+    fill_place(r, request, SCSI_OPCODE_WRITE_SAME16);
     if (r->op == QM_LUN_UNMAP || (r->op == QM_LUN_ZERO && thin->zero))
         request->cdb[1] = SAME_UNMAP;
     r->iov[0] = (struct iovec){zeroes, r->lun->info.block_size};
@@ -117,7 +112,7 @@ fill_write(range *r, qm_scsi_request *request)
 
     r->length = MIN(r->end - r->at, most);
     r->written = true;
-    fill_place(r, request, OPCODE_WRITE16);
+    fill_place(r, request, SCSI_OPCODE_WRITE16);
     request->length = (uint32_t) r->length;
     for (uint64_t left = r->length; left > 0; left -= r->iov[n++].iov_len)
         r->iov[n] = (struct iovec){zeroes, MIN(left, ZEROES)};

@@ -14,46 +14,71 @@
 #define RESERVATION              16 /* bytes of the descriptor */
 
 typedef struct {
-    uint8_t buf[HEADER + RESERVATION];
-    struct iovec iov;
-    qm_pr_poll_cb cb;
+    qm_lun *lun;
+    qm_scsi_parser parse;
+    qm_lun_query_cb cb;
     void *opaque;
-} poll_request;
+    struct iovec iov;
+    uint8_t answer[];
+} query;
 
 static void
-on_reservation(void *opaque, const qm_scsi_status *status, uint32_t received)
+on_answer(void *opaque, const qm_scsi_status *status, uint32_t received)
 {
-    poll_request *p = opaque;
-    uint64_t holder = 0;
+    query *q = opaque;
+    qm_scsi_status s = *status;
+    uint64_t value = 0;
 
-    if (status->result == QM_SCSI_GOOD && received >= sizeof p->buf &&
-        qm__get_be32(p->buf + 4) >= RESERVATION)
-        holder = qm__get_be64(p->buf + HEADER);
-    p->cb(p->opaque, status, holder);
-    g_free(p);
+    if (s.result == QM_SCSI_GOOD &&
+        !q->parse(q->lun, q->answer, received, &value))
+        s.result = QM_SCSI_ERROR;
+    q->cb(q->opaque, &s, value);
+    g_free(q);
 }
 
 bool
-qm__pr_poll(qm_lun *lun, qm_pr_poll_cb cb, void *opaque)
+qm__scsi_query(qm_lun *lun, const qm_scsi_request *request,
+               qm_scsi_parser parse, qm_lun_query_cb cb, void *opaque)
 {
-    poll_request *p = g_new0(poll_request, 1);
-    qm_scsi_request request = {
+    query *q = g_malloc0(sizeof *q + request->length);
+
+    *q = (query){.lun = lun, .parse = parse, .cb = cb, .opaque = opaque};
+    q->iov = (struct iovec){q->answer, request->length};
+    if (qm__scsi_submit(lun, request, &q->iov, 1, on_answer, q))
+        return true;
+    g_free(q);
+    return false;
+}
+
+qm_scsi_request
+qm__pr_in_request(uint8_t action, uint32_t length)
+{
+    return (qm_scsi_request){
         .cdb = {SCSI_OPCODE_PERSISTENT_RESERVE_IN,
-                SERVICE_READ_RESERVATION, [8] = sizeof p->buf},
+                action, [7] = (uint8_t) (length >> 8), [8] = (uint8_t) length},
         .cdb_length = 10,
         .direction = SCSI_XFER_READ,
-        .length = sizeof p->buf,
-        .short_ok = true,
-    };
+        .length = length,
+        .short_ok = true};
+}
 
-    p->iov.iov_base = p->buf;
-    p->iov.iov_len = sizeof p->buf;
-    p->cb = cb;
-    p->opaque = opaque;
-    if (qm__scsi_submit(lun, &request, &p->iov, 1, on_reservation, p))
-        return true;
-    g_free(p);
-    return false;
+static bool
+parse_holder(qm_lun *lun, const uint8_t *answer, uint32_t length,
+             uint64_t *ret_holder)
+{
+    if (length >= HEADER + RESERVATION &&
+        qm__get_be32(answer + 4) >= RESERVATION)
+        *ret_holder = qm__get_be64(answer + HEADER);
+    return true;
+}
+
+bool
+qm__pr_poll(qm_lun *lun, qm_lun_query_cb cb, void *opaque)
+{
+    const qm_scsi_request request =
+        qm__pr_in_request(SERVICE_READ_RESERVATION, HEADER + RESERVATION);
+
+    return qm__scsi_query(lun, &request, parse_holder, cb, opaque);
 }
 
 int64_t

@@ -9,13 +9,10 @@
  */
 #include "reservation.h"
 
-/* @holder: key of the reservation's holder; 0: none, or not GOOD. */
-typedef void (*qm_pr_poll_cb)(void *opaque, const qm_scsi_status *status,
-                              uint64_t holder);
-
 /* READ RESERVATION.  As qm__lun_submit(): @cb is called exactly once, from
- * service() or fail(); false: the session is lost, it will not be called. */
-bool qm__pr_poll(qm_lun *lun, qm_pr_poll_cb cb, void *opaque);
+ * service() or fail(); false: the session is lost, it will not be called.
+ * The value is the key of the reservation's holder; 0: none, or not GOOD. */
+bool qm__pr_poll(qm_lun *lun, qm_lun_query_cb cb, void *opaque);
 
 /* For how long nothing has come although a ping is out, µs; 0: none is. */
 int64_t qm__lun_silence(const qm_lun *lun);

@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include "base/strv.h"
 #include "base/fail.h"
 #include "base/url.h"
 #include "lun-internal.h"
@@ -173,18 +174,17 @@ find_ways(const qm_lun_params *params, int64_t deadline, GPtrArray **ret_ways,
                          deadline, ret_ways, error);
 }
 
-/* The one that is used, and the others. */
-static void
-note_ways(qm_lun *lun, char *const *all, const char *used)
+void
+qm__lun_set_ways(qm_lun *lun, char *const *all, const char *used)
 {
-    GPtrArray *ways = g_ptr_array_new();
+    GStrv ways = NULL;
 
-    g_ptr_array_add(ways, g_strdup(used));
+    qm__strv_append(&ways, used);
     for (; *all != NULL; all++)
         if (strcmp(*all, used) != 0)
-            g_ptr_array_add(ways, g_strdup(*all));
-    g_ptr_array_add(ways, NULL);
-    lun->ways = (char **) g_ptr_array_free(ways, FALSE);
+            qm__strv_append(&ways, *all);
+    g_strfreev(lun->ways); /* last: @used may be one of them */
+    lun->ways = ways;
 }
 
 static bool
@@ -203,7 +203,7 @@ open_anyhow(qm_lun *lun, const qm_lun_params *params, const char *initiator,
     lun->port_group = ways->len > 1 ? 0 : -1; /* worth asking for */
     if (!open_by_best(lun, params, initiator, ways, deadline, &way, error))
         return false;
-    note_ways(lun, (char **) all->pdata, way);
+    qm__lun_set_ways(lun, (char **) all->pdata, way);
     return true;
 }
 

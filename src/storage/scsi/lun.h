@@ -99,6 +99,9 @@ bool qm__scsi_fail(const qm_lun *lun, const char *what,
                    const qm_scsi_status *status, GError **error);
 
 typedef void (*qm_lun_cb)(void *opaque, const qm_scsi_status *status);
+/* @value: what the query asked for, if @status is GOOD. */
+typedef void (*qm_lun_query_cb)(void *opaque, const qm_scsi_status *status,
+                                uint64_t value);
 
 typedef enum {
     QM_LUN_READ,
@@ -161,9 +164,7 @@ qm_scsi_status qm__lun_loss(const qm_lun *lun);
 void qm__lun_set_loss(qm_lun *lun, const qm_scsi_status *loss);
 /* How large is it now?  One that has grown has its new size from then on, in
  * qm__lun_info(), too.  As qm__lun_submit(). */
-typedef void (*qm_lun_size_cb)(void *opaque, const qm_scsi_status *status,
-                               uint64_t size);
-bool qm__lun_measure(qm_lun *lun, qm_lun_size_cb cb, void *opaque);
+bool qm__lun_measure(qm_lun *lun, qm_lun_query_cb cb, void *opaque);
 int qm__lun_fd(const qm_lun *lun);
 short qm__lun_events(const qm_lun *lun);
 /* ms until service() has something to do without an event; -1: nothing. */

@@ -4,26 +4,23 @@
  * Refuses a LUN that another program has reserved.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "reservation.h"
 
 bool
 qm__pr_check_usable(qm_lun *lun, int64_t deadline, uint32_t *ret_keys,
                     bool *ret_held, GError **error)
 {
-    qm_pr_state state = {0};
-    bool ok;
+    g_auto(qm_pr_state) state = {0};
 
     if (!qm__lun_find_protection(lun, deadline, error) ||
         !qm__pr_read(lun, deadline, &state, error))
         return false;
     *ret_keys = state.keys != NULL ? state.keys->len : 0;
     *ret_held = qm__key_is_ours(state.holder);
-    ok = state.holder == 0 || *ret_held;
-    if (!ok)
-        g_set_error(error, QM_ERROR, QM_ERROR_FOREIGN,
+    return state.holder == 0 || *ret_held ||
+           qm__fail(error, QM_ERROR_FOREIGN,
                     "reserved by something that is not quickmig (key "
                     "0x%016" G_GINT64_MODIFIER "x): release it there first",
                     state.holder);
-    qm__pr_state_clear(&state);
-    return ok;
 }

@@ -149,13 +149,7 @@ static bool
 pr_in(qm_lun *lun, uint8_t action, const char *what, uint8_t *buf,
       uint32_t length, int64_t deadline, uint32_t *ret_length, GError **error)
 {
-    const qm_scsi_request request = {
-        .cdb = {SCSI_OPCODE_PERSISTENT_RESERVE_IN,
-                action, [7] = (uint8_t) (length >> 8), [8] = (uint8_t) length},
-        .cdb_length = 10,
-        .direction = SCSI_XFER_READ,
-        .length = length,
-        .short_ok = true};
+    const qm_scsi_request request = qm__pr_in_request(action, length);
     qm_scsi_status status;
 
     memset(buf, 0, length);
@@ -170,7 +164,7 @@ static bool
 look_again(qm_lun *lun, uint64_t old, uint64_t key, int64_t deadline,
            qm_scsi_status *status, GError **error)
 {
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
     bool listed;
 
     if (!qm__pr_read(lun, deadline, &state, error))
@@ -182,7 +176,6 @@ look_again(qm_lun *lun, uint64_t old, uint64_t key, int64_t deadline,
         *status = (qm_scsi_status){.result = QM_SCSI_GOOD};
     else if (key != 0 && state.keys->len > 0) /* somebody has removed it */
         *status = (qm_scsi_status){.result = QM_SCSI_FENCED};
-    qm__pr_state_clear(&state);
     return true;
 }
 
@@ -458,7 +451,7 @@ take(const taker *t, const qm_pr_state *observed, GError **error)
 static bool
 become_holder(taker *t, qm_pr_right right, void *opaque, GError **error)
 {
-    qm_pr_state observed = {0};
+    g_auto(qm_pr_state) observed = {0};
     bool ok;
 
     if (!observe(t, &observed, error))
@@ -467,7 +460,6 @@ become_holder(taker *t, qm_pr_right right, void *opaque, GError **error)
          take(t, &observed, error);
     if (!ok && observed.holder != t->key)
         unregister(t);
-    qm__pr_state_clear(&observed);
     if (ok)
         QM_CRASH_POINT("lun-reserved");
     return ok;
@@ -558,8 +550,8 @@ qm__pr_release(qm_lun *lun, uint64_t key, int64_t deadline, GError **error)
                   error);
 }
 
-static bool
-always(void *opaque, GError **error)
+bool
+qm__pr_always(void *opaque, GError **error)
 {
     return true;
 }
@@ -571,8 +563,8 @@ qm__pr_give_up(const qm_lun_params *params, int64_t deadline, GError **error)
     uint64_t key;
 
     return qm__lun_open(params, deadline, &lun, error) &&
-           qm__pr_acquire(lun, params->node_id, always, NULL, deadline, &key,
-                          error) &&
+           qm__pr_acquire(lun, params->node_id, qm__pr_always, NULL, deadline,
+                          &key, error) &&
            qm__pr_release(lun, key, deadline, error);
 }
 

@@ -29,9 +29,11 @@ typedef struct {
 bool qm__pr_read(qm_lun *lun, int64_t deadline, qm_pr_state *ret_state,
                  GError **error);
 void qm__pr_state_clear(qm_pr_state *state);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_pr_state, qm__pr_state_clear)
 
 /* Asked between observing the holder and preempting it. */
 typedef bool (*qm_pr_right)(void *opaque, GError **error);
+bool qm__pr_always(void *opaque, GError **error); /* grants it */
 
 /*
  * Steps 1 to 6 of doc/internals/protocol.md, "Acquire", on a session that is
