@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 #include "gate.h"
 #include "storage/scsi/alua.h"
@@ -139,12 +138,10 @@ static void
 look(gate *g, gate_path *p, int64_t now)
 {
     struct pollfd fd = {.fd = p->fd, .events = POLLOUT};
-    int code = 0;
-    socklen_t length = sizeof code;
 
     if (poll(&fd, 1, 0) > 0) {
-        if (getsockopt(p->fd, SOL_SOCKET, SO_ERROR, &code, &length) < 0)
-            code = errno;
+        int code = qm__way_error(p->fd);
+
         judge(g, p, code == 0, g_strerror(code));
     } else if (now - g->paths.begun > LOOK_LIMIT) {
         judge(g, p, false, "no answer");

@@ -8,7 +8,6 @@
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -17,6 +16,7 @@
 #include "base/fail.h"
 #include "iscsi-login.h"
 #include "base/timeouts.h"
+#include "ways.h"
 
 #define ROUNDS_MAX 32    /* PDUs of a target that never comes to an end */
 #define TEXT_MAX   65536 /* bytes of one answer, all its PDUs together */
@@ -253,57 +253,29 @@ qm__iscsi_login(int fd, const qm_login_identity *identity, int64_t deadline,
 bool
 qm__iscsi_await_connection(int fd, int64_t deadline, GError **error)
 {
-    int code = 0;
-    socklen_t length = sizeof code;
+    int code;
 
     if (!qm__iscsi_wait(fd, POLLOUT, deadline, error))
         return false;
-    if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &length) < 0)
-        code = errno;
+    code = qm__way_error(fd);
     return code == 0 || fail(error, QM_ERROR_IO, g_strerror(code));
-}
-
-static bool
-connect_to(const struct addrinfo *ai, int64_t deadline, int *ret_fd,
-           GError **error)
-{
-    int on = 1;
-    int fd = socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK,
-                    IPPROTO_TCP);
-
-    if (fd < 0)
-        return fail(error, QM_ERROR_IO, g_strerror(errno));
-    /* Only a faster way: failure is fine. */
-    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    if (connect(fd, ai->ai_addr, ai->ai_addrlen) == 0 ||
-        (errno == EINPROGRESS ? qm__iscsi_await_connection(fd, deadline, error)
-                              : fail(error, QM_ERROR_IO, g_strerror(errno)))) {
-        *ret_fd = fd;
-        return true;
-    }
-    close(fd);
-    return false;
 }
 
 bool
 qm__iscsi_connect(const char *portal, int64_t deadline, int *ret_fd,
                   GError **error)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV};
-    const char *colon = strrchr(portal, ':');
-    g_autofree char *host = NULL;
-    struct addrinfo *ai;
-    bool ok;
+    int on = 1;
+    int fd = qm__way_begin(portal);
 
-    if (colon == NULL)
-        return fail(error, QM_ERROR_INVALID, "the portal has no port");
-    host = portal[0] == '[' && colon > portal + 2
-               ? g_strndup(portal + 1, (size_t) (colon - portal - 2))
-               : g_strndup(portal, (size_t) (colon - portal));
-    if (getaddrinfo(host, colon + 1, &hints, &ai) != 0)
-        return fail(error, QM_ERROR_INVALID, "the portal is not numeric");
-    ok = connect_to(ai, deadline, ret_fd, error);
-    freeaddrinfo(ai);
-    return ok;
+    if (fd < 0)
+        return fail(error, QM_ERROR_IO, g_strerror(errno));
+    /* Only a faster way: failure is fine. */
+    (void) setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    if (qm__iscsi_await_connection(fd, deadline, error)) {
+        *ret_fd = fd;
+        return true;
+    }
+    close(fd);
+    return false;
 }

@@ -181,7 +181,6 @@ challenge_target(qm_login_talk *talk, GByteArray *out, GError **error)
     const char *ours = talk->identity->secret;
     const char *its = qm__login_target_secret(talk->identity);
     size_t length = strcspn(ours, "\n");
-    g_autofree char *id = NULL;
 
     if (its == NULL)
         return true;
@@ -191,8 +190,7 @@ challenge_target(qm_login_talk *talk, GByteArray *out, GError **error)
     if (getrandom(talk->challenge, QM_CHALLENGE, 0) != QM_CHALLENGE ||
         getrandom(&talk->challenge_id, 1, 0) != 1)
         return qm__fail(error, QM_ERROR_IO, "no random numbers");
-    id = g_strdup_printf("%u", talk->challenge_id);
-    put(out, "CHAP_I", id);
+    put_number(out, "CHAP_I", talk->challenge_id);
     put_binary(out, "CHAP_C", talk->challenge, QM_CHALLENGE);
     return true;
 }

@@ -25,30 +25,24 @@
 typedef struct {
     const qm_lun_params *params;
     const char *initiator;
-    const char *way;  /* that we try now … */
-    bool several;     /* … of several */
-    int64_t deadline; /* of all attempts */
-    int64_t limit;    /* of this one */
-    int64_t connect_by;
+    bool several;          /* there is more than one way */
+    int64_t deadline;      /* of all attempts */
+    qm_login_attempt last; /* the latest of them */
     qm_link *link;
-    bool connected, done;
-    int refusal;    /* class << 8 | detail; 0: none was said */
-    char *redirect; /* the target wants us there */
-    char *why;      /* it failed */
 } login;
 
 /* For messages: as it was named, where there is but one. */
 static const char *
 where(const login *l)
 {
-    return l->several ? l->way : l->params->url->portal;
+    return l->several ? l->last.portal : l->params->url->portal;
 }
 
 static bool
-login_refused(login *l, GError **error)
+login_refused(const login *l, const char *why, GError **error)
 {
     const qm_url *url = l->params->url;
-    int status = l->refusal;
+    int status = l->last.refusal.status;
 
     switch (status) {
     case QM_LOGIN_AUTHENTICATION:
@@ -88,8 +82,7 @@ login_refused(login *l, GError **error)
     default:
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "login to iSCSI target %s at %s failed: %s", url->iqn,
-                    where(l),
-                    l->why != NULL ? l->why : "it closed the connection");
+                    where(l), why);
     }
     return false;
 }
@@ -97,39 +90,36 @@ login_refused(login *l, GError **error)
 static int64_t
 limit_of(const login *l)
 {
-    return l->connected ? l->limit : l->connect_by;
+    return l->last.connected ? l->last.deadline : l->last.connect_by;
 }
 
 static bool
-attempt_failed(login *l, GError **error)
+attempt_failed(const login *l, bool silent, const char *why, GError **error)
 {
     const char *portal = l->params->url->portal;
 
-    if (!l->done && qm__passed(limit_of(l)))
+    if (silent && qm__passed(limit_of(l)))
         return qm__fail(error, QM_ERROR_TIMEOUT,
                         "iSCSI portal %s (%s) did not answer in time", portal,
-                        l->way);
-    if (l->connected)
-        return login_refused(l, error);
+                        l->last.portal);
+    if (l->last.connected)
+        return login_refused(l, why, error);
     return qm__fail(error, QM_ERROR_IO,
                     "cannot connect to iSCSI portal %s (%s): %s", portal,
-                    l->way, l->why != NULL ? l->why : "no connection");
+                    l->last.portal, why);
 }
-
-typedef struct {
-    uint32_t random; /* 24 bits */
-    uint16_t qualifier;
-} isid;
 
 /* The ISID is the initiator's half of the nexus' name.  A writer's is fixed,
  * so that a target keeps no second registration of a node that comes back. */
-static isid
-isid_of(const qm_lun_params *params)
+static void
+fill_isid(const qm_lun_params *params, uint8_t *isid)
 {
-    if (params->nexus == QM_NEXUS_READER)
-        return (isid){g_random_int() & 0xffffff,
-                      (uint16_t) g_random_int_range(0, 0x10000)};
-    return (isid){params->isid, params->node_id};
+    bool reader = params->nexus == QM_NEXUS_READER;
+
+    isid[0] = QM_ISID_RANDOM;
+    qm__put_be24(isid + 1, reader ? g_random_int() : params->isid);
+    qm__put_be16(isid + 4,
+                 reader ? (uint16_t) g_random_int() : params->node_id);
 }
 
 /* What a session had not sent yet when it was given up must not arrive later,
@@ -187,101 +177,80 @@ choose_initiator(qm_login_attempt *a, qm_link **ret_link, GError **error)
 static bool
 login_failed(login *l, const GError *why, GError **error)
 {
-    l->done = !g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
-    l->why = g_strdup(why->message);
-    if (!l->connected || l->refusal != 0 || !l->done)
-        return attempt_failed(l, error);
+    bool silent = g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+
+    if (!l->last.connected || l->last.refusal.status != 0 || silent)
+        return attempt_failed(l, silent, why->message, error);
     g_set_error(error, why->domain, why->code,
                 "login to iSCSI target %s at %s: %s", l->params->url->iqn,
                 where(l), why->message);
     return false;
 }
 
-static void
-discard(login *l)
+static int64_t
+connect_deadline(const qm_lun_params *p, int64_t deadline)
 {
-    g_clear_pointer(&l->why, g_free);
+    return p->connect_limit > 0
+               ? MIN(qm__deadline_in(p->connect_limit), deadline)
+               : deadline;
 }
 
 /* true: there is a link, or a redirect. */
 static bool
-attempt(login *l, GError **error)
+attempt(login *l, const char *way, int64_t deadline, GError **error)
 {
     const qm_lun_params *p = l->params;
-    const isid name = isid_of(p);
-    qm_login_attempt a = {
-        .portal = l->way,
+    g_autoptr(GError) why = NULL;
+
+    l->last = (qm_login_attempt){
+        .portal = way,
         .identity = {.initiator = l->initiator,
                      .target = p->url->iqn,
                      .user = p->url->user,
-                     .secret = p->chap_secret,
-                     .isid = {QM_ISID_RANDOM, (uint8_t) (name.random >> 16),
-                              (uint8_t) (name.random >> 8),
-                              (uint8_t) name.random,
-                              (uint8_t) (name.qualifier >> 8),
-                              (uint8_t) name.qualifier}},
+                     .secret = p->chap_secret},
         .lun = p->url->lun,
         .bulk_writes = p->bulk_writes && p->nexus == QM_NEXUS_WRITER,
-        .connect_by = p->connect_limit > 0
-                          ? MIN(qm__deadline_in(p->connect_limit), l->limit)
-                          : l->limit,
-        .deadline = l->limit,
+        .connect_by = connect_deadline(p, deadline),
+        .deadline = deadline,
     };
-    g_autoptr(GError) why = NULL;
-
-    if (choose_initiator(&a, &l->link, &why)) {
+    fill_isid(p, l->last.identity.isid);
+    if (choose_initiator(&l->last, &l->link, &why)) {
         drop_at_close(l->link->ops->fd(l->link));
         return true;
     }
-    l->connect_by = a.connect_by;
-    l->connected = a.connected;
-    l->refusal = a.refusal.status;
-    l->redirect = a.refusal.redirect;
-    return l->redirect != NULL || login_failed(l, why, error);
+    return l->last.refusal.redirect != NULL || login_failed(l, why, error);
 }
 
 /* Another way, after what this one has said. */
 static bool
 may_help(const login *l)
 {
-    switch (l->refusal) {
+    switch (l->last.refusal.status) {
     case 0: /* no connection, or no answer that could be understood */
     case QM_LOGIN_NOT_FOUND:
     case QM_LOGIN_REMOVED:
     case QM_LOGIN_TOO_MANY:
         return true;
     default: /* trouble of the target's */
-        return l->refusal >> 8 == 3;
+        return l->last.refusal.status >> 8 == 3;
     }
-}
-
-static void
-forget_attempt(login *l)
-{
-    l->connected = l->done = false;
-    l->refusal = 0;
-    g_clear_pointer(&l->why, g_free);
 }
 
 /* -1: none of them takes a connection. */
 static int
 choose_way(login *l, const GPtrArray *ways, GError **error)
 {
-    int64_t limit = l->params->connect_limit;
+    g_autofree char *why = NULL;
     int way;
 
     if (ways->len == 1)
         return 0;
-    forget_attempt(l);
-    l->connect_by = l->limit =
-        limit > 0 ? MIN(qm__deadline_in(limit), l->deadline) : l->deadline;
-    way = qm__ways_first(ways, l->connect_by, &l->why);
-    if (way < 0) {
-        l->way = ways->pdata[0];
-        l->done = l->why[0] != '\0';
-        (void) attempt_failed(l, error);
-        discard(l);
-    }
+    l->last = (qm_login_attempt){.portal = ways->pdata[0],
+                                 .connect_by =
+                                     connect_deadline(l->params, l->deadline)};
+    way = qm__ways_first(ways, l->last.connect_by, &why);
+    if (way < 0)
+        (void) attempt_failed(l, why[0] == '\0', why, error);
     return way;
 }
 
@@ -295,6 +264,7 @@ try_ways(login *l, GPtrArray *ways, char **ret_way, GError **error)
     l->several = ways->len > 1;
     while (ways->len > 0) {
         g_autofree char *way = NULL;
+        int64_t share;
         int i;
 
         g_clear_error(&why);
@@ -302,18 +272,14 @@ try_ways(login *l, GPtrArray *ways, char **ret_way, GError **error)
         if (i < 0)
             break;
         way = g_ptr_array_steal_index(ways, (guint) i);
-        l->way = way;
-        l->limit =
-            qm__deadline_in(qm__remaining(l->deadline) / (ways->len + 1));
-        if (attempt(l, &why)) {
+        share = qm__remaining(l->deadline) / (ways->len + 1);
+        if (attempt(l, way, qm__deadline_in(share), &why)) {
             *ret_way = g_steal_pointer(&way);
             return true;
         }
         if (!may_help(l))
             break;
-        discard(l);
     }
-    discard(l);
     return qm__propagate(error, &why);
 }
 
@@ -360,14 +326,12 @@ qm__lun_login(const qm_lun_params *params, const char *initiator,
         g_clear_pointer(&way, g_free);
         if (!try_ways(&l, there != NULL ? there : ways, &way, error))
             return false;
-        if (l.redirect == NULL) {
-            g_free(l.why);
+        if (l.last.refusal.redirect == NULL) {
             *ret_link = l.link;
             *ret_way = g_steal_pointer(&way);
             return true;
         }
-        discard(&l);
-        redirect = portals[0] = g_steal_pointer(&l.redirect);
+        redirect = portals[0] = g_steal_pointer(&l.last.refusal.redirect);
         g_clear_pointer(&there, g_ptr_array_unref);
         if (!qm__ways_find(portals, NULL, deadline, &there, error))
             return false;

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include <quickmig/error.h>
+#include "base/fd.h"
 #include "base/fail.h"
 #include "base/bounded.h"
 #include "base/timeouts.h"
@@ -200,14 +201,21 @@ qm__way_begin(const char *way)
                 IPPROTO_TCP);
     if (fd >= 0 && connect(fd, ai->ai_addr, ai->ai_addrlen) < 0 &&
         errno != EINPROGRESS) {
-        int code = errno;
-
-        close(fd);
-        errno = code;
+        qm__fd_close(fd);
         fd = -1;
     }
     freeaddrinfo(ai);
     return fd;
+}
+
+int
+qm__way_error(int fd)
+{
+    int code = 0;
+    socklen_t length = sizeof code;
+
+    return getsockopt(fd, SOL_SOCKET, SO_ERROR, &code, &length) < 0 ? errno
+                                                                    : code;
 }
 
 /* Connections that are being made, one for each way. */
@@ -244,13 +252,11 @@ static int
 take_open(attempts *a)
 {
     for (guint i = 0; i < a->begun; i++) {
-        int code = 0;
-        socklen_t length = sizeof code;
+        int code;
 
         if (a->fds[i].fd < 0 || a->fds[i].revents == 0)
             continue;
-        if (getsockopt(a->fds[i].fd, SOL_SOCKET, SO_ERROR, &code, &length) < 0)
-            code = errno;
+        code = qm__way_error(a->fds[i].fd);
         close(a->fds[i].fd);
         a->fds[i].fd = -1;
         if (code == 0)

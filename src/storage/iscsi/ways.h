@@ -28,5 +28,7 @@ void qm__ways_test(const GPtrArray *ways, int64_t deadline, bool *ret_open);
 
 /* A connection that is being made.  -1: it failed at once, see errno. */
 int qm__way_begin(const char *way);
+/* Its result once it is writable: an errno, or 0. */
+int qm__way_error(int fd);
 
 #endif
