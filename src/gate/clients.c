@@ -211,17 +211,11 @@ void
 clients_accept(gate *g, int fd, bool queues)
 {
     g_autoptr(GError) why = NULL;
-    fence_process *fresh;
+    fence_process *fresh = NULL;
     gate_client *c;
 
-    if (!fence_identify(fd, g->settings->qemu_uid, &fresh, &why)) {
-        close(fd);
-        chatter_say(g->chatter, CHATTER_REFUSED, QM_LOG_WARNING,
-                    "disk %s: connection refused: %s", g->settings->disk,
-                    why->message);
-        return;
-    }
-    if (!may_connect(g, fresh, &why) || !is_guest(g, fresh, &why)) {
+    if (!fence_identify(fd, g->settings->qemu_uid, &fresh, &why) ||
+        !may_connect(g, fresh, &why) || !is_guest(g, fresh, &why)) {
         close(fd);
         fence_process_free(fresh);
         chatter_say(g->chatter, CHATTER_REFUSED, QM_LOG_WARNING,

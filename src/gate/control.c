@@ -12,11 +12,11 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <json-glib/json-glib.h>
 #include "base/fail.h"
 #include "control.h"
 #include "base/log.h"
 #include "base/timeouts.h"
+#include "virt/json-walk.h"
 
 #define LINE_MAX_BYTES  4096
 #define TALKERS_MAX     32
@@ -59,78 +59,62 @@ hang_up(talker *t)
 /* --- replies ------------------------------------------------------------- */
 
 static void
-add_text(JsonBuilder *b, const char *name, const char *value)
+add_number(JsonObject *r, const char *name, uint64_t value)
 {
-    json_builder_set_member_name(b, name);
-    json_builder_add_string_value(b, value);
+    json_object_set_int_member(r, name, (gint64) value);
 }
 
-static void
-add_number(JsonBuilder *b, const char *name, uint64_t value)
+JsonObject *
+control_reply_new(const GError *error)
 {
-    json_builder_set_member_name(b, name);
-    json_builder_add_int_value(b, (gint64) value);
+    JsonObject *r = json_object_new();
+
+    json_object_set_boolean_member(r, "ok", error == NULL);
+    if (error != NULL) {
+        json_object_set_string_member(r, "error",
+                                      error->domain == QM_ERROR
+                                          ? qm_error_name(error->code)
+                                          : "internal");
+        json_object_set_string_member(r, "message", error->message);
+    }
+    return r;
 }
 
-static JsonBuilder *
-begin_reply(bool ok)
+char *
+control_reply_line(JsonObject *reply)
 {
-    JsonBuilder *b = json_builder_new();
+    g_autoptr(JsonNode) root = json_node_new(JSON_NODE_OBJECT);
+    g_autofree char *text = NULL;
 
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "ok");
-    json_builder_add_boolean_value(b, ok);
-    return b;
+    json_node_take_object(root, reply);
+    text = json_to_string(root, FALSE);
+    return g_strconcat(text, "\n", NULL);
 }
 
 /* A reply that does not fit into the socket's empty buffer is nobody's: the
  * talker does not read. */
 static void
-reply(talker *t, JsonBuilder *b)
+reply(talker *t, JsonObject *r)
 {
-    g_autoptr(JsonGenerator) generator = json_generator_new();
-    g_autoptr(JsonNode) root = NULL;
-    g_autofree char *text = NULL;
-    g_autofree char *line = NULL;
+    g_autofree char *line = control_reply_line(r);
 
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
-    json_generator_set_root(generator, root);
-    text = json_generator_to_data(generator, NULL);
-    line = g_strconcat(text, "\n", NULL);
     t->waits = WAITS_NOT;
     if (send(t->fd, line, strlen(line), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
         qm__debug("control connection: %s", g_strerror(errno));
-    g_object_unref(b);
-}
-
-static void
-reply_error(talker *t, const GError *error)
-{
-    JsonBuilder *b = begin_reply(false);
-
-    add_text(b, "error",
-             error->domain == QM_ERROR ? qm_error_name(error->code)
-                                       : "internal");
-    add_text(b, "message", error->message);
-    reply(t, b);
 }
 
 static void
 reply_result(talker *t, const GError *error)
 {
-    if (error != NULL)
-        reply_error(t, error);
-    else
-        reply(t, begin_reply(true));
+    reply(t, control_reply_new(error));
 }
 
 /* --- requests ------------------------------------------------------------ */
 
 static int64_t
-get_number(JsonObject *o, const char *name, int64_t absent)
+get_number(JsonNode *o, const char *name, int64_t absent)
 {
-    JsonNode *n = json_object_get_member(o, name);
+    JsonNode *n = qm__json_member(o, name);
 
     if (n == NULL || !JSON_NODE_HOLDS_VALUE(n) ||
         json_node_get_value_type(n) != G_TYPE_INT64)
@@ -138,94 +122,83 @@ get_number(JsonObject *o, const char *name, int64_t absent)
     return json_node_get_int(n);
 }
 
-static bool
-get_boolean(JsonObject *o, const char *name)
-{
-    JsonNode *n = json_object_get_member(o, name);
-
-    return n != NULL && JSON_NODE_HOLDS_VALUE(n) &&
-           json_node_get_value_type(n) == G_TYPE_BOOLEAN &&
-           json_node_get_boolean(n);
-}
-
 static void
-add_paths(JsonBuilder *b, const gate_paths *p)
+add_paths(JsonObject *r, const gate_paths *p)
 {
-    json_builder_set_member_name(b, "paths");
-    json_builder_begin_array(b);
+    JsonArray *paths = json_array_new();
+
     for (guint i = 0; i < p->n; i++) {
-        json_builder_begin_object(b);
-        add_text(b, "portal", p->all[i].way);
-        add_text(b, "state", path_state_name(p->all[i].state));
-        json_builder_end_object(b);
+        JsonObject *path = json_object_new();
+
+        json_object_set_string_member(path, "portal", p->all[i].way);
+        json_object_set_string_member(path, "state",
+                                      path_state_name(p->all[i].state));
+        json_array_add_object_element(paths, path);
     }
-    json_builder_end_array(b);
+    json_object_set_array_member(r, "paths", paths);
 }
 
 static bool
-do_status(talker *t, JsonObject *o, GError **error)
+do_status(talker *t, JsonNode *o, GError **error)
 {
     const gate *g = t->control->gate;
-    JsonBuilder *b = begin_reply(true);
+    JsonObject *r = control_reply_new(NULL);
     char key[24];
 
     g_snprintf(key, sizeof key, "0x%" PRIx64, g->key);
-    add_text(b, "state", qm__gate_state_name(g->state));
-    add_number(b, "generation", g->generation);
-    add_text(b, "key", key);
-    add_number(b, "pid", (uint64_t) getpid());
-    add_text(b, "lun", g->settings->url.text);
-    add_text(b, "serial", g->info.serial);
-    add_text(b, "initiator",
-             g->info.initiator != NULL ? g->info.initiator : "");
-    add_number(b, "size", g->info.size);
-    json_builder_set_member_name(b, "unfenced");
-    json_builder_add_boolean_value(b, g->unfenced);
-    json_builder_set_member_name(b, "sealed");
-    json_builder_add_boolean_value(b, g->sealed);
-    add_number(b, "client_pid", (uint64_t) clients_pid(g));
-    add_number(b, "clients", g->clients->len);
-    add_text(b, "protocol", clients_protocol(g));
-    json_builder_set_member_name(b, "vhost");
-    json_builder_add_boolean_value(b, g->flight >= 0);
-    add_number(b, "in_flight", g->n_in_flight);
-    add_number(b, "waiting", g->n_waiting);
-    add_number(b, "unflushed", g->unflushed.bytes);
-    add_number(b, "reads", g->counters.reads);
-    add_number(b, "writes", g->counters.writes);
-    add_number(b, "flushes", g->counters.flushes);
-    add_number(b, "discards", g->counters.discards);
-    add_number(b, "errors", g->counters.errors);
-    add_number(b, "read_bytes", g->counters.read_bytes);
-    add_number(b, "written_bytes", g->counters.written_bytes);
-    add_number(b, "discarded_bytes", g->counters.discarded_bytes);
-    add_number(b, "read_us", g->counters.read_us);
-    add_number(b, "write_us", g->counters.write_us);
-    add_number(b, "flush_us", g->counters.flush_us);
-    add_number(b, "reconnects", g->counters.reconnects);
-    add_text(b, "reason", g->reason != NULL ? g->reason : "");
-    add_paths(b, &g->paths);
-    reply(t, b);
+    json_object_set_string_member(r, "state", qm__gate_state_name(g->state));
+    add_number(r, "generation", g->generation);
+    json_object_set_string_member(r, "key", key);
+    add_number(r, "pid", (uint64_t) getpid());
+    json_object_set_string_member(r, "lun", g->settings->url.text);
+    json_object_set_string_member(r, "serial", g->info.serial);
+    json_object_set_string_member(
+        r, "initiator", g->info.initiator != NULL ? g->info.initiator : "");
+    add_number(r, "size", g->info.size);
+    json_object_set_boolean_member(r, "unfenced", g->unfenced);
+    json_object_set_boolean_member(r, "sealed", g->sealed);
+    add_number(r, "client_pid", (uint64_t) clients_pid(g));
+    add_number(r, "clients", g->clients->len);
+    json_object_set_string_member(r, "protocol", clients_protocol(g));
+    json_object_set_boolean_member(r, "vhost", g->flight >= 0);
+    add_number(r, "in_flight", g->n_in_flight);
+    add_number(r, "waiting", g->n_waiting);
+    add_number(r, "unflushed", g->unflushed.bytes);
+    add_number(r, "reads", g->counters.reads);
+    add_number(r, "writes", g->counters.writes);
+    add_number(r, "flushes", g->counters.flushes);
+    add_number(r, "discards", g->counters.discards);
+    add_number(r, "errors", g->counters.errors);
+    add_number(r, "read_bytes", g->counters.read_bytes);
+    add_number(r, "written_bytes", g->counters.written_bytes);
+    add_number(r, "discarded_bytes", g->counters.discarded_bytes);
+    add_number(r, "read_us", g->counters.read_us);
+    add_number(r, "write_us", g->counters.write_us);
+    add_number(r, "flush_us", g->counters.flush_us);
+    add_number(r, "reconnects", g->counters.reconnects);
+    json_object_set_string_member(r, "reason",
+                                  g->reason != NULL ? g->reason : "");
+    add_paths(r, &g->paths);
+    reply(t, r);
     return true;
 }
 
 static bool
-do_recent(talker *t, JsonObject *o, GError **error)
+do_recent(talker *t, JsonNode *o, GError **error)
 {
     const qm_recent_writes *recent = &t->control->gate->recent;
-    JsonBuilder *b = begin_reply(true);
+    JsonObject *r = control_reply_new(NULL);
+    JsonArray *slots = json_array_new();
 
-    json_builder_set_member_name(b, "slots");
-    json_builder_begin_array(b);
     for (unsigned i = 0; i < QM_RECENT_SLOTS; i++)
-        json_builder_add_int_value(b, (gint64) recent->slots[i]);
-    json_builder_end_array(b);
-    reply(t, b);
+        json_array_add_int_element(slots, (gint64) recent->slots[i]);
+    json_object_set_array_member(r, "slots", slots);
+    reply(t, r);
     return true;
 }
 
 static bool
-do_acquire(talker *t, JsonObject *o, GError **error)
+do_acquire(talker *t, JsonNode *o, GError **error)
 {
     int64_t generation = get_number(o, "generation", 0);
     int64_t ms = get_number(o, "timeout_ms", ACQUIRE_DEFAULT);
@@ -235,9 +208,10 @@ do_acquire(talker *t, JsonObject *o, GError **error)
         return qm__fail(error, QM_ERROR_INVALID,
                         "acquire: \"generation\" and \"timeout_ms\" have to be "
                         "positive");
-    if (!gate_acquire(
-            t->control->gate, (uint64_t) generation, get_boolean(o, "hold"),
-            qm__deadline_in(MIN(ms, ACQUIRE_MAX) * QM_MS), &ended, error))
+    if (!gate_acquire(t->control->gate, (uint64_t) generation,
+                      qm__json_flag_of(o, "hold"),
+                      qm__deadline_in(MIN(ms, ACQUIRE_MAX) * QM_MS), &ended,
+                      error))
         return false;
     if (ended)
         reply_result(t, NULL);
@@ -247,7 +221,7 @@ do_acquire(talker *t, JsonObject *o, GError **error)
 }
 
 static bool
-do_open(talker *t, JsonObject *o, GError **error)
+do_open(talker *t, JsonNode *o, GError **error)
 {
     if (!gate_open(t->control->gate, error))
         return false;
@@ -256,7 +230,7 @@ do_open(talker *t, JsonObject *o, GError **error)
 }
 
 static bool
-do_drain(talker *t, JsonObject *o, GError **error)
+do_drain(talker *t, JsonNode *o, GError **error)
 {
     bool ended;
 
@@ -270,7 +244,7 @@ do_drain(talker *t, JsonObject *o, GError **error)
 }
 
 static bool
-do_seal(talker *t, JsonObject *o, GError **error)
+do_seal(talker *t, JsonNode *o, GError **error)
 {
     if (!gate_seal(t->control->gate, error))
         return false;
@@ -278,9 +252,9 @@ do_seal(talker *t, JsonObject *o, GError **error)
 }
 
 static bool
-do_resize(talker *t, JsonObject *o, GError **error)
+do_resize(talker *t, JsonNode *o, GError **error)
 {
-    if (!gate_measure(t->control->gate, get_boolean(o, "renew"), error))
+    if (!gate_measure(t->control->gate, qm__json_flag_of(o, "renew"), error))
         return false;
     t->waits = WAITS_MEASURE;
     return true;
@@ -288,13 +262,13 @@ do_resize(talker *t, JsonObject *o, GError **error)
 
 /* A client means a guest, unless this gate writes for nobody. */
 static bool
-do_quit(talker *t, JsonObject *o, GError **error)
+do_quit(talker *t, JsonNode *o, GError **error)
 {
     gate *g = t->control->gate;
     bool serves = g->state != QM_GATE_STANDBY && g->state != QM_GATE_DRAINED &&
                   g->state != QM_GATE_FENCED;
 
-    if (serves && clients_pid(g) != 0 && !get_boolean(o, "force"))
+    if (serves && clients_pid(g) != 0 && !qm__json_flag_of(o, "force"))
         return qm__fail(
             error, QM_ERROR_BUSY,
             "process %d is connected and the gate is %s: stop the guest first",
@@ -308,7 +282,7 @@ do_quit(talker *t, JsonObject *o, GError **error)
 
 static const struct {
     const char *name;
-    bool (*handler)(talker *t, JsonObject *o, GError **error);
+    bool (*handler)(talker *t, JsonNode *o, GError **error);
 } requests[] = {
     {"status", do_status}, {"acquire", do_acquire}, {"open", do_open},
     {"drain", do_drain},   {"seal", do_seal},       {"resize", do_resize},
@@ -316,15 +290,11 @@ static const struct {
 };
 
 static bool
-handle(talker *t, JsonObject *o, GError **error)
+handle(talker *t, JsonNode *o, GError **error)
 {
-    JsonNode *n = json_object_get_member(o, "do");
-    const char *what = NULL;
+    const char *what = qm__json_text_of(o, "do");
 
-    if (n != NULL && JSON_NODE_HOLDS_VALUE(n) &&
-        json_node_get_value_type(n) == G_TYPE_STRING)
-        what = json_node_get_string(n);
-    for (size_t i = 0; what != NULL && i < G_N_ELEMENTS(requests); i++)
+    for (size_t i = 0; i < G_N_ELEMENTS(requests); i++)
         if (strcmp(what, requests[i].name) == 0)
             return requests[i].handler(t, o, error);
     return qm__fail(error, QM_ERROR_INVALID, "unknown request");
@@ -343,9 +313,9 @@ handle_line(talker *t, const char *line, size_t length)
         g_set_error(&error, QM_ERROR, QM_ERROR_INVALID,
                     "the request is not a JSON object");
     else
-        (void) handle(t, json_node_get_object(root), &error);
+        (void) handle(t, root, &error);
     if (error != NULL)
-        reply_error(t, error);
+        reply_result(t, error);
 }
 
 /* --- connections --------------------------------------------------------- */

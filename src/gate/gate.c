@@ -77,13 +77,6 @@ gate_event_happened(gate *g, gate_event event, const char *why)
     return false;
 }
 
-static void
-tell(gate *g, gate_news news, const GError *error)
-{
-    if (g->notify != NULL)
-        g->notify(g->notify_opaque, news, error);
-}
-
 /* --- fencing ------------------------------------------------------------- */
 
 static void
@@ -144,8 +137,8 @@ gate_fence(gate *g)
     g->retry_at = 0; /* nothing is tried any more: nothing to wake up for */
     g_set_error(&error, QM_ERROR, QM_ERROR_CONFLICT, "the gate is fenced: %s",
                 why);
-    tell(g, GATE_ACQUIRE_ENDED, error);
-    tell(g, GATE_DRAIN_ENDED, error);
+    gate_tell(g, GATE_ACQUIRE_ENDED, error);
+    gate_tell(g, GATE_DRAIN_ENDED, error);
 }
 
 /* --- the session --------------------------------------------------------- */
@@ -185,7 +178,7 @@ acquire_failed(gate *g, const GError *error)
     gate_set_reason(g, error->message);
     (void) gate_event_happened(g, GATE_EVENT_NOT_ACQUIRED, error->message);
     g->generation = 0;
-    tell(g, GATE_ACQUIRE_ENDED, error);
+    gate_tell(g, GATE_ACQUIRE_ENDED, error);
 }
 
 static void
@@ -268,7 +261,7 @@ acquired(gate *g, const session_result *result)
         unflushed_forget(g);
     (void) gate_event_happened(g, GATE_EVENT_ACQUIRED,
                                again ? "reserved again" : "taken");
-    tell(g, GATE_ACQUIRE_ENDED, NULL);
+    gate_tell(g, GATE_ACQUIRE_ENDED, NULL);
 }
 
 static void
@@ -501,7 +494,7 @@ gate_drain_ended(gate *g)
     (void) gate_event_happened(
         g, ok ? GATE_EVENT_DRAINED : GATE_EVENT_NOT_DRAINED,
         ok ? "everything is written" : "the flush failed");
-    tell(g, GATE_DRAIN_ENDED, error);
+    gate_tell(g, GATE_DRAIN_ENDED, error);
     queue_pump(g);
 }
 

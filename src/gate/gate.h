@@ -178,6 +178,8 @@ bool gate_measure(gate *g, bool renew, GError **error);
 void gate_set_reason(gate *g, const char *why);
 /* A failure that an administrator has to see, but not at every attempt. */
 void gate_note_trouble(gate *g, const char *what, const GError *error);
+/* Calls gate.notify, if it is set. */
+void gate_tell(gate *g, gate_news news, const GError *error);
 /* READ_ONLY: @lun is write-protected, and the disk is not read-only. */
 bool gate_may_write(const gate *g, const qm_lun *lun, GError **error);
 /* Another nexus has the LUN: the loop calls gate_fence(). */

@@ -15,13 +15,11 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include <json-glib/json-glib.h>
 #include "base/fail.h"
 #include "control.h"
 #include "base/crash.h"
@@ -61,32 +59,13 @@ typedef struct {
 static char *
 report_line(const GError *error, bool already)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autoptr(JsonGenerator) generator = json_generator_new();
-    g_autoptr(JsonNode) root = NULL;
-    g_autofree char *text = NULL;
+    JsonObject *r = control_reply_new(error);
 
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "ok");
-    json_builder_add_boolean_value(b, error == NULL);
-    if (error != NULL) {
-        json_builder_set_member_name(b, "error");
-        json_builder_add_string_value(b, error->domain == QM_ERROR
-                                             ? qm_error_name(error->code)
-                                             : "internal");
-        json_builder_set_member_name(b, "message");
-        json_builder_add_string_value(b, error->message);
-    } else {
-        json_builder_set_member_name(b, "pid");
-        json_builder_add_int_value(b, getpid());
-        json_builder_set_member_name(b, "already");
-        json_builder_add_boolean_value(b, already);
+    if (error == NULL) {
+        json_object_set_int_member(r, "pid", getpid());
+        json_object_set_boolean_member(r, "already", already);
     }
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
-    json_generator_set_root(generator, root);
-    text = json_generator_to_data(generator, NULL);
-    return g_strconcat(text, "\n", NULL);
+    return control_reply_line(r);
 }
 
 /* A starter that is gone needs no report. */
@@ -111,19 +90,6 @@ fail(GError **error, const char *what, const char *name)
                     g_strerror(errno));
 }
 
-/* A client hands over some for each of its queues, and may have more of both
- * than it needs: others still have to find some. */
-static void
-lift_descriptor_limit(void)
-{
-    struct rlimit l = {DESCRIPTORS, DESCRIPTORS};
-
-    if (setrlimit(RLIMIT_NOFILE, &l) == 0 || getrlimit(RLIMIT_NOFILE, &l) < 0)
-        return;
-    l.rlim_cur = l.rlim_max;
-    (void) setrlimit(RLIMIT_NOFILE, &l); /* what was found: cannot fail */
-}
-
 static void
 harden(void)
 {
@@ -135,7 +101,9 @@ harden(void)
         (void) !write(fd, score, strlen(score));
         close(fd);
     }
-    lift_descriptor_limit();
+    /* A client hands over some for each of its queues, and may have more of
+     * both than it needs: others still have to find some. */
+    gate_raise_limit(RLIMIT_NOFILE, DESCRIPTORS);
     qm__no_dumps();
     (void) prctl(PR_SET_NAME, "quickmig-gate");
 }

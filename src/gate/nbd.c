@@ -143,17 +143,11 @@ nbd_conn_events(const nbd_conn *c)
 }
 
 /* A whole request is in the buffer, and there is room for it. */
-static bool
-has_request(const nbd_conn *c)
-{
-    return c->phase == PHASE_TRANSMISSION && c->current == NULL &&
-           c->in_end - c->in_start >= NBD_REQUEST_SIZE && has_room(c);
-}
-
 bool
 nbd_conn_stalled(const nbd_conn *c)
 {
-    return has_request(c);
+    return c->phase == PHASE_TRANSMISSION && c->current == NULL &&
+           c->in_end - c->in_start >= NBD_REQUEST_SIZE && has_room(c);
 }
 
 bool
@@ -170,24 +164,16 @@ nbd_conn_unblock(nbd_conn *c)
 
 /* --- handshake ----------------------------------------------------------- */
 
-static uint8_t *
-hello_room(nbd_conn *c, size_t length)
-{
-    guint at = c->hello->len;
-
-    g_byte_array_set_size(c->hello, at + (guint) length);
-    return c->hello->data + at;
-}
-
 static void
 answer(nbd_conn *c, uint32_t option, uint32_t type, const void *data,
        uint32_t length)
 {
-    uint8_t *p = hello_room(c, NBD_OPTION_REPLY_SIZE + length);
+    uint8_t buf[NBD_OPTION_REPLY_SIZE];
+    size_t n = nbd_option_reply_out(buf, option, type, length);
 
-    p += nbd_option_reply_out(p, option, type, length);
+    g_byte_array_append(c->hello, buf, (guint) n);
     if (length > 0)
-        memcpy(p, data, length);
+        g_byte_array_append(c->hello, data, length);
 }
 
 static void
@@ -214,7 +200,7 @@ answer_info(nbd_conn *c, const nbd_option *o, const uint8_t *data)
         return;
     }
     n = nbd_info_reply_out(buf, o->code, c->export);
-    memcpy(hello_room(c, n), buf, n);
+    g_byte_array_append(c->hello, buf, (guint) n);
     if (o->code == NBD_OPT_GO)
         c->phase = PHASE_TRANSMISSION;
 }
@@ -225,7 +211,7 @@ answer_export_name(nbd_conn *c)
     uint8_t buf[NBD_EXPORT_NAME_REPLY_MAX];
     size_t n = nbd_export_name_reply_out(buf, c->export, c->no_zeroes);
 
-    memcpy(hello_room(c, n), buf, n);
+    g_byte_array_append(c->hello, buf, (guint) n);
     c->phase = PHASE_TRANSMISSION;
 }
 
@@ -382,7 +368,7 @@ parse(nbd_conn *c)
     for (;;) {
         if (c->current != NULL && c->in_start < c->in_end)
             take_payload(c);
-        if (!has_request(c))
+        if (!nbd_conn_stalled(c))
             return true;
         if (!parse_request(c))
             return false;

@@ -367,40 +367,24 @@ queue_interrupted(gate *g, const qm_scsi_status *status)
     }
 }
 
-static const char *
-command_name(const request *r)
-{
-    switch (r->command) {
-    case NBD_CMD_READ:
-        return "read";
-    case NBD_CMD_WRITE:
-        return "write";
-    case NBD_CMD_TRIM:
-        return "discard";
-    case NBD_CMD_WRITE_ZEROES:
-        return "write of zeroes";
-    default:
-        return "flush";
-    }
-}
+/* All that nbd_request_check() accepts. */
+static const struct {
+    const char *name;
+    qm_lun_op op;
+} commands[] = {
+    [NBD_CMD_READ] = {"read", QM_LUN_READ},
+    [NBD_CMD_WRITE] = {"write", QM_LUN_WRITE},
+    [NBD_CMD_FLUSH] = {"flush", QM_LUN_FLUSH},
+    [NBD_CMD_TRIM] = {"discard", QM_LUN_UNMAP},
+    [NBD_CMD_WRITE_ZEROES] = {"write of zeroes", QM_LUN_ZERO},
+};
 
 qm_lun_op
 queue_op(const request *r)
 {
-    if (r->flushing)
-        return QM_LUN_FLUSH;
-    switch (r->command) {
-    case NBD_CMD_READ:
-        return QM_LUN_READ;
-    case NBD_CMD_WRITE:
-        return QM_LUN_WRITE;
-    case NBD_CMD_TRIM:
-        return QM_LUN_UNMAP;
-    case NBD_CMD_WRITE_ZEROES:
-        return r->no_hole ? QM_LUN_ZERO_KEEP : QM_LUN_ZERO;
-    default:
-        return QM_LUN_FLUSH;
-    }
+    qm_lun_op op = r->flushing ? QM_LUN_FLUSH : commands[r->command].op;
+
+    return op == QM_LUN_ZERO && r->no_hole ? QM_LUN_ZERO_KEEP : op;
 }
 
 static void
@@ -419,7 +403,7 @@ failed(gate *g, request *r, const qm_scsi_status *status)
     why = g_strdup_printf(
         "%s of %u bytes at %" G_GUINT64_FORMAT
         " failed: %s (sense %x/%02x/%02x)",
-        command_name(r), r->length, r->offset,
+        commands[r->command].name, r->length, r->offset,
         r->error == NBD_ENOSPC ? "the target has no space left" : "I/O error",
         (unsigned) status->key, (unsigned) status->ascq >> 8,
         (unsigned) status->ascq & 0xff);

@@ -12,13 +12,6 @@
 #include "gate.h"
 
 static void
-tell(gate *g, const GError *error)
-{
-    if (g->notify != NULL)
-        g->notify(g->notify_opaque, GATE_MEASURE_ENDED, error);
-}
-
-static void
 on_size(void *opaque, const qm_scsi_status *status, uint64_t size)
 {
     gate *g = opaque;
@@ -39,7 +32,7 @@ on_size(void *opaque, const qm_scsi_status *status, uint64_t size)
         g->info.size = g->export.size = size;
         clients_resized(g, g->renew);
     }
-    tell(g, error);
+    gate_tell(g, GATE_MEASURE_ENDED, error);
 }
 
 bool

@@ -31,7 +31,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/harden.h"
@@ -346,18 +345,15 @@ find_user(uid_t *ret_uid, gid_t *ret_gid)
     return found;
 }
 
-/* The limit of processes counts all gates of the host, and without a thread
- * none connects again. */
-static void
-lift_process_limit(void)
+void
+gate_raise_limit(int resource, rlim_t wanted)
 {
-    struct rlimit most = {RLIM_INFINITY, RLIM_INFINITY};
+    struct rlimit most = {wanted, wanted};
 
-    if (setrlimit(RLIMIT_NPROC, &most) == 0 ||
-        getrlimit(RLIMIT_NPROC, &most) < 0)
+    if (setrlimit(resource, &most) == 0 || getrlimit(resource, &most) < 0)
         return;
     most.rlim_cur = most.rlim_max;
-    (void) setrlimit(RLIMIT_NPROC, &most); /* what was found: cannot fail */
+    (void) setrlimit(resource, &most); /* what was found: cannot fail */
 }
 
 static bool
@@ -384,7 +380,9 @@ change_user(GError **error)
                         "\"; make it: useradd "
                         "--system --user-group --no-create-home --home-dir / "
                         "--shell /usr/sbin/nologin " GATE_USER);
-    lift_process_limit();
+    /* The limit of processes counts all gates of the host, and without a thread
+     * none connects again. */
+    gate_raise_limit(RLIMIT_NPROC, RLIM_INFINITY);
     if (capng_change_id(
             (int) uid, (int) gid,
             (capng_flags_t) (CAPNG_DROP_SUPP_GRP | CAPNG_CLEAR_BOUNDING)) != 0)

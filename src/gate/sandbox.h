@@ -8,11 +8,14 @@
  * target on the network send.
  */
 #include <stdbool.h>
+#include <sys/resource.h>
 #include <quickmig/error.h>
 
 /* The gate's own user, which the installation makes. */
 #define GATE_USER "quickmig"
 
+/* To @wanted, or else to the hard limit. */
+void gate_raise_limit(int resource, rlim_t wanted);
 /* For all threads, for good.  Failed: part of it may be done, and the gate can
  * serve nevertheless.  NOT_FOUND: all is done, but it is still root, as there
  * is no such user. */

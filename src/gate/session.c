@@ -104,14 +104,13 @@ static bool
 acquire_unfenced(session_job *job, GError *why, GError **error)
 {
     qm_lun *lun = job->order.lun;
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
     g_autoptr(GError) no = NULL;
 
     if (!job->settings->allow_unfenced ||
         !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED) ||
         qm__pr_read(lun, job->order.deadline, &state, &no) ||
         !g_error_matches(no, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-        qm__pr_state_clear(&state);
         g_propagate_error(error, why);
         return false;
     }

@@ -35,6 +35,13 @@ gate_note_trouble(gate *g, const char *what, const GError *error)
     gate_set_reason(g, error->message);
 }
 
+void
+gate_tell(gate *g, gate_news news, const GError *error)
+{
+    if (g->notify != NULL)
+        g->notify(g->notify_opaque, news, error);
+}
+
 bool
 gate_is_drained(const gate *g)
 {

@@ -15,12 +15,6 @@
 
 #define VHOST_QUEUES 256 /* as many as the protocol can name */
 
-/* One that was taken back, and when it had come. */
-typedef struct {
-    uint64_t sequence;
-    uint16_t head;
-} vhost_returned;
-
 typedef struct {
     virtqueue q;
     unsigned index;
@@ -32,7 +26,7 @@ typedef struct {
     bool more;          /* there is something to be taken */
     bool ends;          /* as soon as nothing is under way */
     unsigned under_way; /* taken, not answered */
-    GArray *returned;   /* vhost_returned; NULL: none */
+    GArray *returned;   /* virtqueue_taken, taken back; NULL: none */
     flight_area *own;   /* where QEMU keeps none */
 } vhost_queue;
 
@@ -83,6 +77,8 @@ vhost_outcome vhost_set_flight(vhost *v, vhost_message *m);
 
 /* --- vhost-ring.c --- */
 
+/* Closes *@fd unless it is -1, and sets it to @next. */
+void vhost_replace_fd(int *fd, int next);
 /* NULL: there is no such queue. */
 vhost_queue *vhost_queue_at(vhost *v, uint64_t index);
 void vhost_queue_free(vhost_queue *q); /* NULL ok */

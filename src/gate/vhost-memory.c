@@ -101,9 +101,8 @@ vhost_set_flight(vhost *v, vhost_message *m)
     shared_area area;
     const char *why;
 
-    for (unsigned i = 0; i < v->n_queues; i++)
-        if (v->queues[i] != NULL && v->queues[i]->runs)
-            return vhost_wrong(v, "new memory for a running queue");
+    if (!vhost_quiet(v))
+        return vhost_wrong(v, "new memory for a running queue");
     if (!is_flight(m) || m->n_fds != 1 ||
         m->payload.flight.size < flight_size(m) ||
         m->payload.flight.offset % 64 != 0)

@@ -31,12 +31,12 @@ vhost_queue_at(vhost *v, uint64_t index)
     return v->queues[index];
 }
 
-static void
-close_it(int *fd)
+void
+vhost_replace_fd(int *fd, int next)
 {
     if (*fd >= 0)
         close(*fd);
-    *fd = -1;
+    *fd = next;
 }
 
 /* QEMU has it open, too: so epoll would not forget it. */
@@ -45,7 +45,7 @@ vhost_queue_deaf(vhost *v, vhost_queue *q)
 {
     if (q->kick >= 0)
         (void) epoll_ctl(v->epoll, EPOLL_CTL_DEL, q->kick, NULL);
-    close_it(&q->kick);
+    vhost_replace_fd(&q->kick, -1);
 }
 
 void
@@ -53,9 +53,9 @@ vhost_queue_free(vhost_queue *q)
 {
     if (q == NULL)
         return;
-    close_it(&q->kick);
-    close_it(&q->call);
-    close_it(&q->err);
+    vhost_replace_fd(&q->kick, -1);
+    vhost_replace_fd(&q->call, -1);
+    vhost_replace_fd(&q->err, -1);
     if (q->returned != NULL)
         g_array_free(q->returned, TRUE);
     g_free(q->own);
@@ -166,14 +166,6 @@ vhost_queue_publish(vhost *v, vhost_queue *q)
 
 /* --- end ----------------------------------------------------------------- */
 
-static int
-by_sequence(const void *a, const void *b)
-{
-    const vhost_returned *x = a, *y = b;
-
-    return x->sequence < y->sequence ? -1 : x->sequence > y->sequence;
-}
-
 static void
 take_back(vhost *v, vhost_queue *q)
 {
@@ -181,7 +173,7 @@ take_back(vhost *v, vhost_queue *q)
 
     while (r != NULL) {
         request *next = r->next;
-        vhost_returned one = {r->sequence, (uint16_t) r->cookie};
+        virtqueue_taken one = {r->sequence, (uint16_t) r->cookie};
 
         if (q->returned == NULL)
             q->returned = g_array_new(FALSE, FALSE, sizeof one);
@@ -200,9 +192,9 @@ give_back(vhost_queue *q)
 
     if (q->returned == NULL)
         return;
-    g_array_sort(q->returned, by_sequence);
+    g_array_sort(q->returned, virtqueue_by_counter);
     for (; n < q->returned->len && n < VIRTQUEUE_MAX; n++)
-        heads[n] = g_array_index(q->returned, vhost_returned, n).head;
+        heads[n] = g_array_index(q->returned, virtqueue_taken, n).head;
     virtqueue_give_back(&q->q, heads, n);
     g_array_free(q->returned, TRUE);
     q->returned = NULL;
@@ -223,7 +215,7 @@ vhost_queue_settle(vhost *v)
     }
     q->runs = q->ends = q->more = false;
     vhost_queue_deaf(v, q);
-    close_it(&q->call);
+    vhost_replace_fd(&q->call, -1);
     v->ending = NULL;
     return true;
 }

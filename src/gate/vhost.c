@@ -225,14 +225,6 @@ take_event(vhost *v, vhost_message *m, int *ret_fd)
     return q;
 }
 
-static void
-replace(int *fd, int next)
-{
-    if (*fd >= 0)
-        close(*fd);
-    *fd = next;
-}
-
 /* Each kick is an event of its own: the counter need not be read. */
 static vhost_outcome
 set_kick(vhost *v, vhost_message *m)
@@ -258,7 +250,7 @@ set_call(vhost *v, vhost_message *m)
     int fd;
     vhost_queue *q = take_event(v, m, &fd);
 
-    replace(&q->call, fd);
+    vhost_replace_fd(&q->call, fd);
     return VHOST_DONE;
 }
 
@@ -268,7 +260,7 @@ set_err(vhost *v, vhost_message *m)
     int fd;
     vhost_queue *q = take_event(v, m, &fd);
 
-    replace(&q->err, fd);
+    vhost_replace_fd(&q->err, fd);
     return VHOST_DONE;
 }
 
@@ -277,7 +269,7 @@ set_err(vhost *v, vhost_message *m)
 static vhost_outcome
 set_backend(vhost *v, vhost_message *m)
 {
-    replace(&v->backend, take_fd(m));
+    vhost_replace_fd(&v->backend, take_fd(m));
     return VHOST_DONE;
 }
 
@@ -424,7 +416,7 @@ vhost_free(vhost *v)
     guest_memory_unref(v->memory);
     shared_unmap(&v->log);
     shared_unmap(&v->flight);
-    replace(&v->backend, -1);
+    vhost_replace_fd(&v->backend, -1);
     close(v->epoll);
     close(v->fd);
     g_free(v);
@@ -445,10 +437,7 @@ vhost_why(const vhost *v)
 const char *
 vhost_trouble(vhost *v)
 {
-    const char *trouble = v->trouble;
-
-    v->trouble = NULL;
-    return trouble;
+    return g_steal_pointer(&v->trouble);
 }
 
 bool

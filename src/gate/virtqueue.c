@@ -101,15 +101,10 @@ virtqueue_move(virtqueue *q, const virtqueue_terms *t,
 
 /* --- what an earlier gate had taken -------------------------------------- */
 
-typedef struct {
-    uint64_t counter;
-    uint16_t head;
-} flown;
-
-static int
-by_counter(const void *a, const void *b)
+int
+virtqueue_by_counter(const void *a, const void *b)
 {
-    const flown *x = a, *y = b;
+    const virtqueue_taken *x = a, *y = b;
 
     return x->counter < y->counter ? -1 : x->counter > y->counter;
 }
@@ -132,7 +127,7 @@ static void
 take_up(virtqueue *q)
 {
     flight_area *f = q->flight;
-    flown all[VIRTQUEUE_MAX];
+    virtqueue_taken all[VIRTQUEUE_MAX];
     unsigned n = 0;
 
     if (f->version != FLIGHT_VERSION || f->num != q->terms.num) {
@@ -145,8 +140,8 @@ take_up(virtqueue *q)
     settle_last(q);
     for (uint16_t i = 0; i < q->terms.num; i++)
         if (f->entries[i].busy != 0)
-            all[n++] = (flown){f->entries[i].counter, i};
-    qsort(all, n, sizeof all[0], by_counter);
+            all[n++] = (virtqueue_taken){f->entries[i].counter, i};
+    qsort(all, n, sizeof all[0], virtqueue_by_counter);
     for (unsigned i = 0; i < n; i++) {
         q->again[i] = all[i].head;
         put_place(q, (uint16_t) (q->told + i), all[i].head);

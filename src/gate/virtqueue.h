@@ -79,6 +79,14 @@ typedef struct {
     struct iovec iov[VIRTQUEUE_PIECES]; /* … in this order */
 } virtqueue_chain;
 
+/* One that was taken, and its place in the order of arrival. */
+typedef struct {
+    uint64_t counter;
+    uint16_t head;
+} virtqueue_taken;
+
+int virtqueue_by_counter(const void *a, const void *b); /* sorts them */
+
 typedef enum {
     VIRTQUEUE_EMPTY,
     VIRTQUEUE_TAKEN,
