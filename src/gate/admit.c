@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "domain/objects.h"
 #include "admit.h"
 
@@ -37,23 +38,21 @@ admit_is_guest(const char *dir, const char *name, const uint8_t *uuid,
     g_autoptr(GDir) notes = g_dir_open(dir, 0, &why);
     const char *file;
 
-    if (notes == NULL) {
-        g_set_error(error, QM_ERROR,
-                    g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT)
-                        ? QM_ERROR_UNSUPPORTED
-                        : QM_ERROR_IO,
-                    "cannot read libvirt's status files: %s", why->message);
-        return false;
-    }
+    if (notes == NULL)
+        return qm__fail(error,
+                        g_error_matches(why, G_FILE_ERROR, G_FILE_ERROR_NOENT)
+                            ? QM_ERROR_UNSUPPORTED
+                            : QM_ERROR_IO,
+                        "cannot read libvirt's status files: %s", why->message);
     if (strchr(usual, '/') == NULL && note_says(dir, usual, number, uuid))
         return true;
     while ((file = g_dir_read_name(notes)) != NULL)
         if (g_str_has_suffix(file, SUFFIX) &&
             note_says(dir, file, number, uuid))
             return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "process %d is not the QEMU that libvirt has started for this "
-                "VM",
-                (int) pid);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_REFUSED,
+        "process %d is not the QEMU that libvirt has started for this "
+        "VM",
+        (int) pid);
 }

@@ -12,6 +12,8 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
+#include "base/each.h"
+#include "base/fail.h"
 #include "gate.h"
 #include "base/log.h"
 
@@ -47,22 +49,16 @@ process_ended(void *opaque, uint32_t events)
     if (p->connections == 0)
         forget(p->gate, p);
     else /* a fenced gate does not listen to them any more */
-        for (guint i = 0; i < p->gate->clients->len; i++) {
-            gate_client *c = g_ptr_array_index(p->gate->clients, i);
-
+        QM_EACH_IN (gate_client, c, p->gate->clients)
             c->ended |= c->process == p && c->vhost != NULL;
-        }
 }
 
 static fence_process *
 find(const gate *g, pid_t pid)
 {
-    for (guint i = 0; i < g->processes->len; i++) {
-        fence_process *p = g_ptr_array_index(g->processes, i);
-
+    QM_EACH_IN (fence_process, p, g->processes)
         if (p->pid == pid && !has_ended(p))
             return p;
-    }
     return NULL;
 }
 
@@ -93,10 +89,8 @@ is_guest(gate *g, const fence_process *fresh, GError **error)
     if (fresh->uid == 0 || find(g, fresh->pid) != NULL ||
         keeper_knows(g->keeper, fresh->pid, &why))
         return true;
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))
+        return qm__propagate(error, &why);
     chatter_say(
         g->chatter, CHATTER_CLIENTS, QM_LOG_WARNING,
         "disk %s: cannot check whether process %d is this VM's QEMU: %s",
@@ -118,9 +112,8 @@ may_connect(const gate *g, const fence_process *fresh, GError **error)
         why = "too many connections";
     else
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "process %d: %s",
-                (int) fresh->pid, why);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED, "process %d: %s", (int) fresh->pid,
+                    why);
 }
 
 /* --- either kind --------------------------------------------------------- */
@@ -178,9 +171,7 @@ clients_send(gate *g, gate_client *c)
 void
 clients_resized(gate *g, bool renew)
 {
-    for (guint i = 0; i < g->clients->len; i++) {
-        gate_client *c = g_ptr_array_index(g->clients, i);
-
+    QM_EACH_IN (gate_client, c, g->clients) {
         if (c->vhost != NULL)
             vhost_resized(c->vhost);
         else
@@ -281,8 +272,7 @@ clients_reap(gate *g)
 void
 clients_kill(gate *g)
 {
-    for (guint i = 0; i < g->processes->len; i++) {
-        fence_process *p = g_ptr_array_index(g->processes, i);
+    QM_EACH_IN (fence_process, p, g->processes) {
         g_autoptr(GError) why = NULL;
 
         if (p->killed || p->source == NULL)
@@ -303,12 +293,9 @@ clients_kill(gate *g)
 pid_t
 clients_pid(const gate *g)
 {
-    for (guint i = 0; i < g->processes->len; i++) {
-        const fence_process *p = g_ptr_array_index(g->processes, i);
-
+    QM_EACH_IN (const fence_process, p, g->processes)
         if (p->connections > 0)
             return p->pid;
-    }
     return 0;
 }
 
@@ -324,11 +311,8 @@ clients_protocol(const gate *g)
 void
 clients_free(gate *g)
 {
-    for (guint i = 0; i < g->clients->len; i++) {
-        gate_client *c = g_ptr_array_index(g->clients, i);
-
+    QM_EACH_IN (gate_client, c, g->clients)
         c->ended = true;
-    }
     clients_reap(g);
     while (g->processes->len > 0)
         forget(g, g_ptr_array_index(g->processes, 0));

@@ -12,6 +12,7 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "control.h"
 #include "base/log.h"
@@ -366,9 +367,7 @@ news(void *opaque, gate_news what, const GError *error)
     };
     control *c = opaque;
 
-    for (guint i = 0; i < c->talkers->len; i++) {
-        talker *t = g_ptr_array_index(c->talkers, i);
-
+    QM_EACH_IN (talker, t, c->talkers) {
         if (t->waits != waits[what])
             continue;
         if (what == GATE_MEASURE_ENDED && error == NULL)

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "fence.h"
 #include "base/kill.h"
 
@@ -22,9 +23,8 @@
 static bool
 fail(GError **error, const char *what, int code)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot %s: %s", what,
-                g_strerror(code));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot %s: %s", what,
+                    g_strerror(code));
 }
 
 /* Without SO_PEERPIDFD: a connection that is still open after pidfd_open()
@@ -63,19 +63,17 @@ fence_identify(int fd, uid_t allowed, fence_process **ret, GError **error)
 
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length) < 0)
         return fail(error, "identify the client", errno);
-    if (peer.uid != 0 && peer.uid != allowed) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "process %d of user %u may not connect (only users 0 and "
-                    "%u may)",
-                    (int) peer.pid, (unsigned) peer.uid, (unsigned) allowed);
-        return false;
-    }
-    if (peer.pid <= 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the process that connected is in another PID namespace: "
-                    "it could not be fenced");
-        return false;
-    }
+    if (peer.uid != 0 && peer.uid != allowed)
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "process %d of user %u may not connect (only users 0 and "
+            "%u may)",
+            (int) peer.pid, (unsigned) peer.uid, (unsigned) allowed);
+    if (peer.pid <= 0)
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "the process that connected is in another PID namespace: "
+            "it could not be fenced");
     pidfd = open_peer(fd, peer.pid);
     if (pidfd < 0)
         return fail(error, "open the process that connected", errno);
@@ -102,7 +100,6 @@ fence_kill(fence_process *p, GError **error)
         p->killed = true;
         return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot kill process %d: %s",
-                (int) p->pid, g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot kill process %d: %s",
+                    (int) p->pid, g_strerror(errno));
 }

@@ -16,6 +16,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "gate.h"
 #include "base/log.h"
@@ -383,11 +384,10 @@ gate_unseal(gate *g)
 static bool
 refuse(const gate *g, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the gate cannot %s while it is %s%s%s", what,
-                qm__gate_state_name(g->state), g->reason != NULL ? ": " : "",
-                g->reason != NULL ? g->reason : "");
-    return false;
+    return qm__fail(
+        error, QM_ERROR_REFUSED, "the gate cannot %s while it is %s%s%s", what,
+        qm__gate_state_name(g->state), g->reason != NULL ? ": " : "",
+        g->reason != NULL ? g->reason : "");
 }
 
 static bool
@@ -468,11 +468,9 @@ gate_seal(gate *g, GError **error)
 {
     if (!gate_state_owns(g->state) || g->key == 0)
         return refuse(g, "be sealed", error);
-    if (!g->sealed && (g->n_writing > 0 || queue_wants_to_write(g))) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "disk %s is being written",
-                    g->settings->disk);
-        return false;
-    }
+    if (!g->sealed && (g->n_writing > 0 || queue_wants_to_write(g)))
+        return qm__fail(error, QM_ERROR_BUSY, "disk %s is being written",
+                        g->settings->disk);
     g->sealed = true;
     return true;
 }
@@ -539,10 +537,8 @@ gate_first_login(gate *g, int64_t deadline, GError **error)
     session_finish(session_start(g->settings, g->keeper, &order, g->job_done),
                    &result);
     (void) !read(g->job_done, &count, sizeof count); /* known already */
-    if (result.error != NULL) {
-        g_propagate_error(error, result.error);
-        return false;
-    }
+    if (result.error != NULL)
+        return qm__propagate(error, &result.error);
     take_session(g, &result);
     if (!gate_may_write(g, g->lun, error))
         return false;

@@ -9,6 +9,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/fail.h"
 #include "gate.h"
 
 static void
@@ -38,12 +39,10 @@ on_size(void *opaque, const qm_scsi_status *status, uint64_t size)
 bool
 gate_measure(gate *g, bool renew, GError **error)
 {
-    if (g->measuring) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "disk %s: a size query is already in progress",
-                    g->settings->disk);
-        return false;
-    }
+    if (g->measuring)
+        return qm__fail(error, QM_ERROR_BUSY,
+                        "disk %s: a size query is already in progress",
+                        g->settings->disk);
     g->renew = renew;
     g->measuring = g->lun != NULL && !g->lost && !g->doubt &&
                    g->fence_reason == NULL &&

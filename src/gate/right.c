@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/boot.h"
 #include "pacemaker/cluster.h"
 #include "right.h"
@@ -37,14 +38,13 @@ right_in_record(const qm_record *record, uint16_t node_id, const uint8_t *boot,
         why = "the VM's owner has changed meanwhile";
     else
         return true;
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_REFUSED,
+    return qm__fail(
+        error, QM_ERROR_REFUSED,
         "cannot reserve the disk: %s (record: %s, owner %s, generation %" PRIu64
         "; asked for generation %" PRIu64 ")",
         why, qm_state_name(record->state),
         record->owner.id != 0 ? record->owner.name : "nobody",
         record->generation, generation);
-    return false;
 }
 
 static int64_t
@@ -64,12 +64,10 @@ read_record(const gate_settings *s, int64_t deadline, qm_record *ret_record,
 
     if (!qm_vault_open(&params, within(deadline), &vault, error))
         return false;
-    if (memcmp(qm_vault_get_info(vault)->uuid, s->vm_uuid, QM_UUID_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "vault %s belongs to VM \"%s\", not to \"%s\"", s->vault,
-                    qm_vault_get_info(vault)->name, s->vm_name);
-        return false;
-    }
+    if (memcmp(qm_vault_get_info(vault)->uuid, s->vm_uuid, QM_UUID_LEN) != 0)
+        return qm__fail(error, QM_ERROR_MISMATCH,
+                        "vault %s belongs to VM \"%s\", not to \"%s\"",
+                        s->vault, qm_vault_get_info(vault)->name, s->vm_name);
     return qm_vault_read_record(vault, ret_record, error);
 }
 

@@ -15,6 +15,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "session.h"
 #include "base/timeouts.h"
 
@@ -63,12 +64,11 @@ is_same_lun(const session_job *job, const qm_lun *lun, GError **error)
         (was->block_size == is->block_size &&
          qm__lun_same(was->serial, was->size, is->serial, is->size)))
         return true;
-    g_set_error(
-        error, QM_ERROR, QM_ERROR_MISMATCH,
+    return qm__fail(
+        error, QM_ERROR_MISMATCH,
         "%s is another LUN than before: %" PRIu64 " bytes, serial \"%s\"; "
         "was %" PRIu64 " bytes, serial \"%s\"",
         job->settings->url.text, is->size, is->serial, was->size, was->serial);
-    return false;
 }
 
 static bool
@@ -110,19 +110,15 @@ acquire_unfenced(session_job *job, GError *why, GError **error)
     if (!job->settings->allow_unfenced ||
         !g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED) ||
         qm__pr_read(lun, job->order.deadline, &state, &no) ||
-        !g_error_matches(no, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-        g_propagate_error(error, why);
-        return false;
-    }
+        !g_error_matches(no, QM_ERROR, QM_ERROR_UNSUPPORTED))
+        return qm__propagate(error, &why);
     g_error_free(why);
     g_clear_error(&no);
     if (!have_right(job, error))
         return false;
     if (!qm__lun_reset(lun, job->order.deadline, &no) &&
-        !g_error_matches(no, QM_ERROR, QM_ERROR_UNSUPPORTED)) {
-        g_propagate_error(error, g_steal_pointer(&no));
-        return false;
-    }
+        !g_error_matches(no, QM_ERROR, QM_ERROR_UNSUPPORTED))
+        return qm__propagate(error, &no);
     job->result.unfenced = true;
     return true;
 }

@@ -5,6 +5,7 @@
  * can be done about it: it is kept here, and the loop acts on it.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "gate.h"
 #include "base/timeouts.h"
 
@@ -62,9 +63,8 @@ gate_may_write(const gate *g, const qm_lun *lun, GError **error)
 {
     if (g->settings->read_only || !qm__lun_info(lun)->read_only)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_READ_ONLY,
-                "%s is write-protected at its target: make it writable, or "
-                "give the disk <readonly/>",
-                g->settings->url.text);
-    return false;
+    return qm__fail(error, QM_ERROR_READ_ONLY,
+                    "%s is write-protected at its target: make it writable, or "
+                    "give the disk <readonly/>",
+                    g->settings->url.text);
 }

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "nfs-lease.h"
 #include "nfs4.h"
@@ -49,9 +50,8 @@ time_left(const qm_nfs_server *s)
 static bool
 unreachable(const qm_nfs_server *s, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot query NFS server %s: %s",
-                s->address, why);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot query NFS server %s: %s",
+                    s->address, why);
 }
 
 /* With the credentials that the kernel uses for its lease: root, no groups. */

@@ -10,6 +10,7 @@
 #include "config.h"
 #include <errno.h>
 #include <string.h>
+#include "base/fail.h"
 #include "ceph-internal.h"
 #include "rbd-image.h"
 
@@ -39,8 +40,7 @@ qm__rbd_may_blocklist(qm_ceph *c, int64_t deadline, GError **error)
                          NULL, &why) ||
         g_error_matches(why, QM_ERROR, QM_ERROR_INVALID))
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* --- the list ------------------------------------------------------------ */
@@ -105,13 +105,12 @@ read_back(qm_ceph *c, const char *const *clients, int64_t deadline,
 
         while (*line != NULL && !g_str_has_prefix(skip_protocol(*line), start))
             line++;
-        if (*line == NULL) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "Ceph's blocklist does not contain %s, which was just "
-                        "added",
-                        *clients);
-            return false;
-        }
+        if (*line == NULL)
+            return qm__fail(
+                error, QM_ERROR_IO,
+                "Ceph's blocklist does not contain %s, which was just "
+                "added",
+                *clients);
         *ret_brief |= !is_lasting(*line);
     }
     return true;

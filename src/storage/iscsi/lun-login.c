@@ -47,44 +47,39 @@ login_refused(const login *l, const char *why, GError **error)
     switch (status) {
     case QM_LOGIN_AUTHENTICATION:
     case QM_LOGIN_AUTHORIZATION:
-        g_set_error(error, QM_ERROR, QM_ERROR_AUTH,
-                    "iSCSI target %s at %s refuses the login of %s%s%s "
-                    "(status %04x): check %s",
-                    url->iqn, where(l), l->initiator,
-                    url->user != NULL ? " as CHAP user " : "",
-                    url->user != NULL ? url->user : "", status,
-                    url->user != NULL
-                        ? "the CHAP user and the secret"
-                        : "its access list, and whether it requires CHAP");
-        break;
+        return qm__fail(error, QM_ERROR_AUTH,
+                        "iSCSI target %s at %s refuses the login of %s%s%s "
+                        "(status %04x): check %s",
+                        url->iqn, where(l), l->initiator,
+                        url->user != NULL ? " as CHAP user " : "",
+                        url->user != NULL ? url->user : "", status,
+                        url->user != NULL
+                            ? "the CHAP user and the secret"
+                            : "its access list, and whether it requires CHAP");
     case QM_LOGIN_NOT_FOUND:
     case QM_LOGIN_REMOVED:
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "there is no iSCSI target %s at %s for initiator %s "
-                    "(status %04x): check its name and its access list",
-                    url->iqn, where(l), l->initiator, status);
-        break;
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "there is no iSCSI target %s at %s for initiator %s "
+                        "(status %04x): check its name and its access list",
+                        url->iqn, where(l), l->initiator, status);
     case QM_LOGIN_UNAVAILABLE:
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND,
-                    "there is no iSCSI target %s at %s, or it is disabled "
-                    "(status %04x): check its name",
-                    url->iqn, where(l), status);
-        break;
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "there is no iSCSI target %s at %s, or it is disabled "
+                        "(status %04x): check its name",
+                        url->iqn, where(l), status);
     case QM_LOGIN_TOO_MANY:
     case QM_LOGIN_NO_RESOURCES:
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_BUSY,
+        return qm__fail(
+            error, QM_ERROR_BUSY,
             "iSCSI target %s at %s is out of resources for another session "
             "(status %04x): each disk and each vault needs one; raise the "
             "target's limit, or see doc/reference/limits.md, \"Storage\"",
             url->iqn, where(l), status);
-        break;
     default:
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "login to iSCSI target %s at %s failed: %s", url->iqn,
-                    where(l), why);
+        return qm__fail(error, QM_ERROR_IO,
+                        "login to iSCSI target %s at %s failed: %s", url->iqn,
+                        where(l), why);
     }
-    return false;
 }
 
 static int64_t

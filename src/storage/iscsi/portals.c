@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "libiscsi-login.h"
@@ -173,9 +174,7 @@ choose(const GPtrArray *told, const char *named, char *const *known,
     GPtrArray *kept = g_ptr_array_new_with_free_func(g_free);
     bool open[QM_WAYS_MAX];
 
-    for (guint i = 0; i < told->len; i++) {
-        char *portal = told->pdata[i];
-
+    QM_EACH_IN (char, portal, told) {
         if (!qm__portal_is_usable(portal, named))
             continue;
         if (g_strv_contains((const char *const *) known, portal))

@@ -10,6 +10,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/fail.h"
 #include "attached.h"
 #include "lun-internal.h"
 
@@ -63,8 +64,7 @@ open_paths(const qm_attached *a, bool bare, int64_t deadline,
         if (why == NULL)
             g_set_error(&why, QM_ERROR, QM_ERROR_IO,
                         "%s: none of its %u paths works", a->name, a->broken);
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     *ret_luns = g_steal_pointer(&luns);
     return true;
@@ -117,8 +117,7 @@ qm__attached_look(const qm_attached *a, int64_t deadline,
         if (read_state(luns->pdata[i], qm__deadline_in(share), ret_state, &why))
             return true;
     }
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* --- one path ------------------------------------------------------------ */
@@ -151,10 +150,9 @@ lasts(qm_lun *lun, int64_t deadline, GError **error)
         return false;
     if (status.result == QM_SCSI_GOOD && (buf[3] & PTPL_ACTIVE) != 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "%s: the target forgets reservations when it loses power",
-                lun->name);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "%s: the target forgets reservations when it loses power",
+                    lun->name);
 }
 
 /* --- taking -------------------------------------------------------------- */
@@ -180,8 +178,7 @@ join(GPtrArray *luns, guint from, uint64_t key, int64_t deadline,
         if (qm__pr_join(luns->pdata[i], key, qm__deadline_in(share), &why) ||
             is_unusable(luns->pdata[i]))
             continue;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     return true;
 }
@@ -206,8 +203,7 @@ still_holds(GPtrArray *luns, uint64_t key, int64_t deadline, GError **error)
     }
     if (why == NULL)
         g_set_error(&why, QM_ERROR, QM_ERROR_LOST, "all paths were lost");
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* Somebody who registers this host's paths, too (fence_scsi, a cluster file
@@ -221,9 +217,9 @@ is_free(const qm_attached *a, qm_lun *lun, int64_t deadline, GError **error)
         return false;
     if (!state.foreign)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_FOREIGN,
-                "%s is registered by something that is not quickmig", a->name);
-    return false;
+    return qm__fail(error, QM_ERROR_FOREIGN,
+                    "%s is registered by something that is not quickmig",
+                    a->name);
 }
 
 bool
@@ -292,8 +288,7 @@ qm__attached_free_path(const char *path, uint16_t node_id, int64_t deadline,
         !qm__attached_look(a, deadline, &state, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))
             return true;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     return !qm__key_is_ours(state.holder) || state.foreign ||
            (qm__attached_take(a, node_id, qm__pr_always, NULL, deadline, &key,

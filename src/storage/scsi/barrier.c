@@ -12,6 +12,7 @@
  * was sent has to be answered, and a second one is sent to tgt only.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "base/crash.h"
 #include "lun-internal.h"
 #include "reservation.h"
@@ -95,14 +96,14 @@ check_response(const qm_lun *lun, GError **error)
 {
     if (lun->reset_response == ISCSI_TMR_FUNC_COMPLETE)
         return true;
-    g_set_error(error, QM_ERROR,
-                lun->reset_response == ISCSI_TMR_TMF_NOT_SUPPORTED
-                    ? QM_ERROR_UNSUPPORTED
-                    : QM_ERROR_IO,
-                "LUN RESET of %s: the target answers %d; without it a previous "
-                "owner's write could still arrive",
-                lun->name, lun->reset_response);
-    return false;
+    return qm__fail(
+        error,
+        lun->reset_response == ISCSI_TMR_TMF_NOT_SUPPORTED
+            ? QM_ERROR_UNSUPPORTED
+            : QM_ERROR_IO,
+        "LUN RESET of %s: the target answers %d; without it a previous "
+        "owner's write could still arrive",
+        lun->name, lun->reset_response);
 }
 
 bool
@@ -118,8 +119,7 @@ qm__lun_barrier(qm_lun *lun, uint64_t key, int64_t deadline, GError **error)
         qm__lun_fail(lun);
         if (why == NULL)
             return qm__lun_lost_error(lun, "LUN RESET of", deadline, error);
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     }
     QM_CRASH_POINT("lun-reset");
     return check_response(lun, error) && qm__lun_absorb(lun, deadline, error);

@@ -9,6 +9,7 @@
  * done that the target does not call done.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "lun-internal.h"
 
 #define ASC(ascq) ((ascq) >> 8 & 0xff)
@@ -173,40 +174,35 @@ qm__scsi_fail(const qm_lun *lun, const char *what, const qm_scsi_status *status,
 {
     switch (status->result) {
     case QM_SCSI_FENCED:
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "%s %s: refused, another initiator holds it", what,
-                    lun->name);
-        break;
+        return qm__fail(error, QM_ERROR_CONFLICT,
+                        "%s %s: refused, another initiator holds it", what,
+                        lun->name);
     case QM_SCSI_RESET:
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_CONFLICT,
+        return qm__fail(
+            error, QM_ERROR_CONFLICT,
             "%s %s: another initiator has reset it, maybe to take it over",
             what, lun->name);
-        break;
     case QM_SCSI_LOST:
-        g_set_error(error, QM_ERROR, QM_ERROR_LOST, "%s %s: session lost%s%s",
-                    what, lun->name, lun->why != NULL ? ": " : "",
-                    lun->why != NULL ? lun->why : "");
-        break;
+        return qm__fail(error, QM_ERROR_LOST, "%s %s: session lost%s%s", what,
+                        lun->name, lun->why != NULL ? ": " : "",
+                        lun->why != NULL ? lun->why : "");
     case QM_SCSI_NO_SPACE:
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "%s %s: the target has no space left (thin provisioning)",
-                    what, lun->name);
-        break;
+        return qm__fail(
+            error, QM_ERROR_NO_SPACE,
+            "%s %s: the target has no space left (thin provisioning)", what,
+            lun->name);
     default:
-        if (status->key == 0 && status->ascq == 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "%s %s: the target did not complete the command, and "
-                        "gave no reason",
-                        what, lun->name);
-            break;
-        }
-        g_set_error(error, QM_ERROR,
-                    status->ascq == WRITE_PROTECTED ? QM_ERROR_READ_ONLY
-                                                    : QM_ERROR_IO,
-                    "%s %s: the target reports %s, %s (%x/%04x)", what,
-                    lun->name, key_text(status->key),
-                    qm__ascq_text(status->ascq), status->key, status->ascq);
+        if (status->key == 0 && status->ascq == 0)
+            return qm__fail(
+                error, QM_ERROR_IO,
+                "%s %s: the target did not complete the command, and "
+                "gave no reason",
+                what, lun->name);
+        return qm__fail(error,
+                        status->ascq == WRITE_PROTECTED ? QM_ERROR_READ_ONLY
+                                                        : QM_ERROR_IO,
+                        "%s %s: the target reports %s, %s (%x/%04x)", what,
+                        lun->name, key_text(status->key),
+                        qm__ascq_text(status->ascq), status->key, status->ascq);
     }
-    return false;
 }

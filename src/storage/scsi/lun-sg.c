@@ -20,6 +20,7 @@
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/bounded.h"
 #include "lun-link.h"
 
@@ -430,12 +431,10 @@ qm__link_sg(const char *disk, qm_link **ret, GError **error)
     g_autofree char *name = generic_name(disk);
     sg_link *l;
 
-    if (name == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "%s has no SCSI generic device on this host: modprobe sg",
-                    disk);
-        return false;
-    }
+    if (name == NULL)
+        return qm__fail(
+            error, QM_ERROR_IO,
+            "%s has no SCSI generic device on this host: modprobe sg", disk);
     l = g_new0(sg_link, 1);
     l->link.ops = &ops;
     l->fd = open(name, O_RDWR | O_NONBLOCK | O_CLOEXEC);

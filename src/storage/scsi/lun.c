@@ -149,10 +149,8 @@ open_by_best(qm_lun *lun, const qm_lun_params *params, const char *initiator,
             return true;
         }
         if (!ok && (!others || qm__passed(deadline) ||
-                    (way != NULL && !lun->lost && lun->shut == 0))) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false; /* no path's fault */
-        }
+                    (way != NULL && !lun->lost && lun->shut == 0)))
+            return qm__propagate(error, &why); /* no path's fault */
         leave_path(lun);
         if (ok)
             g_ptr_array_add(second, g_steal_pointer(&way));

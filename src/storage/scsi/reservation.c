@@ -27,6 +27,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <sys/random.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "lun-internal.h"
 #include "reservation.h"
@@ -88,11 +89,10 @@ qm__key_draw(uint16_t node_id, const uint64_t *listed, size_t n_listed,
     uint32_t random;
 
     do {
-        if (getrandom(&random, sizeof random, 0) != sizeof random) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "generating a reservation key: %s", g_strerror(errno));
-            return false;
-        }
+        if (getrandom(&random, sizeof random, 0) != sizeof random)
+            return qm__fail(error, QM_ERROR_IO,
+                            "generating a reservation key: %s",
+                            g_strerror(errno));
         key = QM_KEY_MAGIC << 48 | (uint64_t) node_id << 32 | random;
     } while (random == 0 || is_listed(key, listed, n_listed));
     *ret_key = key;
@@ -243,13 +243,11 @@ read_keys(qm_lun *lun, int64_t deadline, qm_pr_state *state, GError **error)
     if (!pr_in(lun, IN_READ_KEYS, "reading the registrations of", buf,
                sizeof buf, deadline, &length, error))
         return false;
-    if (length < 8) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "reading the registrations of %s: an answer of %" PRIu32
-                    " bytes",
-                    lun->name, length);
-        return false;
-    }
+    if (length < 8)
+        return qm__fail(error, QM_ERROR_IO,
+                        "reading the registrations of %s: an answer of %" PRIu32
+                        " bytes",
+                        lun->name, length);
     listed = MIN(qm__get_be32(buf + 4), length - 8) / 8;
     state->generation = qm__get_be32(buf);
     g_array_set_size(state->keys, 0);
@@ -290,12 +288,12 @@ check_ours(const qm_lun *lun, const qm_pr_state *state, GError **error)
     if (state->type == 0 ||
         (state->type == QM_PR_TYPE && qm__key_is_ours(state->holder)))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_FOREIGN,
-                "%s is reserved with key %#" PRIx64 ", type %d, by something "
-                "that is not quickmig; if it is out of use, clear it there or "
-                "with sg_persist",
-                lun->name, state->holder, state->type);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_FOREIGN,
+        "%s is reserved with key %#" PRIx64 ", type %d, by something "
+        "that is not quickmig; if it is out of use, clear it there or "
+        "with sg_persist",
+        lun->name, state->holder, state->type);
 }
 
 static bool
