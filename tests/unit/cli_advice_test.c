@@ -12,6 +12,7 @@
 #include <cmocka.h>
 #include "image/room.h"
 #include "ops/resource/resource-defaults.h"
+#include "ops/resource/resource-plan.h"
 
 #define GIB (UINT64_C(1) << 30)
 
@@ -89,12 +90,22 @@ resource_ids_are_xml_ids(void **state)
     check_id("", "vm-");
 }
 
+/* Completes @config for a VM "web" with 1 GiB. */
+static qm_vm_config
+web(qm_vm_config config)
+{
+    config.id = (char *) "web";
+    config.memory = GIB;
+    qm__vm_config_set_rate(&config, 0);
+    return config;
+}
+
 static void
 commands_name_everything(void **state)
 {
-    const qm_new_resource r = {.id = "web", .vault = "/srv/v", .memory = GIB};
-    g_autofree char *crm = qm__crm_command(&r);
-    g_autofree char *pcs = qm__pcs_command(&r);
+    const qm_vm_config r = web((qm_vm_config){.vault = (char *) "/srv/v"});
+    g_autofree char *crm = qm__primitive_crm(&r);
+    g_autofree char *pcs = qm__primitive_pcs(&r);
     static const char *const words[] = {
         "web",          "ocf:quickmig:VirtualMachine",
         "start",        "stop",
@@ -116,10 +127,10 @@ commands_name_everything(void **state)
 static void
 commands_for_one_that_is_only_restarted(void **state)
 {
-    const qm_new_resource r = {
-        .id = "web", .vault = "/srv/v", .memory = GIB, .bound = true};
-    g_autofree char *crm = qm__crm_command(&r);
-    g_autofree char *pcs = qm__pcs_command(&r);
+    const qm_vm_config r =
+        web((qm_vm_config){.vault = (char *) "/srv/v", .bound = true});
+    g_autofree char *crm = qm__primitive_crm(&r);
+    g_autofree char *pcs = qm__primitive_pcs(&r);
     const char *const commands[] = {crm, pcs};
 
     for (size_t i = 0; i < G_N_ELEMENTS(commands); i++) {
@@ -132,12 +143,10 @@ commands_for_one_that_is_only_restarted(void **state)
 static void
 commands_for_luns_of_the_hosts(void **state)
 {
-    const qm_new_resource r = {.id = "web",
-                               .vault = "/dev/disk/by-id/wwn-0x6001405",
-                               .memory = GIB,
-                               .reserve = true};
-    g_autofree char *crm = qm__crm_command(&r);
-    g_autofree char *pcs = qm__pcs_command(&r);
+    const qm_vm_config r = web((qm_vm_config){
+        .vault = (char *) "/dev/disk/by-id/wwn-0x6001405", .reserve = true});
+    g_autofree char *crm = qm__primitive_crm(&r);
+    g_autofree char *pcs = qm__primitive_pcs(&r);
     const char *const commands[] = {crm, pcs};
 
     for (size_t i = 0; i < G_N_ELEMENTS(commands); i++)
@@ -149,10 +158,10 @@ commands_for_luns_of_the_hosts(void **state)
 static void
 commands_for_disks_without_reservations(void **state)
 {
-    const qm_new_resource r = {
-        .id = "web", .vault = "/srv/v", .memory = GIB, .unfenced = true};
-    g_autofree char *crm = qm__crm_command(&r);
-    g_autofree char *pcs = qm__pcs_command(&r);
+    const qm_vm_config r =
+        web((qm_vm_config){.vault = (char *) "/srv/v", .unfenced = true});
+    g_autofree char *crm = qm__primitive_crm(&r);
+    g_autofree char *pcs = qm__primitive_pcs(&r);
 
     assert_non_null(strstr(crm, "vault=/srv/v allow_unfenced=true"));
     assert_non_null(strstr(pcs, "vault=/srv/v allow_unfenced=true"));
@@ -161,13 +170,12 @@ commands_for_disks_without_reservations(void **state)
 static void
 commands_are_quoted_for_the_shell(void **state)
 {
-    const qm_new_resource r = {
-        .id = "web",
-        .vault = "iscsi://u@h:3260/iqn.2026-01.com.example:x/1?secret=a b",
-        .hypervisor = "qemu+unix:///x",
-        .memory = GIB};
-    g_autofree char *crm = qm__crm_command(&r);
-    g_autofree char *pcs = qm__pcs_command(&r);
+    const qm_vm_config r = web((qm_vm_config){
+        .vault =
+            (char *) "iscsi://u@h:3260/iqn.2026-01.com.example:x/1?secret=a b",
+        .hypervisor = (char *) "qemu+unix:///x"});
+    g_autofree char *crm = qm__primitive_crm(&r);
+    g_autofree char *pcs = qm__primitive_pcs(&r);
 
     assert_non_null(
         strstr(crm, "vault='iscsi://u@h:3260/iqn.2026-01.com.example:x/1?"

@@ -8,12 +8,13 @@
 #include "config.h"
 #include <poll.h>
 #include <string.h>
+#include "base/timeouts.h"
 #include "hints/peer.h"
-#include "pacemaker/cib.h"
 #include "rating/capacity.h"
 #include "ops/registry.h"
 #include "verify.h"
 #include "ops/status/vm-report.h"
+#include "ops/cluster/cluster-state.h"
 
 #define POLL_MS      400
 #define POLL_MS_MAX  2000
@@ -40,10 +41,7 @@ typedef struct {
     GArray *tasks;
     qm_peer *peer;
     uint64_t question;
-    /* The cluster at the last poll. */
-    qm_told *told;
-    qm_readiness *readiness;
-    qm_status *status;
+    qm_snapshot now; /* the cluster at the last poll */
 } verification;
 
 static void
@@ -78,9 +76,10 @@ qm__verify_result_clear(qm_verify_result *result)
 /* --- the cluster --------------------------------------------------------- */
 
 static void
-read_owners(verification *v, const qm_cib *cib, const qm_status *status)
+read_owners(verification *v)
 {
-    g_autoptr(qm_capacity) placed = qm__capacity_read(cib, status);
+    g_autoptr(qm_capacity) placed =
+        qm__capacity_read(v->now.cib, v->now.monitor);
 
     QM_EACH_IN (qm_verified_vm, vm, v->vms) {
         g_clear_pointer(&vm->owner, g_free);
@@ -94,26 +93,15 @@ read_owners(verification *v, const qm_cib *cib, const qm_status *status)
     }
 }
 
-static void
-forget_cluster(verification *v)
-{
-    g_clear_pointer(&v->readiness, qm__readiness_free);
-    g_clear_pointer(&v->told, qm__told_free);
-    g_clear_pointer(&v->status, qm__status_free);
-}
-
 static bool
 read_cluster(verification *v, GError **error)
 {
-    g_autoptr(qm_cib) cib = NULL;
-
-    forget_cluster(v);
-    if (!qm__cib_load(qm__op_deadline(v->ctx), &cib, error) ||
-        !qm__status_load(qm__op_deadline(v->ctx), &v->status, error))
+    qm__snapshot_clear(&v->now);
+    if (!qm__snapshot_read(v->ctx, &v->now, error))
         return false;
-    v->told = qm__told_read(cib);
-    v->readiness = qm__readiness_read(v->told, g_get_real_time());
-    read_owners(v, cib, v->status);
+    v->now.told = qm__told_read(v->now.cib);
+    v->now.readiness = qm__readiness_read(v->now.told, g_get_real_time());
+    read_owners(v);
     return true;
 }
 
@@ -121,7 +109,7 @@ read_cluster(verification *v, GError **error)
 static uint32_t
 online_id(const verification *v, const char *node)
 {
-    const qm_status_node *n = qm__status_host(v->status, node);
+    const qm_status_node *n = qm__status_host(v->now.monitor, node);
 
     return n != NULL && n->online ? n->id : 0;
 }
@@ -133,9 +121,8 @@ add_vm(verification *v, const char *resource)
 {
     qm_verified_vm *vm;
 
-    for (guint i = 0; i < v->vms->len; i++)
-        if (strcmp(((qm_verified_vm *) v->vms->pdata[i])->resource, resource) ==
-            0)
+    QM_EACH_IN (const qm_verified_vm, known, v->vms)
+        if (strcmp(known->resource, resource) == 0)
             return;
     vm = g_new0(qm_verified_vm, 1);
     vm->resource = g_strdup(resource);
@@ -169,9 +156,9 @@ find_vms(verification *v, const char *const *names, GError **error)
 static bool
 plan(verification *v, const char *only, GError **error)
 {
-    for (const char *const *n = qm__told_nodes(v->told); *n != NULL; n++)
+    for (const char *const *n = qm__told_nodes(v->now.told); *n != NULL; n++)
         if (only != NULL ? strcmp(*n, only) == 0
-                         : qm__told_is_online(v->told, *n))
+                         : qm__told_is_online(v->now.told, *n))
             g_ptr_array_add(v->nodes, g_strdup(*n));
     if (only != NULL && v->nodes->len == 0)
         return qm__fail(error, QM_ERROR_NOT_FOUND,
@@ -191,27 +178,17 @@ plan(verification *v, const char *only, GError **error)
 
 /* --- asking -------------------------------------------------------------- */
 
-static task *
-task_at(const verification *v, guint i)
-{
-    return &g_array_index(v->tasks, task, i);
-}
-
 static void
 hear(verification *v)
 {
     qm_message m;
 
     while (qm__peer_next(v->peer, &m))
-        for (guint i = 0; m.kind == QM_MESSAGE_VERIFIES &&
-                          m.time.question == v->question && i < v->tasks->len;
-             i++) {
-            task *t = task_at(v, i);
-
-            if (t->ticket == 0 && t->id == m.from &&
-                strcmp(t->vm->resource, m.job.resource) == 0)
+        QM_EACH_ITEM (task, t, v->tasks)
+            if (m.kind == QM_MESSAGE_VERIFIES &&
+                m.time.question == v->question && t->ticket == 0 &&
+                t->id == m.from && strcmp(t->vm->resource, m.job.resource) == 0)
                 t->ticket = (int64_t) m.time.now_us;
-        }
 }
 
 /* A node's first open task is repeated, in case its daemon has restarted: that
@@ -223,7 +200,7 @@ ask(verification *v)
     guint unconfirmed = 0;
 
     for (guint i = 0; i < v->tasks->len && unconfirmed < UNCONFIRMED; i++) {
-        task *t = task_at(v, i);
+        task *t = &g_array_index(v->tasks, task, i);
         qm_message m = {.kind = QM_MESSAGE_VERIFY,
                         .job.target = t->id,
                         .time.question = v->question};
@@ -264,9 +241,9 @@ take_result(verification *v, task *t, const qm_rehearsal *published)
     t->result = g_memdup2(published, sizeof *published);
     t->result->reason = g_strdup(published->reason);
     t->result->inspected = g_strdup(published->inspected);
-    for (guint i = 0; i < v->tasks->len; i++)
-        if (task_at(v, i)->id == t->id)
-            task_at(v, i)->deadline = qm__deadline_in(RESULT_TIME);
+    QM_EACH_ITEM (task, other, v->tasks)
+        if (other->id == t->id)
+            other->deadline = qm__deadline_in(RESULT_TIME);
 }
 
 /* Returns how many results are missing. */
@@ -275,10 +252,9 @@ collect(verification *v)
 {
     guint missing = 0;
 
-    for (guint i = 0; i < v->tasks->len; i++) {
-        task *t = task_at(v, i);
+    QM_EACH_ITEM (task, t, v->tasks) {
         const qm_rehearsal *published =
-            qm__readiness_get(v->readiness, t->node, t->vm->resource);
+            qm__readiness_get(v->now.readiness, t->node, t->vm->resource);
         const char *why;
 
         if (t->result != NULL)
@@ -327,8 +303,7 @@ static void
 conclude(verification *v, qm_verified_vm *vm, bool one_node)
 {
     vm->ok = true;
-    for (guint i = 0; i < v->tasks->len; i++) {
-        task *t = task_at(v, i);
+    QM_EACH_ITEM (task, t, v->tasks) {
         qm_verified_node *n;
 
         if (t->vm != vm || g_strcmp0(vm->owner, t->node) == 0)
@@ -339,8 +314,9 @@ conclude(verification *v, qm_verified_vm *vm, bool one_node)
         g_ptr_array_add(vm->nodes, n);
     }
     vm->ok &= one_node || vm->nodes->len > 0;
-    vm->ready = qm__readiness_nodes(v->readiness, vm->resource, vm->owner);
-    vm->summary = qm__readiness_summary(v->readiness, vm->resource, vm->owner);
+    vm->ready = qm__readiness_nodes(v->now.readiness, vm->resource, vm->owner);
+    vm->summary =
+        qm__readiness_summary(v->now.readiness, vm->resource, vm->owner);
 }
 
 bool
@@ -363,12 +339,12 @@ qm__op_verify(const qm_op_context *ctx, const qm_verify_request *request,
         conclude(&v, v.vms->pdata[i], request->node != NULL);
     if (ok)
         ret->vms = g_ptr_array_ref(v.vms);
-    for (guint i = 0; i < v.tasks->len; i++)
-        qm__rehearsal_free(task_at(&v, i)->result);
+    QM_EACH_ITEM (task, t, v.tasks)
+        qm__rehearsal_free(t->result);
     g_array_unref(v.tasks);
     g_ptr_array_unref(v.nodes);
     g_ptr_array_unref(v.vms);
     g_clear_pointer(&v.peer, qm__peer_close);
-    forget_cluster(&v);
+    qm__snapshot_clear(&v.now);
     return ok;
 }

@@ -22,21 +22,8 @@
 #include "ops/vm/local-vm.h"
 #include "domain/edit/disk-edit.h"
 
-/* The editor runs on the caller's node, between two of these. */
-typedef struct {
-    const char *vm;
-    qm_edit_action action;
-    bool no_check;
-    const char *old;  /* what was edited; NULL: replace whatever is there */
-    const char *text; /* the new XML; NULL: only read it */
-} step;
-
-typedef struct {
-    qm_vault_info info;
-    bool changed;
-    char *xml;     /* that was read */
-    bool rejected; /* the failure is the new XML's fault */
-} outcome;
+typedef qm_vault_edit_request step;
+typedef qm_vault_edit_result outcome;
 
 /* The XML must be this VM's, and its memory must fit into the vault. */
 static bool
@@ -124,7 +111,7 @@ replace_xml(const qm_op_context *ctx, const step *request, qm_vault *vault,
     if (!qm_vault_read_record(vault, &record, error) ||
         /* Checked again later, but better not after an hour of editing. */
         !qm__xml_may_edit(&record, self, error) ||
-        !qm__xml_read(ctx, flags, vault, &stored, error))
+        !qm__xml_read(flags, vault, &stored, error))
         return false;
     if (new == NULL) {
         ret->xml = g_steal_pointer(&stored);
@@ -203,8 +190,7 @@ const qm_remote_op qm__remote_edit = {
 };
 
 static bool
-run_editor(const qm_op_context *ctx, const qm_vault_edit_request *request,
-           step s, outcome *ret, GError **error)
+run_editor(const qm_op_context *ctx, step s, outcome *ret, GError **error)
 {
     g_autofree char *old = g_steal_pointer(&ret->xml);
 
@@ -212,14 +198,14 @@ run_editor(const qm_op_context *ctx, const qm_vault_edit_request *request,
         g_autofree char *text = NULL;
         g_autoptr(GError) why = NULL;
 
-        if (!request->edit(request->opaque, old, &text, error))
+        if (!s.edit(s.opaque, old, &text, error))
             return false;
         s.old = old;
         s.text = text;
         if (strcmp(old, text) == 0 ||
             qm__remote_run(ctx, &qm__remote_edit, s.vm, &s, ret, &why))
             return true;
-        if (!ret->rejected || !request->edit_again(request->opaque, why))
+        if (!ret->rejected || !s.edit_again(s.opaque, why))
             return qm__propagate(error, &why);
     }
 }
@@ -230,23 +216,18 @@ qm__op_vault_edit(const qm_op_context *ctx,
                   qm_vault_edit_result *ret, GError **error)
 {
     g_autoptr(qm_op_entry) entry = qm__op_register("vault edit", request->vm);
-    step s = {.vm = request->vm,
-              .action = request->action,
-              .no_check = request->no_check};
+    step s = *request;
     g_autoptr(qm_domxml) dom = NULL;
     g_autofree char *text = NULL;
-    outcome o = {0};
-    bool ok;
 
     if (request->xml != NULL &&
         !qm__op_load_xml(ctx, request->xml, &text, &dom, error))
         return false;
     s.text = text;
     /* The recorded disks may change while the VM runs anywhere. */
-    ok = (s.action == QM_EDIT_NEW_DISKS
-              ? qm__remote_run_on(ctx, &qm__remote_edit, NULL, &s, &o, error)
-              : qm__remote_run(ctx, &qm__remote_edit, s.vm, &s, &o, error)) &&
-         (o.xml == NULL || run_editor(ctx, request, s, &o, error));
-    *ret = (qm_vault_edit_result){.info = o.info, .changed = o.changed};
-    return ok;
+    return (s.action == QM_EDIT_NEW_DISKS
+                ? qm__remote_run_on(ctx, &qm__remote_edit, NULL, &s, ret, error)
+                : qm__remote_run(ctx, &qm__remote_edit, s.vm, &s, ret,
+                                 error)) &&
+           (ret->xml == NULL || run_editor(ctx, s, ret, error));
 }

@@ -27,11 +27,18 @@ typedef struct {
     /* The edited XML was rejected: call edit again? */
     bool (*edit_again)(void *opaque, const GError *why);
     void *opaque;
+    /* Set by the operation: the editor runs on the caller's node, between two
+     * requests to the VM's. */
+    const char *old;  /* what was edited; NULL: replace whatever is there */
+    const char *text; /* the new XML; NULL: only read it */
 } qm_vault_edit_request;
 
 typedef struct {
     qm_vault_info info; /* with the VM's new name */
     bool changed;
+    /* Only between those requests: */
+    char *xml;     /* that was read */
+    bool rejected; /* the failure is the new XML's fault */
 } qm_vault_edit_result;
 
 bool qm__op_vault_edit(const qm_op_context *ctx,

@@ -52,8 +52,7 @@ qm__xml_may_edit(const qm_record *record, void *self, GError **error)
 }
 
 bool
-qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
-             char **ret, GError **error)
+qm__xml_read(unsigned flags, qm_vault *vault, char **ret, GError **error)
 {
     g_autoptr(GError) e = NULL;
 
@@ -173,7 +172,7 @@ qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
                           flags & QM_XML_FROM_RUNNING ? qm__xml_may_change
                                                       : qm__xml_may_edit,
                           &self, qm__op_deadline(ctx), &record, error) ||
-        !qm__xml_read(ctx, flags, vault, &now, error))
+        !qm__xml_read(flags, vault, &now, error))
         return false;
     if (g_strcmp0(now, old) != 0)
         return qm__fail(

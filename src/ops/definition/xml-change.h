@@ -21,8 +21,7 @@ bool qm__xml_may_change(const qm_record *record, void *self, GError **error);
 bool qm__xml_may_edit(const qm_record *record, void *self, GError **error);
 /* @ret NULL without an error: both copies are damaged, and --xml puts one
  * back. */
-bool qm__xml_read(const qm_op_context *ctx, unsigned flags, qm_vault *vault,
-                  char **ret, GError **error);
+bool qm__xml_read(unsigned flags, qm_vault *vault, char **ret, GError **error);
 /* Validates and writes @xml, with a history entry.  CONFLICT: @old was changed
  * meanwhile. */
 bool qm__xml_change(const qm_op_context *ctx, unsigned flags, qm_vault *vault,

@@ -9,8 +9,6 @@
 #include <string.h>
 #include "resource-defaults.h"
 
-#define MIB UINT64_C(1048576)
-
 #define MOVE_TIME 600 /* seconds, for a command that waits */
 
 int
@@ -60,36 +58,4 @@ qm__resource_id(const char *vm_name)
         g_string_append_c(
             id, g_ascii_isalnum(*p) || strchr("._-", *p) != NULL ? *p : '_');
     return g_string_free(id, FALSE);
-}
-
-static qm_vm_config
-config_of(const qm_new_resource *r)
-{
-    return (qm_vm_config){
-        .id = (char *) r->id,
-        .vault = (char *) r->vault,
-        .hypervisor = (char *) r->hypervisor,
-        .start = qm__transfer_timeout(r->memory, QM_START_TIMEOUT),
-        .stop = qm__transfer_timeout(r->memory, QM_STOP_TIMEOUT),
-        .bound = r->bound,
-        .unfenced = r->unfenced,
-        .reserve = r->reserve,
-        .checks = r->checks,
-    };
-}
-
-char *
-qm__crm_command(const qm_new_resource *r)
-{
-    const qm_vm_config config = config_of(r);
-
-    return qm__primitive_crm(&config);
-}
-
-char *
-qm__pcs_command(const qm_new_resource *r)
-{
-    const qm_vm_config config = config_of(r);
-
-    return qm__primitive_pcs(&config);
 }

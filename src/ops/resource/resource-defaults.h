@@ -20,19 +20,4 @@ int qm__move_time(int asked, uint64_t memory, uint64_t rate);
 /* A resource id made from a VM's name; caller frees. */
 char *qm__resource_id(const char *vm_name);
 
-/* A resource to be made. */
-typedef struct {
-    const char *id, *vault;
-    const char *hypervisor; /* NULL: the default */
-    uint64_t memory;        /* bytes */
-    bool bound;             /* its memory cannot be saved */
-    bool reserve;           /* reserve_disks=true */
-    bool unfenced;          /* allow_unfenced=true */
-    qm_vm_checks checks;
-} qm_new_resource;
-
-/* The command that makes it; the caller frees. */
-char *qm__crm_command(const qm_new_resource *r);
-char *qm__pcs_command(const qm_new_resource *r);
-
 #endif

@@ -148,12 +148,6 @@ clear_witness(gpointer data)
     g_free(((witness *) data)->answer);
 }
 
-static witness *
-witness_at(const trial *t, guint i)
-{
-    return &g_array_index(t->witnesses, witness, i);
-}
-
 static bool
 keep_waiting(const trial *t, GError **error)
 {
@@ -289,21 +283,19 @@ run_round(const trial *t, bool insist, GError **error)
     const witness *open = NULL;
     bool locked = false;
 
-    for (guint i = 0; i < t->witnesses->len; i++)
-        new_question(witness_at(t, i));
+    QM_EACH_ITEM (witness, w, t->witnesses)
+        new_question(w);
     do {
         g_autoptr(GHashTable) answers = NULL;
 
-        for (guint i = 0; i < t->witnesses->len; i++)
-            ask(t, witness_at(t, i));
+        QM_EACH_ITEM (witness, w, t->witnesses)
+            ask(t, w);
         if (!keep_waiting(t, error) ||
             !qm__cluster_get_told(attribute, qm__op_deadline(t->ctx), &answers,
                                   error))
             return false;
         open = NULL;
-        for (guint i = 0; i < t->witnesses->len; i++) {
-            witness *w = witness_at(t, i);
-
+        QM_EACH_ITEM (witness, w, t->witnesses) {
             take_answer(w, g_hash_table_lookup(answers, w->name));
             if (insist && g_strcmp0(w->answer, LOCKED_OUT) == 0) {
                 locked = true;
@@ -341,9 +333,9 @@ check_exclusion(const trial *t, GError **error)
                           &record, error) ||
         !run_round(t, false, error))
         return false;
-    for (guint i = 0; i < t->witnesses->len; i++)
-        if (strcmp(witness_at(t, i)->answer, WRITTEN) == 0)
-            writer = witness_at(t, i)->name;
+    QM_EACH_ITEM (witness, w, t->witnesses)
+        if (strcmp(w->answer, WRITTEN) == 0)
+            writer = w->name;
     qm__vault_set_deadline(vault, qm__op_deadline(t->ctx));
     if (sign(vault, t->self.id, 0, &why))
         return writer == NULL ||
@@ -364,8 +356,7 @@ check_sharing(const trial *t, GError **error)
     if (!run_round(t, true, error) ||
         !qm__vm_ref_open(t->ctx, t->ref, 0, &vault, error))
         return false;
-    for (guint i = 0; i < t->witnesses->len; i++) {
-        const witness *w = witness_at(t, i);
+    QM_EACH_ITEM (witness, w, t->witnesses) {
         qm_history entry;
 
         if (!qm__vault_history_at(vault, w->id, &entry) ||

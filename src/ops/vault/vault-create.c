@@ -177,35 +177,28 @@ format(const qm_op_context *ctx, const qm_vault_create_request *request,
     return true;
 }
 
-static bool
-has_unfenced_disk(const qm_vault_create_result *c)
-{
-    QM_EACH_IN (const qm_disk_check, check, c->checks)
-        if (check->unfenced)
-            return true;
-    return false;
-}
-
 static void
 make_commands(const qm_op_context *ctx, qm_vault_create_result *c)
 {
     char *id = qm__resource_id(c->dom->name);
     g_autoptr(qm_cib) cib = NULL;
-    qm_new_resource r = {.id = id,
-                         .vault = c->url->text,
-                         .hypervisor = ctx->connect,
-                         .memory = c->dom->memory,
-                         .bound = c->dom->bound != NULL,
-                         .reserve = c->reserve,
-                         .unfenced = has_unfenced_disk(c)};
+    qm_vm_config r = {.id = id,
+                      .vault = c->url->text,
+                      .hypervisor = ctx->connect,
+                      .memory = c->dom->memory,
+                      .bound = c->dom->bound != NULL,
+                      .reserve = c->reserve};
 
+    QM_EACH_IN (const qm_disk_check, check, c->checks)
+        r.unfenced |= check->unfenced;
+    qm__vm_config_set_rate(&r, 0);
     /* There may be no cluster yet, and no choice was made to be refused. */
     (void) qm__cib_load(qm__op_deadline(ctx), &cib, NULL);
     (void) qm__vm_checks_plan(ctx, cib, c->dom->has_agent, NULL, &r.checks,
                               NULL);
     c->resource = id;
-    c->crm = qm__crm_command(&r);
-    c->pcs = qm__pcs_command(&r);
+    c->crm = qm__primitive_crm(&r);
+    c->pcs = qm__primitive_pcs(&r);
 }
 
 bool
