@@ -81,15 +81,12 @@ open_lun(const qm_op_context *ctx, const qm_url *url, qm_lun **ret,
          GError **error)
 {
     qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (!qm__chap_secret(ctx, url, NULL, false, &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm__lun_open(&params, qm__op_deadline(ctx), ret, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__lun_open(&params, qm__op_deadline(ctx), ret, error);
 }
 
 /* Nothing answered: it may still be reachable from the cluster's nodes. */

@@ -125,17 +125,14 @@ qm__image_key_fetch(const qm_op_context *ctx, const qm_vm_ref *target,
                     const char *name, qm_image_key **ret, GError **error)
 {
     g_autoptr(qm_vm) vm = NULL;
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     *ret = NULL;
     if (name == NULL)
         return true;
-    ok = qm__op_open_vm(ctx, target->hypervisor, NULL, &vm, error) &&
-         qm__vm_secret(vm, name, qm__op_deadline(ctx), &secret, error) &&
-         qm__image_key_new(secret, ret, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__op_open_vm(ctx, target->hypervisor, NULL, &vm, error) &&
+           qm__vm_secret(vm, name, qm__op_deadline(ctx), &secret, error) &&
+           qm__image_key_new(secret, ret, error);
 }
 
 bool

@@ -72,14 +72,13 @@ read_from_libvirt(const protection *p)
     int64_t deadline = qm__op_deadline(p->ctx);
     g_autoptr(qm_vm) vm = NULL;
     qm_domxml *dom = NULL;
-    char *xml = NULL;
+    g_autoptr(qm_secret_text) xml = NULL;
     unsigned defined;
 
     /* The checks report what fails here. */
     if (qm__op_open_vm(p->ctx, NULL, NULL, &vm, NULL) &&
         qm__vm_find(vm, p->request->vm, deadline, &xml, &defined, NULL))
         (void) qm__domxml_parse(xml, &dom, NULL);
-    qm__secret_free(xml);
     return dom;
 }
 

@@ -99,18 +99,14 @@ static bool
 check_written(const protection *p, GError **error)
 {
     g_autoptr(qm_vault) vault = NULL;
-    char *back = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) back = NULL;
 
     if (!qm__vault_open_at(p->ctx, p->url->text, 0, &vault, error) ||
         !qm_vault_read_xml(vault, &back, error))
         return false;
-    ok = strcmp(back, p->xml) == 0 ||
-         qm__refuse(
-             error,
-             "the XML read back from the vault differs from what was written");
-    qm__secret_free(back);
-    return ok;
+    return strcmp(back, p->xml) == 0 ||
+           qm__refuse(error, "the XML read back from the vault differs from "
+                             "what was written");
 }
 
 /* Then libvirt's XML is the running domain's, without the pending edits. */

@@ -15,15 +15,12 @@ release_lun(const qm_op_context *ctx, const qm_vm_ref *target,
 {
     qm_lun_params params = {
         .url = url, .nexus = QM_NEXUS_WRITER, .node_id = node_id};
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (!qm__chap_secret(ctx, url, target->hypervisor, false, &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm__pr_give_up(&params, qm__op_deadline(ctx), error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__pr_give_up(&params, qm__op_deadline(ctx), error);
 }
 
 bool

@@ -70,13 +70,11 @@ check_disks(const removal *r, qm_vault *vault, GError **error)
 static bool
 read_xml(removal *r, qm_vault *vault, GError **error)
 {
-    char *stored = NULL;
-    bool ok = qm_vault_read_xml(vault, &stored, error) &&
-              qm__domxml_decode(stored, strlen(stored), &r->xml, error) &&
-              qm__domxml_parse(r->xml, &r->dom, error);
+    g_autoptr(qm_secret_text) stored = NULL;
 
-    qm__secret_free(stored);
-    return ok;
+    return qm_vault_read_xml(vault, &stored, error) &&
+           qm__domxml_decode(stored, strlen(stored), &r->xml, error) &&
+           qm__domxml_parse(r->xml, &r->dom, error);
 }
 
 static bool
