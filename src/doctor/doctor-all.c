@@ -24,7 +24,7 @@
 #define LOOK_MS 700
 
 /* Of a check that this version does not have. */
-static const cli_check unknown = {"other", "", CLI_NEEDS_NOTHING, NULL};
+static const cli_check unknown = {.name = "other", .meaning = ""};
 
 struct cli_round {
     qm_peer *peer;

@@ -70,8 +70,7 @@ cli_patient_attached(cli_patient *p)
 
         if (devices != NULL && qm__is_device(look->target->vault))
             (void) look_at(p, look, g_strdup("vault"), look->target->vault);
-        for (guint k = 0; devices != NULL && k < devices->len; k++) {
-            const qm_disk *d = devices->pdata[k];
+        QM_EACH_IN (const qm_disk, d, cli_or_empty(devices)) {
             cli_attached_lun *l = look_at(
                 p, look, g_strconcat("disk ", d->target, NULL), d->path);
 
@@ -88,23 +87,17 @@ cli_patient_attached(cli_patient *p)
 static bool
 has_lun(const cli_patient *p, const char *resource)
 {
-    for (guint i = 0; p->attached != NULL && i < p->attached->len; i++) {
-        const cli_attached_lun *l = p->attached->pdata[i];
-
+    QM_EACH_IN (const cli_attached_lun, l, cli_or_empty(p->attached))
         if (l->at != NULL && strcmp(l->what, "vault") != 0 &&
             g_strcmp0(l->resource, resource) == 0)
             return true;
-    }
     return false;
 }
 
 void
 cli_check_ungated(cli_examination *x)
 {
-    const GPtrArray *looks = x->patient->looks;
-
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_report *look = looks->pdata[i];
+    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(x->patient->looks)) {
         const char *id = look->target->resource;
 
         if (look->error != NULL || look->ungated_disks == 0)
@@ -156,11 +149,7 @@ check_paths(cli_examination *x, const cli_attached_lun *l)
 void
 cli_check_attached(cli_examination *x)
 {
-    const GPtrArray *luns = x->patient->attached;
-
-    for (guint i = 0; luns != NULL && i < luns->len; i++) {
-        const cli_attached_lun *l = luns->pdata[i];
-
+    QM_EACH_IN (const cli_attached_lun, l, cli_or_empty(x->patient->attached)) {
         if (l->at != NULL)
             check_paths(x, l);
         else if (g_error_matches(l->error, QM_ERROR, QM_ERROR_NOT_FOUND) &&

@@ -53,9 +53,7 @@ void
 cli_check_stonith_enabled(cli_examination *x)
 {
     for (size_t i = 0; i < G_N_ELEMENTS(enabled); i++) {
-        const char *value = qm__cib_property(x->patient->cib, enabled[i]);
-
-        if (!qm__cib_bool(value, true))
+        if (!qm__cib_flag(x->patient->cib, enabled[i], true))
             cli_find(
                 x, CLI_ERROR, CLUSTER,
                 g_strdup_printf("%s is false: a hung or unreachable node is "
@@ -126,18 +124,13 @@ cli_check_stonith_devices(cli_examination *x)
 void
 cli_check_stonith_nodes(cli_examination *x)
 {
-    const GPtrArray *unfenced = x->patient->unfenced;
-
-    for (guint i = 0; unfenced != NULL && i < unfenced->len; i++) {
-        const char *name = unfenced->pdata[i];
-
+    QM_EACH_IN (const char, name, cli_or_empty(x->patient->unfenced))
         cli_find(x, CLI_ERROR, name,
                  g_strdup("no fence device can fence this node: its VMs "
                           "would not be recovered"),
                  g_strdup_printf("stonith_admin --list %s   # then see "
                                  "pcmk_host_list of your devices",
                                  name));
-    }
 }
 
 void
@@ -161,9 +154,7 @@ cli_check_quorum(cli_examination *x)
 void
 cli_check_maintenance(cli_examination *x)
 {
-    const char *value = qm__cib_property(x->patient->cib, "maintenance-mode");
-
-    if (qm__cib_bool(value, false))
+    if (qm__cib_flag(x->patient->cib, "maintenance-mode", false))
         cli_find(
             x, CLI_WARNING, CLUSTER,
             g_strdup(

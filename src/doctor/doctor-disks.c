@@ -58,23 +58,18 @@ find_kept(cli_examination *x, const qm_vm_report *look)
 }
 
 void
-cli_check_snapshots(cli_examination *x)
+cli_check_snapshots(cli_examination *x, const qm_vm_report *look)
 {
-    const GPtrArray *looks = x->patient->looks;
+    const qm_source_note *note = look->sources;
 
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_report *look = looks->pdata[i];
-        const qm_source_note *note = look->sources;
+    for (guint k = 0; note != NULL && k < note->disks->len; k++) {
+        const qm_disk *s = note->disks->pdata[k];
 
-        for (guint k = 0; note != NULL && k < note->disks->len; k++) {
-            const qm_disk *s = note->disks->pdata[k];
-
-            cli_find(x, s->place == QM_SOURCE_HOST ? CLI_ERROR : CLI_WARNING,
-                     look->target->resource,
-                     qm__disk_override_text(note, s, look->info.name),
-                     find_remedy(look, s));
-        }
-        find_added(x, look);
-        find_kept(x, look);
+        cli_find(x, s->place == QM_SOURCE_HOST ? CLI_ERROR : CLI_WARNING,
+                 look->target->resource,
+                 qm__disk_override_text(note, s, look->info.name),
+                 find_remedy(look, s));
     }
+    find_added(x, look);
+    find_kept(x, look);
 }

@@ -245,13 +245,10 @@ look_at_paths(cli_patient *p)
         look_at_path(p, rules[i].path, &rules[i]);
     look_at_path(p, qm__run_dir(), &run_rule);
     look_at_controls(p);
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
         if (look->error == NULL &&
             qm__vault_in_file_system(look->target->vault))
             look_at_path(p, look->target->vault, &vault_rule);
-    }
 }
 
 static void

@@ -27,7 +27,7 @@
 
 /* What runs on a node and is saved when it is stopped. */
 typedef struct {
-    char *name;
+    const char *name;
     uint64_t rate;   /* bytes/s that it makes */
     unsigned cpus;   /* 0: not known */
     unsigned busy;   /* its load average, per cent of them */
@@ -43,13 +43,6 @@ static const struct {
     {"stop", "node-action-limit", "are stopped"},
     {"migrate_to", "migration-limit", "are moved"},
 };
-
-static void
-load_clear(load *l)
-{
-    g_free(l->name);
-    g_array_unref(l->memory);
-}
 
 static gint
 largest_first(gconstpointer a, gconstpointer b)
@@ -97,23 +90,20 @@ static void
 read_load(const cli_patient *p, const char *node, load *l)
 {
     const char *text = qm__cib_transient(p->cib, node, FACTS);
-    g_autoptr(qm_node_facts) facts = NULL;
+    g_autoptr(qm_node_facts) facts = qm__facts_published(text);
 
-    *l = (load){.name = g_strdup(node), .work = {INT64_MAX, INT64_MAX}};
+    *l = (load){.name = node, .work = {INT64_MAX, INT64_MAX}};
     l->memory = g_array_new(FALSE, FALSE, sizeof(uint64_t));
-    if (text != NULL && qm__facts_from_json(text, &facts, NULL)) {
+    if (facts != NULL) {
         l->rate = qm__rate_of_storage(UINT64_C(1000000) * facts->storage_mbs);
         l->cpus = facts->cpus;
         l->busy = facts->load;
     }
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
         if (look->error == NULL && look->dom != NULL &&
             look->record.state == QM_STATE_RUNNING &&
             strcmp(look->record.owner.name, node) == 0)
             add_vm(p, look, l);
-    }
     g_array_sort(l->memory, largest_first);
 }
 
@@ -233,7 +223,7 @@ cli_check_load(cli_examination *x)
                 check_way(x, &l, i);
             check_escalation(x, &l);
         }
-        load_clear(&l);
+        g_array_unref(l.memory);
     }
 }
 
@@ -279,7 +269,7 @@ cli_check_workers(cli_examination *x)
     if (p->workers == 0 || p->workers >= WORKERS)
         return;
     cli_find(
-        x, CLI_WARNING, p->self != NULL ? p->self : "this host",
+        x, CLI_WARNING, cli_self_name(p),
         g_strdup_printf("libvirt has %u workers, and each save or restore "
                         "occupies one: %u are needed for concurrent migrations",
                         p->workers, WORKERS),

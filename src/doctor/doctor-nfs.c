@@ -42,13 +42,8 @@ find_twins(cli_examination *x)
 void
 cli_check_nfs(cli_examination *x)
 {
-    const GPtrArray *forecasts = x->patient->nfs;
-
     find_twins(x);
-    for (guint i = 0; forecasts != NULL && i < forecasts->len; i++) {
-        const qm_nfs_forecast *f = forecasts->pdata[i];
-
+    QM_EACH_IN (const qm_nfs_forecast, f, cli_or_empty(x->patient->nfs))
         cli_find(x, f->fix != NULL ? CLI_WARNING : CLI_INFO, f->mount,
                  qm__nfs_forecast_text(f), g_strdup(f->fix));
-    }
 }

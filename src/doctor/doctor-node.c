@@ -93,10 +93,7 @@ cli_check_initiator(cli_examination *x)
 void
 cli_check_permissions(cli_examination *x)
 {
-    const GPtrArray *paths = x->patient->paths;
-
-    for (guint i = 0; paths != NULL && i < paths->len; i++) {
-        const cli_path_state *s = paths->pdata[i];
+    QM_EACH_IN (const cli_path_state, s, cli_or_empty(x->patient->paths)) {
         unsigned bad = s->mode & s->rule->forbidden;
 
         if (s->missing && s->rule->must_exist)
@@ -187,28 +184,19 @@ check_gate(cli_examination *x, const qm_vm_report *look,
 }
 
 void
-cli_check_gates(cli_examination *x)
+cli_check_gates(cli_examination *x, const qm_vm_report *look)
 {
-    const cli_patient *p = x->patient;
-
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-
-        for (guint k = 0; owned_here(p, look) && k < look->gates->len; k++)
-            check_gate(x, look, look->gates->pdata[k]);
-    }
+    for (guint k = 0; owned_here(x->patient, look) && k < look->gates->len; k++)
+        check_gate(x, look, look->gates->pdata[k]);
 }
 
 static const qm_vm_report *
 look_for(const cli_patient *p, const uint8_t *uuid)
 {
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
         if (look->error == NULL &&
             memcmp(look->info.uuid, uuid, QM_UUID_LEN) == 0)
             return look;
-    }
     return NULL;
 }
 

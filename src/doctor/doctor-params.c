@@ -14,10 +14,10 @@
     "resource-discovery=\"never\"/>' && crm_resource --cleanup --resource %s " \
     "  # until that node is upgraded"
 
-static void
-check_vm(cli_examination *x, const qm_vm_ref *vm)
+void
+cli_check_old_nodes(cli_examination *x, const qm_vm_report *vm)
 {
-    const char *id = vm->resource;
+    const char *id = vm->target->resource;
     g_autofree char *node = qm__old_node_vetoing(x->patient->cib, id);
     g_autoptr(GError) why = NULL;
 
@@ -29,16 +29,10 @@ check_vm(cli_examination *x, const qm_vm_ref *vm)
                 "so Pacemaker keeps it stopped on all nodes",
                 node),
             g_strdup_printf(EXCLUDE, id, node, id, node, id));
-    else if (!qm__old_nodes_accept_all(x->patient->cib, id, vm->config, &why))
+    else if (!qm__old_nodes_accept_all(x->patient->cib, id, vm->target->config,
+                                       &why))
         cli_find(x, CLI_ERROR, id, g_strdup(why->message),
                  g_strdup_printf("quickmig set %s NAME=VALUE   # accepts only "
                                  "what all nodes understand",
                                  id));
-}
-
-void
-cli_check_old_nodes(cli_examination *x)
-{
-    QM_EACH_IN (const qm_vm_report, vm, x->patient->looks)
-        check_vm(x, vm->target);
 }

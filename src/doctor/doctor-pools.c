@@ -23,10 +23,7 @@ find_orphans(cli_examination *x, const qm_pool_report *pool)
 void
 cli_check_pools(cli_examination *x)
 {
-    const GPtrArray *pools = x->patient->pools;
-
-    for (guint i = 0; pools != NULL && i < pools->len; i++) {
-        const qm_pool_report *pool = pools->pdata[i];
+    QM_EACH_IN (const qm_pool_report, pool, cli_or_empty(x->patient->pools)) {
         g_autofree char *need = qm__bytes(MAX(pool->drain, pool->shutdown));
         char *shortage = qm__pool_shortage(pool);
 

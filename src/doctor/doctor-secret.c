@@ -10,17 +10,6 @@
 #include "image/image-crypt.h"
 #include "virt/vm.h"
 
-static void
-free_secret(gpointer data)
-{
-    cli_image_secret *s = data;
-
-    g_free(s->resource);
-    g_free(s->uuid);
-    g_clear_error(&s->error);
-    g_free(s);
-}
-
 /* Is it here, and can it be a key?  What it is, is for nobody to see. */
 static bool
 look_at(const qm_op_context *ctx, const qm_resource *r, GError **error)
@@ -44,39 +33,28 @@ void
 cli_patient_secrets(const qm_op_context *ctx, cli_patient *p)
 {
     g_autoptr(GPtrArray) resources = NULL;
+    cli_examination x = {.patient = p};
 
-    p->secrets = g_ptr_array_new_with_free_func(free_secret);
+    x.findings = p->secrets = g_ptr_array_new_with_free_func(cli_finding_free);
     if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return; /* the check "cluster" says so */
     QM_EACH_IN (const qm_resource, r, resources) {
-        cli_image_secret *s;
+        g_autoptr(GError) why = NULL;
 
-        if (r->params->image_secret == NULL)
-            continue;
-        s = g_new0(cli_image_secret, 1);
-        s->resource = g_strdup(r->id);
-        s->uuid = g_strdup(r->params->image_secret);
-        (void) look_at(ctx, r, &s->error);
-        g_ptr_array_add(p->secrets, s);
+        if (r->params->image_secret != NULL && !look_at(ctx, r, &why))
+            cli_find(&x, CLI_ERROR, r->id,
+                     g_strdup_printf("this node cannot use the secret that "
+                                     "encrypts its saved state: it can neither "
+                                     "save nor restore it (%s)",
+                                     why->message),
+                     g_strdup_printf("virsh secret-dumpxml %s   # define it "
+                                     "here as on the other nodes",
+                                     r->params->image_secret));
     }
 }
 
 void
 cli_check_image_secret(cli_examination *x)
 {
-    const GPtrArray *secrets = x->patient->secrets;
-
-    for (guint i = 0; secrets != NULL && i < secrets->len; i++) {
-        const cli_image_secret *s = secrets->pdata[i];
-
-        if (s->error != NULL)
-            cli_find(x, CLI_ERROR, s->resource,
-                     g_strdup_printf("this node cannot use the secret that "
-                                     "encrypts its saved state: it can neither "
-                                     "save nor restore it (%s)",
-                                     s->error->message),
-                     g_strdup_printf("virsh secret-dumpxml %s   # define it "
-                                     "here as on the other nodes",
-                                     s->uuid));
-    }
+    cli_find_all(x, x->patient->secrets);
 }

@@ -158,12 +158,10 @@ check_files(cli_examination *x, const cli_selinux *s, const qm_vm_report *vm)
 void
 cli_check_selinux(cli_examination *x, const cli_selinux *s, bool virtqemud)
 {
-    const GPtrArray *vms = x->patient->looks;
-
     if (s == NULL)
         return;
-    for (guint i = 0; vms != NULL && i < vms->len; i++)
-        check_files(x, s, vms->pdata[i]);
+    QM_EACH_IN (const qm_vm_report, vm, cli_or_empty(x->patient->looks))
+        check_files(x, s, vm);
     if (virtqemud && s->hook_denied)
         cli_find(
             x, CLI_ERROR, cli_self_name(x->patient),

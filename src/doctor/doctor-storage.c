@@ -4,6 +4,7 @@
  * VMs on storage that Pacemaker provides.
  */
 #include "config.h"
+#include "base/strv.h"
 #include "ops/resource/storage-deps.h"
 #include "doctor.h"
 
@@ -31,33 +32,20 @@ report(cli_examination *x, const char *resource, qm_storage_dep *t)
              g_strchomp(g_strdup(commands->str)));
 }
 
-static void
-examine(cli_examination *x, const qm_vm_report *vm)
+void
+cli_check_moving_storage(cli_examination *x, const qm_vm_report *vm)
 {
-    g_autoptr(GStrvBuilder) builder = g_strv_builder_new();
     g_auto(GStrv) paths = NULL;
     g_autoptr(GPtrArray) ties = NULL;
 
-    g_strv_builder_add(builder, vm->target->vault);
+    if (vm->target->resource == NULL || vm->target->vault == NULL)
+        return;
+    qm__strv_append(&paths, vm->target->vault);
     for (char **file = vm->files; file != NULL && *file != NULL; file++)
-        g_strv_builder_add(builder, *file);
-    paths = g_strv_builder_end(builder);
+        qm__strv_append(&paths, *file);
     ties = qm__storage_deps_find(x->patient->cib, vm->target->resource,
                                  (const char *const *) paths);
     QM_EACH_IN (qm_storage_dep, t, ties)
         if (t->with || t->after)
             report(x, vm->target->resource, t);
-}
-
-void
-cli_check_moving_storage(cli_examination *x)
-{
-    const GPtrArray *looks = x->patient->looks;
-
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_report *vm = looks->pdata[i];
-
-        if (vm->target->resource != NULL && vm->target->vault != NULL)
-            examine(x, vm);
-    }
 }

@@ -28,25 +28,13 @@ static const struct {
     {"migrate_from", "0", 180, true},
 };
 
-/* The first VM from @r on. */
-static const qm_cib_rsc *
-next_vm(const qm_cib_rsc *r)
-{
-    while (r != NULL && !r->vm)
-        r = r->next;
-    return r;
-}
-
 /* Its vault, if it was read. */
 static const qm_vm_report *
 look_of(const cli_patient *p, const char *id)
 {
-    for (guint i = 0; p->looks != NULL && i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
         if (g_strcmp0(look->target->resource, id) == 0)
             return look->error == NULL && look->dom != NULL ? look : NULL;
-    }
     return NULL;
 }
 
@@ -66,33 +54,28 @@ is_rated(const cli_patient *p, const char *id)
 }
 
 void
-cli_check_stickiness(cli_examination *x)
+cli_check_stickiness(cli_examination *x, const qm_cib_rsc *n)
 {
     const cli_patient *p = x->patient;
+    const char *value = qm__cib_meta(p->cib, n, "resource-stickiness");
+    gint64 stickiness = qm__cib_score(value);
+    char *text = NULL;
 
-    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
-         n = next_vm(n->next)) {
-        const char *value = qm__cib_meta(p->cib, n, "resource-stickiness");
-        gint64 stickiness = qm__cib_score(value);
-        char *text = NULL;
-
-        if (stickiness <= 0)
-            text =
-                g_strdup("its resource-stickiness is 0: it is moved back each "
-                         "time a node returns or a constraint is removed");
-        else if (stickiness <= RATING_MAX && is_rated(p, n->id))
-            text = g_strdup_printf(
-                "its resource-stickiness is %" G_GINT64_FORMAT
-                ", and ratings of an earlier quickmigd go up to %d: in an "
-                "upgrade they can move the running VM",
-                stickiness, RATING_MAX);
-        if (text != NULL)
-            cli_find(x, CLI_WARNING, n->id, text,
-                     g_strdup_printf("crm_resource --resource %s --meta "
-                                     "--set-parameter resource-stickiness "
-                                     "--parameter-value %d",
-                                     n->id, STICKINESS));
-    }
+    if (stickiness <= 0)
+        text = g_strdup("its resource-stickiness is 0: it is moved back each "
+                        "time a node returns or a constraint is removed");
+    else if (stickiness <= RATING_MAX && is_rated(p, n->id))
+        text = g_strdup_printf(
+            "its resource-stickiness is %" G_GINT64_FORMAT
+            ", and ratings of an earlier quickmigd go up to %d: in an "
+            "upgrade they can move the running VM",
+            stickiness, RATING_MAX);
+    if (text != NULL)
+        cli_find(x, CLI_WARNING, n->id, text,
+                 g_strdup_printf("crm_resource --resource %s --meta "
+                                 "--set-parameter resource-stickiness "
+                                 "--parameter-value %d",
+                                 n->id, STICKINESS));
 }
 
 /* Its hardware may have changed since it was protected. */
@@ -111,28 +94,24 @@ warn_not_migratable(cli_examination *x, const char *id, const char *why)
 }
 
 void
-cli_check_allow_migrate(cli_examination *x)
+cli_check_allow_migrate(cli_examination *x, const qm_cib_rsc *n)
 {
     const cli_patient *p = x->patient;
+    const char *value = qm__cib_meta(p->cib, n, "allow-migrate");
+    const qm_vm_report *look = look_of(p, n->id);
+    const char *bound = look != NULL ? look->dom->bound : NULL;
+    bool allowed = qm__cib_bool(value, false);
 
-    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
-         n = next_vm(n->next)) {
-        const char *value = qm__cib_meta(p->cib, n, "allow-migrate");
-        const qm_vm_report *look = look_of(p, n->id);
-        const char *bound = look != NULL ? look->dom->bound : NULL;
-        bool allowed = qm__cib_bool(value, false);
-
-        if (allowed && bound != NULL)
-            warn_not_migratable(x, n->id, bound);
-        if (!allowed && bound == NULL && !cli_moves_along(p, n->id))
-            cli_find(x, CLI_ERROR, n->id,
-                     g_strdup("allow-migrate is not true: it is stopped and "
-                              "started instead of moved"),
-                     g_strdup_printf("crm_resource --resource %s --meta "
-                                     "--set-parameter allow-migrate "
-                                     "--parameter-value true",
-                                     n->id));
-    }
+    if (allowed && bound != NULL)
+        warn_not_migratable(x, n->id, bound);
+    if (!allowed && bound == NULL && !cli_moves_along(p, n->id))
+        cli_find(x, CLI_ERROR, n->id,
+                 g_strdup("allow-migrate is not true: it is stopped and "
+                          "started instead of moved"),
+                 g_strdup_printf("crm_resource --resource %s --meta "
+                                 "--set-parameter allow-migrate "
+                                 "--parameter-value true",
+                                 n->id));
 }
 
 static char *
@@ -147,32 +126,26 @@ set_operation(const char *id, const char *name, const char *interval,
 }
 
 void
-cli_check_operations(cli_examination *x)
+cli_check_operations(cli_examination *x, const qm_cib_rsc *n)
 {
-    const cli_patient *p = x->patient;
+    const qm_vm_report *look = look_of(x->patient, n->id);
 
-    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
-         n = next_vm(n->next)) {
-        const qm_vm_report *look = look_of(p, n->id);
+    for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
+        unsigned timeout = operations[i].advised;
 
-        for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
-            unsigned timeout = operations[i].advised;
-
-            if (qm__rsc_op(n, operations[i].name) != NULL)
-                continue;
-            if (look != NULL && operations[i].memory)
-                timeout = qm__transfer_timeout(look->dom->memory, timeout);
-            cli_find(
-                x, operations[i].memory ? CLI_WARNING : CLI_ERROR, n->id,
-                operations[i].memory
-                    ? g_strdup_printf(
-                          "it has no operation %s: the default timeout applies",
-                          operations[i].name)
-                    : g_strdup(
-                          "it has no monitor: a VM failure is not detected"),
-                set_operation(n->id, operations[i].name, operations[i].interval,
-                              timeout));
-        }
+        if (qm__rsc_op(n, operations[i].name) != NULL)
+            continue;
+        if (look != NULL && operations[i].memory)
+            timeout = qm__transfer_timeout(look->dom->memory, timeout);
+        cli_find(
+            x, operations[i].memory ? CLI_WARNING : CLI_ERROR, n->id,
+            operations[i].memory
+                ? g_strdup_printf(
+                      "it has no operation %s: the default timeout applies",
+                      operations[i].name)
+                : g_strdup("it has no monitor: a VM failure is not detected"),
+            set_operation(n->id, operations[i].name, operations[i].interval,
+                          timeout));
     }
 }
 
@@ -184,24 +157,19 @@ asks_guest(const qm_cib_op *op)
 }
 
 void
-cli_check_guest_agent(cli_examination *x)
+cli_check_guest_agent(cli_examination *x, const qm_cib_rsc *n)
 {
-    const cli_patient *p = x->patient;
+    const qm_vm_report *look = look_of(x->patient, n->id);
 
-    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
-         n = next_vm(n->next)) {
-        const qm_vm_report *look = look_of(p, n->id);
-
-        QM_EACH (op, n->ops)
-            if (look != NULL && !look->dom->has_agent && asks_guest(op)) {
-                cli_find(x, CLI_ERROR, n->id,
-                         g_strdup("a monitor queries its guest agent, but its "
-                                  "domain XML has no guest agent channel: "
-                                  "its health is never checked"),
-                         g_strdup_printf("quickmig vault edit %s", n->id));
-                break;
-            }
-    }
+    QM_EACH (op, n->ops)
+        if (look != NULL && !look->dom->has_agent && asks_guest(op)) {
+            cli_find(x, CLI_ERROR, n->id,
+                     g_strdup("a monitor queries its guest agent, but its "
+                              "domain XML has no guest agent channel: "
+                              "its health is never checked"),
+                     g_strdup_printf("quickmig vault edit %s", n->id));
+            break;
+        }
 }
 
 static void
@@ -227,51 +195,40 @@ check_timeout(cli_examination *x, const char *id, const qm_vm_report *look,
 }
 
 void
-cli_check_timeouts(cli_examination *x)
+cli_check_timeouts(cli_examination *x, const qm_cib_rsc *n)
 {
-    const cli_patient *p = x->patient;
+    const qm_vm_report *look = look_of(x->patient, n->id);
 
-    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
-         n = next_vm(n->next)) {
-        const qm_vm_report *look = look_of(p, n->id);
+    for (size_t i = 0; look != NULL && i < G_N_ELEMENTS(operations); i++) {
+        const qm_cib_op *op = qm__rsc_op(n, operations[i].name);
 
-        for (size_t i = 0; look != NULL && i < G_N_ELEMENTS(operations); i++) {
-            const qm_cib_op *op = qm__rsc_op(n, operations[i].name);
-
-            if (op != NULL && operations[i].memory)
-                check_timeout(x, n->id, look, op, i);
-        }
+        if (op != NULL && operations[i].memory)
+            check_timeout(x, n->id, look, op, i);
     }
 }
 
 void
-cli_check_on_fail(cli_examination *x)
+cli_check_on_fail(cli_examination *x, const qm_cib_rsc *n)
 {
-    const cli_patient *p = x->patient;
+    for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
+        const qm_cib_op *op = qm__rsc_op(n, operations[i].name);
+        const char *value = op != NULL ? op->on_fail : NULL;
+        bool ignore = g_strcmp0(value, "ignore") == 0;
 
-    for (const qm_cib_rsc *n = next_vm(p->cib->primitives); n != NULL;
-         n = next_vm(n->next)) {
-        for (size_t i = 0; i < G_N_ELEMENTS(operations); i++) {
-            const qm_cib_op *op = qm__rsc_op(n, operations[i].name);
-            const char *value = op != NULL ? op->on_fail : NULL;
-            bool ignore = g_strcmp0(value, "ignore") == 0;
-
-            if (!ignore && g_strcmp0(value, "block") != 0)
-                continue;
-            cli_find(x, ignore ? CLI_ERROR : CLI_WARNING, n->id,
-                     g_strdup_printf(
-                         "%s has on-fail=%s: %s", operations[i].name, value,
-                         ignore ? "a failure counts as success, and the "
-                                  "cluster's state is wrong"
-                                : "after a failure the cluster does nothing "
-                                  "until the resource is cleaned up"),
-                     g_strdup_printf("cibadmin --modify --xml-text '<op "
-                                     "id=\"%s\" on-fail=\"%s\"/>'",
-                                     op->id,
-                                     strcmp(operations[i].name, "stop") == 0
-                                         ? "fence"
-                                         : "restart"));
-        }
+        if (!ignore && g_strcmp0(value, "block") != 0)
+            continue;
+        cli_find(
+            x, ignore ? CLI_ERROR : CLI_WARNING, n->id,
+            g_strdup_printf("%s has on-fail=%s: %s", operations[i].name, value,
+                            ignore ? "a failure counts as success, and the "
+                                     "cluster's state is wrong"
+                                   : "after a failure the cluster does nothing "
+                                     "until the resource is cleaned up"),
+            g_strdup_printf(
+                "cibadmin --modify --xml-text '<op "
+                "id=\"%s\" on-fail=\"%s\"/>'",
+                op->id,
+                strcmp(operations[i].name, "stop") == 0 ? "fence" : "restart"));
     }
 }
 
@@ -292,8 +249,8 @@ void
 cli_check_failures(cli_examination *x)
 {
     const cli_patient *p = x->patient;
-    const char *value = qm__cib_property(p->cib, "maintenance-mode");
-    bool maintenance = qm__cib_bool(value, false); /* then none is managed */
+    /* Then none is managed. */
+    bool maintenance = qm__cib_flag(p->cib, "maintenance-mode", false);
 
     QM_EACH (n, p->monitor->resources) {
         const qm_outage *down = down_of(p, n->id);
@@ -341,16 +298,13 @@ cli_check_failures(cli_examination *x)
 void
 cli_check_vaults(cli_examination *x)
 {
-    const GPtrArray *looks = x->patient->looks;
     const GError *why = x->patient->looks_error;
 
     if (why != NULL)
         cli_find(x, CLI_ERROR, "cluster",
                  g_strdup_printf("its VMs were not checked: %s", why->message),
                  g_strdup("quickmig status"));
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_report *look = looks->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(x->patient->looks))
         if (look->error != NULL && look->away == NULL)
             cli_find(
                 x, CLI_ERROR, look->target->resource,
@@ -360,7 +314,6 @@ cli_check_vaults(cli_examination *x)
                                     : "(none is set)",
                                 look->error->message),
                 g_strdup_printf("quickmig status %s", look->target->resource));
-    }
 }
 
 static void
@@ -395,117 +348,89 @@ check_size(cli_examination *x, const qm_vm_report *look)
 }
 
 void
-cli_check_vault_size(cli_examination *x)
+cli_check_vault_size(cli_examination *x, const qm_vm_report *look)
 {
-    const GPtrArray *looks = x->patient->looks;
-
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_report *look = looks->pdata[i];
-
-        if (look->error == NULL && look->dom != NULL)
-            check_size(x, look);
-    }
+    if (look->error == NULL && look->dom != NULL)
+        check_size(x, look);
 }
 
 /* --- LUNs ---------------------------------------------------------------- */
 
 void
-cli_check_reservations(cli_examination *x)
+cli_check_reservations(cli_examination *x, const cli_lun *l)
 {
-    const GPtrArray *luns = x->patient->luns;
-
-    for (guint i = 0; luns != NULL && i < luns->len; i++) {
-        const cli_lun *l = luns->pdata[i];
-
-        if (l->unfenced &&
-            g_error_matches(l->error, QM_ERROR, QM_ERROR_UNSUPPORTED))
-            continue; /* the check "unfenced-disks" says so */
-        if (l->error != NULL)
-            cli_find(x, CLI_ERROR, l->resource,
-                     g_strdup_printf("%s (%s): %s", l->what, l->name,
-                                     l->error->message),
-                     g_strdup("check the iSCSI target: does the LUN exist, is "
-                              "this initiator in its ACL, does it support "
-                              "persistent reservations?"));
-        else if (l->holder != 0 && !qm__key_is_ours(l->holder))
-            cli_find(x, CLI_ERROR, l->resource,
-                     g_strdup_printf(
-                         "%s (%s) is reserved by something that is not "
-                         "quickmig (key 0x%016" PRIx64 "): the VM cannot "
-                         "start",
-                         l->what, l->name, l->holder),
-                     g_strdup_printf("sg_persist --out --clear "
-                                     "--param-rk=0x%016" PRIx64
-                                     " DEVICE   # on the host that holds it",
-                                     l->holder));
-        else if (l->read_only)
-            cli_find(x, CLI_ERROR, l->resource,
-                     g_strdup_printf("%s (%s) is write protected at the "
-                                     "target",
-                                     l->what, l->name),
-                     g_strdup("make the LUN writable at the target"));
-    }
+    if (l->unfenced &&
+        g_error_matches(l->error, QM_ERROR, QM_ERROR_UNSUPPORTED))
+        return; /* the check "unfenced-disks" says so */
+    if (l->error != NULL)
+        cli_find(
+            x, CLI_ERROR, l->resource,
+            g_strdup_printf("%s (%s): %s", l->what, l->name, l->error->message),
+            g_strdup("check the iSCSI target: does the LUN exist, is "
+                     "this initiator in its ACL, does it support "
+                     "persistent reservations?"));
+    else if (l->holder != 0 && !qm__key_is_ours(l->holder))
+        cli_find(x, CLI_ERROR, l->resource,
+                 g_strdup_printf("%s (%s) is reserved by something that is not "
+                                 "quickmig (key 0x%016" PRIx64
+                                 "): the VM cannot start",
+                                 l->what, l->name, l->holder),
+                 g_strdup_printf("sg_persist --out --clear "
+                                 "--param-rk=0x%016" PRIx64
+                                 " DEVICE   # on the host that holds it",
+                                 l->holder));
+    else if (l->read_only)
+        cli_find(x, CLI_ERROR, l->resource,
+                 g_strdup_printf("%s (%s) is write protected at the "
+                                 "target",
+                                 l->what, l->name),
+                 g_strdup("make the LUN writable at the target"));
 }
 
 /* Of one disk, when it is known to be so; else of the parameter. */
 void
-cli_check_unfenced(cli_examination *x)
+cli_check_unfenced(cli_examination *x, const qm_vm_report *vm)
 {
-    const GPtrArray *looks = x->patient->looks;
-    const GPtrArray *luns = x->patient->luns;
+    const qm_vm_ref *t = vm->target;
+    g_autoptr(GString) which = g_string_new(NULL);
 
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
-        g_autoptr(GString) which = g_string_new(NULL);
-
-        if (!t->unfenced)
-            continue;
-        for (guint k = 0; luns != NULL && k < luns->len; k++) {
-            const cli_lun *l = luns->pdata[k];
-
-            if (l->unfenced && g_strcmp0(l->resource, t->resource) == 0 &&
-                g_error_matches(l->error, QM_ERROR, QM_ERROR_UNSUPPORTED))
-                g_string_append_printf(which, "%s%s",
-                                       which->len > 0 ? ", " : "", l->what);
-        }
-        cli_find(
-            x, CLI_WARNING, t->resource,
-            which->len > 0
-                ? g_strdup_printf(
-                      "%s UNFENCED: its target has no reservations, and only "
-                      "fencing blocks a failed node's writes",
-                      which->str)
-                : g_strdup("allow_unfenced is true, but all of its reachable "
-                           "disks support reservations: it is not needed"),
-            which->len > 0
-                ? g_strdup("move the disk to a target that supports SCSI-3 "
-                           "persistent reservations")
-                : g_strdup_printf("crm_resource --resource %s "
-                                  "--delete-parameter allow_unfenced",
-                                  t->resource));
-    }
+    if (!t->unfenced)
+        return;
+    QM_EACH_IN (const cli_lun, l, cli_or_empty(x->patient->luns))
+        if (l->unfenced && g_strcmp0(l->resource, t->resource) == 0 &&
+            g_error_matches(l->error, QM_ERROR, QM_ERROR_UNSUPPORTED))
+            g_string_append_printf(which, "%s%s", which->len > 0 ? ", " : "",
+                                   l->what);
+    cli_find(x, CLI_WARNING, t->resource,
+             which->len > 0
+                 ? g_strdup_printf(
+                       "%s UNFENCED: its target has no reservations, and only "
+                       "fencing blocks a failed node's writes",
+                       which->str)
+                 : g_strdup("allow_unfenced is true, but all of its reachable "
+                            "disks support reservations: it is not needed"),
+             which->len > 0
+                 ? g_strdup("move the disk to a target that supports SCSI-3 "
+                            "persistent reservations")
+                 : g_strdup_printf("crm_resource --resource %s "
+                                   "--delete-parameter allow_unfenced",
+                                   t->resource));
 }
 
 void
-cli_check_target(cli_examination *x)
+cli_check_target(cli_examination *x, const cli_lun *l)
 {
-    const GPtrArray *luns = x->patient->luns;
+    g_autofree char *immediate = qm__bytes(l->immediate);
 
-    for (guint i = 0; luns != NULL && i < luns->len; i++) {
-        const cli_lun *l = luns->pdata[i];
-        g_autofree char *immediate = qm__bytes(l->immediate);
-
-        if (l->error == NULL && l->untuned)
-            cli_find(
-                x, CLI_INFO, l->resource,
-                g_strdup_printf("the iSCSI target of its %s (%s) accepts only "
-                                "%s of immediate data, which slows down large "
-                                "writes",
-                                l->what, l->name, immediate),
-                g_strdup("at the target, set ImmediateData to Yes, and "
-                         "FirstBurstLength and MaxRecvDataSegmentLength to "
-                         "262144; see the storage guide"));
-    }
+    if (l->error == NULL && l->untuned)
+        cli_find(x, CLI_INFO, l->resource,
+                 g_strdup_printf("the iSCSI target of its %s (%s) accepts only "
+                                 "%s of immediate data, which slows down large "
+                                 "writes",
+                                 l->what, l->name, immediate),
+                 g_strdup("at the target, set ImmediateData to Yes, and "
+                          "FirstBurstLength and MaxRecvDataSegmentLength to "
+                          "262144; see the storage guide"));
 }
 
 static void
@@ -530,20 +455,12 @@ compare_lun(cli_examination *x, GHashTable *seen, const char *resource,
 void
 cli_check_one_lun_one_vm(cli_examination *x)
 {
-    const GPtrArray *luns = x->patient->luns;
-    const GPtrArray *attached = x->patient->attached;
     g_autoptr(GHashTable) seen =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
 
-    for (guint i = 0; luns != NULL && i < luns->len; i++) {
-        const cli_lun *l = luns->pdata[i];
-
+    QM_EACH_IN (const cli_lun, l, cli_or_empty(x->patient->luns))
         compare_lun(x, seen, l->resource, l->what, l->name);
-    }
-    for (guint i = 0; attached != NULL && i < attached->len; i++) {
-        const cli_attached_lun *l = attached->pdata[i];
-
+    QM_EACH_IN (const cli_attached_lun, l, cli_or_empty(x->patient->attached))
         if (l->at != NULL && l->at->wwid != NULL)
             compare_lun(x, seen, l->resource, l->what, l->at->wwid);
-    }
 }

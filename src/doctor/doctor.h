@@ -77,12 +77,6 @@ typedef struct {
     const cli_path_rule *rule;
 } cli_path_state;
 
-/* The secret of a VM's encrypted images, as this node has it. */
-typedef struct {
-    char *resource, *uuid;
-    GError *error; /* NULL: it can be used */
-} cli_image_secret;
-
 #define CLI_HOOK QM_SYSCONFDIR "/libvirt/hooks/qemu.d/quickmig"
 
 /* How the distribution runs this host; see doctor-host.c. */
@@ -111,12 +105,6 @@ typedef struct {
     GPtrArray *disks; /* cli_sbd_disk; NULL: not looked at */
 } cli_sbd;
 
-/* Why a VM cannot migrate directly from this node. */
-typedef struct {
-    char *resource, *text, *fix;
-    bool final; /* it cannot use the vault instead */
-} cli_direct_problem;
-
 /* All that was seen.  What could not be asked is NULL, with an error. */
 typedef struct {
     qm_cib *cib;
@@ -135,8 +123,8 @@ typedef struct {
     bool takes_keys;          /* multipathd; not asked where no LUN needs it */
     GPtrArray *volumes;       /* cli_volume; NULL: not looked for */
     GError *volumes_error;    /* their groups are unknown */
-    GPtrArray *secrets;       /* cli_image_secret; NULL: not looked for */
-    GPtrArray *direct;        /* cli_direct_problem; NULL: not tested */
+    GPtrArray *secrets;       /* cli_finding; NULL: not looked for */
+    GPtrArray *direct;        /* cli_finding; NULL: not tested */
     qm_inventory *host;       /* NULL: @host_error */
     GError *host_error;
     char *initiator; /* NULL: @initiator_error */
@@ -152,6 +140,15 @@ typedef struct {
     unsigned workers;         /* of this node's libvirt; 0: not looked at */
     const char *libvirt_conf; /* where that is set */
 } cli_patient;
+
+/* For a loop over a list that may not have been gathered. */
+static inline const GPtrArray *
+cli_or_empty(const GPtrArray *list)
+{
+    static const GPtrArray empty = {0};
+
+    return list != NULL ? list : &empty;
+}
 
 void cli_patient_gather(const qm_op_context *ctx, cli_patient *p);
 /* doctor-secret.c: part of it */
@@ -200,6 +197,8 @@ typedef struct cli_examination {
 /* @mend may be NULL; both @text and @mend are taken. */
 void cli_find(cli_examination *x, cli_severity severity, const char *subject,
               char *text, char *mend);
+/* Reports findings that were made while gathering; @found may be NULL. */
+void cli_find_all(cli_examination *x, const GPtrArray *found);
 
 /* What a check needs to have been seen; else it is left out. */
 typedef enum {
@@ -213,7 +212,11 @@ typedef struct cli_check {
     const char *name;
     const char *meaning; /* what is looked at, and why: one sentence */
     cli_needs needs;
+    /* One of these is set. */
     void (*run)(cli_examination *x);
+    void (*each_resource)(cli_examination *x, const qm_cib_rsc *vm);
+    void (*each_vm)(cli_examination *x, const qm_vm_report *vm);
+    void (*each_lun)(cli_examination *x, const cli_lun *lun);
 } cli_check;
 
 extern const cli_check cli_checks[];
@@ -264,24 +267,24 @@ void cli_check_capacity(cli_examination *x);
 void cli_check_utilization(cli_examination *x);
 
 /* doctor-vm.c */
-void cli_check_stickiness(cli_examination *x);
-void cli_check_allow_migrate(cli_examination *x);
-void cli_check_operations(cli_examination *x);
-void cli_check_timeouts(cli_examination *x);
-void cli_check_on_fail(cli_examination *x);
-void cli_check_guest_agent(cli_examination *x);
-void cli_check_old_nodes(cli_examination *x);
+void cli_check_stickiness(cli_examination *x, const qm_cib_rsc *n);
+void cli_check_allow_migrate(cli_examination *x, const qm_cib_rsc *n);
+void cli_check_operations(cli_examination *x, const qm_cib_rsc *n);
+void cli_check_timeouts(cli_examination *x, const qm_cib_rsc *n);
+void cli_check_on_fail(cli_examination *x, const qm_cib_rsc *n);
+void cli_check_guest_agent(cli_examination *x, const qm_cib_rsc *n);
+void cli_check_old_nodes(cli_examination *x, const qm_vm_report *vm);
 void cli_check_failures(cli_examination *x);
 void cli_check_vaults(cli_examination *x);
-void cli_check_vault_size(cli_examination *x);
-void cli_check_reservations(cli_examination *x);
-void cli_check_unfenced(cli_examination *x);
-void cli_check_target(cli_examination *x);
+void cli_check_vault_size(cli_examination *x, const qm_vm_report *look);
+void cli_check_reservations(cli_examination *x, const cli_lun *l);
+void cli_check_unfenced(cli_examination *x, const qm_vm_report *vm);
+void cli_check_target(cli_examination *x, const cli_lun *l);
 void cli_check_one_lun_one_vm(cli_examination *x);
 void cli_check_ungated(cli_examination *x);
 void cli_check_attached(cli_examination *x);
-void cli_check_snapshots(cli_examination *x);
-void cli_check_moving_storage(cli_examination *x);
+void cli_check_snapshots(cli_examination *x, const qm_vm_report *look);
+void cli_check_moving_storage(cli_examination *x, const qm_vm_report *vm);
 /* Is it stopped and started where its storage goes? */
 bool cli_moves_along(const cli_patient *p, const char *resource);
 
@@ -333,7 +336,7 @@ void cli_check_libvirt(cli_examination *x);
 void cli_check_initiator(cli_examination *x);
 void cli_check_permissions(cli_examination *x);
 void cli_check_clock(cli_examination *x);
-void cli_check_gates(cli_examination *x);
+void cli_check_gates(cli_examination *x, const qm_vm_report *look);
 void cli_check_definitions(cli_examination *x);
 
 #endif

@@ -77,6 +77,12 @@ found(cli_patient *p, const char *cib, void (*run)(cli_examination *x))
 }
 
 static void
+check_allow_migrate(cli_examination *x)
+{
+    cli_check_allow_migrate(x, x->patient->cib->primitives);
+}
+
+static void
 boards(void **state)
 {
     static const struct {
@@ -270,7 +276,7 @@ hardware_that_cannot_migrate(void **state)
         g_autofree char *text = NULL;
 
         g_ptr_array_add(looks, &look);
-        text = found(&p, cib, cli_check_allow_migrate);
+        text = found(&p, cib, check_allow_migrate);
         assert_string_equal(text, cases[i][1]);
     }
 }

@@ -105,33 +105,11 @@ test_route(void *data)
 }
 
 static void
-free_problem(void *data)
-{
-    cli_direct_problem *d = data;
-
-    g_free(d->resource);
-    g_free(d->text);
-    g_free(d->fix);
-    g_free(d);
-}
-
-/* Takes @text and @fix. */
-static cli_direct_problem *
-problem_new(const qm_resource *r, char *text, char *fix)
-{
-    cli_direct_problem *d = g_new0(cli_direct_problem, 1);
-
-    *d = (cli_direct_problem){g_strdup(r->id), text, fix,
-                              r->params->mode == QM_MODE_DIRECT ||
-                                  !qm__params_need_image(r->params)};
-    return d;
-}
-
-static void
 test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
 {
     g_autoptr(GPtrArray) routes = g_ptr_array_new(),
                          threads = g_ptr_array_new();
+    cli_examination x = {.findings = problems};
 
     QM_EACH (n, p->monitor->hosts) {
         route *to;
@@ -153,35 +131,32 @@ test_nodes(cli_patient *p, const qm_resource *r, GPtrArray *problems)
         g_autofree char *quoted = g_shell_quote(to->uri);
 
         if (why != NULL)
-            g_ptr_array_add(
-                problems,
-                problem_new(
-                    r,
-                    g_strdup_printf("direct migration to %s fails: %s",
-                                    to->node, why->message),
-                    g_strdup_printf(
-                        "virsh -c %s hostname   # must work without a password",
-                        quoted)));
+            cli_find(
+                &x, CLI_ERROR, to->node,
+                g_strdup_printf("direct migration to %s fails: %s", to->node,
+                                why->message),
+                g_strdup_printf(
+                    "virsh -c %s hostname   # must work without a password",
+                    quoted));
         g_atomic_rc_box_release_full(to, clear_route);
     }
 }
 
 /* Returns why it cannot work towards any node; NULL: it may. */
-static char *
+static const char *
 check_parameters(const qm_resource *r)
 {
     bool tls = r->params->image_secret != NULL || r->params->migration_tls;
 
     if (r->params->migration_uri == NULL)
-        return g_strdup("mode=direct needs migration_uri");
+        return "mode=direct needs migration_uri";
     if (r->params->image_secret != NULL &&
         !qm__migration_uri_is_encrypted(r->params->migration_uri))
-        return g_strdup("with image_secret, migration_uri must use TLS or SSH");
+        return "with image_secret, migration_uri must use TLS or SSH";
     if (tls &&
         !qemu_conf_sets("^\\s*(default|migrate)_tls_x509_cert_dir\\s*=") &&
         access(PKI "/ca-cert.pem", F_OK) != 0)
-        return g_strdup(
-            "it needs TLS, and this node has no certificates in " PKI);
+        return "it needs TLS, and this node has no certificates in " PKI;
     return NULL;
 }
 
@@ -194,11 +169,26 @@ test_once(cli_patient *p, const qm_resource *r, GHashTable *tested)
     GPtrArray *problems = g_hash_table_lookup(tested, key);
 
     if (problems == NULL) {
-        problems = g_ptr_array_new_with_free_func(free_problem);
+        problems = g_ptr_array_new_with_free_func(cli_finding_free);
         test_nodes(p, r, problems);
         g_hash_table_insert(tested, g_steal_pointer(&key), problems);
     }
     return problems;
+}
+
+/* An error if @r cannot use the vault instead.  Takes @fix. */
+static void
+add_problem(cli_patient *p, const qm_resource *r, const char *prefix,
+            const char *text, char *fix)
+{
+    cli_examination x = {.findings = p->direct};
+    bool final =
+        r->params->mode == QM_MODE_DIRECT || !qm__params_need_image(r->params);
+
+    cli_find(&x, final ? CLI_ERROR : CLI_WARNING, r->id,
+             g_strconcat(prefix, text,
+                         final ? "" : "; the vault is used instead", NULL),
+             fix);
 }
 
 void
@@ -208,30 +198,27 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
         g_str_hash, g_str_equal, g_free, (GDestroyNotify) g_ptr_array_unref);
     g_autoptr(GPtrArray) resources = NULL;
 
-    p->direct = g_ptr_array_new_with_free_func(free_problem);
+    p->direct = g_ptr_array_new_with_free_func(cli_finding_free);
     if (!qm__cluster_resources(NULL, qm__op_deadline(ctx), &resources, NULL))
         return; /* the check "cluster" says so */
     QM_EACH_IN (const qm_resource, r, resources) {
-        g_autofree char *wrong = NULL;
+        const char *wrong;
         const GPtrArray *problems;
 
         if (qm__params_transport(r->params)->uses_image)
             continue;
         wrong = check_parameters(r);
         if (wrong != NULL) {
-            g_ptr_array_add(
-                p->direct,
-                problem_new(
-                    r, g_strconcat("direct migration fails: ", wrong, NULL),
-                    g_strdup_printf("quickmig set %s migration_uri=URI   # see "
-                                    "man ocf_quickmig_VirtualMachine",
-                                    r->id)));
+            add_problem(
+                p, r, "direct migration fails: ", wrong,
+                g_strdup_printf("quickmig set %s migration_uri=URI   # see "
+                                "man ocf_quickmig_VirtualMachine",
+                                r->id));
             continue;
         }
         problems = test_once(p, r, tested);
-        QM_EACH_IN (const cli_direct_problem, d, problems)
-            g_ptr_array_add(
-                p->direct, problem_new(r, g_strdup(d->text), g_strdup(d->fix)));
+        QM_EACH_IN (const cli_finding, d, problems)
+            add_problem(p, r, "", d->text, g_strdup(d->mend));
     }
 }
 
@@ -240,15 +227,5 @@ cli_patient_direct(const qm_op_context *ctx, cli_patient *p)
 void
 cli_check_direct(cli_examination *x)
 {
-    const GPtrArray *problems = x->patient->direct;
-
-    for (guint i = 0; problems != NULL && i < problems->len; i++) {
-        const cli_direct_problem *d = problems->pdata[i];
-
-        cli_find(x, d->final ? CLI_ERROR : CLI_WARNING, d->resource,
-                 g_strconcat(d->text,
-                             d->final ? "" : "; the vault is used instead",
-                             NULL),
-                 g_strdup(d->fix));
-    }
+    cli_find_all(x, x->patient->direct);
 }

@@ -10,15 +10,10 @@
 void
 cli_check_rbd(cli_examination *x)
 {
-    const GPtrArray *looks = x->patient->looks;
     unsigned entries = 0;
 
-    for (guint i = 0; looks != NULL && i < looks->len; i++) {
-        const qm_vm_report *vm = looks->pdata[i];
-
-        for (guint k = 0; vm->fencing != NULL && k < vm->fencing->len; k++) {
-            const qm_fencing_report *r = vm->fencing->pdata[k];
-
+    QM_EACH_IN (const qm_vm_report, vm, cli_or_empty(x->patient->looks)) {
+        QM_EACH_IN (const qm_fencing_report, r, cli_or_empty(vm->fencing)) {
             entries = MAX(entries, r->blocklist);
             if (r->unfenced != NULL)
                 cli_find(x, CLI_WARNING, vm->target->resource,
