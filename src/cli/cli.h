@@ -36,57 +36,53 @@ int cli_exit_code(const GError *error);
 extern const cli_command cli_commands[];
 extern const size_t cli_n_commands;
 
-bool cli_vault_create(const cli_options *o, GString *out, GError **error);
-bool cli_vault_rebuild(const cli_options *o, GString *out, GError **error);
-bool cli_vault_show(const cli_options *o, GString *out, GError **error);
-bool cli_vault_edit(const cli_options *o, GString *out, GError **error);
-bool cli_vault_set_cpu(const cli_options *o, GString *out, GError **error);
-bool cli_vault_move(const cli_options *o, GString *out, GError **error);
-bool cli_pool_add(const cli_options *o, GString *out, GError **error);
-bool cli_pool_list(const cli_options *o, GString *out, GError **error);
-bool cli_pool_remove(const cli_options *o, GString *out, GError **error);
-bool cli_pool_recover(const cli_options *o, GString *out, GError **error);
+bool cli_vault_create(const cli_options *o, cli_output *out, GError **error);
+bool cli_vault_rebuild(const cli_options *o, cli_output *out, GError **error);
+bool cli_vault_show(const cli_options *o, cli_output *out, GError **error);
+bool cli_vault_edit(const cli_options *o, cli_output *out, GError **error);
+bool cli_vault_set_cpu(const cli_options *o, cli_output *out, GError **error);
+bool cli_vault_move(const cli_options *o, cli_output *out, GError **error);
+bool cli_pool_add(const cli_options *o, cli_output *out, GError **error);
+bool cli_pool_list(const cli_options *o, cli_output *out, GError **error);
+bool cli_pool_remove(const cli_options *o, cli_output *out, GError **error);
+bool cli_pool_recover(const cli_options *o, cli_output *out, GError **error);
 /* A table, or the member "pools", of qm_pool_report. */
 void cli_pools_text(const GPtrArray *pools, GString *out);
 void cli_pools_json(JsonBuilder *b, const GPtrArray *pools);
 /* Prints qm_protect_item.  An error: one of them has failed. */
 bool cli_protected_print(const cli_options *o, const GPtrArray *items,
-                         GString *out, GError **error);
-bool cli_status(const cli_options *o, GString *out, GError **error);
-bool cli_history(const cli_options *o, GString *out, GError **error);
-bool cli_start(const cli_options *o, GString *out, GError **error);
-bool cli_stop(const cli_options *o, GString *out, GError **error);
-bool cli_shutdown(const cli_options *o, GString *out, GError **error);
-bool cli_poweroff(const cli_options *o, GString *out, GError **error);
-bool cli_reboot(const cli_options *o, GString *out, GError **error);
-bool cli_drain(const cli_options *o, GString *out, GError **error);
-bool cli_undrain(const cli_options *o, GString *out, GError **error);
-bool cli_cluster_stop(const cli_options *o, GString *out, GError **error);
-bool cli_cluster_start(const cli_options *o, GString *out, GError **error);
-bool cli_balance(const cli_options *o, GString *out, GError **error);
-bool cli_hosts(const cli_options *o, GString *out, GError **error);
-bool cli_verify(const cli_options *o, GString *out, GError **error);
-bool cli_plan(const cli_options *o, GString *out, GError **error);
+                         cli_output *out, GError **error);
+bool cli_status(const cli_options *o, cli_output *out, GError **error);
+bool cli_history(const cli_options *o, cli_output *out, GError **error);
+bool cli_power(const cli_options *o, cli_output *out, GError **error);
+bool cli_drain(const cli_options *o, cli_output *out, GError **error);
+bool cli_undrain(const cli_options *o, cli_output *out, GError **error);
+bool cli_cluster_stop(const cli_options *o, cli_output *out, GError **error);
+bool cli_cluster_start(const cli_options *o, cli_output *out, GError **error);
+bool cli_balance(const cli_options *o, cli_output *out, GError **error);
+bool cli_hosts(const cli_options *o, cli_output *out, GError **error);
+bool cli_verify(const cli_options *o, cli_output *out, GError **error);
+bool cli_plan(const cli_options *o, cli_output *out, GError **error);
 /* Shows the plan on standard error, and asks.  REFUSED: no, or it cannot be. */
 bool cli_plan_confirm(const cli_options *o, const char *node, GError **error);
-bool cli_jobs(const cli_options *o, GString *out, GError **error);
-bool cli_cancel(const cli_options *o, GString *out, GError **error);
-bool cli_move_vm(const cli_options *o, GString *out, GError **error);
+bool cli_jobs(const cli_options *o, cli_output *out, GError **error);
+bool cli_cancel(const cli_options *o, cli_output *out, GError **error);
+bool cli_move_vm(const cli_options *o, cli_output *out, GError **error);
 /* Runs the moves of a batch as quickmig move does. */
 qm_batch_options cli_batch_options(const cli_options *o);
-bool cli_attach(const cli_options *o, GString *out, GError **error);
-bool cli_resize(const cli_options *o, GString *out, GError **error);
-bool cli_detach(const cli_options *o, GString *out, GError **error);
-bool cli_protect(const cli_options *o, GString *out, GError **error);
-bool cli_unprotect(const cli_options *o, GString *out, GError **error);
-bool cli_capacity(const cli_options *o, GString *out, GError **error);
-bool cli_doctor(const cli_options *o, GString *out, GError **error);
-bool cli_discover(const cli_options *o, GString *out, GError **error);
-bool cli_discard(const cli_options *o, GString *out, GError **error);
-bool cli_send(const cli_options *o, GString *out, GError **error);
-bool cli_import(const cli_options *o, GString *out, GError **error);
+bool cli_attach(const cli_options *o, cli_output *out, GError **error);
+bool cli_resize(const cli_options *o, cli_output *out, GError **error);
+bool cli_detach(const cli_options *o, cli_output *out, GError **error);
+bool cli_protect(const cli_options *o, cli_output *out, GError **error);
+bool cli_unprotect(const cli_options *o, cli_output *out, GError **error);
+bool cli_capacity(const cli_options *o, cli_output *out, GError **error);
+bool cli_doctor(const cli_options *o, cli_output *out, GError **error);
+bool cli_discover(const cli_options *o, cli_output *out, GError **error);
+bool cli_discard(const cli_options *o, cli_output *out, GError **error);
+bool cli_send(const cli_options *o, cli_output *out, GError **error);
+bool cli_import(const cli_options *o, cli_output *out, GError **error);
 /* @ret_found false: no send of that VM is recorded, and nothing was done. */
-bool cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
+bool cli_cancel_send(const cli_options *o, bool *ret_found, cli_output *out,
                      GError **error);
 
 #endif

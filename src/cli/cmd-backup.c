@@ -88,7 +88,7 @@ forget(const cli_options *o, GString *out, GError **error)
 }
 
 bool
-cli_backup(const cli_options *o, GString *out, GError **error)
+cli_backup(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *dir =
         g_canonicalize_filename(o->args[g_strv_length(o->args) - 1], NULL);
@@ -97,15 +97,14 @@ cli_backup(const cli_options *o, GString *out, GError **error)
                                  .no_compress = o->no_compress,
                                  .keep = (unsigned) o->keep};
     g_autoptr(GPtrArray) vms = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GError) why = NULL;
     guint done = 0;
 
     if (o->forget)
-        return forget(o, out, error);
+        return forget(o, out->text, error);
     if (!list_vms(o, vms, error) || (o->local && !keep_local(o, vms, error)))
         return false;
-    cli_json_array(b, "backups");
+    cli_json_array(out->json, "backups");
     for (guint i = 0; i < vms->len && !qm__op_cancelled(&o->op); i++) {
         g_auto(qm_backup_result) r = {0};
 
@@ -115,13 +114,14 @@ cli_backup(const cli_options *o, GString *out, GError **error)
                              &r, &why);
         if (why != NULL && vms->len > 1)
             cli_warn("%s was not backed up: %s", request.vm, why->message);
-        report(request.vm, &r, why, b, out);
+        report(request.vm, &r, why, out->json, out->text);
     }
-    json_builder_end_array(b);
-    if (vms->len == 1 && why != NULL)
+    json_builder_end_array(out->json);
+    if (vms->len == 1 && why != NULL) {
+        json_builder_reset(out->json); /* the error is the whole document */
+        json_builder_begin_object(out->json);
         return qm__propagate(error, &why);
-    if (o->json)
-        cli_json_finish(b, g_string_truncate(out, 0));
+    }
     if (done < vms->len)
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "%u of %u VMs were not backed up", vms->len - done,

@@ -47,10 +47,8 @@ has_moved(const qm_balance_result *r, guint i)
 }
 
 static void
-print_json(const cli_options *o, const qm_balance_result *r, GString *out)
+print_json(const cli_options *o, const qm_balance_result *r, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_bool(b, "dry_run", o->dry_run);
     cli_json_number(b, "apart_percent", percent(r->plan->apart));
     cli_json_number(b, "apart_after_percent", percent(r->plan->apart_now));
@@ -76,26 +74,25 @@ print_json(const cli_options *o, const qm_balance_result *r, GString *out)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 static void
-print(const cli_options *o, const qm_balance_result *r, GString *out)
+print(const cli_options *o, const qm_balance_result *r, cli_output *out)
 {
     if (o->json) {
-        print_json(o, r, out);
+        print_json(o, r, out->json);
         return;
     }
     if (o->dry_run || r->plan->shifts->len == 0)
-        print_plan(r, out);
+        print_plan(r, out->text);
     if (r->plan->shifts->len == 0)
-        g_string_append_printf(out, "Nothing to move: %s.\n",
+        g_string_append_printf(out->text, "Nothing to move: %s.\n",
                                r->plan->apart > QM_BALANCE_BEGIN
                                    ? "no VM that may be moved would even it out"
                                    : "the load of the busiest and the idlest "
                                      "node is close enough");
     else if (!o->dry_run)
-        g_string_append_printf(out, "%u VMs moved\n",
+        g_string_append_printf(out->text, "%u VMs moved\n",
                                qm__batch_moved(&r->batch));
 }
 
@@ -116,7 +113,7 @@ confirm(const qm_balance_result *r, GError **error)
 }
 
 bool
-cli_balance(const cli_options *o, GString *out, GError **error)
+cli_balance(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_balance_request request = {.dry_run = o->dry_run,
                                         .batch = cli_batch_options(o),

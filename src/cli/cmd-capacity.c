@@ -27,12 +27,6 @@ size(int64_t mib)
                                       : qm__bytes((uint64_t) mib * MIB);
 }
 
-static const qm_node_failure_plan *
-node_at(const qm_capacity_result *r, guint i)
-{
-    return &g_array_index(r->nodes, qm_node_failure_plan, i);
-}
-
 static char *
 describe(const qm_node_failure_plan *f)
 {
@@ -60,11 +54,11 @@ print_text(const qm_capacity_result *r, GString *out)
     g_autoptr(cli_table) t =
         cli_table_new("NODE|STATE|>CPUS|>USED|>MEMORY|>USED|IF IT FAILS");
 
-    for (guint i = 0; i < r->nodes->len; i++) {
-        const qm_capacity_node *n = node_at(r, i)->node;
+    QM_EACH_ITEM (const qm_node_failure_plan, f, r->nodes) {
+        const qm_capacity_node *n = f->node;
         g_autofree char *cpu = number(n->cpu), *cpus = number(n->cpu_used);
         g_autofree char *memory = size(n->memory), *used = size(n->memory_used);
-        g_autofree char *text = describe(node_at(r, i));
+        g_autofree char *text = describe(f);
 
         cli_table_row(t, n->name, n->usable ? "usable" : "not usable", cpu,
                       cpus, memory, used, text, NULL);
@@ -94,17 +88,14 @@ print_node(const qm_node_failure_plan *f, JsonBuilder *b)
 }
 
 static void
-print_json(const qm_capacity_result *r, const GPtrArray *pools, GString *out)
+print_json(const qm_capacity_result *r, const GPtrArray *pools, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "placement_strategy", r->capacity->strategy);
     cli_json_array(b, "nodes");
-    for (guint i = 0; i < r->nodes->len; i++)
-        print_node(node_at(r, i), b);
+    QM_EACH_ITEM (const qm_node_failure_plan, f, r->nodes)
+        print_node(f, b);
     json_builder_end_array(b);
     cli_pools_json(b, pools);
-    cli_json_finish(b, out);
 }
 
 static bool
@@ -138,7 +129,7 @@ check_pool(const qm_pool_report *pool, GError **error)
 }
 
 bool
-cli_capacity(const cli_options *o, GString *out, GError **error)
+cli_capacity(const cli_options *o, cli_output *out, GError **error)
 {
     g_auto(qm_capacity_result) r = {0};
     g_autoptr(GPtrArray) pools = NULL;
@@ -147,15 +138,15 @@ cli_capacity(const cli_options *o, GString *out, GError **error)
         !qm__op_pool_list(&o->op, &pools, error))
         return false;
     if (o->json)
-        print_json(&r, pools, out);
+        print_json(&r, pools, out->json);
     else
-        print_text(&r, out);
-    if (!o->json && pools->len > 0) {
-        g_string_append_c(out, '\n');
-        cli_pools_text(pools, out);
+        print_text(&r, out->text);
+    if (pools->len > 0) {
+        g_string_append_c(out->text, '\n');
+        cli_pools_text(pools, out->text);
     }
-    for (guint i = 0; i < r.nodes->len; i++)
-        if (!check_node(node_at(&r, i), error))
+    QM_EACH_ITEM (const qm_node_failure_plan, f, r.nodes)
+        if (!check_node(f, error))
             return false;
     for (guint i = 0; i < pools->len; i++)
         if (!check_pool(pools->pdata[i], error))

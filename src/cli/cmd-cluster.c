@@ -12,38 +12,35 @@
 #define HOLD_MAX 86400
 
 static bool
-run(const cli_options *o, const qm_cluster_power_request *request, GString *out,
-    GError **error)
+run(const cli_options *o, const qm_cluster_power_request *request,
+    cli_output *out, GError **error)
 {
     g_autoptr(cli_table) t = cli_table_new("VM|STATE|NODE");
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GArray) vms = NULL;
 
     if (!qm__op_cluster_power(&o->op, request, &vms, error))
         return false;
-    cli_json_array(b, "vms");
+    cli_json_array(out->json, "vms");
     QM_EACH_ITEM (const qm_cluster_power_vm, vm, vms) {
-        json_builder_begin_object(b);
-        cli_json_string(b, "resource", vm->resource);
-        cli_json_string(b, "state", vm->state);
-        cli_json_string(b, "node", vm->node);
-        json_builder_end_object(b);
+        json_builder_begin_object(out->json);
+        cli_json_string(out->json, "resource", vm->resource);
+        cli_json_string(out->json, "state", vm->state);
+        cli_json_string(out->json, "node", vm->node);
+        json_builder_end_object(out->json);
         cli_table_row(t, vm->resource,
                       vm->state != NULL  ? vm->state
                       : vm->node != NULL ? "RUNNING"
                                          : "STOPPED",
                       vm->node != NULL ? vm->node : "-", NULL);
     }
-    json_builder_end_array(b);
-    if (o->json)
-        cli_json_finish(b, out);
-    else if (vms->len > 0)
-        cli_table_print(t, out);
+    json_builder_end_array(out->json);
+    if (vms->len > 0)
+        cli_table_print(t, out->text);
     return true;
 }
 
 bool
-cli_cluster_stop(const cli_options *o, GString *out, GError **error)
+cli_cluster_stop(const cli_options *o, cli_output *out, GError **error)
 {
     int64_t hold = o->hold != NULL ? qm__cib_time(o->hold) / 1000 : 0;
     const qm_cluster_power_request request = {true, (unsigned) hold};
@@ -53,18 +50,17 @@ cli_cluster_stop(const cli_options *o, GString *out, GError **error)
             error, "cluster stop: --for takes a time from 10s to 24h");
     if (!run(o, &request, out, error))
         return false;
-    if (!o->json)
-        g_string_append_printf(
-            out,
-            "All resources are stopped, and the nodes can be shut down.\n"
-            "To start them%s%s%s: quickmig cluster start\n",
-            hold > 0 ? " before " : "", hold > 0 ? o->hold : "",
-            hold > 0 ? " have passed" : "");
+    g_string_append_printf(
+        out->text,
+        "All resources are stopped, and the nodes can be shut down.\n"
+        "To start them%s%s%s: quickmig cluster start\n",
+        hold > 0 ? " before " : "", hold > 0 ? o->hold : "",
+        hold > 0 ? " have passed" : "");
     return true;
 }
 
 bool
-cli_cluster_start(const cli_options *o, GString *out, GError **error)
+cli_cluster_start(const cli_options *o, cli_output *out, GError **error)
 {
     return run(o, &(qm_cluster_power_request){.stop = false}, out, error);
 }

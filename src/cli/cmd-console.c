@@ -43,7 +43,7 @@ on_write(void *opaque, const char *data, size_t length)
 }
 
 bool
-cli_console(const cli_options *o, GString *out, GError **error)
+cli_console(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_console_request request = {.vm = o->args[0], .force = o->force};
     qm_op_callbacks callbacks = *o->op.callbacks;
@@ -64,25 +64,20 @@ cli_console(const cli_options *o, GString *out, GError **error)
     ok = qm__op_console(&ctx, &request, error);
     if (terminal) {
         (void) tcsetattr(STDIN_FILENO, TCSANOW, &before);
-        g_string_append(out, ok ? "\n" : "");
+        g_string_append(out->text, ok ? "\n" : "");
     }
     return ok;
 }
 
 bool
-cli_uri(const cli_options *o, GString *out, GError **error)
+cli_uri(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *uri = NULL, *node = NULL;
-    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (!qm__op_uri(&o->op, o->args[0], o->transport, &uri, &node, error))
         return false;
-    if (!o->json) {
-        g_string_append_printf(out, "%s\n", uri);
-        return true;
-    }
-    cli_json_string(b, "uri", uri);
-    cli_json_string(b, "node", node);
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text, "%s\n", uri);
+    cli_json_string(out->json, "uri", uri);
+    cli_json_string(out->json, "node", node);
     return true;
 }

@@ -257,16 +257,13 @@ json_hypervisor(JsonBuilder *b, const qm_discovery *d, const qm_hypervisor *h)
 }
 
 static void
-print_json(const qm_discovery *d, GString *out)
+print_json(const qm_discovery *d, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_error(b, "cluster_error", d->cluster);
     cli_json_array(b, "hypervisors");
     for (guint i = 0; i < d->hypervisors->len; i++)
         json_hypervisor(b, d, d->hypervisors->pdata[i]);
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 static bool
@@ -283,16 +280,16 @@ judge(const qm_discovery *d, GError **error)
 }
 
 bool
-cli_discover(const cli_options *o, GString *out, GError **error)
+cli_discover(const cli_options *o, cli_output *out, GError **error)
 {
     qm_discovery d;
     bool ok;
 
     qm__op_discover(&o->op, o->args, &d);
     if (o->json)
-        print_json(&d, out);
+        print_json(&d, out->json);
     else
-        print_text(&d, out);
+        print_text(&d, out->text);
     ok = judge(&d, error);
     qm__discovery_clear(&d);
     return ok;

@@ -14,20 +14,14 @@
 #include "vault/vault-backend.h"
 
 static void
-report(const cli_options *o, const qm_disk_change *r, const char *disk,
-       const char *text, GString *out)
+report(const qm_disk_change *r, const char *disk, const char *text,
+       cli_output *out)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
-    if (!o->json) {
-        g_string_append_printf(out, "%s: %s\n", r->info.name, text);
-        return;
-    }
-    cli_json_vm(b, r->info.name, r->info.uuid);
-    cli_json_string(b, "disk", disk);
+    g_string_append_printf(out->text, "%s: %s\n", r->info.name, text);
+    cli_json_vm(out->json, r->info.name, r->info.uuid);
+    cli_json_string(out->json, "disk", disk);
     if (r->from != NULL)
-        cli_json_string(b, "old", r->from);
-    cli_json_finish(b, out);
+        cli_json_string(out->json, "old", r->from);
 }
 
 /* "20G", "20GiB", "20480M", bytes without a unit. */
@@ -91,7 +85,7 @@ run(const cli_options *o, const qm_remote_op *op,
 }
 
 bool
-cli_attach(const cli_options *o, GString *out, GError **error)
+cli_attach(const cli_options *o, cli_output *out, GError **error)
 {
     qm_disk_request request = {.vm = o->args[0]};
     g_autofree char *text = NULL, *element = NULL;
@@ -103,12 +97,12 @@ cli_attach(const cli_options *o, GString *out, GError **error)
         return false;
     text = g_strdup_printf(
         r.off ? "its next start has disk %s" : "disk %s attached", r.attached);
-    report(o, &r, r.attached, text, out);
+    report(&r, r.attached, text, out);
     return true;
 }
 
 bool
-cli_detach(const cli_options *o, GString *out, GError **error)
+cli_detach(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
     g_autofree char *text = g_strdup_printf("disk %s detached", request.disk);
@@ -116,12 +110,12 @@ cli_detach(const cli_options *o, GString *out, GError **error)
 
     if (!run(o, &qm__remote_detach, &request, &r, error))
         return false;
-    report(o, &r, request.disk, text, out);
+    report(&r, request.disk, text, out);
     return true;
 }
 
 bool
-cli_resize(const cli_options *o, GString *out, GError **error)
+cli_resize(const cli_options *o, cli_output *out, GError **error)
 {
     qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
     g_autofree char *text = NULL;
@@ -137,12 +131,12 @@ cli_resize(const cli_options *o, GString *out, GError **error)
     size = qm__bytes(r.size > 0 ? r.size : request.size);
     text = g_strdup_printf("disk %s %s %s", request.disk,
                            r.size > 0 ? "now has" : "has grown by", size);
-    report(o, &r, request.disk, text, out);
+    report(&r, request.disk, text, out);
     return true;
 }
 
 bool
-cli_move_disk(const cli_options *o, GString *out, GError **error)
+cli_move_disk(const cli_options *o, cli_output *out, GError **error)
 {
     qm_disk_request request = {.vm = o->args[0], .disk = o->args[1]};
     g_autofree char *text = NULL, *element = NULL;
@@ -154,19 +148,19 @@ cli_move_disk(const cli_options *o, GString *out, GError **error)
     text = g_strdup_printf(
         "disk %s moved; the old one is kept, and no longer used: %s",
         request.disk, r.from);
-    report(o, &r, request.disk, text, out);
+    report(&r, request.disk, text, out);
     return true;
 }
 
 bool
-cli_cancel_disk_move(const cli_options *o, GString *out, GError **error)
+cli_cancel_disk_move(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_disk_request request = {.vm = o->args[0]};
     g_auto(qm_disk_change) r = {0};
     g_autoptr(GError) why = NULL;
 
     if (run(o, &qm__remote_cancel_disk_move, &request, &r, &why)) {
-        report(o, &r, NULL, "the move of its disk is cancelled", out);
+        report(&r, NULL, "the move of its disk is cancelled", out);
         return true;
     }
     if (r.moving)
@@ -175,7 +169,7 @@ cli_cancel_disk_move(const cli_options *o, GString *out, GError **error)
 }
 
 bool
-cli_release(const cli_options *o, GString *out, GError **error)
+cli_release(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_release_request request = {.vm = o->args[0]};
     qm_release_result r;
@@ -183,7 +177,7 @@ cli_release(const cli_options *o, GString *out, GError **error)
     if (!qm__remote_run(&o->op, &qm__remote_release, request.vm, &request, &r,
                         error))
         return false;
-    report(o, &(qm_disk_change){.info = r.info}, NULL,
+    report(&(qm_disk_change){.info = r.info}, NULL,
            "its LUNs are not reserved until its next start", out);
     return true;
 }

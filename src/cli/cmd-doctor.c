@@ -43,12 +43,12 @@ count(const GPtrArray *findings, cli_severity severity)
 
 /* Nothing in it may reach the terminal as anything but text. */
 static void
-print_line(GString *out, const char *left, const char *right)
+print_line(GString *out, const char *left, const char *topic, const char *text)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
     g_autofree char *cell = g_strdup_printf("%-8s", left);
 
-    cli_table_row(t, cell, right, NULL);
+    cli_table_printf(t, cell, "%s: %s", topic, text);
     cli_table_print(t, out);
 }
 
@@ -74,15 +74,12 @@ static void
 print_finding(const cli_finding *f, const GPtrArray *nodes, GString *out)
 {
     g_autofree char *where = describe_finders(f, nodes);
-    g_autofree char *text = g_strdup_printf("%s: %s: %s%s", f->check->name,
-                                            f->subject, f->text, where);
+    g_autofree char *text =
+        g_strdup_printf("%s: %s%s", f->subject, f->text, where);
 
-    print_line(out, cli_severity_name(f->severity), text);
-    if (f->mend != NULL) {
-        g_autofree char *mend = g_strconcat("fix: ", f->mend, NULL);
-
-        print_line(out, "", mend);
-    }
+    print_line(out, cli_severity_name(f->severity), f->check->name, text);
+    if (f->mend != NULL)
+        print_line(out, "", "fix", f->mend);
 }
 
 static char *
@@ -104,15 +101,9 @@ summary(const GPtrArray *findings, unsigned skipped)
 static void
 print_silent(const GPtrArray *nodes, GString *out)
 {
-    for (guint i = 0; nodes != NULL && i < nodes->len; i++) {
-        const cli_node *n = nodes->pdata[i];
-        g_autofree char *text = NULL;
-
-        if (n->error == NULL)
-            continue;
-        text = g_strdup_printf("%s: %s", n->name, n->error);
-        print_line(out, "unknown", text);
-    }
+    QM_EACH_IN (const cli_node, n, cli_or_empty(nodes))
+        if (n->error != NULL)
+            print_line(out, "unknown", n->name, n->error);
 }
 
 static void
@@ -130,12 +121,9 @@ print_text(const cli_options *o, const cli_patient *p,
                 print_finding(f, nodes, out);
     print_silent(nodes, out);
     for (size_t i = 0; passed && i < cli_n_checks; i++)
-        if (worst_of(findings, &cli_checks[i]) == CLI_FINE) {
-            g_autofree char *text = g_strdup_printf(
-                "%s: %s", cli_checks[i].name, cli_checks[i].meaning);
-
-            print_line(out, result_of(p, findings, &cli_checks[i]), text);
-        }
+        if (worst_of(findings, &cli_checks[i]) == CLI_FINE)
+            print_line(out, result_of(p, findings, &cli_checks[i]),
+                       cli_checks[i].name, cli_checks[i].meaning);
     g_string_append_printf(out, "%zu checks: %s\n", cli_n_checks, total);
 }
 
@@ -154,10 +142,8 @@ print_nodes(JsonBuilder *b, const GPtrArray *nodes)
 
 static void
 print_json(const cli_patient *p, const GPtrArray *findings,
-           const GPtrArray *nodes, unsigned skipped, GString *out)
+           const GPtrArray *nodes, unsigned skipped, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "worst", cli_severity_name(worst_of(findings, NULL)));
     cli_json_number(b, "errors", count(findings, CLI_ERROR));
     cli_json_number(b, "warnings", count(findings, CLI_WARNING));
@@ -175,7 +161,6 @@ print_json(const cli_patient *p, const GPtrArray *findings,
     cli_findings_json(b, findings);
     if (nodes != NULL)
         print_nodes(b, nodes);
-    cli_json_finish(b, out);
 }
 
 static bool
@@ -193,7 +178,7 @@ judge(const GPtrArray *findings, unsigned skipped, GError **error)
 }
 
 bool
-cli_doctor(const cli_options *o, GString *out, GError **error)
+cli_doctor(const cli_options *o, cli_output *out, GError **error)
 {
     cli_round *others = o->all ? cli_round_begin() : NULL;
     g_autoptr(GPtrArray) findings = NULL;
@@ -207,9 +192,9 @@ cli_doctor(const cli_options *o, GString *out, GError **error)
     if (others != NULL)
         nodes = cli_round_end(others, &patient, findings);
     if (o->json)
-        print_json(&patient, findings, nodes, skipped, out);
+        print_json(&patient, findings, nodes, skipped, out->json);
     else
-        print_text(o, &patient, findings, nodes, skipped, out);
+        print_text(o, &patient, findings, nodes, skipped, out->text);
     ok = judge(findings, skipped, error);
     cli_patient_clear(&patient);
     return ok;

@@ -9,10 +9,8 @@
 #include "ops/placement/drain.h"
 
 static void
-print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)
+print_plan_json(const cli_options *o, const qm_node_plan *plan, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "node", o->args[0]);
     cli_json_bool(b, "dry_run", true);
     cli_json_array(b, "moves");
@@ -24,46 +22,39 @@ print_plan_json(const cli_options *o, const qm_node_plan *plan, GString *out)
     }
     json_builder_end_array(b);
     cli_effects_json(b, "effects", plan->effects);
-    cli_json_finish(b, out);
 }
 
 static void
-print_plan(const cli_options *o, const qm_node_plan *plan, GString *out)
+print_plan(const cli_options *o, const qm_node_plan *plan, cli_output *out)
 {
     if (o->json) {
-        print_plan_json(o, plan, out);
+        print_plan_json(o, plan, out->json);
         return;
     }
     for (guint i = 0; i < plan->effects->len; i++) {
         g_autofree char *text = qm__effect_text(plan->effects->pdata[i]);
 
-        g_string_append_printf(out, "%s\n", text);
+        g_string_append_printf(out->text, "%s\n", text);
     }
     if (plan->effects->len == 0)
-        g_string_append(out, "no resource would be affected\n");
+        g_string_append(out->text, "no resource would be affected\n");
 }
 
 static void
-print_done(const cli_options *o, const qm_drain_result *r, GString *out)
+print_done(const cli_options *o, const qm_drain_result *r, cli_output *out)
 {
-    if (o->json) {
-        g_autoptr(JsonBuilder) b = cli_json_new();
-
-        cli_json_string(b, "node", o->args[0]);
-        cli_json_number(b, "moved", r->moved);
-        cli_json_bool(b, "safe", true);
-        cli_effects_json(b, "effects", r->plan.effects);
-        cli_json_finish(b, out);
-        return;
-    }
-    g_string_append_printf(out,
+    cli_json_string(out->json, "node", o->args[0]);
+    cli_json_number(out->json, "moved", r->moved);
+    cli_json_bool(out->json, "safe", true);
+    cli_effects_json(out->json, "effects", r->plan.effects);
+    g_string_append_printf(out->text,
                            "%s is in standby and runs no VM: it is safe to "
                            "switch it off\n",
                            o->args[0]);
 }
 
 bool
-cli_drain(const cli_options *o, GString *out, GError **error)
+cli_drain(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_drain_request request = {.node = o->args[0],
                                       .batch = cli_batch_options(o),
@@ -72,7 +63,7 @@ cli_drain(const cli_options *o, GString *out, GError **error)
     bool ok = qm__op_drain(&o->op, &request, &result, error);
 
     if (result.refused && o->json)
-        cli_effects_refusal(*error, result.plan.effects, true, out);
+        cli_effects_refusal(*error, result.plan.effects, true, out->json);
     else if (ok && o->dry_run)
         print_plan(o, &result.plan, out);
     else if (ok)
@@ -82,27 +73,22 @@ cli_drain(const cli_options *o, GString *out, GError **error)
 }
 
 static void
-print_undrained(const cli_options *o, const qm_undrain_result *r, GString *out)
+print_undrained(const cli_options *o, const qm_undrain_result *r,
+                cli_output *out)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
-    if (!o->json) {
-        g_string_append_printf(out, "%s takes VMs again%s", o->args[0],
-                               r->up ? "" : " when it is up");
-        if (r->moved > 0)
-            g_string_append_printf(out, "; %u came back", r->moved);
-        g_string_append_c(out, '\n');
-        return;
-    }
-    cli_json_string(b, "node", o->args[0]);
-    cli_json_number(b, "moved", r->moved);
-    cli_json_list(b, "stayed", r->stayed);
-    cli_effects_json(b, "effects", r->plan.effects);
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text, "%s takes VMs again%s", o->args[0],
+                           r->up ? "" : " when it is up");
+    if (r->moved > 0)
+        g_string_append_printf(out->text, "; %u came back", r->moved);
+    g_string_append_c(out->text, '\n');
+    cli_json_string(out->json, "node", o->args[0]);
+    cli_json_number(out->json, "moved", r->moved);
+    cli_json_list(out->json, "stayed", r->stayed);
+    cli_effects_json(out->json, "effects", r->plan.effects);
 }
 
 bool
-cli_undrain(const cli_options *o, GString *out, GError **error)
+cli_undrain(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_drain_request request = {.node = o->args[0],
                                       .batch = cli_batch_options(o),
@@ -112,7 +98,7 @@ cli_undrain(const cli_options *o, GString *out, GError **error)
     bool ok = qm__op_undrain(&o->op, &request, &result, error);
 
     if (result.refused && o->json)
-        cli_effects_refusal(*error, result.plan.effects, true, out);
+        cli_effects_refusal(*error, result.plan.effects, true, out->json);
     else if (ok && o->dry_run)
         print_plan(o, &result.plan, out);
     else if (result.stayed != NULL)

@@ -105,7 +105,6 @@ print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
 {
     guint n = p->entries != NULL ? p->entries->len : 0;
 
-    json_builder_begin_object(b);
     if (p->error == NULL)
         cli_json_vm(b, p->info.name, p->info.uuid);
     cli_json_string(b, "vault", p->target->vault);
@@ -114,23 +113,22 @@ print_json_past(JsonBuilder *b, const qm_vm_history *p, guint limit)
     for (guint i = limit > 0 && n > limit ? n - limit : 0; i < n; i++)
         print_json_entry(b, &g_array_index(p->entries, qm_history_item, i));
     json_builder_end_array(b);
-    json_builder_end_object(b);
 }
 
 static void
-print_json_all(const GPtrArray *pasts, guint limit, GString *out)
+print_json_all(const GPtrArray *pasts, guint limit, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_array(b, "vms");
-    for (guint i = 0; i < pasts->len; i++)
+    for (guint i = 0; i < pasts->len; i++) {
+        json_builder_begin_object(b);
         print_json_past(b, pasts->pdata[i], limit);
+        json_builder_end_object(b);
+    }
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 bool
-cli_history(const cli_options *o, GString *out, GError **error)
+cli_history(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GPtrArray) pasts = NULL;
     bool all = o->args[0] == NULL;
@@ -138,23 +136,18 @@ cli_history(const cli_options *o, GString *out, GError **error)
 
     if (!qm__op_history(&o->op, o->args[0], &pasts, error))
         return false;
-    if (o->json && !all) {
-        g_autoptr(JsonBuilder) b = json_builder_new();
-
-        print_json_past(b, pasts->pdata[0], (guint) o->limit);
-        cli_json_print(b, out);
-        return true;
-    }
     QM_EACH_IN (const qm_vm_history, p, pasts) {
         if (p->error == NULL)
             continue;
         failed++;
         cli_warn("%s", p->error->message);
     }
-    if (o->json)
-        print_json_all(pasts, (guint) o->limit, out);
+    if (o->json && !all)
+        print_json_past(out->json, pasts->pdata[0], (guint) o->limit);
+    else if (o->json)
+        print_json_all(pasts, (guint) o->limit, out->json);
     else
-        print_text(pasts, (guint) o->limit, all, out);
+        print_text(pasts, (guint) o->limit, all, out->text);
     if (failed > 0)
         g_set_error(error, QM_ERROR, QM_ERROR_IO,
                     "%u of %u vaults cannot be read", failed, pasts->len);

@@ -58,8 +58,7 @@ print_host(cli_table *t, const qm_node_rating *h)
     g_autofree char *free_memory = h->facts != NULL
                                        ? qm__bytes(h->facts->memory_free << 20)
                                        : g_strdup("-");
-    g_autofree char *pause =
-        h->pause_us > 0 ? qm__duration(h->pause_us) : g_strdup("-");
+    g_autofree char *pause = qm__duration(h->pause_us);
     g_autofree char *rehearsal =
         h->rehearsal != NULL ? cli_rehearsal_text(h->rehearsal) : g_strdup("-");
     g_autofree char *may_run = verdict(h);
@@ -116,11 +115,10 @@ print_simulated(JsonBuilder *b, const qm_node_rating *h)
 }
 
 static void
-print_json(const qm_hosts_result *r, GString *out)
+print_json(const qm_hosts_result *r, JsonBuilder *b)
 {
     const qm_move_survey *l = &r->survey;
     const GArray *hosts = r->nodes;
-    g_autoptr(JsonBuilder) b = cli_json_new();
 
     if (l->target != NULL) {
         cli_json_string(b, "vm", l->info.name);
@@ -146,19 +144,18 @@ print_json(const qm_hosts_result *r, GString *out)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 bool
-cli_hosts(const cli_options *o, GString *out, GError **error)
+cli_hosts(const cli_options *o, cli_output *out, GError **error)
 {
     g_auto(qm_hosts_result) result = {0};
 
     if (!qm__op_hosts(&o->op, o->args[0], &result, error))
         return false;
     if (o->json)
-        print_json(&result, out);
+        print_json(&result, out->json);
     else
-        print_text(result.nodes, out);
+        print_text(result.nodes, out->text);
     return true;
 }

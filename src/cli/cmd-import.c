@@ -9,35 +9,32 @@
 #include "send/operations.h"
 
 static void
-print_json(const cli_options *o, const qm_import_result *r, GString *out)
+print_json(const cli_options *o, const qm_import_result *r, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "vm", r->vm);
     cli_json_string(b, "host", r->host);
     cli_json_number(b, "stars", r->stars);
     cli_json_bool(b, "dry_run", o->dry_run);
-    cli_json_finish(b, out);
 }
 
 static bool
-protect(const cli_options *o, char *vm, GString *out, GError **error)
+protect(const cli_options *o, char *vm, cli_output *out, GError **error)
 {
     char *args[] = {vm, NULL};
     cli_options options = *o;
-    g_autoptr(GString) unused = g_string_new(NULL);
+    g_auto(cli_output) unused = cli_output_new();
     g_autoptr(GError) why = NULL;
 
     options.args = args;
     options.op.secret_file = NULL; /* it has the other hypervisor's password */
-    if (cli_protect(&options, o->json ? unused : out, &why))
+    if (cli_protect(&options, o->json ? &unused : out, &why))
         return true;
     return qm__fail(error, QM_ERROR_IO, "%s is imported, but not protected: %s",
                     vm, why->message);
 }
 
 bool
-cli_import(const cli_options *o, GString *out, GError **error)
+cli_import(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_import_request request = {.source = o->args[0],
                                        .name = o->args[1],
@@ -54,9 +51,10 @@ cli_import(const cli_options *o, GString *out, GError **error)
     if (o->dry_run)
         g_printerr("%s", result.plan);
     if (o->json)
-        print_json(o, &result, out);
+        print_json(o, &result, out->json);
     else if (!o->dry_run)
-        g_string_append_printf(out, "%s is here, and off: virsh start %s\n",
+        g_string_append_printf(out->text,
+                               "%s is here, and off: virsh start %s\n",
                                result.vm, result.vm);
     return o->dry_run || !o->to_cluster || protect(o, result.vm, out, error);
 }

@@ -127,11 +127,11 @@ print_jobs(void *opaque, const qm_jobs *jobs)
 }
 
 bool
-cli_jobs(const cli_options *o, GString *out, GError **error)
+cli_jobs(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GString) last = g_string_new(NULL);
     bool watch = o->watch || o->until_done;
-    printer p = {o->json, watch, watch ? last : out};
+    printer p = {o->json, watch, watch ? last : out->text};
     const qm_jobs_request request = {.names = o->args,
                                      .mode = o->until_done ? QM_JOBS_UNTIL_DONE
                                              : watch       ? QM_JOBS_WATCH
@@ -146,24 +146,18 @@ cli_jobs(const cli_options *o, GString *out, GError **error)
 /* --- cancel -------------------------------------------------------------- */
 
 static void
-say_cancelled(const cli_options *o, const qm_job *job, GString *out)
+say_cancelled(const cli_options *o, const qm_job *job, cli_output *out)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
-    if (!o->json) {
-        g_string_append_printf(out, "%s stays on %s: %s\n", o->args[0],
-                               job->source_name, job->text);
-        return;
-    }
-    cli_json_string(b, "vm", job->name);
-    cli_json_bool(b, "cancelled", true);
-    cli_json_string(b, "node", job->source_name);
-    cli_json_string(b, "text", job->text);
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text, "%s stays on %s: %s\n", o->args[0],
+                           job->source_name, job->text);
+    cli_json_string(out->json, "vm", job->name);
+    cli_json_bool(out->json, "cancelled", true);
+    cli_json_string(out->json, "node", job->source_name);
+    cli_json_string(out->json, "text", job->text);
 }
 
 bool
-cli_cancel(const cli_options *o, GString *out, GError **error)
+cli_cancel(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GError) why = NULL, disk = NULL;
     qm_job job;

@@ -60,7 +60,8 @@ on_confirm(void *opaque, const char *node, GError **error)
 }
 
 static bool
-run(const cli_options *o, qm_move_request request, GString *out, GError **error)
+run(const cli_options *o, qm_move_request request, cli_output *out,
+    GError **error)
 {
     display d = {
         .o = o, .terminal = isatty(STDERR_FILENO), .shown = QM_PHASE_COUNT};
@@ -73,20 +74,19 @@ run(const cli_options *o, qm_move_request request, GString *out, GError **error)
     request.opaque = &d;
     ok = qm__op_move(&o->op, &request, &r, error);
     if (r.outcome == QM_MOVE_HARMFUL || r.outcome == QM_MOVE_IMPOSSIBLE) {
-        if (o->json)
-            cli_effects_refusal(*error, r.effects, r.outcome == QM_MOVE_HARMFUL,
-                                out);
+        cli_effects_refusal(*error, r.effects, r.outcome == QM_MOVE_HARMFUL,
+                            out->json);
     } else if (r.outcome == QM_MOVE_UNNEEDED) {
-        cli_move_none(r.vm, r.node, o->json, out);
+        cli_move_none(r.vm, r.node, out);
     } else if (r.outcome != QM_MOVE_UNKNOWN) {
         cli_move_result(&r.last, r.vm, r.node, r.outcome == QM_MOVE_ARRIVED,
-                        r.total_us, o->json, out);
+                        r.total_us, out);
     }
     return ok;
 }
 
 bool
-cli_move_vm(const cli_options *o, GString *out, GError **error)
+cli_move_vm(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_move_request request = {.vm = o->args[0],
                                      .node = o->args[1],
@@ -104,14 +104,14 @@ move_in_child(const qm_op_context *ctx, const qm_move_request *request)
 {
     const cli_options *parent = ctx->opaque;
     cli_options o = {.op = *ctx, .yes = true};
-    g_autoptr(GString) out = g_string_new(NULL);
+    g_auto(cli_output) out = cli_output_new();
     g_autoptr(GError) error = NULL;
 
     o.op.timeout = CLI_DEFAULT_TIMEOUT;
     cli_connect_terminal(&o);
-    if (run(&o, *request, out, &error) && parent->json)
-        g_string_truncate(out, 0);
-    return cli_finish(out, error) == CLI_EXIT_OK;
+    if (run(&o, *request, &out, &error) && parent->json)
+        g_string_truncate(out.text, 0);
+    return cli_finish(out.text, error) == CLI_EXIT_OK;
 }
 
 qm_batch_options

@@ -219,10 +219,8 @@ print_parts(JsonBuilder *b, const qm_move_plan *p)
 }
 
 static void
-print_json(const qm_move_plan *p, GString *out)
+print_json(const qm_move_plan *p, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "vm", p->survey.info.name);
     cli_json_string(b, "from", p->survey.where);
     cli_json_string(b, "to", p->target);
@@ -262,7 +260,6 @@ print_json(const qm_move_plan *p, GString *out)
     cli_effects_json(b, "effects", p->effects);
     cli_json_bool(b, "can_force", p->can_force);
     cli_rehearsal_json(b, qm__move_survey_rehearsal(&p->survey, p->target));
-    cli_json_finish(b, out);
 }
 
 static bool
@@ -274,18 +271,18 @@ check_possible(const cli_options *o, const qm_move_plan *p, GError **error)
 }
 
 bool
-cli_plan(const cli_options *o, GString *out, GError **error)
+cli_plan(const cli_options *o, cli_output *out, GError **error)
 {
     g_auto(qm_move_plan) p = {0};
 
     if (!qm__op_plan(&o->op, o->args[0], o->args[1], &p, error))
         return false;
     if (o->json)
-        print_json(&p, out);
+        print_json(&p, out->json);
     else if (o->script && p.possible)
-        print_script(&p, out);
+        print_script(&p, out->text);
     else
-        print_text(&p, out);
+        print_text(&p, out->text);
     return check_possible(o, &p, error);
 }
 

@@ -46,51 +46,41 @@ add_nfs(JsonBuilder *b, const GPtrArray *forecasts)
 }
 
 bool
-cli_pool_add(const cli_options *o, GString *out, GError **error)
+cli_pool_add(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_pool_add_request request = {
         .name = o->args[0], .address = o->args[1], .force = o->force};
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_pool_add_result) r = {0};
     g_autoptr(GPtrArray) nfs = NULL;
 
     if (!qm__op_pool_add(&o->op, &request, &r, error) ||
         !qm__op_nfs_forecasts(&o->op, r.address, &nfs, error))
         return false;
-    if (!o->json) {
-        g_string_append_printf(out, "pool %s %s; it works on", request.name,
-                               r.added ? "is added" : "exists");
-        for (guint i = 0; i < r.checked->len; i++)
-            g_string_append_printf(out, "%s %s", i > 0 ? "," : "",
-                                   (const char *) r.checked->pdata[i]);
-        g_string_append_c(out, '\n');
-        print_nfs(nfs, out);
-        return true;
-    }
-    cli_json_string(b, "name", request.name);
-    cli_json_string(b, "address", r.address);
-    cli_json_bool(b, "added", r.added);
-    cli_json_names(b, "checked", r.checked);
-    cli_json_names(b, "skipped", r.skipped);
-    add_nfs(b, nfs);
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text, "pool %s %s; it works on", request.name,
+                           r.added ? "is added" : "exists");
+    for (guint i = 0; i < r.checked->len; i++)
+        g_string_append_printf(out->text, "%s %s", i > 0 ? "," : "",
+                               (const char *) r.checked->pdata[i]);
+    g_string_append_c(out->text, '\n');
+    print_nfs(nfs, out->text);
+    cli_json_string(out->json, "name", request.name);
+    cli_json_string(out->json, "address", r.address);
+    cli_json_bool(out->json, "added", r.added);
+    cli_json_names(out->json, "checked", r.checked);
+    cli_json_names(out->json, "skipped", r.skipped);
+    add_nfs(out->json, nfs);
     return true;
 }
 
 bool
-cli_pool_remove(const cli_options *o, GString *out, GError **error)
+cli_pool_remove(const cli_options *o, cli_output *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     if (!qm__op_pool_remove(&o->op, o->args[0], error))
         return false;
-    if (!o->json) {
-        g_string_append_printf(
-            out, "pool %s is removed; its storage is unchanged\n", o->args[0]);
-        return true;
-    }
-    cli_json_string(b, "name", o->args[0]);
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text,
+                           "pool %s is removed; its storage is unchanged\n",
+                           o->args[0]);
+    cli_json_string(out->json, "name", o->args[0]);
     return true;
 }
 
@@ -204,25 +194,24 @@ cli_pools_json(JsonBuilder *b, const GPtrArray *pools)
 }
 
 bool
-cli_pool_list(const cli_options *o, GString *out, GError **error)
+cli_pool_list(const cli_options *o, cli_output *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autoptr(GPtrArray) pools = NULL, nfs = NULL;
 
     if (!qm__op_pool_list(&o->op, &pools, error) ||
         !qm__op_nfs_forecasts(&o->op, NULL, &nfs, error))
         return false;
     if (o->json) {
-        cli_pools_json(b, pools);
-        add_nfs(b, nfs);
-        cli_json_finish(b, out);
+        cli_pools_json(out->json, pools);
+        add_nfs(out->json, nfs);
     } else if (pools->len == 0) {
-        g_string_append(out, "There is no vault pool; see quickmig pool add "
-                             "--help.\n");
+        g_string_append(
+            out->text,
+            "There is no vault pool; see quickmig pool add --help.\n");
     } else {
-        cli_pools_text(pools, out);
-        print_nfs(nfs, out);
-        print_orphans(pools, out);
+        cli_pools_text(pools, out->text);
+        print_nfs(nfs, out->text);
+        print_orphans(pools, out->text);
     }
     for (guint i = 0; i < pools->len; i++) {
         const GError *why = ((const qm_pool_report *) pools->pdata[i])->error;
@@ -260,32 +249,28 @@ print_item(const cli_options *o, const qm_protect_item *item, GString *out)
 }
 
 bool
-cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
-                    GError **error)
+cli_protected_print(const cli_options *o, const GPtrArray *items,
+                    cli_output *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
     unsigned failed = 0;
 
-    cli_json_bool(b, "dry_run", o->dry_run);
-    cli_json_array(b, "vms");
+    cli_json_bool(out->json, "dry_run", o->dry_run);
+    cli_json_array(out->json, "vms");
     QM_EACH_IN (const qm_protect_item, item, items) {
         failed += item->outcome == QM_OUTCOME_FAILED;
-        if (!o->json)
-            print_item(o, item, out);
-        json_builder_begin_object(b);
-        cli_json_string(b, "vm", item->vm);
-        cli_json_string(b, "result", outcomes[item->outcome]);
-        cli_json_string(b, "vault", item->vault);
-        cli_json_string(b, "node", item->node);
-        cli_json_string(b, "reason", item->reason);
-        cli_handover_json(b, &item->handover);
-        json_builder_end_object(b);
+        print_item(o, item, out->text);
+        json_builder_begin_object(out->json);
+        cli_json_string(out->json, "vm", item->vm);
+        cli_json_string(out->json, "result", outcomes[item->outcome]);
+        cli_json_string(out->json, "vault", item->vault);
+        cli_json_string(out->json, "node", item->node);
+        cli_json_string(out->json, "reason", item->reason);
+        cli_handover_json(out->json, &item->handover);
+        json_builder_end_object(out->json);
     }
-    json_builder_end_array(b);
-    if (o->json)
-        cli_json_finish(b, out);
-    else if (items->len == 0)
-        g_string_append(out, "There is no VM to protect.\n");
+    json_builder_end_array(out->json);
+    if (items->len == 0)
+        g_string_append(out->text, "There is no VM to protect.\n");
     if (failed > 0)
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "%u of %u failed", failed,
                     items->len);
@@ -293,7 +278,7 @@ cli_protected_print(const cli_options *o, const GPtrArray *items, GString *out,
 }
 
 bool
-cli_pool_recover(const cli_options *o, GString *out, GError **error)
+cli_pool_recover(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(GPtrArray) items = NULL;
 
@@ -304,13 +289,12 @@ cli_pool_recover(const cli_options *o, GString *out, GError **error)
 /* --- vault move ---------------------------------------------------------- */
 
 bool
-cli_vault_move(const cli_options *o, GString *out, GError **error)
+cli_vault_move(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_vault_move_request request = {.vm = o->args[0],
                                            .vault = o->vault,
                                            .pool = o->pool,
                                            .force = o->force};
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_vault_move_result) r = {0};
 
     if (o->vault != NULL && o->pool != NULL)
@@ -319,16 +303,11 @@ cli_vault_move(const cli_options *o, GString *out, GError **error)
     if (!qm__remote_run(&o->op, &qm__remote_vault_move, request.vm, &request,
                         &r, error))
         return false;
-    if (!o->json) {
-        g_string_append_printf(out, "the vault of %s is %s %s\n", r.resource,
-                               strcmp(r.from, r.to) != 0 ? "now" : "already",
-                               r.to);
-        return true;
-    }
-    cli_json_string(b, "resource", r.resource);
-    cli_json_string(b, "from", r.from);
-    cli_json_string(b, "vault", r.to);
-    cli_json_bool(b, "changed", strcmp(r.from, r.to) != 0);
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text, "the vault of %s is %s %s\n", r.resource,
+                           strcmp(r.from, r.to) != 0 ? "now" : "already", r.to);
+    cli_json_string(out->json, "resource", r.resource);
+    cli_json_string(out->json, "from", r.from);
+    cli_json_string(out->json, "vault", r.to);
+    cli_json_bool(out->json, "changed", strcmp(r.from, r.to) != 0);
     return true;
 }

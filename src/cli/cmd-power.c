@@ -32,10 +32,8 @@ describe(qm_power_action action, const qm_power_result *r)
 }
 
 static void
-print_json(const qm_power_result *r, GString *out)
+print_json(const qm_power_result *r, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "vm", r->vm);
     cli_json_string(b, "resource", r->resource);
     cli_json_string(b, "state", r->state);
@@ -43,58 +41,23 @@ print_json(const qm_power_result *r, GString *out)
     cli_json_bool(b, "changed", r->changed);
     cli_json_string(b, "cause", r->cause);
     cli_json_number(b, "total_ms", (uint64_t) (r->total_us / QM_MS));
-    cli_json_finish(b, out);
 }
 
-static bool
-run(const cli_options *o, qm_power_action action, GString *out, GError **error)
+bool
+cli_power(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_power_request request = {
-        .vm = o->args[0], .action = action, .force = o->force};
+        .vm = o->args[0], .action = o->action, .force = o->force};
     g_auto(qm_power_result) result = {0};
-    g_autofree char *holder = NULL;
+    g_autofree char *holder = NULL, *text = NULL;
 
     if (!qm__op_power(&o->op, &request, &result, error))
         return false;
     /* Otherwise quickmigd does it a little later. */
     if (result.has_record && result.record.state == QM_STATE_OFF)
         (void) qm__op_hold(&o->op, result.resource, &holder, NULL);
-    if (o->json) {
-        print_json(&result, out);
-    } else {
-        g_autofree char *text = describe(action, &result);
-
-        g_string_append_printf(out, "%s %s\n", result.vm, text);
-    }
+    text = describe(request.action, &result);
+    g_string_append_printf(out->text, "%s %s\n", result.vm, text);
+    print_json(&result, out->json);
     return true;
-}
-
-bool
-cli_start(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_POWER_START, out, error);
-}
-
-bool
-cli_stop(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_POWER_STOP, out, error);
-}
-
-bool
-cli_shutdown(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_POWER_SHUTDOWN, out, error);
-}
-
-bool
-cli_poweroff(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_POWER_POWEROFF, out, error);
-}
-
-bool
-cli_reboot(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_POWER_REBOOT, out, error);
 }

@@ -67,10 +67,8 @@ print_text(const qm_protected *p, GString *out)
 }
 
 static void
-print_json(const qm_protected *p, GString *out)
+print_json(const qm_protected *p, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     if (p->vm != NULL)
         cli_json_vm(b, p->vm, p->uuid);
     cli_json_string(b, "resource", p->resource);
@@ -93,7 +91,6 @@ print_json(const qm_protected *p, GString *out)
         cli_json_string(b, "crm", p->crm);
         cli_json_string(b, "pcs", p->pcs);
     }
-    cli_json_finish(b, out);
 }
 
 static bool
@@ -118,7 +115,7 @@ check_usage(const cli_options *o, GError **error)
 }
 
 bool
-cli_protect(const cli_options *o, GString *out, GError **error)
+cli_protect(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_protect_request request = {.vm = o->args[0],
                                         .vault = o->vault,
@@ -143,8 +140,8 @@ cli_protect(const cli_options *o, GString *out, GError **error)
     if (!qm__op_protect_anywhere(&o->op, &request, &result, error))
         return false;
     if (o->json)
-        print_json(&result, out);
+        print_json(&result, out->json);
     else
-        print_text(&result, out);
+        print_text(&result, out->text);
     return true;
 }

@@ -8,28 +8,27 @@
 #include "ops/unprotect/remove.h"
 
 bool
-cli_remove(const cli_options *o, GString *out, GError **error)
+cli_remove(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_remove_request request = {.vm = o->args[0], .force = o->force};
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_auto(qm_remove_result) r = {0};
 
     if (!qm__remote_run(&o->op, &qm__remote_remove, request.vm, &request, &r,
                         error))
         return false;
     if (o->json) {
-        cli_json_vm(b, r.info.name, r.info.uuid);
-        cli_json_string(b, "vault", r.vault);
-        cli_json_list(b, "disks", r.disks);
-        cli_json_finish(b, out);
+        cli_json_vm(out->json, r.info.name, r.info.uuid);
+        cli_json_string(out->json, "vault", r.vault);
+        cli_json_list(out->json, "disks", r.disks);
         return true;
     }
     g_string_append_printf(
-        out, "%s is removed. These are left, and no longer used:\n",
+        out->text, "%s is removed. These are left, and no longer used:\n",
         r.info.name);
     for (char **disk = r.disks; *disk != NULL; disk++)
-        g_string_append_printf(out, "  %s\n", *disk);
+        g_string_append_printf(out->text, "  %s\n", *disk);
     if (r.vault_is_lun)
-        g_string_append_printf(out, "  %s (the LUN of its vault)\n", r.vault);
+        g_string_append_printf(out->text, "  %s (the LUN of its vault)\n",
+                               r.vault);
     return true;
 }

@@ -30,67 +30,58 @@ print_paths(const char *title, GStrv paths, GString *out)
 }
 
 static bool
-list(const cli_options *o, const char *dir, GString *out, GError **error)
+list(const cli_options *o, const char *dir, cli_output *out, GError **error)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_autoptr(cli_table) t = cli_table_new("POINT|TAKEN|LEVEL");
     g_autoptr(GPtrArray) points = NULL;
 
     if (!qm__points_find(dir, o->args[0], &points, error))
         return false;
-    cli_table_row(t, "POINT", "TAKEN", "LEVEL", NULL);
-    cli_json_array(b, "backups");
+    cli_json_array(out->json, "backups");
     QM_EACH_IN (const qm_backup_point, p, points) {
         const char *level = p->number > 0 ? "incremental" : "full";
         g_autofree char *time = qm__local_time(p->time_us);
 
         cli_table_row(t, p->id, time, level, NULL);
-        json_builder_begin_object(b);
-        cli_json_string(b, "point", p->id);
-        cli_json_time(b, "time", p->time_us);
-        cli_json_string(b, "level", level);
-        json_builder_end_object(b);
+        json_builder_begin_object(out->json);
+        cli_json_string(out->json, "point", p->id);
+        cli_json_time(out->json, "time", p->time_us);
+        cli_json_string(out->json, "level", level);
+        json_builder_end_object(out->json);
     }
-    json_builder_end_array(b);
-    if (o->json)
-        cli_json_finish(b, out);
-    else if (points->len > 0)
-        cli_table_print(t, out);
+    json_builder_end_array(out->json);
+    if (points->len > 0)
+        cli_table_print(t, out->text);
     else
-        g_string_append_printf(out, "%s has no backup of %s\n", dir,
+        g_string_append_printf(out->text, "%s has no backup of %s\n", dir,
                                o->args[0]);
     return true;
 }
 
 static void
-print_restore(const cli_options *o, const qm_restore_result *r, GString *out)
+print_restore(const qm_restore_result *r, cli_output *out)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autofree char *time = qm__local_time(r->time_us);
     g_autofree char *kept = g_strdup_printf(
         "Kept until quickmig restore %s --delete-old:", r->info.name);
 
-    if (o->json) {
-        cli_json_vm(b, r->info.name, r->info.uuid);
-        cli_json_list(b, "disks", r->disks);
-        cli_json_string(b, "point", r->point);
-        cli_json_time(b, "time", r->time_us);
-        cli_json_bool(b, "started", r->started);
-        cli_json_list(b, "kept", r->kept);
-        cli_json_list(b, "deleted", r->deleted);
-        cli_json_finish(b, out);
-        return;
-    }
+    cli_json_vm(out->json, r->info.name, r->info.uuid);
+    cli_json_list(out->json, "disks", r->disks);
+    cli_json_string(out->json, "point", r->point);
+    cli_json_time(out->json, "time", r->time_us);
+    cli_json_bool(out->json, "started", r->started);
+    cli_json_list(out->json, "kept", r->kept);
+    cli_json_list(out->json, "deleted", r->deleted);
     if (r->point != NULL)
         g_string_append_printf(
-            out, "%s is restored from the backup of %s, and %s\n", r->info.name,
-            time, r->started ? "was booted" : "is off");
+            out->text, "%s is restored from the backup of %s, and %s\n",
+            r->info.name, time, r->started ? "was booted" : "is off");
     else if (r->deleted == NULL)
-        g_string_append_printf(out, "%s has no replaced files to delete\n",
-                               r->info.name);
-    print_paths("Disks:", r->disks, out);
-    print_paths(kept, r->kept, out);
-    print_paths("Deleted:", r->deleted, out);
+        g_string_append_printf(
+            out->text, "%s has no replaced files to delete\n", r->info.name);
+    print_paths("Disks:", r->disks, out->text);
+    print_paths(kept, r->kept, out->text);
+    print_paths("Deleted:", r->deleted, out->text);
 }
 
 static const char *
@@ -105,7 +96,7 @@ find_misuse(const cli_options *o)
 }
 
 bool
-cli_restore(const cli_options *o, GString *out, GError **error)
+cli_restore(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *dir = absolute(o->args[1]), *to = absolute(o->to);
     const qm_restore_request request = {.vm = o->args[0],
@@ -127,34 +118,29 @@ cli_restore(const cli_options *o, GString *out, GError **error)
                        : qm__data_run(&o->op, &qm__remote_restore, request.vm,
                                       &request, &r, error);
     if (ok)
-        print_restore(o, &r, out);
+        print_restore(&r, out);
     return ok;
 }
 
 bool
-cli_clone(const cli_options *o, GString *out, GError **error)
+cli_clone(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *to = absolute(o->to);
     const qm_clone_request request = {
         .vm = o->args[0], .as = {o->args[1], to, o->pool, o->vault}};
     g_auto(qm_clone_result) r = {0};
-    bool ok = qm__data_run(&o->op, &qm__remote_clone, request.vm, &request, &r,
-                           error);
 
-    if (ok && o->json) {
-        g_autoptr(JsonBuilder) b = cli_json_new();
-
-        cli_json_vm(b, r.info.name, r.info.uuid);
-        cli_json_list(b, "disks", r.disks);
-        cli_json_bool(b, "quiesced", r.quiesced);
-        cli_json_finish(b, out);
-    } else if (ok) {
-        g_string_append_printf(
-            out,
-            "%s is protected, and off. Its guest still has the host name, keys "
-            "and static addresses of %s.\n",
-            r.info.name, request.vm);
-        print_paths("Disks:", r.disks, out);
-    }
-    return ok;
+    if (!qm__data_run(&o->op, &qm__remote_clone, request.vm, &request, &r,
+                      error))
+        return false;
+    cli_json_vm(out->json, r.info.name, r.info.uuid);
+    cli_json_list(out->json, "disks", r.disks);
+    cli_json_bool(out->json, "quiesced", r.quiesced);
+    g_string_append_printf(
+        out->text,
+        "%s is protected, and off. Its guest still has the host name, keys "
+        "and static addresses of %s.\n",
+        r.info.name, request.vm);
+    print_paths("Disks:", r.disks, out->text);
+    return true;
 }

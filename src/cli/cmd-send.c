@@ -79,8 +79,8 @@ report_text(void *opaque, qm_send_event event, const qm_send_progress *p)
     }
 }
 
-static char *
-progress_json(const qm_send_progress *p, const char *text)
+static void
+progress_json(const qm_send_progress *p, const char *text, GString *out)
 {
     g_autoptr(JsonBuilder) b = cli_json_new();
 
@@ -92,22 +92,21 @@ progress_json(const qm_send_progress *p, const char *text)
     cli_json_number(b, "percent", percent_of(p));
     cli_json_number(b, "rate", rate_of(p));
     cli_json_number(b, "left_s", seconds_left(p));
-    json_builder_end_object(b);
-    return cli_json_line(b);
+    cli_json_finish_line(b, out);
 }
 
 static void
 report_json(void *opaque, qm_send_event event, const qm_send_progress *p)
 {
     display *d = opaque;
-    g_autofree char *line = NULL;
+    g_autoptr(GString) line = g_string_new(NULL);
 
     if (event == QM_SEND_END)
         return;
     d->last = *p;
     d->last.text = NULL;
-    line = progress_json(p, p->text);
-    (void) puts(line); /* cli_finish() reports write errors */
+    progress_json(p, p->text, line);
+    (void) fputs(line->str, stdout); /* cli_finish() reports write errors */
     (void) fflush(stdout);
 }
 
@@ -138,7 +137,6 @@ static void
 print_json(const qm_send_result *r, GString *out)
 {
     g_autoptr(JsonBuilder) b = cli_json_new();
-    g_autofree char *line = NULL;
 
     cli_json_string(b, "vm", r->vm);
     cli_json_string(b, "phase", "done");
@@ -146,9 +144,7 @@ print_json(const qm_send_result *r, GString *out)
     cli_json_number(b, "sent", r->sent);
     cli_json_number(b, "pause_ms", (uint64_t) (r->pause_us / QM_MS));
     cli_json_number(b, "took_ms", (uint64_t) (r->total_us / QM_MS));
-    json_builder_end_object(b);
-    line = cli_json_line(b);
-    g_string_append_printf(out, "%s\n", line);
+    cli_json_finish_line(b, out);
 }
 
 static void
@@ -158,9 +154,7 @@ print_result(const cli_options *o, const display *d, const qm_send_result *r,
     if (r->script != NULL) {
         g_string_append(out, r->script);
     } else if (r->plan != NULL && o->json) {
-        g_autofree char *line = progress_json(&d->last, r->plan);
-
-        g_string_append_printf(out, "%s\n", line);
+        progress_json(&d->last, r->plan, out);
     } else if (r->plan != NULL) {
         g_string_append(out, r->plan);
     } else if (r->host != NULL && o->json) {
@@ -171,7 +165,7 @@ print_result(const cli_options *o, const display *d, const qm_send_result *r,
 }
 
 bool
-cli_send(const cli_options *o, GString *out, GError **error)
+cli_send(const cli_options *o, cli_output *out, GError **error)
 {
     display d = {0};
     const qm_send_request request = {
@@ -198,14 +192,14 @@ cli_send(const cli_options *o, GString *out, GError **error)
     bool ok = qm__op_send(&o->op, &request, &result, error);
 
     qm__send_end_children();
-    print_result(o, &d, &result, out);
+    print_result(o, &d, &result, out->text);
     return ok;
 }
 
 /* --- cancel -------------------------------------------------------------- */
 
 bool
-cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
+cli_cancel_send(const cli_options *o, bool *ret_found, cli_output *out,
                 GError **error)
 {
     display d = {0};
@@ -213,7 +207,6 @@ cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
                                             .destination_lost = o->target_lost,
                                             .listener = {report_text, &d}};
     g_auto(qm_cancel_send_result) result = {0};
-    g_autoptr(JsonBuilder) b = cli_json_new();
     bool ok = qm__op_cancel_send(&o->op, &request, &result, error);
 
     *ret_found = result.vm != NULL;
@@ -221,14 +214,10 @@ cli_cancel_send(const cli_options *o, bool *ret_found, GString *out,
         qm__send_end_children();
     if (!ok || !*ret_found)
         return ok;
-    if (!o->json) {
-        g_string_append_printf(out, "%s stays on %s\n", result.vm,
-                               result.from != NULL ? result.from : "this host");
-        return true;
-    }
-    cli_json_string(b, "vm", result.vm);
-    cli_json_bool(b, "cancelled", true);
-    cli_json_string(b, "node", g_get_host_name());
-    cli_json_finish(b, out);
+    g_string_append_printf(out->text, "%s stays on %s\n", result.vm,
+                           result.from != NULL ? result.from : "this host");
+    cli_json_string(out->json, "vm", result.vm);
+    cli_json_bool(out->json, "cancelled", true);
+    cli_json_string(out->json, "node", g_get_host_name());
     return true;
 }

@@ -9,10 +9,8 @@
 #include "ops/resource/set-params.h"
 
 static void
-print_json(const qm_set_result *r, bool dry_run, GString *out)
+print_json(const qm_set_result *r, bool dry_run, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "resource", r->resource);
     cli_json_bool(b, "changed", r->changed);
     cli_json_bool(b, "dry_run", dry_run);
@@ -28,7 +26,6 @@ print_json(const qm_set_result *r, bool dry_run, GString *out)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 static char *
@@ -83,7 +80,7 @@ print_changes(const qm_set_result *r, bool dry_run, GString *out)
 }
 
 static bool
-set_parameters(const cli_options *o, GString *out, GError **error)
+set_parameters(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_set_request request = {.vm = o->args[0],
                                     .assignments = o->args + 1,
@@ -101,16 +98,16 @@ set_parameters(const cli_options *o, GString *out, GError **error)
     for (unsigned i = 0; (p = qm__config_problem(r.after, i)) != NULL; i++)
         qm__op_warn(&o->op, "%s: %s; %s", r.resource, p->cause, p->effect);
     if (o->json)
-        print_json(&r, o->dry_run, out);
+        print_json(&r, o->dry_run, out->json);
     else if (o->list)
-        print_list(&r, out);
+        print_list(&r, out->text);
     else
-        print_changes(&r, o->dry_run, out);
+        print_changes(&r, o->dry_run, out->text);
     return true;
 }
 
 bool
-cli_set_any(const cli_options *o, GString *out, GError **error)
+cli_set_any(const cli_options *o, cli_output *out, GError **error)
 {
     bool placement = o->priority != NULL || o->home != NULL ||
                      o->apart != NULL || o->after != NULL;

@@ -31,8 +31,7 @@ policy_text(const qm_policy *p, cli_table *t)
 static void
 policy_json(const qm_policy *p, JsonBuilder *b)
 {
-    json_builder_set_member_name(b, "priority");
-    json_builder_add_int_value(b, p->priority);
+    cli_json_number_if(b, "priority", true, p->priority);
     cli_json_string(b, "home", p->home);
     cli_json_list(b, "apart", p->apart);
     cli_json_list(b, "after", p->after);
@@ -106,20 +105,18 @@ details_json(const qm_details *d, const qm_hardware *h, JsonBuilder *b)
 /* @d and @h may be NULL. */
 static void
 print(const cli_options *o, const qm_details *d, const qm_hardware *h,
-      const qm_policy *policy, GString *out)
+      const qm_policy *policy, cli_output *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
-    g_autoptr(JsonBuilder) b = cli_json_new();
     g_autofree char *stall =
         d != NULL ? qm__query_stall(&o->op, d->resource) : NULL;
 
     if (o->json) {
         if (d != NULL) {
-            details_json(d, h, b);
-            cli_json_string(b, "stalled", stall);
+            details_json(d, h, out->json);
+            cli_json_string(out->json, "stalled", stall);
         }
-        policy_json(policy, b);
-        cli_json_finish(b, out);
+        policy_json(policy, out->json);
         return;
     }
     if (d != NULL)
@@ -127,11 +124,11 @@ print(const cli_options *o, const qm_details *d, const qm_hardware *h,
     if (stall != NULL)
         cli_table_row(t, "Problem", stall, NULL);
     policy_text(policy, t);
-    cli_table_print(t, out);
+    cli_table_print(t, out->text);
 }
 
 bool
-cli_show(const cli_options *o, GString *out, GError **error)
+cli_show(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_details_request request = {.vm = o->args[0]};
     g_autoptr(qm_hardware) hardware = NULL;
@@ -149,7 +146,7 @@ cli_show(const cli_options *o, GString *out, GError **error)
 }
 
 bool
-cli_set(const cli_options *o, GString *out, GError **error)
+cli_set(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_policy_request request = {.vm = o->args[0],
                                        .priority = o->priority,

@@ -36,10 +36,8 @@ add_json(JsonBuilder *b, const qm_vm_snapshot *s, const char *deleting)
 
 static void
 print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
-           GString *out)
+           JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_vm(b, r->info.name, r->info.uuid);
     cli_json_string(b, "snapshot", r->name);
     cli_json_bool(b, "quiesced", r->quiesced);
@@ -51,17 +49,15 @@ print_json(const qm_snapshot_result *r, const GPtrArray *snapshots,
     for (guint i = 0; i < snapshots->len; i++)
         add_json(b, snapshots->pdata[i], r->deleting);
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 static void
 print_list(const qm_snapshot_result *r, const GPtrArray *snapshots,
            GString *out)
 {
-    g_autoptr(cli_table) t = cli_table_new(NULL);
+    g_autoptr(cli_table) t =
+        cli_table_new("NAME|TAKEN|KIND|MEMORY|PARENT|DESCRIPTION");
 
-    cli_table_row(t, "NAME", "TAKEN", "KIND", "MEMORY", "PARENT", "DESCRIPTION",
-                  NULL);
     QM_EACH_IN (const qm_vm_snapshot, s, snapshots) {
         g_autofree char *time = qm__local_time(s->time_s * QM_S);
         g_autofree char *name = g_strconcat(s->name,
@@ -83,38 +79,37 @@ print_list(const qm_snapshot_result *r, const GPtrArray *snapshots,
 
 static void
 print(const cli_options *o, qm_snapshot_action action,
-      const qm_snapshot_result *r, GString *out)
+      const qm_snapshot_result *r, cli_output *out)
 {
     g_auto(GStrv) list = qm__snapshots_unpack(r->snapshots);
     g_autoptr(GPtrArray) snapshots = qm__snapshots_parse(list);
     const qm_vm_snapshot *s = qm__snapshots_find(snapshots, r->name);
 
     if (o->json)
-        print_json(r, snapshots, out);
+        print_json(r, snapshots, out->json);
     else if (action == QM_SNAPSHOT_LIST)
-        print_list(r, snapshots, out);
+        print_list(r, snapshots, out->text);
     else if (action == QM_SNAPSHOT_CREATE && s != NULL)
-        g_string_append_printf(out, "%s: snapshot %s created (%s, %s%s)\n",
-                               r->info.name, r->name, kind_of(s),
-                               s->memory ? "with memory" : "disks only",
-                               r->quiesced ? ", quiesced" : "");
+        g_string_append_printf(
+            out->text, "%s: snapshot %s created (%s, %s%s)\n", r->info.name,
+            r->name, kind_of(s), s->memory ? "with memory" : "disks only",
+            r->quiesced ? ", quiesced" : "");
     else if (action == QM_SNAPSHOT_REVERT)
-        g_string_append_printf(out, "%s: reverted to snapshot %s; %s\n",
+        g_string_append_printf(out->text, "%s: reverted to snapshot %s; %s\n",
                                r->info.name, r->name,
                                r->resumed  ? "the guest has resumed"
                                : r->booted ? "the guest was booted"
                                            : "it is off");
     else
-        g_string_append_printf(out, "%s: snapshot %s deleted\n", r->info.name,
-                               r->name);
+        g_string_append_printf(out->text, "%s: snapshot %s deleted\n",
+                               r->info.name, r->name);
 }
 
-static bool
-run(const cli_options *o, qm_snapshot_action action, GString *out,
-    GError **error)
+bool
+cli_snapshot(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_snapshot_request request = {.vm = o->args[0],
-                                         .action = action,
+                                         .action = o->action,
                                          .name = o->args[1],
                                          .description = o->description,
                                          .no_memory = o->no_memory,
@@ -124,30 +119,6 @@ run(const cli_options *o, qm_snapshot_action action, GString *out,
                            &r, error);
 
     if (ok)
-        print(o, action, &r, out);
+        print(o, request.action, &r, out);
     return ok;
-}
-
-bool
-cli_snapshot_create(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_SNAPSHOT_CREATE, out, error);
-}
-
-bool
-cli_snapshot_list(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_SNAPSHOT_LIST, out, error);
-}
-
-bool
-cli_snapshot_revert(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_SNAPSHOT_REVERT, out, error);
-}
-
-bool
-cli_snapshot_delete(const cli_options *o, GString *out, GError **error)
-{
-    return run(o, QM_SNAPSHOT_DELETE, out, error);
 }

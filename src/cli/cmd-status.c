@@ -109,19 +109,15 @@ print_row(cli_table *t, const qm_vm_report *look, const qm_vm_status *status)
     g_autofree char *failover = describe_failover(status->failover);
     const qm_record *r = &look->record;
     const qm_vm_ref *target = look->target;
+    const qm_remote_vault *away = look->away; /* implies an error */
     g_autofree char *image = NULL, *generation = NULL, *failed = NULL;
     g_autofree char *since = NULL, *gates = NULL, *state = NULL;
 
-    if (look->away != NULL) {
-        cli_table_row(t, "?", or_dash(target->resource), "AWAY",
-                      or_dash(look->away->runs_on), "-", "-", "-", "-", "-",
-                      "-", "-", failover, or_dash(target->vault),
-                      look->error->message, NULL);
-        return;
-    }
     if (look->error != NULL) {
-        cli_table_row(t, "?", or_dash(target->resource), "ERROR", "-", "-", "-",
-                      "-", "-", "-", "-", health, failover,
+        cli_table_row(t, "?", or_dash(target->resource),
+                      away != NULL ? "AWAY" : "ERROR",
+                      away != NULL ? or_dash(away->runs_on) : "-", "-", "-",
+                      "-", "-", "-", "-", away != NULL ? "-" : health, failover,
                       or_dash(target->vault), look->error->message, NULL);
         return;
     }
@@ -374,16 +370,13 @@ cli_cluster_json(JsonBuilder *b, const qm_snapshot *scene)
 }
 
 static void
-print_json(const GPtrArray *looks, const GArray *standings, GString *out)
+print_json(const GPtrArray *looks, const GArray *standings, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_array(b, "vms");
     for (guint i = 0; i < looks->len; i++)
         cli_status_json(b, looks->pdata[i],
                         &g_array_index(standings, qm_vm_status, i), false);
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 static bool
@@ -478,7 +471,7 @@ print_brief(const qm_status_result *result)
 }
 
 bool
-cli_status(const cli_options *o, GString *out, GError **error)
+cli_status(const cli_options *o, cli_output *out, GError **error)
 {
     g_auto(qm_status_result) result = {0};
     const GPtrArray *looks;
@@ -489,11 +482,11 @@ cli_status(const cli_options *o, GString *out, GError **error)
         return false;
     looks = result.vms;
     if (o->json)
-        print_json(looks, result.statuses, out);
+        print_json(looks, result.statuses, out->json);
     else if (cli_status_is_brief(o))
         print_brief(&result);
     else
-        cli_status_text(looks, result.statuses, out);
+        cli_status_text(looks, result.statuses, out->text);
     for (guint i = 0; i < looks->len; i++) {
         const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
 

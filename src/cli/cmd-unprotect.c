@@ -63,10 +63,8 @@ print_text(const cli_options *o, const qm_unprotected *r, GString *out)
 }
 
 static void
-print_json(const cli_options *o, const qm_unprotected *r, GString *out)
+print_json(const cli_options *o, const qm_unprotected *r, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_string(b, "vm", r->vm);
     if (r->vault != NULL)
         cli_json_uuid(b, "uuid", r->uuid);
@@ -80,11 +78,10 @@ print_json(const cli_options *o, const qm_unprotected *r, GString *out)
     cli_handover_json(b, &r->handover);
     cli_json_list(b, "constraints", r->constraints);
     cli_json_list(b, "storage", r->storage);
-    cli_json_finish(b, out);
 }
 
 bool
-cli_unprotect(const cli_options *o, GString *out, GError **error)
+cli_unprotect(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_unprotect_request request = {.vm = o->args[0],
                                           .restart = o->restart,
@@ -96,8 +93,8 @@ cli_unprotect(const cli_options *o, GString *out, GError **error)
                         &result, error))
         return false;
     if (o->json)
-        print_json(o, &result, out);
+        print_json(o, &result, out->json);
     else
-        print_text(o, &result, out);
+        print_text(o, &result, out->text);
     return true;
 }

@@ -9,23 +9,18 @@
 #include "ops/definition/baseline-cpu.h"
 
 static void
-report(const cli_options *o, const qm_set_cpu_result *r, GString *out)
+report(const qm_set_cpu_result *r, cli_output *out)
 {
     g_autofree char *text = qm__cpu_describe(r->cpu_xml);
     g_autofree char *nodes = g_strjoinv(", ", r->nodes);
 
-    if (o->json) {
-        g_autoptr(JsonBuilder) b = cli_json_new();
-
-        cli_json_vm(b, r->info.name, r->info.uuid);
-        cli_json_string(b, "cpu", text);
-        cli_json_string(b, "xml", r->cpu_xml);
-        cli_json_list(b, "nodes", r->nodes);
-        cli_json_bool(b, "changed", r->changed);
-        cli_json_finish(b, out);
-        return;
-    }
-    g_string_append_printf(out, "CPU of %s: %s, which %s all support; %s\n",
+    cli_json_vm(out->json, r->info.name, r->info.uuid);
+    cli_json_string(out->json, "cpu", text);
+    cli_json_string(out->json, "xml", r->cpu_xml);
+    cli_json_list(out->json, "nodes", r->nodes);
+    cli_json_bool(out->json, "changed", r->changed);
+    g_string_append_printf(out->text,
+                           "CPU of %s: %s, which %s all support; %s\n",
                            r->info.name, text, nodes,
                            r->changed ? "it takes effect at the VM's next cold "
                                         "boot."
@@ -33,7 +28,7 @@ report(const cli_options *o, const qm_set_cpu_result *r, GString *out)
 }
 
 bool
-cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
+cli_vault_set_cpu(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_set_cpu_request request = {.vm = o->args[0], .force = o->force};
     g_auto(qm_set_cpu_result) result = {0};
@@ -45,6 +40,6 @@ cli_vault_set_cpu(const cli_options *o, GString *out, GError **error)
     if (!qm__remote_run(&o->op, &qm__remote_set_cpu, request.vm, &request,
                         &result, error))
         return false;
-    report(o, &result, out);
+    report(&result, out);
     return true;
 }

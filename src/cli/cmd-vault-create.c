@@ -56,10 +56,8 @@ print_disks(const qm_vault_create_result *c, JsonBuilder *b)
 }
 
 static void
-print_json(const qm_vault_create_result *c, GString *out)
+print_json(const qm_vault_create_result *c, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_vm(b, c->dom->name, c->dom->uuid);
     cli_json_string(b, "vault", c->url->text);
     cli_json_number(b, "format", c->info.format);
@@ -70,11 +68,10 @@ print_json(const qm_vault_create_result *c, GString *out)
     cli_json_string(b, "resource", c->resource);
     cli_json_string(b, "crm", c->crm);
     cli_json_string(b, "pcs", c->pcs);
-    cli_json_finish(b, out);
 }
 
 bool
-cli_vault_create(const cli_options *o, GString *out, GError **error)
+cli_vault_create(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_vault_create_request request = {.vault = o->args[0],
                                              .xml = o->xml,
@@ -91,8 +88,8 @@ cli_vault_create(const cli_options *o, GString *out, GError **error)
     if (!qm__op_vault_create(&o->op, &request, &result, error))
         return false;
     if (o->json)
-        print_json(&result, out);
+        print_json(&result, out->json);
     else
-        print_text(&result, out);
+        print_text(&result, out->text);
     return true;
 }

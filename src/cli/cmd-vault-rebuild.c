@@ -9,17 +9,14 @@
 #include "ops/vault/vault-rebuild.h"
 
 static void
-print_json(const qm_vault_rebuild_result *r, GString *out)
+print_json(const qm_vault_rebuild_result *r, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_vm(b, r->vm, r->uuid);
     cli_json_string(b, "resource", r->resource);
     cli_json_string(b, "vault", r->vault);
     cli_json_string(b, "state", qm_state_name(r->record.state));
     cli_json_number(b, "generation", r->record.generation);
     cli_json_bool(b, "changed", r->changed);
-    cli_json_finish(b, out);
 }
 
 static void
@@ -41,7 +38,7 @@ print_text(const cli_options *o, const qm_vault_rebuild_result *r, GString *out)
 }
 
 bool
-cli_vault_rebuild(const cli_options *o, GString *out, GError **error)
+cli_vault_rebuild(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_vault_rebuild_request request = {.vm = o->args[0],
                                               .xml = o->xml,
@@ -52,12 +49,12 @@ cli_vault_rebuild(const cli_options *o, GString *out, GError **error)
     if (!qm__op_vault_rebuild(&o->op, &request, &result, error))
         return false;
     if (o->json)
-        print_json(&result, out);
+        print_json(&result, out->json);
     else if (result.changed)
-        print_text(o, &result, out);
+        print_text(o, &result, out->text);
     else
         g_string_append_printf(
-            out, "The vault of %s is intact; nothing was changed.\n",
+            out->text, "The vault of %s is intact; nothing was changed.\n",
             result.vm);
     return true;
 }

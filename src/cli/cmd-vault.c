@@ -37,31 +37,23 @@ add_node(cli_table *t, const char *name, const qm_node *node)
         cli_table_printf(t, name, "%s (%u)", node->name, node->id);
 }
 
-typedef struct {
-    const char *url;
-    const qm_vault_info *info;
-    qm_record record;
-    const char *holder; /* its reservation key; NULL: none */
-    char *xml;
-    qm_domxml *dom;
-} contents;
-
+/* @holder: its reservation key; NULL: none. */
 static void
-show_text(const contents *c, GString *out)
+show_text(const qm_vault_contents *c, const qm_record *r, const qm_domxml *dom,
+          const char *holder, GString *out)
 {
     g_autoptr(cli_table) t = cli_table_new(NULL);
-    const qm_record *r = &c->record;
     g_autofree char *time = qm__local_time(r->time_us);
 
-    add(t, "VM", c->info->name);
-    add(t, "UUID", QM_UUID_TEXT(c->info->uuid));
+    add(t, "VM", c->info.name);
+    add(t, "UUID", QM_UUID_TEXT(c->info.uuid));
     add(t, "Vault", c->url);
-    cli_table_printf(t, "Format", "%u", c->info->format);
-    add_bytes(t, "Size", c->info->size);
-    add_bytes(t, "Space for saved state", c->info->image_capacity);
-    add_bytes(t, "VM memory", c->dom->memory);
-    cli_table_printf(t, "Disks", "%u", c->dom->n_disks);
-    cli_table_printf(t, "  behind gates", "%u", c->dom->disks->len);
+    cli_table_printf(t, "Format", "%u", c->info.format);
+    add_bytes(t, "Size", c->info.size);
+    add_bytes(t, "Space for saved state", c->info.image_capacity);
+    add_bytes(t, "VM memory", dom->memory);
+    cli_table_printf(t, "Disks", "%u", dom->n_disks);
+    cli_table_printf(t, "  behind gates", "%u", dom->disks->len);
     add(t, "State", qm_state_name(r->state));
     add_node(t, qm__has_owner(r) ? "Owner" : "Last owner", &r->owner);
     add_node(t, "Target", &r->target);
@@ -71,38 +63,36 @@ show_text(const contents *c, GString *out)
     cli_table_printf(t, "Failed restores", "%u", r->failed_restores);
     add(t, "Since", time);
     add(t, "Cause", r->cause);
-    add(t, "Reservation", c->holder != NULL ? c->holder : "-");
+    add(t, "Reservation", holder != NULL ? holder : "-");
     cli_table_print(t, out);
 }
 
 static void
-show_json(const contents *c, GString *out)
+show_json(const qm_vault_contents *c, const qm_record *r, const qm_domxml *dom,
+          const char *holder, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
-    cli_json_vm(b, c->info->name, c->info->uuid);
+    cli_json_vm(b, c->info.name, c->info.uuid);
     cli_json_string(b, "vault", c->url);
-    cli_json_number(b, "format", c->info->format);
-    cli_json_number(b, "size", c->info->size);
-    cli_json_number(b, "image_capacity", c->info->image_capacity);
-    cli_json_number(b, "memory", c->dom->memory);
-    cli_json_number(b, "disks", c->dom->n_disks);
-    cli_json_number(b, "gated_disks", c->dom->disks->len);
-    cli_json_record(b, &c->record);
-    cli_json_string(b, "reservation", c->holder);
+    cli_json_number(b, "format", c->info.format);
+    cli_json_number(b, "size", c->info.size);
+    cli_json_number(b, "image_capacity", c->info.image_capacity);
+    cli_json_number(b, "memory", dom->memory);
+    cli_json_number(b, "disks", dom->n_disks);
+    cli_json_number(b, "gated_disks", dom->disks->len);
+    cli_json_record(b, r);
+    cli_json_string(b, "reservation", holder);
     cli_json_string(b, "xml", c->xml);
-    cli_json_finish(b, out);
 }
 
 bool
-cli_vault_show(const cli_options *o, GString *out, GError **error)
+cli_vault_show(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(qm_vm_ref) target = NULL;
     g_autoptr(qm_domxml) dom = NULL;
     g_auto(qm_vault_contents) read = {0};
     bool only_xml = o->show_xml && !o->json;
     g_autofree char *holder = NULL;
-    contents c = {0};
+    qm_record record = {0};
 
     if (!qm__vm_ref_find(&o->op, o->args[0], &target, error) ||
         !qm__op_vault_contents(
@@ -112,24 +102,20 @@ cli_vault_show(const cli_options *o, GString *out, GError **error)
             &read, error))
         return false;
     if (only_xml) {
-        g_string_append(out, read.xml);
+        g_string_append(out->text, read.xml);
         if (!g_str_has_suffix(read.xml, "\n"))
-            g_string_append_c(out, '\n');
+            g_string_append_c(out->text, '\n');
         return true;
     }
-    if (!qm_record_in(read.record, read.info.uuid, &c.record, error) ||
+    if (!qm_record_in(read.record, read.info.uuid, &record, error) ||
         !qm__domxml_parse(read.xml, &dom, error))
         return false;
-    c.url = read.url;
-    c.info = &read.info;
     if (read.holder != 0)
-        c.holder = holder = g_strdup_printf("0x%016" PRIx64, read.holder);
-    c.xml = read.xml;
-    c.dom = dom;
+        holder = g_strdup_printf("0x%016" PRIx64, read.holder);
     if (o->json)
-        show_json(&c, out);
+        show_json(&read, &record, dom, holder, out->json);
     else
-        show_text(&c, out);
+        show_text(&read, &record, dom, holder, out->text);
     return true;
 }
 
@@ -175,43 +161,41 @@ on_edit_again(void *opaque, const GError *why)
 }
 
 static void
-print_edited(const cli_options *o, const qm_vault_edit_result *r, GString *out)
+print_edited(const cli_options *o, const qm_vault_edit_result *r,
+             cli_output *out)
 {
     const char *vm = r->info.name;
 
     if (o->json) {
-        g_autoptr(JsonBuilder) b = cli_json_new();
-
-        cli_json_vm(b, vm, r->info.uuid);
-        cli_json_bool(b, "changed", r->changed);
-        cli_json_finish(b, out);
+        cli_json_vm(out->json, vm, r->info.uuid);
+        cli_json_bool(out->json, "changed", r->changed);
     } else if (o->old_disks || o->noted_disks) {
-        g_string_append_printf(out, "%s starts on the disks %s.\n", vm,
+        g_string_append_printf(out->text, "%s starts on the disks %s.\n", vm,
                                !r->changed || o->old_disks
                                    ? "of its domain XML"
                                    : "that were recorded last");
     } else if (o->new_disks) {
         g_string_append_printf(
-            out, "%s takes its disks' LUNs as they are at its next start.\n",
-            vm);
+            out->text,
+            "%s takes its disks' LUNs as they are at its next start.\n", vm);
     } else if (o->new_firmware) {
         g_string_append_printf(
-            out,
+            out->text,
             "%s begins its next boot with the UEFI variables and the TPM that "
             "its node has, or with new ones.\n",
             vm);
     } else if (r->changed) {
         g_string_append_printf(
-            out,
+            out->text,
             "XML of %s replaced; it takes effect at the VM's next cold boot.\n",
             vm);
     } else {
-        g_string_append_printf(out, "XML of %s is unchanged.\n", vm);
+        g_string_append_printf(out->text, "XML of %s is unchanged.\n", vm);
     }
 }
 
 bool
-cli_vault_edit(const cli_options *o, GString *out, GError **error)
+cli_vault_edit(const cli_options *o, cli_output *out, GError **error)
 {
     g_autoptr(cli_edit) edit = NULL;
     const qm_vault_edit_request request = {.vm = o->args[0],

@@ -58,10 +58,8 @@ print_node(JsonBuilder *b, const qm_verified_node *n)
 }
 
 static void
-print_json(const GPtrArray *vms, bool ok, GString *out)
+print_json(const GPtrArray *vms, bool ok, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_bool(b, "ok", ok);
     cli_json_array(b, "vms");
     QM_EACH_IN (const qm_verified_vm, vm, vms) {
@@ -76,11 +74,10 @@ print_json(const GPtrArray *vms, bool ok, GString *out)
         json_builder_end_object(b);
     }
     json_builder_end_array(b);
-    cli_json_finish(b, out);
 }
 
 bool
-cli_verify(const cli_options *o, GString *out, GError **error)
+cli_verify(const cli_options *o, cli_output *out, GError **error)
 {
     const qm_verify_request request = {(const char *const *) o->args, o->node};
     g_auto(qm_verify_result) result = {0};
@@ -91,9 +88,9 @@ cli_verify(const cli_options *o, GString *out, GError **error)
     QM_EACH_IN (const qm_verified_vm, vm, result.vms)
         failed += !vm->ok;
     if (o->json)
-        print_json(result.vms, failed == 0, out);
+        print_json(result.vms, failed == 0, out->json);
     else
-        print_text(result.vms, out);
+        print_text(result.vms, out->text);
     if (failed > 0)
         g_set_error(error, CLI_FINDINGS, CLI_EXIT_FAILURE,
                     "%u of %u VMs did not pass on every node", failed,

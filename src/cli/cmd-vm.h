@@ -8,23 +8,21 @@
  */
 #include "options.h"
 
-bool cli_console(const cli_options *o, GString *out, GError **error);
-bool cli_move_disk(const cli_options *o, GString *out, GError **error);
-bool cli_release(const cli_options *o, GString *out, GError **error);
-bool cli_remove(const cli_options *o, GString *out, GError **error);
+bool cli_console(const cli_options *o, cli_output *out, GError **error);
+bool cli_move_disk(const cli_options *o, cli_output *out, GError **error);
+bool cli_release(const cli_options *o, cli_output *out, GError **error);
+bool cli_remove(const cli_options *o, cli_output *out, GError **error);
 /* Parameters, or the placement through cli_set(). */
-bool cli_set_any(const cli_options *o, GString *out, GError **error);
-bool cli_set(const cli_options *o, GString *out, GError **error);
-bool cli_show(const cli_options *o, GString *out, GError **error);
-bool cli_snapshot_create(const cli_options *o, GString *out, GError **error);
-bool cli_snapshot_list(const cli_options *o, GString *out, GError **error);
-bool cli_snapshot_revert(const cli_options *o, GString *out, GError **error);
-bool cli_snapshot_delete(const cli_options *o, GString *out, GError **error);
-bool cli_backup(const cli_options *o, GString *out, GError **error);
-bool cli_restore(const cli_options *o, GString *out, GError **error);
-bool cli_clone(const cli_options *o, GString *out, GError **error);
-bool cli_uri(const cli_options *o, GString *out, GError **error);
+bool cli_set_any(const cli_options *o, cli_output *out, GError **error);
+bool cli_set(const cli_options *o, cli_output *out, GError **error);
+bool cli_show(const cli_options *o, cli_output *out, GError **error);
+bool cli_snapshot(const cli_options *o, cli_output *out, GError **error);
+bool cli_backup(const cli_options *o, cli_output *out, GError **error);
+bool cli_restore(const cli_options *o, cli_output *out, GError **error);
+bool cli_clone(const cli_options *o, cli_output *out, GError **error);
+bool cli_uri(const cli_options *o, cli_output *out, GError **error);
 /* False without an error: no disk of that VM is being moved. */
-bool cli_cancel_disk_move(const cli_options *o, GString *out, GError **error);
+bool
+cli_cancel_disk_move(const cli_options *o, cli_output *out, GError **error);
 
 #endif

@@ -6,6 +6,8 @@
 #include "config.h"
 #include "cli.h"
 #include "cmd-vm.h"
+#include "ops/data/snapshot.h"
+#include "ops/vm/power.h"
 
 #define SECRETS                                                                \
     CLI_OPTION("connect", 'c', STRING, op.connect, "URI",                      \
@@ -61,18 +63,18 @@ const cli_command cli_commands[] = {
          CLI_FLAG("force", force,
                   "overwrite an old vault (its VM must be off) or other data"),
          NO_CHECK, SECRETS, CLI_OPT_TIMEOUT, UNFENCED, CLI_OPT_JSON),
-     cli_vault_create},
+     .handler = cli_vault_create},
     {"vault rebuild", "VM", "Recreate a lost or rolled-back vault",
      "Uses a node's copy of the VM's definition, or --xml. A running guest is\n"
      "not touched. A stopped VM's saved memory is lost.",
      1, 1,
      CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT, FORCE,
                  CLI_OPT_JSON),
-     cli_vault_rebuild},
+     .handler = cli_vault_rebuild},
     {"vault show", "VM", "Show a vault's contents", NULL, 1, 1,
      CLI_OPTIONS(CLI_FLAG("xml", show_xml, "print only the domain XML"),
                  SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_vault_show},
+     .handler = cli_vault_show},
     {"vault edit", "VM", "Change what a vault records about its VM",
      "Without options, the same as quickmig edit. Use --old-disks if a\n"
      "snapshot with newer data is lost, and --noted-disks if quickmig cannot\n"
@@ -91,7 +93,7 @@ const cli_command cli_commands[] = {
          CLI_FLAG("new-firmware", new_firmware,
                   "discard the stored UEFI variables and TPM state"),
          CLI_OPT_JSON),
-     cli_vault_edit},
+     .handler = cli_vault_edit},
     {"vault set-cpu", "VM --baseline",
      "Give a VM the best CPU model that all nodes support",
      "Sets the CPU model in the VM's domain XML, and keeps topology, NUMA\n"
@@ -102,7 +104,7 @@ const cli_command cli_commands[] = {
                           "use the CPU model that all nodes support"),
                  CLI_FLAG("force", force, "ignore nodes whose CPU is unknown"),
                  CLI_OPT_JSON),
-     cli_vault_set_cpu},
+     .handler = cli_vault_set_cpu},
     {"vault move", "VM", "Move a VM's vault to other storage",
      "The VM must run or be off; the guest keeps running.\n"
      "Pacemaker does not manage it meanwhile. Repeat the command after an\n"
@@ -112,7 +114,7 @@ const cli_command cli_commands[] = {
                  CLI_TEXT("vault", vault, "VAULT", "the new address instead"),
                  CLI_FLAG("force", force, "overwrite other data there"),
                  CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_vault_move},
+     .handler = cli_vault_move},
     {"pool add", "NAME ADDRESS", "Add a place for the vaults of all VMs",
      "ADDRESS is a directory that all nodes share, or a Ceph pool:\n"
      "ceph://USER@MONITOR,.../POOL. Every node tests that it can write there,\n"
@@ -120,19 +122,20 @@ const cli_command cli_commands[] = {
      2, 2,
      CLI_OPTIONS(CLI_FLAG("force", force, "skip nodes that cannot be asked"),
                  CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_pool_add},
+     .handler = cli_pool_add},
     {"pool list", "", "Show the vault pools",
      "Shows their free space, whether a drain and a cluster shutdown would\n"
      "fit, and the vaults that have no resource.",
-     0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_pool_list},
+     0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_pool_list},
     {"pool remove", "NAME", "Remove an unused vault pool",
      "Its storage is not changed.", 1, 1,
-     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_pool_remove},
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_pool_remove},
     {"pool recover", "[NAME]", "Recreate lost resources from a pool's vaults",
      "For use after the loss of the CIB. VMs that were running or saved are\n"
      "started; a guest that is still running is not disturbed.",
      0, 1, CLI_OPTIONS(DRY_RUN, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
-     cli_pool_recover},
+     .handler = cli_pool_recover},
     {"status", "[VM]...", "Show the state of the cluster and its VMs",
      "On a terminal it shows the cluster's condition and the main columns.\n"
      "With --wide, or in a pipe, it prints one table with all columns. Exit\n"
@@ -143,7 +146,7 @@ const cli_command cli_commands[] = {
                   "show this vault instead of the cluster's resources"),
          CLI_FLAG("wide", wide, "print all columns, also on a terminal"),
          SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_WATCH, CLI_OPT_JSON),
-     cli_status},
+     .handler = cli_status},
     {"history", "[VM]", "Show what happened to a VM, or to all",
      "Without VM: all VMs of the cluster, in chronological order. Exit code\n"
      "1: a vault could not be read.",
@@ -151,34 +154,34 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(CLI_OPTION("limit", 'n', INT, limit, "N",
                             "print only the last N entries"),
                  SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_history},
+     .handler = cli_history},
     {"start", "VM", "Start a VM",
      "Pacemaker starts it, and it resumes from its saved memory if it has\n"
      "any. Waits until it runs. Exit code 4: no node could start it.",
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_start},
+     .handler = cli_power, .action = QM_POWER_START},
     {"stop", "VM", "Stop a VM until it is started again",
      "Pacemaker stops it. Its memory is saved, unless its resource's\n"
      "stop_action says otherwise. Waits until it is stopped. Before you\n"
      "change or restore its disks, use shutdown or poweroff instead.",
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_stop},
+     .handler = cli_power, .action = QM_POWER_STOP},
     {"shutdown", "VM", "Shut a VM's guest down and leave it off",
      "Works through Pacemaker, from any node. A saved or paused guest is\n"
      "resumed first. One that does not shut down in time is powered off,\n"
      "with a warning. The next start is a cold boot.",
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_shutdown},
+     .handler = cli_power, .action = QM_POWER_SHUTDOWN},
     {"poweroff", "VM", "Power a VM off at once and leave it off",
      "Like pulling the plug: the guest is not notified, and saved memory is\n"
      "discarded. Works through Pacemaker, from any node.",
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_poweroff},
+     .handler = cli_power, .action = QM_POWER_POWEROFF},
     {"reboot", "VM", "Shut a VM's guest down and boot it on the same node",
      "Works through Pacemaker, from any node, and applies changes of the\n"
      "domain XML. A guest that does not shut down in time is powered off.",
      1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_reboot},
+     .handler = cli_power, .action = QM_POWER_REBOOT},
     {"move", "VM [NODE]", "Migrate a running VM to another node",
      "Pre-copies the guest's memory while it runs, then asks Pacemaker for\n"
      "the migration. The default NODE is the one with most free capacity. On\n"
@@ -190,12 +193,13 @@ const cli_command cli_commands[] = {
                  CLI_FLAG("no-precopy", no_precopy,
                           "call Pacemaker without copying memory first"),
                  OVERRIDE, CLI_OPT_JSON),
-     cli_move_vm},
+     .handler = cli_move_vm},
     {"hosts", "[VM]", "Show the nodes, and how well they suit a VM",
      "Stars and rating: the node's free capacity with the VM on it. MAY RUN:\n"
      "yes if the VM can migrate and fail over there, or why not. The first\n"
      "choice is the default destination of a migration.",
-     0, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_hosts},
+     0, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_hosts},
     {"verify", "[VM]...", "Rehearse the failover of VMs on the other nodes",
      "Each node builds the VM, paused and under another name, and reads its\n"
      "disks and vault. The VM keeps running. The default is all VMs.\n"
@@ -203,14 +207,15 @@ const cli_command cli_commands[] = {
      0, G_MAXUINT,
      CLI_OPTIONS(CLI_TEXT("node", node, "NODE", "rehearse only on NODE"),
                  SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_verify},
+     .handler = cli_verify},
     {"plan", "VM [NODE]", "Check a migration and estimate its downtime",
      "Changes nothing. The default NODE is the one with most free capacity.\n"
      "Exit code 4: the VM cannot migrate there now.",
      1, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, SCRIPT, CLI_OPT_JSON),
-     cli_plan},
+     .handler = cli_plan},
     {"show", "VM", "Show a VM's hardware, usage and placement policy", NULL, 1,
-     1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_show},
+     1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_show},
     {"set", "VM [NAME=VALUE]...",
      "Set a VM's parameters, placement or start order",
      "Validates resource parameters, such as downtime_limit=500ms, and "
@@ -230,14 +235,14 @@ const cli_command cli_commands[] = {
          CLI_TEXT("after", after, "VMS",
                   "the VMs that start first, separated by commas"),
          SECRETS, CLI_OPT_TIMEOUT, OVERRIDE, CLI_OPT_JSON),
-     cli_set_any},
+     .handler = cli_set_any},
     {"edit", "VM", "Change a VM's domain XML",
      "Opens $VISUAL or $EDITOR, or reads the XML from --xml. A change takes\n"
      "effect at the VM's next cold boot.",
      1, 1,
      CLI_OPTIONS(CLI_OPT_XML_FILE, NO_CHECK, SECRETS, CLI_OPT_TIMEOUT,
                  CLI_OPT_JSON),
-     cli_vault_edit},
+     .handler = cli_vault_edit},
     {"uri", "VM", "Print the libvirt URI of the node that has a VM",
      "For virsh, virt-viewer and backup programs. A VM that is off is defined\n"
      "on one node. Exit code 4: the VM is saved, or is being migrated.",
@@ -245,13 +250,13 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(CLI_TEXT("transport", transport, "NAME",
                           "libvirt transport, such as tls (default: ssh)"),
                  SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_uri},
+     .handler = cli_uri},
     {"console", "VM", "Open a VM's serial console",
      "Reconnects after a migration, reboot or failover. Ctrl-] ends it.", 1, 1,
      CLI_OPTIONS(
          CLI_FLAG("force", force, "take the console from another client"),
          SECRETS, CLI_OPT_TIMEOUT),
-     cli_console},
+     .handler = cli_console},
     {"attach", "VM --disk ADDRESS", "Add a disk to a VM, also while it runs",
      "Adds it to the VM's domain XML, and hot-plugs it. A LUN gets a gate.\n"
      "Describe other storage, such as Ceph RBD, with --xml.",
@@ -262,23 +267,25 @@ const cli_command cli_commands[] = {
                  CLI_TEXT("size", size, "SIZE",
                           "create the file with this size, such as 20G"),
                  CLI_OPT_JSON),
-     cli_attach},
+     .handler = cli_attach},
     {"detach", "VM DISK", "Remove a disk from a VM, also while it runs",
      "DISK is its name in the domain XML, such as vdb. Unmount it in the\n"
      "guest first. Its data is kept, and a LUN's reservation is released.",
-     2, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_detach},
+     2, 2, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_detach},
     {"resize", "VM DISK [SIZE]", "Grow a disk, also while the VM runs",
      "An image grows to SIZE (20G), or by it (+5G). Enlarge a LUN or device\n"
      "on the storage first; SIZE then only checks that. With libvirt older\n"
      "than 9.1, the guest is paused briefly for a LUN.",
-     2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_resize},
+     2, 3, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_resize},
     {"move-disk", "VM DISK [ADDRESS]", "Move a VM's disk to other storage",
      "ADDRESS is a new file or iscsi://host/iqn/lun. Describe other storage,\n"
      "such as Ceph RBD, with --xml. The guest is paused briefly at the end,\n"
      "and the old disk is kept. Ctrl-C or quickmig cancel cancels the copy.",
      2, 3,
      CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, UNFENCED, NEW_STORAGE, CLI_OPT_JSON),
-     cli_move_disk},
+     .handler = cli_move_disk},
     {"snapshot create", "VM [NAME]", "Take a snapshot",
      "It is internal, with a running guest's memory, if the VM has qcow2\n"
      "disks and no UEFI. Otherwise it is external: disks only, quiesced by\n"
@@ -289,10 +296,11 @@ const cli_command cli_commands[] = {
          CLI_FLAG("no-memory", no_memory,
                   "disks only: pause the guest only briefly"),
          CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_snapshot_create},
+     .handler = cli_snapshot, .action = QM_SNAPSHOT_CREATE},
     {"snapshot list", "VM", "List a VM's snapshots",
      "Includes those taken with libvirt's tools.", 1, 1,
-     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_snapshot_list},
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_snapshot,
+     .action = QM_SNAPSHOT_LIST},
     {"snapshot revert", "VM NAME", "Return to a snapshot",
      "What the guest has written since is lost. A running guest resumes from\n"
      "the snapshot's memory, or else is powered off and booted.",
@@ -302,10 +310,11 @@ const cli_command cli_commands[] = {
          CLI_FLAG("no-memory", no_memory,
                   "boot the guest instead of resuming it"),
          CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
-     cli_snapshot_revert},
+     .handler = cli_snapshot, .action = QM_SNAPSHOT_REVERT},
     {"snapshot delete", "VM NAME", "Delete a snapshot",
      "The VM keeps its current data, and a running guest keeps running.", 2, 2,
-     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_snapshot_delete},
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_snapshot,
+     .action = QM_SNAPSHOT_DELETE},
     {"backup", "VM DIR", "Back up VMs with virtnbdbackup",
      "Writes to DIR/VM on each VM's node, so all nodes should share DIR. The\n"
      "backup is incremental if possible; otherwise a new chain begins.\n"
@@ -321,7 +330,7 @@ const cli_command cli_commands[] = {
          CLI_OPTION("keep", 0, INT, keep, "N",
                     "afterwards, delete all but the newest N chains"),
          CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_backup},
+     .handler = cli_backup},
     {"restore", "VM [DIR]", "Restore a VM from a backup",
      "Replaces all of its disks and its firmware state, or nothing, and keeps\n"
      "the old files. A running guest is powered off and booted: on a terminal\n"
@@ -336,15 +345,17 @@ const cli_command cli_commands[] = {
          CLI_FLAG("force", force,
                   "accept a backup with other disks, or of another VM"),
          CLI_OPT_YES, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
-     cli_restore},
+     .handler = cli_restore},
     {"clone", "VM NAME", "Copy a VM, also while it runs",
      "The clone has the current data, and its own UUID and MAC addresses. It\n"
      "is protected, and off.",
-     2, 2, CLI_OPTIONS(NEW_VM, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON), cli_clone},
+     2, 2, CLI_OPTIONS(NEW_VM, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_clone},
     {"release", "VM", "Release the LUNs of a VM that is off",
      "Afterwards another program can write to them, to restore a backup. The\n"
      "VM's next start reserves them again.",
-     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_release},
+     1, 1, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_release},
     {"drain", "NODE", "Evacuate a node for maintenance",
      "Migrates its VMs to the other nodes, puts it into standby, and reports\n"
      "when it is safe to switch it off. Exit code 4: refused, for example\n"
@@ -352,7 +363,7 @@ const cli_command cli_commands[] = {
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, PARALLEL, DRY_RUN,
                  OVERRIDE, CLI_OPT_JSON),
-     cli_drain},
+     .handler = cli_drain},
     {"undrain", "NODE", "Take a node out of standby, and migrate its VMs back",
      "Migrates back the VMs that a drain moved away. Exit code 4: one of\n"
      "them did not return; repeat the command to retry.",
@@ -360,7 +371,7 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, PARALLEL,
                  CLI_FLAG("stay", stay, "do not migrate the VMs back"),
                  CLI_OPT_YES, DRY_RUN, OVERRIDE, CLI_OPT_JSON),
-     cli_undrain},
+     .handler = cli_undrain},
     {"balance", "", "Even out the load of the nodes",
      "Migrates as few VMs as possible, and none against a constraint. Does\n"
      "nothing while the load of the busiest and the idlest node differs by\n"
@@ -368,7 +379,7 @@ const cli_command cli_commands[] = {
      0, 0,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_YES, DRY_RUN, PARALLEL,
                  OVERRIDE, CLI_OPT_JSON),
-     cli_balance},
+     .handler = cli_balance},
     {"cluster stop", "", "Stop all resources, before all nodes are shut down",
      "Each VM is saved once, on its node, unless its stop_action says\n"
      "otherwise. Several nodes may run this at once, as for a UPS:\n"
@@ -378,12 +389,12 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(
          CLI_TEXT("for", hold, "TIME", "start again after TIME, such as 10min"),
          CLI_OPT_YES, SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
-     cli_cluster_stop},
+     .handler = cli_cluster_stop},
     {"cluster start", "", "Start the resources again after cluster stop",
      "VMs that had been stopped before stay stopped. Exit code 4: a VM did\n"
      "not start.",
      0, 0, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
-     cli_cluster_start},
+     .handler = cli_cluster_start},
     {"jobs", "[VM]...", "Show the migrations and operations in progress",
      "Lists the migrations on all nodes, and the operations (drain, protect,\n"
      "stop and others) that were started on this node.",
@@ -392,7 +403,7 @@ const cli_command cli_commands[] = {
                  CLI_FLAG("until-done", until_done,
                           "keep updating until all migrations have finished"),
                  CLI_OPT_JSON),
-     cli_jobs},
+     .handler = cli_jobs},
     {"cancel", "VM", "Cancel a migration, or the move of a disk",
      "The guest keeps running on the source, without a restart. Exit code 4:\n"
      "too late, its state is already saved, and the migration completes.\n"
@@ -402,7 +413,7 @@ const cli_command cli_commands[] = {
                  CLI_FLAG("target-lost", target_lost,
                           "the destination of a send is permanently lost"),
                  CLI_OPT_JSON),
-     cli_cancel},
+     .handler = cli_cancel},
     {"protect", "[VM]", "Make a libvirt VM highly available",
      "Creates its vault, moves its definition there from libvirt, and\n"
      "creates the cluster resource with its constraints and the node daemon.\n"
@@ -422,7 +433,7 @@ const cli_command cli_commands[] = {
          CLI_TEXT("stop-action", stop_action, "ACTION",
                   "at a stop: save (default), shutdown, poweroff"),
          CLI_OPT_JSON),
-     cli_protect},
+     .handler = cli_protect},
     {"unprotect", "VM", "Return a VM to libvirt",
      "Removes its resource and constraints, releases its LUNs, and defines\n"
      "it in libvirt. A running guest keeps its memory, unless --restart is\n"
@@ -430,7 +441,7 @@ const cli_command cli_commands[] = {
      1, 1,
      CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, RESTART, STOPPED, DRY_RUN,
                  CLI_OPT_JSON),
-     cli_unprotect},
+     .handler = cli_unprotect},
     {"remove", "VM", "Delete a VM's resource, constraints and vault",
      "Shuts the guest down first. Lists the disks, which it leaves. On a\n"
      "terminal it asks first; a script needs --yes.",
@@ -438,12 +449,12 @@ const cli_command cli_commands[] = {
      CLI_OPTIONS(CLI_OPT_YES, SECRETS, CLI_OPT_MOVE_TIMEOUT,
                  CLI_FLAG("force", force, "power the guest off at once"),
                  CLI_OPT_JSON),
-     cli_remove},
+     .handler = cli_remove},
     {"capacity", "", "Show the nodes' free capacity",
      "Shows each node's capacity, how much of it is allocated, and which VMs\n"
      "would be down or would not fit elsewhere if the node failed. Exit code\n"
      "5: there are such VMs, or a vault pool has too little free space.",
-     0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), cli_capacity},
+     0, 0, CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_capacity},
     {"doctor", "", "Check the whole installation",
      "Checks the cluster, this node, and every VM's resource, vault and\n"
      "LUNs. Shows each problem and the command that fixes it. Changes\n"
@@ -454,12 +465,12 @@ const cli_command cli_commands[] = {
                  CLI_OPTION("all", 'a', NONE, all, NULL, "check all nodes"),
                  CLI_FLAG("verbose", verbose, "list the passed checks, too"),
                  CLI_OPT_JSON),
-     cli_doctor},
+     .handler = cli_doctor},
     {"discover", "[URI]...", "List hypervisors and VMs, protected or not",
      "Shows each VM's hardware, and what prevents protecting it. URI is a\n"
      "libvirt URI; the default is this host. Changes nothing.",
      0, G_MAXUINT, CLI_OPTIONS(SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_discover},
+     .handler = cli_discover},
     {"send", "VM [URI]...", "Migrate a VM and its disks to another host",
      "For hosts without a cluster. URI is the destination's libvirt URI. Of\n"
      "several, the best is chosen; the default is those in\n"
@@ -487,7 +498,7 @@ const cli_command cli_commands[] = {
          CLI_FLAG("protect", to_cluster,
                   "protect it in the destination's cluster"),
          DRY_RUN, CLI_OPT_JSON),
-     cli_send},
+     .handler = cli_send},
     {"import", "SOURCE [NAME]", "Import a VM from another hypervisor",
      "SOURCE is an OVA, VMX, VHDX, VHD, VMDK or other disk image, or a\n"
      "libvirt URI of ESX, vCenter or Xen with the VM's name. The VM must be\n"
@@ -503,11 +514,11 @@ const cli_command cli_commands[] = {
                     "file with the source hypervisor's password"),
          CLI_FLAG("protect", to_cluster, "protect it in the cluster"), DRY_RUN,
          CLI_OPT_JSON),
-     cli_import},
+     .handler = cli_import},
     {"discard", "VM", "Discard a VM's saved state",
      "Its memory is lost, and its next start is a cold boot. On a terminal\n"
      "it asks first; a script needs --yes.",
      1, 1, CLI_OPTIONS(CLI_OPT_YES, SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
-     cli_discard},
+     .handler = cli_discard},
 };
 const size_t cli_n_commands = G_N_ELEMENTS(cli_commands);

@@ -47,16 +47,12 @@ static void
 print_json_error(const GError *error, bool line, GString *out)
 {
     g_autoptr(JsonBuilder) b = cli_json_new();
-    g_autofree char *text = NULL;
 
     cli_json_error(b, "error", error);
-    json_builder_end_object(b);
-    if (!line) {
-        cli_json_print(b, out);
-        return;
-    }
-    text = cli_json_line(b);
-    g_string_append_printf(out, "%s\n", text);
+    if (line)
+        cli_json_finish_line(b, out);
+    else
+        cli_json_finish(b, out);
 }
 
 int
@@ -84,7 +80,8 @@ run_command(const cli_command *command, char **argv, GString *out,
             GError **error)
 {
     g_autoptr(cli_options) options = NULL;
-    g_autoptr(GError) e = NULL;
+    g_autoptr(JsonBuilder) b = cli_json_new();
+    bool ok;
 
     if (!cli_parse_options(command, argv, &options, error))
         return;
@@ -93,11 +90,11 @@ run_command(const cli_command *command, char **argv, GString *out,
         return;
     }
     cli_connect_terminal(options);
-    if (cli_run_handler(command, options, out, &e))
-        return;
-    if (options->json && out->len == 0)
-        print_json_error(e, options->watch, out);
-    g_propagate_error(error, g_steal_pointer(&e));
+    ok = cli_run_handler(command, options, &(cli_output){out, b}, error);
+    if (options->json)
+        cli_json_finish(b, out);
+    if (!ok && options->json && out->len == 0)
+        print_json_error(*error, options->watch, out);
 }
 
 /* On a command line that may be wrong. */

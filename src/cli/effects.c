@@ -36,14 +36,11 @@ cli_effects_json(JsonBuilder *b, const char *key, const GPtrArray *effects)
 
 void
 cli_effects_refusal(const GError *error, const GPtrArray *effects,
-                    bool can_force, GString *out)
+                    bool can_force, JsonBuilder *b)
 {
-    g_autoptr(JsonBuilder) b = cli_json_new();
-
     cli_json_error(b, "error", error);
     cli_effects_json(b, "effects", effects);
     cli_json_bool(b, "can_force", can_force);
-    cli_json_finish(b, out);
 }
 
 static int64_t

@@ -14,7 +14,7 @@ void
 cli_effects_json(JsonBuilder *b, const char *key, const GPtrArray *effects);
 /* The JSON document of a command that was refused because of its @effects. */
 void cli_effects_refusal(const GError *error, const GPtrArray *effects,
-                         bool can_force, GString *out);
+                         bool can_force, JsonBuilder *b);
 
 /* "passed 5 min ago", "unverified"; the caller frees. */
 char *cli_rehearsal_text(const qm_rehearsal *rehearsal);

@@ -113,40 +113,32 @@ cli_move_json(JsonBuilder *b, const qm_migration *m)
 
 void
 cli_move_result(const qm_migration *m, const char *vm, const char *node,
-                bool moved, int64_t took, bool json, GString *out)
+                bool moved, int64_t took, cli_output *out)
 {
     unsigned pause = m != NULL && m->has_target ? m->target.pause_ms : 0;
     uint64_t bytes = m != NULL && m->has_source ? m->source.bytes : 0;
     g_autofree char *size = qm__bytes(bytes);
 
-    if (json) {
-        g_autoptr(JsonBuilder) b = cli_json_new();
-
-        cli_json_string(b, "vm", vm);
-        cli_json_string(b, "node", node);
-        cli_json_bool(b, "moved", moved);
-        cli_json_number(b, "pause_ms", pause);
-        cli_json_number(b, "bytes", bytes);
-        cli_json_number(b, "total_ms", (uint64_t) (took / QM_MS));
-        cli_json_finish(b, out);
-        return;
-    }
+    cli_json_string(out->json, "vm", vm);
+    cli_json_string(out->json, "node", node);
+    cli_json_bool(out->json, "moved", moved);
+    cli_json_number(out->json, "pause_ms", pause);
+    cli_json_number(out->json, "bytes", bytes);
+    cli_json_number(out->json, "total_ms", (uint64_t) (took / QM_MS));
     if (!moved)
         return;
-    g_string_append_printf(out, "%s runs on %s", vm, node);
+    g_string_append_printf(out->text, "%s runs on %s", vm, node);
     if (pause > 0)
-        g_string_append_printf(out, "; it was paused for %u ms", pause);
+        g_string_append_printf(out->text, "; it was paused for %u ms", pause);
     /* Where its vault is out of reach now, only the time is known. */
-    g_string_append_printf(out, " (%s%s%.1f s in all)\n", bytes > 0 ? size : "",
-                           bytes > 0 ? ", " : "",
+    g_string_append_printf(out->text, " (%s%s%.1f s in all)\n",
+                           bytes > 0 ? size : "", bytes > 0 ? ", " : "",
                            (double) took / (double) QM_S);
 }
 
 void
-cli_move_none(const char *vm, const char *node, bool json, GString *out)
+cli_move_none(const char *vm, const char *node, cli_output *out)
 {
-    if (json)
-        cli_move_result(NULL, vm, node, false, 0, true, out);
-    else
-        g_string_append_printf(out, "%s runs on %s already\n", vm, node);
+    cli_move_result(NULL, vm, node, false, 0, out);
+    g_string_append_printf(out->text, "%s runs on %s already\n", vm, node);
 }

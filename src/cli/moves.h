@@ -7,8 +7,7 @@
  * Migrations as text and JSON.
  */
 #include "ops/status/migrations.h"
-
-#include <json-glib/json-glib.h>
+#include "terminal/output.h"
 
 /* "[#####.....] 45 %", without a terminal's codes. */
 char *cli_move_bar(const qm_migration *m);
@@ -20,8 +19,8 @@ void cli_move_json(JsonBuilder *b, const qm_migration *m);
 /* How the move of @vm has ended: on @node (NULL: nowhere), after @took µs.
  * @m: its last reports; or NULL. */
 void cli_move_result(const qm_migration *m, const char *vm, const char *node,
-                     bool moved, int64_t took, bool json, GString *out);
+                     bool moved, int64_t took, cli_output *out);
 /* There was nothing to move: @vm runs on @node already. */
-void cli_move_none(const char *vm, const char *node, bool json, GString *out);
+void cli_move_none(const char *vm, const char *node, cli_output *out);
 
 #endif

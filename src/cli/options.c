@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/strv.h"
 #include "config/param-value.h"
 #include "ops/check/preflight.h"
 #include "options.h"
@@ -244,32 +245,23 @@ cli_parse_options(const cli_command *command, char **argv,
     g_autoptr(cli_options) options = g_new0(cli_options, 1);
     g_autoptr(GOptionContext) context = g_option_context_new(NULL);
     g_autoptr(GError) e = NULL;
-    g_autofree char *program = g_strdup("quickmig");
-    g_autoptr(GPtrArray) args = g_ptr_array_new();
     g_auto(GStrv) rest = NULL;
 
     options->table = command->options;
+    options->action = command->action;
     options->op.timeout = CLI_DEFAULT_TIMEOUT;
     options->op.move_timeout = NOT_SET;
     g_option_context_set_help_enabled(context, FALSE);
     g_option_context_set_main_group(context, build_group(command, options));
     /* GLib takes the first argument for the program's name. */
-    g_ptr_array_add(args, program);
+    qm__strv_append(&rest, "quickmig");
     for (; *argv != NULL; argv++)
-        g_ptr_array_add(args, *argv);
-    g_ptr_array_add(args, NULL);
-    rest = g_strdupv((char **) args->pdata);
+        qm__strv_append(&rest, *argv);
     if (!g_option_context_parse_strv(context, &rest, &e))
         return qm__fail_usage(error, "%s: %s; see quickmig %s --help",
                               command->name, e->message, command->name);
-    options->args = g_strdupv(rest + 1);
     /* GLib leaves a separating "--" in place when something follows it. */
-    if (options->args[0] != NULL && strcmp(options->args[0], "--") == 0) {
-        g_free(options->args[0]);
-        memmove(options->args, options->args + 1,
-                g_strv_length(options->args + 1) * sizeof(char *) +
-                    sizeof(char *));
-    }
+    options->args = g_strdupv(rest + (g_strcmp0(rest[1], "--") == 0 ? 2 : 1));
     if (!check_values(command, options, error))
         return false;
     *ret_options = g_steal_pointer(&options);

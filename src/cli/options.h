@@ -55,11 +55,8 @@ typedef struct cli_option {
     CLI_OPTION("watch", 'w', NONE, watch, NULL,                                \
                "keep updating the output until interrupted")
 
-/*
- * Does the work.  What it prints on standard output it appends to @out, which
- * is printed even when it fails.
- */
-typedef bool (*cli_handler)(const cli_options *options, GString *out,
+/* Does the work.  What it adds to @out is printed even when it fails. */
+typedef bool (*cli_handler)(const cli_options *options, cli_output *out,
                             GError **error);
 
 typedef struct {
@@ -70,6 +67,7 @@ typedef struct {
     unsigned min_args, max_args;
     const cli_option *options;
     cli_handler handler;
+    int action; /* for a handler that several commands share */
 } cli_command;
 
 /*

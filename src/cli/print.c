@@ -35,6 +35,16 @@ cli_disks_now_json(JsonBuilder *b, const qm_source_note *note)
     cli_json_list(b, "devices_changed", note->devices);
 }
 
+/* Nothing if there are no @lines. */
+static void
+add_section(cli_table *t, const char *vm, const char *title, GStrv lines)
+{
+    if (lines[0] != NULL)
+        cli_table_printf(t, NULL, "%s %s:", vm, title);
+    for (; *lines != NULL; lines++)
+        cli_table_printf(t, NULL, "  %s", *lines);
+}
+
 void
 cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
                  GString *out)
@@ -43,9 +53,7 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
     g_auto(GStrv) lines = qm__outage_lines(down);
     g_autofree char *mend = qm__outage_fix(down);
 
-    cli_table_printf(t, NULL, "%s is down:", vm);
-    for (char **line = lines; *line != NULL; line++)
-        cli_table_printf(t, NULL, "  %s", *line);
+    add_section(t, vm, "is down", lines);
     cli_table_printf(t, NULL, "  fix: %s", mend);
     if (state == QM_STATE_SAVED && down->failures->len == 0)
         cli_table_printf(t, NULL, "  its memory is kept");
@@ -59,53 +67,30 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
     cli_table_print(t, out);
 }
 
-/* Never NULL. */
-static char *const *
-pending_of(const qm_vm_report *look)
-{
-    static char *const none[] = {NULL};
-
-    return qm__devices_are_current(look->sources, &look->record)
-               ? look->sources->pending
-               : none;
-}
-
-static GStrv
-deferred_of(const qm_vm_report *look)
-{
-    static char *none[] = {NULL};
-
-    return qm__devices_are_current(look->sources, &look->record)
-               ? look->sources->deferred
-               : none;
-}
-
 void
 cli_pending_json(JsonBuilder *b, const qm_vm_report *look)
 {
-    cli_json_list(b, "deferred", deferred_of(look));
-    cli_json_list(b, "pending", pending_of(look));
+    const qm_source_note *note = look->sources;
+    bool current = qm__devices_are_current(note, &look->record);
+
+    cli_json_list(b, "deferred", current ? note->deferred : NULL);
+    cli_json_list(b, "pending", current ? note->pending : NULL);
 }
 
 void
 cli_pending_print(const qm_vm_report *look, GString *out)
 {
+    const qm_source_note *note = look->sources;
     g_autoptr(cli_table) t = cli_table_new(NULL);
 
-    if (pending_of(look)[0] == NULL && deferred_of(look)[0] == NULL)
+    if (!qm__devices_are_current(note, &look->record) ||
+        (note->pending[0] == NULL && note->deferred[0] == NULL))
         return;
-    if (deferred_of(look)[0] != NULL)
-        cli_table_printf(
-            t, NULL, "%s gets these settings at its next migration or start:",
-            look->info.name);
-    for (char **line = deferred_of(look); *line != NULL; line++)
-        cli_table_printf(t, NULL, "  %s", *line);
-    if (pending_of(look)[0] != NULL)
-        cli_table_printf(
-            t, NULL,
-            "%s has changes that wait for quickmig reboot:", look->info.name);
-    for (char *const *line = pending_of(look); *line != NULL; line++)
-        cli_table_printf(t, NULL, "  %s", *line);
+    add_section(t, look->info.name,
+                "gets these settings at its next migration or start",
+                note->deferred);
+    add_section(t, look->info.name, "has changes that wait for quickmig reboot",
+                note->pending);
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
 }

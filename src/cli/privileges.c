@@ -120,8 +120,8 @@ check_privileges(const cli_command *command, const cli_options *o,
 }
 
 bool
-cli_run_handler(const cli_command *command, const cli_options *o, GString *out,
-                GError **error)
+cli_run_handler(const cli_command *command, const cli_options *o,
+                cli_output *out, GError **error)
 {
     g_autoptr(GError) why = NULL;
 

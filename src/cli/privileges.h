@@ -10,6 +10,6 @@
 
 /* Runs the command.  AUTH: this user needs root for it. */
 bool cli_run_handler(const cli_command *command, const cli_options *o,
-                     GString *out, GError **error);
+                     cli_output *out, GError **error);
 
 #endif

@@ -56,10 +56,9 @@ add_vms(JsonBuilder *b, printed *p, const qm_status_update *u)
 static bool
 add_cluster(JsonBuilder *b, printed *p, const qm_snapshot *snapshot)
 {
-    g_autoptr(JsonBuilder) own = json_builder_new();
+    g_autoptr(JsonBuilder) own = cli_json_new();
     g_autofree char *before = p->cluster;
 
-    json_builder_begin_object(own);
     cli_cluster_json(own, snapshot);
     json_builder_end_object(own);
     p->cluster = cli_json_line(own);

@@ -13,16 +13,23 @@
 
 #define GAP 2 /* spaces between columns */
 
+cli_output
+cli_output_new(void)
+{
+    return (cli_output){g_string_new(NULL), cli_json_new()};
+}
+
+void
+cli_output_clear(cli_output *out)
+{
+    g_string_free(out->text, TRUE);
+    g_object_unref(out->json);
+}
+
 struct cli_table {
     GPtrArray *rows; /* GStrv; the first is the header, when there is one */
     GArray *right;   /* bool, a column */
 };
-
-static void
-free_row(gpointer row)
-{
-    g_strfreev(row);
-}
 
 cli_table *
 cli_table_new(const char *header)
@@ -30,7 +37,7 @@ cli_table_new(const char *header)
     cli_table *t = g_new0(cli_table, 1);
     GStrv titles;
 
-    t->rows = g_ptr_array_new_with_free_func(free_row);
+    t->rows = g_ptr_array_new_with_free_func((GDestroyNotify) g_strfreev);
     t->right = g_array_new(FALSE, TRUE, sizeof(bool));
     if (header == NULL)
         return t;
@@ -257,7 +264,19 @@ cli_json_new(void)
 void
 cli_json_finish(JsonBuilder *b, GString *out)
 {
-    cli_json_print(json_builder_end_object(b), out);
+    g_autoptr(JsonNode) root =
+        json_builder_get_root(json_builder_end_object(b));
+
+    if (json_object_get_size(json_node_get_object(root)) > 0)
+        cli_json_print(b, g_string_truncate(out, 0));
+}
+
+void
+cli_json_finish_line(JsonBuilder *b, GString *out)
+{
+    g_autofree char *line = cli_json_line(json_builder_end_object(b));
+
+    g_string_append_printf(out, "%s\n", line);
 }
 
 void

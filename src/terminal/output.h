@@ -13,6 +13,17 @@
 #include <quickmig/record.h>
 #include "base/units.h"
 
+/* A command's result.  With --json the document replaces the text, unless it
+ * has no members.  So a command may fill in both. */
+typedef struct {
+    GString *text;
+    JsonBuilder *json; /* its outer object is open */
+} cli_output;
+
+cli_output cli_output_new(void);
+void cli_output_clear(cli_output *out);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(cli_output, cli_output_clear)
+
 /* --- tables --- */
 
 typedef struct cli_table cli_table;
@@ -41,8 +52,10 @@ void cli_wrap(const char *text, unsigned width, GString *out);
 
 /* A document whose outer object is open. */
 JsonBuilder *cli_json_new(void);
-/* Closes that object, and prints the document. */
+/* Closes that object.  If it has members, the document replaces @out. */
 void cli_json_finish(JsonBuilder *b, GString *out);
+/* Closes that object, and appends the document as one line. */
+void cli_json_finish_line(JsonBuilder *b, GString *out);
 
 /* These open the member @key; the caller closes it. */
 void cli_json_array(JsonBuilder *b, const char *key);

@@ -67,6 +67,7 @@ typedef struct {
     gboolean delete_old;
     GStrv args;                     /* what is no option */
     const struct cli_option *table; /* the options that were parsed */
+    int action;                     /* from the command's row */
 } cli_options;
 
 /* Connects @o->op to standard error, standard input and Ctrl-C.  --json

@@ -143,15 +143,14 @@ names_may_cross(void **state)
 static void
 nothing_to_move(void **state)
 {
-    g_autoptr(GString) text = g_string_new(NULL);
-    g_autoptr(GString) json = g_string_new(NULL);
+    g_auto(cli_output) out = cli_output_new();
     g_autoptr(JsonParser) parser = json_parser_new();
     JsonObject *o;
 
-    cli_move_none("vm1", "n1", false, text);
-    assert_string_equal(text->str, "vm1 runs on n1 already\n");
-    cli_move_none("vm1", "n1", true, json);
-    assert_true(json_parser_load_from_data(parser, json->str, -1, NULL));
+    cli_move_none("vm1", "n1", &out);
+    assert_string_equal(out.text->str, "vm1 runs on n1 already\n");
+    cli_json_finish(out.json, out.text);
+    assert_true(json_parser_load_from_data(parser, out.text->str, -1, NULL));
     o = json_node_get_object(json_parser_get_root(parser));
     assert_string_equal(json_object_get_string_member(o, "node"), "n1");
     assert_false(json_object_get_boolean_member(o, "moved"));

@@ -13,7 +13,7 @@
 #include "src/cli/options.h"
 
 static bool
-handle(const cli_options *o, GString *out, GError **error)
+handle(const cli_options *o, cli_output *out, GError **error)
 {
     return true;
 }
@@ -22,22 +22,22 @@ static const cli_command table[] = {
     {"vault create", "VAULT --xml FILE", "Create", NULL, 1, 1,
      CLI_OPTIONS(CLI_OPT_XML_FILE, CLI_FLAG("force", force, "force"),
                  CLI_OPT_TIMEOUT),
-     handle},
+     .handler = handle},
     {"vault show", "VM", "Show", NULL, 1, 1,
-     CLI_OPTIONS(CLI_FLAG("xml", show_xml, "XML")), handle},
+     CLI_OPTIONS(CLI_FLAG("xml", show_xml, "XML")), .handler = handle},
     {"status", "[VM]...", "Status", "Detail.", 0, G_MAXUINT,
      CLI_OPTIONS(CLI_OPT_JSON,
                  CLI_OPTION("limit", 'n', INT, limit, "N", "limit"),
                  CLI_OPT_TIMEOUT, CLI_OPT_YES),
-     handle},
+     .handler = handle},
     {"move", "VM NODE", "Move", NULL, 2, 2,
      CLI_OPTIONS(CLI_OPT_MOVE_TIMEOUT,
                  CLI_FLAG("no-precopy", no_precopy, "plain"), CLI_OPT_MODE),
-     handle},
+     .handler = handle},
     {"jobs", "[VM]...", "Jobs", NULL, 0, G_MAXUINT,
      CLI_OPTIONS(CLI_OPT_WATCH, CLI_FLAG("until-done", until_done, "wait"),
                  CLI_OPT_TIMEOUT),
-     handle},
+     .handler = handle},
 };
 
 static bool
