@@ -9,8 +9,6 @@
 #include "ops/vault/vault-contents.h"
 #include "vm-report.h"
 
-#define AT_ONCE 8 /* vaults read in parallel */
-
 static void
 history_free(gpointer p)
 {
@@ -85,18 +83,6 @@ read_history(gpointer data, gpointer ctx)
     p->entries = g_steal_pointer(&items);
 }
 
-/* In parallel, so that the timeouts of unreachable vaults overlap. */
-static void
-read_all(const qm_op_context *ctx, GPtrArray *histories)
-{
-    GThreadPool *pool =
-        g_thread_pool_new(read_history, (gpointer) ctx, AT_ONCE, FALSE, NULL);
-
-    for (guint i = 0; i < histories->len; i++)
-        (void) g_thread_pool_push(pool, histories->pdata[i], NULL);
-    g_thread_pool_free(pool, FALSE, TRUE);
-}
-
 bool
 qm__op_history(const qm_op_context *ctx, const char *vm, GPtrArray **ret,
                GError **error)
@@ -119,7 +105,7 @@ qm__op_history(const qm_op_context *ctx, const char *vm, GPtrArray **ret,
     } else {
         for (guint i = 0; i < targets->len; i++)
             g_ptr_array_add(histories, history_new(targets->pdata[i]));
-        read_all(ctx, histories);
+        qm__read_in_parallel(ctx, read_history, histories);
     }
     *ret = g_steal_pointer(&histories);
     return true;

@@ -198,18 +198,24 @@ qm__vm_reports_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 }
 
 void
-qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks)
+qm__read_in_parallel(const qm_op_context *ctx, GFunc read_one, GPtrArray *items)
 {
     GThreadPool *pool;
 
-    if (looks->len == 1) {
-        work(looks->pdata[0], (gpointer) ctx);
+    if (items->len == 1) {
+        read_one(items->pdata[0], (gpointer) ctx);
         return;
     }
-    pool = g_thread_pool_new(work, (gpointer) ctx, AT_ONCE, FALSE, NULL);
-    for (guint i = 0; i < looks->len; i++)
-        (void) g_thread_pool_push(pool, looks->pdata[i], NULL);
+    pool = g_thread_pool_new(read_one, (gpointer) ctx, AT_ONCE, FALSE, NULL);
+    for (guint i = 0; i < items->len; i++)
+        (void) g_thread_pool_push(pool, items->pdata[i], NULL);
     g_thread_pool_free(pool, FALSE, TRUE);
+}
+
+void
+qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks)
+{
+    qm__read_in_parallel(ctx, work, looks);
 }
 
 /* The report of the VM called @name; NULL: none.  @ret_unread: a vault that
@@ -236,17 +242,12 @@ choose_by_name(const GPtrArray *looks, const char *name, qm_vm_report **ret,
 }
 
 static bool
-find_by_vm_name(const qm_op_context *ctx, GPtrArray *targets, const char *name,
+find_by_vm_name(const qm_op_context *ctx, GPtrArray *looks, const char *name,
                 qm_vm_ref **ret, GError **error)
 {
-    g_autoptr(GPtrArray) looks =
-        g_ptr_array_new_with_free_func((GDestroyNotify) qm__vm_report_free);
     const qm_vm_report *unread;
     qm_vm_report *found;
 
-    for (guint i = 0; i < targets->len; i++)
-        g_ptr_array_add(looks,
-                        qm__vm_report_new(qm__vm_ref_copy(targets->pdata[i])));
     qm__vm_reports_read(ctx, looks);
     if (!choose_by_name(looks, name, &found, &unread, error))
         return false;
@@ -271,7 +272,7 @@ bool
 qm__vm_ref_find(const qm_op_context *ctx, const char *what, qm_vm_ref **ret,
                 GError **error)
 {
-    g_autoptr(GPtrArray) targets = NULL;
+    g_autoptr(GPtrArray) looks = NULL;
     g_autoptr(qm_url) url = NULL;
 
     if (qm__is_address(what)) {
@@ -280,21 +281,18 @@ qm__vm_ref_find(const qm_op_context *ctx, const char *what, qm_vm_ref **ret,
         *ret = qm__vm_ref_new(NULL, what, ctx->connect);
         return true;
     }
-    if (!qm__vm_refs_all(ctx, &targets, error))
+    if (!qm__vm_reports_all(ctx, &looks, error))
         return qm__fail_prefixed(
             error,
             "%s is not a vault address, and looking it up in the "
             "cluster failed: ",
             what);
-    for (guint i = 0; i < targets->len; i++) {
-        const qm_vm_ref *t = targets->pdata[i];
-
-        if (strcmp(t->resource, what) == 0) {
-            *ret = g_ptr_array_steal_index(targets, i);
+    QM_EACH_IN (qm_vm_report, look, looks)
+        if (strcmp(look->target->resource, what) == 0) {
+            *ret = g_steal_pointer(&look->target);
             return true;
         }
-    }
-    return find_by_vm_name(ctx, targets, what, ret, error);
+    return find_by_vm_name(ctx, looks, what, ret, error);
 }
 
 bool

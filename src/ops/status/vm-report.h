@@ -48,6 +48,9 @@ bool qm__vm_report_poll_gates(qm_vm_report *look);
 /* A report, not yet read, for every resource of the cluster. */
 bool
 qm__vm_reports_all(const qm_op_context *ctx, GPtrArray **ret, GError **error);
+/* Calls @read_one(item, ctx) for each item, so that their timeouts overlap. */
+void qm__read_in_parallel(const qm_op_context *ctx, GFunc read_one,
+                          GPtrArray *items);
 /* Reads several vaults, some at a time, so that dead ones cost little. */
 void qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks);
 
