@@ -325,7 +325,8 @@ nobody_has_it(void **state)
             g_strdup_printf("<cib><status>%s</status></cib>", cases[i].states);
         g_autoptr(GError) error = NULL;
         bool done;
-        bool ok = qm__check_probes(cib_of(text), "web", &done, &error);
+        bool ok = qm__check_expected(
+            cib_of(text), &(qm_expected_probe){.id = "web"}, &done, &error);
 
         assert_int_equal(ok ? done : -1, cases[i].result);
         assert_true(ok || strstr(error->message, "n2 already: a domain runs") ||

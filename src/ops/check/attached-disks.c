@@ -9,10 +9,10 @@
 #include "rating/facts.h"
 #include "storage/scsi/attached.h"
 #include "vault/vault-storage.h"
+#include "pacemaker/model/published.h"
 
-#define ATTRIBUTE "quickmig-facts" /* published by quickmigd */
-#define TOLD      (60 * QM_S)      /* … so soon after its first start */
-#define LOOK_MS   500
+#define TOLD    (60 * QM_S) /* for a new quickmigd to publish its facts */
+#define LOOK_MS 500
 
 static bool
 is_lun(const char *path)
@@ -52,7 +52,7 @@ static bool
 knows(const qm_cib *cib, const char *node)
 {
     const char *text =
-        node != NULL ? qm__cib_transient(cib, node, ATTRIBUTE) : NULL;
+        node != NULL ? qm__cib_transient(cib, node, QM_TOLD_FACTS) : NULL;
 
     return qm__facts_have(text, QM_FEATURE_RESERVES);
 }
@@ -89,7 +89,7 @@ more_will_tell(const qm_cib *cib)
     QM_EACH (n, cib->nodes)
         nodes++;
     QM_EACH (n, cib->states) {
-        const char *text = qm__cib_transient(cib, n->name, ATTRIBUTE);
+        const char *text = qm__cib_transient(cib, n->name, QM_TOLD_FACTS);
 
         up += n->online;
         told += text != NULL;

@@ -36,35 +36,17 @@ bool
 qm__op_load_xml(const qm_op_context *ctx, const char *file, char **ret_xml,
                 qm_domxml **ret_dom, GError **error)
 {
-    g_autofree char *data = NULL;
+    g_autofree char *data = NULL, *xml = NULL;
     gsize length;
 
-    if (strcmp(file, "-") != 0 || ctx->callbacks == NULL ||
-        ctx->callbacks->read_input == NULL)
-        return qm__domain_xml_load(file, ret_xml, ret_dom, error);
-    return ctx->callbacks->read_input(ctx->opaque, QM_XML_FILE_MAX, &data,
-                                      &length, error) &&
-           qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);
-}
-
-bool
-qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
-                    GError **error)
-{
-    g_autofree char *data = NULL;
-    gsize length;
-
-    if (!qm__file_load(file, &data, &length, error))
+    if (ctx != NULL && strcmp(file, "-") == 0 && ctx->callbacks != NULL &&
+        ctx->callbacks->read_input != NULL) {
+        if (!ctx->callbacks->read_input(ctx->opaque, QM_XML_FILE_MAX, &data,
+                                        &length, error))
+            return false;
+    } else if (!qm__file_load(file, &data, &length, error)) {
         return qm__fail_prefixed(error, "cannot read the domain XML: ");
-    return qm__domain_xml_decode(file, data, length, ret_xml, ret_dom, error);
-}
-
-bool
-qm__domain_xml_decode(const char *file, const char *data, gsize length,
-                      char **ret_xml, qm_domxml **ret_dom, GError **error)
-{
-    g_autofree char *xml = NULL;
-
+    }
     if (length > QM_XML_FILE_MAX)
         return qm__fail(error, QM_ERROR_INVALID,
                         "%s: larger than %d KiB: that is no domain XML", file,

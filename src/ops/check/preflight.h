@@ -30,15 +30,10 @@ const char *qm__disk_result_name(qm_disk_result result);
 
 #define QM_XML_FILE_MAX (4 * 512 * 1024) /* bytes, in the widest encoding */
 
-/* Reads a domain XML file and parses it. */
-bool qm__domain_xml_load(const char *file, char **ret_xml, qm_domxml **ret_dom,
-                         GError **error);
-/* The same, but "-" is the caller's input (qm_op_callbacks). */
+/* Reads a domain XML file and parses it.  With a @ctx, "-" is the caller's
+ * input (qm_op_callbacks). */
 bool qm__op_load_xml(const qm_op_context *ctx, const char *file, char **ret_xml,
                      qm_domxml **ret_dom, GError **error);
-/* The same for the contents of @file. */
-bool qm__domain_xml_decode(const char *file, const char *data, gsize length,
-                           char **ret_xml, qm_domxml **ret_dom, GError **error);
 
 typedef enum {
     QM_PREFLIGHT_SKIP = 1 << 0,     /* do not access the storage */

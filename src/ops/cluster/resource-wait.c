@@ -81,15 +81,6 @@ qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
 }
 
 bool
-qm__check_probes(const qm_cib *cib, const char *id, bool *ret_done,
-                 GError **error)
-{
-    const qm_expected_probe sight = {.id = id};
-
-    return qm__check_expected(cib, &sight, ret_done, error);
-}
-
-bool
 qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
                    int64_t deadline, GError **error)
 {

@@ -29,9 +29,6 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
 /* The pure part.  @ret_done: all have probed it. */
 bool qm__check_expected(const qm_cib *cib, const qm_expected_probe *sight,
                         bool *ret_done, GError **error);
-/* The same, of one that must be nowhere. */
-bool qm__check_probes(const qm_cib *cib, const char *id, bool *ret_done,
-                      GError **error);
 
 typedef enum {
     QM_AWAIT_STARTED,

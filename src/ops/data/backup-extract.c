@@ -152,10 +152,8 @@ await_image(qm_session *s, const char *path, GError **error)
                 &why))
             return true;
         if (strstr(why->message, "another process") == NULL ||
-            qm__passed(deadline)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            break;
-        }
+            qm__passed(deadline))
+            return qm__propagate(error, &why);
     }
     return false;
 }

@@ -103,7 +103,6 @@ protection(const qm_new_vm *vm)
 static bool
 check_name(const qm_op_context *ctx, const char *name, GError **error)
 {
-    static const uint8_t nobody[QM_UUID_LEN];
     g_autoptr(qm_vm_ref) ref = NULL;
     g_autoptr(qm_vm) host = NULL;
     g_autofree char *xml = NULL;
@@ -115,8 +114,7 @@ check_name(const qm_op_context *ctx, const char *name, GError **error)
             error, "the new name has up to 63 letters, digits and ._+-");
     if (qm__vm_ref_find(ctx, name, &ref, NULL))
         return qm__refuse(error, "the cluster has a VM %s already", name);
-    return qm__vm_open(ctx->connect, nobody, qm__op_deadline(ctx), &host,
-                       error) &&
+    return qm__op_open_vm(ctx, NULL, NULL, &host, error) &&
            (!qm__vm_find(host, name, qm__op_deadline(ctx), &xml, &defined,
                          NULL) ||
             qm__refuse(
@@ -211,8 +209,7 @@ define(const qm_op_context *ctx, const qm_new_vm *vm,
     memcpy(ret_info->uuid, dom->uuid, QM_UUID_LEN);
     g_strlcpy(ret_info->name, dom->name, sizeof ret_info->name);
     return qm__firmware_state_write(vm->xml, firmware, error) &&
-           qm__vm_open(ctx->connect, dom->uuid, qm__op_deadline(ctx), &domain,
-                       error) &&
+           qm__op_open_vm(ctx, NULL, dom->uuid, &domain, error) &&
            qm__vm_define(domain, vm->xml, qm__op_deadline(ctx), error) &&
            qm__vm_find(domain, dom->name, qm__op_deadline(ctx), &xml, &defined,
                        error) &&

@@ -56,13 +56,11 @@ qm__snapshot_layers(const qm_session *s, const qm_vm_snapshot *snapshot,
         if (overlay == NULL &&
             !find_internal(s, d->target, snapshot->name, &layer, error))
             return false;
-        if (layer == NULL) {
-            (void) qm__refuse(error,
-                              "snapshot %s is not in the images that disk %s "
-                              "uses now; if it is on another branch, use virsh",
-                              snapshot->name, d->target);
-            return false;
-        }
+        if (layer == NULL)
+            return qm__fail(error, QM_ERROR_REFUSED,
+                            "snapshot %s is not in the images that disk %s "
+                            "uses now; if it is on another branch, use virsh",
+                            snapshot->name, d->target);
         g_ptr_array_add(layers, qm__disk_ref(layer));
     }
     *ret = g_steal_pointer(&layers);

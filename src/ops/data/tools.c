@@ -82,12 +82,11 @@ qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
         return false;
     if (code != 0) {
         reason = find_reason(output);
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s has failed: %s", doing,
-                    reason);
-    } else if (ret_output != NULL) {
-        *ret_output = g_steal_pointer(&output);
+        return qm__fail(error, QM_ERROR_IO, "%s has failed: %s", doing, reason);
     }
-    return code == 0;
+    if (ret_output != NULL)
+        *ret_output = g_steal_pointer(&output);
+    return true;
 }
 
 bool

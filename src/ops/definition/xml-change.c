@@ -27,20 +27,17 @@ qm__xml_may_change(const qm_record *record, void *opaque, GError **error)
          qm_lifecycle_owner(record, self, false) == QM_OWNER_SELF))
         return true;
     if (record->state == QM_STATE_RUNNING)
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_REFUSED,
+        return qm__refuse(
+            error,
             "the VM runs on %s, and can be changed only through that node",
             record->owner.name);
-    else if (record->state == QM_STATE_SAVED)
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the VM is SAVED, and its memory fits only the disks it "
-                    "had: start it first, or discard the saved "
-                    "state with quickmig discard");
-    else
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "the VM is %s on %s: wait until that has ended",
-                    qm_state_name(record->state), record->owner.name);
-    return false;
+    if (record->state == QM_STATE_SAVED)
+        return qm__refuse(
+            error, "the VM is SAVED, and its memory fits only the disks it "
+                   "had: start it first, or discard the saved "
+                   "state with quickmig discard");
+    return qm__refuse(error, "the VM is %s on %s: wait until that has ended",
+                      qm_state_name(record->state), record->owner.name);
 }
 
 /* A restore uses the XML in the saved state, and the vault's only for gates. */

@@ -36,30 +36,23 @@ qm__arrival_confirm(const qm_op_context *ctx, const qm_vm_ref *target,
                     qm__has_owner(&r) ? r.owner.name : "", cause);
 }
 
-static bool
-judge(const qm_op_context *ctx, const qm_vm_ref *target, const qm_placement *at,
-      qm_arrival *ret, GError **error)
-{
-    guint n = at->nodes != NULL ? g_strv_length(at->nodes) : 0;
-
-    if (at->blocked)
-        return qm__refuse_blocked(ctx, target->resource, error);
-    if (at->pending != NULL || at->failed)
-        return true;
-    ret->nowhere = n == 0;
-    if (n == 1 && qm__arrival_confirm(ctx, target, at->nodes[0], NULL))
-        ret->node = g_strdup(at->nodes[0]);
-    return true;
-}
-
 bool
 qm__arrival_poll(const qm_op_context *ctx, const qm_vm_ref *target,
                  qm_arrival *ret, GError **error)
 {
     g_auto(qm_placement) at = {0};
+    guint n;
 
     memset(ret, 0, sizeof *ret);
     if (!qm__placement_poll(target->resource, "", &at, NULL, error))
         return false;
-    return judge(ctx, target, &at, ret, error);
+    n = at.nodes != NULL ? g_strv_length(at.nodes) : 0;
+    if (at.blocked)
+        return qm__refuse_blocked(ctx, target->resource, error);
+    if (at.pending != NULL || at.failed)
+        return true;
+    ret->nowhere = n == 0;
+    if (n == 1 && qm__arrival_confirm(ctx, target, at.nodes[0], NULL))
+        ret->node = g_strdup(at.nodes[0]);
+    return true;
 }

@@ -70,7 +70,7 @@ qm__protect_find_xml(const qm_op_context *ctx, const qm_vd *before,
         record.state != QM_STATE_OFF && qm_vault_read_xml(opened, &xml, NULL))
         return xml;
     if (before != NULL && before->config != NULL)
-        (void) qm__domain_xml_load(before->config, &xml, &dom, NULL);
+        (void) qm__op_load_xml(NULL, before->config, &xml, &dom, NULL);
     return xml;
 }
 
@@ -388,23 +388,21 @@ qm__protect_guest(protection *p, GError **error)
 /* --- finishing an interrupted protect ------------------------------------ */
 
 static char *
-find_held(const qm_op_context *ctx, const char *vault, GError **error)
+find_held(const qm_op_context *ctx, const char *vault)
 {
     g_autoptr(GPtrArray) targets = NULL;
     g_autoptr(qm_cib) cib = NULL;
 
-    if (!qm__vm_refs_all(ctx, &targets, error) ||
-        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+    if (!qm__vm_refs_all(ctx, &targets, NULL) ||
+        !qm__cib_load(qm__op_deadline(ctx), &cib, NULL))
         return NULL;
     QM_EACH_IN (const qm_vm_ref, t, targets) {
         const qm_cib_rsc *resource = qm__cib_primitive(cib, t->resource);
-        const char *held, *managed;
 
         if (resource == NULL || g_strcmp0(t->vault, vault) != 0)
             continue;
-        held = qm__attr(resource->meta, "maintenance");
-        managed = qm__attr(resource->meta, "is-managed");
-        if (qm__cib_bool(held, false) || !qm__cib_bool(managed, true))
+        if (qm__resource_is_held(cib, t->resource) ||
+            !qm__cib_bool(qm__attr(resource->meta, "is-managed"), true))
             return g_strdup(t->resource);
     }
     return NULL;
@@ -414,13 +412,11 @@ bool
 qm__protect_finish(const qm_op_context *ctx, const char *vault, char **ret_id,
                    GError **error)
 {
-    g_autofree char *id = NULL;
-    g_autoptr(GError) why = NULL;
+    g_autofree char *id = find_held(ctx, vault);
     qm_handover_state guest;
     qm_node self;
 
     *ret_id = NULL;
-    id = find_held(ctx, vault, &why);
     if (id == NULL)
         return true; /* reported by the next step */
     if (!qm__this_node(&self, error) ||

@@ -272,15 +272,13 @@ static bool
 finish(protection *p, GError **error)
 {
     int64_t deadline = qm__op_move_deadline(p->ctx);
-    g_autoptr(qm_vm_ref) target =
-        qm__vm_ref_new(p->completed, p->url->text, p->ctx->connect);
     g_autoptr(qm_vault) vault = NULL;
 
     if (!p->request->stopped &&
         !qm__await_resource(p->completed, QM_AWAIT_STARTED, deadline, &p->node,
                             error))
         return false;
-    p->has_info = qm__vm_ref_open(p->ctx, target, 0, &vault, NULL);
+    p->has_info = qm__vault_open_at(p->ctx, p->url->text, 0, &vault, NULL);
     if (p->has_info) {
         p->info = *qm_vault_get_info(vault);
         qm__adopt_forget(p->info.uuid);

@@ -11,8 +11,7 @@
 #include "pacemaker/cib.h"
 #include "rating/facts.h"
 #include "resource-plan.h"
-
-#define ATTRIBUTE "quickmig-facts" /* published by quickmigd */
+#include "pacemaker/model/published.h"
 
 uint64_t
 qm__slowest_rate(const qm_cib *cib)
@@ -20,7 +19,7 @@ qm__slowest_rate(const qm_cib *cib)
     uint64_t slowest = 0;
 
     QM_EACH (n, cib->states) {
-        const char *text = qm__cib_transient(cib, n->name, ATTRIBUTE);
+        const char *text = qm__cib_transient(cib, n->name, QM_TOLD_FACTS);
         g_autoptr(qm_node_facts) facts = NULL;
         uint64_t rate;
 

@@ -111,10 +111,11 @@ static bool
 is_probed_stopped(const removal *l)
 {
     g_autoptr(qm_cib) cib = NULL;
+    const qm_expected_probe nowhere = {.id = l->target->resource};
     bool done;
 
     return qm__cib_load(qm__op_deadline(l->ctx), &cib, NULL) &&
-           qm__check_probes(cib, l->target->resource, &done, NULL) && done;
+           qm__check_expected(cib, &nowhere, &done, NULL) && done;
 }
 
 /* --- the guest ----------------------------------------------------------- */
@@ -253,7 +254,7 @@ check_no_protect(const qm_vd *vd, GError **error)
     char *xml = NULL;
 
     if (vd->config == NULL ||
-        !qm__domain_xml_load(vd->config, &xml, &dom, NULL))
+        !qm__op_load_xml(NULL, vd->config, &xml, &dom, NULL))
         return true;
     qm__secret_free(xml);
     return qm__adopt_image(dom->uuid) == 0 ||
