@@ -296,7 +296,7 @@ handle(talker *t, JsonNode *o, GError **error)
     const char *what = qm__json_text_of(o, "do");
 
     for (size_t i = 0; i < G_N_ELEMENTS(requests); i++)
-        if (strcmp(what, requests[i].name) == 0)
+        if (g_strcmp0(what, requests[i].name) == 0)
             return requests[i].handler(t, o, error);
     return qm__fail(error, QM_ERROR_INVALID, "unknown request");
 }

@@ -143,11 +143,17 @@ nbd_conn_events(const nbd_conn *c)
 }
 
 /* A whole request is in the buffer, and there is room for it. */
-bool
-nbd_conn_stalled(const nbd_conn *c)
+static bool
+has_request(const nbd_conn *c)
 {
     return c->phase == PHASE_TRANSMISSION && c->current == NULL &&
            c->in_end - c->in_start >= NBD_REQUEST_SIZE && has_room(c);
+}
+
+bool
+nbd_conn_stalled(const nbd_conn *c)
+{
+    return has_request(c);
 }
 
 bool
@@ -368,7 +374,7 @@ parse(nbd_conn *c)
     for (;;) {
         if (c->current != NULL && c->in_start < c->in_end)
             take_payload(c);
-        if (!nbd_conn_stalled(c))
+        if (!has_request(c))
             return true;
         if (!parse_request(c))
             return false;
