@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <poll.h>
+#include "base/fail.h"
 #include "agent.h"
 #include "base/log.h"
 #include "base/plain.h"
@@ -173,17 +174,14 @@ with_engine(qm_agent *a, engine_step open, engine_step step,
 static bool
 start_by(qm_agent *a, bool (*start)(qm_engine *, GError **), GError **error)
 {
-    GError *why = NULL;
+    g_autoptr(GError) why = NULL;
 
     if (qm__is_later() && !qm__wait_for_start(a, error))
         return false;
     if (start(a->engine, &why))
         return true;
-    if (!qm__engine_has(a->engine, QM_ENGINE_TOO_LATE) || qm__is_later()) {
-        g_propagate_error(error, why);
-        return false;
-    }
-    g_error_free(why);
+    if (!qm__engine_has(a->engine, QM_ENGINE_TOO_LATE) || qm__is_later())
+        return qm__propagate(error, &why);
     return qm__start_later(a, error);
 }
 
@@ -284,11 +282,9 @@ ask_for_mode(qm_agent *a)
 static bool
 migrate_to_step(qm_agent *a, GError **error)
 {
-    if (a->migrate_target == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "OCF_RESKEY_CRM_meta_migrate_target is not set");
-        return false;
-    }
+    if (a->migrate_target == NULL)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "OCF_RESKEY_CRM_meta_migrate_target is not set");
     ask_for_mode(a);
     return qm__engine_migrate_to(a->engine, a->migrate_target, error);
 }
@@ -346,10 +342,8 @@ open_patiently(qm_agent *a, bool *ret_vouched, GError **error)
             (ret_vouched == NULL && (is_pointless_to_wait(a, why) ||
                                      qm__engine_outage_lasts(a->engine))) ||
             !qm__engine_started_here(a->engine) ||
-            qm__engine_ended_here(a->engine)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            qm__engine_ended_here(a->engine))
+            return qm__propagate(error, &why);
         if (g_strcmp0(logged, why->message) != 0)
             qm__warning("%s: %s; trying again", a->action->name, why->message);
         g_free(logged);
@@ -397,22 +391,17 @@ wait_to_look(qm_engine *e, GError **error)
 static bool
 open_to_look(qm_agent *a, bool *ret_vouched, GError **error)
 {
-    GError *why = NULL;
+    g_autoptr(GError) why = NULL;
 
     if (!a->probe)
         return open_patiently(a, ret_vouched, error);
     if (open_engine(a, &why))
         return true;
     *ret_vouched = qm__engine_vouched(a->engine, NULL);
-    if (*ret_vouched) {
-        g_error_free(why);
+    if (*ret_vouched)
         return true;
-    }
-    if (qm__engine_never_here(a->engine, NULL)) {
-        g_propagate_error(error, why);
-        return false;
-    }
-    g_error_free(why);
+    if (qm__engine_never_here(a->engine, NULL))
+        return qm__propagate(error, &why);
     end_engine(a);
     return open_with(a, wait_to_look, error);
 }
@@ -453,7 +442,7 @@ check_health(qm_agent *a)
 static void
 yield_to_daemon(const qm_agent *a, bool ended, int64_t deadline)
 {
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_read(a->params.vault, &note, NULL))
         return;
@@ -462,7 +451,6 @@ yield_to_daemon(const qm_agent *a, bool ended, int64_t deadline)
         qm__info("waiting for quickmigd to notify Pacemaker");
         g_usleep((gulong) MIN(CANCEL_TIME, qm__remaining(deadline)));
     }
-    qm__local_clear(&note);
 }
 
 ocf_code
@@ -520,20 +508,16 @@ static bool
 note_secret(const qm_agent *a, GError **error)
 {
     g_autoptr(GError) why = NULL;
-    qm_local note;
-    bool ok;
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_read(a->params.vault, &note, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
             return true; /* nothing of it runs here */
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     g_free(note.image_secret);
     note.image_secret = g_strdup(a->params.image_secret);
-    ok = qm__local_write(a->params.vault, &note, error);
-    qm__local_clear(&note);
-    return ok;
+    return qm__local_write(a->params.vault, &note, error);
 }
 
 ocf_code

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "agent.h"
 #include "engine/migrate/queue-wait.h"
 #include "engine/migrate/worker.h"
@@ -61,9 +62,8 @@ await(const qm_engine *e, GPid pid, GError **error)
         g_usleep(LOOK_AGAIN);
     }
     (void) kill(pid, SIGKILL); /* ours: an id that was reaped has ended it */
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "the start cannot continue in the background; see the log");
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT,
+                    "the start cannot continue in the background; see the log");
 }
 
 bool

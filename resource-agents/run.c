@@ -61,15 +61,12 @@ log_problems(const qm_agent *a, const qm_config *config)
 static ocf_code
 run_as_started(qm_agent *a, const char *vault)
 {
-    qm_local note = {0};
-    ocf_code code;
+    g_auto(qm_local) note = {0};
 
     a->params.vault = vault;
     if (a->params.image_secret == NULL && qm__local_read(vault, &note, NULL))
         a->params.image_secret = note.image_secret;
-    code = a->action->run(a);
-    qm__local_clear(&note);
-    return code;
+    return a->action->run(a);
 }
 
 /* The address has a typo, is of a later release, or the resource was deleted.

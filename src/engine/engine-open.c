@@ -108,7 +108,7 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
     int reported = -1;
 
     for (;;) {
-        GError *why = NULL;
+        g_autoptr(GError) why = NULL;
 
         if (step(e, &why))
             return true;
@@ -117,7 +117,6 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
         if (why->code != reported)
             qm__engine_report(e, "open", "%s; trying again", why->message);
         reported = why->code;
-        g_error_free(why);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "engine/fencing/file/nfs-unblock.h"
 #include "engine-private.h"
@@ -46,10 +47,8 @@ get_lock(qm_engine *e, const uint8_t *uuid, qm_worker_rule rule,
         if (qm__lock_take(path, e->action, until, &e->lock, &why))
             return true;
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-            qm__passed(deadline)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+            qm__passed(deadline))
+            return qm__propagate(error, &why);
     }
 }
 
@@ -85,14 +84,13 @@ bool
 qm__engine_try_lock_vm(qm_engine *e, const uint8_t *uuid)
 {
     g_autofree char *path = NULL;
-    g_autoptr(GError) busy = NULL;
 
     if (e->lock != NULL)
         return true;
-    if (!qm__runtime_prepare(uuid, &busy))
+    if (!qm__runtime_prepare(uuid, NULL))
         return false;
     path = qm__vm_path(uuid, "lock");
-    return qm__lock_take(path, e->action, 0, &e->lock, &busy);
+    return qm__lock_take(path, e->action, 0, &e->lock, NULL);
 }
 
 bool
@@ -108,9 +106,7 @@ qm__engine_try_as_owner(qm_engine *e, bool *ret_owner, GError **error)
 
     if (locked && !qm__engine_read_record(e, error))
         return false;
-    *ret_owner =
-        locked && qm_lifecycle_owner(&e->record, qm__cluster_self(e->cluster),
-                                     false) == QM_OWNER_SELF;
+    *ret_owner = locked && qm__engine_owner(e) == QM_OWNER_SELF;
     return true;
 }
 
@@ -152,7 +148,7 @@ qm__engine_done(qm_engine *e)
 static bool
 see_held(qm_engine *e, bool *ret_held, GError **error)
 {
-    GError *why = NULL;
+    g_autoptr(GError) why = NULL;
 
     *ret_held = false;
     if (qm__engine_need_xml(e, &why)) {
@@ -161,12 +157,9 @@ see_held(qm_engine *e, bool *ret_held, GError **error)
     }
     if (g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) ||
         g_error_matches(why, QM_ERROR, QM_ERROR_INVALID) ||
-        g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH)) {
-        g_error_free(why);
+        g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
         return true; /* it will never be known */
-    }
-    g_propagate_error(error, why);
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* For a commit only a guest that is surely still paused will do there. */
@@ -188,7 +181,7 @@ see_domain(qm_engine *e, qm_event event, qm_domain *ret_domain, GError **error)
         *ret_domain = QM_DOMAIN_NONE;
         return true;
     }
-    if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state, error))
+    if (!qm__engine_state(e, &state, error))
         return false;
     *ret_domain = may_have_run(e, event, state) ? QM_DOMAIN_RUNNING
                   : state == QM_VM_NONE         ? QM_DOMAIN_NONE
@@ -271,8 +264,7 @@ see_image(qm_engine *e, const qm_record *record, qm_facts *facts,
     if (!qm__vault_image(e->vault, record->image_id, false, &store, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
             return true; /* it was never begun */
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     if (!qm__image_check(store, qm__engine_uuid(e), record->image_id,
                          qm__engine_half(e), &complete, &facts->image_length,
@@ -331,11 +323,10 @@ qm__right_own(const qm_record *record, void *engine, GError **error)
 
     if (owner != QM_OWNER_ALIVE)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "VM %s is %s on %s: this node does not own it",
-                qm_vault_get_info(e->vault)->name, qm_state_name(record->state),
-                record->owner.name);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "VM %s is %s on %s: this node does not own it",
+                    qm_vault_get_info(e->vault)->name,
+                    qm_state_name(record->state), record->owner.name);
 }
 
 static void
@@ -376,7 +367,6 @@ write_next(qm_engine *e, const qm_transition *row, qm_record *next,
         .duration_us = (uint64_t) figures->duration_us,
         .pause_us = (uint64_t) figures->pause_us,
     };
-    g_autoptr(GError) ignored = NULL;
 
     if (!qm_vault_write_record(e->vault, next, error))
         return false;
@@ -389,7 +379,7 @@ write_next(qm_engine *e, const qm_transition *row, qm_record *next,
     /* The record counts; a history with a gap is no reason to fail. */
     (void) qm__vault_append_long(
         e->vault, &entry, figures->decide != NULL ? NULL : figures->cause,
-        &ignored);
+        NULL);
     QM_CRASH_POINT_OF("history", qm_state_name(next->state));
     return true;
 }
@@ -428,14 +418,12 @@ try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
         &e->record, event, &facts, d);
     if (figures->uncounted)
         d->next.failed_restores = e->record.failed_restores;
-    if (d->row->action == QM_ACTION_REFUSE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s is %s%s%s: %s",
-                    qm_vault_get_info(e->vault)->name,
-                    qm_state_name(e->record.state),
-                    e->record.owner.name[0] != '\0' ? ", owner " : "",
-                    e->record.owner.name, d->row->why);
-        return false;
-    }
+    if (d->row->action == QM_ACTION_REFUSE)
+        return qm__fail(error, QM_ERROR_REFUSED, "VM %s is %s%s%s: %s",
+                        qm_vault_get_info(e->vault)->name,
+                        qm_state_name(e->record.state),
+                        e->record.owner.name[0] != '\0' ? ", owner " : "",
+                        e->record.owner.name, d->row->why);
     if (!d->write)
         return true;
     if (d->next.state == QM_STATE_OFF && figures->decide == NULL)
@@ -480,11 +468,8 @@ qm__engine_transition(qm_engine *e, qm_event event, const qm_figures *figures,
             *ret_decision = d;
             return true;
         }
-        if (!is_unknown_outcome(why) || i == MAX_TRIES ||
-            qm__passed(deadline)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!is_unknown_outcome(why) || i == MAX_TRIES || qm__passed(deadline))
+            return qm__propagate(error, &why);
         qm__engine_report(e, "record",
                           "it is unknown whether it was written (%s): "
                           "acquiring the vault again",

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "base/uuid-text.h"
 #include "local.h"
@@ -148,10 +149,8 @@ bool
 qm__local_find_vm(const uint8_t *uuid, qm_local *ret_local)
 {
     g_autofree char *path = g_build_filename(qm__run_dir(), "local", NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, path) {
         g_autoptr(GKeyFile) file = g_key_file_new();
         g_autofree char *note = g_build_filename(path, name, NULL);
         g_autofree char *url = NULL;

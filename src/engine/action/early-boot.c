@@ -62,7 +62,7 @@ static bool
 is_worth_it(qm_engine *e)
 {
     const qm_record *r = &e->record;
-    qm_owner owner = qm_lifecycle_owner(r, qm__cluster_self(e->cluster), false);
+    qm_owner owner = qm__engine_owner(e);
     qm_vm_state state;
 
     return (r->state == QM_STATE_OFF ||

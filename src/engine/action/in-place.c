@@ -130,10 +130,8 @@ qm__stop_spares_guest(const char *resource, int64_t timeout_ms)
         return false;
     qm__timeouts_for(timeout_ms / 2, qm__now(),
                      &t); /* the rest is for a save */
-    while (!qm__cib_load(MIN(t.work, qm__deadline_in(CIB_TIME)), &cib, NULL)) {
-        if (qm__passed(t.work))
+    while (!qm__cib_load(MIN(t.work, qm__deadline_in(CIB_TIME)), &cib, NULL))
+        if (!qm__poll_again(CIB_AGAIN, t.work))
             return false;
-        g_usleep(CIB_AGAIN);
-    }
     return qm__cib_primitive(cib, resource) == NULL;
 }

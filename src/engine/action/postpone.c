@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "base/fail.h"
 #include "base/refuse.h"
 #include "engine/migrate/direct/switchover.h"
@@ -76,11 +77,10 @@ write_marker(const char *resource, const uint8_t *uuid, const char *awaited,
 {
     static const uuid_t none;
     g_autofree char *dir = marker_path(NULL), *path = marker_path(resource);
-    g_autofree char *text = NULL;
-    char id[UUID_STR_LEN];
+    g_autofree char *text =
+        g_strconcat(QM_UUID_TEXT(qm__vm_started(uuid) != 0 ? uuid : none), " ",
+                    awaited, NULL);
 
-    uuid_unparse_lower(qm__vm_started(uuid) != 0 ? uuid : none, id);
-    text = g_strconcat(id, " ", awaited, NULL);
     (void) g_mkdir_with_parents(dir, 0700); /* else the write fails */
     return g_file_set_contents(path, text, -1, error);
 }
@@ -282,10 +282,8 @@ qm__postponed_stops(void)
 {
     g_autoptr(GStrvBuilder) names = g_strv_builder_new();
     g_autofree char *path = marker_path(NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, path)
         g_strv_builder_add(names, name);
     return g_strv_builder_end(names);
 }
@@ -327,15 +325,13 @@ static bool
 retry(const char *resource, const qm_node *self, int64_t deadline,
       GError **error)
 {
-    GError *why = NULL;
+    g_autoptr(GError) why = NULL;
 
     if (!qm__resource_reprobe(resource, deadline, error))
         return false;
     while (!qm__stop_hold_remove(resource, self, deadline, &why)) {
-        if (why->code != QM_ERROR_CONFLICT) {
-            g_error_free(why);
+        if (why->code != QM_ERROR_CONFLICT)
             break; /* the next poll removes it */
-        }
         g_clear_error(&why);
         g_usleep(POLL);
     }

@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/firmware/firmware.h"
@@ -201,7 +202,6 @@ static bool
 load_failed(qm_engine *e, qm_load *load, GError *why, GError **error)
 {
     g_autoptr(GError) also = NULL;
-    g_autoptr(GError) ignored = NULL;
 
     /* libvirt's own words tell more than a broken pipe. */
     if (!qm__vm_job_wait(load->job, qm__engine_call(e, e->t.end), &also) &&
@@ -211,9 +211,8 @@ load_failed(qm_engine *e, qm_load *load, GError *why, GError **error)
     }
     load->fault = load->unread ? fault_of_vault(why) : qm__engine_fault(why);
     (void) qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER, e->t.end,
-                              &ignored);
-    g_propagate_error(error, why);
-    return false;
+                              NULL);
+    return qm__propagate(error, &why);
 }
 
 bool
@@ -230,8 +229,7 @@ qm__engine_load(qm_engine *e, const qm_following *following, qm_load *load,
         return false;
     if (!saved_xml(e, following, &xml, &why)) {
         load->fault = fault_of_vault(why);
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     }
     /* In a move the source has them until the end. */
     if (following == NULL && !qm__engine_await_locks(e, false, error))
@@ -287,8 +285,7 @@ await_domain(qm_engine *e, qm_load *load, GError **error)
     qm_vm_state state;
 
     do {
-        if (!qm__vm_get_state(e->vm, qm__engine_call(e, e->t.end), &state,
-                              error))
+        if (!qm__engine_state(e, &state, error))
             return false;
     } while (state == QM_VM_NONE && poll(&p, 1, DOMAIN_AGAIN_MS) == 0 &&
              !qm__passed(e->t.work));
@@ -310,13 +307,12 @@ static int64_t
 paused_since(qm_engine *e, const qm_record *saved)
 {
     g_autoptr(GArray) entries = NULL;
-    g_autoptr(GError) ignored = NULL;
     qm_history last;
 
     if (qm__vault_history_at(e->vault, saved->sequence, &last) &&
         is_commit(&last))
         return last.time_us - (int64_t) last.pause_us;
-    if (!qm_vault_read_history(e->vault, &entries, &ignored))
+    if (!qm_vault_read_history(e->vault, &entries, NULL))
         return 0;
     for (guint i = entries->len; i-- > 0;) {
         const qm_history *h = &g_array_index(entries, qm_history, i);
@@ -369,12 +365,11 @@ static int64_t
 paused_about(qm_engine *e, int64_t committed)
 {
     const qm_job *source;
-    g_autoptr(GError) ignored = NULL;
     int64_t age;
 
     if (e->hints == NULL)
         return committed;
-    (void) qm__hints_check(e->hints, &ignored);
+    (void) qm__hints_check(e->hints, NULL);
     source = qm__hints_other(e->hints, &age);
     return committed -
            (source != NULL ? (int64_t) source->pause_ms * QM_MS : 0);

@@ -119,9 +119,8 @@ save_fits(qm_engine *e)
 {
     uint64_t rate = qm__engine_rate(e);
     int64_t need, have = qm__remaining(e->t.work);
-    g_autoptr(GError) ignored = NULL;
 
-    if (!qm__engine_need_xml(e, &ignored) || rate == 0)
+    if (!qm__engine_need_xml(e, NULL) || rate == 0)
         return true; /* not known: try */
     need = qm__transfer_time(save_size(e), rate);
     if (need <= have)
@@ -362,8 +361,7 @@ stop_locked(qm_engine *e, GError **error)
 static bool
 stop_without_vault(qm_engine *e, const GError *why, GError **error)
 {
-    const qm_node *self = qm__cluster_self(e->cluster);
-    qm_owner owner = qm_lifecycle_owner(&e->record, self, false);
+    qm_owner owner = qm__engine_owner(e);
 
     if (!qm__engine_started_here(e)) {
         /* A QEMU that quickmig did not start may be the only copy. */

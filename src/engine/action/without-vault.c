@@ -45,14 +45,13 @@ connect_blind(qm_engine *e, const qm_local *note, GError **error)
 bool
 qm__engine_ended_here(qm_engine *e)
 {
-    g_autoptr(GError) ignored = NULL;
     qm_vm_state state;
     g_auto(qm_local) note = {0};
 
-    if (!qm__local_read(e->params.vault, &note, &ignored))
+    if (!qm__local_read(e->params.vault, &note, NULL))
         return false;
-    return connect_blind(e, &note, &ignored) &&
-           qm__engine_state(e, &state, &ignored) && state == QM_VM_NONE;
+    return connect_blind(e, &note, NULL) && qm__engine_state(e, &state, NULL) &&
+           state == QM_VM_NONE;
 }
 
 /* Running, or paused by an administrator.  After an interrupted action a paused

@@ -123,9 +123,8 @@ qm__stamps_take(qm_engine *e, const GPtrArray *layers, bool keep)
 {
     GPtrArray *stamps = g_ptr_array_new();
 
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *base = layers->pdata[i],
-                      *overlay = overlay_of(layers, base);
+    QM_EACH_IN (const qm_disk, base, layers) {
+        const qm_disk *overlay = overlay_of(layers, base);
         g_autofree char *key = NULL, *state = NULL;
         const char *old;
 
@@ -164,9 +163,8 @@ qm__stamps_check(qm_engine *e, GError **error)
         return true;
     if (!qm__engine_layers(e, NULL, &layers, error))
         return false;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *base = layers->pdata[i],
-                      *overlay = overlay_of(layers, base);
+    QM_EACH_IN (const qm_disk, base, layers) {
+        const qm_disk *overlay = overlay_of(layers, base);
         const char *stamp = overlay != NULL ? find(e, base, overlay) : NULL;
         g_autofree char *state = stamp != NULL ? state_of(base) : NULL;
 
@@ -290,8 +288,8 @@ qm__stamps_follow_images(qm_engine *e, GError **error)
     if (!qm__engine_layers(e, NULL, &layers, error) ||
         !check_tops(e, layers, error))
         return false;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *base = layers->pdata[i], *top = overlay_of(layers, base);
+    QM_EACH_IN (const qm_disk, base, layers) {
+        const qm_disk *top = overlay_of(layers, base);
         const char *stamp =
             top != NULL && top->depth == 0 ? find(e, base, top) : NULL;
 

@@ -8,7 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
@@ -24,10 +24,7 @@
 static char *
 attribute_of(const qm_definition *d)
 {
-    char uuid[UUID_STR_LEN];
-
-    uuid_unparse_lower(d->uuid, uuid);
-    return g_strconcat("quickmig-definition-", uuid, NULL);
+    return g_strconcat("quickmig-definition-", QM_UUID_TEXT(d->uuid), NULL);
 }
 
 /* A vault that was formatted under the guest that runs here knows less than

@@ -184,9 +184,7 @@ check_file(const qm_disk *source, const char *path, char **ret_changed,
 
     if (add_file(now, path, &outage) && strstr(source->proof, now->str) == NULL)
         *ret_changed = g_strdup(path);
-    if (outage != NULL)
-        g_propagate_error(error, outage);
-    return outage == NULL;
+    return outage == NULL || qm__propagate(error, &outage);
 }
 
 bool

@@ -161,10 +161,8 @@ qm__sources_would_start(qm_engine *e, GError **error)
             return false;
         if (why == NULL)
             return true;
-        if (!may_go_without(e, boot)) {
-            g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED, why);
-            return false;
-        }
+        if (!may_go_without(e, boot))
+            return qm__fail(error, QM_ERROR_REFUSED, "%s", why);
     }
     g_ptr_array_set_size(e->sources->disks, 0);
     return true;

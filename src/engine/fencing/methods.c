@@ -5,6 +5,7 @@
  * fencing method; the rest of the engine does not know which ones apply.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "base/crash.h"
 #include "engine/integrity/disk-fingerprints.h"
 #include "fencing.h"
@@ -31,11 +32,10 @@ qm__fencing_right(void *engine, GError **error)
     if (now.generation == e->record.generation &&
         qm_lifecycle_owner(&now, self, false) == QM_OWNER_SELF)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "cannot reserve the disk: VM %s is %s%s%s",
-                qm_vault_get_info(e->vault)->name, qm_state_name(now.state),
-                now.owner.name[0] != '\0' ? " on " : "", now.owner.name);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "cannot reserve the disk: VM %s is %s%s%s",
+                    qm_vault_get_info(e->vault)->name, qm_state_name(now.state),
+                    now.owner.name[0] != '\0' ? " on " : "", now.owner.name);
 }
 
 static bool

@@ -239,7 +239,7 @@ store_item(qm_engine *e, const qm_fw_item *item, qm_fw_seen *seen, moment when,
            GError **error)
 {
     const qm_fw_fetch f = fetch_of(e, false);
-    GError *why = NULL;
+    g_autoptr(GError) why = NULL;
     bool latest = true;
     qm_stamp stamp;
 
@@ -248,16 +248,12 @@ store_item(qm_engine *e, const qm_fw_item *item, qm_fw_seen *seen, moment when,
         return false;
     if (!latest)
         return true;
-    if (copy_item(e, item, when, &stamp, &why)) {
+    if (copy_item(e, item, when, &stamp, &why))
         seen->left_out = false;
-    } else if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE)) {
+    else if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
         return qm__propagate(error, &why);
-    } else {
-        g_autoptr(GError) no_space = why;
-
-        if (!need_vault(e, error) || !leave_out(e, item, seen, no_space, error))
-            return false;
-    }
+    else if (!need_vault(e, error) || !leave_out(e, item, seen, why, error))
+        return false;
     QM_CRASH_POINT("firmware-stored");
     qm__fw_label(item, qm__engine_uuid(e), &e->record);
     seen->generation = e->record.generation;

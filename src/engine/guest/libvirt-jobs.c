@@ -24,13 +24,12 @@
 bool
 qm__busy_frozen(qm_engine *e)
 {
-    g_autoptr(GError) ignored = NULL;
     g_autofree char *reply = NULL;
 
-    return qm__engine_need_xml(e, &ignored) && e->dom->has_agent &&
+    return qm__engine_need_xml(e, NULL) && e->dom->has_agent &&
            qm__vm_agent(e->vm, STATUS,
                         MIN(qm__deadline_in(ASK_AGENT), e->t.end), &reply,
-                        &ignored) &&
+                        NULL) &&
            strstr(reply, "\"frozen\"") != NULL;
 }
 

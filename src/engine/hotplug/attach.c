@@ -210,9 +210,8 @@ renew(qm_engine *e, const char *target, uint64_t size, int64_t deadline,
             return false;
         if (qm__vm_resize_disk(e->vm, target, size, deadline, &why))
             return true;
-        if (qm__passed(deadline))
+        if (!qm__poll_again(ASK_AGAIN, deadline))
             return qm__propagate(error, &why);
-        g_usleep(ASK_AGAIN);
     }
 }
 
@@ -254,11 +253,10 @@ static bool
 tell_guest(qm_engine *e, const char *target, uint64_t size, GError **error)
 {
     int64_t deadline = qm__engine_call(e, e->t.end);
-    g_autoptr(GError) ignored = NULL;
     qm_vm_state state;
     g_autoptr(qm_disk) disk = NULL;
 
-    if (qm__vm_resize_disk(e->vm, target, size, deadline, &ignored) ||
+    if (qm__vm_resize_disk(e->vm, target, size, deadline, NULL) ||
         is_told_by_gate(e, target, deadline))
         return true;
     if (!qm__vm_get_state(e->vm, deadline, &state, error) ||
@@ -314,21 +312,20 @@ may_resize(qm_engine *e, const char *target, qm_disk **ret_live, GError **error)
     if (!live_disk(e, target, ret_live, error))
         return false;
     if (*ret_live == NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_NOT_FOUND, "it has no disk %s",
-                    target);
-    else if (qm__disk_is_direct(e, target))
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s bypasses its gate: use virsh blockresize, or move "
-                    "the VM first",
-                    target);
-    else if ((*ret_live)->sliced)
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "disk %s uses only a part of its storage; after quickmig "
-                    "move-disk, quickmig reboot gives it the rest",
-                    target);
-    else
-        return true;
-    return false;
+        return qm__fail(error, QM_ERROR_NOT_FOUND, "it has no disk %s", target);
+    if (qm__disk_is_direct(e, target))
+        return qm__refuse(
+            error,
+            "disk %s bypasses its gate: use virsh blockresize, or move "
+            "the VM first",
+            target);
+    if ((*ret_live)->sliced)
+        return qm__refuse(
+            error,
+            "disk %s uses only a part of its storage; after quickmig "
+            "move-disk, quickmig reboot gives it the rest",
+            target);
+    return true;
 }
 
 bool

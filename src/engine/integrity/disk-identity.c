@@ -25,12 +25,9 @@ qm__disks_need_notes(qm_engine *e, GError **error)
 static qm_disk_note *
 find_note(const qm_engine *e, const char *target)
 {
-    for (guint i = 0; i < e->disk_notes->len; i++) {
-        qm_disk_note *note = &g_array_index(e->disk_notes, qm_disk_note, i);
-
+    QM_EACH_ITEM (qm_disk_note, note, e->disk_notes)
         if (strcmp(note->target, target) == 0)
             return note;
-    }
     return NULL;
 }
 

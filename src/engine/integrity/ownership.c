@@ -10,6 +10,7 @@
 #include "config.h"
 #include <string.h>
 #include <sys/stat.h>
+#include "base/fail.h"
 #include "base/uuid-text.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -340,13 +341,9 @@ qm__ownership_check(const qm_claim *claim, const GPtrArray *resources,
     add_domains(claim, peers);
     if (peers->len > 0 && !read_peers(&s, peers, error))
         return false;
-    for (guint i = 0; i < peers->len; i++) {
-        const peer *p = &g_array_index(peers, peer, i);
-
-        if (peer_wins(claim, p, listed)) {
-            g_set_error_literal(error, QM_ERROR, QM_ERROR_REFUSED, p->conflict);
-            return false;
-        }
+    QM_EACH_ITEM (const peer, p, peers) {
+        if (peer_wins(claim, p, listed))
+            return qm__fail(error, QM_ERROR_REFUSED, "%s", p->conflict);
         if (p->unread && g_strcmp0(p->resource->vault, claim->vault) != 0)
             g_string_append_printf(unread, ", %s", p->resource->id);
     }

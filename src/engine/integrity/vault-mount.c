@@ -11,6 +11,7 @@
  * is where it should be.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "base/url.h"
 #include "pacemaker/carrier.h"
 #include "pacemaker/cib.h"
@@ -65,24 +66,19 @@ qm__engine_recall_mount(qm_engine *e, GError **error)
 bool
 qm__engine_need_mount(qm_engine *e, int64_t until, GError **error)
 {
-    for (;;) {
+    do {
         e->unmounted = e->mount != NULL && !qm__is_mounted(e->mount, NULL);
         if (!e->unmounted)
             return true;
-        if (qm__passed(until))
-            break;
-        g_usleep(LOOK_AGAIN);
-    }
+    } while (qm__poll_again(LOOK_AGAIN, until));
     if (e->mounted_by != NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s is not mounted here: resource %s has to be started "
-                    "first, on the same node (order and colocation)",
-                    e->mount, e->mounted_by);
-    else
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "%s is not mounted here: resource %s has to be started "
+                        "first, on the same node (order and colocation)",
+                        e->mount, e->mounted_by);
+    return qm__fail(error, QM_ERROR_REFUSED,
                     "%s, which holds its vault, is no longer mounted here",
                     e->mount);
-    return false;
 }
 
 bool
@@ -92,7 +88,7 @@ qm__engine_moves_along(qm_engine *e)
     g_autoptr(qm_cib) cib = NULL;
 
     if (e->resource == NULL || !qm__engine_need_xml(e, NULL) ||
-        (!may_be_below(e) && e->dom->n_disks == e->dom->disks->len) ||
+        (!may_be_below(e) && qm__disks_all_gated(e)) ||
         !qm__cib_load(qm__engine_call(e, e->t.end), &cib, NULL))
         return false;
     carriers = qm__carriers_of(cib, e->resource);

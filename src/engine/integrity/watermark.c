@@ -8,7 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "base/refuse.h"
 #include "base/crc32c.h"
 #include "engine/definition/disk-sources.h"
@@ -75,20 +75,15 @@ disks_checksum(qm_engine *e)
 }
 
 static char *
-with_uuid(const qm_engine *e, const char *prefix)
+attribute_name(const qm_engine *e)
 {
-    char uuid[UUID_STR_LEN];
-
-    uuid_unparse_lower(qm__engine_uuid(e), uuid);
-    return g_strconcat(prefix, uuid, NULL);
+    return g_strconcat(ATTRIBUTE, QM_UUID_TEXT(qm__engine_uuid(e)), NULL);
 }
 
 static char *
 file_path(const qm_engine *e)
 {
-    g_autofree char *name = with_uuid(e, "watermarks/");
-
-    return g_build_filename(qm__state_dir(), name, NULL);
+    return qm__state_path("watermarks", qm__engine_uuid(e));
 }
 
 /* NULL: none. */
@@ -110,7 +105,7 @@ attrd_deadline(const qm_engine *e)
 static void
 publish(qm_engine *e, const char *text, bool outlive_node)
 {
-    g_autofree char *name = with_uuid(e, ATTRIBUTE);
+    g_autofree char *name = attribute_name(e);
     g_autoptr(GError) why = NULL;
 
     if (!qm__cluster_share(e->cluster, name, text, outlive_node,
@@ -151,7 +146,7 @@ qm__watermark_publish(qm_engine *e)
 static watermark
 highest(qm_engine *e)
 {
-    g_autofree char *name = with_uuid(e, ATTRIBUTE), *own = read_file(e);
+    g_autofree char *name = attribute_name(e), *own = read_file(e);
     g_autoptr(GList) values = NULL;
     g_autoptr(GHashTable) nodes = NULL;
     g_autoptr(GError) why = NULL;

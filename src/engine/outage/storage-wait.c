@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 #include <glib/gstdio.h>
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "storage-wait.h"
@@ -179,10 +180,8 @@ qm__storage_wait_list(int64_t now)
     GPtrArray *all =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__storage_wait_free);
     g_autofree char *parent = g_build_filename(qm__run_dir(), FAILURES, NULL);
-    g_autoptr(GDir) dir = g_dir_open(parent, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, parent) {
         g_autofree char *path = g_build_filename(parent, name, NULL);
         g_autoptr(qm_storage_wait) wait = read_wait(path);
 

@@ -18,6 +18,7 @@
 #include <sys/syscall.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/each.h"
 #include "base/fail.h"
 #include "base/share.h"
@@ -184,7 +185,8 @@ bool
 qm__trial_copy(const qm_trial *t, const char *path, const char *stand_in,
                bool content, GError **error)
 {
-    int to = open(stand_in, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    g_auto(qm_fd) to =
+        open(stand_in, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     bool ok = to >= 0 && fchown(to, t->uid, t->gid) == 0;
     copy_job job = {path, to, content, errno};
 
@@ -196,8 +198,6 @@ qm__trial_copy(const qm_trial *t, const char *path, const char *stand_in,
     if (!ok)
         g_set_error(error, QM_ERROR, QM_ERROR_BUSY, "cannot copy %s to %s: %s",
                     path, t->dir, g_strerror(job.code));
-    if (to >= 0)
-        (void) close(to);
     g_hash_table_insert(t->names, g_strdup(stand_in), g_strdup(path));
     return ok;
 }
@@ -209,16 +209,14 @@ qm__trial_copy(const qm_trial *t, const char *path, const char *stand_in,
 static int
 try_bind(const struct addrinfo *a)
 {
-    int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    int on = 1, code = 0;
+    g_auto(qm_fd) fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    int on = 1;
 
-    if (fd < 0)
-        return errno;
-    if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
+    if (fd < 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
         bind(fd, a->ai_addr, a->ai_addrlen) != 0)
-        code = errno;
-    (void) close(fd);
-    return code;
+        return errno;
+    return 0;
 }
 
 static bool

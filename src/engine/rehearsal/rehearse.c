@@ -39,10 +39,7 @@ stand_in_dir(void)
 static void
 remove_files(const char *dir, const char *prefix)
 {
-    g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
-    const char *name;
-
-    while (files != NULL && (name = g_dir_read_name(files)) != NULL) {
+    QM_EACH_FILE (name, dir) {
         g_autofree char *path = g_build_filename(dir, name, NULL);
 
         if (g_str_has_prefix(name, prefix))
@@ -242,9 +239,7 @@ build(qm_trial *t, GError **error)
             return false;
         }
     }
-    if (!ok)
-        g_propagate_error(error, g_steal_pointer(&why));
-    return ok;
+    return ok || qm__propagate(error, &why);
 }
 
 static bool

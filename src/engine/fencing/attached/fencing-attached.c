@@ -12,6 +12,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "base/patience.h"
 #include "base/spawn.h"
 #include "engine/fencing/fencing.h"
@@ -22,8 +23,7 @@
 static bool
 about(const char *target, GError **error)
 {
-    g_prefix_error(error, "disk %s: ", target);
-    return false;
+    return qm__fail_prefixed(error, "disk %s: ", target);
 }
 
 static uint16_t
@@ -80,7 +80,7 @@ take(qm_engine *e, const char *target, const char *path, int64_t deadline,
 
     for (;;) {
         g_autoptr(qm_attached) a = NULL;
-        GError *why = NULL;
+        g_autoptr(GError) why = NULL;
         uint64_t key;
 
         if (qm__attached_find(path, &a, &why) &&
@@ -94,14 +94,12 @@ take(qm_engine *e, const char *target, const char *path, int64_t deadline,
             qm__engine_report(e, "disks",
                               "disk %s is protected by fencing only: %s",
                               target, why->message);
-            g_error_free(why);
             return true;
         }
         if (!qm__patience_again(&patience, why)) {
-            g_propagate_error(error, why);
+            g_propagate_error(error, g_steal_pointer(&why));
             return about(target, error);
         }
-        g_error_free(why);
     }
 }
 
@@ -112,8 +110,7 @@ attached_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
     g_autoptr(GPtrArray) taken = qm__reserved_new();
     bool reserve = e->params.reserve_disks && !e->leaving;
 
-    for (guint i = 0; i < e->dom->devices->len; i++) {
-        const qm_disk *d = e->dom->devices->pdata[i];
+    QM_EACH_IN (const qm_disk, d, e->dom->devices) {
         g_autoptr(GError) why = NULL;
 
         if (reserve && !take(e, d->target, d->path, deadline, taken, error))
@@ -142,8 +139,7 @@ check_identity(qm_engine *e, const qm_disk *d, int64_t deadline, GError **error)
         !qm__attached_identify(a, deadline, &info, &why)) {
         if (is_left_to_fencing(why))
             return true;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     g_strlcpy(is.target, d->target, sizeof is.target);
     g_strlcpy(is.serial, info.serial, sizeof is.serial);
@@ -159,12 +155,9 @@ attached_identify(qm_engine *e, int64_t deadline, GError **error)
         return true;
     if (!qm__disks_need_notes(e, error))
         return false;
-    for (guint i = 0; i < e->dom->devices->len; i++) {
-        const qm_disk *d = e->dom->devices->pdata[i];
-
+    QM_EACH_IN (const qm_disk, d, e->dom->devices)
         if (!check_identity(e, d, deadline, error))
             return about(d->target, error);
-    }
     return true;
 }
 

@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/fail.h"
 #include "engine/fencing/fencing.h"
 #include "fencing-file.h"
 #include "virt/qemu-locks.h"
@@ -68,12 +69,9 @@ await_quorum(qm_engine *e, int64_t deadline, GError **error)
     while (qm__cluster_quorate(e->cluster, &quorate, error)) {
         if (quorate)
             return true;
-        if (qm__passed(until)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "cannot lock the disk files again without quorum");
-            return false;
-        }
-        g_usleep(QUORUM_POLL);
+        if (!qm__poll_again(QUORUM_POLL, until))
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "cannot lock the disk files again without quorum");
     }
     return false;
 }
@@ -134,17 +132,14 @@ files_repair(qm_engine *e, int64_t deadline, GError **error)
     if (!qm__qemu_locks_find_lost(e->vm, &lost, &why)) {
         if (why->code != QM_ERROR_BUSY)
             return true;
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     if (lost->len == 0)
         return true;
     if (!qm__vm_remote_disks(e->vm, deadline, &disks, error))
         return false;
-    if (disks.unflushed) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, CACHE_LOST);
-        return false;
-    }
+    if (disks.unflushed)
+        return qm__fail(error, QM_ERROR_REFUSED, CACHE_LOST);
     if (disks.cached)
         qm__engine_report(e, "disk", CACHE_LOST);
     return disks.cached || renew(e, lost, deadline, error);

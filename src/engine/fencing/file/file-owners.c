@@ -124,13 +124,10 @@ give(const driver *d, const qm_disk *l)
 static bool
 give_chain(const driver *d, const GPtrArray *layers, const char *target)
 {
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers)
         if (strcmp(l->target, target) == 0 &&
             (l->path != NULL || l->pool != NULL) && !give(d, l))
             return false;
-    }
     return true;
 }
 
@@ -146,12 +143,9 @@ is_remote_disk(const qm_disk *l)
 static const qm_disk *
 find_top(const GPtrArray *layers, const char *target)
 {
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers)
         if (l->depth == 0 && strcmp(l->target, target) == 0)
             return l;
-    }
     return NULL;
 }
 
@@ -216,9 +210,7 @@ edit_labels(qm_engine *e, const char *xml,
         return NULL;
     f = (domain_files){e, xml, defined, layers};
     qm__disk_complete_chains(layers, &host);
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers) {
         for (unsigned k = 0; k < n && is_remote_disk(l); k++)
             if (select(&f, &drivers[k], l))
                 replace(&result, edit(result != NULL ? result : xml, l->target,
@@ -304,8 +296,7 @@ close_held(const held *file)
 static void
 hold(GArray *files, const GPtrArray *disks)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *s = disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, disks) {
         held file = {0};
         struct stat st;
 
@@ -356,8 +347,7 @@ qm__files_hold(qm_engine *e)
 void
 qm__files_let_go(qm_engine *e, GArray *files)
 {
-    for (guint i = 0; i < files->len; i++) {
-        const held *file = &g_array_index(files, held, i);
+    QM_EACH_ITEM (const held, file, files) {
         g_autofree char *path = path_of(file);
         struct stat st;
 

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "nfs-unblock.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/engine-private.h"
@@ -56,12 +57,9 @@ may_have_reader(qm_engine *e, const char *path)
     if (e->sources->data.job == NULL ||
         !qm__engine_layers(e, NULL, &layers, NULL))
         return false;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (const qm_disk, l, layers)
         if (l->use == QM_USE_EXCLUSIVE && g_strcmp0(l->path, path) == 0)
             return true;
-    }
     return false;
 }
 
@@ -78,14 +76,12 @@ await_file(qm_engine *e, const char *path, GError **error)
                                   path, (qm__now() - began) / QM_S);
             return true;
         }
-        if (qm__remaining(e->t.work) < LOOK_AGAIN) {
-            g_set_error(
-                error, QM_ERROR, QM_ERROR_BUSY,
+        if (qm__remaining(e->t.work) < LOOK_AGAIN)
+            return qm__fail(
+                error, QM_ERROR_BUSY,
                 "%s is still locked by a failed node or another process; "
                 "shorten the file server's lease, or stop that process",
                 path);
-            return false;
-        }
         if (!waited)
             qm__engine_report(e, "disks",
                               "%s is locked: waiting until its file server "

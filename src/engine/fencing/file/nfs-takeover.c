@@ -8,6 +8,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "nfs-takeover.h"
@@ -49,11 +50,9 @@ may_end(fenced_node *f, GError **error)
     int64_t until =
         MIN(f->t->deadline, qm__deadline_in(qm__cluster_lag(f->t->cluster)));
 
-    if (f->client->twin != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s has the same client name", f->client->twin);
-        return false;
-    }
+    if (f->client->twin != NULL)
+        return qm__fail(error, QM_ERROR_REFUSED, "%s has the same client name",
+                        f->client->twin);
     while (!qm__passed(until) && !is_still_out(f, NULL))
         g_usleep(POLL);
     return is_still_out(f, error);

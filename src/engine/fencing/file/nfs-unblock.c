@@ -61,8 +61,7 @@ list_paths(qm_engine *e, bool boot, bool only_written)
         !qm__vm_disks(e->xml, e->sources,
                       boot ? QM_DISKS_BOOT : QM_DISKS_PLUGGED, &layers, NULL))
         return paths;
-    for (guint i = 0; i < layers->len; i++) {
-        const qm_disk *layer = layers->pdata[i];
+    QM_EACH_IN (const qm_disk, layer, layers) {
         const char *path =
             layer->pool != NULL ? volume_path(e, layer) : layer->path;
 

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/crash.h"
 #include "base/patience.h"
 #include "engine/hotplug/iscsi/ungated-luns.h"
@@ -18,12 +19,6 @@
 #define REVIVE_PAUSE  (100 * QM_MS)
 #define SPARE_LIMIT_S 86400
 
-static const qm_disk *
-disk_at(const qm_engine *e, guint i)
-{
-    return g_ptr_array_index(e->dom->disks, i);
-}
-
 /* Do the guest's writes go through this disk's gate? */
 static bool
 carries_writes(const qm_engine *e, const qm_disk *disk)
@@ -34,8 +29,7 @@ carries_writes(const qm_engine *e, const qm_disk *disk)
 static bool
 about(const qm_disk *disk, GError **error)
 {
-    g_prefix_error(error, "disk %s: ", disk->target);
-    return false;
+    return qm__fail_prefixed(error, "disk %s: ", disk->target);
 }
 
 /* Is it worth another try?  @why is consumed; @error is set if not. */
@@ -48,8 +42,7 @@ wait_for_disk(qm_engine *e, const qm_disk *disk, qm_patience *patience,
 
     if (!again) {
         e->storage_failed = true;
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     }
     if (why->code != before)
         qm__engine_report(e, "storage", "disk %s: %s; trying again",
@@ -96,11 +89,9 @@ start_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
                             .until = deadline};
     GError *why = NULL;
 
-    while (!try_gate(e, disk, uid, gid, qm__engine_call(e, deadline), &why)) {
-        if (!wait_for_disk(e, disk, &patience, why, error))
+    while (!try_gate(e, disk, uid, gid, qm__engine_call(e, deadline), &why))
+        if (!wait_for_disk(e, disk, &patience, g_steal_pointer(&why), error))
             return false;
-        why = NULL;
-    }
     return true;
 }
 
@@ -183,9 +174,9 @@ gates_prepare(qm_engine *e, int64_t deadline, GError **error)
         !qm__vm_qemu_user(e->vm, qm__engine_call(e, deadline), &uid, &gid,
                           error))
         return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        if (!start_gate(e, disk_at(e, i), uid, gid, deadline, error))
-            return about(disk_at(e, i), error);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
+        if (!start_gate(e, disk, uid, gid, deadline, error))
+            return about(disk, error);
         QM_CRASH_POINT("gate-started");
     }
     return true;
@@ -198,8 +189,7 @@ qm__disks_standby_direct(qm_engine *e)
 {
     int64_t deadline = qm__engine_call(e, qm__engine_half(e));
 
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = disk_at(e, i);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         g_autoptr(GError) why = NULL;
         uid_t uid;
         gid_t gid;
@@ -218,9 +208,7 @@ qm__disks_standby_direct(qm_engine *e)
 static bool
 gates_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = disk_at(e, i);
-
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         if (carries_writes(e, disk) &&
             !acquire_gate(e, disk, hold, deadline, error))
             return about(disk, error);
@@ -232,11 +220,10 @@ gates_acquire(qm_engine *e, bool hold, int64_t deadline, GError **error)
 static bool
 gates_allow_writes(qm_engine *e, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        if (carries_writes(e, disk_at(e, i)) &&
-            !qm__gate_open(qm__engine_uuid(e), disk_at(e, i)->target, deadline,
-                           error))
-            return about(disk_at(e, i), error);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
+        if (carries_writes(e, disk) &&
+            !qm__gate_open(qm__engine_uuid(e), disk->target, deadline, error))
+            return about(disk, error);
         QM_CRASH_POINT("disk-opened");
     }
     return true;
@@ -245,11 +232,10 @@ gates_allow_writes(qm_engine *e, int64_t deadline, GError **error)
 static bool
 gates_drain(qm_engine *e, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        if (carries_writes(e, disk_at(e, i)) &&
-            !qm__gate_drain(qm__engine_uuid(e), disk_at(e, i)->target, deadline,
-                            error))
-            return about(disk_at(e, i), error);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
+        if (carries_writes(e, disk) &&
+            !qm__gate_drain(qm__engine_uuid(e), disk->target, deadline, error))
+            return about(disk, error);
         QM_CRASH_POINT("disk-drained");
     }
     return true;
@@ -274,8 +260,7 @@ ask_gate(qm_engine *e, const qm_disk *disk, int64_t deadline,
             return false;
         why->code = QM_ERROR_NOT_FOUND;
     }
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* A start that was cut off may have left a gate that owns nothing yet. */
@@ -299,10 +284,8 @@ mend_gate(qm_engine *e, const qm_disk *disk, int64_t deadline, bool *mended,
         return true;
     if (ask_gate(e, disk, deadline, &status, &why))
         return disk->read_only || own_gate(e, disk, &status, deadline, error);
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+        return qm__propagate(error, &why);
     *mended = true;
     return replace_gate(e, disk, deadline, error) &&
            (disk->read_only || acquire_gate(e, disk, false, deadline, error));
@@ -312,12 +295,11 @@ mend_gate(qm_engine *e, const qm_disk *disk, int64_t deadline, bool *mended,
 static bool
 is_connected(qm_engine *e, const qm_disk *disk, int64_t deadline)
 {
-    g_autoptr(GError) ignored = NULL;
     qm_gate_status status;
 
     return !carries_writes(e, disk) ||
            (qm__gate_get_status(qm__engine_uuid(e), disk->target, deadline,
-                                &status, &ignored) &&
+                                &status, NULL) &&
             status.client_pid != 0);
 }
 
@@ -332,15 +314,13 @@ revive(qm_engine *e, int64_t deadline, GError **error)
 
         if (!qm__vm_get_state(e->vm, deadline, &state, error))
             return false;
-        for (guint i = 0; i < e->dom->disks->len; i++)
-            connected &= is_connected(e, disk_at(e, i), deadline);
+        QM_EACH_IN (const qm_disk, disk, e->dom->disks)
+            connected &= is_connected(e, disk, deadline);
         if (state == QM_VM_RUNNING && connected)
             return true;
-        if (qm__passed(deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "QEMU does not reconnect to its disks");
-            return false;
-        }
+        if (qm__passed(deadline))
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "QEMU does not reconnect to its disks");
         if (state != QM_VM_RUNNING && !qm__vm_resume(e->vm, deadline, error))
             return false;
         g_usleep(REVIVE_PAUSE);
@@ -352,9 +332,9 @@ gates_repair(qm_engine *e, int64_t deadline, GError **error)
 {
     bool mended = false;
 
-    for (guint i = 0; i < e->dom->disks->len; i++)
-        if (!mend_gate(e, disk_at(e, i), deadline, &mended, error))
-            return about(disk_at(e, i), error);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks)
+        if (!mend_gate(e, disk, deadline, &mended, error))
+            return about(disk, error);
     /* One that holds its writes would hold up QEMU as a whole. */
     return qm__disks_open(e, deadline, error) &&
            (!mended || revive(e, qm__engine_call(e, deadline), error));
@@ -363,29 +343,24 @@ gates_repair(qm_engine *e, int64_t deadline, GError **error)
 static bool
 await_disk(qm_engine *e, const qm_disk *disk, int64_t deadline, GError **error)
 {
-    for (;;) {
-        qm_gate_status status;
+    qm_gate_status status;
 
+    do {
         if (!ask_gate(e, disk, deadline, &status, error))
-            return about(disk, error);
+            return false;
         if (status.state != QM_GATE_RECONNECTING)
             return true;
-        if (qm__passed(deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "its target is still unreachable: %s", status.reason);
-            return about(disk, error);
-        }
-        g_usleep(REVIVE_PAUSE);
-    }
+    } while (qm__poll_again(REVIVE_PAUSE, deadline));
+    return qm__fail(error, QM_ERROR_TIMEOUT,
+                    "its target is still unreachable: %s", status.reason);
 }
 
 static bool
 gates_await(qm_engine *e, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++)
-        if (carries_writes(e, disk_at(e, i)) &&
-            !await_disk(e, disk_at(e, i), deadline, error))
-            return false;
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks)
+        if (carries_writes(e, disk) && !await_disk(e, disk, deadline, error))
+            return about(disk, error);
     return true;
 }
 
@@ -404,33 +379,31 @@ stop_gate(qm_engine *e, const char *disk, int64_t deadline)
 static void
 gates_release(qm_engine *e, int64_t deadline)
 {
-    g_autoptr(GError) ignored = NULL;
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
 
-    if (qm__engine_need_xml(e, &ignored))
-        for (guint i = 0; i < e->dom->disks->len; i++)
-            stop_gate(e, disk_at(e, i)->target, deadline);
-    g_clear_error(&ignored);
+    if (qm__engine_need_xml(e, NULL))
+        QM_EACH_IN (const qm_disk, disk, e->dom->disks)
+            stop_gate(e, disk->target, deadline);
     qm__disk_move_forget(e);
     /* The XML may have been edited since, or be out of reach. */
-    if (!qm__local_read(e->params.vault, &note, &ignored))
+    if (!qm__local_read(e->params.vault, &note, NULL))
         return;
     for (char **disk = note.disks; disk != NULL && *disk != NULL; disk++)
         stop_gate(e, *disk, deadline);
-    qm__local_clear(&note);
 }
 
 static void
 gates_describe_errors(qm_engine *e, int64_t deadline, GString *text)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const char *target = disk_at(e, i)->target;
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         qm_gate_status s;
 
-        if (qm__gate_poll(qm__engine_uuid(e), target, deadline, &s, NULL) &&
+        if (qm__gate_poll(qm__engine_uuid(e), disk->target, deadline, &s,
+                          NULL) &&
             s.errors > 0 && s.reason[0] != '\0')
             g_string_append_printf(text, "%sdisk %s: %s",
-                                   text->len > 0 ? "; " : "", target, s.reason);
+                                   text->len > 0 ? "; " : "", disk->target,
+                                   s.reason);
     }
 }
 
@@ -443,19 +416,17 @@ check_gate(const qm_disk *disk, const qm_gate_status *s, uint64_t generation,
     if (s->generation == generation &&
         (s->state == QM_GATE_OPEN || s->state == QM_GATE_RECONNECTING))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "its gate is %s, generation %" PRIu64 " (expected: open, "
-                "%" PRIu64 ")%s%s",
-                qm__gate_state_name(s->state), s->generation, generation,
-                s->reason[0] != '\0' ? ": " : "", s->reason);
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "its gate is %s, generation %" PRIu64 " (expected: open, "
+                    "%" PRIu64 ")%s%s",
+                    qm__gate_state_name(s->state), s->generation, generation,
+                    s->reason[0] != '\0' ? ": " : "", s->reason);
 }
 
 static bool
 gates_check(qm_engine *e, uint64_t generation, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = disk_at(e, i);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         qm_gate_status status;
 
         if (qm__disk_is_direct(e, disk->target))
@@ -471,9 +442,9 @@ gates_check(qm_engine *e, uint64_t generation, int64_t deadline, GError **error)
 static bool
 gates_identify(qm_engine *e, int64_t deadline, GError **error)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++)
-        if (!qm__disk_check_identity(e, disk_at(e, i), deadline, error))
-            return about(disk_at(e, i), error);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks)
+        if (!qm__disk_check_identity(e, disk, deadline, error))
+            return about(disk, error);
     return true;
 }
 

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "gate-client-internal.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -34,8 +35,7 @@ qm__gate_state_name(qm_gate_state state)
 static bool
 about(const char *disk, const char *what, GError **error)
 {
-    g_prefix_error(error, "gate of disk %s: %s: ", disk, what);
-    return false;
+    return qm__fail_prefixed(error, "gate of disk %s: %s: ", disk, what);
 }
 
 /* --- one exchange -------------------------------------------------------- */
@@ -46,11 +46,9 @@ qm__gate_connect(const char *path, int *ret_fd, GError **error)
     struct sockaddr_un address = {.sun_family = AF_UNIX};
     int fd, code;
 
-    if (strlen(path) >= sizeof address.sun_path) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the path of the socket %s is too long", path);
-        return false;
-    }
+    if (strlen(path) >= sizeof address.sun_path)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "the path of the socket %s is too long", path);
     g_strlcpy(address.sun_path, path, sizeof address.sun_path);
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd >= 0 &&
@@ -61,12 +59,11 @@ qm__gate_connect(const char *path, int *ret_fd, GError **error)
     code = errno;
     if (fd >= 0)
         close(fd);
-    g_set_error(error, QM_ERROR,
-                code == ENOENT || code == ECONNREFUSED ? QM_ERROR_NOT_FOUND
-                : code == EAGAIN                       ? QM_ERROR_TIMEOUT
-                                                       : QM_ERROR_IO,
-                "cannot connect to %s: %s", path, g_strerror(code));
-    return false;
+    return qm__fail(error,
+                    code == ENOENT || code == ECONNREFUSED ? QM_ERROR_NOT_FOUND
+                    : code == EAGAIN                       ? QM_ERROR_TIMEOUT
+                                                           : QM_ERROR_IO,
+                    "cannot connect to %s: %s", path, g_strerror(code));
 }
 
 static bool
@@ -80,8 +77,7 @@ wait_for(int fd, short events, int64_t deadline, GError **error)
     } while (n < 0 && errno == EINTR && !qm__passed(deadline));
     if (n > 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "no answer in time");
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT, "no answer in time");
 }
 
 bool
@@ -98,11 +94,9 @@ qm__gate_read_line(int fd, int64_t deadline, char **ret_line, GError **error)
         n = read(fd, buf, sizeof buf);
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
             continue;
-        if (n <= 0) {
-            g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                        "it exited before it answered");
-            return false;
-        }
+        if (n <= 0)
+            return qm__fail(error, QM_ERROR_LOST,
+                            "it exited before it answered");
         g_string_append_len(line, buf, n);
     }
     *ret_line = g_strdup(line->str);
@@ -141,11 +135,9 @@ qm__gate_parse_reply(const char *line, JsonObject **ret_reply, GError **error)
 
     if (json_parser_load_from_data(parser, line, -1, NULL))
         root = json_parser_get_root(parser);
-    if (root == NULL || !JSON_NODE_HOLDS_OBJECT(root)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the reply is not a JSON object");
-        return false;
-    }
+    if (root == NULL || !JSON_NODE_HOLDS_OBJECT(root))
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "the reply is not a JSON object");
     o = json_node_get_object(root);
     if (!json_object_get_boolean_member_with_default(o, "ok", FALSE))
         return pass_error(o, error);
@@ -161,9 +153,8 @@ send_line(int fd, const char *line, GError **error)
 
     if (send(fd, line, length, MSG_NOSIGNAL) == (ssize_t) length)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_LOST, "cannot send the request: %s",
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_LOST, "cannot send the request: %s",
+                    g_strerror(errno));
 }
 
 bool

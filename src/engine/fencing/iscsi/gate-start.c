@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "gate-client-internal.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
@@ -31,8 +32,7 @@
 static bool
 about(const char *disk, const char *what, GError **error)
 {
-    g_prefix_error(error, "gate of disk %s: %s: ", disk, what);
-    return false;
+    return qm__fail_prefixed(error, "gate of disk %s: %s: ", disk, what);
 }
 
 /* --- configuration ------------------------------------------------------- */
@@ -140,9 +140,8 @@ configuration(const qm_gate_config *c)
 static bool
 fail(GError **error, const char *what)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot %s: %s", what,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "cannot %s: %s", what,
+                    g_strerror(errno));
 }
 
 /* @ret_input: write the configuration there.  @ret_output: the report comes
@@ -259,8 +258,7 @@ check_running(const qm_gate_config *config, int64_t deadline, bool *ret_again,
             pause_briefly(deadline); /* it comes up, or goes down */
             return true;
         }
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     if (is_usable(config, &status)) {
         *ret_again = false;
@@ -349,9 +347,8 @@ kill_gate(int pidfd, int64_t deadline, GError **error)
         return fail(error, "kill it");
     if (wait_end(pidfd, deadline))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "it was killed and has not exited yet");
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT,
+                    "it was killed and has not exited yet");
 }
 
 /* One that cannot be asked. */
@@ -366,8 +363,7 @@ stop_by_lock(const char *control, int64_t deadline, GError *why, GError **error)
             g_error_free(why);
             return true;
         }
-        g_propagate_error(error, why);
-        return false;
+        return qm__propagate(error, &why);
     }
     g_error_free(why);
     ok = kill_gate(pidfd, deadline, error);
@@ -387,8 +383,7 @@ stop_politely(int fd, int pidfd, int64_t deadline, GError **error)
         if (wait_end(pidfd, half))
             return true;
     } else if (g_error_matches(why, QM_ERROR, QM_ERROR_BUSY)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     return kill_gate(pidfd, deadline, error);
 }

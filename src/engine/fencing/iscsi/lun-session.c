@@ -6,6 +6,7 @@
 #include "config.h"
 #include <errno.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/url.h"
 #include "lun-session.h"
 
@@ -51,8 +52,7 @@ qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
 static bool
 refuse(GError **error, const char *name, const char *problem)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_READ_ONLY, "%s: %s", name, problem);
-    return false;
+    return qm__fail(error, QM_ERROR_READ_ONLY, "%s: %s", name, problem);
 }
 
 static bool
@@ -65,10 +65,8 @@ check_writable(qm_lun *lun, const qm_url *url, bool allow_unfenced,
 
     if (!qm__pr_check_usable(lun, deadline, &keys, &held, &why) &&
         !(allow_unfenced &&
-          g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED))) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+          g_error_matches(why, QM_ERROR, QM_ERROR_UNSUPPORTED)))
+        return qm__propagate(error, &why);
     return !qm__lun_info(lun)->read_only ||
            refuse(error, url->text, "the LUN is write-protected");
 }
@@ -108,13 +106,8 @@ qm__gates_rehearse(qm_engine *e, int64_t deadline, GError **error)
 {
     if (e->dom->disks->len > 0 && !check_program(QM_GATE_PROGRAM, error))
         return false;
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = e->dom->disks->pdata[i];
-
-        if (!check_lun(e, disk, error)) {
-            g_prefix_error(error, "disk %s: ", disk->target);
-            return false;
-        }
-    }
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks)
+        if (!check_lun(e, disk, error))
+            return qm__fail_prefixed(error, "disk %s: ", disk->target);
     return true;
 }

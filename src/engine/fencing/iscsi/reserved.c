@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "virt/vm.h"
@@ -78,12 +80,9 @@ qm__reserved_write(const uint8_t *uuid, const GPtrArray *all, GError **error)
 
     if (all->len == 0 && (unlink(path) == 0 || errno == ENOENT))
         return true;
-    for (guint i = 0; i < all->len; i++) {
-        const qm_reserved *r = all->pdata[i];
-
+    QM_EACH_IN (const qm_reserved, r, all)
         g_string_append_printf(text, "%016" PRIx64 " %s %s\n", r->key,
                                r->target, r->path);
-    }
     return g_file_set_contents_full(path, text->str, (gssize) text->len,
                                     G_FILE_SET_CONTENTS_CONSISTENT, 0600,
                                     error);
@@ -101,10 +100,9 @@ holds(const qm_reserved *r, int64_t deadline, GError **error)
         !qm__key_is_ours(state.holder) ||
         qm__key_node(state.holder) == qm__key_node(r->key))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                "disk %s (%s) was taken by node %u", r->target, r->path,
-                qm__key_node(state.holder));
-    return false;
+    return qm__fail(error, QM_ERROR_CONFLICT,
+                    "disk %s (%s) was taken by node %u", r->target, r->path,
+                    qm__key_node(state.holder));
 }
 
 bool

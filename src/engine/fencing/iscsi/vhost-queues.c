@@ -8,6 +8,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/fail.h"
 #include "domain/iscsi/vhost-disks.h"
 #include "engine/engine-private.h"
 #include "pacemaker/model/published.h"
@@ -57,8 +58,7 @@ all_know(qm_engine *e, char **ret_why)
 bool
 qm__engine_has_queues(qm_engine *e)
 {
-    for (guint i = 0; i < e->dom->disks->len; i++) {
-        const qm_disk *disk = g_ptr_array_index(e->dom->disks, i);
+    QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         qm_gate_status s;
 
         if (qm__gate_poll(qm__engine_uuid(e), disk->target,
@@ -84,12 +84,12 @@ qm__engine_target_knows(qm_engine *e, const qm_node *target, GError **error)
     text = g_hash_table_lookup(told, target->name);
     if (qm__facts_have(text, QM_FEATURE_VHOST))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "the guest was started with disk_protocol=vhost-user, and %s "
-                "does not report support for it: is quickmigd running, and "
-                "quickmig up to date there?",
-                target->name);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_UNSUPPORTED,
+        "the guest was started with disk_protocol=vhost-user, and %s "
+        "does not report support for it: is quickmigd running, and "
+        "quickmig up to date there?",
+        target->name);
 }
 
 /* NULL: as it is. */
@@ -120,10 +120,8 @@ qm__engine_create(qm_engine *e, const char *xml, bool paused, GError **error)
     if (qm__vm_create(e->vm, queues, paused, e->t.work, &why))
         return true;
     if (g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT) ||
-        g_error_matches(why, QM_ERROR, QM_ERROR_BUSY)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+        g_error_matches(why, QM_ERROR, QM_ERROR_BUSY))
+        return qm__propagate(error, &why);
     qm__engine_report(e, "disks", "behind NBD, since this failed: %s",
                       why->message);
     return qm__vm_create(e->vm, xml, paused, e->t.work, error);

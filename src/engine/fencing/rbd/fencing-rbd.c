@@ -15,6 +15,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/cause.h"
 #include "base/crash.h"
 #include "base/patience.h"
@@ -239,13 +240,12 @@ find_own(const job *j, GStrv *ret_own, GError **error)
     for (guint i = 0; i < fresh->len; i++)
         g_strv_builder_add(all, fresh->pdata[i]);
     *ret_own = g_strv_builder_end(all);
-    if (!is_starting(j) && !watching && fresh->len == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "cannot tell which of the image's %u clients on this host "
-                    "is QEMU; close the others",
-                    g_strv_length(local));
-        return false;
-    }
+    if (!is_starting(j) && !watching && fresh->len == 0)
+        return qm__fail(
+            error, QM_ERROR_MISMATCH,
+            "cannot tell which of the image's %u clients on this host "
+            "is QEMU; close the others",
+            g_strv_length(local));
     return fresh->len == 0 || note_list(j, OWN, *ret_own, error);
 }
 
@@ -403,10 +403,8 @@ summarize(const GPtrArray *disks, uint64_t generation)
 {
     g_autoptr(GChecksum) sum = g_checksum_new(G_CHECKSUM_SHA256);
 
-    for (guint i = 0; i < disks->len; i++)
-        g_checksum_update(
-            sum, (const guchar *) ((const qm_disk *) disks->pdata[i])->element,
-            -1);
+    QM_EACH_IN (const qm_disk, disk, disks)
+        g_checksum_update(sum, (const guchar *) disk->element, -1);
     return g_strdup_printf("%" PRIu64 "-%s", generation,
                            g_checksum_get_string(sum));
 }
@@ -470,7 +468,7 @@ static void
 rbd_kill_stale(qm_engine *e)
 {
     const uint8_t *uuid = qm__engine_uuid(e);
-    qm_local vm = {0};
+    g_auto(qm_local) vm = {0};
     qm_record record;
 
     if (qm__rbd_note_exists(uuid) &&
@@ -480,7 +478,6 @@ rbd_kill_stale(qm_engine *e)
         qm__vm_kill(uuid, QM_KILL_NOT_OWNER) > 0)
         qm__engine_report(e, "fenced", "%s has taken the VM over: QEMU killed",
                           record.owner.name);
-    qm__local_clear(&vm);
 }
 
 /* --- the end ------------------------------------------------------------- */

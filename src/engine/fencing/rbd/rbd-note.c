@@ -93,7 +93,7 @@ qm__rbd_end_stale(const qm_local *vm, int64_t deadline, char **ret_owner,
     g_autofree char *path = qm__vm_path(vm->uuid, "lock"), *address = NULL;
     g_autoptr(qm_lock) lock = NULL;
     qm_record record = {0};
-    qm_local now = {0};
+    g_auto(qm_local) now = {0};
 
     *ret_owner = NULL;
     if (!qm__local_find(vm->resource, &address, error) ||
@@ -108,6 +108,5 @@ qm__rbd_end_stale(const qm_local *vm, int64_t deadline, char **ret_owner,
     if (qm__is_taken_over(&record, &now) &&
         qm__vm_kill(vm->uuid, QM_KILL_NOT_OWNER) > 0)
         *ret_owner = g_strdup(record.owner.name);
-    qm__local_clear(&now);
     return true;
 }
