@@ -7,11 +7,19 @@
  * Shared by gate-client.c and gate-start.c only.
  */
 #include <json-glib/json-glib.h>
+#include "base/fail.h"
 #include "gate-client.h"
 
+/* False.  Puts the gate and the request @what before @error's message. */
+#define qm__gate_failed(disk, what, error)                                     \
+    qm__fail_prefixed(error, "gate of disk %s: %s: ", disk, what)
+
+/* Until a socket has data, or a pidfd's process has ended.  False: timeout. */
+bool qm__gate_await_readable(int fd, int64_t deadline);
 /* NOT_FOUND: nobody listens.  TIMEOUT: nobody accepts. */
 bool qm__gate_connect(const char *path, int *ret_fd, GError **error);
-/* Sends one line, reads one, passes the gate's error on. */
+/* Sends one line, reads one, passes the gate's error on.  @ret_reply may be
+ * NULL. */
 bool qm__gate_ask(int fd, const char *request, int64_t deadline,
                   JsonObject **ret_reply, GError **error);
 bool

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/fail.h"
 #include "gate-client-internal.h"
 #include "base/runtime.h"
@@ -30,12 +31,6 @@ const char *
 qm__gate_state_name(qm_gate_state state)
 {
     return (unsigned) state < QM_GATE_COUNT ? state_names[state] : "?";
-}
-
-static bool
-about(const char *disk, const char *what, GError **error)
-{
-    return qm__fail_prefixed(error, "gate of disk %s: %s: ", disk, what);
 }
 
 /* --- one exchange -------------------------------------------------------- */
@@ -66,18 +61,16 @@ qm__gate_connect(const char *path, int *ret_fd, GError **error)
                     "cannot connect to %s: %s", path, g_strerror(code));
 }
 
-static bool
-wait_for(int fd, short events, int64_t deadline, GError **error)
+bool
+qm__gate_await_readable(int fd, int64_t deadline)
 {
-    struct pollfd p = {.fd = fd, .events = events};
+    struct pollfd p = {.fd = fd, .events = POLLIN};
     int n;
 
     do {
         n = poll(&p, 1, qm__remaining_ms(deadline));
     } while (n < 0 && errno == EINTR && !qm__passed(deadline));
-    if (n > 0)
-        return true;
-    return qm__fail(error, QM_ERROR_TIMEOUT, "no answer in time");
+    return n > 0;
 }
 
 bool
@@ -89,8 +82,8 @@ qm__gate_read_line(int fd, int64_t deadline, char **ret_line, GError **error)
     while (strchr(line->str, '\n') == NULL && line->len < REPLY_MAX) {
         ssize_t n;
 
-        if (!wait_for(fd, POLLIN, deadline, error))
-            return false;
+        if (!qm__gate_await_readable(fd, deadline))
+            return qm__fail(error, QM_ERROR_TIMEOUT, "no answer in time");
         n = read(fd, buf, sizeof buf);
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
             continue;
@@ -141,7 +134,8 @@ qm__gate_parse_reply(const char *line, JsonObject **ret_reply, GError **error)
     o = json_node_get_object(root);
     if (!json_object_get_boolean_member_with_default(o, "ok", FALSE))
         return pass_error(o, error);
-    *ret_reply = json_object_ref(o);
+    if (ret_reply != NULL)
+        *ret_reply = json_object_ref(o);
     return true;
 }
 
@@ -174,14 +168,10 @@ ask_once(const uint8_t *uuid, const char *disk, const char *request,
          int64_t deadline, JsonObject **ret_reply, GError **error)
 {
     g_autofree char *path = qm__gate_control(uuid, disk);
-    bool ok;
-    int fd;
+    g_auto(qm_fd) fd = -1;
 
-    if (!qm__gate_connect(path, &fd, error))
-        return false;
-    ok = qm__gate_ask(fd, request, deadline, ret_reply, error);
-    close(fd);
-    return ok;
+    return qm__gate_connect(path, &fd, error) &&
+           qm__gate_ask(fd, request, deadline, ret_reply, error);
 }
 
 /* --- requests ------------------------------------------------------------ */
@@ -247,12 +237,12 @@ qm__gate_get_status(const uint8_t *uuid, const char *disk, int64_t deadline,
     qm_gate_state state;
 
     if (!ask_once(uuid, disk, "{\"do\":\"status\"}\n", deadline, &o, error))
-        return about(disk, "status", error);
+        return qm__gate_failed(disk, "status", error);
     state = state_of(text(o, "state"));
     if (state == QM_GATE_COUNT) {
         g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "unknown state \"%s\"",
                     text(o, "state"));
-        return about(disk, "status", error);
+        return qm__gate_failed(disk, "status", error);
     }
     *ret_status = (qm_gate_status){
         .state = state,
@@ -302,21 +292,17 @@ qm__gate_acquire(const uint8_t *uuid, const char *disk, uint64_t generation,
                         ",\"hold\":%s,\"timeout_ms\":%d}\n",
                         generation, hold ? "true" : "false",
                         MAX(qm__remaining_ms(deadline), 1));
-    g_autoptr(JsonObject) reply = NULL;
 
-    return ask_once(uuid, disk, request, deadline, &reply, error) ||
-           about(disk, "acquire", error);
+    return ask_once(uuid, disk, request, deadline, NULL, error) ||
+           qm__gate_failed(disk, "acquire", error);
 }
 
 bool
 qm__gate_open(const uint8_t *uuid, const char *disk, int64_t deadline,
               GError **error)
 {
-    g_autoptr(JsonObject) reply = NULL;
-
-    return ask_once(uuid, disk, "{\"do\":\"open\"}\n", deadline, &reply,
-                    error) ||
-           about(disk, "open", error);
+    return ask_once(uuid, disk, "{\"do\":\"open\"}\n", deadline, NULL, error) ||
+           qm__gate_failed(disk, "open", error);
 }
 
 bool
@@ -326,7 +312,7 @@ qm__gate_seal(const uint8_t *uuid, const char *disk, int64_t deadline,
     g_autoptr(JsonObject) reply = NULL;
 
     if (!ask_once(uuid, disk, "{\"do\":\"seal\"}\n", deadline, &reply, error))
-        return about(disk, "seal", error);
+        return qm__gate_failed(disk, "seal", error);
     *ret_key = g_ascii_strtoull(text(reply, "key"), NULL, 16);
     return true;
 }
@@ -341,7 +327,7 @@ qm__gate_resize(const uint8_t *uuid, const char *disk, bool renew,
                   renew ? "{\"do\":\"resize\",\"renew\":true}\n"
                         : "{\"do\":\"resize\"}\n",
                   deadline, &reply, error))
-        return about(disk, "resize", error);
+        return qm__gate_failed(disk, "resize", error);
     *ret_size = number(reply, "size");
     return true;
 }
@@ -350,11 +336,9 @@ bool
 qm__gate_drain(const uint8_t *uuid, const char *disk, int64_t deadline,
                GError **error)
 {
-    g_autoptr(JsonObject) reply = NULL;
-
-    return ask_once(uuid, disk, "{\"do\":\"drain\"}\n", deadline, &reply,
+    return ask_once(uuid, disk, "{\"do\":\"drain\"}\n", deadline, NULL,
                     error) ||
-           about(disk, "drain", error);
+           qm__gate_failed(disk, "drain", error);
 }
 
 bool
@@ -365,7 +349,7 @@ qm__gate_recent_writes(const uint8_t *uuid, const char *disk, int64_t deadline,
     JsonArray *slots;
 
     if (!ask_once(uuid, disk, "{\"do\":\"recent\"}\n", deadline, &reply, error))
-        return about(disk, "recent writes", error);
+        return qm__gate_failed(disk, "recent writes", error);
     slots = json_object_get_array_member(reply, "slots");
     for (guint i = 0; i < QM_RECENT_SLOTS; i++)
         ret->slots[i] = slots != NULL && i < json_array_get_length(slots)

@@ -8,7 +8,6 @@
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +16,8 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
+#include "base/fd.h"
 #include "base/fail.h"
 #include "gate-client-internal.h"
 #include "base/runtime.h"
@@ -29,28 +29,13 @@
 #define SO_PEERPIDFD 77 /* Linux 6.5 */
 #endif
 
-static bool
-about(const char *disk, const char *what, GError **error)
-{
-    return qm__fail_prefixed(error, "gate of disk %s: %s: ", disk, what);
-}
-
 /* --- configuration ------------------------------------------------------- */
 
 static void
-add_text(JsonBuilder *b, const char *name, const char *value)
+add_text(JsonObject *o, const char *name, const char *value)
 {
-    if (value == NULL)
-        return;
-    json_builder_set_member_name(b, name);
-    json_builder_add_string_value(b, value);
-}
-
-static void
-add_number(JsonBuilder *b, const char *name, int64_t value)
-{
-    json_builder_set_member_name(b, name);
-    json_builder_add_int_value(b, value);
+    if (value != NULL)
+        json_object_set_string_member(o, name, value);
 }
 
 /* Appends member @name at @at, where there is room for it. */
@@ -96,42 +81,33 @@ with_secrets(const qm_gate_config *c, const char *json)
 static char *
 configuration(const qm_gate_config *c)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autoptr(JsonGenerator) generator = json_generator_new();
-    g_autoptr(JsonNode) root = NULL;
+    g_autoptr(JsonObject) o = json_object_new();
+    g_autoptr(JsonNode) root = json_node_init_object(json_node_alloc(), o);
     g_autofree char *open = NULL;
     g_autofree char *more = NULL;
-    char uuid[UUID_STR_LEN];
 
     if (c->disk->url->more != NULL)
         more = g_strjoinv(",", c->disk->url->more);
-    uuid_unparse_lower(c->vm_uuid, uuid);
-    json_builder_begin_object(b);
-    add_text(b, "vm_uuid", uuid);
-    add_text(b, "vm_name", c->vm_name);
-    add_text(b, "disk", c->disk->target);
-    add_text(b, "portal", c->disk->url->portal);
-    add_text(b, "portals", more);
-    add_text(b, "iqn", c->disk->url->iqn);
-    add_number(b, "lun", c->disk->url->lun);
-    add_text(b, "user", c->disk->url->user);
-    json_builder_set_member_name(b, "read_only");
-    json_builder_add_boolean_value(b, c->disk->read_only);
-    json_builder_set_member_name(b, "allow_unfenced");
-    json_builder_add_boolean_value(b, c->allow_unfenced);
-    add_text(b, "serial", c->disk->serial);
-    json_builder_set_member_name(b, "discard");
-    json_builder_add_boolean_value(b, c->disk->discard);
-    add_text(b, "vault", c->vault_url);
-    add_number(b, "node_id", c->node_id);
-    add_number(b, "qemu_uid", c->qemu_uid);
-    add_number(b, "qemu_gid", c->qemu_gid);
+    add_text(o, "vm_uuid", QM_UUID_TEXT(c->vm_uuid));
+    add_text(o, "vm_name", c->vm_name);
+    add_text(o, "disk", c->disk->target);
+    add_text(o, "portal", c->disk->url->portal);
+    add_text(o, "portals", more);
+    add_text(o, "iqn", c->disk->url->iqn);
+    json_object_set_int_member(o, "lun", c->disk->url->lun);
+    add_text(o, "user", c->disk->url->user);
+    json_object_set_boolean_member(o, "read_only", c->disk->read_only);
+    json_object_set_boolean_member(o, "allow_unfenced", c->allow_unfenced);
+    add_text(o, "serial", c->disk->serial);
+    json_object_set_boolean_member(o, "discard", c->disk->discard);
+    add_text(o, "vault", c->vault_url);
+    json_object_set_int_member(o, "node_id", c->node_id);
+    json_object_set_int_member(o, "qemu_uid", c->qemu_uid);
+    json_object_set_int_member(o, "qemu_gid", c->qemu_gid);
     if (c->reconnect_limit_s > 0)
-        add_number(b, "reconnect_limit_s", c->reconnect_limit_s);
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
-    json_generator_set_root(generator, root);
-    open = json_generator_to_data(generator, NULL);
+        json_object_set_int_member(o, "reconnect_limit_s",
+                                   c->reconnect_limit_s);
+    open = json_to_string(root, FALSE);
     return with_secrets(c, open);
 }
 
@@ -236,12 +212,6 @@ is_usable(const qm_gate_config *config, const qm_gate_status *status)
     return status->state != QM_GATE_FENCED && strcmp(lun, status->lun) == 0;
 }
 
-static void
-pause_briefly(int64_t deadline)
-{
-    g_usleep((gulong) MIN(LOOK_AGAIN, qm__remaining(deadline)));
-}
-
 /* One runs already: is it good?  @ret_again: there is room for a new one. */
 static bool
 check_running(const qm_gate_config *config, int64_t deadline, bool *ret_again,
@@ -254,10 +224,8 @@ check_running(const qm_gate_config *config, int64_t deadline, bool *ret_again,
     *ret_again = true;
     if (!qm__gate_get_status(config->vm_uuid, disk, deadline, &status, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) &&
-            !qm__passed(deadline)) {
-            pause_briefly(deadline); /* it comes up, or goes down */
-            return true;
-        }
+            qm__poll_again(LOOK_AGAIN, deadline))
+            return true; /* it comes up, or goes down */
         return qm__propagate(error, &why);
     }
     if (is_usable(config, &status)) {
@@ -274,28 +242,16 @@ qm__gate_start(const qm_gate_config *config, int64_t deadline, GError **error)
 
     while (again) {
         if (!start_once(config, deadline, &already, error))
-            return about(config->disk->target, "start", error);
+            return qm__gate_failed(config->disk->target, "start", error);
         if (!already)
             return true;
         if (!check_running(config, deadline, &again, error))
-            return about(config->disk->target, "start", error);
+            return qm__gate_failed(config->disk->target, "start", error);
     }
     return true;
 }
 
 /* --- ending -------------------------------------------------------------- */
-
-static bool
-wait_end(int pidfd, int64_t deadline)
-{
-    struct pollfd p = {.fd = pidfd, .events = POLLIN};
-    int n;
-
-    do {
-        n = poll(&p, 1, qm__remaining_ms(deadline));
-    } while (n < 0 && errno == EINTR && !qm__passed(deadline));
-    return n > 0;
-}
 
 /* The process that listens at the other end of @fd. */
 static int
@@ -321,7 +277,7 @@ open_lock_holder(const char *control)
     g_autofree char *path = g_strconcat(control, ".lock", NULL);
     g_autofree char *holder = NULL;
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    int fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
+    g_auto(qm_fd) fd = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     int pid = 0, pidfd = -1;
 
     if (fd < 0)
@@ -335,7 +291,6 @@ open_lock_holder(const char *control)
         close(pidfd);
         pidfd = -1;
     }
-    close(fd);
     return pidfd;
 }
 
@@ -345,7 +300,7 @@ kill_gate(int pidfd, int64_t deadline, GError **error)
     if (syscall(SYS_pidfd_send_signal, pidfd, SIGKILL, NULL, 0) < 0 &&
         errno != ESRCH)
         return fail(error, "kill it");
-    if (wait_end(pidfd, deadline))
+    if (qm__gate_await_readable(pidfd, deadline))
         return true;
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "it was killed and has not exited yet");
@@ -353,22 +308,15 @@ kill_gate(int pidfd, int64_t deadline, GError **error)
 
 /* One that cannot be asked. */
 static bool
-stop_by_lock(const char *control, int64_t deadline, GError *why, GError **error)
+stop_by_lock(const char *control, int64_t deadline, GError **why,
+             GError **error)
 {
-    int pidfd = open_lock_holder(control);
-    bool ok;
+    g_auto(qm_fd) pidfd = open_lock_holder(control);
 
-    if (pidfd < 0) {
-        if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND)) {
-            g_error_free(why);
-            return true;
-        }
-        return qm__propagate(error, &why);
-    }
-    g_error_free(why);
-    ok = kill_gate(pidfd, deadline, error);
-    close(pidfd);
-    return ok;
+    if (pidfd >= 0)
+        return kill_gate(pidfd, deadline, error);
+    return g_error_matches(*why, QM_ERROR, QM_ERROR_NOT_FOUND) ||
+           qm__propagate(error, why);
 }
 
 /* Half of the time for its answer, the rest to kill it. */
@@ -376,11 +324,10 @@ static bool
 stop_politely(int fd, int pidfd, int64_t deadline, GError **error)
 {
     int64_t half = qm__deadline_in(qm__remaining(deadline) / 2);
-    g_autoptr(JsonObject) reply = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (qm__gate_ask(fd, "{\"do\":\"quit\"}\n", half, &reply, &why)) {
-        if (wait_end(pidfd, half))
+    if (qm__gate_ask(fd, "{\"do\":\"quit\"}\n", half, NULL, &why)) {
+        if (qm__gate_await_readable(pidfd, half))
             return true;
     } else if (g_error_matches(why, QM_ERROR, QM_ERROR_BUSY)) {
         return qm__propagate(error, &why);
@@ -392,21 +339,15 @@ static bool
 stop_once(const char *control, bool ask, int64_t deadline, GError **error)
 {
     g_autoptr(GError) why = NULL;
-    int fd, pidfd;
-    bool ok;
+    g_auto(qm_fd) fd = -1, pidfd = -1;
 
     if (!qm__gate_connect(control, &fd, &why))
-        return stop_by_lock(control, deadline, g_steal_pointer(&why), error);
+        return stop_by_lock(control, deadline, &why, error);
     pidfd = open_peer(fd);
-    if (pidfd < 0) {
-        close(fd);
+    if (pidfd < 0)
         return fail(error, "open its process");
-    }
-    ok = ask ? stop_politely(fd, pidfd, deadline, error)
-             : kill_gate(pidfd, deadline, error);
-    close(pidfd);
-    close(fd);
-    return ok;
+    return ask ? stop_politely(fd, pidfd, deadline, error)
+               : kill_gate(pidfd, deadline, error);
 }
 
 bool
@@ -420,12 +361,12 @@ qm__gate_stop(const uint8_t *uuid, const char *disk, int64_t deadline,
 
         if (stop_once(control, true, deadline, &why))
             return true;
+        /* BUSY: a guest that was destroyed just now. */
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-            qm__passed(deadline)) {
+            !qm__poll_again(LOOK_AGAIN, deadline)) {
             g_propagate_error(error, g_steal_pointer(&why));
-            return about(disk, "stop", error);
+            return qm__gate_failed(disk, "stop", error);
         }
-        pause_briefly(deadline); /* a guest that was destroyed just now */
     }
 }
 
@@ -436,5 +377,5 @@ qm__gate_kill(const uint8_t *uuid, const char *disk, int64_t deadline,
     g_autofree char *control = qm__gate_control(uuid, disk);
 
     return stop_once(control, false, deadline, error) ||
-           about(disk, "kill", error);
+           qm__gate_failed(disk, "kill", error);
 }
