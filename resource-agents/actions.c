@@ -141,25 +141,18 @@ open_engine(qm_agent *a, GError **error)
     return open_with(a, qm__engine_open, error);
 }
 
-/* Storage that restarts comes back sooner than quickmigd would retry. */
-static bool
-open_for_start(qm_agent *a, GError **error)
-{
-    return open_with(a, qm__engine_open_patiently, error);
-}
-
 typedef bool (*engine_step)(qm_agent *a, GError **error);
 
 /* Opens the engine, runs @step, closes.  @or_else: what a failure asks for;
  * NULL: nothing. */
 static ocf_code
-with_engine(qm_agent *a, engine_step open, engine_step step,
+with_engine(qm_agent *a, bool (*open)(qm_engine *, GError **), engine_step step,
             void (*or_else)(qm_agent *a, const GError *error))
 {
     g_autoptr(GError) error = NULL;
     ocf_code code = OCF_SUCCESS;
 
-    if (!open(a, &error) || !step(a, &error)) {
+    if (!open_with(a, open, &error) || !step(a, &error)) {
         code = qm__agent_failed(a, error);
         if (or_else != NULL)
             or_else(a, error);
@@ -230,12 +223,12 @@ start_step(qm_agent *a, GError **error)
     return true;
 }
 
+/* Storage that restarts comes back sooner than quickmigd would retry. */
 static bool
-begin_start(qm_agent *a, GError **error)
+begin_start(qm_engine *e, GError **error)
 {
-    begin_engine(a);
-    qm__engine_start_begins(a->engine);
-    return qm__engine_open_patiently(a->engine, error);
+    qm__engine_start_begins(e);
+    return qm__engine_open_patiently(e, error);
 }
 
 static void
@@ -259,7 +252,7 @@ migrate_from_step(qm_agent *a, GError **error)
 ocf_code
 qm__do_migrate_from(qm_agent *a)
 {
-    return with_engine(a, open_for_start, migrate_from_step, NULL);
+    return with_engine(a, qm__engine_open_patiently, migrate_from_step, NULL);
 }
 
 /* Whoever asked for this move may have said how; it is a wish like any other,
@@ -298,7 +291,8 @@ settle_move(qm_agent *a, const GError *error)
 ocf_code
 qm__do_migrate_to(qm_agent *a)
 {
-    return with_engine(a, open_for_start, migrate_to_step, settle_move);
+    return with_engine(a, qm__engine_open_patiently, migrate_to_step,
+                       settle_move);
 }
 
 /* --- stop ---------------------------------------------------------------- */
@@ -500,7 +494,7 @@ qm__do_validate(qm_agent *a)
 {
     /* Check level 0 looks at the parameters only: they have been read. */
     return a->depth < 10 ? OCF_SUCCESS
-                         : with_engine(a, open_engine, validate_step, NULL);
+                         : with_engine(a, qm__engine_open, validate_step, NULL);
 }
 
 /* The one parameter that a stop must know even if it is told none. */

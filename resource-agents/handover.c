@@ -134,35 +134,16 @@ go_on(qm_engine *e, GError **error)
 }
 
 static bool
-is_saved(const handover *h)
-{
-    return qm__engine_record(h->engine)->state == QM_STATE_SAVED ||
-           qm__engine_record(h->engine)->state == QM_STATE_RESTORING;
-}
-
-static bool
 take_in(handover *h, GError **error)
 {
     GError *why = NULL;
     qm_guest guest;
 
     if (!find_recovered(h, &guest, error) ||
-        (guest == QM_GUEST_PLAIN && !is_saved(h) &&
+        (guest == QM_GUEST_PLAIN && !qm__engine_is_saved(h->engine) &&
          !step(h, qm__engine_adopt, error)))
         return false;
     return step(h, go_on, &why) || give_back(h, why, error);
-}
-
-static bool
-adopt(handover *h, GError **error)
-{
-    return step(h, qm__engine_adopt_in_place, error);
-}
-
-static bool
-leave(handover *h, GError **error)
-{
-    return step(h, qm__engine_leave_in_place, error);
 }
 
 static bool
@@ -172,27 +153,10 @@ put_by(handover *h, GError **error)
 
     return find_recovered(h, &guest, error) &&
            step(h,
-                guest == QM_GUEST_PLAIN && !is_saved(h) ? qm__engine_adopt
-                                                        : qm__engine_put_by,
+                guest == QM_GUEST_PLAIN && !qm__engine_is_saved(h->engine)
+                    ? qm__engine_adopt
+                    : qm__engine_put_by,
                 error);
-}
-
-static bool
-let_go(handover *h, GError **error)
-{
-    return step(h, qm__engine_let_go, error);
-}
-
-static bool
-release(handover *h, GError **error)
-{
-    return step(h, qm__engine_release, error);
-}
-
-static bool
-recover(handover *h, GError **error)
-{
-    return step(h, qm__engine_recover, error);
 }
 
 static bool
@@ -203,11 +167,17 @@ look(handover *h, GError **error)
 
 static const struct {
     const char *name;
-    bool (*run)(handover *h, GError **error);
+    bool (*run)(handover *h, GError **error); /* NULL: it has one step */
+    bool (*step)(qm_engine *e, GError **error);
 } actions[] = {
-    {"look", look},     {"take-in", take_in}, {"put-by", put_by},
-    {"let-go", let_go}, {"release", release}, {"recover", recover},
-    {"adopt", adopt},   {"leave", leave},
+    {"look", .run = look},
+    {"take-in", .run = take_in},
+    {"put-by", .run = put_by},
+    {"let-go", .step = qm__engine_let_go},
+    {"release", .step = qm__engine_release},
+    {"recover", .step = qm__engine_recover},
+    {"adopt", .step = qm__engine_adopt_in_place},
+    {"leave", .step = qm__engine_leave_in_place},
 };
 
 static const char *
@@ -221,7 +191,7 @@ where(handover *h)
         return "unknown";
     }
     /* What is left of a guest that was saved does not count. */
-    if (is_saved(h))
+    if (qm__engine_is_saved(h->engine))
         return "saved";
     return guest == QM_GUEST_PLAIN   ? "plain"
            : guest == QM_GUEST_GATED ? "gated"
@@ -237,7 +207,9 @@ run(handover *h)
     for (size_t i = 0; i < G_N_ELEMENTS(actions); i++)
         if (strcmp(actions[i].name, h->action) == 0)
             ok = read_params(h, &error) && open_engine(h, &error) &&
-                 take_lock(h, &error) && actions[i].run(h, &error);
+                 take_lock(h, &error) &&
+                 (actions[i].run != NULL ? actions[i].run(h, &error)
+                                         : step(h, actions[i].step, &error));
     if (!ok && error == NULL)
         g_set_error(&error, QM_ERROR, QM_ERROR_INVALID, "unknown action %s",
                     h->action);

@@ -16,6 +16,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include <quickmig/error.h>
+#include "agent.h"
 #include "base/log.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
@@ -27,17 +28,6 @@
 #define LOOK_MS    50
 #define START_TIME (15 * QM_S)
 #define STOP_TIME  (10 * QM_S)
-
-/* OCF 1.1, "Return codes". */
-enum {
-    OCF_SUCCESS = 0,
-    OCF_ERR_GENERIC = 1,
-    OCF_ERR_ARGS = 2,
-    OCF_ERR_UNIMPLEMENTED = 3,
-    OCF_ERR_INSTALLED = 5,
-    OCF_ERR_CONFIGURED = 6,
-    OCF_NOT_RUNNING = 7
-};
 
 static const char metadata[] =
     "<?xml version=\"1.0\"?>\n"

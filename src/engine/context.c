@@ -41,6 +41,13 @@ qm__engine_record(const qm_engine *e)
     return &e->record;
 }
 
+bool
+qm__engine_is_saved(const qm_engine *e)
+{
+    return e->record.state == QM_STATE_SAVED ||
+           e->record.state == QM_STATE_RESTORING;
+}
+
 int64_t
 qm__engine_pause(const qm_engine *e)
 {

@@ -61,6 +61,8 @@ qm__engine_node(qm_engine *e, const char *name, qm_node *ret, GError **error);
 bool qm__engine_read_record(qm_engine *e, GError **error);
 /* As it was last read or written. */
 const qm_record *qm__engine_record(const qm_engine *e);
+/* Is that SAVED or RESTORING? */
+bool qm__engine_is_saved(const qm_engine *e);
 /* How long the guest that this action has resumed was paused, µs; 0: none. */
 int64_t qm__engine_pause(const qm_engine *e);
 const qm_timeouts *qm__engine_timeouts(const qm_engine *e);

@@ -217,13 +217,6 @@ begin(qm_engine *e, GError **error)
            qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error);
 }
 
-static bool
-is_saved(const qm_engine *e)
-{
-    return e->record.state == QM_STATE_SAVED ||
-           e->record.state == QM_STATE_RESTORING;
-}
-
 /* What a save has left never runs again.  A guest that does was started by
  * somebody else meanwhile, on the same disks. */
 static bool
@@ -281,7 +274,7 @@ qm__engine_adopt(qm_engine *e, GError **error)
 
     if (!open_record(e, error) || !find(e, &guest, error))
         return false;
-    if (guest != QM_GUEST_PLAIN || is_saved(e))
+    if (guest != QM_GUEST_PLAIN || qm__engine_is_saved(e))
         return refuse(e, error, "libvirt has no guest to take over");
     forget_gates(e);
     e->adopted = true;
@@ -380,7 +373,7 @@ qm__engine_put_by(qm_engine *e, GError **error)
         return false;
     if (ended_here(e, guest))
         return true;
-    if (!(is_saved(e) ? back_to_saved : save_gated)(e, guest, error))
+    if (!(qm__engine_is_saved(e) ? back_to_saved : save_gated)(e, guest, error))
         return false;
     qm__engine_done(e);
     qm__local_remove(qm_vault_get_url(e->vault));
@@ -488,7 +481,7 @@ qm__engine_let_go(qm_engine *e, GError **error)
 
     if (!open_record(e, error) || !find(e, &guest, error))
         return false;
-    if (is_saved(e))
+    if (qm__engine_is_saved(e))
         ok = leave(e, error);
     else if (guest == QM_GUEST_PLAIN)
         ok = (e->record.state == QM_STATE_OFF || finish_leaving(e, error)) &&

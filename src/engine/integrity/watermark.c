@@ -176,7 +176,7 @@ skip_ahead(qm_engine *e, const watermark *mark, GError **error)
     qm__engine_report(e, "watermark", "%s", r->cause);
     r->image_id = MAX(mark->field[IMAGE_ID] + 1, (uint64_t) g_get_real_time());
     r->generation = MAX(r->generation, mark->field[GENERATION]);
-    if (r->state == QM_STATE_SAVED || r->state == QM_STATE_RESTORING)
+    if (qm__engine_is_saved(e))
         r->failed_restores = e->params.restore_attempts;
     return qm__sources_keep(e, error) &&
            qm__vault_amend(e->vault, qm__cluster_self(e->cluster), r, r->cause,
