@@ -214,6 +214,29 @@ qm__sources_reload(qm_engine *e, GError **error)
 }
 
 bool
+qm__engine_disks(qm_engine *e, qm_disk_scope scope, GPtrArray **ret_layers,
+                 GError **error)
+{
+    return qm__engine_need_xml(e, error) &&
+           qm__vm_disks(e->xml, e->sources, scope, ret_layers, error);
+}
+
+qm_disk_host
+qm__engine_disk_host(const qm_engine *e, int64_t limit)
+{
+    return qm__disk_host(e->params.hypervisor, qm__engine_call(e, limit));
+}
+
+void
+qm__take_edited_xml(char **xml, char *next)
+{
+    if (next == NULL)
+        return;
+    g_free(*xml);
+    *xml = next;
+}
+
+bool
 qm__disks_all_gated(const qm_engine *e)
 {
     return e->dom->n_disks == e->dom->disks->len;

@@ -22,6 +22,8 @@
 #include "vault/disk-note.h"
 #include "vault/source-note.h"
 #include "vault/vault-backend.h"
+#include "vault/vm-disks.h"
+#include "virt/disk-host.h"
 #include "virt/vm.h"
 
 /* How the guest's memory gets into the vault. */
@@ -109,6 +111,13 @@ struct qm_engine {
 void qm__engine_close(qm_engine *e);
 /* Reads and parses the vault's domain XML once. */
 bool qm__engine_need_xml(qm_engine *e, GError **error);
+/* qm__vm_disks() of that XML and the vault's note. */
+bool qm__engine_disks(qm_engine *e, qm_disk_scope scope, GPtrArray **ret_layers,
+                      GError **error);
+/* With the time of one call within @limit. */
+qm_disk_host qm__engine_disk_host(const qm_engine *e, int64_t limit);
+/* Frees *@xml and stores @next there, unless that is NULL: nothing changed. */
+void qm__take_edited_xml(char **xml, char *next);
 /* A new connection to libvirt, after a call that did not come back. */
 bool qm__engine_reconnect(qm_engine *e, const uint8_t *uuid, GError **error);
 /* qm__engine_lock() of a VM whose vault may be unreachable. */
@@ -149,6 +158,8 @@ bool qm__engine_owner_gone(qm_engine *e, const qm_record *record, bool wait,
 /* Acquires the vault; @right decides with the record as it is now. */
 bool qm__engine_acquire(qm_engine *e, qm_right_fn right, int64_t deadline,
                         GError **error);
+/* The same with qm__right_own(), unless it is acquired already. */
+bool qm__engine_need_vault(qm_engine *e, int64_t deadline, GError **error);
 /* Right of an owner: the record is this node's, or nobody's. */
 bool qm__right_own(const qm_record *record, void *engine, GError **error);
 
@@ -170,7 +181,7 @@ typedef struct {
 
 /* Decides on the record as known, and writes what comes next.  Needs the
  * vault acquired.  When the write's outcome is unknown: acquires, reads and
- * decides again.  REFUSED with the row's reason. */
+ * decides again.  REFUSED with the row's reason.  @ret_decision may be NULL. */
 bool qm__engine_transition(qm_engine *e, qm_event event,
                            const qm_figures *figures, int64_t deadline,
                            qm_decision *ret_decision, GError **error);
@@ -325,6 +336,8 @@ bool qm__engine_pause_begins(qm_engine *e);
 void qm__engine_pause_ours(qm_engine *e);
 /* It runs again, or is gone. */
 void qm__engine_pause_ended(qm_engine *e);
+/* Resumes the guest, and records that. */
+bool qm__engine_unpause(qm_engine *e, GError **error);
 /* Has a save or start paused it, and not ended yet? */
 bool qm__pause_is_ours(const uint8_t *uuid);
 /* Ends such a pause, unless somebody had paused the guest before. */

@@ -353,6 +353,13 @@ qm__engine_acquire(qm_engine *e, qm_right_fn right, int64_t deadline,
     return ok;
 }
 
+bool
+qm__engine_need_vault(qm_engine *e, int64_t deadline, GError **error)
+{
+    return qm__vault_acquired(e->vault) ||
+           qm__engine_acquire(e, qm__right_own, deadline, error);
+}
+
 static bool
 write_next(qm_engine *e, const qm_transition *row, qm_record *next,
            const qm_figures *figures, GError **error)
@@ -465,7 +472,8 @@ qm__engine_transition(qm_engine *e, qm_event event, const qm_figures *figures,
         if (try_transition(e, event, figures != NULL ? figures : &none, &d,
                            &why)) {
             give_vault_time(e);
-            *ret_decision = d;
+            if (ret_decision != NULL)
+                *ret_decision = d;
             return true;
         }
         if (!is_unknown_outcome(why) || i == MAX_TRIES || qm__passed(deadline))

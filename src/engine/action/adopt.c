@@ -32,14 +32,6 @@
 #include "engine/fencing/iscsi/lun-session.h"
 
 static bool
-open_record(qm_engine *e, GError **error)
-{
-    return qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) &&
-           qm_vault_read_record(e->vault, &e->record, error) &&
-           qm__engine_need_xml(e, error);
-}
-
-static bool
 refuse(const qm_engine *e, GError **error, const char *why)
 {
     return qm__refuse(error, "%s: its vault says %s%s%s", why,
@@ -75,13 +67,14 @@ is_gated(qm_engine *e, bool *ret_gated, GError **error)
     return true;
 }
 
-static bool
-find(qm_engine *e, qm_guest *ret_guest, GError **error)
+bool
+qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error)
 {
     qm_vm_state state;
     bool gated;
 
-    if (!qm__engine_state(e, &state, error))
+    if (!qm__engine_read_record(e, error) || !qm__engine_need_xml(e, error) ||
+        !qm__engine_state(e, &state, error))
         return false;
     if (state == QM_VM_NONE) {
         *ret_guest = QM_GUEST_NOWHERE;
@@ -93,11 +86,11 @@ find(qm_engine *e, qm_guest *ret_guest, GError **error)
     return true;
 }
 
-bool
-qm__engine_find_guest(qm_engine *e, qm_guest *ret_guest, GError **error)
+static bool
+lock_and_find(qm_engine *e, qm_guest *ret_guest, GError **error)
 {
-    return qm_vault_read_record(e->vault, &e->record, error) &&
-           qm__engine_need_xml(e, error) && find(e, ret_guest, error);
+    return qm__engine_lock(e, QM_WORKER_REAP, e->t.work, error) &&
+           qm__engine_find_guest(e, ret_guest, error);
 }
 
 /* --- the takeover note --------------------------------------------------- */
@@ -245,9 +238,8 @@ bool
 qm__engine_recover(qm_engine *e, GError **error)
 {
     qm_guest guest;
-    qm_decision d;
 
-    if (!open_record(e, error) || !find(e, &guest, error))
+    if (!lock_and_find(e, &guest, error))
         return false;
     if (guest != QM_GUEST_NOWHERE ||
         !(qm__engine_owner(e) & (QM_OWNER_SELF | QM_OWNER_OLD_BOOT)))
@@ -255,7 +247,7 @@ qm__engine_recover(qm_engine *e, GError **error)
     if (qm__adopt_image(qm__engine_uuid(e)) == e->record.image_id)
         forget_gates(e);
     if (!begin(e, error) ||
-        !qm__engine_transition(e, QM_EVENT_PROBE, NULL, e->t.end, &d, error))
+        !qm__engine_transition(e, QM_EVENT_PROBE, NULL, e->t.end, NULL, error))
         return false;
     qm__engine_done(e);
     return true;
@@ -270,9 +262,8 @@ qm__engine_adopt(qm_engine *e, GError **error)
     g_autoptr(GError) also = NULL;
     GError *why = NULL;
     qm_guest guest;
-    qm_decision d;
 
-    if (!open_record(e, error) || !find(e, &guest, error))
+    if (!lock_and_find(e, &guest, error))
         return false;
     if (guest != QM_GUEST_PLAIN || qm__engine_is_saved(e))
         return refuse(e, error, "libvirt has no guest to take over");
@@ -281,7 +272,7 @@ qm__engine_adopt(qm_engine *e, GError **error)
     qm__engine_choose_copy(e);
     qm__engine_need_fencing(e);
     if (!begin(e, error) || !note_takeover(e, error) ||
-        !qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, &d,
+        !qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, NULL,
                                error))
         return false;
     if (qm__engine_save(e, NULL, e->t.work, &why)) {
@@ -337,12 +328,10 @@ may_leave(qm_engine *e, GError **error)
 static bool
 back_to_saved(qm_engine *e, qm_guest guest, GError **error)
 {
-    qm_decision d;
-
     if ((guest == QM_GUEST_PLAIN && !is_leftover(e, error)) ||
         !begin(e, error) || !qm__engine_clear(e, e->t.end, error))
         return false;
-    return qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, &d, error);
+    return qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, NULL, error);
 }
 
 static bool
@@ -369,7 +358,7 @@ qm__engine_put_by(qm_engine *e, GError **error)
 {
     qm_guest guest;
 
-    if (!open_record(e, error) || !find(e, &guest, error))
+    if (!lock_and_find(e, &guest, error))
         return false;
     if (ended_here(e, guest))
         return true;
@@ -385,12 +374,11 @@ static bool
 keep_saved(qm_engine *e, GError *why, GError **error)
 {
     g_autoptr(GError) also = NULL;
-    qm_decision d;
 
     if (e->record.state == QM_STATE_RESTORING &&
         (!qm__engine_destroy(e, qm__engine_uuid(e), QM_KILL_LEFTOVER, e->t.end,
                              &also) ||
-         !qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, &d, &also)))
+         !qm__engine_transition(e, QM_EVENT_STOP, NULL, e->t.end, NULL, &also)))
         qm__engine_report(e, "leave", "%s", also->message);
     return qm__propagate(error, &why);
 }
@@ -479,7 +467,7 @@ qm__engine_let_go(qm_engine *e, GError **error)
     qm_guest guest;
     bool ok;
 
-    if (!open_record(e, error) || !find(e, &guest, error))
+    if (!lock_and_find(e, &guest, error))
         return false;
     if (qm__engine_is_saved(e))
         ok = leave(e, error);
@@ -500,7 +488,7 @@ qm__engine_release(qm_engine *e, GError **error)
 {
     qm_guest guest;
 
-    if (!open_record(e, error) || !find(e, &guest, error))
+    if (!lock_and_find(e, &guest, error))
         return false;
     if (!ended_here(e, guest))
         return refuse(e, error, "it has not stopped on this node");

@@ -64,12 +64,11 @@ static bool
 take_ownership(qm_engine *e, GError **error)
 {
     static const qm_figures figures = {.cause = "taken over from libvirt"};
-    qm_decision d;
 
     if (qm__engine_owner(e) == QM_OWNER_SELF)
         return true;
     qm__engine_need_fencing(e);
-    return qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, &d,
+    return qm__engine_transition(e, QM_EVENT_START, &figures, e->t.end, NULL,
                                  error);
 }
 

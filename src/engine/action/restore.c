@@ -37,11 +37,8 @@ create_paused(qm_engine *e, const char *xml, GError **error)
     if (!qm__engine_create(e, xml, true, error))
         return false;
     QM_CRASH_POINT("created-paused");
-    if (!qm__disks_started(e, qm__engine_storage(e), error) ||
-        !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
-        return false;
-    qm__engine_pause_ended(e);
-    return true;
+    return qm__disks_started(e, qm__engine_storage(e), error) &&
+           qm__engine_unpause(e, error);
 }
 
 /* Its CPUs run, in a domain that has been waiting for that, or in a new one.
@@ -52,13 +49,8 @@ start_cpus(qm_engine *e, GError **error)
 {
     g_autofree char *xml = NULL;
 
-    if (e->early != NULL) {
-        if (!qm__early_domain(e, error) ||
-            !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
-            return false;
-        qm__engine_pause_ended(e);
-        return true;
-    }
+    if (e->early != NULL)
+        return qm__early_domain(e, error) && qm__engine_unpause(e, error);
     return qm__engine_boot_xml(e, &xml, error) &&
            qm__engine_await_locks(e, true, error) &&
            (qm__disks_need_pause(e) ? create_paused(e, xml, error)
@@ -128,16 +120,6 @@ stream_in(qm_engine *e, const qm_following *following, qm_load *load,
     return ok;
 }
 
-/* The next one replaces the last, unless it has nothing to change. */
-static void
-replace(char **xml, char *next)
-{
-    if (next == NULL)
-        return;
-    g_free(*xml);
-    *xml = next;
-}
-
 /* What the XML of a saved state has to have here: names of networks, media and
  * addresses that there are, and a TPM whose state stays, which an earlier
  * version did not ask for.  NULL: it will do as it is. */
@@ -155,10 +137,10 @@ adapt(qm_engine *e, const char *xml, char **ret_xml, GError **error)
         return false;
     if (!qm__engine_fit_xml(e, now != NULL ? now : xml, &next, error))
         return false;
-    replace(&now, next);
+    qm__take_edited_xml(&now, next);
     if (!qm__tpm_keep_text(now != NULL ? now : xml, &next, error))
         return false;
-    replace(&now, next);
+    qm__take_edited_xml(&now, next);
     qm__files_pause_on_error(e, now != NULL ? now : xml, &now);
     *ret_xml = g_steal_pointer(&now);
     return true;
@@ -185,7 +167,7 @@ saved_xml(qm_engine *e, const qm_following *f, char **ret_xml, GError **error)
         !adapt(e, xml, ret_xml, error) ||
         !qm__genid_keep(*ret_xml != NULL ? *ret_xml : xml, &next, error))
         return false;
-    replace(ret_xml, next);
+    qm__take_edited_xml(ret_xml, next);
     return true;
 }
 
@@ -343,12 +325,11 @@ static bool
 run(qm_engine *e, const qm_figures *figures, GError **error)
 {
     bool held = qm__disks_all_gated(e);
-    qm_decision d;
 
     if (!held) /* for who finds it, if we die */
         (void) qm__engine_pause_begins(e);
     if ((held && !resume(e, error)) ||
-        !qm__engine_transition(e, QM_EVENT_RESUMED, figures, e->t.end, &d,
+        !qm__engine_transition(e, QM_EVENT_RESUMED, figures, e->t.end, NULL,
                                error) ||
         (!held && !resume(e, error)))
         return false;

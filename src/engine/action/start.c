@@ -121,14 +121,13 @@ restore_failed(qm_engine *e, uint64_t image_id, qm_fault fault, GError *why,
                           .image_id = image_id,
                           .uncounted = fault == QM_FAULT_HOST};
     g_autoptr(GError) also = NULL;
-    qm_decision d;
 
     qm__engine_report(e, "restore", "failed: %s", why->message);
     if (fault == QM_FAULT_OTHER)
         return qm__propagate(error, &why);
     do {
         if (!qm__engine_transition(e, QM_EVENT_RESTORE_FAILED, &figures,
-                                   e->t.end, &d, &also)) {
+                                   e->t.end, NULL, &also)) {
             g_propagate_prefixed_error(error, why, "(also: %s) ",
                                        also->message);
             return false;
@@ -159,12 +158,11 @@ boot_failed(qm_engine *e, GError *why, GError **error)
     g_autofree char *cause = failure(e, QM_CAUSE_BOOT_FAILED, why);
     qm_figures figures = {.cause = cause};
     g_autoptr(GError) also = NULL;
-    qm_decision d;
 
     if (qm__engine_fault(why) == QM_FAULT_HOST &&
         (!qm__early_drop(e, &also) || !qm__engine_clear(e, e->t.end, &also) ||
-         !qm__engine_transition(e, QM_EVENT_POWERED_OFF, &figures, e->t.end, &d,
-                                &also)))
+         !qm__engine_transition(e, QM_EVENT_POWERED_OFF, &figures, e->t.end,
+                                NULL, &also)))
         qm__engine_report(e, "boot", "%s", also->message);
     /* The record stays for stop to settle; the history must not say "booted".
      */

@@ -34,7 +34,6 @@ power_off(qm_engine *e, const char *cause, GError **error)
 {
     qm_figures figures = {.cause = cause};
     g_autoptr(GError) why = NULL;
-    qm_decision d;
 
     /* What the guest flushed is durable already; this is for the rest. */
     if (qm__engine_need_xml(e, &why) &&
@@ -43,7 +42,7 @@ power_off(qm_engine *e, const char *cause, GError **error)
     qm__copy_commit_last(e);
     qm__sources_ended(e);
     if (!qm__engine_transition(e, QM_EVENT_POWERED_OFF, &figures,
-                               qm__engine_storage(e), &d, error))
+                               qm__engine_storage(e), NULL, error))
         return false;
     qm__disks_stop(e, qm__engine_call(e, e->t.end));
     qm__copy_remove(e, qm__engine_uuid(e), e->t.end);

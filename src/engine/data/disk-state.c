@@ -9,7 +9,6 @@
 #include "engine/definition/definition-sync.h"
 #include "engine/engine-private.h"
 #include "vault/vm-disks.h"
-#include "virt/disk-host.h"
 #include "engine/definition/disk-sources.h"
 
 qm_source_note *
@@ -22,8 +21,7 @@ static bool
 need_vault(qm_engine *e, GError **error)
 {
     qm__vault_set_deadline(e->vault, MAX(e->t.work, qm__engine_storage(e)));
-    return qm__vault_acquired(e->vault) ||
-           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error);
+    return qm__engine_need_vault(e, qm__engine_storage(e), error);
 }
 
 bool
@@ -45,8 +43,7 @@ bool
 qm__engine_layers(qm_engine *e, const char *live, GPtrArray **ret,
                   GError **error)
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
 
     if (!qm__vm_disks(live != NULL ? live : e->xml,
                       live != NULL ? NULL : e->sources, QM_DISKS_BOOT, ret,
@@ -62,8 +59,7 @@ qm__engine_layers(qm_engine *e, const char *live, GPtrArray **ret,
 char *
 qm__engine_defined_path(qm_engine *e, const char *target)
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
     g_autoptr(qm_disk) top = qm__disk_named(e->xml, target);
 
     if (top == NULL || !qm__source_is_tracked(top) || top->name == NULL)

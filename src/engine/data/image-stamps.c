@@ -19,7 +19,6 @@
 #include "engine/integrity/shared-paths.h"
 #include "vault/vault-storage.h"
 #include "vault/vm-disks.h"
-#include "virt/disk-host.h"
 #include "domain/iscsi/gates.h"
 
 #define AT_LINKED    18
@@ -88,8 +87,7 @@ overlay_of(const GPtrArray *layers, const qm_disk *base)
 static char
 is_linked(qm_engine *e, const qm_disk *overlay)
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
     g_autofree uint8_t *data = g_malloc(QM_IMAGE_HEADER_SIZE);
     g_autoptr(qm_open_disk) disk = NULL;
     g_auto(qm_qcow2_header) header = {0};

@@ -11,14 +11,12 @@
 #include "disk/disk.h"
 #include "engine/engine-private.h"
 #include "vault/vm-disks.h"
-#include "virt/disk-host.h"
 #include "virt/vm-snapshots.h"
 
 GPtrArray *
 qm__engine_snapshots(qm_engine *e, const char *packed)
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
     g_auto(GStrv) list = qm__snapshots_unpack(packed);
     GPtrArray *snapshots = qm__snapshots_parse(list);
 

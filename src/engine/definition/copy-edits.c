@@ -75,8 +75,7 @@ store(qm_engine *e, const char *xml, GError **error)
 
     qm__vault_set_deadline(e->vault, qm__engine_storage(e));
     if (!qm__domxml_parse(e->xml, &before, error) ||
-        (!qm__vault_acquired(e->vault) &&
-         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error)) ||
+        !qm__engine_need_vault(e, qm__engine_storage(e), error) ||
         !qm__size_remember(e->vault, e->xml, xml, error) ||
         !qm__vault_change_xml(e->vault, qm__cluster_self(e->cluster),
                               &e->record, xml, cause, error))

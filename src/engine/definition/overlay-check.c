@@ -153,8 +153,7 @@ find_changed_lun(qm_engine *e, const qm_disk *source, char **ret_name,
                  GError **error)
 {
     const qm_disk *disk = qm__gated_disk(e->dom, source->target);
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
     qm_fingerprint print = {.sampled = true};
     g_autofree guchar *hash = NULL;
     g_autoptr(GError) why = NULL;

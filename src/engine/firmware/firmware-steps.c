@@ -208,14 +208,6 @@ typedef enum {
     ENDED, /* if it ran here at all: its start may have been cut off */
 } moment;
 
-static bool
-need_vault(qm_engine *e, GError **error)
-{
-    return qm__vault_acquired(e->vault) ||
-           qm__engine_acquire(e, qm__right_own, qm__engine_call(e, e->t.end),
-                              error);
-}
-
 /* Reading comes first: a vault is not taken for a file that is not ready. */
 static bool
 copy_item(qm_engine *e, const qm_fw_item *item, moment when, qm_stamp *stamp,
@@ -225,7 +217,7 @@ copy_item(qm_engine *e, const qm_fw_item *item, moment when, qm_stamp *stamp,
 
     if (!qm__state_read(item->path, item->most, when == RUNS ? qm__now() : 0,
                         &data, stamp, error) ||
-        !need_vault(e, error) ||
+        !qm__engine_need_vault(e, qm__engine_call(e, e->t.end), error) ||
         !qm__fw_store(e->vault, item, data, e->record.generation, e->image_key,
                       error))
         return false;
@@ -252,7 +244,8 @@ store_item(qm_engine *e, const qm_fw_item *item, qm_fw_seen *seen, moment when,
         seen->left_out = false;
     else if (!g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
         return qm__propagate(error, &why);
-    else if (!need_vault(e, error) || !leave_out(e, item, seen, why, error))
+    else if (!qm__engine_need_vault(e, qm__engine_call(e, e->t.end), error) ||
+             !leave_out(e, item, seen, why, error))
         return false;
     QM_CRASH_POINT("firmware-stored");
     qm__fw_label(item, qm__engine_uuid(e), &e->record);

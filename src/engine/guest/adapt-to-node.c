@@ -104,10 +104,7 @@ qm__engine_fit_xml(qm_engine *e, const char *xml, char **ret_xml,
     if (!qm__fit(xml, &host, ret_xml, &changes, error))
         return false;
     labelled = qm__files_claim(e, *ret_xml != NULL ? *ret_xml : xml);
-    if (labelled != NULL) {
-        g_free(*ret_xml);
-        *ret_xml = labelled;
-    }
+    qm__take_edited_xml(ret_xml, labelled);
     if (changes[0] != NULL)
         e->fitted = g_strjoinv("; ", changes);
     if (e->fitted != NULL && g_strcmp0(before, e->fitted) != 0)

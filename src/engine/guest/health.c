@@ -11,6 +11,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "libvirt-jobs.h"
 #include "base/fail.h"
 #include "base/cause.h"
 #include "domain/objects.h"
@@ -26,8 +27,6 @@
 /* For a guest that was well: every second monitor of the usual interval. */
 #define CHECK_EVERY  (15 * QM_S)
 #define RESULT_LASTS (60 * QM_S) /* plus two intervals of the monitor */
-
-#define FREEZE_STATUS "{\"execute\":\"guest-fsfreeze-status\"}"
 
 /* One monitor's checks. */
 typedef struct {
@@ -86,17 +85,6 @@ is_agent_connected(const checkup *c)
            qm__domain_agent_connected(xml);
 }
 
-/* During a backup the agent runs no commands. */
-static bool
-is_frozen(qm_engine *e, qm_vm *vm)
-{
-    g_autofree char *reply = NULL;
-
-    return qm__vm_agent(vm, FREEZE_STATUS, qm__engine_call(e, e->t.end), &reply,
-                        NULL) &&
-           strstr(reply, "\"frozen\"") != NULL;
-}
-
 static bool
 waits_for_disk(const checkup *c)
 {
@@ -131,7 +119,9 @@ check_agent(checkup *c)
         c->result = QM_CHECK_COMMAND_FAILED;
     else
         c->result = QM_CHECK_PASSED;
-    if (c->result == QM_CHECK_COMMAND_FAILED && is_frozen(e, vm))
+    /* During a backup the agent runs no commands. */
+    if (c->result == QM_CHECK_COMMAND_FAILED &&
+        qm__busy_frozen(vm, qm__engine_call(e, e->t.end)))
         return;
     c->agent_checked = c->result == QM_CHECK_PASSED ||
                        e->params.health_check == QM_CHECK_OFF ||

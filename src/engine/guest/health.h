@@ -15,6 +15,4 @@ qm_guest_health qm__engine_find_crash(qm_engine *e);
 /* For the record of a guest that is powered off; the caller frees. */
 char *qm__engine_power_off_cause(const qm_engine *e);
 
-/* action/monitor.c: qm__engine_try_lock() without the vault. */
-
 #endif

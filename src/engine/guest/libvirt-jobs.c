@@ -22,15 +22,19 @@
 #define THAW   "{\"execute\":\"guest-fsfreeze-thaw\"}"
 
 bool
-qm__busy_frozen(qm_engine *e)
+qm__busy_frozen(qm_vm *vm, int64_t deadline)
 {
     g_autofree char *reply = NULL;
 
-    return qm__engine_need_xml(e, NULL) && e->dom->has_agent &&
-           qm__vm_agent(e->vm, STATUS,
-                        MIN(qm__deadline_in(ASK_AGENT), e->t.end), &reply,
-                        NULL) &&
+    return qm__vm_agent(vm, STATUS, deadline, &reply, NULL) &&
            strstr(reply, "\"frozen\"") != NULL;
+}
+
+static bool
+is_frozen(qm_engine *e)
+{
+    return qm__engine_need_xml(e, NULL) && e->dom->has_agent &&
+           qm__busy_frozen(e->vm, MIN(qm__deadline_in(ASK_AGENT), e->t.end));
 }
 
 /* @ret_what: NULL: nothing. */
@@ -39,7 +43,7 @@ find(qm_engine *e, char **ret_what, GError **error)
 {
     if (!qm__vm_busy(e->vm, qm__engine_call(e, e->t.end), ret_what, error))
         return false;
-    if (*ret_what == NULL && qm__busy_frozen(e))
+    if (*ret_what == NULL && is_frozen(e))
         *ret_what = g_strdup("frozen file systems");
     return true;
 }
@@ -92,7 +96,7 @@ qm__busy_end(qm_engine *e)
         qm__engine_report(e, "busy", "ending %s", what);
         ok = qm__vm_cancel_jobs(e->vm, qm__engine_call(e, e->t.end), &why);
     }
-    if (ok && qm__busy_frozen(e))
+    if (ok && is_frozen(e))
         ok = qm__vm_agent(e->vm, THAW, qm__engine_call(e, e->t.end), &reply,
                           &why);
     if (!ok)

@@ -15,6 +15,6 @@ bool qm__busy_wait(qm_engine *e, GError **error);
 /* Before a stop: ends it after a little while. */
 void qm__busy_end(qm_engine *e);
 /* Are the guest's file systems frozen, as far as its agent says? */
-bool qm__busy_frozen(qm_engine *e);
+bool qm__busy_frozen(qm_vm *vm, int64_t deadline);
 
 #endif

@@ -60,6 +60,15 @@ qm__engine_pause_ended(qm_engine *e)
 }
 
 bool
+qm__engine_unpause(qm_engine *e, GError **error)
+{
+    if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        return false;
+    qm__engine_pause_ended(e);
+    return true;
+}
+
+bool
 qm__pause_is_ours(const uint8_t *uuid)
 {
     g_autofree char *note = qm__note_read(uuid, NOTE);
@@ -184,9 +193,8 @@ qm__engine_end_own_pause(qm_engine *e, qm_vm_state state, GError **error)
     if (!qm__engine_need_xml(e, error) ||
         !qm__engine_note(e, e->record.generation, error) ||
         !qm__disks_mend(e, qm__engine_storage(e), error) ||
-        !qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
+        !qm__engine_unpause(e, error))
         return false;
-    qm__engine_pause_ended(e);
     qm__engine_report(e, "resume",
                       "an interrupted action had left the guest paused");
     return true;

@@ -226,7 +226,7 @@ renew_in_pause(qm_engine *e, const char *target, uint64_t size,
     (void) qm__engine_pause_begins(e); /* for who finds it, if we die */
     ok = qm__vm_suspend(e->vm, deadline, error) &&
          renew(e, target, size, deadline, error);
-    if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), &why)) {
+    if (!qm__engine_unpause(e, &why)) {
         if (ok)
             g_propagate_error(error, g_steal_pointer(&why));
         else
@@ -234,7 +234,6 @@ renew_in_pause(qm_engine *e, const char *target, uint64_t size,
                               why->message);
         return false;
     }
-    qm__engine_pause_ended(e);
     return ok;
 }
 

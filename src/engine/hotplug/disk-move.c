@@ -183,11 +183,8 @@ settle(qm_engine *e, const qm_disk_journal *j, bool *ret_moved, GError **error)
         return false;
     if (*ret_moved && !adopt_copy(e, j, error))
         return false;
-    if (j->resume) {
-        if (!qm__vm_resume(e->vm, qm__engine_call(e, e->t.end), error))
-            return false;
-        qm__engine_pause_ended(e);
-    }
+    if (j->resume && !qm__engine_unpause(e, error))
+        return false;
     if (!*ret_moved)
         discard_copy(e, j);
     qm__disk_journal_remove(qm__engine_uuid(e));
@@ -220,8 +217,7 @@ static bool
 take_vault(qm_engine *e, GError **error)
 {
     qm__vault_set_deadline(e->vault, qm__engine_storage(e));
-    return qm__vault_acquired(e->vault) ||
-           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error);
+    return qm__engine_need_vault(e, qm__engine_storage(e), error);
 }
 
 bool

@@ -12,9 +12,7 @@
 #include "base/patience.h"
 #include "disk/fingerprint.h"
 #include "disk-fingerprints.h"
-#include "virt/disk-host.h"
 #include "vault/part.h"
-#include "vault/vm-disks.h"
 #include "engine/engine-private.h"
 
 #define STEP      "fingerprint"
@@ -23,16 +21,7 @@
 static qm_disk_host
 host_of(const qm_engine *e)
 {
-    return qm__disk_host(e->params.hypervisor,
-                         qm__engine_call(e, qm__engine_half(e)));
-}
-
-static bool
-list_layers(qm_engine *e, GPtrArray **ret_layers, GError **error)
-{
-    return qm__engine_need_xml(e, error) &&
-           qm__vm_disks(e->xml, e->sources, QM_DISKS_PLUGGED, ret_layers,
-                        error);
+    return qm__engine_disk_host(e, qm__engine_half(e));
 }
 
 static bool
@@ -40,7 +29,7 @@ list_chains(qm_engine *e, GPtrArray **ret_layers, GError **error)
 {
     qm_disk_host host = host_of(e);
 
-    if (!list_layers(e, ret_layers, error))
+    if (!qm__engine_disks(e, QM_DISKS_PLUGGED, ret_layers, error))
         return false;
     qm__disk_complete_chains(*ret_layers, &host);
     return true;
@@ -141,7 +130,8 @@ qm__fingerprint_hand_over(qm_engine *e)
     if (e->record.state != QM_STATE_RUNNING || e->dom->disks->len == 0)
         return;
     qm__fingerprint_collect(e, e->t.work);
-    if (list_layers(e, &layers, &why) && load(e, &earlier, &why))
+    if (qm__engine_disks(e, QM_DISKS_PLUGGED, &layers, &why) &&
+        load(e, &earlier, &why))
         all = with_recent_writes(e, layers, earlier);
     if (all == NULL || !save(e, all, &why))
         qm__engine_report(e, STEP, "cannot store the recent writes: %s",

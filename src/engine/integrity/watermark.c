@@ -13,7 +13,6 @@
 #include "base/crc32c.h"
 #include "engine/definition/disk-sources.h"
 #include "watermark.h"
-#include "vault/vm-disks.h"
 #include "engine/engine-private.h"
 #include "base/key-file.h"
 
@@ -65,8 +64,7 @@ disks_checksum(qm_engine *e)
     g_autoptr(GPtrArray) layers = NULL;
     uint64_t sum = 1;
 
-    if (!qm__engine_need_xml(e, NULL) ||
-        !qm__vm_disks(e->xml, e->sources, QM_DISKS_BOOT, &layers, NULL))
+    if (!qm__engine_disks(e, QM_DISKS_BOOT, &layers, NULL))
         return 0;
     QM_EACH_IN (const qm_disk, l, layers)
         if (l->use == QM_USE_EXCLUSIVE)

@@ -13,7 +13,6 @@
 #include "virt/vm-scratch.h"
 #include "storage-wait.h"
 #include "vault/vault-storage.h"
-#include "vault/vm-disks.h"
 
 #define ANSWER_TIME (10 * QM_S)
 #define PROBE_TIME  (20 * QM_S)
@@ -56,9 +55,8 @@ list_layers(qm_engine *e, GPtrArray **ret, GError **error)
 {
     g_autoptr(GPtrArray) layers = NULL;
 
-    if (!qm__engine_need_xml(e, error) ||
-        !qm__vm_disks(
-            e->xml, e->sources,
+    if (!qm__engine_disks(
+            e,
             QM_DISKS_READ_ONLY |
                 (e->record.state == QM_STATE_SAVED ? QM_DISKS_PLUGGED : 0),
             &layers, error))

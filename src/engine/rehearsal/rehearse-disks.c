@@ -19,7 +19,6 @@
 #include "base/fail.h"
 #include "domain/iscsi/gates.h"
 #include "trial.h"
-#include "virt/disk-host.h"
 #include "virt/disk-stand-in.h"
 #include "base/share.h"
 #include "disk/image-header.h"
@@ -310,8 +309,7 @@ serve_disk(qm_trial *t, unsigned index, GError **error)
     g_autoptr(GPtrArray) layers = qm__disks_new();
     g_autoptr(GError) why = NULL;
     disk_job j = {.t = t,
-                  .host = qm__disk_host(t->e->params.hypervisor,
-                                        qm__engine_call(t->e, t->e->t.end)),
+                  .host = qm__engine_disk_host(t->e, t->e->t.end),
                   .disk = t->scratch->disks->pdata[index],
                   .index = index,
                   .layers = layers};

@@ -31,10 +31,7 @@ qm__files_pause_on_error(qm_engine *e, const char *xml, char **changed)
     char *next = qm__remote_disks_pause_on_error(e->params.hypervisor, xml,
                                                  qm__engine_call(e, e->t.end));
 
-    if (next != NULL) {
-        g_free(*changed);
-        *changed = next;
-    }
+    qm__take_edited_xml(changed, next);
 }
 
 /* The note spares the monitors of all other VMs the work. */
@@ -82,8 +79,7 @@ static bool
 confirm_ownership(qm_engine *e, int64_t deadline, GError **error)
 {
     return await_quorum(e, deadline, error) &&
-           (qm__vault_acquired(e->vault) ||
-            qm__engine_acquire(e, qm__right_own, deadline, error)) &&
+           qm__engine_need_vault(e, deadline, error) &&
            qm__fencing_right(e, error);
 }
 

@@ -19,7 +19,6 @@
 #include "domain/edit/disk-label.h"
 #include "file-owners.h"
 #include "engine/definition/disk-sources.h"
-#include "virt/disk-host.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-host.h"
 #include "engine/engine-private.h"
@@ -149,15 +148,6 @@ find_top(const GPtrArray *layers, const char *target)
     return NULL;
 }
 
-static void
-replace(char **xml, char *next)
-{
-    if (next == NULL)
-        return;
-    g_free(*xml);
-    *xml = next;
-}
-
 typedef struct {
     qm_engine *e;
     const char *xml;
@@ -196,8 +186,7 @@ edit_labels(qm_engine *e, const char *xml,
                            const qm_disk *),
             char *(*edit)(const char *, const char *, const char *) )
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.end));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
     g_autoptr(GPtrArray) defined = NULL;
     g_autoptr(GPtrArray) layers = NULL;
     domain_files f;
@@ -213,8 +202,8 @@ edit_labels(qm_engine *e, const char *xml,
     QM_EACH_IN (const qm_disk, l, layers) {
         for (unsigned k = 0; k < n && is_remote_disk(l); k++)
             if (select(&f, &drivers[k], l))
-                replace(&result, edit(result != NULL ? result : xml, l->target,
-                                      drivers[k].model));
+                qm__take_edited_xml(&result, edit(result != NULL ? result : xml,
+                                                  l->target, drivers[k].model));
     }
     return result;
 }
@@ -231,7 +220,8 @@ void
 qm__files_strip_labels(qm_engine *e, char **xml)
 {
     if (strstr(*xml, "relabel") != NULL)
-        replace(xml, edit_labels(e, *xml, is_claimed, qm__label_release));
+        qm__take_edited_xml(
+            xml, edit_labels(e, *xml, is_claimed, qm__label_release));
 }
 
 bool

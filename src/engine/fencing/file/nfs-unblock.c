@@ -3,11 +3,9 @@
 #include "config.h"
 #include "nfs-unblock.h"
 #include "engine/engine-private.h"
-#include "virt/disk-host.h"
 #include "nfs-takeover.h"
 #include "storage/nfs-delegation.h"
 #include "storage/nfs-mount.h"
-#include "vault/vm-disks.h"
 
 static void
 report(void *engine, const char *step, const char *text)
@@ -39,8 +37,7 @@ qm__engine_unblock_vault(qm_engine *e)
 static const char *
 volume_path(qm_engine *e, const qm_disk *layer)
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.work));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.work);
     char *path = g_datalist_get_data(&e->volume_paths, layer->name);
 
     if (path == NULL &&
@@ -57,9 +54,8 @@ list_paths(qm_engine *e, bool boot, bool only_written)
     GPtrArray *paths = g_ptr_array_new_with_free_func(g_free);
     g_autoptr(GPtrArray) layers = NULL;
 
-    if (!qm__engine_need_xml(e, NULL) ||
-        !qm__vm_disks(e->xml, e->sources,
-                      boot ? QM_DISKS_BOOT : QM_DISKS_PLUGGED, &layers, NULL))
+    if (!qm__engine_disks(e, boot ? QM_DISKS_BOOT : QM_DISKS_PLUGGED, &layers,
+                          NULL))
         return paths;
     QM_EACH_IN (const qm_disk, layer, layers) {
         const char *path =

@@ -21,7 +21,6 @@
 #include "base/patience.h"
 #include "disk/rbd/rbd.h"
 #include "engine/fencing/fencing.h"
-#include "virt/disk-host.h"
 #include "virt/vm-busy.h"
 #include "rbd-note.h"
 #include "vault/vm-disks.h"
@@ -71,10 +70,9 @@ list_disks(qm_engine *e, bool plugged)
 {
     GPtrArray *layers;
 
-    if (e->leaving || !qm__engine_need_xml(e, NULL) ||
-        !qm__vm_disks(e->xml, e->sources,
-                      plugged ? QM_DISKS_PLUGGED : QM_DISKS_BOOT, &layers,
-                      NULL))
+    if (e->leaving ||
+        !qm__engine_disks(e, plugged ? QM_DISKS_PLUGGED : QM_DISKS_BOOT,
+                          &layers, NULL))
         return NULL;
     return only_rbd(layers);
 }
@@ -84,8 +82,7 @@ static bool
 open_image(job *j, GError **error)
 {
     qm_engine *e = j->e;
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, j->deadline));
+    qm_disk_host host = qm__engine_disk_host(e, j->deadline);
     g_autoptr(qm_ceph) image = NULL;
 
     if (e->open_disks == NULL)

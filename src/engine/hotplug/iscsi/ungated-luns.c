@@ -29,8 +29,7 @@ commit(qm_engine *e, const char *xml, const char *target, const char *what,
 
     qm__vault_set_deadline(e->vault, qm__engine_storage(e));
     if (!qm__domxml_parse(e->xml, &before, error) ||
-        (!qm__vault_acquired(e->vault) &&
-         !qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error)) ||
+        !qm__engine_need_vault(e, qm__engine_storage(e), error) ||
         !qm__vault_change_xml(e->vault, qm__cluster_self(e->cluster),
                               &e->record, xml, cause, error) ||
         !qm__sources_reload(e, error))
