@@ -196,6 +196,8 @@ is_poweroff(qm_engine *e, const qm_local *vm)
 bool
 qm__stop_await_server(qm_engine *e, GError **error)
 {
+    if (qm__guest_mounts_are_healthy(qm__engine_uuid(e)))
+        return true;
     for (;;) {
         g_autoptr(qm_mount) hung = qm__outage_of_guest(qm__engine_uuid(e));
 

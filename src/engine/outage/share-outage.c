@@ -33,6 +33,17 @@ full_at(const char *path)
                : NULL;
 }
 
+static qm_mount *
+trouble_at(const char *path)
+{
+    struct statfs fs;
+
+    return qm__path_statfs(path, &fs) != 0 ||
+                   qm__space_available(&fs) < FULL_BELOW
+               ? qm__remote_mount(path)
+               : NULL;
+}
+
 /* Applies @check once to each remote mount that the guest uses. */
 static qm_mount *
 find_for_guest(const uint8_t *uuid, bool only_writable,
@@ -62,6 +73,14 @@ qm_mount *
 qm__full_mount_of_guest(const uint8_t *uuid)
 {
     return find_for_guest(uuid, true, full_at);
+}
+
+bool
+qm__guest_mounts_are_healthy(const uint8_t *uuid)
+{
+    g_autoptr(qm_mount) suspect = find_for_guest(uuid, false, trouble_at);
+
+    return suspect == NULL;
 }
 
 /* A QEMU that is starting or exiting waits for files that it does not list. */

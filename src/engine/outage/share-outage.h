@@ -21,6 +21,8 @@ qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
 qm_mount *qm__outage_of_node(void);
 /* One that responds, but has no space for the guest's writes. */
 qm_mount *qm__full_mount_of_guest(const uint8_t *uuid);
+/* Do all of the guest's mounts respond and have space?  Takes one pass. */
+bool qm__guest_mounts_are_healthy(const uint8_t *uuid);
 
 /* Only the VM's UUID and generation.  False: this node has never seen the VM.
  */
