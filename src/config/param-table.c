@@ -10,83 +10,21 @@
 #include "param-table.h"
 #include "param-value.h"
 
-/* The field that takes the value as it is.  A flag is set by the second choice.
- */
-#define FIELD(member, type, as)                                                \
-    .kind = as, .offset = _Generic(((qm_params *) NULL)->member, type          \
-                                   : offsetof(qm_params, member))
-#define TEXT(member)   FIELD(member, const char *, QM_PARAM_TEXT)
-#define NUMBER(member) FIELD(member, unsigned, QM_PARAM_NUMBER)
-#define FLAG(member)   FIELD(member, bool, QM_PARAM_FLAG)
-
-static void
-set_stop_action(qm_params *p, const char *value)
-{
-    p->stop_action = strcmp(value, "shutdown") == 0   ? QM_STOP_SHUTDOWN
-                     : strcmp(value, "poweroff") == 0 ? QM_STOP_POWEROFF
-                                                      : QM_STOP_SAVE;
-}
-
-static void
-set_on_restore_failure(qm_params *p, const char *value)
-{
-    p->on_restore_failure =
-        strcmp(value, "block") == 0 ? QM_FAILURE_BLOCK : QM_FAILURE_BOOT;
-}
-
-static void
-set_compress(qm_params *p, const char *value)
-{
-    p->compress = strcmp(value, "lz4") == 0    ? QM_CODEC_LZ4
-                  : strcmp(value, "none") == 0 ? QM_CODEC_NONE
-                                               : QM_CODEC_AUTO;
-}
-
-static void
-set_on_lost_snapshot(qm_params *p, const char *value)
-{
-    p->on_lost_snapshot =
-        strcmp(value, "boot") == 0 ? QM_FAILURE_BOOT : QM_FAILURE_BLOCK;
-}
-
-static void
-set_on_guest_shutdown(qm_params *p, const char *value)
-{
-    p->stays_off = strcmp(value, "stop") == 0;
-}
-
-static void
-set_mode(qm_params *p, const char *value)
-{
-    static const char *const names[] = {[QM_MODE_QUICK] = "quick",
-                                        [QM_MODE_LIVE] = "live",
-                                        [QM_MODE_DIRECT] = "direct"};
-
-    p->mode = QM_MODE_AUTO;
-    for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
-        if (g_strcmp0(value, names[i]) == 0)
-            p->mode = (qm_mode) i;
-}
-
-static void
-set_on_guest_crash(qm_params *p, const char *value)
-{
-    p->on_guest_crash = strcmp(value, "preserve") == 0 ? QM_ON_CRASH_PRESERVE
-                        : strcmp(value, "ignore") == 0 ? QM_ON_CRASH_IGNORE
-                                                       : QM_ON_CRASH_RESTART;
-}
-
-static void
-set_health_check(qm_params *p, const char *value)
-{
-    p->health_check = strcmp(value, "report") == 0    ? QM_CHECK_REPORT
-                      : strcmp(value, "restart") == 0 ? QM_CHECK_RESTART
-                                                      : QM_CHECK_OFF;
-}
+/* The field that takes the value.  A flag is set by the second choice; an enum
+ * is followed by its value for each choice. */
+#define FIELD(member, c_type, as, ocf_type)                                    \
+    .type = ocf_type, .kind = as,                                              \
+    .offset = _Generic(((qm_params *) NULL)->member, c_type                    \
+                       : offsetof(qm_params, member))
+#define TEXT(member)   FIELD(member, const char *, QM_PARAM_TEXT, "string")
+#define NUMBER(member) FIELD(member, unsigned, QM_PARAM_NUMBER, "integer")
+#define FLAG(member)   FIELD(member, bool, QM_PARAM_FLAG, "select")
+#define ENUM(member, ...)                                                      \
+    FIELD(member, unsigned, QM_PARAM_ENUM, "select"),                          \
+        .values = ((const unsigned[]){__VA_ARGS__})
 
 static const qm_parameter parameters[] = {
     {.name = "vault",
-     .type = "string",
      .required = true,
      .unique = true,
      .check = qm__param_check_vault,
@@ -105,13 +43,11 @@ static const qm_parameter parameters[] = {
          "the iSCSI target's IQN.",
      TEXT(vault)},
     {.name = "hypervisor",
-     .type = "string",
      .default_value = "qemu:///system",
      .shortdesc = "libvirt connection URI",
      .longdesc = "The libvirt connection URI of the hypervisor on each node.",
      TEXT(hypervisor)},
     {.name = "stop_action",
-     .type = "select",
      .default_value = "save",
      .choices = "save shutdown poweroff",
      .reloadable = true,
@@ -123,9 +59,8 @@ static const qm_parameter parameters[] = {
          "off after shutdown_timeout. poweroff: power it off immediately. If "
          "a save would exceed the stop timeout, the guest is shut down "
          "instead, and this is logged.",
-     .set = set_stop_action},
+     ENUM(stop_action, QM_STOP_SAVE, QM_STOP_SHUTDOWN, QM_STOP_POWEROFF)},
     {.name = "on_restore_failure",
-     .type = "select",
      .default_value = "boot",
      .choices = "boot block",
      .reloadable = true,
@@ -137,9 +72,8 @@ static const qm_parameter parameters[] = {
          "VM. block: do not start the VM until you fix the cause or run "
          "\"quickmig discard\". If a node merely lacks something that the VM "
          "needs, the saved state is always kept and the next node is tried.",
-     .set = set_on_restore_failure},
+     ENUM(on_restore_failure, QM_FAILURE_BOOT, QM_FAILURE_BLOCK)},
     {.name = "restore_attempts",
-     .type = "integer",
      .default_value = "2",
      .min = 1,
      .max = 100,
@@ -150,7 +84,6 @@ static const qm_parameter parameters[] = {
          "across all nodes, before on_restore_failure applies.",
      NUMBER(restore_attempts)},
     {.name = "on_lost_snapshot",
-     .type = "select",
      .default_value = "block",
      .choices = "block boot",
      .reloadable = true,
@@ -164,9 +97,8 @@ static const qm_parameter parameters[] = {
          "the host, or for \"quickmig vault edit VM --old-disks\". boot: "
          "cold-boot the VM from the disks in its domain XML, losing "
          "everything written since the snapshot.",
-     .set = set_on_lost_snapshot},
+     ENUM(on_lost_snapshot, QM_FAILURE_BLOCK, QM_FAILURE_BOOT)},
     {.name = "on_guest_shutdown",
-     .type = "select",
      .default_value = "restart",
      .choices = "restart stop",
      .reloadable = true,
@@ -179,9 +111,8 @@ static const qm_parameter parameters[] = {
          "target-role to Stopped. This requires quickmigd; without it the VM "
          "is restarted. To start the VM again, use \"quickmig start\", \"crm "
          "resource start\" or \"pcs resource enable\".",
-     .set = set_on_guest_shutdown},
+     FLAG(stays_off)},
     {.name = "on_guest_crash",
-     .type = "select",
      .default_value = "restart",
      .choices = "restart preserve ignore",
      .reloadable = true,
@@ -196,9 +127,9 @@ static const qm_parameter parameters[] = {
          "preserve: report the crash, and keep the VM as it is for debugging. "
          "In both cases its memory is never saved or migrated, and a core dump "
          "in progress is waited for. ignore: do not check for crashes.",
-     .set = set_on_guest_crash},
+     ENUM(on_guest_crash, QM_ON_CRASH_RESTART, QM_ON_CRASH_PRESERVE,
+          QM_ON_CRASH_IGNORE)},
     {.name = "shutdown_timeout",
-     .type = "integer",
      .default_value = "0",
      .min = 0,
      .max = 3600,
@@ -215,7 +146,6 @@ static const qm_parameter parameters[] = {
          "stop timeout.",
      NUMBER(shutdown_timeout_s)},
     {.name = "boot_time",
-     .type = "integer",
      .default_value = "0",
      .min = 0,
      .max = 3600,
@@ -230,7 +160,6 @@ static const qm_parameter parameters[] = {
          "Pacemaker handles no further failure meanwhile.",
      NUMBER(boot_time_s)},
     {.name = "mode",
-     .type = "select",
      .default_value = "auto",
      .choices = "auto quick live direct",
      .reloadable = true,
@@ -248,9 +177,8 @@ static const qm_parameter parameters[] = {
          "QEMU can do it safely and the vault is large enough "
          "(see quickmig-vault(5)), otherwise quick. If live migration is not "
          "possible, quick mode is used and the reason is logged.",
-     .set = set_mode},
+     ENUM(mode, QM_MODE_AUTO, QM_MODE_QUICK, QM_MODE_LIVE, QM_MODE_DIRECT)},
     {.name = "downtime_limit",
-     .type = "integer",
      .default_value = "300",
      .min = 1,
      .max = 60000,
@@ -265,7 +193,6 @@ static const qm_parameter parameters[] = {
                  "still does not converge, on_downtime_exceeded applies.",
      NUMBER(downtime_limit_ms)},
     {.name = "max_throttle",
-     .type = "integer",
      .default_value = "99",
      .min = 0,
      .max = 99,
@@ -279,7 +206,6 @@ static const qm_parameter parameters[] = {
                  "With 0, the guest is never throttled.",
      NUMBER(max_throttle)},
     {.name = "on_downtime_exceeded",
-     .type = "select",
      .default_value = "pause",
      .choices = "pause cancel",
      .reloadable = true,
@@ -292,7 +218,6 @@ static const qm_parameter parameters[] = {
          "as it does for a node in standby, it then stops and starts the VM.",
      FLAG(keep_downtime_limit)},
     {.name = "migration_uri",
-     .type = "string",
      .reloadable = true,
      .check = qm__migration_uri_check,
      .since = QM_RELEASE_0_2,
@@ -308,7 +233,6 @@ static const qm_parameter parameters[] = {
          "the switchover, the VM is cold-booted.",
      TEXT(migration_uri)},
     {.name = "migration_address",
-     .type = "string",
      .reloadable = true,
      .check = qm__migration_address_check,
      .since = QM_RELEASE_0_2,
@@ -320,7 +244,6 @@ static const qm_parameter parameters[] = {
                  "destination's qemu.conf, or else its host name.",
      TEXT(migration_address)},
     {.name = "migration_tls",
-     .type = "select",
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
@@ -333,7 +256,6 @@ static const qm_parameter parameters[] = {
          "/etc/pki/qemu). A VM with image_secret is always encrypted.",
      FLAG(migration_tls)},
     {.name = "migration_channels",
-     .type = "integer",
      .default_value = "0",
      .min = 0,
      .max = 64,
@@ -345,7 +267,6 @@ static const qm_parameter parameters[] = {
                  "one, QEMU can crash on the source if the migration fails.",
      NUMBER(migration_channels)},
     {.name = "compress",
-     .type = "select",
      .default_value = "auto",
      .choices = "auto none lz4",
      .reloadable = true,
@@ -354,9 +275,8 @@ static const qm_parameter parameters[] = {
          "Whether to compress the saved state. auto: each save measures "
          "whether LZ4 makes it faster, and logs the decision. lz4: always "
          "compress. none: never compress.",
-     .set = set_compress},
+     ENUM(compress, QM_CODEC_AUTO, QM_CODEC_NONE, QM_CODEC_LZ4)},
     {.name = "threads",
-     .type = "integer",
      .default_value = "0",
      .min = 0,
      .max = 16,
@@ -369,7 +289,6 @@ static const qm_parameter parameters[] = {
          "single thread on nodes with fewer than four CPUs.",
      NUMBER(threads)},
     {.name = "image_secret",
-     .type = "string",
      .reloadable = true,
      .check = qm__param_check_uuid,
      .salvage = g_strdup,
@@ -386,7 +305,6 @@ static const qm_parameter parameters[] = {
          "and the domain XML are not encrypted.",
      TEXT(image_secret)},
     {.name = "network_map",
-     .type = "string",
      .reloadable = true,
      .check = qm__param_check_netmap,
      .salvage = qm__param_salvage_netmap,
@@ -400,7 +318,6 @@ static const qm_parameter parameters[] = {
          "Takes effect at the next start or migration.",
      TEXT(network_map)},
     {.name = "protect_networks",
-     .type = "select",
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
@@ -413,7 +330,6 @@ static const qm_parameter parameters[] = {
          "quickmigd. \"quickmig protect\" sets it to true.",
      FLAG(protect_networks)},
     {.name = "reconnect_limit",
-     .type = "integer",
      .default_value = "120",
      .min = 5,
      .max = 3600,
@@ -428,7 +344,6 @@ static const qm_parameter parameters[] = {
          "or migration.",
      NUMBER(reconnect_limit_s)},
     {.name = "allow_unfenced",
-     .type = "select",
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
@@ -445,7 +360,6 @@ static const qm_parameter parameters[] = {
          "at the next start or migration.",
      FLAG(allow_unfenced)},
     {.name = "disk_protocol",
-     .type = "select",
      .default_value = "nbd",
      .choices = "nbd vhost-user",
      .reloadable = true,
@@ -465,7 +379,6 @@ static const qm_parameter parameters[] = {
          "has to reboot the VM. Takes effect at the next cold boot.",
      FLAG(guest_queues)},
     {.name = "reserve_disks",
-     .type = "select",
      .default_value = "false",
      .choices = "false true",
      .reloadable = true,
@@ -483,7 +396,6 @@ static const qm_parameter parameters[] = {
          "parameter. Takes effect at the next start or migration.",
      FLAG(reserve_disks)},
     {.name = "health_check",
-     .type = "select",
      .default_value = "off",
      .choices = "off report restart",
      .reloadable = true,
@@ -499,9 +411,8 @@ static const qm_parameter parameters[] = {
          "a monitor operation with OCF_CHECK_LEVEL=10, which checks the guest "
          "and restarts it even if its agent has never answered. \"quickmig "
          "protect\" sets report for a VM with a guest agent channel.",
-     .set = set_health_check},
+     ENUM(health_check, QM_CHECK_OFF, QM_CHECK_REPORT, QM_CHECK_RESTART)},
     {.name = "health_misses",
-     .type = "integer",
      .default_value = "3",
      .min = 1,
      .max = 1000,
@@ -515,7 +426,6 @@ static const qm_parameter parameters[] = {
          "count.",
      NUMBER(health_misses)},
     {.name = "health_timeout",
-     .type = "integer",
      .default_value = "5",
      .min = 1,
      .max = 600,
@@ -528,7 +438,6 @@ static const qm_parameter parameters[] = {
          "seconds longer.",
      NUMBER(health_timeout_s)},
     {.name = "health_grace",
-     .type = "integer",
      .default_value = "300",
      .min = 0,
      .max = 86400,
@@ -543,7 +452,6 @@ static const qm_parameter parameters[] = {
          "agent, as it does to reboot, also gets this much time.",
      NUMBER(health_grace_s)},
     {.name = "health_command",
-     .type = "string",
      .reloadable = true,
      .check = qm__param_check_command,
      .if_invalid = "checking only the guest agent",

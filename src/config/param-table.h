@@ -43,10 +43,10 @@ typedef struct {
     const char *if_invalid; /* the effect, unless it is "using VALUE" */
     const char *shortdesc, *longdesc;
     bool (*check)(const char *value, GError **error); /* NULL: by type */
-    /* Where the value goes: to the field at @offset, or else to @set. */
-    enum { QM_PARAM_OTHER, QM_PARAM_TEXT, QM_PARAM_NUMBER, QM_PARAM_FLAG } kind;
+    /* Where the value goes: to the field at @offset. */
+    enum { QM_PARAM_ENUM, QM_PARAM_TEXT, QM_PARAM_NUMBER, QM_PARAM_FLAG } kind;
     size_t offset;
-    void (*set)(qm_params *p, const char *value);
+    const unsigned *values; /* of an enum, in the order of @choices */
 } qm_parameter;
 
 const qm_parameter *qm__parameters(size_t *ret_count);

@@ -67,11 +67,21 @@ parse_number(const char *text, qm_unit unit, guint64 *ret)
 
 /* --- values -------------------------------------------------------------- */
 
+int
+qm__parameter_choice(const qm_parameter *p, const char *value)
+{
+    g_auto(GStrv) choices = g_strsplit(p->choices, " ", -1);
+
+    for (int i = 0; choices[i] != NULL; i++)
+        if (g_strcmp0(choices[i], value) == 0)
+            return i;
+    return -1;
+}
+
 /* NULL: @value is invalid. */
 static char *
 plain_value(const qm_parameter *p, const char *value)
 {
-    g_auto(GStrv) choices = NULL;
     guint64 n;
 
     if (p->kind == QM_PARAM_NUMBER)
@@ -80,10 +90,7 @@ plain_value(const qm_parameter *p, const char *value)
                    : NULL;
     if (p->choices == NULL)
         return p->check != NULL || value[0] != '\0' ? g_strdup(value) : NULL;
-    choices = g_strsplit(p->choices, " ", -1);
-    return g_strv_contains((const char *const *) choices, value)
-               ? g_strdup(value)
-               : NULL;
+    return qm__parameter_choice(p, value) >= 0 ? g_strdup(value) : NULL;
 }
 
 static char *

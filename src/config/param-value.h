@@ -12,6 +12,8 @@
  * releases need it.  The caller frees. */
 bool qm__parameter_parse(const qm_parameter *p, const char *value,
                          char **ret_plain, GError **error);
+/* The index of @value in @p's choices; -1: it is NULL, or none of them. */
+int qm__parameter_choice(const qm_parameter *p, const char *value);
 /* Does the agent of @release run with @value?  If not, it exits with 6, and
  * Pacemaker stops the VM on all nodes. */
 bool

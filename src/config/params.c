@@ -25,8 +25,9 @@ store(qm_config *c, const qm_parameter *p, char *value)
 {
     g_hash_table_insert(c->values, (char *) p->name, value);
     switch (p->kind) {
-    case QM_PARAM_OTHER:
-        p->set(&c->params, value);
+    case QM_PARAM_ENUM:
+        G_STRUCT_MEMBER(unsigned, &c->params, p->offset) =
+            p->values[qm__parameter_choice(p, value)];
         break;
     case QM_PARAM_TEXT:
         G_STRUCT_MEMBER(const char *, &c->params, p->offset) = value;
@@ -37,7 +38,7 @@ store(qm_config *c, const qm_parameter *p, char *value)
         break;
     case QM_PARAM_FLAG:
         G_STRUCT_MEMBER(bool, &c->params, p->offset) =
-            g_strcmp0(value, strchr(p->choices, ' ') + 1) == 0;
+            qm__parameter_choice(p, value) == 1;
         break;
     }
 }
@@ -334,11 +335,10 @@ bool
 qm__mode_parse(const char *text, qm_mode *ret)
 {
     const qm_parameter *mode = qm__parameter_find("mode");
-    qm_params params;
+    int choice = qm__parameter_choice(mode, text);
 
-    if (text == NULL || !qm__parameter_parse(mode, text, NULL, NULL))
+    if (choice < 0)
         return false;
-    mode->set(&params, text);
-    *ret = params.mode;
+    *ret = (qm_mode) mode->values[choice];
     return true;
 }
