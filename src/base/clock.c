@@ -9,13 +9,7 @@
 #include <glib.h>
 #include "timeouts.h"
 
-static int64_t
-real_clock(void)
-{
-    return g_get_monotonic_time();
-}
-
-static int64_t (*current_clock)(void) = real_clock;
+static int64_t (*current_clock)(void) = g_get_monotonic_time;
 
 int64_t
 qm__now(void)
@@ -26,7 +20,7 @@ qm__now(void)
 void
 qm__set_clock(int64_t (*clock_us)(void))
 {
-    current_clock = clock_us != NULL ? clock_us : real_clock;
+    current_clock = clock_us != NULL ? clock_us : g_get_monotonic_time;
 }
 
 int64_t

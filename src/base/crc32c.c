@@ -5,8 +5,6 @@
  * instruction is used where there is one; both ways give the same result.
  */
 #include "config.h"
-#include <stdbool.h>
-#include <string.h>
 #include <glib.h>
 #include "codec.h"
 #include "crc32c.h"
@@ -66,12 +64,6 @@ qm__crc32c_portable(uint32_t crc, const void *data, size_t length)
 #if defined(__x86_64__)
 #include <nmmintrin.h>
 
-static bool
-has_instruction(void)
-{
-    return __builtin_cpu_supports("sse4.2");
-}
-
 /* What LANE zero bytes make of each byte of a CRC (which is linear). */
 typedef uint32_t shift_table[4][256];
 
@@ -104,15 +96,6 @@ shift(const shift_table *t, uint64_t crc)
            (*t)[2][crc >> 16 & 0xff] ^ (*t)[3][crc >> 24 & 0xff];
 }
 
-static uint64_t
-get_word(const uint8_t *p)
-{
-    uint64_t word;
-
-    memcpy(&word, p, sizeof word);
-    return word;
-}
-
 /* The instruction takes three cycles, but one can begin in each: three lanes
  * side by side, put together at their end.  @crc: not inverted. */
 __attribute__((target("sse4.2"))) static uint64_t
@@ -122,9 +105,9 @@ crc_of_lanes(uint64_t crc, const uint8_t *p)
     uint64_t second = 0, third = 0;
 
     for (size_t i = 0; i < LANE; i += 8) {
-        crc = _mm_crc32_u64(crc, get_word(p + i));
-        second = _mm_crc32_u64(second, get_word(p + LANE + i));
-        third = _mm_crc32_u64(third, get_word(p + 2 * LANE + i));
+        crc = _mm_crc32_u64(crc, qm__get64(p + i));
+        second = _mm_crc32_u64(second, qm__get64(p + LANE + i));
+        third = _mm_crc32_u64(third, qm__get64(p + 2 * LANE + i));
     }
     return shift(t, shift(t, crc) ^ second) ^ third;
 }
@@ -137,30 +120,20 @@ crc_by_instruction(uint32_t crc, const uint8_t *p, size_t length)
     for (; length >= LANES * LANE; length -= LANES * LANE, p += LANES * LANE)
         wide = crc_of_lanes(wide, p);
     for (; length >= 8; length -= 8, p += 8)
-        wide = _mm_crc32_u64(wide, get_word(p));
+        wide = _mm_crc32_u64(wide, qm__get64(p));
     crc = (uint32_t) wide;
     for (; length > 0; length--, p++)
         crc = _mm_crc32_u8(crc, *p);
     return ~crc;
-}
-#else
-static bool
-has_instruction(void)
-{
-    return false;
-}
-
-static uint32_t
-crc_by_instruction(uint32_t crc, const uint8_t *p, size_t length)
-{
-    return qm__crc32c_portable(crc, p, length);
 }
 #endif
 
 uint32_t
 qm__crc32c(uint32_t crc, const void *data, size_t length)
 {
-    if (has_instruction())
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("sse4.2"))
         return crc_by_instruction(crc, data, length);
+#endif
     return qm__crc32c_portable(crc, data, length);
 }

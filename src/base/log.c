@@ -132,13 +132,6 @@ context_text(void)
                            sinks.vm != NULL ? sinks.vm : "");
 }
 
-static void
-write_line(int fd, const char *line, size_t length)
-{
-    /* A sink that fails cannot be reported anywhere. */
-    (void) !write(fd, line, length);
-}
-
 /* How much of @line there is, if it was to be @n bytes long and has @room.  One
  * that was cut ends with a whole character: of a line with half of one
  * journalctl shows nothing but its length. */
@@ -151,6 +144,17 @@ length_of(const char *line, int n, size_t room)
         return (size_t) MAX(n, 0);
     (void) g_utf8_validate(line, (gssize) room - 1, &end);
     return (size_t) (end - line);
+}
+
+/* @line was to be @n bytes long, and has space for its newline. */
+static void
+write_line(int fd, char line[static LINE_MAX_], int n)
+{
+    size_t length = length_of(line, n, LINE_MAX_ - 1);
+
+    line[length++] = '\n';
+    /* A sink that fails cannot be reported anywhere. */
+    (void) !write(fd, line, length);
 }
 
 static void
@@ -182,7 +186,6 @@ to_file(qm_log_level level, const char *context, const char *message)
     char line[LINE_MAX_], stamp[32];
     struct timespec now;
     struct tm tm;
-    size_t length;
     int n;
 
     if (sinks.file < 0)
@@ -193,9 +196,7 @@ to_file(qm_log_level level, const char *context, const char *message)
     n = g_snprintf(line, sizeof line - 1, "%s.%03ld %s[%d] %s%s: %s", stamp,
                    now.tv_nsec / 1000000, sinks.program, (int) getpid(),
                    context, levels[level].name, message);
-    length = length_of(line, n, sizeof line - 1);
-    line[length++] = '\n';
-    write_line(sinks.file, line, length);
+    write_line(sinks.file, line, n);
 }
 
 static void
@@ -203,7 +204,6 @@ to_stderr(qm_log_level level, const char *message)
 {
     struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
     char line[LINE_MAX_];
-    size_t length;
     int n;
 
     /* A pipe is writable when it takes PIPE_BUF, thus a line, whole. */
@@ -211,9 +211,7 @@ to_stderr(qm_log_level level, const char *message)
         return;
     n = g_snprintf(line, sizeof line - 1, "%s: %s: %s", sinks.program,
                    levels[level].name, message);
-    length = length_of(line, n, sizeof line - 1);
-    line[length++] = '\n';
-    write_line(STDERR_FILENO, line, length);
+    write_line(STDERR_FILENO, line, n);
 }
 
 void

@@ -11,7 +11,7 @@
 #include "config.h"
 #include <fcntl.h>
 #include <sys/vfs.h>
-#include <unistd.h>
+#include "fd.h"
 #include "io-helper.h"
 #include "mount-probe.h"
 #include "runtime.h"
@@ -38,27 +38,25 @@ void
 qm__mount_probe(const qm_mount *mount)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_len = g_get_monotonic_time()};
-    int fd = qm__runtime_prepare(NULL, NULL)
-                 ? open_lock(mount, O_RDWR | O_CREAT | O_NOFOLLOW)
-                 : -1;
+    g_auto(qm_fd) fd = qm__runtime_prepare(NULL, NULL)
+                           ? open_lock(mount, O_RDWR | O_CREAT | O_NOFOLLOW)
+                           : -1;
 
     if (fd < 0)
         return;
     if (fcntl(fd, F_OFD_SETLK, &lock) == 0)
         qm__io_detach(&(qm_io_call){.run = run_probe, .fd = fd}, mount->dir);
-    (void) close(fd); /* nothing was written */
 }
 
 int64_t
 qm__mount_silence(const qm_mount *mount)
 {
     struct flock lock = {.l_type = F_RDLCK, .l_len = 1};
-    int fd = open_lock(mount, O_RDONLY);
+    g_auto(qm_fd) fd = open_lock(mount, O_RDONLY);
     bool pending;
 
     if (fd < 0)
         return 0;
     pending = fcntl(fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-    (void) close(fd); /* nothing was written */
     return pending ? g_get_monotonic_time() - lock.l_len : 0;
 }

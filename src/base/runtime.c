@@ -257,9 +257,8 @@ wait_lock(int fd, const char *path, const char *what, int64_t deadline,
     while (!set_lock(fd, F_WRLCK)) {
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
             return fail(error, "lock", path, errno);
-        if (qm__passed(deadline))
+        if (!qm__poll_again(pause, deadline))
             return fail_busy(fd, path, what, error);
-        g_usleep((gulong) MIN(pause, qm__remaining(deadline)));
         pause = MIN(pause * 2, LOCK_POLL_MAX);
     }
     return true;

@@ -80,9 +80,8 @@ reap(pid_t pid, int64_t deadline, int *ret_status)
             return 1;
         if (got < 0 && errno != EINTR)
             return -1;
-        if (qm__passed(deadline))
+        if (!qm__poll_again(pause, deadline))
             return 0;
-        g_usleep((gulong) MIN(pause, qm__remaining(deadline)));
         pause = MIN(pause * 2, REAP_POLL_MAX);
     }
 }
@@ -135,6 +134,7 @@ start(const char *const *argv, const char *input, GSpawnChildSetupFunc setup,
     int fds[5] = {-1, -1, -1, -1, -1};
     g_autoptr(GError) cause = NULL;
 
+    need_exit_codes();
     if (pipe2(fds, O_CLOEXEC) < 0 || pipe2(fds + 2, O_CLOEXEC) < 0 ||
         (input != NULL && (fds[4] = input_file(input)) < 0)) {
         g_set_error(error, QM_ERROR, QM_ERROR_IO, "cannot run %s: %s", argv[0],
@@ -199,15 +199,12 @@ qm__spawn_fed(const char *const *argv, const char *input, int64_t deadline,
     bool ok, collected;
     pid_t pid;
 
-    need_exit_codes();
     if (!start(argv, input, NULL, &pid, streams, error))
         return false;
     for (int i = 0; i < 2; i++)
         streams[i].text = g_string_new(NULL);
     collected = collect(streams, deadline);
-    for (int i = 0; i < 2; i++)
-        if (streams[i].fd >= 0)
-            close(streams[i].fd);
+    close_all((int[]){streams[0].fd, streams[1].fd}, 2);
     ok = finish(argv[0], pid, collected, deadline, ret_exit, error);
     for (int i = 0; i < 2; i++) {
         char **ret = i == 0 ? ret_out : ret_err;
@@ -236,7 +233,6 @@ qm__spawn_polled(const char *const *argv, qm_spawn_poll keep_going,
     bool ended;
     pid_t pid;
 
-    need_exit_codes();
     if (!start(argv, NULL, tie_to_parent, &pid, streams, error))
         return false;
     while (!(ended = collect(streams, qm__deadline_in(QM_S / 2))) &&

@@ -35,12 +35,6 @@
 #define AHEAD 4
 #define AGAIN 2 /* what is left for a paused one after it */
 
-static int64_t
-clamp(int64_t value, int64_t low, int64_t high)
-{
-    return value < low ? low : value > high ? high : value;
-}
-
 void
 qm__timeouts_for(int64_t action_ms, int64_t started, qm_timeouts *ret_timeouts)
 {
@@ -49,10 +43,10 @@ qm__timeouts_for(int64_t action_ms, int64_t started, qm_timeouts *ret_timeouts)
 
     if (action_ms > 0)
         action = MIN(action_ms, MAX_ACTION / QM_MS) * QM_MS;
-    end = clamp(action / 10, 5 * QM_S, 15 * QM_S);
+    end = CLAMP(action / 10, 5 * QM_S, 15 * QM_S);
     if (end > action / 3)
         end = action / 3;
-    fallback = clamp(action / 5, 0, 60 * QM_S);
+    fallback = CLAMP(action / 5, 0, 60 * QM_S);
     ret_timeouts->action = action;
     ret_timeouts->end = started + action - end / 4;
     ret_timeouts->fallback = started + action - end;
@@ -65,7 +59,7 @@ int64_t
 qm__timeouts_save(const qm_timeouts *t, int64_t began, int64_t shutdown,
                   int64_t need)
 {
-    int64_t kept = clamp(shutdown, 0, (t->fallback - began) / 2);
+    int64_t kept = CLAMP(shutdown, 0, (t->fallback - began) / 2);
     int64_t least = qm__deadline_in(need > MAX_ACTION ? MAX_ACTION : 2 * need);
 
     return MIN(t->work, MAX(t->fallback - kept, least));

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <glib.h>
+#include "each.h"
 #include "topology.h"
 
 #define CPUS  "/sys/devices/system/cpu/online"
@@ -83,20 +84,17 @@ static bool
 usb_has(const char *device, const char *file, guint base, unsigned value)
 {
     g_autofree char *path = g_build_filename(device, file, NULL);
-    g_autofree char *text = NULL;
+    g_autofree char *text = read_line(path);
 
-    return g_file_get_contents(path, &text, NULL, NULL) &&
-           g_ascii_strtoull(text, NULL, base) == value;
+    return text != NULL && g_ascii_strtoull(text, NULL, base) == value;
 }
 
 bool
 qm__host_has_usb(const char *sysfs, qm_usb_id id)
 {
     g_autofree char *top = g_build_filename(sysfs, "bus/usb/devices", NULL);
-    g_autoptr(GDir) dir = g_dir_open(top, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, top) {
         g_autofree char *at = g_build_filename(top, name, NULL);
 
         if (id.vendor != 0 ? usb_has(at, "idVendor", 16, id.vendor) &&

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/types.h>
 #include <glib.h>
+#include "each.h"
 #include "urgent.h"
 
 #define THREADS "/proc/self/task"
@@ -35,10 +36,7 @@ go_as_usual(pid_t thread)
 static void
 each_thread(void (*set)(pid_t thread))
 {
-    g_autoptr(GDir) dir = g_dir_open(THREADS, 0, NULL);
-    const char *name;
-
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, THREADS)
         set((pid_t) strtol(name, NULL, 10));
 }
 

@@ -182,6 +182,17 @@ drop_slashes(char *path)
         path[--length] = '\0';
 }
 
+/* What follows the @scheme, without options and final slashes. */
+static GStrv
+split_path(const char *text, const char *scheme)
+{
+    const char *rest = text + strlen(scheme);
+    g_autofree char *path = g_strndup(rest, strcspn(rest, "?"));
+
+    drop_slashes(path);
+    return g_strsplit(path, "/", -1);
+}
+
 /* @query may be NULL. */
 static bool
 parse_option(const char *text, const char *query, qm_url *url, GError **error)
@@ -198,16 +209,10 @@ parse_option(const char *text, const char *query, qm_url *url, GError **error)
 static bool
 parse_iscsi(const char *text, qm_url *url, GError **error)
 {
-    const char *rest = text + strlen(SCHEME);
-    const char *query = strchr(rest, '?');
-    g_autofree char *path =
-        query != NULL ? g_strndup(rest, query - rest) : g_strdup(rest);
-    g_auto(GStrv) part = NULL;
+    g_auto(GStrv) part = split_path(text, SCHEME);
     char *at;
     guint64 lun;
 
-    drop_slashes(path);
-    part = g_strsplit(path, "/", -1);
     if (g_strv_length(part) != 3)
         return bad(text, "host, target name and LUN are needed", error);
     at = strchr(part[0], '@');
@@ -229,24 +234,13 @@ parse_iscsi(const char *text, qm_url *url, GError **error)
     if (!is_number(part[2], 0, QM_LUN_MAX, &lun))
         return bad(text, "the LUN is not a number from 0 to 16383", error);
     url->lun = (int) lun;
-    return parse_option(text, query, url, error);
-}
-
-/* What follows the scheme, without options and final slashes. */
-static GStrv
-split_ceph(const char *text)
-{
-    const char *rest = text + strlen(CEPH);
-    g_autofree char *path = g_strndup(rest, strcspn(rest, "?"));
-
-    drop_slashes(path);
-    return g_strsplit(path, "/", -1);
+    return parse_option(text, strchr(text, '?'), url, error);
 }
 
 static bool
 parse_ceph(const char *text, qm_url *url, GError **error)
 {
-    g_auto(GStrv) part = split_ceph(text);
+    g_auto(GStrv) part = split_path(text, CEPH);
     guint n = g_strv_length(part);
     char *at = n > 0 ? strchr(part[0], '@') : NULL;
     const char *monitors = at != NULL ? at + 1 : part[0];
@@ -295,7 +289,7 @@ trim(const char *text)
 static char *
 plain_ceph(const char *text, const qm_url *url)
 {
-    g_auto(GStrv) part = split_ceph(text);
+    g_auto(GStrv) part = split_path(text, CEPH);
     g_autofree char *path = g_strjoinv("/", part);
 
     return g_strconcat(CEPH, path, strchr(text, '?'), NULL);
@@ -375,7 +369,7 @@ GStrv
 qm__url_pool_path(const qm_url *url)
 {
     g_autofree char *inner = trim(url->text);
-    g_auto(GStrv) part = split_ceph(inner);
+    g_auto(GStrv) part = split_path(inner, CEPH);
 
     return g_strdupv(part + 1);
 }
