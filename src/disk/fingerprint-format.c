@@ -53,13 +53,10 @@ qm__fingerprints_entry(qm_fingerprints *all, const qm_disk *layer)
                           .backing = layer->use == QM_USE_BACKING};
 
     g_strlcpy(key.target, layer->target, sizeof key.target);
-    for (guint i = 0; i < all->layers->len; i++) {
-        qm_fingerprint *p = &g_array_index(all->layers, qm_fingerprint, i);
-
+    QM_EACH_ITEM (qm_fingerprint, p, all->layers)
         if (strcmp(p->target, key.target) == 0 && p->depth == key.depth &&
             p->backing == key.backing)
             return p;
-    }
     g_array_append_val(all->layers, key);
     return &g_array_index(all->layers, qm_fingerprint, all->layers->len - 1);
 }

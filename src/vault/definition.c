@@ -11,9 +11,9 @@
 #include <sys/vfs.h>
 #include <utime.h>
 #include <glib/gstdio.h>
-#include <uuid/uuid.h>
 #include "base/runtime.h"
 #include "base/url.h"
+#include "base/uuid-text.h"
 #include "definition.h"
 #include "disk-note.h"
 #include "part.h"
@@ -146,11 +146,8 @@ qm__definition_digest(const qm_definition *d)
     g_checksum_update(sum, (const guchar *) d->xml, -1);
     if (d->sources[0] != '\0' &&
         qm__source_note_in(d->sources, strlen(d->sources), &note, NULL)) {
-        for (guint i = 0; i < note->disks->len; i++) {
-            const qm_disk *s = note->disks->pdata[i];
-
+        QM_EACH_IN (const qm_disk, s, note->disks)
             g_checksum_update(sum, (const guchar *) s->source, -1);
-        }
     }
     return g_strdup(g_checksum_get_string(sum));
 }
@@ -232,10 +229,8 @@ path_of(const qm_definition *d)
     g_autofree char *dir = directory();
     g_autofree char *hash =
         g_compute_checksum_for_string(G_CHECKSUM_SHA256, d->vault, -1);
-    char uuid[UUID_STR_LEN];
 
-    uuid_unparse_lower(d->uuid, uuid);
-    return g_strdup_printf("%s/%s-%.16s", dir, uuid, hash);
+    return g_strdup_printf("%s/%s-%.16s", dir, QM_UUID_TEXT(d->uuid), hash);
 }
 
 /* NULL: missing or damaged. */
@@ -290,10 +285,8 @@ qm__definitions(void)
     GPtrArray *all =
         g_ptr_array_new_with_free_func((GDestroyNotify) qm__definition_free);
     g_autofree char *dir = directory();
-    g_autoptr(GDir) files = g_dir_open(dir, 0, NULL);
-    const char *name;
 
-    while (files != NULL && (name = g_dir_read_name(files)) != NULL) {
+    QM_EACH_FILE (name, dir) {
         g_autofree char *path = g_build_filename(dir, name, NULL);
         /* With a dot: the temporary file of a write. */
         qm_definition *d = strchr(name, '.') == NULL ? load(path) : NULL;

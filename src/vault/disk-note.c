@@ -8,6 +8,7 @@
 #include <string.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/each.h"
 #include "disk-note.h"
 
 #define MAGIC         UINT64_C(0x31534b5349444d51) /* "QMDISKS1" */
@@ -80,12 +81,9 @@ in_order(const GArray *notes, bool bar_first)
     GArray *all = new_notes();
 
     for (int round = 0; round < 2; round++)
-        for (guint i = 0; i < notes->len; i++) {
-            const qm_disk_note *note = &g_array_index(notes, qm_disk_note, i);
-
+        QM_EACH_ITEM (const qm_disk_note, note, notes)
             if (note->bar == ((round == 0) == bar_first))
                 g_array_append_val(all, *note);
-        }
     return all;
 }
 

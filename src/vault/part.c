@@ -146,12 +146,10 @@ qm__part_write(qm_vault *vault, qm_part part, const void *data, size_t length,
     g_autofree uint8_t *buf = NULL;
     bool whole[COPIES];
 
-    if (length > parts[part].room - QM_PART_HEADER) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "%s: %zu bytes; a vault has space for %u", parts[part].name,
-                    length, parts[part].room - QM_PART_HEADER);
-        return false;
-    }
+    if (length > parts[part].room - QM_PART_HEADER)
+        return qm__fail(
+            error, QM_ERROR_INVALID, "%s: %zu bytes; a vault has space for %u",
+            parts[part].name, length, parts[part].room - QM_PART_HEADER);
     for (unsigned i = 0; i < COPIES; i++) {
         g_autofree uint8_t *ignored = NULL;
 

@@ -7,10 +7,11 @@
  */
 #include "config.h"
 #include <string.h>
-#include <uuid/uuid.h>
 #include <quickmig/error.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/fail.h"
+#include "base/uuid-text.h"
 
 #include <quickmig/record.h>
 
@@ -108,35 +109,28 @@ qm_record_out(const qm_record *record, const uint8_t *vm_uuid, uint8_t *buf)
 static bool
 corrupt(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "record: %s", what);
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT, "record: %s", what);
 }
 
 /* Magic, version, length, checksum and VM: may the rest be looked at? */
 static bool
 check_envelope(const uint8_t *buf, const uint8_t *vm_uuid, GError **error)
 {
-    char found[UUID_STR_LEN];
-
     if (qm__get64(buf + AT_MAGIC) != MAGIC)
         return corrupt("not a record (bad magic)", error);
     if (qm__get32(buf + AT_CRC) != qm__crc32c(0, buf, AT_CRC))
         return corrupt("checksum is wrong", error);
-    if (qm__get32(buf + AT_VERSION) != FORMAT_VERSION) {
-        g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
-                    "record: format version %u, this program knows %u; "
-                    "update quickmig on this node",
-                    qm__get32(buf + AT_VERSION), FORMAT_VERSION);
-        return false;
-    }
+    if (qm__get32(buf + AT_VERSION) != FORMAT_VERSION)
+        return qm__fail(error, QM_ERROR_FORMAT,
+                        "record: format version %u, this program knows %u; "
+                        "update quickmig on this node",
+                        qm__get32(buf + AT_VERSION), FORMAT_VERSION);
     if (qm__get32(buf + AT_LENGTH) != QM_RECORD_SIZE)
         return corrupt("length is wrong", error);
-    if (memcmp(buf + AT_UUID, vm_uuid, QM_UUID_LEN) != 0) {
-        uuid_unparse_lower(buf + AT_UUID, found);
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "record belongs to another VM (%s)", found);
-        return false;
-    }
+    if (memcmp(buf + AT_UUID, vm_uuid, QM_UUID_LEN) != 0)
+        return qm__fail(error, QM_ERROR_MISMATCH,
+                        "record belongs to another VM (%s)",
+                        QM_UUID_TEXT(buf + AT_UUID));
     return true;
 }
 
@@ -189,20 +183,14 @@ qm_record_pick(const uint8_t *copy0, const uint8_t *copy1,
 
     /* A copy of another VM or of a newer program is no torn write: whatever
      * the other copy says, this program must not go on. */
-    if (!ok0 && e0->code != QM_ERROR_CORRUPT) {
-        g_propagate_error(error, g_steal_pointer(&e0));
-        return false;
-    }
-    if (!ok1 && e1->code != QM_ERROR_CORRUPT) {
-        g_propagate_error(error, g_steal_pointer(&e1));
-        return false;
-    }
-    if (!ok0 && !ok1) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "both copies of the record are damaged (%s; %s)",
-                    e0->message, e1->message);
-        return false;
-    }
+    if (!ok0 && e0->code != QM_ERROR_CORRUPT)
+        return qm__propagate(error, &e0);
+    if (!ok1 && e1->code != QM_ERROR_CORRUPT)
+        return qm__propagate(error, &e1);
+    if (!ok0 && !ok1)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "both copies of the record are damaged (%s; %s)",
+                        e0->message, e1->message);
     pick = !ok0 || (ok1 && r[1].sequence > r[0].sequence);
     *ret_record = r[pick];
     if (ret_copy != NULL)

@@ -84,8 +84,7 @@ qm__source_note_free(qm_source_note *note)
 static void
 disks_out(GKeyFile *file, const char *prefix, const GPtrArray *disks)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        const qm_disk *s = disks->pdata[i];
+    QM_EACH_IN (const qm_disk, s, disks) {
         g_autofree char *group = g_strconcat(prefix, s->target, NULL);
 
         g_key_file_set_string(file, group, "kind",
@@ -129,9 +128,8 @@ disk_in(GKeyFile *file, const char *group, const char *prefix, GPtrArray *disks,
         g_strcmp0(kind, "shared") == 0 ? QM_SOURCE_SHARED : QM_SOURCE_HOST;
     if (qm__keys_get(file, group, disk_keys, s))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                "the source entry for disk %s is incomplete", s->target);
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT,
+                    "the source entry for disk %s is incomplete", s->target);
 }
 
 static bool
@@ -139,13 +137,12 @@ head_in(GKeyFile *file, qm_source_note *note, GError **error)
 {
     int version = g_key_file_get_integer(file, HEAD, "version", NULL);
 
-    if (version != NOTE_VERSION && version != JOURNAL_VERSION) {
-        g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
-                    "the list of disk sources has version %d, this quickmig "
-                    "supports %d: upgrade it",
-                    version, JOURNAL_VERSION);
-        return false;
-    }
+    if (version != NOTE_VERSION && version != JOURNAL_VERSION)
+        return qm__fail(
+            error, QM_ERROR_FORMAT,
+            "the list of disk sources has version %d, this quickmig "
+            "supports %d: upgrade it",
+            version, JOURNAL_VERSION);
     g_strlcpy(note->node, "?", sizeof note->node);
     qm__data_note_get(file, &note->data);
     return qm__keys_get(file, HEAD, head_keys, note);
@@ -160,11 +157,9 @@ qm__source_note_in(const char *text, size_t length, qm_source_note **ret,
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) groups = NULL;
 
-    if (!g_key_file_load_from_data(file, text, length, G_KEY_FILE_NONE, &why)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the list of disk sources: %s", why->message);
-        return false;
-    }
+    if (!g_key_file_load_from_data(file, text, length, G_KEY_FILE_NONE, &why))
+        return qm__fail(error, QM_ERROR_CORRUPT, "the list of disk sources: %s",
+                        why->message);
     if (!head_in(file, note, error))
         return false;
     groups = g_key_file_get_groups(file, NULL);
@@ -256,12 +251,9 @@ qm__source_note_empty(const qm_source_note *note)
 const qm_disk *
 qm__source_note_bound(const qm_source_note *note, uint32_t node_id)
 {
-    for (guint i = 0; i < note->disks->len; i++) {
-        const qm_disk *s = note->disks->pdata[i];
-
+    QM_EACH_IN (const qm_disk, s, note->disks)
         if (s->place == QM_SOURCE_HOST && note->node_id != node_id)
             return s;
-    }
     return NULL;
 }
 
@@ -320,10 +312,8 @@ qm__source_note_read(qm_vault *vault, qm_source_note **ret, GError **error)
         return true;
     }
     text = g_bytes_get_data(data, &length);
-    if (!qm__source_note_in(text, length, ret, error)) {
-        g_prefix_error(error, "vault %s: ", qm_vault_get_url(vault));
-        return false;
-    }
+    if (!qm__source_note_in(text, length, ret, error))
+        return qm__fail_prefixed(error, "vault %s: ", qm_vault_get_url(vault));
     (*ret)->generation = generation;
     return true;
 }

@@ -8,6 +8,7 @@
  * two copies, sequence numbers); a backend only moves bytes, and says who may.
  */
 #include <quickmig/vault.h>
+#include "base/fail.h"
 #include "store.h"
 #include "vault-storage.h"
 
@@ -79,7 +80,6 @@ typedef struct {
     /* Lets the next node acquire.  NULL where that node preempts this one. */
     void (*yield)(qm_backend *b);
     bool (*holder)(qm_backend *b, uint64_t *ret_key, GError **error);
-    uint64_t (*key)(qm_backend *b); /* own key; 0 for directories */
     /* The image log; image ids separate files in a directory.  Owned by the
      * backend, valid until close or the next call.  For reading: what was
      * never written, or does not exist yet, reads as zeros. */
@@ -99,9 +99,17 @@ typedef struct {
 
 struct qm_backend {
     const qm_backend_ops *ops;
+    uint64_t key; /* its own; 0: not acquired, or a directory */
     void (*on_busy)(void *opaque); /* see qm__vault_on_busy() */
     void *busy_opaque;
 };
+
+static inline bool
+qm__backend_may_write(bool acquired, GError **error)
+{
+    return acquired || qm__fail(error, QM_ERROR_CONFLICT,
+                                "this node has not acquired it for writing");
+}
 
 extern const qm_backend_ops qm__vault_lun_ops;  /* vault-lun.c */
 extern const qm_backend_ops qm__vault_ceph_ops; /* vault-ceph.c */

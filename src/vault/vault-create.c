@@ -8,14 +8,14 @@
 #include "config.h"
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "definition.h"
 #include "part.h"
 #include "vault-format.h"
 #include "vault-internal.h"
 #include "vault-relocate.h"
 
-#define CREATED        "vault created"
-#define HISTORY_LENGTH (QM_HISTORY_SLOTS * QM_HISTORY_SIZE)
+#define CREATED "vault created"
 
 /* --- format -------------------------------------------------------------- */
 
@@ -51,7 +51,6 @@ qm__vault_check_replaceable(qm_vault *v, bool force, qm_record *ret_old,
     uint8_t buf[QM_SUPERBLOCK_SIZE];
     g_autoptr(GError) why = NULL;
     g_autofree char *moved_to = NULL;
-    char uuid[UUID_STR_LEN];
     qm_vault_info former;
     bool unused;
 
@@ -65,38 +64,30 @@ qm__vault_check_replaceable(qm_vault *v, bool force, qm_record *ret_old,
         return true;
     if (!qm__superblock_in(buf, &v->info, &why)) {
         /* Of a newer vault it cannot be told whether its VM runs. */
-        if (g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT))
+            return qm__propagate(error, &why);
         if (force)
             return true;
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "it is not empty (%s); --force overwrites it",
-                    why->message);
-        return false;
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "it is not empty (%s); --force overwrites it",
+                        why->message);
     }
-    uuid_unparse_lower(v->info.uuid, uuid);
-    if (!force) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "it is the vault of VM \"%s\" (%s); --force replaces it",
-                    v->info.name, uuid);
-        return false;
-    }
+    if (!force)
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "it is the vault of VM \"%s\" (%s); --force replaces it",
+            v->info.name, QM_UUID_TEXT(v->info.uuid));
     if (!qm__vault_read_copies(v, ret_old, &why)) {
         if (g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT) ||
             g_error_matches(why, QM_ERROR, QM_ERROR_MISMATCH))
             return true; /* nothing worth keeping */
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
-    if (ret_old->state != QM_STATE_OFF) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "VM \"%s\" is %s; stop it, or discard its saved state, "
-                    "first",
-                    v->info.name, qm_state_name(ret_old->state));
-        return false;
-    }
+    if (ret_old->state != QM_STATE_OFF)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "VM \"%s\" is %s; stop it, or discard its saved state, "
+                        "first",
+                        v->info.name, qm_state_name(ret_old->state));
     return true;
 }
 
@@ -178,7 +169,7 @@ write_all(qm_vault *v, const qm_record *old, const char *xml, GError **error)
         .sequence = old->sequence + 1,
         .generation = old->generation,
         .time_us = g_get_real_time(),
-        .key = v->ops->key(v->backend),
+        .key = v->backend->key,
         .cause = CREATED,
     };
     qm_history entry = {.time_us = record.time_us,
@@ -208,13 +199,11 @@ qm_vault_format(const qm_vault_params *params, const uint8_t *vm_uuid,
     format_query query = {.uuid = vm_uuid, .force = force};
 
     if (vm_name[0] == '\0' || strlen(vm_name) >= QM_NAME_MAX ||
-        uuid_is_null(vm_uuid)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "VM \"%s\": a UUID and a name of 1 to %d bytes are "
-                    "needed",
-                    vm_name, QM_NAME_MAX - 1);
-        return false;
-    }
+        uuid_is_null(vm_uuid))
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "VM \"%s\": a UUID and a name of 1 to %d bytes are "
+                        "needed",
+                        vm_name, QM_NAME_MAX - 1);
     if (!qm__vault_open_backend(params, deadline, &v, error))
         return false;
     query.vault = v;
@@ -247,15 +236,12 @@ check_superblock(const qm_vault *v, const uint8_t *buf, bool *ret_own,
     qm_vault_info info;
 
     *ret_own = qm__superblock_in(buf, &info, &why);
-    if (g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT))
+        return qm__propagate(error, &why);
     if (!*ret_own || memcmp(info.uuid, v->info.uuid, QM_UUID_LEN) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "it is the vault of another VM, \"%s\"", info.name);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "it is the vault of another VM, \"%s\"", info.name);
 }
 
 static bool
@@ -274,16 +260,13 @@ may_rebuild(void *opaque, GError **error)
         return false;
     if (qm__vault_read_copies(v, &q->old, &why))
         return q->how->right(&q->old, q->how->opaque, error);
-    if (!g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT)) {
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
-    }
+    if (!g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
+        return qm__propagate(error, &why);
     if (own || unused || q->how->force)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "it holds data that is not a vault: check that this is the "
-                "right storage; --force overwrites it");
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "it holds data that is not a vault: check that this is the "
+                    "right storage; --force overwrites it");
 }
 
 /* History, UEFI variables and TPM state stay if they are this VM's. */

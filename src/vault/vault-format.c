@@ -11,6 +11,7 @@
 #include "base/crc32c.h"
 #include "base/plain.h"
 #include "base/reason.h"
+#include "base/uuid-text.h"
 #include "vault-format.h"
 
 #define FORMAT_VERSION 1
@@ -54,13 +55,6 @@ enum {
     XML_AT_CRC = QM_XML_HEADER - 4
 };
 
-static bool
-corrupt(const char *what, GError **error)
-{
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "%s", what);
-    return false;
-}
-
 static void
 text_out(uint8_t *p, const char *text, size_t room)
 {
@@ -85,28 +79,27 @@ qm__superblock_in(const uint8_t *buf, qm_vault_info *ret_info, GError **error)
 {
     qm_vault_info info = {0};
 
-    if (qm__get64(buf + SUPER_AT_MAGIC) != SUPER_MAGIC) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNFORMATTED,
-                    "there is no vault (if it was lost, run quickmig vault "
-                    "rebuild; for a new VM, quickmig vault create)");
-        return false;
-    }
+    if (qm__get64(buf + SUPER_AT_MAGIC) != SUPER_MAGIC)
+        return qm__fail(error, QM_ERROR_UNFORMATTED,
+                        "there is no vault (if it was lost, run quickmig vault "
+                        "rebuild; for a new VM, quickmig vault create)");
     if (qm__get32(buf + SUPER_AT_CRC) != qm__crc32c(0, buf, SUPER_AT_CRC))
-        return corrupt("superblock: checksum is wrong", error);
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "superblock: checksum is wrong");
     info.format = qm__get32(buf + SUPER_AT_VERSION);
-    if (info.format != FORMAT_VERSION) {
-        g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
-                    "vault format version %u, this program knows %u; update "
-                    "quickmig on this node",
-                    info.format, FORMAT_VERSION);
-        return false;
-    }
+    if (info.format != FORMAT_VERSION)
+        return qm__fail(
+            error, QM_ERROR_FORMAT,
+            "vault format version %u, this program knows %u; update "
+            "quickmig on this node",
+            info.format, FORMAT_VERSION);
     memcpy(info.uuid, buf + SUPER_AT_UUID, QM_UUID_LEN);
     memcpy(info.name, buf + SUPER_AT_NAME, QM_NAME_MAX);
     info.size = qm__get64(buf + SUPER_AT_SIZE);
     if (qm__get32(buf + SUPER_AT_LENGTH) != QM_SUPERBLOCK_SIZE ||
         info.name[QM_NAME_MAX - 1] != '\0')
-        return corrupt("superblock: a field is wrong", error);
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "superblock: a field is wrong");
     *ret_info = info;
     return true;
 }
@@ -186,12 +179,10 @@ qm__xml_out(const char *xml, uint64_t sequence, uint8_t **ret_buf,
     size_t length = strlen(xml);
     uint8_t *buf;
 
-    if (length == 0 || length > QM_XML_MAX - QM_XML_HEADER) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the domain XML has %zu bytes; 1 to %d are possible",
-                    length, QM_XML_MAX - QM_XML_HEADER);
-        return false;
-    }
+    if (length == 0 || length > QM_XML_MAX - QM_XML_HEADER)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "the domain XML has %zu bytes; 1 to %d are possible",
+                        length, QM_XML_MAX - QM_XML_HEADER);
     buf = g_malloc0(QM_XML_HEADER + length);
     qm__put64(buf + XML_AT_MAGIC, XML_MAGIC);
     qm__put32(buf + XML_AT_VERSION, FORMAT_VERSION);
@@ -226,14 +217,16 @@ qm__xml_in(const uint8_t *buf, size_t length, char **ret_xml, GError **error)
     size_t text;
 
     if (length < QM_XML_HEADER)
-        return corrupt("domain XML: it is truncated", error);
+        return qm__fail(error, QM_ERROR_CORRUPT, "domain XML: it is truncated");
     text = qm__xml_length(buf, &sequence);
     if (text == 0 || text > length - QM_XML_HEADER)
-        return corrupt("domain XML: its header is wrong", error);
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "domain XML: its header is wrong");
     if (qm__get32(buf + XML_AT_TEXT_CRC) !=
             qm__crc32c(0, buf + QM_XML_HEADER, text) ||
         memchr(buf + QM_XML_HEADER, '\0', text) != NULL)
-        return corrupt("domain XML: checksum is wrong", error);
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "domain XML: checksum is wrong");
     *ret_xml = g_strndup((const char *) buf + QM_XML_HEADER, text);
     return true;
 }
@@ -266,9 +259,8 @@ qm__forward_out(const qm_vault_info *info, const char *address,
                 char *superblock)
 {
     g_autofree char *escaped = g_strescape(address, NULL);
-    char uuid[UUID_STR_LEN];
 
-    uuid_unparse_lower(info->uuid, uuid);
     return g_snprintf(superblock, QM_SUPERBLOCK_SIZE, FORWARD "\n%s\n%s\n%s\n",
-                      uuid, escaped, info->name) < QM_SUPERBLOCK_SIZE;
+                      QM_UUID_TEXT(info->uuid), escaped,
+                      info->name) < QM_SUPERBLOCK_SIZE;
 }

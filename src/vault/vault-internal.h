@@ -8,14 +8,14 @@
  */
 #include "vault-backend.h"
 
-#define COPIES 2
+#define COPIES         2
+#define HISTORY_LENGTH (QM_HISTORY_SLOTS * QM_HISTORY_SIZE)
 
 struct qm_vault {
     qm_url *url;
     const qm_backend_ops *ops;
     qm_backend *backend;
     qm_vault_info info;
-    int64_t deadline;  /* of the calls that take none */
     int record_copy;   /* the newer one, as read or written last */
     uint64_t sequence; /* highest read or tried */
     bool writer;       /* opened with a node ID */

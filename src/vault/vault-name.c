@@ -16,11 +16,10 @@ qm__vault_rename(qm_vault *vault, const char *name, GError **error)
     uint8_t buf[QM_SUPERBLOCK_SIZE];
     qm_vault_info info;
 
-    if (name[0] == '\0' || strlen(name) >= QM_NAME_MAX) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the VM's name has to have 1 to %d bytes", QM_NAME_MAX - 1);
-        return false;
-    }
+    if (name[0] == '\0' || strlen(name) >= QM_NAME_MAX)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "the VM's name has to have 1 to %d bytes",
+                        QM_NAME_MAX - 1);
     if (!qm__vault_read_area(vault, QM_AREA_SUPERBLOCK, 0, buf, sizeof buf,
                              error) ||
         !qm__superblock_in(buf, &info, error))

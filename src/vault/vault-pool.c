@@ -91,11 +91,9 @@ qm__pool_names(const qm_vault_params *params, int64_t deadline,
 
     if (!qm_url_parse(params->url, &url, error))
         return false;
-    if (!qm__pool_is_possible(url)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "%s is a LUN, which holds only one vault", url->text);
-        return false;
-    }
+    if (!qm__pool_is_possible(url))
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "%s is a LUN, which holds only one vault", url->text);
     if (!qm__vault_backend(url)->pool->list(url, params, deadline, names,
                                             error))
         return false;

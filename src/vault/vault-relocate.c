@@ -13,8 +13,6 @@
 #include "vault-internal.h"
 #include "vault-relocate.h"
 
-#define HISTORY_LENGTH (QM_HISTORY_SLOTS * QM_HISTORY_SIZE)
-
 static bool
 read_superblock(qm_vault *v, uint8_t *buf, GError **error)
 {
@@ -112,11 +110,9 @@ qm__vault_forward(qm_vault *from, const char *address, GError **error)
     static const uint8_t nothing[QM_RECORD_SIZE];
     char text[QM_SUPERBLOCK_SIZE] = {0};
 
-    if (!qm__forward_out(&from->info, address, text)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the address %s is too long", address);
-        return false;
-    }
+    if (!qm__forward_out(&from->info, address, text))
+        return qm__fail(error, QM_ERROR_INVALID, "the address %s is too long",
+                        address);
     if (!qm__vault_write_area(from, QM_AREA_SUPERBLOCK, 0, text, sizeof text,
                               error))
         return false;

@@ -33,7 +33,6 @@ qm__vault_open_backend(const qm_vault_params *params, int64_t deadline,
     if (!qm_url_parse(params->url, &v->url, error))
         return false;
     v->ops = qm__vault_backend(v->url);
-    v->deadline = deadline;
     v->writer = params->node_id != 0;
     if (!v->ops->open(v->url, params, deadline, &v->backend, error))
         return prefix(v, error);
@@ -117,7 +116,6 @@ qm_vault_get_url(const qm_vault *v)
 void
 qm__vault_set_deadline(qm_vault *v, int64_t deadline)
 {
-    v->deadline = deadline;
     v->ops->set_deadline(v->backend, deadline);
 }
 
@@ -250,7 +248,7 @@ qm_vault_write_record(qm_vault *v, qm_record *record, GError **error)
 
     /* A number is used once, even where the write failed half way. */
     next.sequence = ++v->sequence;
-    next.key = v->ops->key(v->backend);
+    next.key = v->backend->key;
     if (next.state == QM_STATE_SAVING && v->ops->announce != NULL)
         v->ops->announce(v->backend, next.image_id);
     if (!qm__vault_write_copies(v, &next, error))
@@ -295,7 +293,6 @@ qm_vault_acquire(qm_vault *v, qm_right_fn right, void *opaque, int64_t deadline,
     right_query query = {.vault = v, .right = right, .opaque = opaque};
 
     v->ops->set_deadline(v->backend, deadline);
-    v->deadline = deadline;
     for (;;) {
         g_autoptr(GError) why = NULL;
 
@@ -320,10 +317,9 @@ qm_vault_append_history(qm_vault *v, const qm_history *entry, GError **error)
     uint8_t buf[QM_HISTORY_SIZE];
 
     qm__history_out(entry, buf);
-    return v->ops->write(v->backend, QM_AREA_HISTORY,
-                         (unsigned) (entry->sequence % QM_HISTORY_SLOTS), buf,
-                         sizeof buf, error) ||
-           prefix(v, error);
+    return qm__vault_write_area(v, QM_AREA_HISTORY,
+                                (unsigned) (entry->sequence % QM_HISTORY_SLOTS),
+                                buf, sizeof buf, error);
 }
 
 bool
@@ -348,12 +344,11 @@ by_sequence(const void *a, const void *b)
 bool
 qm_vault_read_history(qm_vault *v, GArray **ret_entries, GError **error)
 {
-    size_t length = QM_HISTORY_SLOTS * QM_HISTORY_SIZE;
-    g_autofree uint8_t *buf = g_malloc(length);
+    g_autofree uint8_t *buf = g_malloc(HISTORY_LENGTH);
     GArray *entries;
 
-    if (!v->ops->read(v->backend, QM_AREA_HISTORY, 0, buf, length, error))
-        return prefix(v, error);
+    if (!qm__vault_read_area(v, QM_AREA_HISTORY, 0, buf, HISTORY_LENGTH, error))
+        return false;
     entries = g_array_new(FALSE, FALSE, sizeof(qm_history));
     for (unsigned i = 0; i < QM_HISTORY_SLOTS; i++) {
         qm_history e;

@@ -7,8 +7,7 @@
 static bool
 add_sources(const GPtrArray *sources, GPtrArray *layers, GError **error)
 {
-    for (guint i = 0; i < sources->len; i++) {
-        const qm_disk *s = sources->pdata[i];
+    QM_EACH_IN (const qm_disk, s, sources) {
         g_autoptr(qm_disk) copy = NULL; /* callers change the layers */
 
         if (!qm__disk_parse(s->chain_xml, s->target, &copy, error))
@@ -40,13 +39,10 @@ drop_replaced(const GPtrArray *sources, GPtrArray *layers)
 static void
 add_defined(const GPtrArray *disks, bool writable, GPtrArray *layers)
 {
-    for (guint i = 0; i < disks->len; i++) {
-        qm_disk *d = disks->pdata[i];
-
+    QM_EACH_IN (qm_disk, d, disks)
         if (d->target != NULL && !d->drive && d->writable == writable &&
             (writable || !d->optional))
             qm__disk_list_chain(d, layers);
-    }
 }
 
 bool
@@ -74,13 +70,10 @@ qm__vm_disks(const char *xml, const qm_source_note *note, qm_disk_scope scope,
 qm_disk *
 qm__layer_at_depth(const GPtrArray *layers, const char *target, unsigned depth)
 {
-    for (guint i = 0; i < layers->len; i++) {
-        qm_disk *l = layers->pdata[i];
-
+    QM_EACH_IN (qm_disk, l, layers)
         if (l->depth == depth && strcmp(l->target, target) == 0 &&
             (depth > 0) == (l->use == QM_USE_BACKING))
             return l;
-    }
     return NULL;
 }
 

@@ -51,12 +51,9 @@ qm__rbd_clients_out(const GArray *clients)
     g_autofree char *version = g_uuid_string_random();
     GString *text = g_string_new(version);
 
-    for (guint i = 0; i < clients->len; i++) {
-        const qm_rbd_client *c = &g_array_index(clients, qm_rbd_client, i);
-
+    QM_EACH_ITEM (const qm_rbd_client, c, clients)
         g_string_append_printf(text, "\n%" PRIu64 " %" PRIu32 " %s",
                                c->generation, c->node_id, c->address);
-    }
     return g_string_free(text, FALSE);
 }
 

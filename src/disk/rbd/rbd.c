@@ -89,8 +89,7 @@ add_recent(qm_open_disk *disk, qm_recent_writes *writes)
     if (!qm__rbd_since_snapshot(disk->handle, QM_RECENT_SLOTS, deadline,
                                 &extents, NULL))
         return;
-    for (guint i = 0; i < extents->len; i++) {
-        const qm_rbd_extent *x = &g_array_index(extents, qm_rbd_extent, i);
+    QM_EACH_ITEM (const qm_rbd_extent, x, extents) {
         uint32_t part =
             (uint32_t) MIN(x->length, QM_RECENT_BLOCKS * QM_DISK_BLOCK);
 
@@ -102,12 +101,9 @@ add_recent(qm_open_disk *disk, qm_recent_writes *writes)
 static bool
 has_owner_client(const GArray *clients, const qm_disk_owner *owner)
 {
-    for (guint i = 0; i < clients->len; i++) {
-        const qm_rbd_client *c = &g_array_index(clients, qm_rbd_client, i);
-
+    QM_EACH_ITEM (const qm_rbd_client, c, clients)
         if (c->generation == owner->generation)
             return true;
-    }
     return false;
 }
 

@@ -70,8 +70,7 @@ delete_some(qm_ceph_vault *b, uint64_t spent, int64_t deadline, bool *ret_done,
     if (qm__ceph_change(b->ceph, b->object, &how, deadline, &why) ||
         why->code == QM_ERROR_CONFLICT)
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 static bool

@@ -18,7 +18,6 @@ typedef struct {
     char *name;   /* the vault's */
     char *object; /* with its small areas */
     uint16_t node_id;
-    uint64_t key; /* 0: not acquired */
     int64_t deadline;
     bool hung;         /* a call has timed out */
     uint64_t image_id; /* of the open image */

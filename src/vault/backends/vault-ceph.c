@@ -71,12 +71,10 @@ ceph_open(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     qm_ceph_vault *b;
     qm_ceph *ceph;
 
-    if (path[1] == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "that is a pool: add the vault's name, or use quickmig "
-                    "pool add");
-        return false;
-    }
+    if (path[1] == NULL)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "that is a pool: add the vault's name, or use quickmig "
+                        "pool add");
     if (!connect_to(url, params, deadline, &ceph, error))
         return false;
     b = g_new0(qm_ceph_vault, 1);
@@ -121,21 +119,18 @@ key_text(uint64_t key)
 bool
 qm__ceph_vault_change(qm_ceph_vault *b, qm_ceph_change *how, GError **error)
 {
-    g_autofree char *key = key_text(b->key);
+    g_autofree char *key = key_text(b->base.key);
     GError *why = NULL;
 
-    if (b->key == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                    "this node has not acquired it for writing");
+    if (!qm__backend_may_write(b->base.key != 0, error))
         return false;
-    }
     how->guard = HOLDER;
     how->expected = key;
     if (qm__ceph_change(b->ceph, b->object, how, b->deadline, &why))
         return true;
     /* A new key keeps a write that is still on its way from arriving late. */
     if (why->code != QM_ERROR_NO_SPACE)
-        b->key = 0;
+        b->base.key = 0;
     b->hung |= why->code == QM_ERROR_TIMEOUT;
     if (why->code == QM_ERROR_TIMEOUT)
         why->code = QM_ERROR_LOST;
@@ -186,18 +181,15 @@ ceph_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
     uint64_t key, old;
     GError *why = NULL;
 
-    if (b->node_id == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "it was opened for reading");
-        return false;
-    }
+    if (b->node_id == 0)
+        return qm__fail(error, QM_ERROR_INVALID, "it was opened for reading");
     b->deadline = deadline;
     if (!read_holder(b, &holder, error) || !check(opaque, error))
         return false;
     old = key_in(holder);
-    if (b->key != 0 && b->key == old)
+    if (b->base.key != 0 && b->base.key == old)
         return true;
-    b->key = 0;
+    b->base.key = 0;
     if (!qm__key_draw(b->node_id, &old, 1, &key, error))
         return false;
     how.value = own = key_text(key);
@@ -207,14 +199,14 @@ ceph_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
         return failed(b, why, error);
     if (!check(opaque, error))
         return false;
-    b->key = key;
+    b->base.key = key;
     return true;
 }
 
 static bool
 ceph_acquired(qm_backend *base)
 {
-    return ((qm_ceph_vault *) base)->key != 0;
+    return base->key != 0;
 }
 
 static bool
@@ -226,12 +218,6 @@ ceph_holder(qm_backend *base, uint64_t *ret_key, GError **error)
         return false;
     *ret_key = key_in(text);
     return true;
-}
-
-static uint64_t
-ceph_key(qm_backend *base)
-{
-    return ((qm_ceph_vault *) base)->key;
 }
 
 static bool
@@ -275,11 +261,9 @@ pool_list(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     g_auto(GStrv) path = qm__url_pool_path(url), objects = NULL;
     g_autoptr(qm_ceph) ceph = NULL;
 
-    if (path[1] != NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "that is a vault: leave out /%s", path[1]);
-        return false;
-    }
+    if (path[1] != NULL)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "that is a vault: leave out /%s", path[1]);
     if (!connect_to(url, params, deadline, &ceph, error) ||
         !qm__ceph_list(ceph, PREFIX, deadline, &objects, error))
         return false;
@@ -341,7 +325,6 @@ const qm_backend_ops qm__vault_ceph_ops = {
     .acquire = ceph_acquire,
     .acquired = ceph_acquired,
     .holder = ceph_holder,
-    .key = ceph_key,
     .image = qm__ceph_vault_image,
     .trim = qm__ceph_vault_trim,
     .room = ceph_room,

@@ -134,10 +134,9 @@ verify_lock(dir_backend *b, GError **error)
     if (errno == ETIMEDOUT)
         return qm__share_failed(b->dir.io, "reading", "lock", error);
     dir_yield(&b->base);
-    g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                "the file server has revoked this node's lock on %s",
-                b->dir.path);
-    return false;
+    return qm__fail(error, QM_ERROR_LOST,
+                    "the file server has revoked this node's lock on %s",
+                    b->dir.path);
 }
 
 /* Replaces @error if a revoked lock is its cause. */
@@ -246,16 +245,6 @@ write_in_place(dir_backend *b, qm_area area, unsigned copy, const void *buf,
 }
 
 static bool
-need_lock(dir_backend *b, GError **error)
-{
-    if (b->locked)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                "this node has not acquired it for writing");
-    return false;
-}
-
-static bool
 dir_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
           size_t length, GError **error)
 {
@@ -263,7 +252,7 @@ dir_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
     g_autoptr(GError) why = NULL;
     char name[32];
 
-    if (!need_lock(b, error))
+    if (!qm__backend_may_write(b->locked, error))
         return false;
     if (area == QM_AREA_HISTORY || (area == QM_AREA_RECORD && b->dir.remote))
         return write_in_place(b, area, copy, buf, length, error);
@@ -273,8 +262,7 @@ dir_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
     if (area == QM_AREA_RECORD &&
         g_error_matches(why, QM_ERROR, QM_ERROR_NO_SPACE))
         return write_in_place(b, area, copy, buf, length, error);
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 static bool
@@ -289,11 +277,9 @@ take_lock(dir_backend *b, int fd, int64_t deadline, GError **error)
 
         if (errno != EAGAIN && errno != EACCES && errno != EINTR)
             return qm__share_failed(b->dir.io, "locking", "lock", error);
-        if (qm__passed(deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "another process holds %s/lock", b->dir.path);
-            return false;
-        }
+        if (qm__passed(deadline))
+            return qm__fail(error, QM_ERROR_BUSY,
+                            "another process holds %s/lock", b->dir.path);
         pause = qm__retry_interval(began, tried);
         if (b->base.on_busy != NULL && qm__passed(busy_at)) {
             b->base.on_busy(b->base.busy_opaque);
@@ -399,12 +385,6 @@ dir_holder(qm_backend *base, uint64_t *ret_key, GError **error)
     return true;
 }
 
-static uint64_t
-dir_key(qm_backend *base)
-{
-    return 0;
-}
-
 static bool
 dir_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
          GError **error)
@@ -454,7 +434,8 @@ dir_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
 {
     dir_backend *b = (dir_backend *) base;
 
-    if (for_writing && !(need_lock(b, error) && verify_lock(b, error)))
+    if (for_writing &&
+        !(qm__backend_may_write(b->locked, error) && verify_lock(b, error)))
         return false;
     g_clear_pointer(&b->image, qm__dir_image_close);
     if (!qm__dir_image_open(&b->dir, image_id, for_writing, &b->image, error))
@@ -497,7 +478,6 @@ const qm_backend_ops qm__vault_dir_ops = {
     .acquired = dir_acquired,
     .yield = dir_yield,
     .holder = dir_holder,
-    .key = dir_key,
     .image = dir_image,
     .announce = dir_announce,
     .trim = dir_trim,

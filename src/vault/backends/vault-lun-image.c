@@ -52,7 +52,7 @@ on_transfer(void *opaque, const qm_scsi_status *status)
 
     t->backend->heard = qm__now();
     if (status->result == QM_SCSI_FENCED || status->result == QM_SCSI_RESET)
-        t->backend->doubt = t->backend->key != 0;
+        t->backend->doubt = t->backend->base.key != 0;
     if (t->status.result == QM_SCSI_GOOD)
         t->status = *status;
     if (--t->pending > 0)
@@ -190,13 +190,11 @@ submit(qm_store *s, qm_lun_op op, uint64_t offset, const struct iovec *iov,
 
     for (int i = 0; i < n_iov; i++)
         length += iov[i].iov_len;
-    if (offset > s->capacity || length > s->capacity - offset) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "the vault's image area of %" G_GUINT64_FORMAT
-                    " bytes is full",
-                    s->capacity);
-        return false;
-    }
+    if (offset > s->capacity || length > s->capacity - offset)
+        return qm__fail(error, QM_ERROR_NO_SPACE,
+                        "the vault's image area of %" G_GUINT64_FORMAT
+                        " bytes is full",
+                        s->capacity);
     if (b->on == NULL)
         return lun_set_lost(error);
     t = g_malloc(sizeof *t + (size_t) n_iov * sizeof *iov);
@@ -359,19 +357,17 @@ lun_image(qm_backend *base, uint64_t image_id, bool for_writing, qm_store **ret,
     bool by_reader = !for_writing && !lun_has_writer(b);
 
     lun_narrow(b);
-    if ((for_writing && !lun_need_key(b, error)) ||
+    if ((for_writing && !qm__backend_may_write(b->base.key != 0, error)) ||
         (by_reader && !lun_fresh_reader(b, error)) ||
         !lun_room(base, &size, &room, error))
         return false;
     b->on = by_reader ? b->reader : b->writer;
     info = qm__lun_info(b->on);
-    if (info->max_transfer < MOVE_MIN) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_UNSUPPORTED,
+    if (info->max_transfer < MOVE_MIN)
+        return qm__fail(
+            error, QM_ERROR_UNSUPPORTED,
             "the target transfers only %u bytes per command; a vault needs %u",
             info->max_transfer, MOVE_MIN);
-        return false;
-    }
     b->flushing = false;
     b->store = (qm_store){.ops = &store_ops,
                           .capacity = room,

@@ -22,7 +22,6 @@ typedef struct {
     uint16_t node_id;
     qm_lun *reader;  /* never NULL */
     qm_lun *writer;  /* NULL: not acquired */
-    uint64_t key;    /* the writer's; 0: not acquired */
     bool doubt;      /* the writer was told something: verify it */
     int64_t heard;   /* monotonic µs: the last answer for the image */
     bool flushing;   /* the image, while more of it is written */
@@ -45,7 +44,6 @@ bool lun_set_lost(GError **error);
 /* Is there a session that may write, as far as known?  Reading needs no right:
  * a writer that was lost is no reason to fail. */
 bool lun_has_writer(const lun_backend *b);
-bool lun_need_key(const lun_backend *b, GError **error);
 /* A reader has nothing to lose: another session is as good. */
 bool lun_fresh_reader(lun_backend *b, GError **error);
 

@@ -49,9 +49,7 @@ static const struct {
 bool
 lun_set_lost(GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_LOST,
-                "the session to the vault was lost");
-    return false;
+    return qm__fail(error, QM_ERROR_LOST, "the session to the vault was lost");
 }
 
 static bool
@@ -108,7 +106,7 @@ drop_writer(lun_backend *b)
 {
     qm_lun *writer = g_steal_pointer(&b->writer);
 
-    b->key = 0;
+    b->base.key = 0;
     b->doubt = false;
     if (b->on == writer)
         b->on = NULL;
@@ -149,19 +147,15 @@ lun_close(qm_backend *base)
 static bool
 check_geometry(const qm_lun_info *info, GError **error)
 {
-    if (info->block_size > BLOCK_MAX) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "blocks of %u bytes; a vault needs 512 to %u",
-                    info->block_size, BLOCK_MAX);
-        return false;
-    }
-    if (info->size <= AT_IMAGE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "a LUN of %" G_GUINT64_FORMAT
-                    " bytes is too small for a vault",
-                    info->size);
-        return false;
-    }
+    if (info->block_size > BLOCK_MAX)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "blocks of %u bytes; a vault needs 512 to %u",
+                        info->block_size, BLOCK_MAX);
+    if (info->size <= AT_IMAGE)
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "a LUN of %" G_GUINT64_FORMAT
+                        " bytes is too small for a vault",
+                        info->size);
     return true;
 }
 
@@ -201,7 +195,7 @@ lun_set_deadline(qm_backend *base, int64_t deadline)
 static bool
 holds_still(lun_backend *b, GError **error)
 {
-    b->doubt = !qm__pr_verify(b->writer, b->key, b->deadline, error);
+    b->doubt = !qm__pr_verify(b->writer, b->base.key, b->deadline, error);
     return !b->doubt;
 }
 
@@ -227,12 +221,10 @@ find_range(const qm_lun *lun, qm_area area, unsigned copy, size_t length,
     uint64_t within =
         area == QM_AREA_HISTORY ? (uint64_t) copy * QM_HISTORY_SIZE : 0;
 
-    if (copy >= areas[area].copies || length == 0 || length > room - within) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL,
-                    "area %d, copy %u, %zu bytes: out of range", area, copy,
-                    length);
-        return false;
-    }
+    if (copy >= areas[area].copies || length == 0 || length > room - within)
+        return qm__fail(error, QM_ERROR_INTERNAL,
+                        "area %d, copy %u, %zu bytes: out of range", area, copy,
+                        length);
     r->offset = areas[area].offset + (uint64_t) copy * areas[area].step;
     r->length = length;
     r->start = r->offset - r->offset % block;
@@ -292,10 +284,8 @@ read_by_reader(lun_backend *b, const range *r, void *buf, GError **error)
         if (read_range(b->reader, r, within(MIN(half, READ_LIMIT), b->deadline),
                        buf, &why))
             return true;
-        if (!qm__lun_lost(b->reader) || half < QM_MS) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!qm__lun_lost(b->reader) || half < QM_MS)
+            return qm__propagate(error, &why);
     }
 }
 
@@ -314,10 +304,8 @@ by_writer(lun_backend *b, const range *r, void *buf,
         if (once(b, r, buf, &why))
             return true;
         b->doubt = g_error_matches(why, QM_ERROR, QM_ERROR_CONFLICT);
-        if (!b->doubt || i == VERIFY_MAX) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!b->doubt || i == VERIFY_MAX)
+            return qm__propagate(error, &why);
     }
 }
 
@@ -353,16 +341,6 @@ lun_read(qm_backend *base, qm_area area, unsigned copy, void *buf,
                              : read_by_reader(b, &r, buf, error);
 }
 
-bool
-lun_need_key(const lun_backend *b, GError **error)
-{
-    if (b->key != 0)
-        return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_CONFLICT,
-                "this node has not acquired it for writing");
-    return false;
-}
-
 static bool
 lun_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
           size_t length, GError **error)
@@ -370,7 +348,7 @@ lun_write(qm_backend *base, qm_area area, unsigned copy, const void *buf,
     lun_backend *b = from_base(base);
     range r;
 
-    return lun_need_key(b, error) &&
+    return qm__backend_may_write(b->base.key != 0, error) &&
            find_range(b->writer, area, copy, length, &r, error) &&
            by_writer(b, &r, (void *) buf, write_once, error);
 }
@@ -388,7 +366,7 @@ acquire_anew(lun_backend *b, bool (*check)(void *, GError **), void *opaque,
         return false;
     b->deadline = within(ACQUIRE_LIMIT, deadline);
     if (!qm__pr_acquire(b->writer, b->node_id, check, opaque, b->deadline,
-                        &b->key, error) ||
+                        &b->base.key, error) ||
         !check(opaque, error))
         return false;
     return lun_has_writer(b) || lun_set_lost(error);
@@ -403,7 +381,7 @@ lun_acquire(qm_backend *base, bool (*check)(void *, GError **), void *opaque,
     bool ok;
 
     b->deadline = deadline;
-    if (b->key != 0 && !qm__lun_lost(b->writer) && holds_still(b, NULL))
+    if (b->base.key != 0 && !qm__lun_lost(b->writer) && holds_still(b, NULL))
         return check(opaque, error);
     ok = acquire_anew(b, check, opaque, deadline, error);
     b->deadline = deadline;
@@ -417,13 +395,7 @@ lun_acquired(qm_backend *base)
 {
     lun_backend *b = from_base(base);
 
-    return b->key != 0 && !b->doubt && !qm__lun_lost(b->writer);
-}
-
-static uint64_t
-lun_key(qm_backend *base)
-{
-    return from_base(base)->key;
+    return b->base.key != 0 && !b->doubt && !qm__lun_lost(b->writer);
 }
 
 static bool
@@ -497,7 +469,6 @@ const qm_backend_ops qm__vault_lun_ops = {
     .acquire = lun_acquire,
     .acquired = lun_acquired,
     .holder = lun_holder,
-    .key = lun_key,
     .image = lun_image,
     .room = lun_room,
     .set_deadline = lun_set_deadline,
