@@ -43,11 +43,11 @@ typedef enum {
     USABLE,
 } opinion;
 
-static xmlNode *
-custom_models(xmlNode *root)
+xmlNode *
+qm__cpu_mode(xmlNode *root, const char *name)
 {
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-        if (qm__walk_is(n, "mode") && qm__walk_has(n, "name", "custom") &&
+    QM_EACH_ELEMENT (n, root, "mode")
+        if (qm__walk_has(n, "name", name) &&
             qm__walk_has(n, "supported", "yes"))
             return n;
     return NULL;
@@ -63,7 +63,7 @@ ask(const char *capabilities, const char *model)
         !qm__walk_parse(capabilities, "libvirt's domain capabilities", &doc,
                         NULL))
         return NOT_TOLD;
-    mode = custom_models(xmlDocGetRootElement(doc));
+    mode = qm__cpu_mode(xmlDocGetRootElement(doc), "custom");
     if (mode == NULL)
         return NOT_TOLD;
     QM_EACH_CHILD (n, mode, "model") {

@@ -20,20 +20,9 @@ text_of(const xmlNode *root, const char *name)
     return text != NULL ? text : g_strdup("");
 }
 
-static xmlNode *
-host_model(xmlNode *root)
-{
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-        if (qm__walk_is(n, "mode") && qm__walk_has(n, "name", "host-model") &&
-            qm__walk_has(n, "supported", "yes"))
-            return n;
-    return NULL;
-}
-
 /* "a,-b"; @without: what stands before a feature that is missing. */
 static char *
-features(const xmlNode *cpu, const char *with, const char *without,
-         const char *between)
+features(const xmlNode *cpu, const char *without, const char *between)
 {
     GString *list = g_string_new(NULL);
 
@@ -43,7 +32,7 @@ features(const xmlNode *cpu, const char *with, const char *without,
         if (name != NULL)
             g_string_append_printf(
                 list, "%s%s%s", list->len > 0 ? between : "",
-                qm__walk_has(n, "policy", "disable") ? without : with, name);
+                qm__walk_has(n, "policy", "disable") ? without : "", name);
     }
     return g_string_free(list, FALSE);
 }
@@ -53,7 +42,7 @@ line_of(const char *type, const char *arch, const xmlNode *cpu)
 {
     g_autofree char *vendor = text_of(cpu, "vendor");
     g_autofree char *model = text_of(cpu, "model");
-    g_autofree char *list = features(cpu, "", "-", ",");
+    g_autofree char *list = features(cpu, "-", ",");
 
     if (type == NULL || type[0] == '\0' || arch == NULL || arch[0] == '\0' ||
         model[0] == '\0')
@@ -66,13 +55,10 @@ qm__cpu_line(const char *domain_capabilities)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *type = NULL, *arch = NULL;
-    xmlNode *root, *mode;
+    xmlNode *root = qm__xml_open(domain_capabilities,
+                                 "libvirt's domain capabilities", &doc, NULL);
+    xmlNode *mode = qm__cpu_mode(root, "host-model");
 
-    if (!qm__walk_parse(domain_capabilities, "libvirt's domain capabilities",
-                        &doc, NULL))
-        return NULL;
-    root = xmlDocGetRootElement(doc);
-    mode = host_model(root);
     if (mode == NULL)
         return NULL;
     type = text_of(root, "domain");
@@ -86,20 +72,14 @@ char *
 qm__cpu_line_of_guest(const char *domain_xml)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    g_autofree char *type = NULL, *arch = NULL;
-    const xmlNode *root, *os, *cpu;
+    const xmlNode *root =
+        qm__xml_open(domain_xml, "the domain XML", &doc, NULL);
+    const xmlNode *cpu = qm__walk_child(root, "cpu");
+    const xmlNode *os = qm__walk_child(root, "os");
+    g_autofree char *type = qm__walk_get(root, "type");
+    g_autofree char *arch = qm__walk_get(qm__walk_child(os, "type"), "arch");
 
-    if (!qm__walk_parse(domain_xml, "the domain XML", &doc, NULL))
-        return NULL;
-    root = xmlDocGetRootElement(doc);
-    cpu = qm__walk_child(root, "cpu");
-    os = qm__walk_child(root, "os");
-    if (cpu == NULL || !qm__walk_has(cpu, "check", "full") || os == NULL ||
-        qm__walk_child(os, "type") == NULL)
-        return NULL;
-    type = qm__walk_get(root, "type");
-    arch = qm__walk_get(qm__walk_child(os, "type"), "arch");
-    return line_of(type, arch, cpu);
+    return qm__walk_has(cpu, "check", "full") ? line_of(type, arch, cpu) : NULL;
 }
 
 static void
@@ -202,13 +182,12 @@ qm__cpu_describe(const char *cpu_xml)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *model = NULL, *list = NULL;
-    xmlNode *cpu;
+    xmlNode *cpu = qm__xml_open(cpu_xml, "libvirt's CPU", &doc, NULL);
 
-    if (!qm__walk_parse(cpu_xml, "libvirt's CPU", &doc, NULL))
+    if (cpu == NULL)
         return g_strdup("?");
-    cpu = xmlDocGetRootElement(doc);
     model = text_of(cpu, "model");
-    list = features(cpu, "", "no ", ", ");
+    list = features(cpu, "no ", ", ");
     return list[0] != '\0' ? g_strdup_printf("%s with %s", model, list)
                            : g_steal_pointer(&model);
 }

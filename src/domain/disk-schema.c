@@ -7,7 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/xml-walk.h"
+#include "domxml-internal.h"
 #include "disk-schema.h"
 
 /* An allowed element without a row is kept or dropped as a whole. */
@@ -61,11 +61,10 @@ qm__disk_unknown_part(const qm_disk *layer)
 {
     g_autoptr(xmlDoc) doc = NULL;
     char *found = NULL;
-    xmlNode *disk;
+    xmlNode *disk = qm__xml_open(layer->xml, "a disk", &doc, NULL);
 
-    if (!qm__walk_parse(layer->xml, "a disk", &doc, NULL))
+    if (disk == NULL)
         return g_strdup("a syntax error");
-    disk = xmlDocGetRootElement(doc);
     for (xmlNode *n = disk; n != NULL && found == NULL;
          n = qm__walk_next(disk, n)) {
         if (qm__walk_is(n, "encryption") && !is_qemu_luks(n))

@@ -238,7 +238,7 @@ read_settings(qm_disk *d, xmlNode *node)
     const xmlNode *driver = qm__xml_child(node, "driver");
     const xmlNode *mirror = qm__xml_child(node, "mirror");
 
-    d->serial = qm__walk_content(qm__xml_child(node, "serial"));
+    d->serial = qm__xml_content(node, "serial");
     d->alias = qm__xml_get(node, "alias", "name");
     d->discard = qm__walk_has(driver, "discard", "unmap");
     d->direct_io = qm__walk_has(driver, "cache", "none") ||

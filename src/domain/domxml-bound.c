@@ -6,7 +6,6 @@
  * shut down and booted elsewhere.
  */
 #include "config.h"
-#include <string.h>
 #include "domxml-internal.h"
 
 #define NEEDS_FREQUENCY                                                        \
@@ -75,33 +74,16 @@ look_at(const xmlNode *device)
 static bool
 wants_invtsc(const xmlNode *root)
 {
-    const xmlNode *cpu = qm__walk_child(root, "cpu");
-
-    for (xmlNode *f = qm__xml_child(cpu, "feature"); f != NULL;
-         f = qm__xml_next(f)) {
-        g_autofree char *policy = qm__walk_get(f, "policy");
-
-        if (qm__walk_has(f, "name", "invtsc") &&
-            (policy == NULL || strcmp(policy, "require") == 0 ||
-             strcmp(policy, "force") == 0))
-            return true;
-    }
-    return false;
+    return qm__xml_matches(qm__walk_child(root, "cpu"),
+                           "feature[@name='invtsc'][not(@policy) or "
+                           "@policy='require' or @policy='force']");
 }
 
 static bool
 has_tsc_frequency(const xmlNode *root)
 {
-    const xmlNode *clock = qm__walk_child(root, "clock");
-
-    for (xmlNode *t = qm__xml_child(clock, "timer"); t != NULL;
-         t = qm__xml_next(t)) {
-        g_autofree char *frequency = qm__walk_get(t, "frequency");
-
-        if (qm__walk_has(t, "name", "tsc") && frequency != NULL)
-            return true;
-    }
-    return false;
+    return qm__xml_matches(qm__walk_child(root, "clock"),
+                           "timer[@name='tsc'][@frequency]");
 }
 
 /* mode='host-model' enables all that the host has, unless it is turned off. */

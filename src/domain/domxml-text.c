@@ -7,7 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
-#include "base/fail.h"
+#include "domxml-internal.h"
 #include "domxml-text.h"
 
 #define DECLARATION "<?xml"
@@ -24,12 +24,6 @@ static const struct {
     {"\xfe\xff", 2, 2, "UTF-16BE"},     {"<\0", 2, 0, "UTF-16LE"},
     {"\0<", 2, 0, "UTF-16BE"},
 };
-
-static bool
-invalid(GError **error, const char *why)
-{
-    return qm__fail(error, QM_ERROR_INVALID, "domain XML: %s", why);
-}
 
 static const char *
 find_mark(const char *data, size_t length, size_t *ret_skip)
@@ -78,16 +72,14 @@ convert(const char *data, size_t length, const char *encoding, char **ret,
 
     text = g_convert(data, (gssize) length, "UTF-8", encoding, NULL, &written,
                      &why);
-    if (text == NULL) {
-        g_autofree char *message =
-            g_strdup_printf("it declares the encoding %s, which is wrong or "
-                            "unsupported (%s): save it as UTF-8",
-                            encoding, why->message);
-
-        return invalid(error, message);
-    }
+    if (text == NULL)
+        return qm__domxml_invalid(
+            error,
+            "it declares the encoding %s, which is wrong or "
+            "unsupported (%s): save it as UTF-8",
+            encoding, why->message);
     if (strlen(text) != written)
-        return invalid(error, "it contains a NUL byte");
+        return qm__domxml_invalid(error, "it contains a NUL byte");
     *ret = g_steal_pointer(&text);
     return true;
 }
@@ -109,7 +101,6 @@ is_wide(const char *encoding)
 static bool
 check_utf8(const char *text, GError **error)
 {
-    g_autofree char *message = NULL;
     const char *at;
     unsigned line = 1;
 
@@ -117,11 +108,11 @@ check_utf8(const char *text, GError **error)
         return true;
     for (const char *p = text; p < at; p++)
         line += *p == '\n';
-    message = g_strdup_printf(
+    return qm__domxml_invalid(
+        error,
         "line %u is not in UTF-8: save it as UTF-8, or declare its encoding in "
         "the first line: <?xml version='1.0' encoding='ISO-8859-1'?>",
         line);
-    return invalid(error, message);
 }
 
 bool
@@ -138,7 +129,7 @@ qm__domxml_decode(const char *data, size_t length, char **ret_xml,
     } else {
         text = g_strndup(data + skip, length - skip);
         if (strlen(text) != length - skip)
-            return invalid(error, "it contains a NUL byte");
+            return qm__domxml_invalid(error, "it contains a NUL byte");
     }
     g_strchug(text); /* a declaration has to stand first */
     declared = take_declared(text);

@@ -12,7 +12,6 @@
 #include <string.h>
 #include <libxml/parser.h>
 #include <uuid/uuid.h>
-#include "base/fail.h"
 #include "domxml-internal.h"
 #include "base/url.h"
 #include "domain/iscsi/lun-source.h"
@@ -33,26 +32,6 @@ qm__domxml_free(qm_domxml *d)
     g_free(d);
 }
 
-G_GNUC_PRINTF(2, 3)
-static bool
-invalid(GError **error, const char *format, ...)
-{
-    g_autofree char *text = NULL;
-    va_list ap;
-
-    va_start(ap, format);
-    text = g_strdup_vprintf(format, ap);
-    va_end(ap);
-    return qm__fail(error, QM_ERROR_INVALID, "domain XML: %s", text);
-}
-
-/* Text of the child element, without the space around it; NULL: none. */
-static char *
-child_text(xmlNodePtr node, const char *name)
-{
-    return qm__walk_content(qm__xml_child(node, name));
-}
-
 /* --- disks --- */
 
 /* Part of a file name, and of XML that we make. */
@@ -71,8 +50,8 @@ add_gated(qm_domxml *d, qm_disk *disk, xmlNode *node, GError **error)
         return qm__fail_prefixed(error, "domain XML: disk %s: ", disk->target);
     QM_EACH_IN (const qm_disk, other, d->disks)
         if (qm__url_same_lun(other->url, disk->url))
-            return invalid(error, "disks %s and %s are the same LUN",
-                           other->target, disk->target);
+            return qm__domxml_invalid(error, "disks %s and %s are the same LUN",
+                                      other->target, disk->target);
     g_ptr_array_add(d->disks, qm__disk_ref(disk));
     return true;
 }
@@ -94,13 +73,16 @@ add_disk(qm_domxml *d, xmlNode *node, GHashTable *seen, GError **error)
     const char *target = disk->target;
 
     if (!is_target(target))
-        return invalid(error, "a <disk> without a proper <target dev='…'/>");
+        return qm__domxml_invalid(
+            error, "a <disk> without a proper <target dev='…'/>");
     if (!g_hash_table_add(seen, g_strdup(target)))
-        return invalid(error, "two disks have the target %s", target);
+        return qm__domxml_invalid(error, "two disks have the target %s",
+                                  target);
     if (source != NULL && qm__xml_next(source) != NULL)
-        return invalid(error, "disk %s: several <source> elements", target);
+        return qm__domxml_invalid(error, "disk %s: several <source> elements",
+                                  target);
     if (qm__xml_hides_lun(node))
-        return invalid(
+        return qm__domxml_invalid(
             error,
             "disk %s: name the LUN with type='network' and protocol='iscsi': a "
             "volume with mode='direct' has no gate",
@@ -124,7 +106,7 @@ is_agent_channel(xmlNodePtr device)
 {
     xmlNodePtr target = qm__xml_child(device, "target");
 
-    return strcmp((const char *) device->name, "channel") == 0 &&
+    return qm__walk_is(device, "channel") &&
            qm__walk_has(target, "type", "virtio") &&
            qm__walk_has(target, "name", "org.qemu.guest_agent.0");
 }
@@ -140,16 +122,16 @@ read_devices(qm_domxml *d, xmlNodePtr devices, GError **error)
             continue;
         if (is_agent_channel(n))
             d->has_agent = true;
-        if (strcmp((const char *) n->name, "tpm") == 0 &&
+        if (qm__walk_is(n, "tpm") &&
             qm__walk_has(qm__xml_child(n, "backend"), "type", "emulator"))
             d->has_tpm = true;
-        if (strcmp((const char *) n->name, "disk") == 0 &&
-            !add_disk(d, n, seen, error))
+        if (qm__walk_is(n, "disk") && !add_disk(d, n, seen, error))
             return false;
     }
     return d->n_disks > 0 ||
-           invalid(error, "it has no disk; libvirt keeps the memory of a "
-                          "saved domain only if there is one");
+           qm__domxml_invalid(error,
+                              "it has no disk; libvirt keeps the memory of a "
+                              "saved domain only if there is one");
 }
 
 /* --- the rest --- */
@@ -215,12 +197,12 @@ static bool
 read_memory(qm_domxml *d, xmlNodePtr root, GError **error)
 {
     xmlNodePtr memory = qm__xml_child(root, "memory");
-    g_autofree char *text = child_text(root, "memory");
+    g_autofree char *text = qm__xml_content(root, "memory");
     g_autofree char *unit = qm__walk_get(memory, "unit");
 
     return (memory != NULL ? qm__xml_size(text, unit, &d->memory)
                            : add_cells(d, root)) ||
-           invalid(error, "<memory> is missing or invalid");
+           qm__domxml_invalid(error, "<memory> is missing or invalid");
 }
 
 bool
@@ -245,28 +227,32 @@ qm__xml_uuid(const char *text, uint8_t *ret_uuid)
 static bool
 read_identity(qm_domxml *d, xmlNodePtr root, GError **error)
 {
-    g_autofree char *uuid = child_text(root, "uuid");
-    g_autofree char *vcpus = child_text(root, "vcpu");
+    g_autofree char *uuid = qm__xml_content(root, "uuid");
+    g_autofree char *vcpus = qm__xml_content(root, "vcpu");
     guint64 number = 1;
 
     d->type = qm__walk_get(root, "type");
-    d->name = child_text(root, "name");
+    d->name = qm__xml_content(root, "name");
     if (d->type == NULL)
-        return invalid(error, "<domain> has no type");
+        return qm__domxml_invalid(error, "<domain> has no type");
     if (d->name == NULL || d->name[0] == '\0' || strlen(d->name) >= QM_NAME_MAX)
-        return invalid(error, "<name> is missing, empty or longer than %d",
-                       QM_NAME_MAX - 1);
+        return qm__domxml_invalid(error,
+                                  "<name> is missing, empty or longer than %d",
+                                  QM_NAME_MAX - 1);
     for (const char *p = d->name; *p != '\0'; p++)
         if (g_ascii_iscntrl(*p))
-            return invalid(error, "<name> contains a control character");
+            return qm__domxml_invalid(error,
+                                      "<name> contains a control character");
     if (uuid == NULL)
-        return invalid(error, "<uuid> is missing; it is what ties the vault "
-                              "to the VM; make one with uuidgen");
+        return qm__domxml_invalid(
+            error, "<uuid> is missing; it is what ties the vault "
+                   "to the VM; make one with uuidgen");
     if (!qm__xml_uuid(uuid, d->uuid))
-        return invalid(error, "<uuid> \"%s\" is not a UUID", uuid);
+        return qm__domxml_invalid(error, "<uuid> \"%s\" is not a UUID", uuid);
     if (vcpus != NULL &&
         !g_ascii_string_to_unsigned(vcpus, 10, 1, VCPUS_MAX, &number, NULL))
-        return invalid(error, "<vcpu> \"%s\" is not a number of CPUs", vcpus);
+        return qm__domxml_invalid(
+            error, "<vcpu> \"%s\" is not a number of CPUs", vcpus);
     d->vcpus = (unsigned) number;
     return true;
 }
@@ -276,16 +262,16 @@ read_domain(qm_domxml *d, xmlNodePtr root, GError **error)
 {
     xmlNodePtr devices = qm__xml_child(root, "devices");
 
-    if (strcmp((const char *) root->name, "domain") != 0)
-        return invalid(error, "it describes a <%s>, not a <domain>",
-                       (const char *) root->name);
+    if (!qm__walk_is(root, "domain"))
+        return qm__domxml_invalid(error, "it describes a <%s>, not a <domain>",
+                                  (const char *) root->name);
     if (!read_identity(d, root, error) || !read_memory(d, root, error))
         return false;
     if (devices == NULL)
-        return invalid(error, "<devices> is missing");
+        return qm__domxml_invalid(error, "<devices> is missing");
     /* libvirt takes the disks of all of them. */
     if (qm__xml_next(devices) != NULL)
-        return invalid(error, "several <devices> elements");
+        return qm__domxml_invalid(error, "several <devices> elements");
     d->bound = qm__domxml_bound(root);
     return read_devices(d, devices, error);
 }
@@ -300,7 +286,8 @@ parse_text(const char *xml, xmlDocPtr *ret_doc, GError **error)
     g_autoptr(xmlDoc) doc = NULL;
 
     if (length > QM_XML_MAX)
-        return invalid(error, "it is longer than %d KiB", QM_XML_MAX / 1024);
+        return qm__domxml_invalid(error, "it is longer than %d KiB",
+                                  QM_XML_MAX / 1024);
     context = xmlNewParserCtxt();
     if (context == NULL)
         g_error("out of memory");
@@ -311,14 +298,14 @@ parse_text(const char *xml, xmlDocPtr *ret_doc, GError **error)
         g_autofree char *text =
             g_strdup(e != NULL && e->message != NULL ? e->message : "unknown");
 
-        invalid(error, "line %d: %s", e != NULL ? e->line : 0,
-                g_strchomp(text));
+        (void) qm__domxml_invalid(error, "line %d: %s", e != NULL ? e->line : 0,
+                                  g_strchomp(text));
         xmlFreeParserCtxt(context);
         return false;
     }
     xmlFreeParserCtxt(context);
     if (xmlGetIntSubset(doc) != NULL) /* entities: nothing good */
-        return invalid(error, "a DOCTYPE is not allowed");
+        return qm__domxml_invalid(error, "a DOCTYPE is not allowed");
     *ret_doc = g_steal_pointer(&doc);
     return true;
 }

@@ -7,7 +7,29 @@
 #include "config.h"
 #include <string.h>
 #include <libxml/xmlsave.h>
+#include <libxml/xpath.h>
 #include "domxml-internal.h"
+
+xmlNode *
+qm__xml_open(const char *text, const char *what, xmlDoc **ret_doc,
+             GError **error)
+{
+    return qm__walk_parse(text, what, ret_doc, error)
+               ? xmlDocGetRootElement(*ret_doc)
+               : NULL;
+}
+
+xmlNode *
+qm__xml_open_devices(const char *xml, xmlDoc **ret_doc, GError **error)
+{
+    xmlNode *root = qm__xml_open(xml, "the domain XML", ret_doc, error);
+    xmlNode *devices = qm__walk_child(root, "devices");
+
+    if (root != NULL && devices == NULL)
+        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
+                    "the domain XML has no devices");
+    return devices;
+}
 
 static xmlNodePtr
 find(xmlNodePtr node, const char *name)
@@ -63,12 +85,46 @@ qm__xml_get(const xmlNode *parent, const char *child, const char *name)
     return qm__walk_get(qm__xml_child(parent, child), name);
 }
 
+char *
+qm__xml_content(const xmlNode *parent, const char *child)
+{
+    return qm__walk_content(qm__xml_child(parent, child));
+}
+
+GPtrArray *
+qm__xml_select(const xmlNode *from, const char *path)
+{
+    GPtrArray *nodes = g_ptr_array_new();
+    xmlXPathContext *context;
+    xmlXPathObject *found;
+
+    if (from == NULL)
+        return nodes;
+    context = xmlXPathNewContext(from->doc);
+    found = xmlXPathNodeEval((xmlNode *) from, BAD_CAST path, context);
+    if (found == NULL)
+        g_error("cannot evaluate %s", path);
+    for (int i = 0; i < xmlXPathNodeSetGetLength(found->nodesetval); i++)
+        g_ptr_array_add(nodes, found->nodesetval->nodeTab[i]);
+    xmlXPathFreeObject(found);
+    xmlXPathFreeContext(context);
+    return nodes;
+}
+
+bool
+qm__xml_matches(const xmlNode *from, const char *path)
+{
+    g_autoptr(GPtrArray) nodes = qm__xml_select(from, path);
+
+    return nodes->len > 0;
+}
+
 xmlNode *
 qm__xml_metadata(const xmlNode *root, const char *name, const char *uri)
 {
     for (xmlNode *n = xmlFirstElementChild(qm__walk_child(root, "metadata"));
-         n != NULL; n = n->next)
-        if (qm__walk_is(n, name) && n->ns != NULL &&
+         n != NULL; n = xmlNextElementSibling(n))
+        if ((name == NULL || qm__walk_is(n, name)) && n->ns != NULL &&
             xmlStrEqual(n->ns->href, BAD_CAST uri))
             return n;
     return NULL;
@@ -94,6 +150,20 @@ xmlNode *
 qm__xml_add(xmlNode *parent, const char *name)
 {
     return allocated(xmlNewChild(parent, NULL, BAD_CAST name, NULL));
+}
+
+xmlNode *
+qm__xml_add_with(xmlNode *parent, const char *name, ...)
+{
+    xmlNode *child = qm__xml_add(parent, name);
+    const char *attribute;
+    va_list pairs;
+
+    va_start(pairs, name);
+    while ((attribute = va_arg(pairs, const char *)) != NULL)
+        qm__xml_set(child, attribute, va_arg(pairs, const char *));
+    va_end(pairs);
+    return child;
 }
 
 xmlNode *
@@ -124,6 +194,16 @@ qm__xml_drop(xmlNode *parent, ...)
         while ((n = qm__xml_child(parent, name)) != NULL)
             qm__walk_drop(n);
     va_end(names);
+}
+
+/* Backwards, so that children go before their parents. */
+void
+qm__xml_drop_all(xmlNode *from, const char *path)
+{
+    g_autoptr(GPtrArray) nodes = qm__xml_select(from, path);
+
+    for (guint i = nodes->len; i-- > 0;)
+        qm__walk_drop(nodes->pdata[i]);
 }
 
 xmlNodePtr

@@ -3,7 +3,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include <uuid/uuid.h>
+#include "base/uuid-text.h"
 #include "domxml-internal.h"
 #include "firmware.h"
 
@@ -113,7 +113,6 @@ find_tpm(const xmlNode *root)
     const xmlNode *source = qm__walk_child(backend, "source");
     g_autofree char *text = qm__walk_content(qm__walk_child(root, "uuid"));
     g_autofree char *dir = NULL;
-    char name[UUID_STR_LEN];
     uint8_t uuid[QM_UUID_LEN];
     bool old;
 
@@ -123,13 +122,11 @@ find_tpm(const xmlNode *root)
     old = is_old(root, tpm, backend);
     if (source != NULL && !qm__walk_has(source, "type", "dir"))
         return NULL;
-    if (source != NULL) {
+    if (source != NULL)
         dir = absolute(qm__walk_get(source, "path"));
-    } else {
-        uuid_unparse_lower(uuid, name);
-        dir = g_strdup_printf("%s/swtpm/%s/%s", libvirt_dir(), name,
-                              old ? "tpm1.2" : "tpm2");
-    }
+    else
+        dir = g_strdup_printf("%s/swtpm/%s/%s", libvirt_dir(),
+                              QM_UUID_TEXT(uuid), old ? "tpm1.2" : "tpm2");
     return dir == NULL
                ? NULL
                : g_build_filename(
@@ -140,11 +137,10 @@ bool
 qm__firmware_parse(const char *xml, qm_firmware *ret, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    const xmlNode *root;
+    const xmlNode *root = qm__xml_open(xml, "the domain XML", &doc, error);
 
-    if (!qm__walk_parse(xml, "the domain XML", &doc, error))
+    if (root == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
     ret->nvram = find_nvram(root);
     ret->tpm = find_tpm(root);
     return true;

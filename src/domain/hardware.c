@@ -55,9 +55,7 @@ qm__hardware_free(qm_hardware *h)
     g_free(h);
 }
 
-static void object(qm_hardware *h, qm_obstacle_kind kind, const char *format,
-                   ...) G_GNUC_PRINTF(3, 4);
-
+G_GNUC_PRINTF(3, 4)
 static void
 object(qm_hardware *h, qm_obstacle_kind kind, const char *format, ...)
 {
@@ -206,8 +204,8 @@ read_nic(qm_hardware *h, const xmlNode *node)
         n->kind = g_strdup("?");
     for (size_t i = 0; n->source == NULL && i < G_N_ELEMENTS(names); i++)
         n->source = qm__walk_get(source, names[i]);
-    n->mac = qm__walk_get(qm__xml_child(node, "mac"), "address");
-    n->model = qm__walk_get(qm__xml_child(node, "model"), "type");
+    n->mac = qm__xml_get(node, "mac", "address");
+    n->model = qm__xml_get(node, "model", "type");
     g_ptr_array_add(h->nics, n);
     if (strcmp(n->kind, "direct") == 0)
         object(h, QM_OBSTACLE_NOTE,
@@ -225,8 +223,7 @@ read_nic(qm_hardware *h, const xmlNode *node)
 static void
 check_tpm(qm_hardware *h, const xmlNode *node)
 {
-    g_autofree char *type =
-        qm__walk_get(qm__xml_child(node, "backend"), "type");
+    g_autofree char *type = qm__xml_get(node, "backend", "type");
 
     if (g_strcmp0(type, "passthrough") == 0)
         object(h, QM_OBSTACLE_NOTE,
@@ -317,9 +314,9 @@ read_os(qm_hardware *h, const xmlNode *os)
 {
     static const char *const files[] = {"kernel", "initrd"};
 
-    h->machine = qm__walk_get(qm__xml_child(os, "type"), "machine");
+    h->machine = qm__xml_get(os, "type", "machine");
     for (size_t i = 0; i < G_N_ELEMENTS(files); i++) {
-        g_autofree char *path = qm__walk_content(qm__xml_child(os, files[i]));
+        g_autofree char *path = qm__xml_content(os, files[i]);
 
         if (path != NULL)
             object(h, QM_OBSTACLE_NOTE, "its %s is %s: on every node", files[i],
@@ -332,7 +329,7 @@ static void
 read_cpu(qm_hardware *h, const xmlNode *cpu)
 {
     g_autofree char *mode = qm__walk_get(cpu, "mode");
-    g_autofree char *model = qm__walk_content(qm__xml_child(cpu, "model"));
+    g_autofree char *model = qm__xml_content(cpu, "model");
 
     if (mode != NULL && strcmp(mode, "custom") != 0)
         h->cpu = g_strdup(mode);
@@ -391,8 +388,8 @@ check_library(qm_hardware *h, const char *xml)
 static void
 read_size(qm_hardware *h, const xmlNode *root)
 {
-    g_autofree char *memory = qm__walk_content(qm__xml_child(root, "memory"));
-    g_autofree char *vcpus = qm__walk_content(qm__xml_child(root, "vcpu"));
+    g_autofree char *memory = qm__xml_content(root, "memory");
+    g_autofree char *vcpus = qm__xml_content(root, "vcpu");
 
     if (memory != NULL)
         h->memory = g_ascii_strtoull(memory, NULL, 10) * 1024;
@@ -413,15 +410,13 @@ qm__hardware_read(const char *xml, qm_file_place_fn place, qm_hardware **ret,
     if (!qm__walk_parse(xml, "the domain XML", &doc, error))
         return false;
     root = xmlDocGetRootElement(doc);
-    h->name = qm__walk_content(qm__xml_child(root, "name"));
-    h->uuid = qm__walk_content(qm__xml_child(root, "uuid"));
+    h->name = qm__xml_content(root, "name");
+    h->uuid = qm__xml_content(root, "uuid");
     h->type = qm__walk_get(root, "type");
     read_size(h, root);
     check_library(h, xml);
-    if (qm__xml_child(root, "cpu") != NULL)
-        read_cpu(h, qm__xml_child(root, "cpu"));
-    if (qm__xml_child(root, "os") != NULL)
-        read_os(h, qm__xml_child(root, "os"));
+    read_cpu(h, qm__xml_child(root, "cpu"));
+    read_os(h, qm__xml_child(root, "os"));
     if (qm__xml_child(root, "devices") != NULL)
         read_devices(h, qm__xml_child(root, "devices"), place);
     check_displays(h, xml);

@@ -63,8 +63,6 @@ read_machine(qm_needs *needs, const xmlNode *root)
     const xmlNode *os = qm__walk_child(root, "os");
     const xmlNode *type = qm__walk_child(os, "type");
 
-    if (type == NULL)
-        return;
     needs->arch = qm__walk_get(type, "arch");
     needs->machine = qm__walk_get(type, "machine");
 }
@@ -101,21 +99,22 @@ qm__needs_parse(const char *xml, qm_needs **ret, GError **error)
     g_autoptr(qm_domxml) domain = NULL;
     g_autoptr(xmlDoc) doc = NULL;
     qm_needs *needs;
+    xmlNode *root;
 
-    if (!qm__domxml_parse(xml, &domain, error) ||
-        !qm__walk_parse(xml, "the domain XML", &doc, error))
+    if (!qm__domxml_load(xml, &doc, &domain, error))
         return false;
+    root = xmlDocGetRootElement(doc);
     needs = g_new0(qm_needs, 1);
     needs->memory = domain->memory;
     needs->vcpus = domain->vcpus;
     needs->type = g_strdup(domain->type);
-    read_machine(needs, xmlDocGetRootElement(doc));
-    read_memory(needs, xmlDocGetRootElement(doc));
-    read_emulator(needs, xmlDocGetRootElement(doc));
-    read_cpu(needs, doc, xmlDocGetRootElement(doc));
-    read_interfaces(needs, xmlDocGetRootElement(doc));
-    needs->cpus = qm__pins_read(xmlDocGetRootElement(doc), QM_PIN_CPU);
-    needs->nodes = qm__pins_read(xmlDocGetRootElement(doc), QM_PIN_NODE);
+    read_machine(needs, root);
+    read_memory(needs, root);
+    read_emulator(needs, root);
+    read_cpu(needs, doc, root);
+    read_interfaces(needs, root);
+    needs->cpus = qm__pins_read(root, QM_PIN_CPU);
+    needs->nodes = qm__pins_read(root, QM_PIN_NODE);
     *ret = needs;
     return true;
 }

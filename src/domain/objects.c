@@ -40,12 +40,11 @@ bool
 qm__object_files(const char *xml, GPtrArray *files, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(xml, "the XML of another VM", &doc, error);
     qm_disk *f;
 
-    if (!qm__walk_parse(xml, "the XML of another VM", &doc, error))
+    if (root == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
     for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
         if ((f = file_in(n)) != NULL)
             g_ptr_array_add(files, f);

@@ -22,12 +22,11 @@ static const struct {
 static void
 visit_place(const xmlNode *parent, size_t i, qm_pin_visit visit, void *opaque)
 {
-    for (xmlNode *n = parent->children; n != NULL; n = n->next) {
+    QM_EACH_CHILD (n, parent, places[i].element) {
         g_autofree char *which = NULL;
         g_autofree char *place = NULL;
 
-        if (!qm__walk_is(n, places[i].element) ||
-            xmlHasProp(n, BAD_CAST places[i].attribute) == NULL)
+        if (xmlHasProp(n, BAD_CAST places[i].attribute) == NULL)
             continue;
         if (places[i].which != NULL)
             which = qm__walk_get(n, places[i].which);
@@ -45,7 +44,7 @@ qm__pins_visit(const xmlNode *root, qm_pin_kind kind, qm_pin_visit visit,
                                     ? qm__walk_child(root, places[i].parent)
                                     : root;
 
-        if (places[i].kind == kind && parent != NULL)
+        if (places[i].kind == kind)
             visit_place(parent, i, visit, opaque);
     }
 }

@@ -125,9 +125,7 @@ static bool
 child_has(const xmlNode *n, const char *child, const char *attribute,
           const char *value)
 {
-    const xmlNode *c = qm__walk_child(n, child);
-
-    return c != NULL && qm__walk_has(c, attribute, value);
+    return qm__walk_has(qm__walk_child(n, child), attribute, value);
 }
 
 static void

@@ -61,14 +61,13 @@ parse(const char *xml)
     if (!qm__walk_parse(xml, "a snapshot", &doc, NULL) ||
         qm__xml_child(root = xmlDocGetRootElement(doc), "name") == NULL)
         return NULL;
-    time = qm__walk_content(qm__xml_child(root, "creationTime"));
+    time = qm__xml_content(root, "creationTime");
     memory = qm__xml_get(root, "memory", "snapshot");
     s = g_new0(qm_vm_snapshot, 1);
     s->xml = qm__walk_text(doc, root);
-    s->name = qm__walk_content(qm__xml_child(root, "name"));
-    s->parent =
-        qm__walk_content(qm__xml_child(qm__xml_child(root, "parent"), "name"));
-    s->description = qm__walk_content(qm__xml_child(root, "description"));
+    s->name = qm__xml_content(root, "name");
+    s->parent = qm__xml_content(qm__xml_child(root, "parent"), "name");
+    s->description = qm__xml_content(root, "description");
     s->time_s = time != NULL ? g_ascii_strtoll(time, NULL, 10) : 0;
     s->current = g_str_has_suffix(xml, QM_SNAPSHOT_CURRENT);
     s->memory = g_strcmp0(memory, "internal") == 0;
@@ -130,11 +129,10 @@ static void
 set_parent(qm_vm_snapshot *s, const char *parent)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(s->xml, "a snapshot", &doc, NULL);
 
-    if (!qm__walk_parse(s->xml, "a snapshot", &doc, NULL))
+    if (root == NULL)
         return;
-    root = xmlDocGetRootElement(doc);
     qm__xml_drop(root, "parent", NULL);
     if (parent != NULL)
         add_text(qm__xml_add(root, "parent"), "name", parent);
@@ -198,11 +196,10 @@ qm__snapshot_with_paths(const qm_vm_snapshot *snapshot, const GPtrArray *layers)
 {
     g_autoptr(xmlDoc) doc = NULL;
     bool changed = false;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(snapshot->xml, "a snapshot", &doc, NULL);
 
-    if (!qm__walk_parse(snapshot->xml, "a snapshot", &doc, NULL))
+    if (root == NULL)
         return NULL;
-    root = xmlDocGetRootElement(doc);
     QM_EACH_IN (const qm_disk, d, snapshot->disks) {
         const qm_disk *layer = qm__disks_find(layers, d->target);
 

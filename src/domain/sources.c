@@ -8,18 +8,6 @@
 
 /* --- reading ------------------------------------------------------------- */
 
-/* Numbers that libvirt gives to the images of one run. */
-static void
-drop_indexes(xmlNodePtr node)
-{
-    for (; node != NULL; node = node->next) {
-        if (node->type != XML_ELEMENT_NODE)
-            continue;
-        (void) xmlUnsetProp(node, BAD_CAST "index");
-        drop_indexes(node->children);
-    }
-}
-
 static char *
 describe(const qm_disk *disk, const xmlNode *node)
 {
@@ -31,7 +19,8 @@ describe(const qm_disk *disk, const xmlNode *node)
                 disk->format != NULL ? disk->format : "raw");
     qm__xml_copy(root, qm__xml_child(node, "source"));
     qm__xml_copy(root, qm__xml_child(node, "backingStore"));
-    drop_indexes(root);
+    /* Numbers that libvirt gives to the images of one run. */
+    qm__xml_drop_all(root, ".//@index");
     return qm__walk_text(doc, root);
 }
 
@@ -142,13 +131,13 @@ qm__sources_added(const GPtrArray *started, GPtrArray *now)
 static bool
 replace(xmlNodePtr disk, const qm_disk *s, GError **error)
 {
-    xmlNode *root;
-    g_autofree char *type = NULL, *format = NULL;
     g_autoptr(xmlDoc) doc = NULL;
+    xmlNode *root =
+        qm__xml_open(s->chain_xml, "a disk's source entry", &doc, error);
+    g_autofree char *type = NULL, *format = NULL;
 
-    if (!qm__walk_parse(s->chain_xml, "a disk's source entry", &doc, error))
+    if (root == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
     type = qm__walk_get(root, "type");
     if (type == NULL || qm__walk_child(root, "driver") == NULL ||
         qm__walk_child(root, "source") == NULL)

@@ -15,17 +15,6 @@ static const struct {
     const char *bus, *prefix;
 } buses[] = {{"virtio", "vd"}, {"scsi", "sd"}, {"usb", "sd"}};
 
-/* --- making one ---------------------------------------------------------- */
-
-static void
-add_target(xmlNodePtr disk, const char *bus, const char *target)
-{
-    xmlNodePtr element = qm__xml_add(disk, "target");
-
-    qm__xml_set(element, "dev", target);
-    qm__xml_set(element, "bus", bus);
-}
-
 /* --- a name -------------------------------------------------------------- */
 
 static xmlNodePtr
@@ -73,21 +62,17 @@ qm__disk_at(const qm_url *lun, const char *path, const char *format)
 {
     g_autoptr(xmlDoc) doc = NULL;
     bool device = lun == NULL && g_str_has_prefix(path, "/dev/");
-    xmlNodePtr disk, driver;
+    xmlNodePtr disk = qm__xml_open("<disk/>", "a disk", &doc, NULL);
 
-    if (!qm__walk_parse("<disk/>", "a disk", &doc, NULL))
+    if (disk == NULL)
         g_error("out of memory");
-    disk = xmlDocGetRootElement(doc);
     qm__xml_set(disk, "type",
                 lun != NULL ? "network"
                 : device    ? "block"
                             : "file");
     qm__xml_set(disk, "device", "disk");
-    driver = qm__xml_add(disk, "driver");
-    qm__xml_set(driver, "name", "qemu");
-    qm__xml_set(driver, "type", format);
-    qm__xml_set(driver, "cache", "none");
-    qm__xml_set(driver, "discard", "unmap");
+    qm__xml_add_with(disk, "driver", "name", "qemu", "type", format, "cache",
+                     "none", "discard", "unmap", NULL);
     if (lun != NULL)
         qm__xml_add_lun(disk, lun);
     else
@@ -120,7 +105,8 @@ qm__disk_add(const char *xml, const char *element, char **ret_xml,
                             : "no name is left for another disk");
     disk = qm__xml_copy(devices, xmlDocGetRootElement(from));
     if (given == NULL)
-        add_target(disk, buses[bus].bus, target);
+        qm__xml_add_with(disk, "target", "dev", target, "bus", buses[bus].bus,
+                         NULL);
     *ret_xml = qm__domxml_text(doc);
     *ret_target = g_steal_pointer(&target);
     return true;
@@ -283,12 +269,9 @@ qm__storage_user(const qm_disk *storage, const char *xml)
     if (!qm__domxml_parse(xml, &dom, NULL) ||
         !qm__sources_read(xml, &sources, NULL))
         return NULL;
-    for (guint i = 0; storage->gated && i < dom->disks->len; i++) {
-        const qm_disk *disk = dom->disks->pdata[i];
-
-        if (qm__url_same_lun(disk->url, storage->url))
+    QM_EACH_IN (const qm_disk, disk, dom->disks)
+        if (storage->gated && qm__url_same_lun(disk->url, storage->url))
             return g_strdup(disk->target);
-    }
     QM_EACH_IN (const qm_disk, s, sources)
         if (strcmp(s->source, storage->source) == 0)
             return g_strdup(s->target);

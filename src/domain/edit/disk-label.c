@@ -46,13 +46,10 @@ qm__label_keep(const char *xml, const char *target, const char *model)
     g_autoptr(xmlDoc) doc = NULL;
     xmlNode *source =
         qm__xml_child(qm__xml_open_disk(xml, target, &doc), "source");
-    xmlNode *label;
 
     if (source == NULL || has_label(source, model))
         return NULL;
-    label = qm__xml_add(source, "seclabel");
-    qm__xml_set(label, "model", model);
-    qm__xml_set(label, "relabel", "no");
+    qm__xml_add_with(source, "seclabel", "model", model, "relabel", "no", NULL);
     return qm__domxml_text(doc);
 }
 
@@ -63,9 +60,8 @@ qm__label_release(const char *xml, const char *target, const char *model)
     xmlNode *source =
         qm__xml_child(qm__xml_open_disk(xml, target, &doc), "source");
 
-    for (xmlNodePtr n = source != NULL ? source->children : NULL; n != NULL;
-         n = n->next) {
-        if (qm__walk_is(n, "seclabel") && qm__walk_has(n, "model", model) &&
+    QM_EACH_CHILD (n, source, "seclabel") {
+        if (qm__walk_has(n, "model", model) &&
             qm__walk_has(n, "relabel", "no")) {
             qm__walk_drop(n);
             return qm__domxml_text(doc);

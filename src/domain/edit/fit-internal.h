@@ -19,7 +19,6 @@ typedef struct {
     xmlNode *old;  /* what was changed for the last host; NULL: nothing */
     xmlNode *kept; /* the same, for this one */
     GStrvBuilder *changes;
-    bool changed;
 } qm_fitting;
 
 /* What the vault has at @place, where the XML says @now.  What somebody has

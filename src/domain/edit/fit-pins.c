@@ -62,7 +62,6 @@ fit_kind(qm_fitting *f, qm_pin_kind kind, const char *here, const char *what)
     qm__pins_visit(f->root, kind, fit_pin, &p);
     if (!p.changed)
         return;
-    f->changed = true;
     line = p.fits ? g_strdup_printf("pinned to its %s again", what)
                   : g_strdup_printf("not pinned as it should be: %s has "
                                     "only %s %s",

@@ -8,7 +8,6 @@
 #include "config.h"
 #include <arpa/inet.h>
 #include <string.h>
-#include "base/fail.h"
 #include "base/cause.h"
 #include "base/xml-walk.h"
 #include "domain/domxml-internal.h"
@@ -118,14 +117,10 @@ void
 qm__fit_keep(qm_fitting *f, const char *place, const char *wanted,
              const char *there)
 {
-    xmlNode *n;
-
     if (f->kept == NULL)
         f->kept = qm__xml_new_metadata(f->root, ELEMENT, URI, PREFIX);
-    n = qm__xml_add(f->kept, WAS);
-    qm__xml_set(n, "place", place);
-    qm__xml_set(n, "value", wanted);
-    qm__xml_set(n, "now", there);
+    qm__xml_add_with(f->kept, WAS, "place", place, "value", wanted, "now",
+                     there, NULL);
 }
 
 /* --- displays ------------------------------------------------------------ */
@@ -182,7 +177,6 @@ fit_display(qm_fitting *f, xmlNode *graphics, const char *place)
         qm__fit_keep(f, place, wanted, there);
     if (strcmp(there, now) == 0)
         return;
-    f->changed = true;
     set_address(graphics, there);
     line = loopback ? g_strdup_printf("display on %s only: %s has no address "
                                       "in the network of %s",
@@ -224,7 +218,6 @@ fit_drive(qm_fitting *f, xmlNode *drive)
     if (medium->name == NULL || !f->host->is_missing(medium, f->host->opaque))
         return;
     eject(drive, medium);
-    f->changed = true;
     line = g_strdup_printf("%s" QM_CAUSE_EJECTED "%s has no %s",
                            medium->target != NULL ? medium->target : "medium",
                            f->host->node, medium->name);
@@ -241,17 +234,6 @@ fit_media(qm_fitting *f)
 
 /* --- all of it ----------------------------------------------------------- */
 
-static bool
-parse(const char *xml, xmlDoc **ret_doc, xmlNode **ret_devices, GError **error)
-{
-    if (!qm__walk_parse(xml, "the domain XML", ret_doc, error))
-        return false;
-    *ret_devices = qm__walk_child(xmlDocGetRootElement(*ret_doc), "devices");
-    if (*ret_devices != NULL)
-        return true;
-    return qm__fail(error, QM_ERROR_INVALID, "the domain XML has no devices");
-}
-
 bool
 qm__fit(const char *xml, const qm_fit_host *host, char **ret_xml,
         GStrv *ret_changes, GError **error)
@@ -260,7 +242,8 @@ qm__fit(const char *xml, const qm_fit_host *host, char **ret_xml,
     g_autoptr(xmlDoc) doc = NULL;
     qm_fitting f = {.host = host, .changes = changes};
 
-    if (!parse(xml, &doc, &f.devices, error))
+    f.devices = qm__xml_open_devices(xml, &doc, error);
+    if (f.devices == NULL)
         return false;
     f.root = xmlDocGetRootElement(doc);
     f.old = qm__xml_metadata(f.root, ELEMENT, URI);
@@ -271,8 +254,8 @@ qm__fit(const char *xml, const qm_fit_host *host, char **ret_xml,
     qm__fit_pins(&f);
     if (f.old != NULL)
         xmlFreeNode(f.old);
-    *ret_xml = f.changed ? qm__walk_text(doc, f.root) : NULL;
     *ret_changes = g_strv_builder_end(changes);
+    *ret_xml = **ret_changes != NULL ? qm__walk_text(doc, f.root) : NULL;
     return true;
 }
 
@@ -281,9 +264,9 @@ qm__fit_bound(const char *xml, GStrv *ret_addresses, GError **error)
 {
     g_autoptr(GStrvBuilder) found = g_strv_builder_new();
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *devices;
+    xmlNode *devices = qm__xml_open_devices(xml, &doc, error);
 
-    if (!parse(xml, &doc, &devices, error))
+    if (devices == NULL)
         return false;
     QM_EACH_CHILD (n, devices, "graphics") {
         g_autofree char *text = address_of(n);

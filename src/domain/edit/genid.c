@@ -10,7 +10,7 @@
  * <genid> does not.  It is part of the running domain only.
  */
 #include "config.h"
-#include "base/xml-walk.h"
+#include "domain/domxml-internal.h"
 #include "genid.h"
 
 #define QEMU_NS "http://libvirt.org/schemas/domain/qemu/1.0"
@@ -49,9 +49,8 @@ add_override(xmlNode *root, const char *id)
     n = ensure_child(n, ns, "property", "name", "guid");
     if (xmlHasProp(n, BAD_CAST "type") != NULL)
         return false;
-    if (xmlSetProp(n, BAD_CAST "type", BAD_CAST "string") == NULL ||
-        xmlSetProp(n, BAD_CAST "value", BAD_CAST id) == NULL)
-        g_error("out of memory");
+    qm__xml_set(n, "type", "string");
+    qm__xml_set(n, "value", id);
     return true;
 }
 
@@ -60,11 +59,10 @@ qm__genid_keep(const char *xml, char **ret_xml, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autofree char *id = NULL;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(xml, "the domain XML", &doc, error);
 
-    if (!qm__walk_parse(xml, "the domain XML", &doc, error))
+    if (root == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
     id = qm__walk_content(qm__walk_child(root, "genid"));
     *ret_xml = id != NULL && id[0] != '\0' && add_override(root, id)
                    ? qm__walk_text(doc, root)

@@ -5,7 +5,6 @@
  */
 #include "config.h"
 #include "identity.h"
-#include <libxml/xpath.h>
 #include "base/xml-walk.h"
 #include "domain/domxml-internal.h"
 
@@ -28,25 +27,14 @@ static const char written[] =
     "/*/devices/*[@type='file' or "
     "source/@mode='bind']/source/@path|/*/devices/*/log/@file";
 
-/* Backwards, so that children come before their parents. */
 static void
-for_each(xmlDoc *doc, const char *path, void (*change)(xmlNode *, const char *),
-         const char *text)
+for_each(xmlNode *root, const char *path,
+         void (*change)(xmlNode *, const char *), const char *text)
 {
-    xmlXPathContext *context = xmlXPathNewContext(doc);
-    xmlXPathObject *found = xmlXPathEvalExpression(BAD_CAST path, context);
-    xmlNodeSet *set = found != NULL ? found->nodesetval : NULL;
+    g_autoptr(GPtrArray) nodes = qm__xml_select(root, path);
 
-    while (set != NULL && set->nodeNr > 0)
-        change(set->nodeTab[--set->nodeNr], text);
-    xmlXPathFreeObject(found);
-    xmlXPathFreeContext(context);
-}
-
-static void
-drop(xmlNode *node, const char *unused)
-{
-    qm__walk_drop(node);
+    QM_EACH_IN (xmlNode, n, nodes)
+        change(n, text);
 }
 
 static void
@@ -70,16 +58,15 @@ qm__identity_renew(const char *xml, const char *name)
 {
     g_autofree char *uuid = g_uuid_string_random();
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(xml, "the domain's XML", &doc, NULL);
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, NULL))
+    if (root == NULL)
         return NULL;
-    root = xmlDocGetRootElement(doc);
     (void) qm__marks_drop(root); /* only a backup has them */
-    for_each(doc, unique, drop, NULL);
-    for_each(doc, "/*/os/nvram[not(@*)]", drop, NULL);
-    for_each(doc, automatic, set_value, "yes");
-    for_each(doc, written, add_suffix, name);
+    qm__xml_drop_all(root, unique);
+    qm__xml_drop_all(root, "/*/os/nvram[not(@*)]");
+    for_each(root, automatic, set_value, "yes");
+    for_each(root, written, add_suffix, name);
     (void) xmlNewTextChild(root, NULL, BAD_CAST "name", BAD_CAST name);
     (void) xmlNewTextChild(root, NULL, BAD_CAST "uuid", BAD_CAST uuid);
     return qm__domxml_text(doc);

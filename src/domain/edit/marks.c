@@ -18,23 +18,11 @@ read_uuid(const xmlNode *domain, char text[static UUID_STR_LEN])
         uuid_unparse_lower(uuid, text);
 }
 
-static xmlNode *
-find_mark(const xmlNode *domain, const char *uri)
-{
-    xmlNode *all = qm__walk_child(domain, "metadata");
-
-    for (xmlNode *n = xmlFirstElementChild(all); n != NULL;
-         n = xmlNextElementSibling(n))
-        if (n->ns != NULL && xmlStrEqual(n->ns->href, BAD_CAST uri))
-            return n;
-    return NULL;
-}
-
 bool
 qm__marks_drop(xmlNode *domain)
 {
-    xmlNode *copy = find_mark(domain, QM_MARK_COPY);
-    xmlNode *running = find_mark(domain, QM_MARK_RUNNING);
+    xmlNode *copy = qm__xml_metadata(domain, NULL, QM_MARK_COPY);
+    xmlNode *running = qm__xml_metadata(domain, NULL, QM_MARK_RUNNING);
     xmlNode *all = qm__walk_child(domain, "metadata");
 
     if (copy == NULL && running == NULL)
@@ -97,7 +85,7 @@ qm__mark_get(const char *xml, const char *uri, const char *attribute)
         !qm__walk_parse(xml, "the domain XML", &doc, NULL))
         return NULL;
     read_uuid(xmlDocGetRootElement(doc), uuid);
-    mark = find_mark(xmlDocGetRootElement(doc), uri);
+    mark = qm__xml_metadata(xmlDocGetRootElement(doc), NULL, uri);
     return mark != NULL && qm__walk_has(mark, "uuid", uuid)
                ? qm__walk_get(mark, attribute)
                : NULL;

@@ -18,38 +18,11 @@
 #define ELEMENT   "networks"
 #define INTERFACE "interface"
 
-typedef struct {
-    char *node, *name, *there;
-} entry;
-
 struct qm_netmap {
-    GPtrArray *entries; /* entry * */
+    GHashTable *entries; /* "NODE NAME" to the name there */
 };
 
 /* --- the map ------------------------------------------------------------- */
-
-static void
-entry_free(gpointer p)
-{
-    entry *e = p;
-
-    g_free(e->node);
-    g_free(e->name);
-    g_free(e->there);
-    g_free(e);
-}
-
-static const entry *
-look_up(const qm_netmap *map, const char *node, const char *name)
-{
-    for (guint i = 0; map != NULL && i < map->entries->len; i++) {
-        const entry *e = map->entries->pdata[i];
-
-        if (strcmp(e->node, node) == 0 && strcmp(e->name, name) == 0)
-            return e;
-    }
-    return NULL;
-}
 
 static bool
 invalid(const char *word, const char *why, GError **error)
@@ -63,23 +36,16 @@ add_word(qm_netmap *map, const char *word, GError **error)
 {
     const char *colon = strchr(word, ':');
     const char *equals = colon != NULL ? strchr(colon, '=') : NULL;
-    entry *e;
+    char *key;
 
     if (colon == NULL || colon == word)
         return invalid(word, "no node", error);
     if (equals == NULL || equals == colon + 1 || equals[1] == '\0')
         return invalid(word, "two network names are needed", error);
-    e = g_new0(entry, 1);
-    e->node = g_strndup(word, (gsize) (colon - word));
-    e->name = g_strndup(colon + 1, (gsize) (equals - colon - 1));
-    e->there = g_strdup(equals + 1);
-    if (look_up(map, e->node, e->name) != NULL) {
-        entry_free(e);
-        return invalid(word, "this network is listed twice for that node",
-                       error);
-    }
-    g_ptr_array_add(map->entries, e);
-    return true;
+    key = g_strndup(word, (gsize) (equals - word));
+    key[colon - word] = ' '; /* no word contains one */
+    return g_hash_table_insert(map->entries, key, g_strdup(equals + 1)) ||
+           invalid(word, "this network is listed twice for that node", error);
 }
 
 bool
@@ -88,7 +54,8 @@ qm__netmap_parse(const char *text, qm_netmap **ret, GError **error)
     g_autoptr(qm_netmap) map = g_new0(qm_netmap, 1);
     g_auto(GStrv) words = g_strsplit_set(text != NULL ? text : "", " \t\n", -1);
 
-    map->entries = g_ptr_array_new_with_free_func(entry_free);
+    map->entries =
+        g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
     if (text != NULL && strlen(text) >= QM_NETMAP_MAX)
         return qm__fail(error, QM_ERROR_INVALID,
                         "longer than %d bytes: name only what is different",
@@ -105,16 +72,18 @@ qm__netmap_free(qm_netmap *map)
 {
     if (map == NULL)
         return;
-    g_ptr_array_unref(map->entries);
+    g_hash_table_unref(map->entries);
     g_free(map);
 }
 
 const char *
 qm__netmap_find(const qm_netmap *map, const char *node, const char *name)
 {
-    const entry *e = look_up(map, node, name);
+    g_autofree char *key = g_strjoin(" ", node, name, NULL);
+    const char *there =
+        map != NULL ? g_hash_table_lookup(map->entries, key) : NULL;
 
-    return e != NULL ? e->there : name;
+    return there != NULL ? there : name;
 }
 
 /* --- a domain XML -------------------------------------------------------- */
@@ -187,11 +156,9 @@ static void
 remember(xmlNode *memory, unsigned number, const char *name, const char *now)
 {
     g_autofree char *index = g_strdup_printf("%u", number);
-    xmlNode *n = qm__xml_add(memory, INTERFACE);
 
-    qm__xml_set(n, "index", index);
-    qm__xml_set(n, "name", name);
-    qm__xml_set(n, "now", now);
+    qm__xml_add_with(memory, INTERFACE, "index", index, "name", name, "now",
+                     now, NULL);
 }
 
 /* @name: the vault's; NULL: as it is.  @now: made when it is needed. */
@@ -224,16 +191,13 @@ qm__netmap_apply(const qm_netmap *map, const char *node, const char *xml,
 {
     g_autoptr(xmlDoc) doc = NULL;
     g_autoptr(GPtrArray) names = NULL;
-    xmlNode *root, *devices, *old, *now = NULL;
+    xmlNode *devices = qm__xml_open_devices(xml, &doc, error);
+    xmlNode *root, *old, *now = NULL;
     unsigned number = 0;
 
-    if (!qm__walk_parse(xml, "the domain XML", &doc, error))
+    if (devices == NULL)
         return false;
     root = xmlDocGetRootElement(doc);
-    devices = qm__walk_child(root, "devices");
-    if (devices == NULL)
-        return qm__fail(error, QM_ERROR_INVALID,
-                        "the domain XML has no devices");
     names = names_now(devices);
     old = qm__xml_metadata(root, ELEMENT, URI);
     if (old != NULL)

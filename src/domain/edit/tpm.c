@@ -28,11 +28,10 @@ bool
 qm__tpm_keep_text(const char *xml, char **ret_xml, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(xml, "the domain XML", &doc, error);
 
-    if (!qm__walk_parse(xml, "the domain XML", &doc, error))
+    if (root == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
     *ret_xml = qm__tpm_keep(root) ? qm__walk_text(doc, root) : NULL;
     return true;
 }

@@ -45,28 +45,21 @@ clear_source(xmlNodePtr source)
 static void
 rewrite_source(xmlNodePtr source, const char *socket)
 {
-    xmlNodePtr child;
-
     clear_source(source);
     qm__xml_set(source, "protocol", "nbd");
-    child = qm__xml_add(source, "host");
-    qm__xml_set(child, "transport", "unix");
-    qm__xml_set(child, "socket", socket);
-    child = qm__xml_add(source, "reconnect");
-    qm__xml_set(child, "delay", RECONNECT_S);
+    qm__xml_add_with(source, "host", "transport", "unix", "socket", socket,
+                     NULL);
+    qm__xml_add_with(source, "reconnect", "delay", RECONNECT_S, NULL);
 }
 
 /* @layer: the disk itself, or one of its backing stores. */
 static void
 rewrite_disk(xmlNodePtr disk, xmlNodePtr layer, const uint8_t *uuid)
 {
-    xmlNodePtr target = qm__xml_child(disk, "target");
-    xmlNodePtr auth = qm__xml_child(layer, "auth");
-    g_autofree char *dev = qm__walk_get(target, "dev");
+    g_autofree char *dev = qm__xml_get(disk, "target", "dev");
     g_autofree char *socket = qm__gate_socket(uuid, dev);
 
-    if (auth != NULL)
-        qm__walk_drop(auth);
+    qm__walk_drop(qm__xml_child(layer, "auth"));
     rewrite_source(qm__xml_child(layer, "source"), socket);
     /* Of host files and devices only. */
     (void) xmlUnsetProp(qm__error_policy_add(disk), BAD_CAST "io");

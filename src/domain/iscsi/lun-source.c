@@ -91,13 +91,6 @@ qm__xml_lun(xmlNodePtr disk)
                : NULL;
 }
 
-static bool
-invalid(GError **error, const char *why)
-{
-    g_set_error_literal(error, QM_ERROR, QM_ERROR_INVALID, why);
-    return false;
-}
-
 bool
 qm__xml_check_lun(xmlNode *node, const qm_disk *disk, GError **error)
 {
@@ -106,16 +99,19 @@ qm__xml_check_lun(xmlNode *node, const qm_disk *disk, GError **error)
     g_autoptr(qm_url) url = NULL;
 
     if (qm__xml_child(source, "host") == NULL)
-        return invalid(error, "its <source> names no <host>");
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "its <source> names no <host>");
     if (disk->passthrough)
-        return invalid(error, "device='lun' passes SCSI commands through, "
-                              "which no gate can hold back; use device='disk'");
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "device='lun' passes SCSI commands through, "
+                        "which no gate can hold back; use device='disk'");
     if (disk->shareable)
-        return invalid(error, "remove <shareable/>: the reservation of an "
-                              "iSCSI disk lets only one host write");
+        return qm__fail(error, QM_ERROR_INVALID,
+                        "remove <shareable/>: the reservation of an "
+                        "iSCSI disk lets only one host write");
     return qm_url_parse(text, &url, error) &&
            (disk->url != NULL ||
-            invalid(error, "its <auth> has an empty name"));
+            qm__fail(error, QM_ERROR_INVALID, "its <auth> has an empty name"));
 }
 
 bool
@@ -156,16 +152,15 @@ static void
 add_login(xmlNodePtr disk, const qm_url *url)
 {
     const char *name = qm__url_secret_name(url);
-    xmlNodePtr auth, secret;
+    xmlNodePtr auth;
     uuid_t uuid;
 
     if (url->user == NULL)
         return;
-    auth = qm__xml_add(disk, "auth");
-    qm__xml_set(auth, "username", url->user);
-    secret = qm__xml_add(auth, "secret");
-    qm__xml_set(secret, "type", "iscsi");
-    qm__xml_set(secret, uuid_parse(name, uuid) == 0 ? "uuid" : "usage", name);
+    auth = qm__xml_add_with(disk, "auth", "username", url->user, NULL);
+    qm__xml_add_with(auth, "secret", "type", "iscsi",
+                     uuid_parse(name, uuid) == 0 ? "uuid" : "usage", name,
+                     NULL);
 }
 
 /* "host:port", "[v6]:port" */
@@ -174,14 +169,12 @@ add_host(xmlNodePtr source, const char *portal)
 {
     const char *colon = strrchr(portal, ':');
     g_autofree char *address = g_strndup(portal, (gsize) (colon - portal));
-    xmlNodePtr host = qm__xml_add(source, "host");
 
     if (address[0] == '[') { /* as libvirt has it */
         address[strlen(address) - 1] = '\0';
         memmove(address, address + 1, strlen(address));
     }
-    qm__xml_set(host, "name", address);
-    qm__xml_set(host, "port", colon + 1);
+    qm__xml_add_with(source, "host", "name", address, "port", colon + 1, NULL);
 }
 
 void
@@ -191,9 +184,8 @@ qm__xml_add_lun(xmlNodePtr disk, const qm_url *url)
     xmlNodePtr source;
 
     add_login(disk, url);
-    source = qm__xml_add(disk, "source");
-    qm__xml_set(source, "protocol", "iscsi");
-    qm__xml_set(source, "name", name);
+    source = qm__xml_add_with(disk, "source", "protocol", "iscsi", "name", name,
+                              NULL);
     add_host(source, url->portal);
     for (char **portal = url->more; portal != NULL && *portal != NULL; portal++)
         add_host(source, *portal);

@@ -139,7 +139,7 @@ static void
 change_disk(xmlNodePtr disk, const char *path)
 {
     xmlNodePtr driver = qm__xml_child(disk, "driver");
-    xmlNodePtr source = qm__xml_child(disk, "source"), again;
+    xmlNodePtr source = qm__xml_child(disk, "source");
 
     qm__xml_set(disk, "type", "vhostuser");
     qm__xml_set(disk, "snapshot", "no");
@@ -150,9 +150,8 @@ change_disk(xmlNodePtr disk, const char *path)
     (void) xmlUnsetProp(source, BAD_CAST "protocol");
     qm__xml_set(source, "type", "unix");
     qm__xml_set(source, "path", path);
-    again = qm__xml_ensure(source, "reconnect");
-    qm__xml_set(again, "enabled", "yes");
-    qm__xml_set(again, "timeout", RECONNECT_S);
+    qm__xml_add_with(source, "reconnect", "enabled", "yes", "timeout",
+                     RECONNECT_S, NULL);
 }
 
 /* --- memory -------------------------------------------------------------- */
@@ -169,14 +168,7 @@ is_absent_or(xmlNodePtr parent, const char *name, const char *attribute,
 static bool
 cells_may(xmlNodePtr root)
 {
-    xmlNodePtr cpu = qm__xml_child(root, "cpu"), cell;
-    xmlNodePtr numa = qm__xml_child(cpu, "numa");
-
-    for (cell = qm__xml_child(numa, "cell"); cell != NULL;
-         cell = qm__xml_next(cell))
-        if (qm__walk_has(cell, "memAccess", "private"))
-            return false;
-    return true;
+    return !qm__xml_matches(root, "cpu[1]/numa[1]/cell[@memAccess='private']");
 }
 
 /* A gate knows few regions of memory: where modules may be added later, there

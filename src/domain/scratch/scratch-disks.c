@@ -32,10 +32,12 @@ qm__scratch_serve_layer(qm_scratch_layer at, const char *socket,
     xmlNode *layer = element_at(at);
     static const char *const kept[] = {"encryption", "slices", NULL};
     xmlNode *old = qm__walk_child(layer, "source");
-    xmlNode *source = xmlNewChild(layer, NULL, BAD_CAST "source", NULL);
-    xmlNode *host = qm__xml_ensure(source, "host");
+    xmlNode *source =
+        qm__xml_add_with(layer, "source", "protocol", "nbd", NULL);
     xmlNode *driver = qm__walk_child(layer, "driver");
 
+    qm__xml_add_with(source, "host", "transport", "unix", "socket", socket,
+                     NULL);
     for (size_t i = 0; old != NULL && kept[i] != NULL; i++) {
         xmlNode *child = qm__walk_child(old, kept[i]);
 
@@ -47,9 +49,6 @@ qm__scratch_serve_layer(qm_scratch_layer at, const char *socket,
     qm__walk_drop(old);
     qm__xml_drop(layer, "auth", "transient", NULL);
     qm__xml_set(layer, "type", "network");
-    qm__xml_set(source, "protocol", "nbd");
-    qm__xml_set(host, "transport", "unix");
-    qm__xml_set(host, "socket", socket);
     if (driver != NULL) /* it applies to files and devices only */
         (void) xmlUnsetProp(driver, BAD_CAST "io");
     if (format != NULL)
@@ -61,10 +60,7 @@ qm__scratch_make_opaque(qm_scratch_layer at)
 {
     xmlNode *layer = element_at(at);
 
-    qm__xml_drop(layer, "encryption", "metadata_cache", NULL);
-    for (xmlNode *child = layer->children; child != NULL; child = child->next)
-        if (child->type == XML_ELEMENT_NODE)
-            qm__xml_drop(child, "encryption", "metadata_cache", NULL);
+    qm__xml_drop_all(layer, "(. | *)/encryption | (. | *)/metadata_cache");
     set_format(layer, "raw");
 }
 
@@ -95,9 +91,7 @@ qm__scratch_make_read_only(qm_scratch_layer at)
         return;
     /* IDE and SATA have no read-only hard disks. */
     qm__xml_drop(disk, "target", "address", "wwn", "vendor", "product", NULL);
-    target = qm__xml_ensure(disk, "target");
-    qm__xml_set(target, "dev", name);
-    qm__xml_set(target, "bus", "virtio");
+    qm__xml_add_with(disk, "target", "dev", name, "bus", "virtio", NULL);
 }
 
 void

@@ -45,8 +45,7 @@ add_disk(xmlNode *devices, const qm_disk *layer, qm_scratch_layer at,
     if (!qm__walk_parse(layer->element, "a disk's XML", &doc, error))
         return false;
     own = xmlDocGetRootElement(doc);
-    disk = xmlNewChild(devices, NULL, BAD_CAST "disk", NULL);
-    qm__xml_set(disk, "type", "network");
+    disk = qm__xml_add_with(devices, "disk", "type", "network", NULL);
     qm__xml_copy(disk, qm__walk_child(own, "source"));
     qm__xml_copy(disk, qm__walk_child(own, "auth"));
     qm__walk_drop(qm__walk_child(qm__xml_ensure(disk, "source"), "dataStore"));

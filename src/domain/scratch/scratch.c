@@ -20,7 +20,6 @@ static const uint8_t uuid_prefix[] = {0x71, 0x6d, 0x2d, 0x73, 0x63, 0x72,
 typedef struct {
     qm_scratch *scratch;
     const qm_scratch_host *host;
-    xmlXPathContext *xpath;
 } rewrite;
 
 /* --- identity ------------------------------------------------------------ */
@@ -56,48 +55,18 @@ qm__is_scratch(const uint8_t *uuid)
 
 /* --- XML ----------------------------------------------------------------- */
 
-static GPtrArray *
-select_nodes(xmlXPathContext *xpath, xmlNode *from, const char *expression)
-{
-    xmlXPathObject *found = xmlXPathNodeEval(from, BAD_CAST expression, xpath);
-    GPtrArray *nodes = g_ptr_array_new();
-
-    if (found == NULL)
-        g_error("cannot evaluate %s", expression);
-    for (int i = 0; i < xmlXPathNodeSetGetLength(found->nodesetval); i++)
-        g_ptr_array_add(nodes, found->nodesetval->nodeTab[i]);
-    xmlXPathFreeObject(found);
-    return nodes;
-}
-
 static char *
-evaluate(xmlXPathContext *xpath, xmlNode *from, const char *expression)
+evaluate(xmlNode *from, const char *expression)
 {
+    xmlXPathContext *xpath = xmlXPathNewContext(from->doc);
     xmlXPathObject *found = xmlXPathNodeEval(from, BAD_CAST expression, xpath);
     xmlChar *text = xmlXPathCastToString(found);
     char *copy = g_strdup((const char *) text);
 
     xmlFree(text);
     xmlXPathFreeObject(found);
+    xmlXPathFreeContext(xpath);
     return copy;
-}
-
-static bool
-matches(xmlXPathContext *xpath, xmlNode *from, const char *expression)
-{
-    g_autoptr(GPtrArray) nodes = select_nodes(xpath, from, expression);
-
-    return nodes->len > 0;
-}
-
-/* Backwards, so that children go before their parents. */
-static void
-drop_all(xmlXPathContext *xpath, xmlNode *from, const char *expression)
-{
-    g_autoptr(GPtrArray) nodes = select_nodes(xpath, from, expression);
-
-    for (guint i = nodes->len; i-- > 0;)
-        qm__walk_drop(nodes->pdata[i]);
 }
 
 /* Of an element or an attribute. */
@@ -118,16 +87,16 @@ set_child(xmlNode *parent, const char *child, const char *name,
 /* Hooks may act on a domain's metadata.  libvirt deletes a TPM's state with the
  * domain, so it must not be the VM's. */
 static void
-set_identity(xmlXPathContext *xpath, xmlNode *root, qm_scratch_kind kind)
+set_identity(xmlNode *root, qm_scratch_kind kind)
 {
     uint8_t uuid[QM_UUID_LEN];
 
     qm__scratch_uuid(kind, uuid);
-    drop_all(xpath, root,
-             "name | uuid | hwuuid | title | description | metadata | "
-             "sysinfo/system/entry[@name='uuid'] | "
-             "devices/tpm/backend[@type='emulator']/source | "
-             "devices/tpm/backend/@persistent_state");
+    qm__xml_drop_all(root,
+                     "name | uuid | hwuuid | title | description | metadata | "
+                     "sysinfo/system/entry[@name='uuid'] | "
+                     "devices/tpm/backend[@type='emulator']/source | "
+                     "devices/tpm/backend/@persistent_state");
     set_text(qm__xml_ensure(root, "name"), qm__scratch_name(kind));
     set_text(qm__xml_ensure(root, "uuid"), QM_UUID_TEXT(uuid));
 }
@@ -137,7 +106,7 @@ set_identity(xmlXPathContext *xpath, xmlNode *root, qm_scratch_kind kind)
 static void
 drop(rewrite *w, xmlNode *node)
 {
-    drop_all(w->xpath, node, ".");
+    qm__walk_drop(node);
 }
 
 static void
@@ -154,9 +123,9 @@ use_stand_in(rewrite *w, xmlNode *node)
 static void
 disconnect(rewrite *w, xmlNode *device)
 {
-    drop_all(w->xpath, device, "source | protocol");
-    if (!matches(w->xpath, device,
-                 "self::channel[@type='unix'][target/@type='virtio']"))
+    qm__xml_drop_all(device, "source | protocol");
+    if (!qm__xml_matches(device,
+                         "self::channel[@type='unix'][target/@type='virtio']"))
         qm__xml_set(device, "type", "null");
 }
 
@@ -164,9 +133,10 @@ disconnect(rewrite *w, xmlNode *device)
 static void
 listen_nowhere(rewrite *w, xmlNode *display)
 {
-    drop_all(w->xpath, display,
-             "listen | channel | @port | @tlsPort | @websocket | @autoport | "
-             "@listen | @socket | @defaultMode");
+    qm__xml_drop_all(
+        display,
+        "listen | channel | @port | @tlsPort | @websocket | @autoport | "
+        "@listen | @socket | @defaultMode");
     set_child(display, "listen", "type", "none");
 }
 
@@ -175,7 +145,7 @@ listen_nowhere(rewrite *w, xmlNode *display)
 static void
 isolate(rewrite *w, xmlNode *interface)
 {
-    g_autofree char *network = evaluate(w->xpath, interface, "source/@network");
+    g_autofree char *network = evaluate(interface, "source/@network");
 
     if (qm__walk_has(interface, "type", "network") &&
         g_strv_contains(w->host->exclusive_networks, network)) {
@@ -183,30 +153,30 @@ isolate(rewrite *w, xmlNode *interface)
         drop(w, interface);
         return;
     }
-    drop_all(w->xpath, interface,
-             "mac | target | source/@portid | virtualport/parameters | "
-             "bandwidth/inbound/@floor | backend/@logFile");
+    qm__xml_drop_all(interface,
+                     "mac | target | source/@portid | virtualport/parameters | "
+                     "bandwidth/inbound/@floor | backend/@logFile");
     set_child(interface, "link", "state", "down");
 }
 
 static void
 choose_cid(rewrite *w, xmlNode *vsock)
 {
-    drop_all(w->xpath, vsock, "cid");
+    qm__xml_drop_all(vsock, "cid");
     set_child(vsock, "cid", "auto", "yes");
 }
 
 static void
 mute(rewrite *w, xmlNode *audio)
 {
-    drop_all(w->xpath, audio, "* | @*[name() != 'id']");
+    qm__xml_drop_all(audio, "* | @*[name() != 'id']");
     qm__xml_set(audio, "type", "none");
 }
 
 static void
 as_hard_disk(rewrite *w, xmlNode *disk)
 {
-    drop_all(w->xpath, disk, "@sgio | @rawio | source/reservations");
+    qm__xml_drop_all(disk, "@sgio | @rawio | source/reservations");
     qm__xml_set(disk, "device", "disk");
 }
 
@@ -258,13 +228,12 @@ static void
 filter_arguments(rewrite *w, xmlNode *commandline)
 {
     g_autoptr(GPtrArray) args =
-        select_nodes(w->xpath, commandline, "*[local-name()='arg']");
+        qm__xml_select(commandline, "*[local-name()='arg']");
 
     for (guint i = 0; i < args->len; i += 2) {
-        g_autofree char *option = evaluate(w->xpath, args->pdata[i], "@value");
+        g_autofree char *option = evaluate(args->pdata[i], "@value");
         g_autofree char *value =
-            i + 1 < args->len ? evaluate(w->xpath, args->pdata[i + 1], "@value")
-                              : NULL;
+            i + 1 < args->len ? evaluate(args->pdata[i + 1], "@value") : NULL;
 
         if (value == NULL || !is_harmless(option, value)) {
             option[strcspn(option, " =,")] = '\0'; /* values may be secret */
@@ -436,7 +405,7 @@ static void
 apply_to(rewrite *w, const rule *r, xmlNode *node)
 {
     g_autofree char *subject =
-        r->subject != NULL ? evaluate(w->xpath, node, r->subject) : NULL;
+        r->subject != NULL ? evaluate(node, r->subject) : NULL;
     bool named = subject != NULL && subject[0] != '\0';
 
     if (r->inspected)
@@ -454,21 +423,17 @@ apply_to(rewrite *w, const rule *r, xmlNode *node)
 }
 
 static void
-read_settings(rewrite *w, xmlNode *root)
+read_settings(qm_scratch *s, xmlNode *root)
 {
-    qm_scratch *s = w->scratch;
-
-    s->user = evaluate(w->xpath, root,
-                       "seclabel[@type='static'][@model='dac']/label");
+    s->user = evaluate(root, "seclabel[@type='static'][@model='dac']/label");
     if (s->user[0] == '\0')
         g_clear_pointer(&s->user, g_free);
-    s->relabel =
-        !matches(w->xpath, root,
-                 "seclabel[@model='dac'][@relabel='no' or @type='none']");
-    s->pinned = matches(w->xpath, root,
-                        "memoryBacking/locked | launchSecurity | "
-                        "memoryBacking/allocation[@mode='immediate'] | " PASSED
-                        "[source/address/@slot]");
+    s->relabel = !qm__xml_matches(
+        root, "seclabel[@model='dac'][@relabel='no' or @type='none']");
+    s->pinned = qm__xml_matches(
+        root, "memoryBacking/locked | launchSecurity | "
+              "memoryBacking/allocation[@mode='immediate'] | " PASSED
+              "[source/address/@slot]");
 }
 
 bool
@@ -487,12 +452,10 @@ qm__scratch_new(const char *xml, const qm_scratch_host *host, qm_scratch **ret,
     if (!qm__walk_parse(xml, "the domain's XML", &s->xml->doc, error))
         return false;
     root = xmlDocGetRootElement(s->xml->doc);
-    w.xpath = xmlXPathNewContext(s->xml->doc);
-    read_settings(&w, root);
-    set_identity(w.xpath, root, QM_SCRATCH_REHEARSAL);
+    read_settings(s, root);
+    set_identity(root, QM_SCRATCH_REHEARSAL);
     for (size_t i = 0; i < G_N_ELEMENTS(rules); i++) {
-        g_autoptr(GPtrArray) nodes =
-            select_nodes(w.xpath, root, rules[i].nodes);
+        g_autoptr(GPtrArray) nodes = qm__xml_select(root, rules[i].nodes);
 
         for (guint n = nodes->len; n-- > 0;) /* children first */
             apply_to(&w, &rules[i], nodes->pdata[n]);
@@ -501,7 +464,6 @@ qm__scratch_new(const char *xml, const qm_scratch_host *host, qm_scratch **ret,
     if (host->strict_overcommit)
         set_child(qm__xml_ensure(root, "memoryBacking"), "source", "type",
                   "memfd");
-    xmlXPathFreeContext(w.xpath);
     s->has_nvram = qm__xml_child(qm__xml_child(root, "os"), "nvram") != NULL;
     for (xmlNode *n = qm__xml_device(s->xml->doc, "disk"); n != NULL;
          n = qm__xml_next(n)) {
@@ -568,15 +530,11 @@ bool
 qm__scratch_for_validation(const char *xml, char **ret, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlXPathContext *xpath;
-    xmlNode *root;
+    xmlNode *root = qm__xml_open(xml, "the domain's XML", &doc, error);
 
-    if (!qm__walk_parse(xml, "the domain's XML", &doc, error))
+    if (root == NULL)
         return false;
-    root = xmlDocGetRootElement(doc);
-    xpath = xmlXPathNewContext(doc);
-    set_identity(xpath, root, QM_SCRATCH_VALIDATION);
-    xmlXPathFreeContext(xpath);
+    set_identity(root, QM_SCRATCH_VALIDATION);
     set_text(qm__xml_ensure(qm__xml_ensure(root, "os"), "kernel"),
              "/nonexistent/only-for-validation");
     *ret = qm__domxml_text(doc);
