@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
+#include "ops/cluster/resource-wait.h"
 #include "terminal/terminal.h"
 #include "pacemaker/cib.h"
 #include "unit.h"
@@ -41,6 +42,7 @@ static unsigned asked;
 static qm_error_code code; /* of these */
 static const char *graph;
 static GString *cleared;
+static bool blocked; /* vm1, on n1 */
 
 static int64_t
 clock_us(void)
@@ -71,6 +73,11 @@ __wrap_qm__placement_look(const char *resource, const char *node,
                           int64_t deadline, qm_placement *ret_placement,
                           qm_place *ret_place, GError **error)
 {
+    if (blocked)
+        *ret_placement = (qm_placement){.found = true,
+                                        .failed = true,
+                                        .blocked = true,
+                                        .nodes = g_strsplit("n1", " ", -1)};
     return answers(error);
 }
 
@@ -170,6 +177,20 @@ constraints_go(void **state)
     (void) g_string_free(cleared, TRUE);
 }
 
+static void
+a_blocked_resource_is_refused(void **state)
+{
+    blocked = true;
+    for (qm_await what = QM_AWAIT_STARTED; what <= QM_AWAIT_STOPPED; what++) {
+        fail_for(0, QM_ERROR_IO);
+        CHECK_FAILS(qm__await_resource(&options.op, "vm1", what,
+                                       now + 60 * QM_S, NULL, &err),
+                    QM_ERROR_REFUSED);
+        assert_int_equal(asked, 2); /* the status, and the CIB for the cause */
+    }
+    blocked = false;
+}
+
 /* The last one: an interrupt is not forgotten. */
 static void
 an_interrupt_ends_the_wait(void **state)
@@ -191,6 +212,7 @@ main(void)
         cmocka_unit_test(a_look_is_repeated),
         cmocka_unit_test(rest_is_awaited),
         cmocka_unit_test(constraints_go),
+        cmocka_unit_test(a_blocked_resource_is_refused),
         cmocka_unit_test(an_interrupt_ends_the_wait),
     };
 

@@ -9,6 +9,7 @@
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
 #include "pacemaker/probe-history.h"
+#include "postponed-stop.h"
 #include "resource-wait.h"
 #include "base/timeouts.h"
 
@@ -103,48 +104,40 @@ qm__await_expected(const qm_op_context *ctx, const qm_expected_probe *sight,
 
 /* --- waiting ------------------------------------------------------------- */
 
-/* 1: it is there.  0: not yet.  -1: it will not be. */
-static int
-judge(const qm_placement *at, qm_await what, const char *id, GError **error)
+static bool
+has_reached(const qm_placement *at, qm_await what)
 {
     unsigned n = at->nodes != NULL ? g_strv_length(at->nodes) : 0;
 
     if (what == QM_AWAIT_STOPPED)
-        return !at->found || (n == 0 && at->pending == NULL) ? 1
-               : at->blocked                                 ? -1
-                                                             : 0;
-    if (at->found && n == 1 && at->pending == NULL && !at->failed)
-        return 1;
-    if (at->found && (at->blocked || (at->failed && at->pending == NULL))) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "%s has failed to start; crm_mon -1rf shows why", id);
-        return -1;
-    }
-    return 0;
+        return !at->found || (n == 0 && at->pending == NULL);
+    return at->found && n == 1 && at->pending == NULL && !at->failed;
 }
 
 bool
-qm__await_resource(const char *id, qm_await what, int64_t deadline,
-                   char **ret_node, GError **error)
+qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
+                   int64_t deadline, char **ret_node, GError **error)
 {
-    int result = 0;
+    bool start = what == QM_AWAIT_STARTED;
 
     do {
         g_auto(qm_placement) at = {0};
 
         if (!qm__placement_poll(id, "", &at, NULL, error))
             return false;
-        result = judge(&at, what, id, error);
-        if (result > 0 && what == QM_AWAIT_STARTED && ret_node != NULL)
-            *ret_node = g_strdup(at.nodes[0]);
-    } while (result == 0 && !qm__passed(deadline) &&
-             poll(NULL, 0, LOOK_MS) == 0);
-    if (result == 0)
-        g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
+        if (has_reached(&at, what)) {
+            if (start && ret_node != NULL)
+                *ret_node = g_strdup(at.nodes[0]);
+            return true;
+        }
+        if (at.found && at.blocked)
+            return qm__refuse_blocked(ctx, id, error);
+        if (start && at.found && at.failed && at.pending == NULL)
+            return qm__fail(error, QM_ERROR_IO,
+                            "%s has failed to start; crm_mon -1rf shows why",
+                            id);
+    } while (!qm__passed(deadline) && poll(NULL, 0, LOOK_MS) == 0);
+    return qm__fail(error, QM_ERROR_TIMEOUT,
                     "%s has not %s in time; see crm_mon -1rf", id,
-                    what == QM_AWAIT_STARTED ? "started" : "stopped");
-    else if (result < 0 && error != NULL && *error == NULL)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "%s is blocked; crm_mon -1rf shows why", id);
-    return result > 0;
+                    start ? "started" : "stopped");
 }

@@ -262,8 +262,8 @@ await_start(protection *p, GError **error)
     if (p->off)
         return true;
     qm__op_progress(p->ctx, "Waiting for the cluster to start it");
-    return qm__await_resource(p->plan->id, QM_AWAIT_STARTED, deadline, &p->node,
-                              error) &&
+    return qm__await_resource(p->ctx, p->plan->id, QM_AWAIT_STARTED, deadline,
+                              &p->node, error) &&
            confirm_start(p, error);
 }
 
@@ -275,8 +275,8 @@ finish(protection *p, GError **error)
     g_autoptr(qm_vault) vault = NULL;
 
     if (!p->request->stopped &&
-        !qm__await_resource(p->completed, QM_AWAIT_STARTED, deadline, &p->node,
-                            error))
+        !qm__await_resource(p->ctx, p->completed, QM_AWAIT_STARTED, deadline,
+                            &p->node, error))
         return false;
     p->has_info = qm__vault_open_at(p->ctx, p->url->text, 0, &vault, NULL);
     if (p->has_info) {

@@ -201,7 +201,8 @@ await_forgotten(const removal *l)
     const char *id = l->target->resource;
 
     if (qm__cluster_await_rest(qm__op_move_deadline(l->ctx), NULL) &&
-        !qm__await_resource(id, QM_AWAIT_STOPPED, qm__now(), NULL, NULL))
+        !qm__await_resource(l->ctx, id, QM_AWAIT_STOPPED, qm__now(), NULL,
+                            NULL))
         (void) qm__resource_reprobe(id, qm__op_deadline(l->ctx), NULL);
 }
 

@@ -269,7 +269,8 @@ await_stop(removal *r, int64_t deadline, GError **error)
 {
     const char *id = r->target->resource;
 
-    if (!qm__await_resource(id, QM_AWAIT_STOPPED, deadline, NULL, error) ||
+    if (!qm__await_resource(r->ctx, id, QM_AWAIT_STOPPED, deadline, NULL,
+                            error) ||
         !read_vault(r, error))
         return qm__fail_prefixed(
             error,
