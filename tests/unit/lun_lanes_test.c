@@ -86,7 +86,7 @@ save(void **state)
     fd = stream_fd(stream, LENGTH);
     open_vault(&b, -1);
     b.writer = fake_lun_new(memory, SIZE, -1, false, NULL);
-    b.key = 1;
+    b.base.key = 1;
     CHECK_OK(lun_image(&b.base, IMAGE_ID, true, &store, &err));
     {
         g_autoptr(qm_image_writer) w =
