@@ -207,9 +207,7 @@ await_forgotten(const removal *l)
 }
 
 bool
-qm__hand_back(removal *l,
-
-              GError **error)
+qm__hand_back(removal *l, GError **error)
 {
     qm_handover_state guest;
     bool lost;
