@@ -113,24 +113,14 @@ static void
 make_member(xmlNode *cib, const xmlNode *configured, const char *node,
             xmlNode *cut)
 {
-    static const char *const is[][2] = {{"in_ccm", "true"},
-                                        {"crmd", "online"},
-                                        {"join", "member"},
-                                        {"expected", "member"}};
-    xmlNode *status = qm__walk_child(cib, "status"), *state;
+    xmlNode *status = qm__edit_ensure(cib, "status", NULL), *state;
     g_autofree char *id = qm__walk_get(configured, "id");
 
-    if (status == NULL)
-        status = xmlNewChild(cib, NULL, (const xmlChar *) "status", NULL);
     keep_only(status, "node_state", node, cut);
-    state = qm__walk_child(status, "node_state");
-    if (state == NULL)
-        state = xmlNewChild(status, NULL, (const xmlChar *) "node_state", NULL);
+    state = qm__edit_ensure(status, "node_state", NULL);
     clean_attributes(state);
-    qm__edit_set(state, "id", id, NULL);
-    qm__edit_set(state, "uname", node, NULL);
-    for (size_t i = 0; i < G_N_ELEMENTS(is); i++)
-        qm__edit_set(state, is[i][0], is[i][1], NULL);
+    qm__edit_set(state, "id", id, "uname", node, "in_ccm", "true", "crmd",
+                 "online", "join", "member", "expected", "member", NULL);
 }
 
 /* The same configuration, for a cluster of this one node.  Properties and
@@ -192,8 +182,7 @@ pairs_of(const xmlNode *attributes)
     GHashTable *pairs =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free);
 
-    for (const xmlAttr *a = attributes != NULL ? attributes->properties : NULL;
-         a != NULL; a = a->next) {
+    QM_EACH (a, attributes != NULL ? attributes->properties : NULL) {
         const char *name = (const char *) a->name;
 
         if (!g_str_has_prefix(name, "CRM_meta_") &&
@@ -234,15 +223,12 @@ static bool
 read_graph(const char *text, qm_given **ret, GError **error)
 {
     g_autoptr(xmlDoc) doc = NULL;
-    xmlNode *root;
 
     if (!qm__walk_parse(text, GRAPH_TEXT, &doc, error))
         return false;
-    root = xmlDocGetRootElement(doc);
     *ret = given_new();
-    for (xmlNode *n = root; n != NULL; n = qm__walk_next(root, n))
-        if (qm__walk_is(n, "rsc_op"))
-            take_probe(*ret, n);
+    QM_EACH_ELEMENT (op, xmlDocGetRootElement(doc), "rsc_op")
+        take_probe(*ret, op);
     return true;
 }
 

@@ -17,10 +17,9 @@
 #include "cib-news.h"
 #include "cluster.h"
 #include "internal.h"
-#include "base/xml-walk.h"
+#include "pacemaker/edit/draft.h"
 
 #define CHANGED "cib_diff_notify" /* T_CIB_DIFF_NOTIFY */
-#define MOVE_ID "cli-prefer-"     /* of crm_resource --move */
 #define AGAIN   (2 * QM_S)        /* while there is no Pacemaker */
 
 static struct {
@@ -86,10 +85,10 @@ resource_above(const xmlNode *op)
 static void
 read_actions(xmlNode *change, const char *path, qm_cib_news *news)
 {
-    for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n)) {
+    QM_EACH_ELEMENT (n, change, "lrm_rsc_op") {
         char *id;
 
-        if (!qm__walk_is(n, "lrm_rsc_op") || is_routine(n))
+        if (is_routine(n))
             continue;
         news->any = true;
         id = resource_above(n);
@@ -106,9 +105,8 @@ is_of_membership(xmlNode *change)
 {
     static const char *const names[] = {"in_ccm", "crmd", "join", "expected"};
 
-    for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n))
-        for (size_t i = 0;
-             qm__walk_is(n, "change-attr") && i < G_N_ELEMENTS(names); i++)
+    QM_EACH_ELEMENT (n, change, "change-attr")
+        for (size_t i = 0; i < G_N_ELEMENTS(names); i++)
             if (qm__walk_has(n, "name", names[i]))
                 return true;
     return false;
@@ -129,9 +127,8 @@ touches(xmlNode *change, const char *path, const char *prefix)
 
     if (strstr(path, in_id) != NULL)
         return true;
-    for (xmlNode *n = change; n != NULL; n = qm__walk_next(change, n)) {
-        g_autofree char *name =
-            qm__walk_is(n, "nvpair") ? qm__walk_get(n, "name") : NULL;
+    QM_EACH_ELEMENT (n, change, "nvpair") {
+        g_autofree char *name = qm__walk_get(n, "name");
 
         if (name != NULL && g_str_has_prefix(name, prefix))
             return true;
@@ -174,9 +171,9 @@ is_lasting_constraint(const xmlNode *change, const char *path)
     g_autofree char *id = NULL;
 
     if (!g_str_has_suffix(path, "/constraints"))
-        return strstr(path, "[@id='" MOVE_ID) == NULL;
+        return strstr(path, "[@id='" QM_MOVE_PREFIX) == NULL;
     id = added != NULL ? qm__walk_get(added, "id") : NULL;
-    return id != NULL && !g_str_has_prefix(id, MOVE_ID);
+    return id != NULL && !g_str_has_prefix(id, QM_MOVE_PREFIX);
 }
 
 static void
@@ -197,14 +194,10 @@ qm__cib_news_read(xmlNode *notification, qm_cib_news *news)
 {
     bool found = false;
 
-    for (xmlNode *n = notification; n != NULL;
-         n = qm__walk_next(notification, n)) {
-        g_autofree char *path = NULL;
+    QM_EACH_ELEMENT (n, notification, "change") {
+        g_autofree char *path = qm__walk_get(n, "path");
 
-        if (!qm__walk_is(n, "change"))
-            continue;
         found = true;
-        path = qm__walk_get(n, "path");
         if (path == NULL)
             continue;
         if (g_str_has_prefix(path, "/cib/configuration"))

@@ -16,36 +16,27 @@
 #define GROUP "attrd" /* Pacemaker counts the NUL, too */
 
 typedef struct {
-    GArray *nodes; /* uint32_t */
+    struct cpg_address members[CPG_MEMBERS_MAX];
+    int count;
 } managers;
-
-static void
-clear(void *data)
-{
-    g_array_unref(((managers *) data)->nodes);
-}
 
 static bool
 load(void *box, GError **error)
 {
-    struct cpg_address members[CPG_MEMBERS_MAX];
     struct cpg_name group = {.length = sizeof GROUP, .value = GROUP};
     cpg_callbacks_t callbacks = {NULL, NULL};
-    GArray *nodes = ((managers *) box)->nodes;
+    managers *m = box;
     cpg_handle_t handle;
-    int n = 0;
     cs_error_t rc = cpg_initialize(&handle, &callbacks);
 
     if (rc == CS_OK) {
-        rc = cpg_membership_get(handle, &group, members, &n);
+        rc = cpg_membership_get(handle, &group, m->members, &m->count);
         (void) cpg_finalize(handle); /* only read */
     }
     if (rc != CS_OK)
         return qm__fail(error, QM_ERROR_IO,
                         "corosync: cannot list Pacemaker's daemons: %s",
                         cs_strerror(rc));
-    for (int i = 0; i < n && i < CPG_MEMBERS_MAX; i++)
-        g_array_append_val(nodes, members[i].nodeid);
     return true;
 }
 
@@ -54,13 +45,14 @@ qm__cluster_attribute_managers(int64_t deadline, GArray **ret_nodes,
                                GError **error)
 {
     managers *m = g_atomic_rc_box_new0(managers);
-    bool ok;
+    bool ok = qm__bounded("querying corosync for Pacemaker's daemons", load, m,
+                          NULL, deadline, error);
 
-    m->nodes = g_array_new(FALSE, FALSE, sizeof(uint32_t));
-    ok = qm__bounded("querying corosync for Pacemaker's daemons", load, m,
-                     clear, deadline, error);
-    if (ok)
-        *ret_nodes = g_array_ref(m->nodes);
-    g_atomic_rc_box_release_full(m, clear);
+    if (ok) {
+        *ret_nodes = g_array_new(FALSE, FALSE, sizeof(uint32_t));
+        for (int i = 0; i < m->count && i < CPG_MEMBERS_MAX; i++)
+            g_array_append_val(*ret_nodes, m->members[i].nodeid);
+    }
+    g_atomic_rc_box_release(m);
     return ok;
 }

@@ -43,18 +43,14 @@ qm__drain_record_text(const char *before, const GPtrArray *resources,
     int64_t since;
     g_auto(GStrv) old = parse(before, &since);
 
-    for (guint i = 0; i < resources->len; i++)
-        g_ptr_array_add(all, resources->pdata[i]);
+    g_ptr_array_extend(all, (GPtrArray *) resources, NULL, NULL);
     for (char **id = old; now_s - since < LATELY && *id != NULL; id++)
         if (!qm__ids_contain(all, *id))
             g_ptr_array_add(all, *id);
     g_string_append_printf(text, "%" PRIi64, now_s);
     for (guint i = 0; i < all->len; i++)
         g_string_append_printf(text, " %s", (const char *) all->pdata[i]);
-    if (all->len > 0)
-        return g_string_free(text, FALSE);
-    (void) g_string_free(text, TRUE);
-    return NULL;
+    return g_string_free(text, all->len == 0);
 }
 
 bool

@@ -27,14 +27,14 @@ constraint_free(void *data)
 }
 
 /* With a lifetime the node is in a rule. */
-static char *
+static const char *
 node_in_rule(const qm_cib_constraint *location)
 {
     QM_EACH (rule, location->rules)
         QM_EACH (e, rule->expressions)
             if (qm__same(e->attribute, "#uname") &&
                 qm__same(e->operation, "eq"))
-                return g_strdup(e->value);
+                return e->value;
     return NULL;
 }
 
@@ -47,12 +47,11 @@ consider(GPtrArray *list, const qm_cib_constraint *location,
     g_autofree char *ban =
         g_strconcat("cli-ban-", resource, "-on-", self, NULL);
     bool is_ban = qm__same(location->id, ban);
-    g_autofree char *node = NULL;
+    const char *node = location->node;
     qm_constraint *c;
 
     if (!is_ban && !qm__same(location->id, prefer))
         return;
-    node = g_strdup(location->node);
     if (node == NULL)
         node = node_in_rule(location);
     if (node == NULL || (!is_ban && strcmp(node, self) == 0))
@@ -60,7 +59,7 @@ consider(GPtrArray *list, const qm_cib_constraint *location,
     c = g_new0(qm_constraint, 1);
     c->id = g_strdup(location->id);
     c->resource = g_strdup(resource);
-    c->node = g_steal_pointer(&node);
+    c->node = g_strdup(node);
     c->ban = is_ban;
     g_ptr_array_add(list, c);
 }
@@ -77,18 +76,6 @@ qm__placement_of_cib(const qm_cib *cib, const char *resource, const char *self)
             consider(list, c, r->group, self);
     }
     return list;
-}
-
-bool
-qm__placement_constraints(const char *resource, const char *self,
-                          int64_t deadline, GPtrArray **ret, GError **error)
-{
-    g_autoptr(qm_cib) cib = NULL;
-
-    if (!qm__cib_load(deadline, &cib, error))
-        return false;
-    *ret = qm__placement_of_cib(cib, resource, self);
-    return true;
 }
 
 static bool

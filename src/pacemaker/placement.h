@@ -24,10 +24,6 @@ typedef struct {
 
 /* Those that send @resource away from @self: another node is preferred, or
  * @self is banned.  GPtrArray of qm_constraint with a free function set. */
-bool
-qm__placement_constraints(const char *resource, const char *self,
-                          int64_t deadline, GPtrArray **ret, GError **error);
-/* The pure part of it. */
 GPtrArray *
 qm__placement_of_cib(const qm_cib *cib, const char *resource, const char *self);
 /* Has Pacemaker stop @resource, and leave it so until somebody starts it. */

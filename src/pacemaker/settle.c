@@ -99,13 +99,15 @@ static bool
 clear_wish(const uint8_t *uuid, const char *resource, const char *self,
            bool cancelled, int64_t deadline, char **ret_text, GError **error)
 {
+    g_autoptr(qm_cib) cib = NULL;
     g_autoptr(GPtrArray) constraints = NULL;
     g_autoptr(GString) text = g_string_new(NULL);
     g_autoptr(GError) why = NULL;
 
-    if (!qm__placement_constraints(resource, self, deadline, &constraints,
-                                   error) ||
-        !may_settle(uuid, cancelled || constraints->len > 0, error))
+    if (!qm__cib_load(deadline, &cib, error))
+        return false;
+    constraints = qm__placement_of_cib(cib, resource, self);
+    if (!may_settle(uuid, cancelled || constraints->len > 0, error))
         return false;
     while (!clear_all(constraints, deadline, &why)) {
         if (qm__remaining(deadline) < RETRY)

@@ -75,30 +75,28 @@ move_own(xmlNode *from, xmlNode *to, bool before)
     }
 }
 
+static xmlNode *
+add_child(xmlNode *parent, const char *element, const char *suffix)
+{
+    g_autofree char *base = qm__walk_get(parent, "id");
+    g_autofree char *id = g_strconcat(base, "-", suffix, NULL);
+
+    return qm__edit_add(parent, element, "id", id, NULL);
+}
+
 /* In the first set of this @kind, which is made where there is none. */
 static void
 set_pair(xmlNode *resource, const char *kind, const char *name,
          const char *value)
 {
-    xmlNode *list = qm__walk_child(resource, kind), *pair;
-    g_autofree char *id = qm__walk_get(resource, "id");
-    g_autofree char *set_id = NULL, *pair_id = NULL;
+    xmlNode *set = qm__walk_child(resource, kind);
+    xmlNode *pair = qm__edit_pair(resource, kind, name);
 
-    if (list == NULL) {
-        set_id = g_strconcat(id, "-", kind, NULL);
-        list = xmlNewChild(resource, NULL, BAD_CAST kind, NULL);
-        qm__edit_set(list, "id", set_id, NULL);
-    } else {
-        set_id = qm__walk_get(list, "id");
-    }
-    pair = qm__edit_child(list, "nvpair", "name", name);
-    if (pair == NULL) {
-        pair_id = g_strconcat(set_id, "-", name, NULL);
-        pair = xmlNewChild(list, NULL, BAD_CAST "nvpair", NULL);
-        qm__edit_set(pair, "id", pair_id, NULL);
-        qm__edit_set(pair, "name", name, NULL);
-    }
-    qm__edit_set(pair, "value", value, NULL);
+    if (set == NULL)
+        set = add_child(resource, kind, kind);
+    if (pair == NULL)
+        pair = add_child(set, "nvpair", name);
+    qm__edit_set(pair, "name", name, "value", value, NULL);
 }
 
 /* Existing values are kept, except for @must (may be NULL). */
@@ -108,13 +106,11 @@ copy_pairs(const xmlNode *from, xmlNode *to, const char *kind,
 {
     const xmlNode *list = qm__walk_child(from, kind);
 
-    for (const xmlNode *n = list != NULL ? list->children : NULL; n != NULL;
-         n = n->next) {
+    QM_EACH (n, list != NULL ? list->children : NULL) {
         g_autofree char *name = qm__walk_get(n, "name");
         g_autofree char *value = qm__walk_get(n, "value");
 
-        if (qm__edit_child(qm__walk_child(to, kind), "nvpair", "name", name) ==
-                NULL ||
+        if (qm__edit_pair(to, kind, name) == NULL ||
             (must != NULL && g_strv_contains(must, name)))
             set_pair(to, kind, name, value);
     }
@@ -128,8 +124,7 @@ copy_section(const xmlNode *from, xmlNode *cib, const char *section,
     const xmlNode *list = qm__walk_child(from, section);
     xmlNode *to = qm__walk_element(cib, NULL, section);
 
-    for (xmlNode *n = list != NULL ? list->children : NULL; n != NULL;
-         n = n->next) {
+    QM_EACH (n, list != NULL ? list->children : NULL) {
         g_autofree char *id = qm__walk_get(n, "id");
 
         if (strcmp(id, but) == 0)
@@ -155,16 +150,13 @@ put_aside(xmlNode *cib, xmlNode *resource, const char *id)
 {
     g_autofree char *before_id = g_strconcat(QM_BEFORE_PREFIX, id, NULL);
     xmlNode *before = xmlNewNode(NULL, BAD_CAST "template");
-    const xmlNode *meta = qm__walk_child(resource, "meta_attributes");
 
     qm__walk_drop(find_before(cib, id));
     add(qm__walk_element(cib, NULL, "resources"), before);
-    qm__edit_set(before, "id", before_id, NULL);
-    qm__edit_set(before, "class", "ocf", NULL);
-    qm__edit_set(before, "provider", "heartbeat", NULL);
-    qm__edit_set(before, "type", "VirtualDomain", NULL);
+    qm__edit_set(before, "id", before_id, "class", "ocf", "provider",
+                 "heartbeat", "type", "VirtualDomain", NULL);
     for (const char *const *name = changed; *name != NULL; name++) {
-        const xmlNode *pair = qm__edit_child(meta, "nvpair", "name", *name);
+        const xmlNode *pair = qm__edit_pair(resource, "meta_attributes", *name);
         g_autofree char *value =
             pair != NULL ? qm__walk_get(pair, "value") : NULL;
 
@@ -229,11 +221,8 @@ qm__vd_put_back(qm_draft *d, const char *id, GError **error)
             qm__walk_drop(n);
     }
     for (const char *const *name = changed; *name != NULL; name++)
-        if (qm__edit_child(qm__walk_child(before, "meta_attributes"), "nvpair",
-                           "name", *name) == NULL)
-            qm__walk_drop(
-                qm__edit_child(qm__walk_child(resource, "meta_attributes"),
-                               "nvpair", "name", *name));
+        if (qm__edit_pair(before, "meta_attributes", *name) == NULL)
+            qm__walk_drop(qm__edit_pair(resource, "meta_attributes", *name));
     copy_pairs(before, resource, "meta_attributes", changed);
     move_own(before, resource, false);
     qm__edit_set(resource, "provider", "heartbeat", NULL);

@@ -235,13 +235,12 @@ qm__draft_move(qm_draft *d, const char *prefix, const char *resource,
 void
 qm__draft_standby(qm_draft *d, const char *node, bool on)
 {
-    xmlNode *configured = qm__edit_node(qm__draft_root(d), node), *set,
-            *pair = NULL;
+    xmlNode *configured = qm__edit_node(qm__draft_root(d), node), *set;
     g_autofree char *id = NULL, *set_id = NULL, *pair_id = NULL;
 
     if (configured == NULL)
         return;
-    while ((pair = qm__walk_element(configured, pair, "nvpair")) != NULL)
+    QM_EACH_ELEMENT (pair, configured, "nvpair")
         if (qm__walk_has(pair, "name", "standby")) {
             qm__edit_set(pair, "value", on ? "on" : "off", NULL);
             return;
@@ -249,10 +248,7 @@ qm__draft_standby(qm_draft *d, const char *node, bool on)
     id = qm__walk_get(configured, "id");
     set_id = g_strconcat("nodes-", id, NULL);
     pair_id = g_strconcat(set_id, "-standby", NULL);
-    set = qm__edit_child(configured, "instance_attributes", "id", set_id);
-    if (set == NULL)
-        set =
-            qm__edit_add(configured, "instance_attributes", "id", set_id, NULL);
+    set = qm__edit_ensure(configured, "instance_attributes", set_id);
     (void) qm__edit_add(set, "nvpair", "id", pair_id, "name", "standby",
                         "value", on ? "on" : "off", NULL);
 }

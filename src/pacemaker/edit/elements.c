@@ -43,19 +43,34 @@ xmlNode *
 qm__edit_child(const xmlNode *parent, const char *name, const char *attribute,
                const char *value)
 {
-    for (xmlNode *n = parent != NULL ? parent->children : NULL; n != NULL;
-         n = n->next)
-        if (qm__walk_is(n, name) && qm__walk_has(n, attribute, value))
+    QM_EACH_CHILD (n, parent, name)
+        if (qm__walk_has(n, attribute, value))
             return n;
     return NULL;
 }
 
 xmlNode *
+qm__edit_ensure(xmlNode *parent, const char *name, const char *id)
+{
+    xmlNode *child = id != NULL ? qm__edit_child(parent, name, "id", id)
+                                : qm__walk_child(parent, name);
+
+    if (child != NULL)
+        return child;
+    return id != NULL ? qm__edit_add(parent, name, "id", id, NULL)
+                      : qm__edit_add(parent, name, NULL);
+}
+
+xmlNode *
+qm__edit_pair(const xmlNode *owner, const char *kind, const char *name)
+{
+    return qm__edit_child(qm__walk_child(owner, kind), "nvpair", "name", name);
+}
+
+xmlNode *
 qm__edit_section(xmlNode *cib, const char *name)
 {
-    const xmlNode *configuration = qm__walk_child(cib, "configuration");
-
-    return configuration != NULL ? qm__walk_child(configuration, name) : NULL;
+    return qm__walk_child(qm__walk_child(cib, "configuration"), name);
 }
 
 void

@@ -20,6 +20,11 @@ qm__edit_add(xmlNode *parent, const char *name, ...) G_GNUC_NULL_TERMINATED;
  * NULL. */
 xmlNode *qm__edit_child(const xmlNode *parent, const char *name,
                         const char *attribute, const char *value);
+/* The child element @name, which is added if it is missing.  @id NULL: any. */
+xmlNode *qm__edit_ensure(xmlNode *parent, const char *name, const char *id);
+/* The nvpair @name in @owner's first set of this @kind; or NULL. */
+xmlNode *
+qm__edit_pair(const xmlNode *owner, const char *kind, const char *name);
 /* Of the configuration: "constraints", "nodes" … */
 xmlNode *qm__edit_section(xmlNode *cib, const char *name);
 

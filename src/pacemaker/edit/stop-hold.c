@@ -35,15 +35,12 @@ need_stop_op(qm_draft *d, const qm_cib_op *op, const char *resource)
 {
     xmlNode *root = qm__draft_root(d);
     xmlNode *primitive = qm__walk_find(root, "primitive", resource);
-    xmlNode *all = qm__walk_child(primitive, "operations");
     g_autofree char *id = g_strconcat(resource, "-quickmig-stop", NULL);
 
     if (op != NULL)
         return qm__walk_find(root, "op", op->id);
-    if (all == NULL)
-        all = qm__edit_add(primitive, "operations", NULL);
-    return qm__edit_add(all, "op", "id", id, "name", "stop", "interval", "0",
-                        NULL);
+    return qm__edit_add(qm__edit_ensure(primitive, "operations", NULL), "op",
+                        "id", id, "name", "stop", "interval", "0", NULL);
 }
 
 static bool

@@ -42,8 +42,7 @@ static bool
 edit_utilization(const xmlNode *primitive, const char *name, uint64_t from,
                  uint64_t to)
 {
-    xmlNode *pair = qm__edit_child(qm__walk_child(primitive, "utilization"),
-                                   "nvpair", "name", name);
+    xmlNode *pair = qm__edit_pair(primitive, "utilization", name);
     g_autofree char *old = g_strdup_printf("%" G_GUINT64_FORMAT, from);
     g_autofree char *new = g_strdup_printf("%" G_GUINT64_FORMAT, to);
 

@@ -173,10 +173,9 @@ find_suspects(search *s, const qm_related *related)
 static void
 drop_property(xmlNode *cib, const char *name)
 {
-    xmlNode *config = qm__edit_section(cib, "crm_config"), *set = NULL;
+    xmlNode *config = qm__edit_section(cib, "crm_config");
 
-    while ((set = qm__walk_element(config, set, "cluster_property_set")) !=
-           NULL)
+    QM_EACH_ELEMENT (set, config, "cluster_property_set")
         qm__walk_drop(qm__edit_child(set, "nvpair", "name", name));
 }
 

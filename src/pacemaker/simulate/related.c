@@ -35,9 +35,9 @@ join(member *a, member *b)
         leader_of(b)->leader = leader_of(a);
 }
 
-/* Takes @name, which may be NULL.  Returns the first member of that name. */
+/* @name may be NULL.  Returns the first member of that name. */
 static member *
-add_name(qm_related *r, char *name, member *m)
+add_name(qm_related *r, const char *name, member *m)
 {
     GPtrArray *members;
 
@@ -49,7 +49,6 @@ add_name(qm_related *r, char *name, member *m)
         g_hash_table_insert(r->names, g_strdup(name), members);
     }
     g_ptr_array_add(members, m);
-    g_free(name);
     return members->pdata[0];
 }
 
@@ -62,11 +61,11 @@ read_primitive(qm_related *r, const qm_cib_rsc *n)
         return;
     m = g_new0(member, 1);
     g_hash_table_insert(r->primitives, g_strdup(n->id), m);
-    m->first = add_name(r, g_strdup(n->id), m);
+    m->first = add_name(r, n->id, m);
     if (n->template != NULL)
-        (void) add_name(r, g_strdup(n->template->id), m);
+        (void) add_name(r, n->template->id, m);
     for (const qm_cib_rsc *up = n->parent; up != NULL; up = up->parent) {
-        member *first = add_name(r, g_strdup(up->id), m);
+        member *first = add_name(r, up->id, m);
 
         if (up->kind == QM_RSC_GROUP)
             m->first = first;
@@ -106,7 +105,7 @@ read_tag(qm_related *r, const qm_cib_constraint *tag)
     g_autoptr(GPtrArray) members = members_of(r, tag);
 
     for (guint i = 0; i < members->len; i++)
-        (void) add_name(r, g_strdup(tag->id), members->pdata[i]);
+        (void) add_name(r, tag->id, members->pdata[i]);
 }
 
 bool

@@ -23,14 +23,6 @@ state_of(xmlNode *cib, const char *node)
 }
 
 static xmlNode *
-ensure_child(xmlNode *parent, const char *name)
-{
-    xmlNode *child = qm__walk_child(parent, name);
-
-    return child != NULL ? child : qm__edit_add(parent, name, NULL);
-}
-
-static xmlNode *
 history_of(xmlNode *cib, const qm_primitive *p, const char *node)
 {
     xmlNode *state = state_of(cib, node), *list, *history;
@@ -39,12 +31,12 @@ history_of(xmlNode *cib, const qm_primitive *p, const char *node)
     bool ocf = parts == 3 && strcmp(agent[0], "ocf") == 0;
 
     if (state == NULL) /* a guest node that was never started */
-        state = qm__edit_add(ensure_child(cib, "status"), "node_state", "id",
-                             node, "uname", node, "remote_node", "true", NULL);
-    list = ensure_child(ensure_child(state, "lrm"), "lrm_resources");
-    history = qm__edit_child(list, "lrm_resource", "id", p->id);
-    if (history == NULL)
-        history = qm__edit_add(list, "lrm_resource", "id", p->id, NULL);
+        state = qm__edit_add(qm__edit_ensure(cib, "status", NULL), "node_state",
+                             "id", node, "uname", node, "remote_node", "true",
+                             NULL);
+    list = qm__edit_ensure(qm__edit_ensure(state, "lrm", NULL), "lrm_resources",
+                           NULL);
+    history = qm__edit_ensure(list, "lrm_resource", p->id);
     if (parts >= 2)
         qm__edit_set(history, "class", agent[0], "type",
                      ocf ? agent[2] : strchr(p->agent, ':') + 1, NULL);
