@@ -212,58 +212,42 @@ check_nodes(const qm_candidate *c)
 
 /* --- how sure is it? ----------------------------------------------------- */
 
-static bool
-always(const qm_candidate *c)
-{
-    return true;
-}
-
-static bool
-never(const qm_candidate *c)
-{
-    return false;
-}
-
-static bool
-as_libvirt_checks(const qm_candidate *c)
-{
-    return c->cpu != NULL && c->cpu->certain;
-}
-
-static bool
-without_hooks(const qm_candidate *c)
-{
-    return !c->host->hooks;
-}
+typedef enum { ALWAYS, NEVER, AS_LIBVIRT_CHECKS, WITHOUT_HOOKS } certainty;
 
 static const struct {
     char *(*find)(const qm_candidate *c);
-    bool (*is_certain)(const qm_candidate *c);
+    certainty certain;
     bool network; /* a bridge, network or network device is missing */
 } checks[] = {
-    {check_storage, always, false},
-    {check_type, always, false},
-    {check_machine, always, false},
-    {check_cpu, as_libvirt_checks, false},
-    {check_bridges, without_hooks, true},
-    {check_devices, without_hooks, true},
-    {check_networks, without_hooks, true},
-    {check_pages, without_hooks, false},
-    {check_vendor, never, false},
-    {check_running_machine, never, false},
-    {check_nodes, never, false},
-    {check_cpus, never, false},
-    {check_free_pages, never, false}, /* last: they change most */
-    {check_memory, never, false},
+    {check_storage, ALWAYS, false},
+    {check_type, ALWAYS, false},
+    {check_machine, ALWAYS, false},
+    {check_cpu, AS_LIBVIRT_CHECKS, false},
+    {check_bridges, WITHOUT_HOOKS, true},
+    {check_devices, WITHOUT_HOOKS, true},
+    {check_networks, WITHOUT_HOOKS, true},
+    {check_pages, WITHOUT_HOOKS, false},
+    {check_vendor, NEVER, false},
+    {check_running_machine, NEVER, false},
+    {check_nodes, NEVER, false},
+    {check_cpus, NEVER, false},
+    {check_free_pages, NEVER, false}, /* last: they change most */
+    {check_memory, NEVER, false},
 };
 
 /* The first that is as certain as that. */
 static char *
 find(const qm_candidate *c, bool certain, bool *ret_network)
 {
+    const bool is_certain[] = {[ALWAYS] = true,
+                               [NEVER] = false,
+                               [AS_LIBVIRT_CHECKS] =
+                                   c->cpu != NULL && c->cpu->certain,
+                               [WITHOUT_HOOKS] = !c->host->hooks};
+
     for (size_t i = 0; i < G_N_ELEMENTS(checks); i++) {
         char *why =
-            checks[i].is_certain(c) == certain ? checks[i].find(c) : NULL;
+            is_certain[checks[i].certain] == certain ? checks[i].find(c) : NULL;
 
         if (why != NULL) {
             *ret_network = checks[i].network;

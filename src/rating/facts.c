@@ -139,10 +139,9 @@ qm__facts_from_json(const char *text, qm_node_facts **ret, GError **error)
 bool
 qm__facts_have(const char *text, qm_feature feature)
 {
-    g_autoptr(qm_node_facts) facts = NULL;
+    g_autoptr(qm_node_facts) facts = qm__facts_published(text);
 
-    return text != NULL && qm__facts_from_json(text, &facts, NULL) &&
-           (facts->features & feature) != 0;
+    return facts != NULL && (facts->features & feature) != 0;
 }
 
 void

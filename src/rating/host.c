@@ -56,12 +56,6 @@ free_question(gpointer p)
     g_free(q);
 }
 
-static void
-free_problem(gpointer p)
-{
-    qm__cpu_problem_free(p);
-}
-
 void
 qm__host_view_free(qm_host_view *view)
 {
@@ -372,14 +366,11 @@ read_links(qm_host_view *view, const GArray *vms)
     QM_EACH_FILE (name, QM_SYSFS_NET)
         g_strv_builder_add(names, name);
     view->facts->link_mbs = qm__link_speed(QM_SYSFS_NET);
-    for (guint i = 0; i < vms->len; i++) {
-        const qm_needs *n = g_array_index(vms, qm_host_vm, i).needs;
-
-        if (n != NULL) {
-            add_other_names(n->bridges, names);
-            add_other_names(n->devices, names);
+    QM_EACH_ITEM (const qm_host_vm, vm, vms)
+        if (vm->needs != NULL) {
+            add_other_names(vm->needs->bridges, names);
+            add_other_names(vm->needs->devices, names);
         }
-    }
     view->host.links = g_strv_builder_end(names);
 }
 
@@ -424,14 +415,14 @@ box_new(const char *uri, const GArray *vms)
 
     b->uri = g_strdup(uri);
     b->asked = g_ptr_array_new_with_free_func(free_question);
-    for (guint i = 0; i < vms->len; i++)
-        g_ptr_array_add(b->asked,
-                        question_new(&g_array_index(vms, qm_host_vm, i)));
+    QM_EACH_ITEM (const qm_host_vm, vm, vms)
+        g_ptr_array_add(b->asked, question_new(vm));
     b->capabilities =
         g_hash_table_new_full(g_str_hash, g_str_equal, g_free, free);
     b->view = g_new0(qm_host_view, 1);
     b->view->facts = g_new0(qm_node_facts, 1);
-    b->view->cpu_problems = g_ptr_array_new_with_free_func(free_problem);
+    b->view->cpu_problems =
+        g_ptr_array_new_with_free_func((GDestroyNotify) qm__cpu_problem_free);
     b->view->machines = g_ptr_array_new_with_free_func(g_free);
     b->view->cpus = g_ptr_array_new_with_free_func(g_free);
     return b;

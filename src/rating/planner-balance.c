@@ -79,8 +79,7 @@ simulate(const balancer *b, qm_simulation *s, GError **error)
     }
     if (!qm__simulation_run(s, error))
         return false;
-    for (guint i = 0; i < vms->len; i++)
-        qm__simulation_release(s, vms->pdata[i]);
+    qm__simulation_release(s, vms);
     if (!qm__simulation_run(s, error))
         return false;
     qm__impact_assess(b->p, s, &intent);
@@ -124,7 +123,7 @@ reject(balancer *b, const qm_simulation *s)
         if (!rejected[i] &&
             qm__simulation_runs_on(s, vm_of(b, i), destination(b, i)))
             continue;
-        qm__planner_exclude(b->p->spread, vm_of(b, i), destination(b, i));
+        qm__spread_exclude(b->p->spread, vm_of(b, i), destination(b, i));
         any = true;
     }
     return any;

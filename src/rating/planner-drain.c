@@ -145,7 +145,7 @@ hinted(const job *j)
 {
     qm_simulation *s = qm__simulation_copy(j->p->base);
 
-    qm__simulation_standby(s, j->node, true);
+    qm__draft_standby(qm__simulation_edit(s), j->node, true);
     QM_EACH_IN (const char, vm, j->vms) {
         const char *next = qm__spread_next(j->p->spread, vm);
 
@@ -267,7 +267,7 @@ drain(job *j, const GArray *moves, const GPtrArray *moved, qm_simulation **ret,
     g_ptr_array_set_size(j->kept, 0);
     if (!migrate(j, &s, moves, true, error))
         return false;
-    qm__simulation_standby(s, j->node, true);
+    qm__draft_standby(qm__simulation_edit(s), j->node, true);
     pinned = constrain(s, moves, false);
     g_ptr_array_extend(pinned, j->kept, NULL, NULL);
     if (moved != NULL)
@@ -275,8 +275,8 @@ drain(job *j, const GArray *moves, const GPtrArray *moved, qm_simulation **ret,
     if (!qm__simulation_step(s, error) ||
         !qm__planner_try_release(&s, pinned, &done, error))
         return false;
-    for (guint i = 0; !done && i < pinned->len; i++)
-        qm__simulation_release(s, pinned->pdata[i]);
+    if (!done)
+        qm__simulation_release(s, pinned);
     if (!done && pinned->len > 0 && !qm__simulation_run(s, error))
         return false;
     assess_drain(j, s);
@@ -291,7 +291,7 @@ try_standby(const job *j, qm_simulation **ret, GError **error)
 {
     g_autoptr(qm_simulation) s = qm__simulation_copy(j->p->base);
 
-    qm__simulation_standby(s, j->node, true);
+    qm__draft_standby(qm__simulation_edit(s), j->node, true);
     if (!qm__simulation_step(s, error))
         return false;
     assess_drain(j, s);
@@ -404,7 +404,7 @@ qm__plan_undrain(const qm_planner *p, const char *node, GStrv vms,
     g_autoptr(GPtrArray) all = g_ptr_array_new();
 
     j.intent = (qm_intent){.vms = all, .to = node};
-    qm__simulation_standby(s, node, false);
+    qm__draft_standby(qm__simulation_edit(s), node, false);
     if (!qm__simulation_run(s, error))
         return false;
     for (char **vm = vms; *vm != NULL; vm++) {

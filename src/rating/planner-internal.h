@@ -35,7 +35,5 @@ bool qm__planner_release(qm_simulation **s, const GPtrArray *vms,
                          GPtrArray *kept, GError **error);
 /* @s's effects, with the causes of the harmful ones. */
 GPtrArray *qm__planner_result(const qm_planner *p, const qm_simulation *s);
-/* Excludes @node from @spread's destinations for @vm. */
-void qm__planner_exclude(qm_spread *spread, const char *vm, const char *node);
 
 #endif

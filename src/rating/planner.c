@@ -58,18 +58,6 @@ qm__planner_unfit(const qm_planner *p, const char *vm, const char *node)
 }
 
 void
-qm__planner_exclude(qm_spread *spread, const char *vm, const char *node)
-{
-    int n = qm__spread_node(spread, node);
-
-    for (guint u = 0; n >= 0 && u < spread->c->users->len; u++)
-        if (strcmp(((qm_capacity_user *) spread->c->users->pdata[u])->id, vm) ==
-            0)
-            spread->scores[u * spread->c->nodes->len + (guint) n] =
-                QM_SPREAD_NEVER;
-}
-
-void
 qm__planner_rate(qm_planner *p, const qm_given *given)
 {
     const qm_capacity *c;
@@ -78,14 +66,10 @@ qm__planner_rate(qm_planner *p, const qm_given *given)
         qm__spread_read(p->cib, qm__simulation_status(p->base), p->told, given);
     c = p->spread->c;
     QM_EACH_IN (qm_capacity_user, user, c->users)
-        for (guint n = 0; n < c->nodes->len; n++) {
-            const char *vm = user->id;
-            const char *node = ((qm_capacity_node *) c->nodes->pdata[n])->name;
-
-            if (qm__planner_unfit(p, vm, node) != NULL &&
-                !qm__simulation_runs_on(p->base, vm, node))
-                qm__planner_exclude(p->spread, vm, node);
-        }
+        QM_EACH_IN (const qm_capacity_node, node, c->nodes)
+            if (qm__planner_unfit(p, user->id, node->name) != NULL &&
+                !qm__simulation_runs_on(p->base, user->id, node->name))
+                qm__spread_exclude(p->spread, user->id, node->name);
     qm__spread_plan(p->spread);
 }
 
@@ -108,7 +92,7 @@ release(qm_simulation *s, const GPtrArray *vms, const GPtrArray *kept,
 
     for (guint i = 0; i < vms->len; i++)
         if (!qm__ids_contain(kept, vms->pdata[i])) {
-            qm__simulation_release(s, vms->pdata[i]);
+            qm__draft_release(qm__simulation_edit(s), vms->pdata[i]);
             changed = true;
         }
     return !changed || qm__simulation_run(s, error);
@@ -135,8 +119,7 @@ qm__planner_try_release(qm_simulation **s, const GPtrArray *vms, bool *ret_done,
 {
     g_autoptr(qm_simulation) trial = qm__simulation_copy(*s);
 
-    for (guint i = 0; i < vms->len; i++)
-        qm__simulation_release(trial, vms->pdata[i]);
+    qm__simulation_release(trial, vms);
     if (!qm__simulation_step(trial, error))
         return false;
     *ret_done =
@@ -288,7 +271,7 @@ qm__plan_best_move(const qm_planner *p, const qm_move_query *query,
         if (best_grade == HARMLESS ||
             (best_grade == SIDE_EFFECTS && alternatives++ == ALTERNATIVES))
             break;
-        qm__planner_exclude(&left, q.vm, q.node);
+        qm__spread_exclude(&left, q.vm, q.node);
     }
     *ret_node = g_strdup(node);
     *ret_effects = best != NULL ? qm__planner_result(p, best) : NULL;

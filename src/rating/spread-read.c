@@ -100,10 +100,10 @@ rate(const qm_spread *s, const qm_told *told, const char *node, unsigned *ret)
 {
     static const qm_needs nothing = {0};
     const char *text = qm__told_get(told, node, QM_TOLD_FACTS, NULL);
-    g_autoptr(qm_node_facts) facts = NULL;
+    g_autoptr(qm_node_facts) facts = qm__facts_published(text);
     qm_rating rating;
 
-    if (text == NULL || !qm__facts_from_json(text, &facts, NULL))
+    if (facts == NULL)
         return false;
     qm__rate(facts, &nothing, false, &s->rules, &rating);
     *ret = rating.all;

@@ -260,7 +260,7 @@ first_to_go(gconstpointer a, gconstpointer b, gpointer data)
 
 /* @at: where the users are; NULL: where they run. */
 static void
-begin_with(round *r, const qm_spread *s, int from, const int *at)
+begin(round *r, const qm_spread *s, int from, const int *at)
 {
     *r = (round){.s = s, .from = from, .usual = usual_user(s)};
     r->host = usual_host(s, r->usual);
@@ -273,12 +273,6 @@ begin_with(round *r, const qm_spread *s, int from, const int *at)
         if (node >= 0)
             r->used[node] = with(r, (guint) node, size_of(r, u));
     }
-}
-
-static void
-begin(round *r, const qm_spread *s, int from)
-{
-    begin_with(r, s, from, NULL);
 }
 
 static void
@@ -311,7 +305,7 @@ leave(qm_spread *s, int from)
     g_autoptr(GArray) leaving = g_array_new(FALSE, FALSE, sizeof(guint));
     round r;
 
-    begin(&r, s, from);
+    begin(&r, s, from, NULL);
     for (guint i = 0; i < s->c->users->len; i++)
         if (user_at(s, i)->node == from) {
             r.choices[i] = choices(&r, i);
@@ -360,22 +354,13 @@ qm__spread_node(const qm_spread *s, const char *name)
 }
 
 void
-qm__spread_place(qm_spread *s, const char *resource, const char *node)
+qm__spread_exclude(qm_spread *s, const char *resource, const char *node)
 {
     int user = find(s, resource), at = qm__spread_node(s, node);
 
     if (user >= 0 && at >= 0)
-        ((qm_capacity_user *) s->c->users->pdata[user])->node = at;
-}
-
-const char *
-qm__spread_where(const qm_spread *s, const char *resource)
-{
-    int user = find(s, resource);
-
-    return user >= 0 && user_at(s, (guint) user)->node >= 0
-               ? node_at(s, (guint) user_at(s, (guint) user)->node)->name
-               : NULL;
+        s->scores[(guint) user * s->c->nodes->len + (guint) at] =
+            QM_SPREAD_NEVER;
 }
 
 const char *
@@ -396,7 +381,7 @@ qm__spread_alone(const qm_spread *s, const char *resource)
 
     if (user < 0)
         return NULL;
-    begin(&r, s, user_at(s, (guint) user)->node);
+    begin(&r, s, user_at(s, (guint) user)->node, NULL);
     node = choose(&r, (guint) user);
     end(&r);
     return node >= 0 && score_of(s, (guint) user, (guint) node) >
@@ -414,7 +399,7 @@ qm__spread_takes(const qm_spread *s)
     double *takes = g_new0(double, (gsize) s->c->users->len *nodes + 1);
     round r;
 
-    begin(&r, s, -1);
+    begin(&r, s, -1, NULL);
     for (guint u = 0; u < s->c->users->len; u++)
         for (guint n = 0; n < nodes; n++)
             takes[u * nodes + n] = share(&r, n, size_of(&r, user_at(s, u)));
@@ -432,7 +417,7 @@ qm__spread_may_shift(const qm_spread *s, guint user, guint node, const int *at)
     if (there <= QM_SPREAD_DOUBTED / 2 ||
         (at[user] >= 0 && there < score_of(s, user, (guint) at[user])))
         return false;
-    begin_with(&r, s, -1, at);
+    begin(&r, s, -1, at);
     fits = has_room(&r, node, with(&r, node, size_of(&r, user_at(s, user))));
     end(&r);
     return fits;

@@ -40,11 +40,9 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_spread, qm__spread_free)
 /* Plans for each node that all leave it at once, and that all VMs that run
  * nowhere start at once. */
 void qm__spread_plan(qm_spread *spread);
-/* Counts @resource as if it ran on @node: it is on its way.  Plan again. */
+/* Excludes @node from the destinations of @resource. */
 void
-qm__spread_place(qm_spread *spread, const char *resource, const char *node);
-/* NULL: nowhere, or no such resource. */
-const char *qm__spread_where(const qm_spread *spread, const char *resource);
+qm__spread_exclude(qm_spread *spread, const char *resource, const char *node);
 /* Index of a node; -1: there is none of that name. */
 int qm__spread_node(const qm_spread *spread, const char *name);
 /* By the plan; NULL: no node is left, or no such resource. */

@@ -197,19 +197,18 @@ one_after_the_other(void **state)
 {
     static const row three = {"", "", "64 64 64", "1@1 1@1 1@1", NULL, "", ""};
     g_autoptr(qm_spread) s = spread(&three);
+    qm_capacity_user *v1 = s->c->users->pdata[0];
 
     assert_string_equal(qm__spread_alone(s, "v1"), "n2");
     assert_string_equal(qm__spread_alone(s, "v2"), "n2");
-    assert_string_equal(qm__spread_where(s, "v1"), "n1");
-    qm__spread_place(s, "v1", "n2");
-    assert_string_equal(qm__spread_where(s, "v1"), "n2");
+    assert_int_equal(v1->node, qm__spread_node(s, "n1"));
+    v1->node = qm__spread_node(s, "n2");
     assert_string_equal(qm__spread_alone(s, "v2"), "n3");
     qm__spread_plan(s);
     assert_string_equal(qm__spread_next(s, "v2"), "n3");
     assert_string_equal(qm__spread_next(s, "v1"), "n3");
-    qm__spread_place(s, "v1", "n9");
-    qm__spread_place(s, "v9", "n1");
-    assert_null(qm__spread_where(s, "v9"));
+    qm__spread_exclude(s, "v1", "n9");
+    qm__spread_exclude(s, "v9", "n1");
     assert_null(qm__spread_next(s, "v9"));
     assert_null(qm__spread_alone(s, "v9"));
     assert_int_equal(qm__spread_node(s, "n9"), -1);

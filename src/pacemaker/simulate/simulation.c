@@ -188,9 +188,10 @@ qm__simulation_move(qm_simulation *s, const char *resource, const char *node)
 }
 
 void
-qm__simulation_release(qm_simulation *s, const char *resource)
+qm__simulation_release(qm_simulation *s, const GPtrArray *resources)
 {
-    qm__draft_release(s->draft, resource);
+    QM_EACH_IN (const char, id, resources)
+        qm__draft_release(s->draft, id);
 }
 
 /* A resource id cannot begin with a digit, so the ids differ from a move's. */
@@ -220,12 +221,6 @@ qm_draft *
 qm__simulation_edit(qm_simulation *s)
 {
     return s->draft;
-}
-
-void
-qm__simulation_standby(qm_simulation *s, const char *node, bool on)
-{
-    qm__draft_standby(s->draft, node, on);
 }
 
 void

@@ -29,7 +29,7 @@ G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_simulation, qm__simulation_free)
 /* As crm_resource --move, and its --clear. */
 void
 qm__simulation_move(qm_simulation *s, const char *resource, const char *node);
-void qm__simulation_release(qm_simulation *s, const char *resource);
+void qm__simulation_release(qm_simulation *s, const GPtrArray *resources);
 /* Adds a location constraint. */
 void qm__simulation_score(qm_simulation *s, const char *resource,
                           const char *node, int score);
@@ -38,7 +38,6 @@ void qm__simulation_set_meta(qm_simulation *s, const char *resource,
                              const char *name, const char *value);
 /* Its CIB, for any other change of the configuration. */
 qm_draft *qm__simulation_edit(qm_simulation *s);
-void qm__simulation_standby(qm_simulation *s, const char *node, bool on);
 /* The node fails, and fencing succeeds.  @quorum: the others keep it. */
 void qm__simulation_fail(qm_simulation *s, const char *node, bool quorum);
 
