@@ -11,11 +11,10 @@
 #include <sys/stat.h>
 #include <glib/gstdio.h>
 #include "base/log.h"
-#include "base/runtime.h"
 #include "base/timeouts.h"
 #include "node.h"
 #include "ops/placement/rebalance.h"
-#include "survey.h"
+#include "survey-publish.h"
 #include "terminal/terminal.h"
 
 #define UNEVEN (5 * 60 * QM_S)  /* for so long */
@@ -96,19 +95,16 @@ begin(guint moves)
 }
 
 void
-survey_balance(const qm_spread *s, const qm_told *told, const qm_given *given,
-               const char *self)
+survey_balance(const survey *s)
 {
-    g_autofree char *uneven =
-        g_build_filename(qm__run_dir(), "survey", "uneven", NULL);
-    g_autofree char *done =
-        g_build_filename(qm__run_dir(), "survey", "balanced", NULL);
-    const char *setting = qm__given_setting(given, "balance");
+    g_autofree char *uneven = survey_file(s->dir, "uneven", "");
+    g_autofree char *done = survey_file(s->dir, "balanced", "");
+    const char *setting = qm__given_setting(s->given, "balance");
     g_autoptr(qm_balance) plan = NULL;
     int64_t since = age_of(uneven), last = age_of(done);
 
-    if (g_strcmp0(setting, "yes") == 0 && is_my_turn(s, told, self))
-        plan = qm__balance_plan(s, NULL);
+    if (g_strcmp0(setting, "yes") == 0 && is_my_turn(s->plan, s->told, s->self))
+        plan = qm__balance_plan(s->plan, NULL);
     if (plan == NULL || plan->shifts->len == 0) {
         (void) g_unlink(uneven); /* most often it is not there */
         return;

@@ -19,23 +19,19 @@
 #define KEEP_S (7 * DAY_S)
 
 /* The file's name comes from this node's copy, never from a message. */
-bool
+void
 qm__definitions_expire(const uint8_t *uuid)
 {
     static const struct utimbuf long_ago;
     g_autoptr(GPtrArray) all = qm__definitions();
-    bool found = false;
 
     QM_EACH_IN (const qm_definition, d, all) {
         g_autofree char *path =
             g_strdup_printf("%s/survey/%s.xml", qm__run_dir(), d->resource);
 
-        if (memcmp(d->uuid, uuid, QM_UUID_LEN) != 0)
-            continue;
-        (void) utime(path, &long_ago); /* a missing one is due anyway */
-        found = true;
+        if (memcmp(d->uuid, uuid, QM_UUID_LEN) == 0)
+            (void) utime(path, &long_ago); /* a missing one is due anyway */
     }
-    return found;
 }
 
 static bool

@@ -10,8 +10,8 @@
 #include <stdint.h>
 #include <glib.h>
 
-/* Makes the next survey read this VM's vault.  false: it is not known here. */
-bool qm__definitions_expire(const uint8_t *uuid);
+/* Makes the next survey read this VM's vault; an unknown VM is due anyway. */
+void qm__definitions_expire(const uint8_t *uuid);
 /* Deletes old copies of VMs that are not among @resources (qm_resource).
  * @dir: the survey's. */
 void qm__definitions_prune(const GPtrArray *resources, const char *dir);

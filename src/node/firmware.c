@@ -27,6 +27,16 @@
 
 /* --- which ones are due? -------------------------------------------------- */
 
+static bool
+is_due(const uint8_t *uuid)
+{
+    qm_fw_note note;
+    bool due = qm__fw_note_read(uuid, &note) && qm__fw_note_is_due(&note);
+
+    qm__fw_note_clear(&note);
+    return due;
+}
+
 /* Calls @each for every VM that is; stops when it says false. */
 static void
 each_due(bool (*each)(const uint8_t *uuid, void *opaque), void *opaque)
@@ -37,14 +47,10 @@ each_due(bool (*each)(const uint8_t *uuid, void *opaque), void *opaque)
     bool more = true;
 
     while (more && dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
-        qm_fw_note note;
         uuid_t uuid;
 
-        if (uuid_parse(name, uuid) != 0 || !qm__fw_note_read(uuid, &note))
-            continue;
-        if (qm__fw_note_is_due(&note))
+        if (uuid_parse(name, uuid) == 0 && is_due(uuid))
             more = each(uuid, opaque);
-        qm__fw_note_clear(&note);
     }
 }
 
@@ -54,16 +60,6 @@ static void
 on_report(void *opaque, const char *step, const char *text)
 {
     qm__notice("%s: %s", step, text);
-}
-
-static bool
-is_due(const uint8_t *uuid)
-{
-    qm_fw_note note;
-    bool due = qm__fw_note_read(uuid, &note) && qm__fw_note_is_due(&note);
-
-    qm__fw_note_clear(&note);
-    return due;
 }
 
 /* An action that is under way stores it itself. */

@@ -75,7 +75,7 @@ on_message(gint fd, GIOCondition condition, gpointer data)
         qm__moves_handle(n->moves, &m);
         qm__requests_handle(n->self, &m);
         if (m.kind == QM_MESSAGE_CHANGED) {
-            (void) qm__definitions_expire(m.job.uuid); /* a new VM is due */
+            qm__definitions_expire(m.job.uuid);
             qm__idle_copies_expire(m.job.uuid);
             n->survey_due = true;
         }

@@ -51,6 +51,8 @@ void qm__publish_host(const char *node);
 
 /* What `quickmigd --survey` does; see there. */
 int qm__survey_main(void);
+/* What `quickmigd --spread` does; see survey-spread.c. */
+int qm__spread_main(void);
 /* No more surveys here: a "no" that nobody would take back must not stay. */
 void qm__survey_end(void);
 
@@ -70,11 +72,6 @@ int qm__probes_main(void);
 
 /* What `quickmigd --evacuate` does; see there. */
 int qm__evacuate_main(void);
-
-/* --- survey-spread.c --- */
-
-/* What `quickmigd --spread` does; see there. */
-int qm__spread_main(void);
 
 /* --- balance.c --- */
 

@@ -18,9 +18,8 @@
 #define AGAIN   (30 * QM_S)
 
 static bool
-publish_capacity(const char *node)
+publish_capacity(const char *node, GError **error)
 {
-    g_autoptr(GError) error = NULL;
     struct sysinfo info;
     int64_t cpu, memory;
 
@@ -29,31 +28,22 @@ publish_capacity(const char *node)
     qm__capacity_of_host((unsigned) get_nprocs(),
                          (uint64_t) info.totalram * info.mem_unit, &cpu,
                          &memory);
-    if (qm__cluster_publish_capacity(node, cpu, memory,
-                                     qm__deadline_in(AT_MOST), &error))
-        return true;
-    qm__info("%s; trying again", error->message);
-    return false;
-}
-
-static bool
-publish_key(const char *node)
-{
-    g_autoptr(GError) error = NULL;
-
-    if (qm__channel_publish_key(node, qm__deadline_in(AT_MOST), &error))
-        return true;
-    qm__info("%s; trying again", error->message);
-    return false;
+    return qm__cluster_publish_capacity(node, cpu, memory,
+                                        qm__deadline_in(AT_MOST), error);
 }
 
 static gpointer
 run(gpointer data)
 {
     g_autofree char *node = data;
+    g_autoptr(GError) why = NULL;
 
-    while (!publish_capacity(node) || !publish_key(node))
+    while (!publish_capacity(node, &why) ||
+           !qm__channel_publish_key(node, qm__deadline_in(AT_MOST), &why)) {
+        qm__info("%s; trying again", why->message);
+        g_clear_error(&why);
         g_usleep((gulong) AGAIN);
+    }
     return NULL;
 }
 

@@ -18,7 +18,7 @@
 #include "base/runtime.h"
 #include "pacemaker/cluster.h"
 #include "rehearsals.h"
-#include "survey.h"
+#include "survey-publish.h"
 #include "base/key-file.h"
 
 #define SUFFIX   ".result"
@@ -53,12 +53,6 @@ result_path(const char *resource)
     return qm__rehearsal_path(file);
 }
 
-static char *
-inputs_path(const char *resource)
-{
-    return g_strdup_printf("%s/survey/%s.inputs", qm__run_dir(), resource);
-}
-
 /* "": there is none. */
 static char *
 read_text(const char *path)
@@ -79,21 +73,10 @@ write_text(const char *path, const char *text)
     }
 }
 
-/* A missing file, or one from the future, counts as old. */
-static int64_t
-age_of(const char *path)
-{
-    GStatBuf st;
-    int64_t age =
-        g_stat(path, &st) == 0 ? g_get_real_time() - st.st_mtime * QM_S : -1;
-
-    return age >= 0 ? age : INT64_MAX;
-}
-
 char *
 qm__rehearsal_inputs(const char *resource)
 {
-    g_autofree char *path = inputs_path(resource);
+    g_autofree char *path = survey_file(survey_dir(), resource, ".inputs");
 
     return read_text(path);
 }
@@ -195,6 +178,17 @@ publish(const char *value, int64_t deadline)
         qm__warning("%s", why->message); /* the next survey tries again */
 }
 
+qm_lock *
+qm__rehearsals_lock(int64_t deadline)
+{
+    g_autofree char *path = qm__rehearsal_path("publish");
+    qm_lock *lock = NULL;
+
+    (void) qm__lock_take(path, "the rehearsals' results", deadline, &lock,
+                         NULL);
+    return lock;
+}
+
 void
 qm__rehearsals_publish(int64_t deadline)
 {
@@ -224,9 +218,8 @@ read_interval(const qm_given *given)
 static bool
 is_due(const char *resource, int64_t interval, int64_t up)
 {
-    g_autofree char *inputs = inputs_path(resource);
-    qm_rehearsal_timing t = {g_get_real_time(), interval, age_of(inputs), up,
-                             0};
+    int64_t quiet = survey_file_age(survey_dir(), resource, ".inputs");
+    qm_rehearsal_timing t = {g_get_real_time(), interval, quiet, up, 0};
     g_autoptr(qm_rehearsal) last = load(resource, &t.repeats);
 
     return qm__rehearsal_is_due(last, &t);
@@ -236,9 +229,9 @@ static void
 list_due(const GPtrArray *vms, int64_t interval)
 {
     g_autofree char *path = qm__rehearsal_path("due");
-    g_autofree char *started = qm__rehearsal_path("started");
+    g_autofree char *dir = qm__rehearsal_path(NULL);
     g_autoptr(GString) due = g_string_new(NULL);
-    int64_t up = age_of(started);
+    int64_t up = survey_file_age(dir, "started", "");
 
     QM_EACH_IN (const survey_vm, vm, vms)
         if (!vm->here && is_due(vm->resource, interval, up))
@@ -268,19 +261,17 @@ results_to_keep(const GPtrArray *vms)
 /* A requested batch holds the lock: it publishes after its own survey, so that
  * the verdicts are up to date when quickmig verify returns. */
 GHashTable *
-survey_rehearsals(const qm_told *told, const qm_given *given, const char *self,
-                  const GPtrArray *vms, int64_t deadline)
+survey_rehearsals(const survey *s)
 {
-    g_autofree char *path = qm__rehearsal_path("publish"), *value = NULL;
-    g_autoptr(GHashTable) keep = results_to_keep(vms);
-    g_autoptr(qm_lock) lock = NULL;
-    bool ours = qm__lock_take(path, "the rehearsals' results", 0, &lock, NULL);
+    const char *told = qm__told_get(s->told, s->self, QM_TOLD_REHEARSALS, NULL);
+    g_autoptr(GHashTable) keep = results_to_keep(s->vms);
+    g_autoptr(qm_lock) lock = qm__rehearsals_lock(0);
     GHashTable *results = load_all(keep);
+    g_autofree char *value = NULL;
 
-    list_due(vms, read_interval(given));
+    list_due(s->vms, read_interval(s->given));
     value = format(results);
-    if (ours && g_strcmp0(value, qm__told_get(told, self, QM_TOLD_REHEARSALS,
-                                              NULL)) != 0)
-        publish(value, deadline);
+    if (lock != NULL && g_strcmp0(value, told) != 0)
+        publish(value, s->deadline);
     return results;
 }

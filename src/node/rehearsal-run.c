@@ -136,7 +136,7 @@ rehearse(const char *resource)
     return has_failed(r) != (has_failed(last) && !last->outdated);
 }
 
-/* @resources: whose vaults it reads again. */
+/* @resources: whose vaults it reads again; may be NULL. */
 static void
 survey(const char *const *resources)
 {
@@ -146,31 +146,18 @@ survey(const char *const *resources)
         qm__warning("cannot rate this node: %s", why->message);
 }
 
-/* NULL: somebody else hangs with it; publish all the same. */
-static qm_lock *
-lock_results(void)
-{
-    g_autofree char *path = qm__rehearsal_path("publish");
-    qm_lock *lock = NULL;
-
-    (void) qm__lock_take(path, "the rehearsals' results", qm__deadline_in(CALL),
-                         &lock, NULL);
-    return lock;
-}
-
 /* The first survey provides the inputs, the second the verdicts.  A rehearsal
  * that starts a pool changes its own inputs, and is repeated. */
 static void
 run_chunk(const char *const *resources)
 {
-    static const char *const none[] = {NULL};
-    g_autoptr(qm_lock) lock = lock_results();
+    g_autoptr(qm_lock) lock = qm__rehearsals_lock(qm__deadline_in(CALL));
     bool changed = false;
 
     survey(resources);
     for (const char *const *id = resources; *id != NULL; id++)
         (void) rehearse(*id);
-    survey(none);
+    survey(NULL);
     for (const char *const *id = resources; *id != NULL; id++) {
         g_autoptr(qm_rehearsal) r = qm__rehearsal_load(*id);
 
@@ -178,7 +165,7 @@ run_chunk(const char *const *resources)
             changed |= rehearse(*id);
     }
     if (changed)
-        survey(none);
+        survey(NULL);
     qm__rehearsals_publish(qm__deadline_in(CALL));
 }
 
@@ -230,15 +217,14 @@ await_turn(bool first)
 static void
 run_due(char **resources)
 {
-    static const char *const none[] = {NULL};
     g_autoptr(qm_lock) lock = NULL;
     bool changed = false;
 
     for (guint i = 0; resources[i] != NULL && await_turn(i == 0); i++)
         changed |= rehearse(resources[i]);
-    lock = lock_results();
+    lock = qm__rehearsals_lock(qm__deadline_in(CALL));
     if (changed)
-        survey(none);
+        survey(NULL);
     qm__rehearsals_publish(qm__deadline_in(CALL));
 }
 

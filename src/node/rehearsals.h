@@ -7,18 +7,11 @@
  * quickmigd's failover rehearsals: which are due, running them one at a time,
  * and this node's results.
  */
+#include "base/runtime.h"
 #include "hints/peer.h"
-#include "pacemaker/cib-given.h"
 #include "rating/readiness.h"
 
 /* --- rehearsal-results.c: files below /run/quickmig/rehearsal ------------- */
-
-/* Once in each survey: drops the results of deleted VMs, publishes the others
- * and lists what is due.  @vms: survey_vm.  Returns resource -> qm_rehearsal;
- * unref it. */
-GHashTable *
-survey_rehearsals(const qm_told *told, const qm_given *given, const char *self,
-                  const GPtrArray *vms, int64_t deadline);
 
 /* The caller frees. */
 char *qm__rehearsal_path(const char *file);
@@ -29,7 +22,9 @@ qm_rehearsal *qm__rehearsal_load(const char *resource);
 /* @inputs: as they were before the rehearsal began. */
 void qm__rehearsal_store(const char *resource, const qm_rehearsal *result,
                          const char *inputs);
-/* The caller holds the lock file "publish". */
+/* The lock file "publish"; NULL: it is still held at @deadline. */
+qm_lock *qm__rehearsals_lock(int64_t deadline);
+/* The caller holds that lock, unless somebody else hangs with it. */
 void qm__rehearsals_publish(int64_t deadline);
 
 /* --- rehearsal-run.c ------------------------------------------------------ */

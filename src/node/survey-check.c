@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include "pacemaker/carrier.h"
 #include "rating/resolve.h"
-#include "survey.h"
+#include "survey-publish.h"
 
 #define CALL (10 * QM_S)
 
@@ -24,7 +24,7 @@ static const char *const host_files[] = {
     "/etc/libvirt/hooks/qemu.d", "/etc/iscsi/initiatorname.iscsi"};
 
 typedef struct {
-    const survey_host *host;
+    const survey *s;
     qm_resolver resolver;
     GString *common; /* the state of the host itself */
 } checker;
@@ -49,31 +49,29 @@ host_state(const qm_host_view *view)
 static void
 write_inputs(const checker *c, const survey_vm *vm, GString *state)
 {
-    g_autofree char *path = survey_file(c->host->dir, vm->resource, ".inputs");
-    g_autofree char *digest = NULL, *old = NULL;
+    g_autofree char *old = survey_read(c->s->dir, vm->resource, ".inputs");
+    g_autofree char *digest = NULL;
 
     g_string_append_printf(state, "%s %s %d", c->common->str, vm->digest,
                            vm->problem != NULL);
     for (size_t i = 0; i < G_N_ELEMENTS(parameters); i++) {
         const char *value =
-            qm__given_get(c->host->given, vm->resource, parameters[i]);
+            qm__given_get(c->s->given, vm->resource, parameters[i]);
 
         g_string_append_printf(state, "\n%s", value != NULL ? value : "");
     }
-    for (const qm_pages *p = c->host->view->host.pages;
+    for (const qm_pages *p = c->s->view->host.pages;
          vm->needs != NULL && vm->needs->hugepages && p->size != 0; p++)
         g_string_append_printf(state, " %" PRIu64, p->total);
     digest = g_compute_checksum_for_string(G_CHECKSUM_SHA256, state->str, -1);
-    if (!g_file_get_contents(path, &old, NULL, NULL) ||
-        strcmp(old, digest) != 0)
-        survey_write(path, digest);
+    if (g_strcmp0(old, digest) != 0)
+        survey_write(c->s->dir, vm->resource, ".inputs", digest);
 }
 
 static bool
-has_started_here(const survey_host *host, const char *id)
+has_started_here(const survey *s, const char *id)
 {
-    const qm_cib_action *last =
-        qm__cib_action(host->cib, id, host->self, "last");
+    const qm_cib_action *last = qm__cib_action(s->cib, id, s->self, "last");
 
     return last != NULL && last->status == QM_EXEC_DONE && last->rc == 0 &&
            g_strcmp0(last->operation, "stop") != 0;
@@ -86,7 +84,7 @@ is_accounted_for(const checker *c, const char *id)
 {
     QM_EACH_IN (const qm_carrier, carrier, c->resolver.carriers)
         if (strcmp(carrier->own, id) == 0)
-            return !carrier->everywhere || has_started_here(c->host, id);
+            return !carrier->everywhere || has_started_here(c->s, id);
     return false;
 }
 
@@ -95,7 +93,7 @@ is_accounted_for(const checker *c, const char *id)
 static bool
 has_provider(const checker *c, const char *resource)
 {
-    const qm_cib *cib = c->host->cib;
+    const qm_cib *cib = c->s->cib;
 
     QM_EACH (n, cib->primitives) {
         const qm_carrier other = {.own = (char *) n->id};
@@ -116,7 +114,7 @@ was_started(const checker *c, const survey_vm *vm)
 {
     survey_past past;
 
-    return survey_past_get(c->host->dir, vm->resource, &past) &&
+    return survey_past_get(c->s->dir, vm->resource, &past) &&
            past.generation > 0;
 }
 
@@ -126,7 +124,7 @@ may_start_anyway(const checker *c, const survey_vm *vm, const qm_reference *r,
 {
     /* quickmig reads its secrets before libvirt runs a hook. */
     return found->doubt ||
-           (c->host->view->host.hooks && (r->flags & QM_REF_READABLE) == 0) ||
+           (c->s->view->host.hooks && (r->flags & QM_REF_READABLE) == 0) ||
            ((r->flags & QM_REF_TEMPLATE) != 0 && was_started(c, vm)) ||
            (found->path && has_provider(c, vm->resource));
 }
@@ -157,25 +155,25 @@ check_vm(checker *c, survey_vm *vm)
 }
 
 bool
-survey_check(const survey_host *host, const GPtrArray *vms,
-             qm_catalog **ret_catalog, GError **error)
+survey_check(const survey *s, qm_catalog **ret_catalog, GError **error)
 {
-    g_autoptr(GPtrArray) carriers = qm__carriers(host->cib);
+    const GPtrArray *vms = s->vms;
+    g_autoptr(GPtrArray) carriers = qm__carriers(s->cib);
     g_autoptr(GPtrArray) all = g_ptr_array_new();
-    checker c = {.host = host};
+    checker c = {.s = s};
 
     QM_EACH_IN (const survey_vm, vm, vms)
         if (vm->references != NULL)
             g_ptr_array_extend(all, vm->references, NULL, NULL);
-    if (!qm__catalog_read(NULL, all, MIN(qm__deadline_in(CALL), host->deadline),
+    if (!qm__catalog_read(NULL, all, MIN(qm__deadline_in(CALL), s->deadline),
                           ret_catalog, error))
         return false;
     c.resolver =
         (qm_resolver){.catalog = *ret_catalog,
                       .carriers = carriers,
                       .sysfs = "/sys",
-                      .deadline = MIN(qm__deadline_in(CALL), host->deadline)};
-    c.common = host_state(host->view);
+                      .deadline = MIN(qm__deadline_in(CALL), s->deadline)};
+    c.common = host_state(s->view);
     /* If the time runs out, it is not always for the same VMs. */
     for (guint i = 0, first = g_random_int() % MAX(vms->len, 1); i < vms->len;
          i++) {

@@ -18,7 +18,7 @@
 #include "node.h"
 #include "ops/move/move-batch.h"
 #include "rating/uplinks.h"
-#include "survey.h"
+#include "survey-publish.h"
 #include "terminal/terminal.h"
 #include "base/key-file.h"
 
@@ -26,21 +26,13 @@
 #define RETRY        (30 * QM_S) /* doubles with each failure */
 #define FAILURES_MAX 5
 
-static char *
-path_of(const char *name, const char *suffix)
-{
-    g_autofree char *dir = g_build_filename(qm__run_dir(), "survey", NULL);
-
-    return survey_file(dir, name, suffix);
-}
-
 /* How often the VM has failed to leave. */
 static unsigned
-failures(const char *path)
+failures(const char *resource)
 {
-    g_autofree char *text = NULL;
+    g_autofree char *text = survey_read(survey_dir(), resource, ".stays");
 
-    return g_file_get_contents(path, &text, NULL, NULL)
+    return text != NULL
                ? (unsigned) MIN(g_ascii_strtoull(text, NULL, 10), FAILURES_MAX)
                : 0;
 }
@@ -50,15 +42,14 @@ failures(const char *path)
 /* Each network that has an uplink on this node must have carrier there.  A
  * bridge without an uplink, or a node that does not report, is no better. */
 static bool
-is_connected(const survey_vm *vm, const qm_told *told, const char *self,
-             const GPtrArray *uplinks, const char *node)
+is_connected(const survey *s, const survey_vm *vm, const char *node)
 {
-    g_autofree char *problem = qm__uplinks_problem(told, node, vm->resource);
+    g_autofree char *problem = qm__uplinks_problem(s->told, node, vm->resource);
 
     QM_EACH_IN (const char, name, vm->networks)
-        if (qm__uplinks_find(uplinks, qm__netmap_find(vm->map, self, name)) !=
-                NULL &&
-            !qm__uplinks_have_carrier(told, node,
+        if (qm__uplinks_find(s->uplinks,
+                             qm__netmap_find(vm->map, s->self, name)) != NULL &&
+            !qm__uplinks_have_carrier(s->told, node,
                                       qm__netmap_find(vm->map, node, name)))
             return false;
     return problem == NULL;
@@ -66,21 +57,19 @@ is_connected(const survey_vm *vm, const qm_told *told, const char *self,
 
 /* The planned destination first, and nodes with a doubt last. */
 static GPtrArray *
-destinations(const survey_vm *vm, const qm_told *told, const char *self,
-             const GPtrArray *uplinks, const qm_spread *plan)
+destinations(const survey *s, const survey_vm *vm)
 {
     const char *next =
-        plan != NULL ? qm__spread_next(plan, vm->resource) : NULL;
+        s->plan != NULL ? qm__spread_next(s->plan, vm->resource) : NULL;
     GPtrArray *nodes = g_ptr_array_new();
     gint without_doubt = 0;
 
-    for (const char *const *n = qm__told_nodes(told); *n != NULL; n++) {
+    for (const char *const *n = qm__told_nodes(s->told); *n != NULL; n++) {
         bool doubt;
-        const char *why = qm__told_reason(told, *n, vm->resource, &doubt);
+        const char *why = qm__told_reason(s->told, *n, vm->resource, &doubt);
 
-        if (strcmp(*n, self) == 0 || !qm__told_is_online(told, *n) ||
-            (why != NULL && !doubt) ||
-            !is_connected(vm, told, self, uplinks, *n))
+        if (strcmp(*n, s->self) == 0 || !qm__told_is_online(s->told, *n) ||
+            (why != NULL && !doubt) || !is_connected(s, vm, *n))
             continue;
         g_ptr_array_insert(nodes,
                            doubt                      ? -1
@@ -93,40 +82,34 @@ destinations(const survey_vm *vm, const qm_told *told, const char *self,
 }
 
 static bool
-is_due(const survey_vm *vm, const qm_given *given)
+is_due(const survey *s, const survey_vm *vm)
 {
-    g_autofree char *path = path_of(vm->resource, ".stays");
-    g_autoptr(qm_config) config = qm__given_config(given, vm->resource);
-    unsigned failed = failures(path);
+    g_autoptr(qm_config) config = qm__given_config(s->given, vm->resource);
+    unsigned failed = failures(vm->resource);
 
     if (failed > 0 && (!vm->here || vm->no_carrier == NULL))
-        (void) g_unlink(path); /* else it only waits longer the next time */
+        survey_write(s->dir, vm->resource, ".stays", NULL);
     return vm->here && vm->cut_off &&
            qm__config_params(config)->protect_networks &&
-           (failed == 0 || survey_file_age(path) >= RETRY << (failed - 1));
+           (failed == 0 || survey_file_age(s->dir, vm->resource, ".stays") >=
+                               RETRY << (failed - 1));
 }
 
 void
 survey_evacuate_end(void)
 {
-    g_autofree char *path = path_of("evacuation", "");
-
-    (void) g_unlink(path); /* mostly there is none */
+    survey_write(survey_dir(), "evacuation", "", NULL);
 }
 
 void
-survey_evacuate(const GPtrArray *vms, const qm_told *told,
-                const qm_given *given, const char *self,
-                const GPtrArray *uplinks, const qm_spread *plan)
+survey_evacuate(const survey *s)
 {
-    g_autofree char *path = path_of("evacuation", "");
+    g_autofree char *path = survey_file(survey_dir(), "evacuation", "");
     g_autoptr(GKeyFile) file = g_key_file_new();
     g_autoptr(GError) why = NULL;
 
-    QM_EACH_IN (const survey_vm, vm, vms) {
-        g_autoptr(GPtrArray) nodes =
-            is_due(vm, given) ? destinations(vm, told, self, uplinks, plan)
-                              : NULL;
+    QM_EACH_IN (const survey_vm, vm, s->vms) {
+        g_autoptr(GPtrArray) nodes = is_due(s, vm) ? destinations(s, vm) : NULL;
 
         if (nodes != NULL && nodes->len > 0)
             g_key_file_set_string_list(file, GROUP, vm->resource,
@@ -147,7 +130,7 @@ survey_evacuate(const GPtrArray *vms, const qm_told *told,
 static GKeyFile *
 load(void)
 {
-    g_autofree char *path = path_of("evacuation", "");
+    g_autofree char *path = survey_file(survey_dir(), "evacuation", "");
     GKeyFile *file = g_key_file_new();
 
     (void) g_key_file_load_from_file(file, path, G_KEY_FILE_NONE, NULL);
@@ -190,11 +173,10 @@ static void
 count_failure(const char *resource)
 {
     g_auto(GStrv) nodes = destinations_now(resource);
-    g_autofree char *path = path_of(resource, ".stays");
-    g_autofree char *text = g_strdup_printf("%u", failures(path) + 1);
+    g_autofree char *text = g_strdup_printf("%u", failures(resource) + 1);
 
     if (nodes != NULL)
-        survey_write(path, text);
+        survey_write(survey_dir(), resource, ".stays", text);
 }
 
 int
@@ -204,7 +186,7 @@ qm__evacuate_main(void)
         .parallel = 1, .only_migrate = true, .move = migrate};
     cli_options o = {
         .op = {.timeout = CLI_DEFAULT_TIMEOUT, .move_timeout = -1}};
-    g_autofree char *path = path_of("evacuating", "");
+    g_autofree char *path = survey_file(survey_dir(), "evacuating", "");
     g_autoptr(GKeyFile) file = load();
     g_auto(GStrv) vms = g_key_file_get_keys(file, GROUP, NULL, NULL);
     g_autoptr(qm_lock) lock = NULL;

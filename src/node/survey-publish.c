@@ -42,12 +42,11 @@ survey_tell_facts(const survey *s)
 {
     g_autofree char *text = qm__facts_to_json(s->view->facts);
     const char *before = qm__told_get(s->told, s->self, QM_TOLD_FACTS, NULL);
-    g_autoptr(qm_node_facts) told = NULL;
+    g_autoptr(qm_node_facts) told = qm__facts_published(before);
 
     if (g_strcmp0(before, text) == 0 ||
-        (before != NULL && qm__facts_from_json(before, &told, NULL) &&
-         !qm__facts_worth_telling(told, s->view->facts,
-                                  survey_facts_age(s->dir))))
+        (told != NULL && !qm__facts_worth_telling(told, s->view->facts,
+                                                  survey_facts_age(s->dir))))
         return;
     if (publish(s, QM_TOLD_FACTS, text))
         survey_facts_told(s->dir);
@@ -56,9 +55,8 @@ survey_tell_facts(const survey *s)
 qm_node_facts *
 survey_facts_of(const survey *s, const char *node)
 {
-    return node != NULL ? qm__facts_published(
-                              qm__told_get(s->told, node, QM_TOLD_FACTS, NULL))
-                        : NULL;
+    return qm__facts_published(
+        qm__told_get(s->told, node, QM_TOLD_FACTS, NULL));
 }
 
 /* What speaks against it here; @ret_why: NULL: nothing. */
@@ -69,16 +67,14 @@ examine(const survey *s, guint i, char **ret_why)
     const survey_vm *vm = s->vms->pdata[i];
     const char *where = qm__told_where(s->told, vm->resource);
     g_autoptr(qm_node_facts) owner = survey_facts_of(s, where);
-    qm_candidate c = {.needs = vm->needs != NULL ? vm->needs : &unknown,
-                      .host = &s->view->host,
-                      .facts = &s->steady,
-                      .owner = owner,
-                      .runs_as = where != NULL
-                                     ? qm__told_get(s->told, where,
-                                                    TOLD_MACHINE, vm->resource)
-                                     : NULL,
-                      .cpu = s->view->cpu_problems->pdata[i],
-                      .storage_problem = vm->problem};
+    qm_candidate c = {
+        .needs = vm->needs != NULL ? vm->needs : &unknown,
+        .host = &s->view->host,
+        .facts = &s->steady,
+        .owner = owner,
+        .runs_as = qm__told_get(s->told, where, TOLD_MACHINE, vm->resource),
+        .cpu = s->view->cpu_problems->pdata[i],
+        .storage_problem = vm->problem};
     const qm_rehearsal *last = g_hash_table_lookup(s->rehearsals, vm->resource);
     bool failed =
         last != NULL && last->state == QM_REHEARSAL_FAILED && !last->outdated;

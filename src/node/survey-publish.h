@@ -6,7 +6,7 @@
 /*
  * What one survey has found, and how it becomes node attributes.
  */
-#include "rating/host.h"
+#include "pacemaker/cluster.h"
 #include "survey.h"
 
 /* Machine type of a VM that runs here, if its XML says "q35".  It stays when
@@ -16,9 +16,11 @@
 #define TOLD_GUEST_CPU "quickmig-guest-cpu-"
 
 typedef struct {
-    char *dir;  /* /run/quickmig/survey */
-    char *self; /* this node's name */
+    const char *dir; /* /run/quickmig/survey */
+    char *self;      /* this node's name */
     int64_t deadline;
+    qm_cluster *cluster;
+    qm_cib *cib;
     qm_told *told;
     qm_given *given;
     qm_spread *plan;        /* NULL: not known */
@@ -26,9 +28,24 @@ typedef struct {
     GPtrArray *uplinks;     /* qm_uplink */
     GHashTable *rehearsals; /* resource -> qm_rehearsal */
     qm_host_view *view;
-    qm_attr_rate *pace;
+    qm_attr_rate *pace;   /* for all attributes that it changes */
     qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
 } survey;
+
+/* Tells which VMs would come to this node.  It may set s->plan on failure, too.
+ */
+bool survey_spread(survey *s, GError **error);
+/* Evens out the nodes' load, if it is to and this node's turn. */
+void survey_balance(const survey *s);
+/* Checks the references of its VMs.  Unref @ret_catalog. */
+bool survey_check(const survey *s, qm_catalog **ret_catalog, GError **error);
+/* Once in each survey: drops the results of deleted VMs, publishes the others
+ * and lists what is due.  Returns resource -> qm_rehearsal; unref it. */
+GHashTable *survey_rehearsals(const survey *s);
+/* Starts to migrate the VMs that are cut off here and have protect_networks. */
+void survey_evacuate(const survey *s);
+/* No further migration begins. */
+void survey_evacuate_end(void);
 
 /* Sets the attribute @prefix@name if it differs; @value NULL deletes it. */
 void survey_tell(const survey *s, const char *prefix, const char *name,

@@ -50,8 +50,9 @@
 /* A clock that was ahead when the host booted has left times that are still to
  * come: nobody knows how old that is. */
 int64_t
-survey_file_age(const char *path)
+survey_file_age(const char *dir, const char *name, const char *suffix)
 {
+    g_autofree char *path = survey_file(dir, name, suffix);
     GStatBuf st;
     int64_t age;
 
@@ -59,6 +60,14 @@ survey_file_age(const char *path)
         return DAY;
     age = g_get_real_time() - (int64_t) st.st_mtime * QM_S;
     return age < 0 ? DAY : MIN(age, DAY);
+}
+
+const char *
+survey_dir(void)
+{
+    g_autofree char *path = g_build_filename(qm__run_dir(), "survey", NULL);
+
+    return g_intern_string(path);
 }
 
 char *
@@ -120,10 +129,25 @@ forget_others(const GPtrArray *resources, const char *dir)
 
 /* A copy that cannot be kept is read, or told, again the next time. */
 void
-survey_write(const char *path, const char *text)
+survey_write(const char *dir, const char *name, const char *suffix,
+             const char *text)
 {
-    (void) g_file_set_contents_full(path, text, -1,
-                                    G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
+    g_autofree char *path = survey_file(dir, name, suffix);
+
+    if (text == NULL)
+        (void) g_unlink(path); /* mostly there is none */
+    else
+        (void) g_file_set_contents_full(
+            path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
+}
+
+char *
+survey_read(const char *dir, const char *name, const char *suffix)
+{
+    g_autofree char *path = survey_file(dir, name, suffix);
+    char *text;
+
+    return g_file_get_contents(path, &text, NULL, NULL) ? text : NULL;
 }
 
 void
@@ -131,32 +155,21 @@ survey_vm_expire(const char *dir, const char *resource)
 {
     static const struct utimbuf long_ago;
     g_autofree char *path = survey_file(dir, resource, ".xml");
-    g_autofree char *failed = survey_file(dir, resource, ".failed");
 
     (void) utime(path, &long_ago); /* a missing one is due anyway */
-    (void) g_unlink(failed);
-}
-
-static char *
-told_path(const char *dir)
-{
-    return g_build_filename(dir, "told", NULL);
+    survey_write(dir, resource, ".failed", NULL);
 }
 
 int64_t
 survey_facts_age(const char *dir)
 {
-    g_autofree char *path = told_path(dir);
-
-    return survey_file_age(path);
+    return survey_file_age(dir, "told", "");
 }
 
 void
 survey_facts_told(const char *dir)
 {
-    g_autofree char *path = told_path(dir);
-
-    survey_write(path, "yes\n");
+    survey_write(dir, "told", "", "yes\n");
 }
 
 /* --- vaults -------------------------------------------------------------- */
@@ -182,23 +195,16 @@ secret_for(const qm_resource *r, char **ret, GError **error)
  * does not see. */
 static void
 note_disks(qm_vault *vault, const char *xml, const qm_source_note *note,
-           const char *path)
+           const char *dir, const char *resource)
 {
-    g_autofree char *text = NULL;
-    const qm_disk *s;
+    const qm_disk *s = qm__source_note_bound(note, 0);
+    g_autofree char *text = s == NULL ? survey_devices(vault, xml) : NULL;
 
-    s = qm__source_note_bound(note, 0);
-    text = s == NULL ? survey_devices(vault, xml) : NULL;
-    if (s == NULL && text == NULL) {
-        (void) g_unlink(path); /* mostly there is none */
-        return;
-    }
     if (s != NULL)
         text = g_strdup_printf(
-            "%s\tdisk %s is on %s only (a snapshot): see quickmig "
-            "status",
+            "%s\tdisk %s is on %s only (a snapshot): see quickmig status",
             note->node, s->target, note->node);
-    survey_write(path, text);
+    survey_write(dir, resource, ".disks", text);
 }
 
 /* Of the XML as a start would use it: with the disks that snapshots or copies
@@ -207,7 +213,6 @@ static bool
 write_references(const qm_resource *r, const char *dir, const char *xml,
                  const qm_source_note *note, GError **error)
 {
-    g_autofree char *path = survey_file(dir, r->id, ".refs");
     g_autoptr(GPtrArray) references = qm__references_new();
     g_autofree char *digest = NULL, *lines = NULL, *text = NULL;
     char *current = NULL;
@@ -222,7 +227,7 @@ write_references(const qm_resource *r, const char *dir, const char *xml,
     lines = qm__references_format(references);
     text = g_strjoin("\n", r->vault, digest, lines, NULL);
     if (ok)
-        survey_write(path, text);
+        survey_write(dir, r->id, ".refs", text);
     return ok;
 }
 
@@ -231,11 +236,10 @@ write_references(const qm_resource *r, const char *dir, const char *xml,
 static GStrv
 read_references(const qm_resource *r, const char *dir)
 {
-    g_autofree char *path = survey_file(dir, r->id, ".refs");
-    g_autofree char *text = NULL;
+    g_autofree char *text = survey_read(dir, r->id, ".refs");
     g_auto(GStrv) parts = NULL;
 
-    if (!g_file_get_contents(path, &text, NULL, NULL))
+    if (text == NULL)
         return NULL;
     parts = g_strsplit(text, "\n", 3);
     return g_strv_length(parts) == 3 && g_strcmp0(parts[0], r->vault) == 0
@@ -248,7 +252,6 @@ read_vault(const qm_resource *r, uint32_t node_id, const char *dir,
            char **ret_xml, int64_t *ret_us, GError **error)
 {
     g_autofree char *past = survey_file(dir, r->id, ".past");
-    g_autofree char *disks = survey_file(dir, r->id, ".disks");
     g_autoptr(qm_source_note) note = NULL;
     qm_vault_params params = {.url = r->vault};
     g_autoptr(qm_vault) vault = NULL;
@@ -272,7 +275,7 @@ read_vault(const qm_resource *r, uint32_t node_id, const char *dir,
     qm__definition_sync(vault, r->id);
     survey_past_read(vault, &record, node_id, past);
     if (qm__source_note_read(vault, &note, NULL)) /* else a start reports it */
-        note_disks(vault, *ret_xml, note, disks);
+        note_disks(vault, *ret_xml, note, dir, r->id);
     return write_references(r, dir, *ret_xml, note, error);
 }
 
@@ -280,9 +283,6 @@ read_vault(const qm_resource *r, uint32_t node_id, const char *dir,
 static char *
 refresh(const qm_resource *r, const char *dir, uint32_t node_id)
 {
-    g_autofree char *path = survey_file(dir, r->id, ".xml");
-    g_autofree char *us_path = survey_file(dir, r->id, ".us");
-    g_autofree char *failed = survey_file(dir, r->id, ".failed");
     g_autofree char *copy = NULL, *text = NULL;
     g_autoptr(GError) why = NULL;
     char *xml = NULL;
@@ -291,14 +291,14 @@ refresh(const qm_resource *r, const char *dir, uint32_t node_id)
     if (!read_vault(r, node_id, dir, &xml, &us, &why) ||
         !qm__needs_copy(xml, &copy, &why)) {
         qm__secret_free(xml);
-        survey_write(failed, why->message);
+        survey_write(dir, r->id, ".failed", why->message);
         return g_strdup(why->message);
     }
     qm__secret_free(xml);
-    (void) g_unlink(failed); /* mostly there is none */
+    survey_write(dir, r->id, ".failed", NULL);
     text = g_strdup_printf("%" PRIi64, us);
-    survey_write(path, copy);
-    survey_write(us_path, text);
+    survey_write(dir, r->id, ".xml", copy);
+    survey_write(dir, r->id, ".us", text);
     return NULL;
 }
 
@@ -315,13 +315,9 @@ is_bound(const char *dir, const char *resource)
 static char *
 read_bound(const char *dir, const char *resource, const char *self)
 {
-    g_autofree char *path = survey_file(dir, resource, ".disks");
-    g_autofree char *text = NULL;
-    char *tab;
+    g_autofree char *text = survey_read(dir, resource, ".disks");
+    char *tab = text != NULL ? strchr(text, '\t') : NULL;
 
-    if (!g_file_get_contents(path, &text, NULL, NULL))
-        return NULL;
-    tab = strchr(text, '\t');
     if (tab == NULL)
         return NULL;
     *tab = '\0';
@@ -332,14 +328,13 @@ read_bound(const char *dir, const char *resource, const char *self)
 static void
 take_copy(const char *dir, const char *self, survey_vm *vm)
 {
-    g_autofree char *path = survey_file(dir, vm->resource, ".xml");
-    g_autofree char *text = NULL, *xml = NULL, *mapped = NULL;
+    g_autofree char *text = survey_read(dir, vm->resource, ".xml");
+    g_autofree char *xml = NULL, *mapped = NULL;
 
-    if (!g_file_get_contents(path, &text, NULL, NULL) ||
-        !qm__needs_copy(text, &xml, NULL))
+    if (text == NULL || !qm__needs_copy(text, &xml, NULL))
         return;
     if (strcmp(text, xml) != 0) /* an earlier version kept all of it */
-        survey_write(path, xml);
+        survey_write(dir, vm->resource, ".xml", xml);
     if (vm->map != NULL && qm__netmap_apply(vm->map, self, xml, &mapped, NULL))
         (void) qm__needs_parse(mapped, &vm->needs, NULL);
 }
@@ -397,14 +392,14 @@ typedef struct {
 static copy
 copy_of(const qm_resource *r, const char *dir)
 {
-    g_autofree char *path = survey_file(dir, r->id, ".xml");
     g_autofree char *why = survey_file(dir, r->id, ".failed");
     bool failed = g_file_test(why, G_FILE_TEST_EXISTS);
     g_auto(GStrv) known = read_references(r, dir);
 
     return (copy){r, failed, failed || is_bound(dir, r->id),
-                  failed || known != NULL ? survey_file_age(failed ? why : path)
-                                          : DAY,
+                  failed || known != NULL
+                      ? survey_file_age(dir, r->id, failed ? ".failed" : ".xml")
+                      : DAY,
                   g_random_int()};
 }
 
@@ -428,16 +423,6 @@ is_here(const qm_resource *r, qm_local *ret_local)
            ret_local->generation > 0;
 }
 
-static bool
-runs_here(const qm_resource *r)
-{
-    qm_local local = {0};
-    bool here = is_here(r, &local);
-
-    qm__local_clear(&local);
-    return here;
-}
-
 /* Another node has its file system, which is no fault of this one. */
 static bool
 is_away(const qm_resource *r, const GPtrArray *carriers)
@@ -458,10 +443,11 @@ due(const GPtrArray *resources, const GPtrArray *carriers, const char *dir)
     GArray *list = g_array_new(FALSE, FALSE, sizeof(copy));
 
     QM_EACH_IN (const qm_resource, r, resources) {
+        g_auto(qm_local) local = {0};
         copy c = copy_of(r, dir);
 
         if (r->vault != NULL &&
-            (c.trouble || c.age >= (runs_here(r) ? FRESH_HERE : FRESH)) &&
+            (c.trouble || c.age >= (is_here(r, &local) ? FRESH_HERE : FRESH)) &&
             !is_away(r, carriers))
             g_array_append_val(list, c);
     }
@@ -550,11 +536,10 @@ survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
 bool
 survey_vm_look(const survey_vm *vm, bool *ret_here)
 {
-    qm_local local = {0};
+    g_auto(qm_local) local = {0};
     bool noted = vm->vault != NULL && qm__local_read(vm->vault, &local, NULL);
 
     *ret_here = noted && local.generation > 0;
-    qm__local_clear(&local);
     return noted;
 }
 
@@ -571,11 +556,10 @@ survey_latency(const GPtrArray *vms, const char *dir)
     g_autoptr(GArray) values = g_array_new(FALSE, FALSE, sizeof(gint64));
 
     QM_EACH_IN (const survey_vm, vm, vms) {
-        g_autofree char *path = survey_file(dir, vm->resource, ".us");
-        g_autofree char *text = NULL;
+        g_autofree char *text = survey_read(dir, vm->resource, ".us");
         gint64 value;
 
-        if (g_file_get_contents(path, &text, NULL, NULL) &&
+        if (text != NULL &&
             g_ascii_string_to_signed(text, 10, 1, 1000000000, &value, NULL))
             g_array_append_val(values, value);
     }

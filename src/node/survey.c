@@ -36,31 +36,37 @@
 #define WAIT        (45 * QM_S) /* for another survey */
 #define KILLED_S    90
 #define CALL        (10 * QM_S)
+#define SPREAD      (5 * QM_S) /* VMs may wait for it */
 #define END_AT_MOST (2 * QM_S) /* a stop waits for it */
+
+static int64_t
+call_deadline(const survey *s)
+{
+    return MIN(qm__deadline_in(CALL), s->deadline);
+}
 
 /* First of all: it is quick, and the VMs of a starting cluster wait for it. */
 static void
-spread(survey *s, const qm_cib *cib)
+spread(survey *s)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!survey_spread(cib, s->told, s->given, s->self, s->pace, s->deadline,
-                       &s->plan, &why))
+    if (!survey_spread(s, &why))
         qm__warning("%s", why->message);
 }
 
 /* What everybody has told. */
 static bool
-listen(survey *s, qm_cluster **ret_cluster, qm_cib **ret_cib, GError **error)
+listen(survey *s, GError **error)
 {
-    if (!qm__cluster_open(MIN(qm__deadline_in(CALL), s->deadline), ret_cluster,
-                          error) ||
-        !qm__cib_load(MIN(qm__deadline_in(CALL), s->deadline), ret_cib, error))
+    if (!qm__cluster_open(call_deadline(s), &s->cluster, error) ||
+        !qm__cib_load(call_deadline(s), &s->cib, error))
         return false;
-    s->told = qm__told_read(*ret_cib);
-    s->self = g_strdup(qm__cluster_self(*ret_cluster)->name);
+    s->told = qm__told_read(s->cib);
+    s->self = g_strdup(qm__cluster_self(s->cluster)->name);
     s->pace = g_new(qm_attr_rate, 1);
-    *s->pace = survey_pace(s->told);
+    *s->pace =
+        qm__attr_rate_new(g_strv_length((GStrv) qm__told_nodes(s->told)));
     return true;
 }
 
@@ -105,11 +111,10 @@ running_cpu(const survey *s, const survey_vm *vm)
 static void
 expire_changed(const survey *s)
 {
-    g_autofree char *path = survey_file(s->dir, "changes", "");
     g_autoptr(GString) now = g_string_new(NULL);
-    g_autofree char *seen = NULL;
+    /* There is none after a boot. */
+    g_autofree char *seen = survey_read(s->dir, "changes", "");
 
-    (void) g_file_get_contents(path, &seen, NULL, NULL); /* none after a boot */
     for (const char *const *n = qm__told_nodes(s->told); *n != NULL; n++) {
         g_auto(GStrv) ids = qm__told_names(s->told, *n, QM_TOLD_DEFINITION);
 
@@ -121,23 +126,23 @@ expire_changed(const survey *s)
 
             if (seen != NULL && strstr(seen, line) == NULL &&
                 uuid_parse(*id, uuid) == 0)
-                (void) qm__definitions_expire(uuid); /* an unknown one is due */
+                qm__definitions_expire(uuid);
             g_string_append(now, line);
         }
     }
-    survey_write(path, now->str);
+    survey_write(s->dir, "changes", "", now->str);
 }
 
 /* Only while the cluster is idle, so that no transition is aborted. */
 static void
-remove_probe_duplicates(const survey *s, const qm_cib *cib)
+remove_probe_duplicates(const survey *s)
 {
-    int64_t deadline = MIN(qm__deadline_in(CALL), s->deadline);
+    int64_t deadline = call_deadline(s);
     bool idle = false;
 
     QM_EACH_IN (const survey_vm, vm, s->vms) {
         g_autofree char *entry =
-            vm->here ? qm__probe_duplicate_find(cib, vm->resource, s->self)
+            vm->here ? qm__probe_duplicate_find(s->cib, vm->resource, s->self)
                      : NULL;
         g_autoptr(GError) why = NULL;
 
@@ -151,40 +156,36 @@ remove_probe_duplicates(const survey *s, const qm_cib *cib)
 }
 
 static bool
-check(survey *s, const qm_cib *cib, GError **error)
+check(survey *s, GError **error)
 {
-    survey_host host = {s->dir, s->self, cib, s->given, s->view, s->deadline};
     g_autoptr(GHashTable) catalog = NULL;
 
-    if (!survey_check(&host, s->vms, &catalog, error))
+    if (!survey_check(s, &catalog, error))
         return false;
     s->uplinks = survey_uplinks(s->vms, catalog, s->deadline);
-    remove_probe_duplicates(s, host.cib);
+    remove_probe_duplicates(s);
     return true;
 }
 
 static bool
 look(survey *s, GError **error)
 {
-    g_autoptr(qm_cluster) cluster = NULL;
     g_autoptr(GArray) vms = g_array_new(FALSE, FALSE, sizeof(qm_host_vm));
     g_autoptr(GPtrArray) running = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(qm_cib) cib = NULL;
 
-    if (!listen(s, &cluster, &cib, error))
+    if (!listen(s, error))
         return false;
     /* Vaults and libvirt may take their time, or not answer.  A VM whose other
      * nodes have gone does not wait for that. */
     survey_reconsider(s);
     tell_initiator(s);
-    if (!qm__cib_given(cib->text, s->self,
-                       MIN(qm__deadline_in(CALL), s->deadline), &s->given,
+    if (!qm__cib_given(s->cib->text, s->self, call_deadline(s), &s->given,
                        error))
         return false;
-    spread(s, cib);
+    spread(s);
     expire_changed(s);
-    s->vms = survey_vms_read(cib, s->given, s->dir, qm__cluster_self(cluster),
-                             s->deadline);
+    s->vms = survey_vms_read(s->cib, s->given, s->dir,
+                             qm__cluster_self(s->cluster), s->deadline);
     QM_EACH_IN (const survey_vm, vm, s->vms) {
         char *cpu = running_cpu(s, vm);
         qm_host_vm ask = {vm->needs, vm->here ? vm->local.uuid : NULL, cpu};
@@ -192,9 +193,8 @@ look(survey *s, GError **error)
         g_ptr_array_add(running, cpu);
         g_array_append_val(vms, ask);
     }
-    return qm__host_read(NULL, vms, MIN(qm__deadline_in(CALL), s->deadline),
-                         &s->view, error) &&
-           check(s, cib, error);
+    return qm__host_read(NULL, vms, call_deadline(s), &s->view, error) &&
+           check(s, error);
 }
 
 static void
@@ -223,7 +223,8 @@ write_metrics(const survey *s)
 static void
 clear(survey *s)
 {
-    g_free(s->dir);
+    qm__cluster_close(s->cluster);
+    qm__cib_unref(s->cib);
     g_free(s->self);
     g_free(s->pace);
     qm__told_free(s->told);
@@ -233,6 +234,8 @@ clear(survey *s)
     g_clear_pointer(&s->uplinks, g_ptr_array_unref);
     qm__host_view_free(s->view);
 }
+
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(survey, clear)
 
 static void
 log_uplinks(const survey *s)
@@ -268,36 +271,34 @@ report(survey *s)
     steady(s);
     if (s->view->cpu != NULL)
         survey_tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
-    s->rehearsals =
-        survey_rehearsals(s->told, s->given, s->self, s->vms, s->deadline);
+    s->rehearsals = survey_rehearsals(s);
     survey_tell_verdicts(s);
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);
     write_metrics(s);
-    survey_evacuate(s->vms, s->told, s->given, s->self, s->uplinks, s->plan);
+    survey_evacuate(s);
 }
 
 /* One at a time, or the slower one would publish its older results last. */
 bool
 qm__survey_now(const char *const *resources, int64_t deadline, GError **error)
 {
-    survey s = {.dir = g_build_filename(qm__run_dir(), "survey", NULL)};
-    g_autofree char *path = survey_file(s.dir, "lock", "");
+    g_autofree char *path = survey_file(survey_dir(), "lock", "");
     g_autoptr(qm_lock) lock = NULL;
-    bool ok = qm__runtime_prepare(NULL, error);
+    g_auto(survey) s = {.dir = survey_dir()};
 
-    if (ok)
-        (void) g_mkdir(s.dir, 0700); /* it may be there */
-    ok =
-        ok && qm__lock_take(path, "the periodic check",
-                            MIN(qm__deadline_in(WAIT), deadline), &lock, error);
-    for (guint i = 0; ok && resources != NULL && resources[i] != NULL; i++)
+    if (!qm__runtime_prepare(NULL, error))
+        return false;
+    (void) g_mkdir(s.dir, 0700); /* it may be there */
+    if (!qm__lock_take(path, "the periodic check",
+                       MIN(qm__deadline_in(WAIT), deadline), &lock, error))
+        return false;
+    for (guint i = 0; resources != NULL && resources[i] != NULL; i++)
         survey_vm_expire(s.dir, resources[i]);
     s.deadline = MIN(qm__deadline_in(AT_MOST), deadline);
-    ok = ok && look(&s, error);
-    if (ok)
-        report(&s);
-    clear(&s);
-    return ok;
+    if (!look(&s, error))
+        return false;
+    report(&s);
+    return true;
 }
 
 int
@@ -312,18 +313,36 @@ qm__survey_main(void)
     return EXIT_FAILURE;
 }
 
+int
+qm__spread_main(void)
+{
+    g_auto(survey)
+        s = {.dir = survey_dir(), .deadline = qm__deadline_in(SPREAD)};
+    g_autoptr(GError) why = NULL;
+
+    if (!listen(&s, &why) ||
+        !qm__cib_given(s.cib->text, s.self, s.deadline, &s.given, &why) ||
+        !survey_spread(&s, &why)) {
+        qm__warning("cannot publish the failover destinations: %s",
+                    why->message);
+        return EXIT_FAILURE;
+    }
+    if (s.pace->deferred)
+        qm__warning("published only some of the failover destinations, because "
+                    "the cluster is busy; the next survey publishes the rest");
+    return s.pace->deferred ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
 void
 qm__survey_end(void)
 {
-    survey s = {.deadline = qm__deadline_in(END_AT_MOST)};
-    g_autoptr(qm_cluster) cluster = NULL;
-    g_autoptr(qm_cib) cib = NULL;
+    g_auto(survey) s = {.deadline = qm__deadline_in(END_AT_MOST)};
     g_autoptr(GStrvBuilder) refused = g_strv_builder_new();
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) all = NULL, names = NULL;
 
     survey_evacuate_end();
-    if (listen(&s, &cluster, &cib, &why))
+    if (listen(&s, &why))
         all = qm__told_names(s.told, s.self, QM_TOLD_ELIGIBLE);
     for (guint i = 0; all != NULL && all[i] != NULL; i++)
         if (survey_said_no(&s, all[i]))
@@ -335,5 +354,4 @@ qm__survey_end(void)
         qm__info("%s", why->message); /* it may be the cluster's end, too */
     else /* nobody would report a loss of carrier */
         survey_tell(&s, QM_TOLD_UPLINKS, NULL, NULL);
-    clear(&s);
 }

@@ -48,12 +48,16 @@ typedef struct {
 bool
 qm__survey_now(const char *const *resources, int64_t deadline, GError **error);
 
+const char *survey_dir(void);
 /* The caller frees. */
 char *survey_file(const char *dir, const char *resource, const char *suffix);
 /* µs; a day at most, also if there is no such file. */
-int64_t survey_file_age(const char *path);
-/* Atomically, for root only.  A failure is ignored. */
-void survey_write(const char *path, const char *text);
+int64_t survey_file_age(const char *dir, const char *name, const char *suffix);
+/* NULL: it cannot be read.  The caller frees. */
+char *survey_read(const char *dir, const char *name, const char *suffix);
+/* Atomically, for root only; @text NULL removes it.  A failure is ignored. */
+void survey_write(const char *dir, const char *name, const char *suffix,
+                  const char *text);
 /* The next survey_vms_read() reads this VM's vault. */
 void survey_vm_expire(const char *dir, const char *resource);
 
@@ -77,40 +81,10 @@ int64_t survey_facts_age(const char *dir);
 /* It did so now. */
 void survey_facts_told(const char *dir);
 
-typedef struct {
-    const char *dir, *self;
-    const qm_cib *cib;
-    const qm_given *given;
-    const qm_host_view *view;
-    int64_t deadline;
-} survey_host;
-
-/* Checks the references of @vms.  Unref @ret_catalog. */
-bool survey_check(const survey_host *host, const GPtrArray *vms,
-                  qm_catalog **ret_catalog, GError **error);
 /* Checks the uplinks of the networks of @vms.  Returns an array of qm_uplink;
  * unref it. */
 GPtrArray *survey_uplinks(const GPtrArray *vms, const qm_catalog *catalog,
                           int64_t deadline);
-/* Starts to migrate the VMs that are cut off here and have protect_networks.
- * @uplinks: this node's.  @plan may be NULL. */
-void survey_evacuate(const GPtrArray *vms, const qm_told *told,
-                     const qm_given *given, const char *self,
-                     const GPtrArray *uplinks, const qm_spread *plan);
-/* No further migration begins. */
-void survey_evacuate_end(void);
-
-/* For all attributes that one survey changes. */
-qm_attr_rate survey_pace(const qm_told *told);
-/* Tells which VMs would come to this node; @told, @given: of the same @cib.
- * @ret_plan may be set on failure, too. */
-bool survey_spread(const qm_cib *cib, const qm_told *told,
-                   const qm_given *given, const char *self, qm_attr_rate *pace,
-                   int64_t deadline, qm_spread **ret_plan, GError **error);
-
-/* Evens out the nodes' load, if it is to and this node's turn. */
-void survey_balance(const qm_spread *spread, const qm_told *told,
-                    const qm_given *given, const char *self);
 
 /* What this node did for a VM in this boot, and its record as it was read
  * last. */
