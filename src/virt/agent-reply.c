@@ -13,34 +13,37 @@
 
 #define REPLY_MAX 4096 /* bytes; the parser's depth is bounded by it, too */
 
+char *
+qm__qmp_command(const char *name, JsonObject *arguments)
+{
+    g_autoptr(JsonNode) root = json_node_new(JSON_NODE_OBJECT);
+    JsonObject *command = json_object_new();
+
+    json_object_set_string_member(command, "execute", name);
+    json_object_set_object_member(command, "arguments", arguments);
+    json_node_take_object(root, command);
+    return json_to_string(root, FALSE);
+}
+
 bool
 qm__agent_exec(const char *line, char **ret_command, GError **error)
 {
-    g_autoptr(JsonBuilder) b = json_builder_new();
-    g_autoptr(JsonNode) root = NULL;
     g_autoptr(GError) why = NULL;
     g_auto(GStrv) words = NULL;
+    JsonObject *arguments;
+    JsonArray *rest;
 
     if (!g_utf8_validate(line, -1, NULL) ||
         !g_shell_parse_argv(line, NULL, &words, &why))
         return qm__fail(error, QM_ERROR_INVALID, "\"%s\": %s", line,
                         why != NULL ? why->message : "not UTF-8");
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "execute");
-    json_builder_add_string_value(b, "guest-exec");
-    json_builder_set_member_name(b, "arguments");
-    json_builder_begin_object(b);
-    json_builder_set_member_name(b, "path");
-    json_builder_add_string_value(b, words[0]);
-    json_builder_set_member_name(b, "arg");
-    json_builder_begin_array(b);
+    rest = json_array_new();
     for (char **w = words + 1; *w != NULL; w++)
-        json_builder_add_string_value(b, *w);
-    json_builder_end_array(b);
-    json_builder_end_object(b);
-    json_builder_end_object(b);
-    root = json_builder_get_root(b);
-    *ret_command = json_to_string(root, FALSE);
+        json_array_add_string_element(rest, *w);
+    arguments = json_object_new();
+    json_object_set_string_member(arguments, "path", words[0]);
+    json_object_set_array_member(arguments, "arg", rest);
+    *ret_command = qm__qmp_command("guest-exec", arguments);
     return true;
 }
 
@@ -58,33 +61,14 @@ bad(GError **error)
     return qm__fail(error, QM_ERROR_IO, "cannot parse its guest agent's reply");
 }
 
-JsonObject *
+JsonNode *
 qm__reply_result(JsonParser *parser, const char *reply)
 {
-    JsonNode *root, *result;
-
     if (strlen(reply) > REPLY_MAX ||
         !json_parser_load_from_data(parser, reply, -1, NULL))
         return NULL;
-    root = json_parser_get_root(parser);
-    if (root == NULL || !JSON_NODE_HOLDS_OBJECT(root))
-        return NULL;
-    result = json_object_get_member(json_node_get_object(root), "return");
-    return result != NULL && JSON_NODE_HOLDS_OBJECT(result)
-               ? json_node_get_object(result)
-               : NULL;
-}
-
-/* NULL: none of that type. */
-static JsonNode *
-value_of(JsonObject *o, const char *name, GType type)
-{
-    JsonNode *n = json_object_get_member(o, name);
-
-    return n != NULL && JSON_NODE_HOLDS_VALUE(n) &&
-                   json_node_get_value_type(n) == type
-               ? n
-               : NULL;
+    return qm__json_typed(json_parser_get_root(parser), "return",
+                          JSON_TYPE_OBJECT);
 }
 
 char *
@@ -107,8 +91,8 @@ bool
 qm__agent_read_pid(const char *reply, int64_t *ret_pid, GError **error)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    JsonObject *o = qm__reply_result(parser, reply);
-    JsonNode *pid = o != NULL ? value_of(o, "pid", G_TYPE_INT64) : NULL;
+    JsonNode *o = qm__reply_result(parser, reply);
+    JsonNode *pid = qm__json_typed(o, "pid", G_TYPE_INT64);
 
     if (pid == NULL)
         return bad(error);
@@ -121,13 +105,13 @@ qm__agent_read_exit(const char *reply, bool *ret_exited, int64_t *ret_code,
                     GError **error)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    JsonObject *o = qm__reply_result(parser, reply);
-    JsonNode *exited = o != NULL ? value_of(o, "exited", G_TYPE_BOOLEAN) : NULL;
+    JsonNode *o = qm__reply_result(parser, reply);
+    JsonNode *exited = qm__json_typed(o, "exited", G_TYPE_BOOLEAN);
     JsonNode *code;
 
     if (exited == NULL)
         return bad(error);
-    code = value_of(o, "exitcode", G_TYPE_INT64);
+    code = qm__json_typed(o, "exitcode", G_TYPE_INT64);
     *ret_exited = json_node_get_boolean(exited);
     *ret_code = *ret_exited && code != NULL ? json_node_get_int(code) : -1;
     return true;

@@ -9,12 +9,14 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <json-glib/json-glib.h>
 #include <quickmig/error.h>
+#include "json-walk.h"
 
 #define QM_AGENT_PING     "{\"execute\":\"guest-ping\"}"
 #define QM_AGENT_SHUTDOWN "{\"execute\":\"guest-shutdown\"}"
 
+/* For the agent or for QEMU.  Takes @arguments; the caller frees. */
+char *qm__qmp_command(const char *name, JsonObject *arguments);
 /* A command line as guest-exec; quotes group words.  INVALID: it is none. */
 bool qm__agent_exec(const char *line, char **ret_command, GError **error);
 /* guest-exec-status; the caller frees. */
@@ -25,7 +27,7 @@ char *qm__agent_set_time(int64_t now);
 
 /* The "return" of an answer, the agent's or QEMU's own; it lives as long as the
  * parser.  NULL: not understood. */
-JsonObject *qm__reply_result(JsonParser *parser, const char *reply);
+JsonNode *qm__reply_result(JsonParser *parser, const char *reply);
 
 /* Any answer that is no error. */
 bool qm__agent_read_done(const char *reply, GError **error);

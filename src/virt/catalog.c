@@ -124,11 +124,9 @@ add_file_state(const char *uuid, const char *suffix, GString *state)
 static bool
 lacks_value_file(const char *uuid)
 {
-    g_autoptr(GDir) dir = g_dir_open(SECRETS, 0, NULL);
     unsigned files = 0;
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, SECRETS)
         files += g_str_has_prefix(name, uuid);
     return files == 1;
 }

@@ -20,32 +20,34 @@ qm__json_element(JsonNode *array, guint i)
                : NULL;
 }
 
-static bool
-holds(JsonNode *node, GType type)
+JsonNode *
+qm__json_typed(JsonNode *object, const char *name, GType type)
 {
-    return node != NULL && json_node_get_value_type(node) == type;
+    JsonNode *node = qm__json_member(object, name);
+
+    return node != NULL && json_node_get_value_type(node) == type ? node : NULL;
 }
 
 const char *
 qm__json_text_of(JsonNode *object, const char *name)
 {
-    JsonNode *value = qm__json_member(object, name);
+    JsonNode *value = qm__json_typed(object, name, G_TYPE_STRING);
 
-    return holds(value, G_TYPE_STRING) ? json_node_get_string(value) : "";
+    return value != NULL ? json_node_get_string(value) : "";
 }
 
 int64_t
 qm__json_number_of(JsonNode *object, const char *name)
 {
-    JsonNode *value = qm__json_member(object, name);
+    JsonNode *value = qm__json_typed(object, name, G_TYPE_INT64);
 
-    return holds(value, G_TYPE_INT64) ? json_node_get_int(value) : 0;
+    return value != NULL ? json_node_get_int(value) : 0;
 }
 
 bool
 qm__json_flag_of(JsonNode *object, const char *name)
 {
-    JsonNode *value = qm__json_member(object, name);
+    JsonNode *value = qm__json_typed(object, name, G_TYPE_BOOLEAN);
 
-    return holds(value, G_TYPE_BOOLEAN) && json_node_get_boolean(value);
+    return value != NULL && json_node_get_boolean(value);
 }

@@ -14,6 +14,7 @@
 /* NULL: none. */
 JsonNode *qm__json_member(JsonNode *object, const char *name);
 JsonNode *qm__json_element(JsonNode *array, guint i);
+JsonNode *qm__json_typed(JsonNode *object, const char *name, GType type);
 /* A member's value; "", 0 or false if there is none. */
 const char *qm__json_text_of(JsonNode *object, const char *name);
 int64_t qm__json_number_of(JsonNode *object, const char *name);

@@ -232,15 +232,12 @@ qm__qemu_locks_find_lost(qm_vm *vm, GPtrArray **ret, GError **error)
     g_autoptr(GPtrArray) lost = g_ptr_array_new_with_free_func(image_free);
     g_autoptr(GPtrArray) mounts = qm__mounts_read();
     g_autofree char *path = NULL;
-    g_autoptr(GDir) dir = NULL;
-    const char *fd;
     pid_t pid;
 
     if (!qm__vm_process(vm->uuid_text, &pid, error))
         return false;
     path = g_strdup_printf("/proc/%d/fd", pid);
-    dir = g_dir_open(path, 0, NULL); /* NULL: there is no QEMU */
-    while (dir != NULL && (fd = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (fd, path) /* none if there is no QEMU */
         if (!add_if_lost(pid, fd, mounts, lost, error))
             return false;
     *ret = g_steal_pointer(&lost);

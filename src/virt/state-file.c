@@ -278,19 +278,16 @@ make_directory(const char *path, uid_t uid, gid_t gid, GError **error)
 static bool
 write_new(const char *path, GBytes *data, uid_t uid, gid_t gid, GError **error)
 {
-    int fd;
-    bool ok;
+    g_auto(qm_fd) fd = -1;
 
     if (unlink(path) < 0 && errno != ENOENT)
         return fail("removing", path, error);
     fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0)
         return fail("making", path, error);
-    ok = write_all(fd, path, data, error) &&
-         (fchown(fd, uid, gid) == 0 ||
-          fail("changing the owner of", path, error));
-    (void) close(fd);
-    return ok;
+    return write_all(fd, path, data, error) &&
+           (fchown(fd, uid, gid) == 0 ||
+            fail("changing the owner of", path, error));
 }
 
 static bool

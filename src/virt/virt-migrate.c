@@ -10,13 +10,13 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <json-glib/json-glib.h>
 #include <libvirt/libvirt-qemu.h>
 #include <libvirt/virterror.h>
-#include <uuid/uuid.h>
 #include "base/bounded.h"
 #include "base/poll-interval.h"
 #include "base/runtime.h"
+#include "base/uuid-text.h"
+#include "json-walk.h"
 #include "virt-migrate.h"
 #include "vm-internal.h"
 
@@ -228,12 +228,10 @@ run(void *data)
 static void
 watch_qemu(qm_virt_migration *m, bool early)
 {
-    char text[UUID_STR_LEN];
     g_autofree char *path = NULL;
     pid_t pid = 0;
 
-    uuid_unparse_lower(m->uuid, text);
-    if (!qm__vm_process(text, &pid, NULL) || pid == 0)
+    if (!qm__vm_process(QM_UUID_TEXT(m->uuid), &pid, NULL) || pid == 0)
         return;
     path = g_strdup_printf("/proc/%d/statm", (int) pid);
     m->statm = open(path, O_RDONLY | O_CLOEXEC);
@@ -289,10 +287,8 @@ bool
 qm__virt_status_is_confirmed(const char *status, const uint8_t *uuid)
 {
     const char *domain = strstr(status, "\n  <domain ");
-    char text[UUID_STR_LEN];
 
-    uuid_unparse_lower(uuid, text);
-    return domain != NULL && strstr(domain, text) != NULL &&
+    return domain != NULL && strstr(domain, QM_UUID_TEXT(uuid)) != NULL &&
            g_strstr_len(status, domain - status,
                         " async='migration out' phase='confirm3'") != NULL;
 }
@@ -357,28 +353,19 @@ qm__virt_migration_wait(qm_virt_migration *m, int64_t deadline,
 static void
 cut(const qm_virt_migration *m)
 {
-    g_autoptr(JsonParser) parser = json_parser_new();
+    g_autoptr(JsonNode) root = NULL;
     g_autoptr(GString) command = g_string_new(NULL);
-    g_autofree char *reply = NULL;
-    JsonArray *all;
-    char *text = NULL;
+    g_autofree char *reply = NULL, *ignored = NULL;
+    JsonNode *all, *one;
 
     if (virDomainQemuMonitorCommand(m->domain, "{\"execute\":\"query-yank\"}",
-                                    &text, 0) < 0)
+                                    &reply, 0) < 0)
         return;
-    reply = g_strdup(text);
-    free(text);
-    if (!json_parser_load_from_data(parser, reply, -1, NULL) ||
-        !JSON_NODE_HOLDS_OBJECT(json_parser_get_root(parser)))
-        return;
-    all = json_object_get_array_member(
-        json_node_get_object(json_parser_get_root(parser)), "return");
-    for (guint i = 0; all != NULL && i < json_array_get_length(all); i++) {
-        JsonObject *one = json_array_get_object_element(all, i);
-        const char *type =
-            json_object_get_string_member_with_default(one, "type", "");
-        const char *node =
-            json_object_get_string_member_with_default(one, "node-name", "");
+    root = json_from_string(reply, NULL);
+    all = qm__json_member(root, "return");
+    for (guint i = 0; (one = qm__json_element(all, i)) != NULL; i++) {
+        const char *type = qm__json_text_of(one, "type");
+        const char *node = qm__json_text_of(one, "node-name");
 
         if (strcmp(type, "migration") == 0)
             g_string_append(command, ",{\"type\":\"migration\"}");
@@ -394,9 +381,7 @@ cut(const qm_virt_migration *m)
     g_string_prepend(command,
                      "{\"execute\":\"yank\",\"arguments\":{\"instances\":");
     g_string_append(command, "]}}");
-    text = NULL;
-    (void) virDomainQemuMonitorCommand(m->domain, command->str, &text, 0);
-    free(text);
+    (void) virDomainQemuMonitorCommand(m->domain, command->str, &ignored, 0);
 }
 
 static bool

@@ -186,15 +186,11 @@ query_run_state(qm_vm *vm, virDomainPtr domain, qm_guest_health *ret_crash,
     g_autoptr(JsonParser) parser = json_parser_new();
     g_autofree char *reply = qm__vm_monitor(
         vm, domain, "{\"execute\":\"query-status\"}", WHAT, error);
-    JsonObject *result;
 
     if (reply == NULL)
         return false;
-    result = qm__reply_result(parser, reply);
     *ret_crash = qm__crash_of_run_state(
-        result != NULL
-            ? json_object_get_string_member_with_default(result, "status", "")
-            : NULL);
+        qm__json_text_of(qm__reply_result(parser, reply), "status"));
     return true;
 }
 

@@ -186,31 +186,20 @@ static uint64_t
 base_memory(const char *reply)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    JsonObject *result = qm__reply_result(parser, reply);
 
-    return result != NULL ? (uint64_t) json_object_get_int_member_with_default(
-                                result, "base-memory", 0)
-                          : 0;
+    return (uint64_t) qm__json_number_of(qm__reply_result(parser, reply),
+                                         "base-memory");
 }
 
 uint64_t
 qm__vm_version(const char *reply)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    JsonObject *result = qm__reply_result(parser, reply);
-    JsonNode *node =
-        result != NULL ? json_object_get_member(result, "qemu") : NULL;
-    JsonObject *qemu;
+    JsonNode *qemu = qm__json_member(qm__reply_result(parser, reply), "qemu");
 
-    if (node == NULL || !JSON_NODE_HOLDS_OBJECT(node))
-        return 0;
-    qemu = json_node_get_object(node);
-    return (
-        uint64_t) (json_object_get_int_member_with_default(qemu, "major", 0) *
-                       1000000 +
-                   json_object_get_int_member_with_default(qemu, "minor", 0) *
-                       1000 +
-                   json_object_get_int_member_with_default(qemu, "micro", 0));
+    return (uint64_t) (qm__json_number_of(qemu, "major") * 1000000 +
+                       qm__json_number_of(qemu, "minor") * 1000 +
+                       qm__json_number_of(qemu, "micro"));
 }
 
 /* The one that runs the guest: another may have been installed since. */

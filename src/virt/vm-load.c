@@ -3,6 +3,7 @@
 #include "config.h"
 #include <stdio.h>
 #include <string.h>
+#include "base/fail.h"
 #include "agent-reply.h"
 #include "base/timeouts.h"
 #include "vm-internal.h"
@@ -24,10 +25,9 @@ ask(qm_vm *vm, const char *command, int64_t deadline, char **ret_reply,
 static bool
 unexpected(const qm_vm *vm, const char *reply, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "domain %s: measuring its load: QEMU answers %.200s",
-                vm->uuid_text, reply);
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                    "domain %s: measuring its load: QEMU answers %.200s",
+                    vm->uuid_text, reply);
 }
 
 /* --- dirty rate ---------------------------------------------------------- */
@@ -53,7 +53,7 @@ qm__vm_sample_result(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
 {
     g_autoptr(JsonParser) parser = json_parser_new();
     g_autofree char *reply = NULL;
-    JsonObject *result;
+    JsonNode *result, *value;
     gint64 rate;
 
     if (!ask(vm, "{\"execute\":\"query-dirty-rate\"}", deadline, &reply, error))
@@ -61,16 +61,13 @@ qm__vm_sample_result(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
     result = qm__reply_result(parser, reply);
     if (result == NULL)
         return unexpected(vm, reply, error);
-    if (g_strcmp0(
-            json_object_get_string_member_with_default(result, "status", NULL),
-            "measured") != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                    "domain %s: its dirty rate is still being measured",
-                    vm->uuid_text);
-        return false;
-    }
+    if (strcmp(qm__json_text_of(result, "status"), "measured") != 0)
+        return qm__fail(error, QM_ERROR_BUSY,
+                        "domain %s: its dirty rate is still being measured",
+                        vm->uuid_text);
     /* -1 for a guest with less than 128 MiB. */
-    rate = json_object_get_int_member_with_default(result, "dirty-rate", -1);
+    value = qm__json_typed(result, "dirty-rate", G_TYPE_INT64);
+    rate = value != NULL ? json_node_get_int(value) : -1;
     if (rate < 0 || rate > RATE_MAX)
         return unexpected(vm, reply, error);
     *ret_rate = (uint64_t) rate << 20;
@@ -88,10 +85,8 @@ qm__vm_dirty_rate(qm_vm *vm, int64_t deadline, uint64_t *ret_rate,
     g_usleep(QM_S);
     while (!qm__vm_sample_result(vm, deadline, ret_rate, &why)) {
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-            qm__passed(deadline)) {
-            g_propagate_error(error, why);
-            return false;
-        }
+            qm__passed(deadline))
+            return qm__propagate(error, &why);
         g_clear_error(&why);
         g_usleep(POLL_EVERY);
     }
@@ -158,22 +153,12 @@ static void
 read_threads(const char *reply, GArray *threads)
 {
     g_autoptr(JsonNode) root = json_from_string(reply, NULL);
-    JsonNode *list =
-        root != NULL && JSON_NODE_HOLDS_OBJECT(root)
-            ? json_object_get_member(json_node_get_object(root), "return")
-            : NULL;
-    JsonArray *cpus;
+    JsonNode *cpus = qm__json_member(root, "return"), *cpu;
     pid_t last = 0;
 
-    if (list == NULL || !JSON_NODE_HOLDS_ARRAY(list))
-        return;
-    cpus = json_node_get_array(list);
-    for (guint i = 0; i < MIN(json_array_get_length(cpus), VCPUS_MAX); i++) {
-        JsonNode *cpu = json_array_get_element(cpus, i);
-        pid_t id = JSON_NODE_HOLDS_OBJECT(cpu)
-                       ? (pid_t) json_object_get_int_member_with_default(
-                             json_node_get_object(cpu), "thread-id", 0)
-                       : 0;
+    for (guint i = 0;
+         i < VCPUS_MAX && (cpu = qm__json_element(cpus, i)) != NULL; i++) {
+        pid_t id = (pid_t) qm__json_number_of(cpu, "thread-id");
 
         if (id != last)
             g_array_append_val(threads, id);
@@ -190,12 +175,10 @@ qm__vm_throttle(qm_vm *vm, int64_t deadline, qm_throttle **ret, GError **error)
 
     if (qm__vm_is_near(vm) && !qm__vm_process(vm->uuid_text, &pid, error))
         return false;
-    if (pid == 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                    "domain %s: its QEMU does not run on this host",
-                    vm->uuid_text);
-        return false;
-    }
+    if (pid == 0)
+        return qm__fail(error, QM_ERROR_UNSUPPORTED,
+                        "domain %s: its QEMU does not run on this host",
+                        vm->uuid_text);
     if (!ask(vm, "{\"execute\":\"query-cpus-fast\"}", deadline, &reply, error))
         return false;
     read_threads(reply, threads);

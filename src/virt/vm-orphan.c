@@ -25,6 +25,7 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+#include "base/each.h"
 #include "base/uuid-text.h"
 #include "domain/scratch/scratch.h"
 #include "vm-internal.h"
@@ -74,18 +75,14 @@ read_cmdline(const char *pid, size_t *ret_length)
 {
     char *text = read_proc(pid, "cmdline", CMDLINE_MAX, ret_length);
     g_autofree char *path = NULL;
-    g_autoptr(GDir) threads = NULL;
-    const char *name;
 
     if (text != NULL)
         return text;
     path = g_build_filename("/proc", pid, "task", NULL);
-    threads = g_dir_open(path, 0, NULL);
-    while (text == NULL && threads != NULL &&
-           (name = g_dir_read_name(threads)) != NULL) {
+    QM_EACH_FILE (name, path) {
         g_autofree char *file = g_build_filename("task", name, "cmdline", NULL);
 
-        if (strcmp(name, pid) != 0)
+        if (text == NULL && strcmp(name, pid) != 0)
             text = read_proc(pid, file, CMDLINE_MAX, ret_length);
     }
     return text;
@@ -292,11 +289,9 @@ kill_if(const char *pid, const char *uuid_text, int64_t since,
 static unsigned
 kill_all(const char *uuid_text, int64_t since, qm_kill_reason reason)
 {
-    g_autoptr(GDir) dir = g_dir_open("/proc", 0, NULL);
-    const char *name;
     unsigned killed = 0;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL)
+    QM_EACH_FILE (name, "/proc")
         if (g_ascii_isdigit(name[0]))
             killed += kill_if(name, uuid_text, since, reason);
     return killed;

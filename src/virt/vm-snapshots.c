@@ -10,7 +10,7 @@
 #include <gio/gio.h>
 #include <json-glib/json-glib.h>
 #include "base/fail.h"
-#include "json-walk.h"
+#include "agent-reply.h"
 #include "base/xml-walk.h"
 #include "vm-internal.h"
 #include "vm-snapshots.h"
@@ -319,17 +319,12 @@ bool
 qm__vm_remove_bitmap(qm_vm *vm, const qm_bitmap *bitmap, int64_t deadline,
                      GError **error)
 {
-    g_autoptr(JsonNode) root = json_node_new(JSON_NODE_OBJECT);
     g_autoptr(JsonNode) reply = NULL;
-    JsonObject *command = json_object_new(), *arguments = json_object_new();
+    JsonObject *arguments = json_object_new();
     g_autofree char *text = NULL;
 
     json_object_set_string_member(arguments, "node", bitmap->node);
     json_object_set_string_member(arguments, "name", bitmap->name);
-    json_object_set_string_member(command, "execute",
-                                  "block-dirty-bitmap-remove");
-    json_object_set_object_member(command, "arguments", arguments);
-    json_node_take_object(root, command);
-    text = json_to_string(root, FALSE);
+    text = qm__qmp_command("block-dirty-bitmap-remove", arguments);
     return ask_qemu(vm, text, deadline, &reply, error);
 }
