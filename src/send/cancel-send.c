@@ -66,11 +66,10 @@ stop_sender(const send_note *note, GError **error)
         if (pid != asked && is_sending(pid))
             (void) kill(pid, SIGINT); /* it may just have ended */
         asked = pid;
-        if (qm__passed(until))
+        if (!qm__poll_again(LOOK, until))
             return qm__fail(error, QM_ERROR_TIMEOUT,
                             "process %d, which is sending %s, does not exit",
                             (int) pid, note->name);
-        g_usleep(LOOK);
     }
 }
 

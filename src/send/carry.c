@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "base/crash.h"
+#include "base/fd.h"
 #include "base/timeouts.h"
 #include "domain/edit/genid.h"
 #include "memory.h"
@@ -58,11 +59,9 @@ checkpoint(send_job *job, virDomainPtr domain, GError **error)
 static uint64_t
 size_of_device(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    g_auto(qm_fd) fd = open(path, O_RDONLY | O_CLOEXEC);
     off_t end = fd >= 0 ? lseek(fd, 0, SEEK_END) : 0;
 
-    if (fd >= 0)
-        close(fd);
     return (uint64_t) MAX(end, 0);
 }
 
@@ -163,8 +162,8 @@ send_copy_file(send_job *job, send_copy *d, unsigned n, GError **error)
 }
 
 /* Of all disks, the files that the guest wrote to before checkpoint @n + 1. */
-static bool
-copy(send_job *job, unsigned n, GError **error)
+bool
+send_copy_files(send_job *job, unsigned n, GError **error)
 {
     QM_EACH_IN (send_copy, d, job->note->disks)
         if ((n == 0 || !d->fixed) && !send_copy_file(job, d, n, error))
@@ -208,7 +207,7 @@ copy_disks(send_job *job, virDomainPtr domain, GError **error)
     if (!send_claim(job, error) || !checkpoint(job, domain, error))
         return false;
     send_tell_phase(&job->tell, SEND_PHASE_DISKS, written(job, 0));
-    if (!copy(job, 0, error))
+    if (!send_copy_files(job, 0, error))
         return false;
     QM_CRASH_POINT("send-copied");
     rate =
@@ -222,7 +221,7 @@ copy_disks(send_job *job, virDomainPtr domain, GError **error)
         if (!checkpoint(job, domain, error))
             return false;
         send_tell_phase(&job->tell, SEND_PHASE_CHANGES, now);
-        if (!copy(job, job->note->rounds - 1, error))
+        if (!send_copy_files(job, job->note->rounds - 1, error))
             return false;
     }
     return true;
@@ -276,7 +275,6 @@ load(send_job *job, virDomainPtr domain, const char *memory, GError **error)
     g_autofree char *live =
         send_xml_there(job, domain, VIR_DOMAIN_XML_MIGRATABLE, error);
     g_autofree char *defined = NULL, *kept = NULL;
-    g_autoptr(virDomain) made = NULL;
 
     if (live == NULL || !qm__genid_keep(live, &kept, error))
         return false;
@@ -288,10 +286,8 @@ load(send_job *job, virDomainPtr domain, const char *memory, GError **error)
     /* Also for one that has no definition: if it ends there before its disks
      * are merged, this tells which files they are. */
     defined = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
-    if (defined == NULL)
-        return false;
-    made = virDomainDefineXML(job->there->conn, defined);
-    return made != NULL || send_failed(job->there, "defining the VM", error);
+    return defined != NULL &&
+           send_define(job->there, defined, "defining the VM", error);
 }
 
 bool
@@ -330,7 +326,7 @@ send_carry(send_job *job, virDomainPtr domain, GError **error)
     QM_CRASH_POINT("send-saved");
     send_tell_phase(&job->tell, SEND_PHASE_PAUSED,
                     written(job, job->note->rounds));
-    return copy(job, job->note->rounds, error) &&
+    return send_copy_files(job, job->note->rounds, error) &&
            load(job, domain, memory, error) && send_mark(job, error) &&
            send_go_on(job->ctx, error);
 }

@@ -65,9 +65,10 @@ measure_rate(send_job *job)
     (void) send_volume_drop(job->there, first->spool, name, NULL);
 }
 
-void
-send_say_route(const send_job *job, GString *out)
+char *
+send_say_route(const send_job *job)
 {
+    GString *out = g_string_new(NULL);
     const send_note *note = job->note;
     g_autofree char *memory = qm__bytes(job->memory);
     g_autofree char *rate = qm__speed(job->rate, QM_S);
@@ -118,6 +119,7 @@ send_say_route(const send_job *job, GString *out)
                         : "Its definition and its disks stay here, as old "
                           "copies.");
     g_string_append_c(out, '\n');
+    return g_string_free(out, FALSE);
 }
 
 /* --- the best of several ------------------------------------------------- */

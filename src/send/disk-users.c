@@ -120,10 +120,7 @@ add_image(send_users *u, const char *path)
 static void
 add_directory(send_users *u, const char *dir)
 {
-    g_autoptr(GDir) entries = g_dir_open(dir, 0, NULL);
-    const char *name;
-
-    while (entries != NULL && (name = g_dir_read_name(entries)) != NULL) {
+    QM_EACH_FILE (name, dir) {
         g_autofree char *path = g_build_filename(dir, name, NULL);
 
         add_image(u, path);
@@ -134,10 +131,7 @@ add_directory(send_users *u, const char *dir)
 static void
 add_loop_devices(send_users *u)
 {
-    g_autoptr(GDir) devices = g_dir_open("/sys/block", 0, NULL);
-    const char *name;
-
-    while (devices != NULL && (name = g_dir_read_name(devices)) != NULL) {
+    QM_EACH_FILE (name, "/sys/block") {
         g_autofree char *attribute =
             g_strdup_printf("/sys/block/%s/loop/backing_file", name);
         g_autofree char *device = g_strconcat("/dev/", name, NULL);

@@ -187,10 +187,7 @@ check_free(const importer *m, GError **error)
 static void
 clear_work(const importer *m)
 {
-    g_autoptr(GDir) dir = g_dir_open(m->work, 0, NULL);
-    const char *name;
-
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, m->work) {
         g_autofree char *path = g_build_filename(m->work, name, NULL);
 
         (void) unlink(path);
@@ -438,14 +435,10 @@ move_disks(const importer *m, guint n, bool back, GError **error)
 static bool
 define(const importer *m, GError **error)
 {
-    g_autoptr(virDomain) made = NULL;
-
     if (!move_disks(m, m->disks->len, false, error))
         return false;
-    made = virDomainDefineXML(m->here->conn, m->xml);
-    if (made != NULL)
+    if (send_define(m->here, m->xml, "defining the VM", error))
         return true;
-    (void) send_failed(m->here, "defining the VM", error);
     (void) move_disks(m, m->disks->len, true, NULL);
     return false;
 }

@@ -67,11 +67,10 @@ pivot(const send_host *host, virDomainPtr domain, const char *target,
         if (info.cur == info.end &&
             virGetLastErrorCode() != VIR_ERR_BLOCK_COPY_ACTIVE)
             return send_failed(host, "merging a disk", error);
-        if (qm__passed(until))
+        if (!qm__poll_again(LOOK_AGAIN, until))
             return qm__fail(error, QM_ERROR_TIMEOUT,
                             "merging disk %s on %s makes no progress", target,
                             host->name);
-        g_usleep(LOOK_AGAIN);
     }
 }
 

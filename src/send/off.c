@@ -39,21 +39,16 @@ copy_all(send_job *job, GError **error)
 {
     uint64_t total = 0;
 
-    for (guint i = 0; i < job->note->disks->len; i++)
-        total +=
-            ((const send_copy *) job->note->disks->pdata[i])->from->allocated;
+    QM_EACH_IN (const send_copy, d, job->note->disks)
+        total += d->from->allocated;
     send_tell_phase(&job->tell, SEND_PHASE_OFF, total);
-    for (guint i = 0; i < job->note->disks->len; i++)
-        if (!send_copy_file(job, job->note->disks->pdata[i], 0, error))
-            return false;
-    return true;
+    return send_copy_files(job, 0, error);
 }
 
 bool
 send_carry_off(send_job *job, virDomainPtr domain, GError **error)
 {
     g_autofree char *before = changed(job), *after = NULL, *xml = NULL;
-    g_autoptr(virDomain) made = NULL;
 
     if (!send_claim(job, error) || !copy_all(job, error) ||
         !send_flush(job, domain, error))
@@ -64,8 +59,6 @@ send_carry_off(send_job *job, virDomainPtr domain, GError **error)
             error,
             "it was started, or its disks were written to, during the copy");
     xml = send_xml_there(job, domain, VIR_DOMAIN_XML_INACTIVE, error);
-    if (xml == NULL)
-        return false;
-    made = virDomainDefineXML(job->there->conn, xml);
-    return made != NULL || send_failed(job->there, "defining the VM", error);
+    return xml != NULL &&
+           send_define(job->there, xml, "defining the VM", error);
 }

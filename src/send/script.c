@@ -6,13 +6,9 @@
  * instead of doing it.
  */
 #include "config.h"
-#include "base/timeouts.h"
 #include "disk-users.h"
-#include "virt/vm.h"
 #include "send.h"
 #include "travel-xml.h"
-
-#define CALL (30 * QM_S)
 
 static const char head[] =
     "#!/bin/sh\n"
@@ -223,24 +219,17 @@ write_script(const send_job *job, const char *checkpoint, const char *xml,
 }
 
 bool
-send_script(const send_job *job, virDomainPtr domain, GString *out,
+send_script(const send_job *job, virDomainPtr domain, char **ret_script,
             GError **error)
 {
     g_autofree char *now = send_domain_xml(job->here, domain, 0, error);
     g_autofree char *checkpoint = NULL, *xml = NULL, *definition = NULL;
     g_autofree char *why = NULL, *flush = NULL;
     g_autofree char *flush_name = send_flush_name();
-    qm_vm *vm;
-    bool ok;
+    GString *out;
 
     if (now == NULL || !check_disks(job, error) ||
-        !qm__vm_open(job->here->uri, job->note->uuid, qm__deadline_in(CALL),
-                     &vm, error))
-        return false;
-    ok = qm__vm_check_live(vm, job->emulated, qm__deadline_in(CALL), &why,
-                           error);
-    qm__vm_close(vm);
-    if (!ok)
+        !send_check_live(job, &why, error))
         return false;
     job->note->rounds = 1; /* as it will be */
     checkpoint = send_xml_checkpoint(now, job->note->disks, 1);
@@ -253,11 +242,12 @@ send_script(const send_job *job, virDomainPtr domain, GString *out,
         flush = send_flush_xml(job, domain, flush_name, error);
     if (flush == NULL)
         return false;
-    g_string_append(out, head);
+    out = g_string_new(head);
     set(out, "flush", flush_name);
     text(out, "flush", flush);
     write_script(job, checkpoint, xml, definition, why == NULL, out);
     if (job->note->undefine)
         delete_source(job, domain, out);
+    *ret_script = g_string_free(out, FALSE);
     return true;
 }

@@ -8,10 +8,10 @@
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
-#include <uuid/uuid.h>
 #include <glib/gstdio.h>
 #include "base/fail.h"
 #include "base/runtime.h"
+#include "base/uuid-text.h"
 #include "virt/state-file.h"
 #include "send-note.h"
 #include "base/key-file.h"
@@ -142,10 +142,7 @@ send_overlay_there(const send_copy *disk, unsigned n)
 char *
 send_memory_volume(const send_note *note)
 {
-    char uuid[UUID_STR_LEN];
-
-    uuid_unparse_lower(note->uuid, uuid);
-    return g_strdup_printf("%s.quickmig-memory", uuid);
+    return g_strdup_printf("%s.quickmig-memory", QM_UUID_TEXT(note->uuid));
 }
 
 /* --- writing ------------------------------------------------------------- */
@@ -255,11 +252,9 @@ send_notes(void)
 {
     g_autoptr(GStrvBuilder) found = g_strv_builder_new();
     g_autofree char *dir = g_build_filename(qm__state_dir(), NOTES, NULL);
-    g_autoptr(GDir) d = g_dir_open(dir, 0, NULL);
-    const char *name;
     uuid_t ignored;
 
-    while (d != NULL && (name = g_dir_read_name(d)) != NULL)
+    QM_EACH_FILE (name, dir)
         if (uuid_parse(name, ignored) == 0)
             g_strv_builder_add(found, name);
     return g_strv_builder_end(found);

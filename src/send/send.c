@@ -29,15 +29,6 @@ find_vm(const send_host *here, const char *name, virDomainPtr *ret,
                     here->name, name);
 }
 
-static char *
-plan_of(const send_job *job)
-{
-    GString *text = g_string_new(NULL);
-
-    send_say_route(job, text);
-    return g_string_free(text, FALSE);
-}
-
 static bool
 confirm(const send_job *job, GError **error)
 {
@@ -45,7 +36,7 @@ confirm(const send_job *job, GError **error)
 
     if (!job->request->confirm)
         return true;
-    plan = plan_of(job);
+    plan = send_say_route(job);
     question = g_strconcat(qm__plain_lines(plan), "Send it?", NULL);
     return qm__op_confirm(job->ctx, question) == QM_ANSWER_YES ||
            qm__refuse(error, "not sent");
@@ -60,21 +51,6 @@ set_result(const send_job *job, int64_t began, qm_send_result *ret)
     ret->sent = job->tell.sent;
     ret->pause_us = job->pause;
     ret->total_us = qm__now() - began;
-}
-
-static bool
-make_script(const send_job *job, virDomainPtr domain, char **ret_script,
-            GError **error)
-{
-    g_autoptr(GString) script = g_string_new(NULL);
-
-    if (job->request->from != NULL)
-        return qm__refuse(error,
-                          "--script only works on the host that has the VM");
-    if (!send_script(job, domain, script, error))
-        return false;
-    *ret_script = g_string_free(g_steal_pointer(&script), FALSE);
-    return true;
 }
 
 /* What an earlier command has left is brought to its end first.  @ret_there:
@@ -220,11 +196,14 @@ send_vm(send_job *job, virDomainPtr domain, const uint8_t *uuid,
     if (job->request->protect && !send_check_protect(job, error))
         return false;
     if (job->request->dry_run) {
-        ret->plan = plan_of(job);
+        ret->plan = send_say_route(job);
         return true;
     }
+    if (job->request->script && job->request->from != NULL)
+        return qm__refuse(error,
+                          "--script only works on the host that has the VM");
     if (job->request->script)
-        return make_script(job, domain, &ret->script, error);
+        return send_script(job, domain, &ret->script, error);
     if (!confirm(job, error) || !carry_out(job, domain, error))
         return false;
     send_tell_end(&job->tell);

@@ -125,18 +125,20 @@ bool send_may_delete_firmware(const send_job *job, virDomainPtr domain);
 
 /* Sets job->way. */
 bool send_choose_way(send_job *job, GError **error);
+/* qm__vm_check_live() on a connection of its own. */
+bool send_check_live(const send_job *job, char **ret_why, GError **error);
 
 /* --- choose.c --- */
 
 /* The host that suits it best, of those that can take it. */
 bool send_choose(send_job *job, virDomainPtr domain, GError **error);
-/* What goes where, and what it will cost. */
-void send_say_route(const send_job *job, GString *out);
+/* What goes where, and what it will cost.  The caller frees. */
+char *send_say_route(const send_job *job);
 
 /* --- script.c --- */
 
 /* The commands of virsh that do the same. */
-bool send_script(const send_job *job, virDomainPtr domain, GString *out,
+bool send_script(const send_job *job, virDomainPtr domain, char **ret_script,
                  GError **error);
 
 /* --- carry.c --- */
@@ -150,6 +152,8 @@ bool send_claim(const send_job *job, GError **error);
 /* The file that the guest wrote to between two checkpoints, from @n on; 0: the
  * disk. */
 bool send_copy_file(send_job *job, send_copy *d, unsigned n, GError **error);
+/* The same for all disks. */
+bool send_copy_files(send_job *job, unsigned n, GError **error);
 /* Notes when each disk there was written last, before the guest may run there:
  * so it can be told whether it has. */
 bool send_mark(send_job *job, GError **error);

@@ -272,13 +272,10 @@ mend_definition(const send_job *job, virDomainPtr domain, GError **error)
         send_domain_xml(job->here, domain,
                         VIR_DOMAIN_XML_INACTIVE | VIR_DOMAIN_XML_SECURE, error);
     g_autofree char *mended = NULL;
-    g_autoptr(virDomain) made = NULL;
 
-    if (xml == NULL || !send_xml_place(xml, &places, &mended, error))
-        return false;
-    made = virDomainDefineXML(job->here->conn, mended);
-    return made != NULL ||
-           send_failed(job->here, "repairing the VM's definition", error);
+    return xml != NULL && send_xml_place(xml, &places, &mended, error) &&
+           send_define(job->here, mended, "repairing the VM's definition",
+                       error);
 }
 
 static bool

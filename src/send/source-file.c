@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/fd.h"
 #include "virt/descriptions.h"
 #include "source-file.h"
 #include "volume.h"
@@ -40,7 +41,7 @@ read_local(const char *path, uint64_t offset, size_t length, send_file *file,
     struct stat st;
     ssize_t n;
     off_t end;
-    int fd, code;
+    g_auto(qm_fd) fd = -1;
 
     if (stat(path, &st) < 0)
         return local_failure(path, errno, error);
@@ -58,10 +59,8 @@ read_local(const char *path, uint64_t offset, size_t length, send_file *file,
         return local_failure(path, errno, error);
     end = lseek(fd, 0, SEEK_END);
     n = end < 0 ? -1 : pread(fd, file->data, length, (off_t) offset);
-    code = errno;
-    (void) close(fd); /* it was only read */
     if (n < 0)
-        return local_failure(path, code, error);
+        return local_failure(path, errno, error);
     file->length = (size_t) n;
     file->size = file->allocated = (uint64_t) end;
     if (S_ISREG(st.st_mode))

@@ -203,12 +203,11 @@ send_tunnel_wait(send_tunnel *t, GError **error)
 
         if (ended)
             t->ssh = 0;
-        if (ended || qm__passed(until))
+        if (ended || !qm__poll_again(LOOK, until))
             return qm__fail(
                 error, QM_ERROR_IO,
                 "cannot open an SSH tunnel: it needs login without a "
                 "password, and socket forwarding");
-        g_usleep(LOOK);
     }
     return true;
 }
@@ -217,7 +216,11 @@ static bool
 open_tunnel(const send_job *job, send_tunnel *t, const char *name,
             const char *dir, GError **error)
 {
-    static const char *const options[] = {
+    const char *memory = t->memory + strlen("unix://");
+    const char *disks = t->disks + strlen("unix://");
+    g_autofree char *one = g_strdup_printf("-L%s:%s", memory, memory);
+    g_autofree char *other = g_strdup_printf("-L%s:%s", disks, disks);
+    const char *const options[] = {
         "-N",
         "-oBatchMode=yes",
         "-oLogLevel=ERROR",
@@ -226,24 +229,17 @@ open_tunnel(const send_job *job, send_tunnel *t, const char *name,
         "-oStreamLocalBindMask=0111", /* the directory is QEMU's alone */
         "-oServerAliveInterval=3",
         "-oServerAliveCountMax=4",
+        one,
+        other,
+        NULL,
     };
-    g_autoptr(GPtrArray) all = g_ptr_array_new();
-    const char *memory = t->memory + strlen("unix://");
-    const char *disks = t->disks + strlen("unix://");
-    g_autofree char *one = g_strdup_printf("-L%s:%s", memory, memory);
-    g_autofree char *other = g_strdup_printf("-L%s:%s", disks, disks);
     g_auto(GStrv) argv = NULL;
 
     t->here = make_dir(job->here, name, dir, error);
     t->there = t->here != NULL ? make_dir(job->there, name, dir, error) : NULL;
     if (t->there == NULL)
         return false;
-    for (size_t i = 0; i < G_N_ELEMENTS(options); i++)
-        g_ptr_array_add(all, (char *) options[i]);
-    g_ptr_array_add(all, one);
-    g_ptr_array_add(all, other);
-    g_ptr_array_add(all, NULL);
-    argv = send_ssh(job->there->uri, (const char *const *) all->pdata, NULL);
+    argv = send_ssh(job->there->uri, options, NULL);
     return start_ssh(t, argv, error);
 }
 

@@ -21,7 +21,6 @@ static const struct {
     [SEND_PHASE_PAUSED] = {"paused", "the VM is paused"},
     [SEND_PHASE_MERGE] = {"merge", "the VM has arrived: finishing its disks"},
     [SEND_PHASE_OFF] = {"off", "copying disks: the VM is off"},
-    [SEND_PHASE_LIVE] = {"live", "libvirt migrates it: the VM runs"},
     [SEND_PHASE_CLEAR] = {"clear", "cleaning up"},
 };
 

@@ -16,8 +16,7 @@ typedef enum {
     SEND_PHASE_PAUSED, /* the rest, and it is loaded there */
     SEND_PHASE_MERGE,  /* it runs there */
     SEND_PHASE_CLEAR,
-    SEND_PHASE_OFF,  /* copying a VM that is off */
-    SEND_PHASE_LIVE, /* libvirt moves it */
+    SEND_PHASE_OFF, /* copying a VM that is off */
 } send_phase;
 
 typedef struct {

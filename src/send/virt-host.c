@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
+#include "base/each.h"
 #include "base/fail.h"
 #include "virt/virt-open.h"
 #include "operations.h"
@@ -31,10 +32,7 @@ is_child(const char *pid)
 void
 qm__send_end_children(void)
 {
-    g_autoptr(GDir) all = g_dir_open("/proc", 0, NULL);
-    const char *name;
-
-    while (all != NULL && (name = g_dir_read_name(all)) != NULL)
+    QM_EACH_FILE (name, "/proc")
         if (g_ascii_isdigit(name[0]) && is_child(name))
             (void) kill((pid_t) strtol(name, NULL, 10), SIGTERM);
 }
@@ -116,4 +114,13 @@ send_domain_xml(const send_host *host, virDomainPtr domain, unsigned flags,
     if (xml == NULL)
         (void) send_failed(host, "reading the VM's XML", error);
     return xml;
+}
+
+bool
+send_define(const send_host *host, const char *xml, const char *what,
+            GError **error)
+{
+    g_autoptr(virDomain) made = virDomainDefineXML(host->conn, xml);
+
+    return made != NULL || send_failed(host, what, error);
 }

@@ -43,5 +43,8 @@ bool send_find_domain(const send_host *host, const uint8_t *uuid,
 /* virDomainGetXMLDesc(), as a string of GLib's.  NULL: see @error. */
 char *send_domain_xml(const send_host *host, virDomainPtr domain,
                       unsigned flags, GError **error);
+/* @what: as for send_failed(). */
+bool send_define(const send_host *host, const char *xml, const char *what,
+                 GError **error);
 
 #endif

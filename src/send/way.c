@@ -74,19 +74,15 @@ look_for_direct(send_job *job)
 }
 
 /* Some QEMUs lose pages when memory is copied while the guest runs. */
-static bool
-check_live(const send_job *job, char **ret_why, GError **error)
+bool
+send_check_live(const send_job *job, char **ret_why, GError **error)
 {
-    qm_vm *vm;
-    bool ok = qm__vm_open(job->here->uri, job->note->uuid,
-                          qm__deadline_in(CALL), &vm, error);
+    g_autoptr(qm_vm) vm = NULL;
 
-    if (!ok)
-        return false;
-    ok = qm__vm_check_live(vm, job->emulated, qm__deadline_in(CALL), ret_why,
-                           error);
-    qm__vm_close(vm);
-    return ok;
+    return qm__vm_open(job->here->uri, job->note->uuid, qm__deadline_in(CALL),
+                       &vm, error) &&
+           qm__vm_check_live(vm, job->emulated, qm__deadline_in(CALL), ret_why,
+                             error);
 }
 
 /* Copies are made on the host that has the VM, from files. */
@@ -124,7 +120,7 @@ send_choose_way(send_job *job, GError **error)
         job->request->script || g_strcmp0(mode, "quick") == 0)
         return check_copy(job, NULL, error);
     why = send_mirror_obstacle(job);
-    if (why == NULL && !check_live(job, &why, error))
+    if (why == NULL && !send_check_live(job, &why, error))
         return false;
     no_way = look_for_direct(job);
     if (live && why != NULL)
