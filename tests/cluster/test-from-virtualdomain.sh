@@ -44,6 +44,7 @@ virtual_domain() {
             type='VirtualDomain'>
         <meta_attributes id='vm-web-meta_attributes'>
         <nvpair id='vm-web-priority' name='priority' value='7'/>
+        <nvpair id='vm-web-allow-migrate' name='allow-migrate' value='true'/>
         </meta_attributes>
         <instance_attributes id='vm-web-instance_attributes'>
         <nvpair id='vm-web-config' name='config' value='$CONFIG'/>
@@ -81,6 +82,7 @@ neighbours() {
         grep -o '<primitive id="[^"]*"'
     on n1 cibadmin --query --xpath "//rsc_location[@id='mine']"
     on n1 crm_resource -r vm-web --meta -g priority
+    on n1 crm_resource -r vm-web --meta -g allow-migrate
 }
 
 same_neighbours() {

@@ -147,6 +147,24 @@ and_back(void **state)
     }
 }
 
+/* Pacemaker indents the CIB. */
+static void
+back_from_indented_cib(void **state)
+{
+    g_autoptr(qm_draft) doc = NULL;
+    xmlNode *cib = tree(&doc), *meta;
+
+    replace(doc);
+    meta = qm__walk_child(qm__walk_element(cib, NULL, "template"),
+                          "meta_attributes");
+    xmlAddPrevSibling(meta->children, xmlNewText(BAD_CAST "\n  "));
+    xmlAddChild(meta, xmlNewText(BAD_CAST "\n"));
+    assert_true(qm__vd_restore(doc, "vm-web", NULL));
+    ids_are_unique(cib);
+    assert_int_equal(
+        xmlChildElementCount(qm__walk_find(cib, "meta_attributes", "m")), 2);
+}
+
 int
 main(void)
 {
@@ -154,6 +172,7 @@ main(void)
         cmocka_unit_test(found_by_both_names),
         cmocka_unit_test(there),
         cmocka_unit_test(and_back),
+        cmocka_unit_test(back_from_indented_cib),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

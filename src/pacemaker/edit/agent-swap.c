@@ -106,7 +106,7 @@ copy_pairs(const xmlNode *from, xmlNode *to, const char *kind,
 {
     const xmlNode *list = qm__walk_child(from, kind);
 
-    QM_EACH (n, list != NULL ? list->children : NULL) {
+    QM_EACH_CHILD (n, list, "nvpair") {
         g_autofree char *name = qm__walk_get(n, "name");
         g_autofree char *value = qm__walk_get(n, "value");
 
