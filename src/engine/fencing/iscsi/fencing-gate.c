@@ -350,7 +350,7 @@ await_disk(qm_engine *e, const qm_disk *disk, int64_t deadline, GError **error)
             return false;
         if (status.state != QM_GATE_RECONNECTING)
             return true;
-    } while (qm__poll_again(REVIVE_PAUSE, deadline));
+    } while (qm__poll_again(REVIVE_PAUSE, deadline - QM_GATE_ANSWER_TIME));
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "its target is still unreachable: %s", status.reason);
 }
@@ -411,8 +411,8 @@ static bool
 check_gate(const qm_disk *disk, const qm_gate_status *s, uint64_t generation,
            GError **error)
 {
-    if (disk->read_only)
-        return s->state != QM_GATE_FENCED;
+    if (disk->read_only && s->state != QM_GATE_FENCED)
+        return true;
     if (s->generation == generation &&
         (s->state == QM_GATE_OPEN || s->state == QM_GATE_RECONNECTING))
         return true;

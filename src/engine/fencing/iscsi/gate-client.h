@@ -50,6 +50,10 @@
 #include "disk/recent-writes.h"
 #include "domain/domxml.h"
 
+/* A gate that misses a deadline is killed, so a polling loop has to leave it
+ * this long for the last answer. */
+#define QM_GATE_ANSWER_TIME QM_S
+
 #define QM_GATE_PROGRAM QM_LIBEXECDIR "/quickmig/quickmig-gate"
 
 typedef enum {

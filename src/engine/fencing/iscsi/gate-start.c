@@ -363,7 +363,7 @@ qm__gate_stop(const uint8_t *uuid, const char *disk, int64_t deadline,
             return true;
         /* BUSY: a guest that was destroyed just now. */
         if (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) ||
-            !qm__poll_again(LOOK_AGAIN, deadline)) {
+            !qm__poll_again(LOOK_AGAIN, deadline - QM_GATE_ANSWER_TIME)) {
             g_propagate_error(error, g_steal_pointer(&why));
             return qm__gate_failed(disk, "stop", error);
         }
