@@ -113,6 +113,20 @@ tests_unit_lock_renewal_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=qm__vm_wake -Wl,--wrap=qm__vm_suspend \
 	-Wl,--wrap=qm__vm_resume -Wl,--wrap=qm__disks_all_gated
 
+check_PROGRAMS += tests/unit/fencing_gate_test
+TESTS += tests/unit/fencing_gate_test
+tests_unit_fencing_gate_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_fencing_gate_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__engine_uuid -Wl,--wrap=qm__disk_is_direct \
+	-Wl,--wrap=qm__gate_poll -Wl,--wrap=qm__gate_get_status \
+	-Wl,--wrap=qm__gate_kill -Wl,--wrap=g_usleep
+
+check_PROGRAMS += tests/unit/protect_resume_test
+TESTS += tests/unit/protect_resume_test
+tests_unit_protect_resume_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+tests_unit_protect_resume_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=qm__resource_hold -Wl,--wrap=qm__resource_release_or_warn
+
 check_PROGRAMS += tests/unit/engine_facts_test
 TESTS += tests/unit/engine_facts_test
 tests_unit_engine_facts_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

@@ -184,12 +184,20 @@ undo(protection *p, qm_handover_state *ret_guest, GError *why, GError **error)
     return tell(p, *ret_guest, error);
 }
 
+/* Until the agent has been asked.  An interrupted run may have saved the guest.
+ */
+static qm_handover_state
+assumed_state(const protection *p)
+{
+    return p->resuming ? QM_HANDOVER_UNKNOWN : QM_HANDOVER_PLAIN;
+}
+
 static bool
 take_guest(protection *p, qm_handover_state *ret_guest, GError **error)
 {
     GError *why = NULL;
 
-    *ret_guest = QM_HANDOVER_PLAIN;
+    *ret_guest = assumed_state(p);
     if (p->live && !qm__adopt_begin(p->dom->uuid, error))
         return false;
     if (p->defined & QM_DEFINED_PERSISTENT &&
@@ -354,7 +362,7 @@ static bool
 convert_resource(protection *p, GError **error)
 {
     const char *id = p->plan->id;
-    qm_handover_state guest = QM_HANDOVER_PLAIN;
+    qm_handover_state guest = assumed_state(p);
     GError *why = NULL;
 
     if (!qm__resource_hold(p->ctx, id, qm__op_move_deadline(p->ctx), error))
