@@ -110,6 +110,21 @@ a_newer_image_is_another_move(void **state)
 }
 
 static void
+a_late_failure_of_an_earlier_attempt_is_ignored(void **state)
+{
+    qm_message m[] = {progress(1, QM_SIDE_TARGET, 5, QM_PHASE_READY),
+                      progress(1, QM_SIDE_SOURCE, 5, QM_PHASE_COPY),
+                      progress(1, QM_SIDE_TARGET, 5, QM_PHASE_FAILED)};
+    g_autoptr(GArray) moves = NULL;
+
+    m[0].job.attempt = m[2].job.attempt = 1;
+    m[1].job.attempt = 2;
+    moves = updated(m, G_N_ELEMENTS(m));
+    assert_false(qm__migrations_find(moves, "vm1")->has_target);
+    assert_false(qm__migration_ended(qm__migrations_find(moves, "vm1")));
+}
+
+static void
 after_the_commit_the_target_leads(void **state)
 {
     qm_message m[] = {progress(1, QM_SIDE_SOURCE, 5, QM_PHASE_COMMITTED),
@@ -265,6 +280,7 @@ main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_sides_are_one_move),
         cmocka_unit_test(a_newer_image_is_another_move),
+        cmocka_unit_test(a_late_failure_of_an_earlier_attempt_is_ignored),
         cmocka_unit_test(after_the_commit_the_target_leads),
         cmocka_unit_test(at_rest_between_two_actions_is_no_outcome),
         cmocka_unit_test(names_may_cross),

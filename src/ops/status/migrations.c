@@ -33,10 +33,10 @@ entry_for(GArray *moves, const qm_job *job)
 
         if (memcmp(known->uuid, job->uuid, QM_UUID_LEN) != 0)
             continue;
-        /* A newer image of the same VM is another move. */
-        if (job->image_id > known->image_id)
+        /* A newer attempt for the same VM is another move. */
+        if (qm__job_compare(job, known) > 0)
             *m = none;
-        return job->image_id >= known->image_id ? m : NULL;
+        return qm__job_compare(job, known) >= 0 ? m : NULL;
     }
     g_array_append_val(moves, none);
     return &g_array_index(moves, qm_migration, moves->len - 1);
