@@ -12,6 +12,9 @@
 #include "store.h"
 #include "vault-storage.h"
 
+/* Bytes that are assumed to be free if the storage does not report it. */
+#define QM_SPACE_UNKNOWN (UINT64_C(1) << 50)
+
 /* Small named areas.  Each copy is replaced as a whole and made durable. */
 typedef enum {
     QM_AREA_SUPERBLOCK,  /* 1 copy,  4 KiB */

@@ -19,7 +19,6 @@
 #define KIB       UINT64_C(1024)
 /* It is created with its full size: a full pool still allows overwriting. */
 #define OBJECT_SIZE (4096 * KIB)
-#define UNKNOWN     (UINT64_C(1) << 50) /* bytes, if Ceph does not report it */
 
 static const struct {
     uint64_t offset, stride; /* of the first copy, and between copies */
@@ -227,7 +226,7 @@ ceph_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
     qm_ceph_vault *b = (qm_ceph_vault *) base;
 
     if (!qm__ceph_space(b->ceph, b->deadline, ret_size, ret_image))
-        *ret_size = *ret_image = UNKNOWN;
+        *ret_size = *ret_image = QM_SPACE_UNKNOWN;
     return true;
 }
 

@@ -396,7 +396,7 @@ dir_room(qm_backend *base, uint64_t *ret_size, uint64_t *ret_image,
         return qm__share_failed(b->dir.io, "querying the file system of",
                                 b->dir.path, error);
     *ret_size = (uint64_t) fs.f_blocks * (uint64_t) fs.f_frsize;
-    *ret_image = (uint64_t) fs.f_bavail * (uint64_t) fs.f_frsize;
+    *ret_image = fs.f_blocks != 0 ? qm__space_available(&fs) : QM_SPACE_UNKNOWN;
     return true;
 }
 
@@ -458,8 +458,7 @@ dir_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     struct statfs fs;
 
     *ret = (qm_vault_space){.bytes = qm__path_statfs(url->dir, &fs) == 0
-                                         ? (uint64_t) fs.f_bavail *
-                                               (uint64_t) fs.f_frsize
+                                         ? qm__space_available(&fs)
                                          : UINT64_MAX};
     return true;
 }
