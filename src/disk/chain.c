@@ -17,17 +17,14 @@ static qm_disk *
 add_below(GPtrArray *layers, const qm_disk *above, const char *name,
           qm_layer_use use)
 {
-    g_autofree char *dir = NULL, *path = NULL;
+    g_autofree char *path = NULL;
     qm_disk *l;
 
     if (name == NULL || name[0] == '\0')
         return NULL;
-    if (above->path != NULL && name[0] != '/' &&
-        name[strcspn(name, ":/")] != ':') {
-        dir = g_path_get_dirname(above->path);
-        name = path = g_build_filename(dir, name, NULL);
-    }
-    l = qm__layer_at(name, above->target, use);
+    if (above->path != NULL)
+        path = qm__qcow2_path(above->path, name);
+    l = qm__layer_at(path != NULL ? path : name, above->target, use);
     if (l != NULL) {
         l->depth = above->depth + 1;
         g_ptr_array_add(layers, l);
