@@ -135,12 +135,12 @@ detach(GError **error)
 static int
 await_report(int fd)
 {
-    char line[REPORT_MAX];
+    char line[REPORT_MAX + 1] = "";
     size_t length = 0;
     ssize_t n;
 
-    while (length < sizeof line &&
-           ((n = read(fd, line + length, sizeof line - length)) > 0 ||
+    while (length < REPORT_MAX &&
+           ((n = read(fd, line + length, REPORT_MAX - length)) > 0 ||
             (n < 0 && errno == EINTR)))
         length += n > 0 ? (size_t) n : 0;
     if (length == 0) {

@@ -80,7 +80,8 @@ find_flight(vhost *v, vhost_queue *q)
                                          q->index *
                                              vhost_flight_each(v->flight_size));
     g_free(q->own);
-    q->own = g_malloc0(FLIGHT_SIZE(q->terms.num));
+    /* virtqueue_start() refuses a larger queue. */
+    q->own = g_malloc0(FLIGHT_SIZE(MIN(q->terms.num, VIRTQUEUE_MAX)));
     return q->own;
 }
 
