@@ -61,7 +61,8 @@ await(const qm_engine *e, GPid pid, GError **error)
             return true;
         g_usleep(LOOK_AGAIN);
     }
-    (void) kill(pid, SIGKILL); /* ours: an id that was reaped has ended it */
+    if (waitpid(pid, NULL, WNOHANG) == 0) /* a reaped ID may be reused */
+        (void) kill(pid, SIGKILL);
     return qm__fail(error, QM_ERROR_TIMEOUT,
                     "the start cannot continue in the background; see the log");
 }

@@ -106,7 +106,7 @@ qm__cluster_note_boots(int64_t deadline, GError **error)
         return false;
     g_hash_table_iter_init(&i, boots);
     while (g_hash_table_iter_next(&i, &node, &value))
-        if (!note_boot(node, value, error))
+        if (value != NULL && !note_boot(node, value, error))
             return false;
     return true;
 }

@@ -90,7 +90,8 @@ may_copy(send_job *job, virDomainPtr domain, GError **error)
                    "%s; so its memory is copied over libvirt's connection, and "
                    "it is paused while that is loaded",
                    (*error)->message);
-    if (!send_settle(job, SEND_CANCEL, &there, NULL) || there)
+    if (!send_settle(job, SEND_CANCEL, &there, NULL) || there ||
+        job->there == NULL)
         return false;
     g_clear_error(error);
     g_clear_pointer(&job->note, send_note_free);

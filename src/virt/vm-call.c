@@ -74,7 +74,7 @@ call_unref(call *c)
 {
     if (!g_atomic_ref_count_dec(&c->refs))
         return;
-    g_free(c->args.in);
+    qm__secret_free(c->args.in);
     g_free(c->args.data);
     qm__secret_free(c->args.out);
     g_clear_error(&c->error);

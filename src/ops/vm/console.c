@@ -51,7 +51,7 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     const qm_console_request *request = in;
     g_auto(qm_local_vm) j = {.ctx = ctx};
     bool ok = qm__local_vm_open(&j, request->vm, error) ||
-              j.record.state == QM_STATE_SAVED;
+              (j.xml != NULL && j.record.state == QM_STATE_SAVED);
 
     g_clear_pointer(&j.vault, qm_vault_close);
     if (ok && j.record.state != QM_STATE_RUNNING) {
