@@ -5,12 +5,13 @@
 
 #include <glib.h>
 
-/* A loop over a GPtrArray of pointers to @type.  It also visits what is
- * appended meanwhile.  The outer loop runs once, and only declares the index.
+/* A loop over a GPtrArray of pointers to @type.  NULL counts as empty.  It also
+ * visits what is appended meanwhile.  The outer loop runs once, and only
+ * declares the index.
  */
 #define QM_EACH_IN(type, item, array)                                          \
     for (guint item##_at = 0, item##_done = 0; !item##_done; item##_done = 1)  \
-        for (type * item; item##_at < (array)->len &&                          \
+        for (type * item; (array) != NULL && item##_at < (array)->len &&       \
                           (item = (array)->pdata[item##_at], TRUE);            \
              item##_at++)
 
@@ -18,7 +19,7 @@
 #define QM_EACH_ITEM(type, item, array)                                        \
     for (guint item##_at = 0, item##_done = 0; !item##_done; item##_done = 1)  \
         for (type * item;                                                      \
-             item##_at < (array)->len &&                                       \
+             (array) != NULL && item##_at < (array)->len &&                    \
              (item = &g_array_index(array, type, item##_at), TRUE);            \
              item##_at++)
 

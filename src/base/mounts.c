@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "each.h"
 #include "mounts.h"
 
 #define LINKS_MAX 40 /* as in the kernel */
@@ -90,8 +91,7 @@ qm__mounts_find(const GPtrArray *mounts, const char *path)
 {
     qm_mount *best = NULL;
 
-    for (guint i = 0; i < mounts->len; i++) {
-        qm_mount *m = mounts->pdata[i];
+    QM_EACH_IN (qm_mount, m, mounts) {
         size_t length = strlen(m->dir);
 
         if (length > 1 && strncmp(path, m->dir, length) == 0 &&

@@ -101,7 +101,7 @@ summary(const GPtrArray *findings, unsigned skipped)
 static void
 print_silent(const GPtrArray *nodes, GString *out)
 {
-    QM_EACH_IN (const cli_node, n, cli_or_empty(nodes))
+    QM_EACH_IN (const cli_node, n, nodes)
         if (n->error != NULL)
             print_line(out, "unknown", n->name, n->error);
 }

@@ -57,9 +57,7 @@ describe_gates(const qm_vm_report *look)
                                text->len > 0 ? ", " : "",
                                (const char *) look->volumes->pdata[i]);
     others -= MIN(others, look->volumes->len);
-    for (guint i = 0; look->fencing != NULL && i < look->fencing->len; i++) {
-        const qm_fencing_report *r = look->fencing->pdata[i];
-
+    QM_EACH_IN (const qm_fencing_report, r, look->fencing) {
         g_string_append_printf(text, "%s%s %s%s", text->len > 0 ? ", " : "",
                                r->disk, r->kind,
                                r->unfenced != NULL ? " UNFENCED" : "");

@@ -63,18 +63,16 @@ cli_patient_attached(cli_patient *p)
     bool needed = false;
 
     p->attached = g_ptr_array_new_with_free_func(free_lun);
-    for (guint i = 0; i < p->looks->len; i++) {
-        const qm_vm_report *look = p->looks->pdata[i];
-        const GPtrArray *devices =
-            look->dom != NULL ? look->dom->devices : NULL;
+    QM_EACH_IN (const qm_vm_report, vm, p->looks) {
+        const GPtrArray *devices = vm->dom != NULL ? vm->dom->devices : NULL;
 
-        if (devices != NULL && qm__is_device(look->target->vault))
-            (void) look_at(p, look, g_strdup("vault"), look->target->vault);
-        QM_EACH_IN (const qm_disk, d, cli_or_empty(devices)) {
-            cli_attached_lun *l = look_at(
-                p, look, g_strconcat("disk ", d->target, NULL), d->path);
+        if (devices != NULL && qm__is_device(vm->target->vault))
+            (void) look_at(p, vm, g_strdup("vault"), vm->target->vault);
+        QM_EACH_IN (const qm_disk, d, devices) {
+            cli_attached_lun *l =
+                look_at(p, vm, g_strconcat("disk ", d->target, NULL), d->path);
 
-            l->reserved = qm__ids_contain(look->reserved, d->target);
+            l->reserved = qm__ids_contain(vm->reserved, d->target);
             needed |= l->reserved && l->at != NULL && l->at->map != NULL;
         }
     }
@@ -87,7 +85,7 @@ cli_patient_attached(cli_patient *p)
 static bool
 has_lun(const cli_patient *p, const char *resource)
 {
-    QM_EACH_IN (const cli_attached_lun, l, cli_or_empty(p->attached))
+    QM_EACH_IN (const cli_attached_lun, l, p->attached)
         if (l->at != NULL && strcmp(l->what, "vault") != 0 &&
             g_strcmp0(l->resource, resource) == 0)
             return true;
@@ -97,7 +95,7 @@ has_lun(const cli_patient *p, const char *resource)
 void
 cli_check_ungated(cli_examination *x)
 {
-    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(x->patient->looks)) {
+    QM_EACH_IN (const qm_vm_report, look, x->patient->looks) {
         const char *id = look->target->resource;
 
         if (look->error != NULL || look->ungated_disks == 0)
@@ -149,7 +147,7 @@ check_paths(cli_examination *x, const cli_attached_lun *l)
 void
 cli_check_attached(cli_examination *x)
 {
-    QM_EACH_IN (const cli_attached_lun, l, cli_or_empty(x->patient->attached)) {
+    QM_EACH_IN (const cli_attached_lun, l, x->patient->attached) {
         if (l->at != NULL)
             check_paths(x, l);
         else if (g_error_matches(l->error, QM_ERROR, QM_ERROR_NOT_FOUND) &&

@@ -124,7 +124,7 @@ cli_check_stonith_devices(cli_examination *x)
 void
 cli_check_stonith_nodes(cli_examination *x)
 {
-    QM_EACH_IN (const char, name, cli_or_empty(x->patient->unfenced))
+    QM_EACH_IN (const char, name, x->patient->unfenced)
         cli_find(x, CLI_ERROR, name,
                  g_strdup("no fence device can fence this node: its VMs "
                           "would not be recovered"),

@@ -28,7 +28,7 @@ cli_weak_mounts(const GPtrArray *looks, const char *table)
 void
 cli_check_file_locks(cli_examination *x)
 {
-    QM_EACH_IN (const qm_weak_mount, m, cli_or_empty(x->patient->weak_mounts))
+    QM_EACH_IN (const qm_weak_mount, m, x->patient->weak_mounts)
         cli_find(x, CLI_ERROR, m->mount, qm__weak_text(m),
                  g_strdup(qm__weak_fix(m)));
 }

@@ -245,7 +245,7 @@ look_at_paths(cli_patient *p)
         look_at_path(p, rules[i].path, &rules[i]);
     look_at_path(p, qm__run_dir(), &run_rule);
     look_at_controls(p);
-    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
+    QM_EACH_IN (const qm_vm_report, look, p->looks)
         if (look->error == NULL &&
             qm__vault_in_file_system(look->target->vault))
             look_at_path(p, look->target->vault, &vault_rule);

@@ -99,7 +99,7 @@ read_load(const cli_patient *p, const char *node, load *l)
         l->cpus = facts->cpus;
         l->busy = facts->load;
     }
-    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
+    QM_EACH_IN (const qm_vm_report, look, p->looks)
         if (look->error == NULL && look->dom != NULL &&
             look->record.state == QM_STATE_RUNNING &&
             strcmp(look->record.owner.name, node) == 0)

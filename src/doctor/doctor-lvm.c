@@ -155,7 +155,7 @@ cli_check_volumes(cli_examination *x)
         !g_error_matches(p->volumes_error, QM_ERROR, QM_ERROR_NOT_FOUND))
         cli_find(x, CLI_WARNING, cli_self_name(p),
                  g_strdup(p->volumes_error->message), g_strdup("vgs"));
-    QM_EACH_IN (const cli_volume, v, cli_or_empty(p->volumes)) {
+    QM_EACH_IN (const cli_volume, v, p->volumes) {
         g_autofree char *path =
             g_build_filename("/dev", v->group, v->name, NULL);
         const qm_carrier *c =

@@ -43,7 +43,7 @@ void
 cli_check_nfs(cli_examination *x)
 {
     find_twins(x);
-    QM_EACH_IN (const qm_nfs_forecast, f, cli_or_empty(x->patient->nfs))
+    QM_EACH_IN (const qm_nfs_forecast, f, x->patient->nfs)
         cli_find(x, f->fix != NULL ? CLI_WARNING : CLI_INFO, f->mount,
                  qm__nfs_forecast_text(f), g_strdup(f->fix));
 }

@@ -93,7 +93,7 @@ cli_check_initiator(cli_examination *x)
 void
 cli_check_permissions(cli_examination *x)
 {
-    QM_EACH_IN (const cli_path_state, s, cli_or_empty(x->patient->paths)) {
+    QM_EACH_IN (const cli_path_state, s, x->patient->paths) {
         unsigned bad = s->mode & s->rule->forbidden;
 
         if (s->missing && s->rule->must_exist)
@@ -193,7 +193,7 @@ cli_check_gates(cli_examination *x, const qm_vm_report *look)
 static const qm_vm_report *
 look_for(const cli_patient *p, const uint8_t *uuid)
 {
-    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
+    QM_EACH_IN (const qm_vm_report, look, p->looks)
         if (look->error == NULL &&
             memcmp(look->info.uuid, uuid, QM_UUID_LEN) == 0)
             return look;

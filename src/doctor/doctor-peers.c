@@ -7,6 +7,7 @@
 #include "config.h"
 #include <inttypes.h>
 #include <string.h>
+#include "base/each.h"
 #include "base/timeouts.h"
 #include "doctor.h"
 #include "hints/clocks.h"
@@ -40,8 +41,7 @@ cli_check_clocks(cli_examination *x)
 {
     const GArray *clocks = x->patient->clocks;
 
-    for (guint i = 0; clocks != NULL && i < clocks->len; i++) {
-        const qm_clock *c = &g_array_index(clocks, qm_clock, i);
+    QM_EACH_ITEM (const qm_clock, c, clocks) {
         int64_t off = ABS(c->ahead) - c->within;
         g_autofree char *node = NULL;
 

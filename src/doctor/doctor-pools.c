@@ -23,7 +23,7 @@ find_orphans(cli_examination *x, const qm_pool_report *pool)
 void
 cli_check_pools(cli_examination *x)
 {
-    QM_EACH_IN (const qm_pool_report, pool, cli_or_empty(x->patient->pools)) {
+    QM_EACH_IN (const qm_pool_report, pool, x->patient->pools) {
         g_autofree char *need = qm__bytes(MAX(pool->drain, pool->shutdown));
         char *shortage = qm__pool_shortage(pool);
 

@@ -160,7 +160,7 @@ cli_check_selinux(cli_examination *x, const cli_selinux *s, bool virtqemud)
 {
     if (s == NULL)
         return;
-    QM_EACH_IN (const qm_vm_report, vm, cli_or_empty(x->patient->looks))
+    QM_EACH_IN (const qm_vm_report, vm, x->patient->looks)
         check_files(x, s, vm);
     if (virtqemud && s->hook_denied)
         cli_find(

@@ -32,7 +32,7 @@ static const struct {
 static const qm_vm_report *
 look_of(const cli_patient *p, const char *id)
 {
-    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(p->looks))
+    QM_EACH_IN (const qm_vm_report, look, p->looks)
         if (g_strcmp0(look->target->resource, id) == 0)
             return look->error == NULL && look->dom != NULL ? look : NULL;
     return NULL;
@@ -304,7 +304,7 @@ cli_check_vaults(cli_examination *x)
         cli_find(x, CLI_ERROR, "cluster",
                  g_strdup_printf("its VMs were not checked: %s", why->message),
                  g_strdup("quickmig status"));
-    QM_EACH_IN (const qm_vm_report, look, cli_or_empty(x->patient->looks))
+    QM_EACH_IN (const qm_vm_report, look, x->patient->looks)
         if (look->error != NULL && look->away == NULL)
             cli_find(
                 x, CLI_ERROR, look->target->resource,
@@ -396,7 +396,7 @@ cli_check_unfenced(cli_examination *x, const qm_vm_report *vm)
 
     if (!t->unfenced)
         return;
-    QM_EACH_IN (const cli_lun, l, cli_or_empty(x->patient->luns))
+    QM_EACH_IN (const cli_lun, l, x->patient->luns)
         if (l->unfenced && g_strcmp0(l->resource, t->resource) == 0 &&
             g_error_matches(l->error, QM_ERROR, QM_ERROR_UNSUPPORTED))
             g_string_append_printf(which, "%s%s", which->len > 0 ? ", " : "",
@@ -458,9 +458,9 @@ cli_check_one_lun_one_vm(cli_examination *x)
     g_autoptr(GHashTable) seen =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
 
-    QM_EACH_IN (const cli_lun, l, cli_or_empty(x->patient->luns))
+    QM_EACH_IN (const cli_lun, l, x->patient->luns)
         compare_lun(x, seen, l->resource, l->what, l->name);
-    QM_EACH_IN (const cli_attached_lun, l, cli_or_empty(x->patient->attached))
+    QM_EACH_IN (const cli_attached_lun, l, x->patient->attached)
         if (l->at != NULL && l->at->wwid != NULL)
             compare_lun(x, seen, l->resource, l->what, l->at->wwid);
 }

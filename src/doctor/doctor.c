@@ -157,7 +157,7 @@ run_check(cli_examination *x)
         QM_EACH_IN (const qm_vm_report, vm, p->looks)
             check->each_vm(x, vm);
     } else {
-        QM_EACH_IN (const cli_lun, lun, cli_or_empty(p->luns))
+        QM_EACH_IN (const cli_lun, lun, p->luns)
             check->each_lun(x, lun);
     }
 }

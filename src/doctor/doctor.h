@@ -141,15 +141,6 @@ typedef struct {
     const char *libvirt_conf; /* where that is set */
 } cli_patient;
 
-/* For a loop over a list that may not have been gathered. */
-static inline const GPtrArray *
-cli_or_empty(const GPtrArray *list)
-{
-    static const GPtrArray empty = {0};
-
-    return list != NULL ? list : &empty;
-}
-
 void cli_patient_gather(const qm_op_context *ctx, cli_patient *p);
 /* doctor-secret.c: part of it */
 void cli_patient_secrets(const qm_op_context *ctx, cli_patient *p);

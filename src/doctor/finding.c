@@ -41,7 +41,7 @@ cli_find(cli_examination *x, cli_severity severity, const char *subject,
 void
 cli_find_all(cli_examination *x, const GPtrArray *found)
 {
-    QM_EACH_IN (const cli_finding, f, cli_or_empty(found))
+    QM_EACH_IN (const cli_finding, f, found)
         cli_find(x, f->severity, f->subject, g_strdup(f->text),
                  g_strdup(f->mend));
 }

@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <string.h>
 #include "hints.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "clocks.h"
 
@@ -229,21 +230,15 @@ qm__hints_check(qm_hints *h, GError **error)
 
     while (h->peer != NULL && qm__peer_next(h->peer, &m))
         hear(h, &m);
-    if (h->cancelled && h->job.side == QM_SIDE_SOURCE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                    "the move is cancelled%s%s", h->why[0] != '\0' ? ": " : "",
-                    h->why);
-        return false;
-    }
+    if (h->cancelled && h->job.side == QM_SIDE_SOURCE)
+        return qm__fail(error, QM_ERROR_CANCELLED, "the move is cancelled%s%s",
+                        h->why[0] != '\0' ? ": " : "", h->why);
     if (h->heard != 0 && (h->other.phase == QM_PHASE_FAILED ||
-                          h->other.phase == QM_PHASE_CANCELLED)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "%s aborted the migration: %s",
-                    h->job.side == QM_SIDE_SOURCE ? h->job.target_name
-                                                  : h->job.source_name,
-                    h->other.text);
-        return false;
-    }
+                          h->other.phase == QM_PHASE_CANCELLED))
+        return qm__fail(error, QM_ERROR_REFUSED, "%s aborted the migration: %s",
+                        h->job.side == QM_SIDE_SOURCE ? h->job.target_name
+                                                      : h->job.source_name,
+                        h->other.text);
     return true;
 }
 

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <json-glib/json-glib.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "base/reason.h"
 #include "job.h"
 
@@ -265,9 +266,8 @@ qm__message_to_json(const qm_message *m)
 static bool
 bad(const char *what, const char *member, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "message: %s%s%s", what,
-                member != NULL ? ": " : "", member != NULL ? member : "");
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT, "message: %s%s%s", what,
+                    member != NULL ? ": " : "", member != NULL ? member : "");
 }
 
 /* NULL: it is not there.  @ret_ok: false: it is of another type. */
@@ -375,11 +375,10 @@ check_version(JsonObject *o, GError **error)
         return bad("not of quickmig", NULL, error);
     if (version == FORMAT_VERSION)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
-                "message: format version %" G_GUINT64_FORMAT
-                ", this program knows %d",
-                version, FORMAT_VERSION);
-    return false;
+    return qm__fail(error, QM_ERROR_FORMAT,
+                    "message: format version %" G_GUINT64_FORMAT
+                    ", this program knows %d",
+                    version, FORMAT_VERSION);
 }
 
 static bool

@@ -20,6 +20,7 @@
 #include <unistd.h>
 #include <corosync/cpg.h>
 #include "peer.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 
 #define GROUP_ALL     "quickmig"
@@ -333,8 +334,7 @@ start_thread(qm_peer *p, GError **error)
         return true;
     }
     peer_unref(p);
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "no thread: %s", why->message);
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "no thread: %s", why->message);
 }
 
 /* Waits for a change of state on the thread's side. */
@@ -362,11 +362,8 @@ qm__peer_open(bool daemon, int64_t deadline, qm_peer **ret, GError **error)
 {
     g_autoptr(qm_peer) p = peer_new(daemon);
 
-    if (p->in_fd < 0 || p->out_fd < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "eventfd: %s",
-                    g_strerror(errno));
-        return false;
-    }
+    if (p->in_fd < 0 || p->out_fd < 0)
+        return qm__fail(error, QM_ERROR_IO, "eventfd: %s", g_strerror(errno));
     if (!start_thread(p, error) || !await_seat(p, deadline, error))
         return false;
     *ret = g_steal_pointer(&p);

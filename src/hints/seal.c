@@ -11,6 +11,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 #include "base/codec.h"
+#include "base/fail.h"
 #include "seal.h"
 
 #define KEY_LEN 32
@@ -27,9 +28,8 @@ struct qm_seal {
 static bool
 failed(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "cannot %s the key for requests between nodes", what);
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "cannot %s the key for requests between nodes", what);
 }
 
 /* Of several processes, the first link() wins. */
@@ -56,14 +56,12 @@ qm__seal_new(const char *path, bool caller, qm_seal **ret, GError **error)
 
     if (access(path, F_OK) != 0)
         create_key(path);
-    if (!g_file_get_contents(path, &secret, &length, NULL) ||
-        length != KEY_LEN) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "cannot create or read this node's key %s: check the free "
-                    "space, and delete the file if it is damaged",
-                    path);
-        return false;
-    }
+    if (!g_file_get_contents(path, &secret, &length, NULL) || length != KEY_LEN)
+        return qm__fail(
+            error, QM_ERROR_IO,
+            "cannot create or read this node's key %s: check the free "
+            "space, and delete the file if it is damaged",
+            path);
     s->caller = caller;
     s->own = EVP_PKEY_new_raw_private_key(EVP_PKEY_X25519, NULL,
                                           (uint8_t *) secret, length);

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "image-ahead.h"
 #include "image-depth.h"
@@ -105,11 +106,8 @@ qm__ahead_wait(qm_ahead *a, const qm_ahead_patience *p, int fd, GError **error)
         if (a->wide)
             f[3].fd = a->store->ops->wide_fd(a->store);
     }
-    if (poll(f, 4, LOOK_AROUND_MS) < 0 && errno != EINTR) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "poll: %s",
-                    g_strerror(errno));
-        return false;
-    }
+    if (poll(f, 4, LOOK_AROUND_MS) < 0 && errno != EINTR)
+        return qm__fail(error, QM_ERROR_IO, "poll: %s", g_strerror(errno));
     /* Also without an event: a store has timeouts of its own. */
     return !busy || a->store->ops->service(a->store, f[0].revents, error);
 }
@@ -232,11 +230,9 @@ qm__ahead_get(qm_ahead *a, uint32_t length, const qm_ahead_patience *p,
 {
     uint32_t have = 0;
 
-    if (a->position + length > a->store->capacity) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "the saved state reaches past the vault's end");
-        return false;
-    }
+    if (a->position + length > a->store->capacity)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "the saved state reaches past the vault's end");
     drop_read(a);
     for (unsigned i = 0; have < length; i++) {
         window *w = &a->windows[(a->first + i) % a->n_windows];

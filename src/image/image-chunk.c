@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
+#include "base/fail.h"
 #include "image.h"
 
 #define MAGIC          UINT64_C(0x4b4e4843474d4951) /* "QIMGCHNK" */
@@ -71,8 +72,7 @@ qm__chunk_set_end(uint8_t *block, uint64_t end)
 static bool
 corrupt(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "chunk header: %s", what);
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT, "chunk header: %s", what);
 }
 
 static bool
@@ -80,10 +80,10 @@ check_version(uint32_t version, GError **error)
 {
     if (version == FORMAT_VERSION || version == FORMAT_CRYPTED)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_FORMAT,
-                "chunk header: format version %u, this program knows %u to %u",
-                version, FORMAT_VERSION, FORMAT_CRYPTED);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_FORMAT,
+        "chunk header: format version %u, this program knows %u to %u", version,
+        FORMAT_VERSION, FORMAT_CRYPTED);
 }
 
 /* The version says whether there are any. */
@@ -114,11 +114,9 @@ qm__chunk_in(const uint8_t *block, const uint8_t *vm_uuid, qm_chunk *ret_chunk,
         return corrupt("checksum is wrong", error);
     if (!check_version(qm__get32(block + AT_VERSION), error))
         return false;
-    if (memcmp(block + AT_UUID, vm_uuid, QM_UUID_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                    "chunk header: it belongs to another VM");
-        return false;
-    }
+    if (memcmp(block + AT_UUID, vm_uuid, QM_UUID_LEN) != 0)
+        return qm__fail(error, QM_ERROR_MISMATCH,
+                        "chunk header: it belongs to another VM");
     c.flags = qm__get32(block + AT_FLAGS);
     c.image_id = qm__get64(block + AT_IMAGE_ID);
     c.sequence = qm__get64(block + AT_SEQUENCE);

@@ -28,6 +28,7 @@
 #include <openssl/params.h>
 #include <openssl/rand.h>
 #include "base/codec.h"
+#include "base/fail.h"
 #include "image-crypt.h"
 
 #define KEY_LEN   32 /* bytes: AES-256 */
@@ -58,13 +59,12 @@ qm__image_key_new(const char *secret, qm_image_key **ret, GError **error)
     size_t length = strlen(secret);
     qm_image_key *key;
 
-    if (length < QM_IMAGE_SECRET_MIN) {
-        g_set_error(error, QM_ERROR, QM_ERROR_INVALID,
-                    "the secret that encrypts saved states has %zu bytes and "
-                    "needs %d at least; \"openssl rand -base64 32\" makes one",
-                    length, QM_IMAGE_SECRET_MIN);
-        return false;
-    }
+    if (length < QM_IMAGE_SECRET_MIN)
+        return qm__fail(
+            error, QM_ERROR_INVALID,
+            "the secret that encrypts saved states has %zu bytes and "
+            "needs %d at least; \"openssl rand -base64 32\" makes one",
+            length, QM_IMAGE_SECRET_MIN);
     key = g_malloc(sizeof *key + length);
     key->length = length;
     memcpy(key->secret, secret, length);
@@ -84,9 +84,8 @@ qm__image_key_free(qm_image_key *key)
 static bool
 failed(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL,
-                "encryption of the saved state: %s failed", what);
-    return false;
+    return qm__fail(error, QM_ERROR_INTERNAL,
+                    "encryption of the saved state: %s failed", what);
 }
 
 /* HKDF-SHA256: @length bytes for @use, of this save only. */
@@ -169,14 +168,12 @@ qm__image_cipher_for(const qm_image_key *key, const uint8_t *vm_uuid,
     c->image_id = first->image_id;
     if (!set_keys(c, key, error))
         return false;
-    if (memcmp(c->check, first->key_check, QM_KEY_CHECK_LEN) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_KEY,
-                    "saved state %" PRIu64
-                    " was encrypted with another secret than the one that "
-                    "image_secret names on this node; it is kept",
-                    first->image_id);
-        return false;
-    }
+    if (memcmp(c->check, first->key_check, QM_KEY_CHECK_LEN) != 0)
+        return qm__fail(error, QM_ERROR_KEY,
+                        "saved state %" PRIu64
+                        " was encrypted with another secret than the one that "
+                        "image_secret names on this node; it is kept",
+                        first->image_id);
     *ret = g_steal_pointer(&c);
     return true;
 }

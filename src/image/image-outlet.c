@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "image-crew.h"
 #include "image-outlet.h"
 
@@ -131,10 +132,9 @@ hand_on(qm_outlet *o, int side, uint32_t aside, const uint8_t *data,
             if (!qm__crew_await(&o->crew, o->fd, POLLOUT))
                 return false;
         } else if (errno != EINTR) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "handing the saved state to libvirt: %s",
-                        g_strerror(errno));
-            return false;
+            return qm__fail(error, QM_ERROR_IO,
+                            "handing the saved state to libvirt: %s",
+                            g_strerror(errno));
         }
     }
     return true;

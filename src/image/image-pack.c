@@ -11,6 +11,7 @@
 #include <lz4.h>
 #include <string.h>
 #include "base/crc32c.h"
+#include "base/fail.h"
 #include "image-pack.h"
 
 static uint64_t
@@ -34,11 +35,9 @@ compress(GBytes *data, uint8_t **ret_block, uint32_t *ret_length,
                                        (int) length, most)
                 : 0;
 
-    if (n <= 0 || n > QM_CHUNK_PAYLOAD) {
-        g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                    "%zu bytes do not fit, even compressed", length);
-        return false;
-    }
+    if (n <= 0 || n > QM_CHUNK_PAYLOAD)
+        return qm__fail(error, QM_ERROR_NO_SPACE,
+                        "%zu bytes do not fit, even compressed", length);
     *ret_block = g_steal_pointer(&block);
     *ret_length = (uint32_t) n;
     return true;
@@ -83,8 +82,7 @@ qm__pack(const qm_image_key *key, const uint8_t *vm_uuid, uint32_t kind,
 static bool
 corrupt(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "%s", what);
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT, "%s", what);
 }
 
 /* @ret_plain: as compressed; the caller frees. */
@@ -98,14 +96,13 @@ unseal(const qm_image_key *key, const uint8_t *vm_uuid, const qm_chunk *chunk,
     if (chunk->cipher == QM_CIPHER_NONE) {
         memcpy(plain, payload, chunk->stored_length);
     } else if (key == NULL) {
-        g_set_error(error, QM_ERROR, QM_ERROR_KEY,
-                    "it is encrypted, and image_secret is not set");
-        return false;
+        return qm__fail(error, QM_ERROR_KEY,
+                        "it is encrypted, and image_secret is not set");
     } else if (!qm__image_cipher_for(key, vm_uuid, chunk, &cipher, NULL)) {
-        g_set_error(error, QM_ERROR, QM_ERROR_KEY,
-                    "it was encrypted with another secret than the one that "
-                    "image_secret names on this node");
-        return false;
+        return qm__fail(
+            error, QM_ERROR_KEY,
+            "it was encrypted with another secret than the one that "
+            "image_secret names on this node");
     } else if (!qm__image_unseal(cipher, chunk, payload, plain, error)) {
         return false;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <lz4.h>
 #include "base/crc32c.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "image-parcel.h"
 
@@ -91,11 +92,10 @@ bool
 qm__chunk_damaged(uint64_t image_id, uint64_t sequence, const char *what,
                   GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                "saved state %" PRIu64
-                " is damaged or truncated at chunk %" PRIu64 ": %s",
-                image_id, sequence, what);
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT,
+                    "saved state %" PRIu64
+                    " is damaged or truncated at chunk %" PRIu64 ": %s",
+                    image_id, sequence, what);
 }
 
 void

@@ -11,6 +11,7 @@
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "image-ahead.h"
 #include "image-outlet.h"
@@ -63,9 +64,8 @@ damaged(const qm_image_reader *r, const char *what, GError **error)
 static bool
 wrong_key(const qm_image_reader *r, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_KEY, "saved state %" PRIu64 " %s",
-                r->image_id, what);
-    return false;
+    return qm__fail(error, QM_ERROR_KEY, "saved state %" PRIu64 " %s",
+                    r->image_id, what);
 }
 
 /* Whoever can write to the vault must not be able to offer memory of their own
@@ -107,8 +107,7 @@ next_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
     if (!qm__chunk_in(bytes, r->vm_uuid, &c, &why)) {
         if (follow || !g_error_matches(why, QM_ERROR, QM_ERROR_FORMAT))
             return damaged(r, why->message, error);
-        g_propagate_error(error, g_steal_pointer(&why));
-        return false;
+        return qm__propagate(error, &why);
     }
     if (c.image_id != r->image_id || c.sequence != r->sequence)
         return damaged(r, "it belongs to another saved state", error);
@@ -154,10 +153,8 @@ follow_chunk(qm_image_reader *r, bool follow, const qm_ahead_patience *p,
         qm__ahead_reach(r->log, r->ahead, r->there);
         if (next_chunk(r, follow, p, ret_chunk, ret_payload, &why))
             break;
-        if (!follow || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT)) {
-            g_propagate_error(error, g_steal_pointer(&why));
-            return false;
-        }
+        if (!follow || !g_error_matches(why, QM_ERROR, QM_ERROR_CORRUPT))
+            return qm__propagate(error, &why);
         napped = true;
         if (!nap(r, began, p, error))
             return false;
@@ -250,10 +247,9 @@ write_out(qm_image_reader *r, int fd, const uint8_t *data, uint32_t length,
             data += n;
             length -= (uint32_t) n;
         } else if (errno != EAGAIN && errno != EINTR) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "handing the saved state to libvirt: %s",
-                        g_strerror(errno));
-            return false;
+            return qm__fail(error, QM_ERROR_IO,
+                            "handing the saved state to libvirt: %s",
+                            g_strerror(errno));
         } else if (!qm__ahead_may_wait(p, error) ||
                    !qm__ahead_wait(r->log, p, fd, error)) {
             return false;

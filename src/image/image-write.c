@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "image-codec.h"
 #include "image-depth.h"
@@ -126,11 +127,8 @@ wait_for(qm_image_writer *w, int fd, int timeout_ms, bool *ret_ready,
         p[0].fd = w->store->ops->get_fd(w->store);
         p[0].events = w->store->ops->events(w->store);
     }
-    if (poll(p, 2, timeout_ms) < 0 && errno != EINTR) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "poll: %s",
-                    g_strerror(errno));
-        return false;
-    }
+    if (poll(p, 2, timeout_ms) < 0 && errno != EINTR)
+        return qm__fail(error, QM_ERROR_IO, "poll: %s", g_strerror(errno));
     *ret_ready = p[1].revents != 0;
     /* Also without an event: a store has timeouts of its own. */
     return !busy || w->store->ops->service(w->store, p[0].revents, error);
@@ -141,9 +139,8 @@ check_time(int64_t deadline, GError **error)
 {
     if (!qm__passed(deadline))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "writing the saved state: timed out");
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT,
+                    "writing the saved state: timed out");
 }
 
 static bool
@@ -237,11 +234,11 @@ has_room(const qm_image_writer *w, const qm_parcel *p, GError **error)
     if (w->offset + p->span + (last ? 0 : QM_CHUNK_HEADER) <=
         w->store->capacity)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_NO_SPACE,
-                "the saved state does not fit: the vault has space for %" PRIu64
-                " bytes; make the vault larger",
-                w->store->capacity);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_NO_SPACE,
+        "the saved state does not fit: the vault has space for %" PRIu64
+        " bytes; make the vault larger",
+        w->store->capacity);
 }
 
 /* Sends a chunk on its way; it is the store's afterwards. */
@@ -425,9 +422,9 @@ check_open(const qm_image_writer *w, GError **error)
 {
     if (!w->closed)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_INTERNAL,
-                "saved state %" PRIu64 " is closed for writing", w->image_id);
-    return false;
+    return qm__fail(error, QM_ERROR_INTERNAL,
+                    "saved state %" PRIu64 " is closed for writing",
+                    w->image_id);
 }
 
 bool

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "domain/domxml.h"
 #include "image-xml.h"
 #include "stream-internal.h"
@@ -24,8 +25,7 @@ typedef struct {
 static bool
 corrupt(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT, "the saved state %s", what);
-    return false;
+    return qm__fail(error, QM_ERROR_CORRUPT, "the saved state %s", what);
 }
 
 /* Bytes of header and XML; 0: not there yet. */
@@ -49,10 +49,8 @@ go_on(void *opaque, GError **error)
     if (length > QM_SAVE_HEADER + XML_MOST)
         return corrupt("does not begin with a domain XML", error);
     h->enough = length > 0 && lseek(h->fd, 0, SEEK_END) >= length;
-    if (h->enough) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED, "enough");
-        return false;
-    }
+    if (h->enough)
+        return qm__fail(error, QM_ERROR_CANCELLED, "enough");
     return h->keep_going == NULL || h->keep_going(h->opaque, error);
 }
 
@@ -80,10 +78,8 @@ qm__image_read_xml(qm_image_reader *r, bool follow, int64_t deadline,
     GError *why = NULL;
     bool ok = false;
 
-    if (h.fd < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "memfd_create: %m");
-        return false;
-    }
+    if (h.fd < 0)
+        return qm__fail(error, QM_ERROR_IO, "memfd_create: %m");
     if (qm__image_read_to(r, h.fd, follow, deadline, go_on, &h, &why))
         ok = go_on(&h, &why); /* all of it: shorter than a head? */
     if (h.enough) {

@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
+#include "base/fail.h"
 #include "base/timeouts.h"
 #include "domain/domxml.h"
 #include "stream-head.h"
@@ -30,13 +31,11 @@ read_all(int fd, uint8_t *data, size_t length, int64_t deadline, GError **error)
         if (n > 0) {
             have += (size_t) n;
         } else if (n == 0 || (errno != EAGAIN && errno != EINTR)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                        "libvirt ended its stream within the domain XML");
-            return false;
+            return qm__fail(error, QM_ERROR_IO,
+                            "libvirt ended its stream within the domain XML");
         } else if (qm__passed(deadline)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                        "libvirt did not write the domain XML in time");
-            return false;
+            return qm__fail(error, QM_ERROR_TIMEOUT,
+                            "libvirt did not write the domain XML in time");
         } else {
             (void) poll(&p, 1, qm__remaining_ms(deadline));
         }
@@ -73,11 +72,9 @@ qm__head_edit(int fd, const uint8_t *header, qm_head_edit edit, void *opaque,
     g_autofree char *xml = NULL;
     size_t size;
 
-    if (length == 0 || length > HEAD_MOST || end > length) {
-        g_set_error(error, QM_ERROR, QM_ERROR_CORRUPT,
-                    "libvirt's stream does not begin with a domain XML");
-        return false;
-    }
+    if (length == 0 || length > HEAD_MOST || end > length)
+        return qm__fail(error, QM_ERROR_CORRUPT,
+                        "libvirt's stream does not begin with a domain XML");
     data = g_malloc(length + 1);
     data[length] = '\0';
     if (!read_all(fd, data, length, deadline, error) ||

@@ -15,6 +15,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "stream-internal.h"
+#include "base/each.h"
+#include "base/fail.h"
 #include "base/timeouts.h"
 
 #define TRY_AGAIN     2 /* ms: there is no event for "somebody opened it" */
@@ -36,9 +38,8 @@ static const char *const prefixes[] = {
 static bool
 io_failed(const char *what, const char *path, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s %s: %s", what, path,
-                g_strerror(errno));
-    return false;
+    return qm__fail(error, QM_ERROR_IO, "%s %s: %s", what, path,
+                    g_strerror(errno));
 }
 
 bool
@@ -140,10 +141,7 @@ sweep_one(const char *dir, const char *name, qm_fifo_use use)
 void
 qm__fifo_sweep(const char *dir)
 {
-    g_autoptr(GDir) d = g_dir_open(dir, 0, NULL);
-    const char *name;
-
-    while (d != NULL && (name = g_dir_read_name(d)) != NULL) {
+    QM_EACH_FILE (name, dir) {
         sweep_one(dir, name, QM_FIFO_SAVE);
         sweep_one(dir, name, QM_FIFO_RESTORE);
     }
@@ -159,12 +157,12 @@ check_header(const uint8_t *header, GError **error)
     if (memcmp(header, partial, MAGIC) == 0 && version == KNOWN_VERSION &&
         format <= FORMAT_MAX)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "libvirt's stream begins with \"%.*s\", version %u, format "
-                "%u, which quickmig does not know; is snapshot_image_format "
-                "in qemu.conf one of raw, gzip, bzip2, xz, lzop, zstd?",
-                MAGIC, (const char *) header, version, format);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_UNSUPPORTED,
+        "libvirt's stream begins with \"%.*s\", version %u, format "
+        "%u, which quickmig does not know; is snapshot_image_format "
+        "in qemu.conf one of raw, gzip, bzip2, xz, lzop, zstd?",
+        MAGIC, (const char *) header, version, format);
 }
 
 /* An empty file takes the FIFO's place, for libvirt's second header. */
@@ -198,25 +196,22 @@ read_some(qm_fifo *fifo, uint8_t *header, size_t *have, GError **error)
         return true;
     if (n < 0)
         return io_failed("reading libvirt's stream from", fifo->path, error);
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "libvirt ended its stream before the header was complete");
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "libvirt ended its stream before the header was complete");
 }
 
 static bool
 job_ended(GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "libvirt's call ended before it opened the FIFO");
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "libvirt's call ended before it opened the FIFO");
 }
 
 static bool
 too_late(const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "libvirt did not %s in time",
-                what);
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT, "libvirt did not %s in time",
+                    what);
 }
 
 bool

@@ -17,13 +17,10 @@
 static const qm_disk_note *
 find_note(const GArray *notes, const char *target)
 {
-    for (guint i = 0; notes != NULL && i < notes->len; i++) {
-        const qm_disk_note *n = &g_array_index(notes, qm_disk_note, i);
-
+    QM_EACH_ITEM (const qm_disk_note, n, notes)
         if (strcmp(n->target, target) == 0 &&
             n->where == qm__disk_where(QM_DEVICE, 0))
             return n;
-    }
     return NULL;
 }
 

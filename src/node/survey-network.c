@@ -203,9 +203,7 @@ survey_uplinks(const GPtrArray *vms, const qm_catalog *catalog,
 
     (void) g_mkdir(top, 0700); /* it may exist */
     QM_EACH_IN (survey_vm, vm, vms)
-        for (guint i = 0; vm->references != NULL && i < vm->references->len;
-             i++) {
-            const qm_reference *r = vm->references->pdata[i];
+        QM_EACH_IN (const qm_reference, r, vm->references) {
             const network *n = (r->flags & QM_REF_INTERFACE) != 0
                                    ? network_of(r, catalog, deadline, networks)
                                    : NULL;

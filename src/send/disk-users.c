@@ -184,9 +184,7 @@ add_images(send_users *u)
     }
     if (!send_pools(u->job->here, &pools, &why))
         record_failure(u, why);
-    for (guint i = 0; pools != NULL && i < pools->len; i++) {
-        const send_pool *pool = pools->pdata[i];
-
+    QM_EACH_IN (const send_pool, pool, pools) {
         if (note->from == NULL)
             add_directory(u, pool->dir);
         else if (pool->active)

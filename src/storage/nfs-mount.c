@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/utsname.h>
+#include "base/each.h"
 #include "base/mounts.h"
 #include "nfs-mount.h"
 
@@ -124,8 +125,7 @@ qm__nfs_mounts(const GPtrArray *paths)
 
     if (paths == NULL || list->len == 0)
         return list;
-    for (guint i = 0; i < paths->len; i++) {
-        const char *path = paths->pdata[i];
+    QM_EACH_IN (const char, path, paths) {
         g_autoptr(qm_mount) mount = path != NULL && g_path_is_absolute(path)
                                         ? qm__remote_mount(path)
                                         : NULL;

@@ -92,11 +92,11 @@ find_row(qm_vm *vm, virConnectPtr conn, const qm_state_row **ret_row,
         if (pid == 0)
             return true;
     }
-    g_set_error(error, QM_ERROR, QM_ERROR_MISMATCH,
-                "domain %s: its QEMU runs, process %d, but libvirt does not "
-                "know it (see libvirt's log); only stopping the VM kills it",
-                vm->uuid_text, (int) pid);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_MISMATCH,
+        "domain %s: its QEMU runs, process %d, but libvirt does not "
+        "know it (see libvirt's log); only stopping the VM kills it",
+        vm->uuid_text, (int) pid);
 }
 
 bool

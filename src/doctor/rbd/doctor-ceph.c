@@ -12,8 +12,8 @@ cli_check_rbd(cli_examination *x)
 {
     unsigned entries = 0;
 
-    QM_EACH_IN (const qm_vm_report, vm, cli_or_empty(x->patient->looks)) {
-        QM_EACH_IN (const qm_fencing_report, r, cli_or_empty(vm->fencing)) {
+    QM_EACH_IN (const qm_vm_report, vm, x->patient->looks) {
+        QM_EACH_IN (const qm_fencing_report, r, vm->fencing) {
             entries = MAX(entries, r->blocklist);
             if (r->unfenced != NULL)
                 cli_find(x, CLI_WARNING, vm->target->resource,

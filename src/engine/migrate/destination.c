@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <string.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "base/poll-interval.h"
 #include "base/urgent.h"
 #include "engine/definition/disk-sources.h"
@@ -53,10 +54,9 @@ typedef struct {
 static bool
 refuse(const receiver *r, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "saved state %" PRIu64 " of VM %s is not restored here: %s",
-                r->image_id, qm_vault_get_info(r->e->vault)->name, why);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "saved state %" PRIu64 " of VM %s is not restored here: %s",
+                    r->image_id, qm_vault_get_info(r->e->vault)->name, why);
 }
 
 /* Is the record still about this image, on its way here?  @ret_begun: the
@@ -148,9 +148,8 @@ check_starting(const receiver *r, GError **error)
     if (qm__hints_job(r->e->hints)->qemu == QM_QEMU_LOADING ||
         poll(&p, 1, 0) <= 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                "libvirt has stopped reading the saved state");
-    return false;
+    return qm__fail(error, QM_ERROR_IO,
+                    "libvirt has stopped reading the saved state");
 }
 
 static bool
@@ -210,11 +209,10 @@ right_to_receive(const qm_record *record, void *engine, GError **error)
         record->target.id == qm__cluster_self(e->cluster)->id &&
         !qm__tombstone_is_set(qm__engine_uuid(e), record->image_id))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "VM %s is %s: its saved state is not meant for this node",
-                qm_vault_get_info(e->vault)->name,
-                qm_state_name(record->state));
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "VM %s is %s: its saved state is not meant for this node",
+                    qm_vault_get_info(e->vault)->name,
+                    qm_state_name(record->state));
 }
 
 /* What has to be so before anything is touched here: an offer may be late, or
@@ -507,6 +505,5 @@ qm__engine_receive(qm_engine *e, const qm_message *offer, GError **error)
     if (e->lock != NULL)
         qm__worker_unregister(qm__engine_uuid(e));
     qm__hints_phase(e->hints, QM_PHASE_FAILED, why->message);
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "queue-wait.h"
 #include "worker.h"
+#include "base/fail.h"
 #include "engine/engine-private.h"
 
 #define LOOK_FIRST (50 * QM_MS)
@@ -44,11 +45,11 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
             return true;
         if (verdict == QM_TURN_LATE) {
             e->late = true;
-            g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "VM %s: timed out waiting for other saves and restores "
-                        "on this node",
-                        qm_vault_get_info(e->vault)->name);
-            return false;
+            return qm__fail(
+                error, QM_ERROR_BUSY,
+                "VM %s: timed out waiting for other saves and restores "
+                "on this node",
+                qm_vault_get_info(e->vault)->name);
         }
         if (move && !qm__cluster_still_whole(e->cluster, error))
             return false;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/each.h"
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "queue.h"
@@ -36,9 +37,7 @@ qm__turn_judge(const qm_wish *mine, const GArray *others, int64_t now)
     unsigned before = 0;
     int64_t work = 0;
 
-    for (guint i = 0; i < others->len; i++) {
-        const qm_wish *o = &g_array_index(others, qm_wish, i);
-
+    QM_EACH_ITEM (const qm_wish, o, others) {
         if (!o->going && !is_before(o, mine))
             continue;
         before++;
@@ -87,10 +86,8 @@ read_others(const qm_turn *turn)
 {
     GArray *others = g_array_new(FALSE, FALSE, sizeof(qm_wish));
     g_autofree char *path = path_of(NULL);
-    g_autoptr(GDir) dir = g_dir_open(path, 0, NULL);
-    const char *name;
 
-    while (dir != NULL && (name = g_dir_read_name(dir)) != NULL) {
+    QM_EACH_FILE (name, path) {
         g_autofree char *file = path_of(name);
         uint8_t uuid[QM_UUID_LEN];
         qm_wish wish;

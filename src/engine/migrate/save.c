@@ -11,6 +11,7 @@
 #include <string.h>
 #include "base/cause.h"
 #include "base/crash.h"
+#include "base/each.h"
 #include "base/fail.h"
 #include "base/patience.h"
 #include "base/urgent.h"
@@ -392,12 +393,9 @@ find_last_save(qm_engine *e)
     e->last_save_known = true;
     if (!qm_vault_read_history(e->vault, &entries, &ignored))
         return; /* then it is not known */
-    for (guint i = 0; i < entries->len; i++) {
-        const qm_history *h = &g_array_index(entries, qm_history, i);
-
+    QM_EACH_ITEM (const qm_history, h, entries)
         if (h->to == QM_STATE_SAVED && h->bytes > 0 && h->duration_us > 0)
             e->last_save = *h;
-    }
 }
 
 uint64_t

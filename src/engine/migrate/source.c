@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <string.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "engine/definition/disk-sources.h"
 #include "queue-wait.h"
 #include "worker.h"
@@ -41,10 +42,9 @@ is_done(qm_engine *e, bool *ret_done, GError **error)
                 qm__switchover_is_committed(&e->record);
     if (*ret_done || d.row->action != QM_ACTION_REFUSE)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "VM %s is %s: %s",
-                qm_vault_get_info(e->vault)->name,
-                qm_state_name(e->record.state), d.row->why);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED, "VM %s is %s: %s",
+                    qm_vault_get_info(e->vault)->name,
+                    qm_state_name(e->record.state), d.row->why);
 }
 
 static bool
@@ -56,11 +56,10 @@ may_migrate(qm_engine *e, GError **error)
         return false;
     if (row->migrates && qm__engine_find_crash(e) == QM_GUEST_UNKNOWN)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "VM %s cannot migrate: it is %s; stop and start it instead",
-                qm_vault_get_info(e->vault)->name,
-                row->migrates ? "crashed" : row->name);
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "VM %s cannot migrate: it is %s; stop and start it instead",
+                    qm_vault_get_info(e->vault)->name,
+                    row->migrates ? "crashed" : row->name);
 }
 
 /* Refuse before anything is touched. */
@@ -73,19 +72,17 @@ preflight(qm_engine *e, const qm_node *target, GError **error)
         !qm__cluster_is_member(e->cluster, target->id, &member, error) ||
         !qm__engine_need_xml(e, error) || !qm__engine_need_key(e, error))
         return false;
-    if (e->mount_moves) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "its vault moves with %s: Pacemaker has to stop the VM and "
-                    "start it, after that and on its node (order, colocation, "
-                    "allow-migrate=false)",
-                    e->mounted_by);
-        return false;
-    }
-    if (!member) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                    "target %s is not a member of the cluster", target->name);
-        return false;
-    }
+    if (e->mount_moves)
+        return qm__fail(
+            error, QM_ERROR_REFUSED,
+            "its vault moves with %s: Pacemaker has to stop the VM and "
+            "start it, after that and on its node (order, colocation, "
+            "allow-migrate=false)",
+            e->mounted_by);
+    if (!member)
+        return qm__fail(error, QM_ERROR_REFUSED,
+                        "target %s is not a member of the cluster",
+                        target->name);
     return may_migrate(e, error) &&
            qm__disks_check(e, e->record.generation,
                            qm__engine_call(e, e->t.end), error) &&
@@ -369,8 +366,7 @@ move_marked(qm_engine *e, const char *target, GError **error)
                         ? QM_PHASE_CANCELLED
                         : QM_PHASE_FAILED,
                     why->message);
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 /* A VM that stays needs its room again. */

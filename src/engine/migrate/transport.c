@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include "base/cause.h"
+#include "base/fail.h"
 #include "transport.h"
 
 /* Time for copying, in quarters; then the guest is suspended. */
@@ -39,11 +40,10 @@ must_keep_limit(const qm_engine *e)
 static bool
 exceeds_limit(const qm_engine *e, const char *why, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                "the downtime would exceed %u ms (%s), and "
-                "on_downtime_exceeded=cancel",
-                e->params.downtime_limit_ms, why);
-    return false;
+    return qm__fail(error, QM_ERROR_CANCELLED,
+                    "the downtime would exceed %u ms (%s), and "
+                    "on_downtime_exceeded=cancel",
+                    e->params.downtime_limit_ms, why);
 }
 
 bool
@@ -64,12 +64,12 @@ qm__transport_patience(const qm_engine *e)
 bool
 qm__transport_not_ready(qm_engine *e, const char *what, GError **error)
 {
-    g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                "%s is not ready: %s; see quickmig's log there, or raise the "
-                "timeout of %s",
-                qm__hints_job(e->hints)->target_name, what,
-                e->precopy ? "quickmig move" : "migrate_to");
-    return false;
+    return qm__fail(
+        error, QM_ERROR_CANCELLED,
+        "%s is not ready: %s; see quickmig's log there, or raise the "
+        "timeout of %s",
+        qm__hints_job(e->hints)->target_name, what,
+        e->precopy ? "quickmig move" : "migrate_to");
 }
 
 const qm_job *

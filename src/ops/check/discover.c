@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "discover.h"
+#include "base/each.h"
 #include "ops/vault/pool.h"
 #include "ops/resource/storage-deps.h"
 
@@ -72,13 +73,10 @@ qm__discovery_vm(const qm_discovery *d, const qm_hypervisor *h,
         qm__storage_deps_accept(ret->hardware, d->carriers);
     if (ret->hardware != NULL && place_for(h->uri) != NULL)
         qm__pools_accept(ret->hardware, d->pools);
-    for (guint i = 0; d->reports != NULL && i < d->reports->len; i++) {
-        const qm_vm_report *report = d->reports->pdata[i];
-
+    QM_EACH_IN (const qm_vm_report, report, d->reports)
         if (report->error == NULL &&
             memcmp(report->info.uuid, domain->uuid, QM_UUID_LEN) == 0)
             ret->report = report;
-    }
 }
 
 void

@@ -134,8 +134,7 @@ add_failures(qm_outage *down, const qm_cib *cib)
 static void
 add_past(qm_outage *down, const GPtrArray *past)
 {
-    for (guint i = 0; past != NULL && i < past->len; i++) {
-        const qm_node_failure *f = past->pdata[i];
+    QM_EACH_IN (const qm_node_failure, f, past) {
         qm_node_failure *copy;
 
         if (has_node(down->failures, f->node))

@@ -6,6 +6,7 @@
  * stopped.
  */
 #include "config.h"
+#include "base/each.h"
 #include "base/timeouts.h"
 #include "ops/cluster/cluster-retry.h"
 #include "drain.h"
@@ -89,16 +90,12 @@ move_together(const undrain *u, GStrv vms)
     }
     if (!idle)
         qm__op_warn(u->ctx, "%s", why->message);
-    for (guint i = 0; plan.moves != NULL && i < plan.moves->len; i++) {
-        const qm_planned_move *m =
-            &g_array_index(plan.moves, qm_planned_move, i);
-
+    QM_EACH_ITEM (const qm_planned_move, m, plan.moves)
         if (m->pinned && (!idle || !qm__move_keeps_constraint(
                                        u->ctx, m->resource, u->node, false)))
             qm__move_remove_constraint(
                 u->ctx, m->resource, qm__simulation_node(p->base, m->resource),
                 u->node);
-    }
 }
 
 /* False: cancelled. */

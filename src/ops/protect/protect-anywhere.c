@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/each.h"
 #include "base/timeouts.h"
 #include "base/units.h"
 #include "firmware-transfer.h"
@@ -28,15 +29,12 @@ add(GPtrArray *steps, const char *format, ...)
 static void
 add_ties(GPtrArray *steps, const GPtrArray *ties)
 {
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const qm_storage_dep *t = ties->pdata[i];
-
+    QM_EACH_IN (const qm_storage_dep, t, ties)
         add(steps, "colocate it with %s, which provides the %s: %s%s", t->id,
             t->text,
             t->cloned ? "started after it"
                       : "saved before that moves, and restored after it",
             t->with || t->after ? "" : " (already configured)");
-    }
 }
 
 static GStrv

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/each.h"
 #include "ops/resource/storage-deps.h"
 #include "ops/registry.h"
 #include "unprotect-running.h"
@@ -12,9 +13,7 @@ warn_of_storage(const qm_op_context *ctx, const qm_unprotect_result *r)
 {
     g_autoptr(GStrvBuilder) ids = g_strv_builder_new();
 
-    for (guint i = 0; r->ties != NULL && i < r->ties->len; i++) {
-        const qm_storage_dep *t = r->ties->pdata[i];
-
+    QM_EACH_IN (const qm_storage_dep, t, r->ties) {
         qm__op_warn(
             ctx,
             "disks of %s are on the %s, and Pacemaker can still stop or "

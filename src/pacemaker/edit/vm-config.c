@@ -11,6 +11,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/each.h"
 #include "vm-config.h"
 
 #define MIB UINT64_C(1048576)
@@ -103,9 +104,7 @@ first_action(const qm_storage_dep *t)
 void
 qm__storage_deps_xml(const GPtrArray *ties, const char *resource, GString *out)
 {
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const qm_storage_dep *t = ties->pdata[i];
-
+    QM_EACH_IN (const qm_storage_dep, t, ties) {
         if (t->with)
             g_string_append_printf(
                 out,
@@ -127,9 +126,7 @@ qm__storage_deps_xml(const GPtrArray *ties, const char *resource, GString *out)
 void
 qm__storage_deps_crm(const GPtrArray *ties, const char *resource, GString *out)
 {
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const qm_storage_dep *t = ties->pdata[i];
-
+    QM_EACH_IN (const qm_storage_dep, t, ties) {
         if (t->with)
             g_string_append_printf(
                 out,
@@ -148,9 +145,7 @@ qm__storage_deps_crm(const GPtrArray *ties, const char *resource, GString *out)
 void
 qm__storage_deps_pcs(const GPtrArray *ties, const char *resource, GString *out)
 {
-    for (guint i = 0; ties != NULL && i < ties->len; i++) {
-        const qm_storage_dep *t = ties->pdata[i];
-
+    QM_EACH_IN (const qm_storage_dep, t, ties) {
         if (t->with)
             g_string_append_printf(
                 out,

@@ -13,6 +13,7 @@
 #include <string.h>
 #include "base/bounded.h"
 #include "base/crash.h"
+#include "base/fail.h"
 #include "base/urgent.h"
 #include "domain/edit/netmap.h"
 #include "domain/edit/tpm.h"
@@ -184,13 +185,13 @@ is_configured(const qm_engine *e, GError **error)
     if (uri != NULL &&
         (e->params.image_secret == NULL || qm__migration_uri_is_encrypted(uri)))
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED,
-                "%s; run: quickmig set %s migration_uri=qemu+ssh://%%n/system",
-                uri == NULL ? "it has no migration_uri"
-                            : "the VM has an image_secret: migration_uri must "
-                              "use TLS or SSH",
-                qm_vault_get_info(e->vault)->name);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_UNSUPPORTED,
+        "%s; run: quickmig set %s migration_uri=qemu+ssh://%%n/system",
+        uri == NULL ? "it has no migration_uri"
+                    : "the VM has an image_secret: migration_uri must "
+                      "use TLS or SSH",
+        qm_vault_get_info(e->vault)->name);
 }
 
 /* 0: a single stream, which is the default.  When a parallel migration fails,
@@ -266,11 +267,11 @@ look_at_copy(migration *m, GError **error)
     if (m->sent_at == 0 || qm__now() - m->sent_at < STALLED)
         return true;
     m->lost = true;
-    g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT,
-                "QEMU has sent nothing for %" PRIi64 " s: check the migration "
-                "network, and that ports 49152 to 49215 are open",
-                STALLED / QM_S);
-    return false;
+    return qm__fail(error, QM_ERROR_TIMEOUT,
+                    "QEMU has sent nothing for %" PRIi64
+                    " s: check the migration "
+                    "network, and that ports 49152 to 49215 are open",
+                    STALLED / QM_S);
 }
 
 static bool
@@ -282,10 +283,9 @@ look(migration *m, GError **error)
         return false;
     if (qm__passed(m->deadline)) {
         m->lost = true;
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_CANCELLED,
+        return qm__fail(
+            error, QM_ERROR_CANCELLED,
             "the migration did not finish within the timeout of migrate_to");
-        return false;
     }
     if (!qm__passed(m->next_around))
         return true;
@@ -448,12 +448,11 @@ target_accepts(qm_engine *e, GError **error)
 
     if (target != NULL && target->direct && target->phase == QM_PHASE_READY)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_UNSUPPORTED, "%s",
-                target == NULL ? "its quickmigd does not answer"
-                : qm__job_steps_aside(target)
-                    ? target->text
-                    : "its quickmig is too old for that");
-    return false;
+    return qm__fail(error, QM_ERROR_UNSUPPORTED, "%s",
+                    target == NULL ? "its quickmigd does not answer"
+                    : qm__job_steps_aside(target)
+                        ? target->text
+                        : "its quickmig is too old for that");
 }
 
 static bool

@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "engine/definition/disk-sources.h"
 #include "switchover.h"
 #include "engine/firmware/firmware.h"
@@ -102,8 +103,7 @@ drain(qm_engine *e, GError **error)
     if (qm__disks_drain(e, qm__engine_storage(e), &why) ||
         g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
         return true;
-    g_propagate_error(error, g_steal_pointer(&why));
-    return false;
+    return qm__propagate(error, &why);
 }
 
 static bool
@@ -268,12 +268,10 @@ qm__switchover_recover(qm_engine *e, bool wait, GError **error)
             return false;
         if (step != QM_SWITCHOVER_WAIT)
             break;
-        if (!wait && n.role == QM_ROLE_SOURCE) {
-            g_set_error(error, QM_ERROR, QM_ERROR_BUSY,
-                        "libvirt is still migrating VM %s",
-                        qm_vault_get_info(e->vault)->name);
-            return false;
-        }
+        if (!wait && n.role == QM_ROLE_SOURCE)
+            return qm__fail(error, QM_ERROR_BUSY,
+                            "libvirt is still migrating VM %s",
+                            qm_vault_get_info(e->vault)->name);
         if (!wait || qm__passed(until) || !source_is_member(e))
             return true;
         if (n.role == QM_ROLE_DESTINATION)

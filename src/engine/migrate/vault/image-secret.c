@@ -12,6 +12,7 @@
 #include "config.h"
 #include <string.h>
 #include <uuid/uuid.h>
+#include "base/fail.h"
 #include "engine/engine-private.h"
 
 #define MARK_PLAIN "plain" /* in an offer: the state is not encrypted */
@@ -30,11 +31,9 @@ qm__engine_need_key(qm_engine *e, GError **error)
 
     if (name == NULL || e->image_key != NULL)
         return true;
-    if (uuid_parse(name, uuid) != 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_KEY,
-                    "image_secret: \"%s\" is not a UUID", name);
-        return false;
-    }
+    if (uuid_parse(name, uuid) != 0)
+        return qm__fail(error, QM_ERROR_KEY,
+                        "image_secret: \"%s\" is not a UUID", name);
     ok = qm__vm_secret(e->vm, name, qm__engine_call(e, e->t.end), &secret,
                        &why) &&
          qm__image_key_new(secret, &e->image_key, &why);
@@ -128,12 +127,12 @@ qm__engine_target_has_key(qm_engine *e, const qm_node *target, GError **error)
     }
     if (strcmp(theirs, ours) == 0)
         return true;
-    g_set_error(error, QM_ERROR, QM_ERROR_KEY,
-                "image_secret %s on %s; fix it, then: crm_resource --refresh "
-                "-r %s -N %s (secret %s, as the last probe found it)",
-                strcmp(theirs, QM_KEY_MARK_MISSING) == 0 ? "is missing"
-                                                         : "has another value",
-                target->name, e->resource != NULL ? e->resource : "VM",
-                target->name, secret);
-    return false;
+    return qm__fail(
+        error, QM_ERROR_KEY,
+        "image_secret %s on %s; fix it, then: crm_resource --refresh "
+        "-r %s -N %s (secret %s, as the last probe found it)",
+        strcmp(theirs, QM_KEY_MARK_MISSING) == 0 ? "is missing"
+                                                 : "has another value",
+        target->name, e->resource != NULL ? e->resource : "VM", target->name,
+        secret);
 }

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "engine/hotplug/disk-move.h"
 #include "virt/vm-load.h"
 #include "image/stream-head.h"
@@ -145,10 +146,8 @@ write_head(qm_save *s, const GByteArray *head, GError **error)
     int empty = open("/dev/null", O_RDONLY | O_CLOEXEC);
     bool ok;
 
-    if (empty < 0) {
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "opening /dev/null: %m");
-        return false;
-    }
+    if (empty < 0)
+        return qm__fail(error, QM_ERROR_IO, "opening /dev/null: %m");
     ok = qm__image_write_from(s->writer, empty, head->data, head->len,
                               s->deadline, s->keep_going, s->opaque, error);
     (void) close(empty); /* only read */
@@ -216,9 +215,8 @@ check_same_head(const qm_save *s, const GByteArray *first, GError **error)
                first->len - QM_SAVE_HEADER) == 0)
         return true;
     s->e->ran_on = true; /* so it is tried again */
-    g_set_error(error, QM_ERROR, QM_ERROR_REFUSED,
-                "the domain changed while the destination was starting");
-    return false;
+    return qm__fail(error, QM_ERROR_REFUSED,
+                    "the domain changed while the destination was starting");
 }
 
 bool

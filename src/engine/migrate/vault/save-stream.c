@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 #include "base/crash.h"
+#include "base/fail.h"
 #include "domain/iscsi/gates.h"
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
@@ -241,12 +242,10 @@ keep_going(void *opaque, GError **error)
         qm__worker_alive(qm__engine_uuid(w->e));
     if (w->waiting == 0 && job != NULL && job->phase == QM_PHASE_WAIT)
         w->waiting = qm__now();
-    if (w->waiting != 0 && !w->asked && qm__now() - w->waiting > WAIT_AT_MOST) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_CANCELLED,
+    if (w->waiting != 0 && !w->asked && qm__now() - w->waiting > WAIT_AT_MOST)
+        return qm__fail(
+            error, QM_ERROR_CANCELLED,
             "the memory is copied, but Pacemaker has not asked for the move");
-        return false;
-    }
     if (w->e->live != NULL && !look_at_live(w, job, error))
         return false;
     if (h != NULL) {
@@ -447,12 +446,11 @@ await_asking(watch *w, GError **error)
     if (w->waiting == 0)
         qm__hints_phase(w->e->hints, QM_PHASE_WAIT, NULL);
     while (!qm__worker_asked(qm__engine_uuid(w->e))) {
-        if (qm__passed(until)) {
-            g_set_error(error, QM_ERROR, QM_ERROR_CANCELLED,
-                        "the memory is copied, but Pacemaker has not asked for "
-                        "the move");
-            return false;
-        }
+        if (qm__passed(until))
+            return qm__fail(
+                error, QM_ERROR_CANCELLED,
+                "the memory is copied, but Pacemaker has not asked for "
+                "the move");
         g_usleep(ASK_EVERY);
     }
     return true;

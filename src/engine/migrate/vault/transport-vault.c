@@ -5,6 +5,7 @@
  * This needs no set-up, and the image survives the failure of either node.
  */
 #include "config.h"
+#include "base/fail.h"
 #include "image/room.h"
 #include "engine/migrate/transport.h"
 
@@ -13,15 +14,13 @@ fits(const qm_engine *e, GError **error)
 {
     const qm_vault_info *info = qm_vault_get_info(e->vault);
 
-    if (info->image_capacity < e->dom->memory) {
-        g_set_error(
-            error, QM_ERROR, QM_ERROR_NO_SPACE,
+    if (info->image_capacity < e->dom->memory)
+        return qm__fail(
+            error, QM_ERROR_NO_SPACE,
             "make the vault larger: it has space for %" G_GUINT64_FORMAT
             " MiB, the VM's memory needs %" G_GUINT64_FORMAT " MiB (%s)",
             info->image_capacity >> 20, qm__room_to_save(e->dom->memory) >> 20,
             qm_vault_get_url(e->vault));
-        return false;
-    }
     return true;
 }
 
@@ -56,10 +55,8 @@ choose(qm_engine *e, const qm_node *target, GError **error)
         else if (has_room(e, &why))
             e->copy = QM_COPY_LIVE;
     }
-    if (e->precopy && e->copy != QM_COPY_LIVE) {
-        g_set_error(error, QM_ERROR, QM_ERROR_REFUSED, "%s", why);
-        return false;
-    }
+    if (e->precopy && e->copy != QM_COPY_LIVE)
+        return qm__fail(error, QM_ERROR_REFUSED, "%s", why);
     if (why != NULL && !qm__transport_may_pause(e, why, error))
         return false;
     qm__engine_report(e, "mode", "%s%s%s",
