@@ -4,6 +4,7 @@
 #define QM_BASE_FD_H
 
 #include <errno.h>
+#include <sys/eventfd.h>
 #include <unistd.h>
 #include <glib.h>
 
@@ -20,5 +21,27 @@ qm__fd_close(qm_fd fd)
     errno = code;
 }
 G_DEFINE_AUTO_CLEANUP_FREE_FUNC(qm_fd, qm__fd_close, -1)
+
+/* An eventfd as a flag to poll for: readable while it is set.  -1 sets errno.
+ */
+static inline qm_fd
+qm__event_new(void)
+{
+    return eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+}
+
+static inline void
+qm__event_set(qm_fd fd)
+{
+    (void) eventfd_write(fd, 1); /* full: it is set already */
+}
+
+static inline void
+qm__event_clear(qm_fd fd)
+{
+    eventfd_t count;
+
+    (void) eventfd_read(fd, &count); /* empty: it was not set */
+}
 
 #endif

@@ -47,6 +47,7 @@ src_libqmvault_la_SOURCES += \
 	src/base/refuse.h \
 	src/base/runtime.c \
 	src/base/runtime.h \
+	src/base/secret.h \
 	src/base/share-calls.c \
 	src/base/share-files.c \
 	src/base/share-files.h \

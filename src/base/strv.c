@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <string.h>
 #include "strv.h"
 
 void
@@ -11,4 +12,16 @@ qm__strv_append(GStrv *list, const char *text)
     *list = g_renew(char *, *list, n + 2);
     (*list)[n] = g_strdup(text);
     (*list)[n + 1] = NULL;
+}
+
+bool
+qm__strv_has(char *const *list, const char *text)
+{
+    return g_strv_contains((const char *const *) list, text);
+}
+
+int
+qm__strv_compare(const void *a, const void *b)
+{
+    return strcmp(*(char *const *) a, *(char *const *) b);
 }

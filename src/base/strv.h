@@ -3,9 +3,14 @@
 #ifndef QM_STRV_H
 #define QM_STRV_H
 
+#include <stdbool.h>
 #include <glib.h>
 
 /* Appends a copy of @text.  @list may point to NULL. */
 void qm__strv_append(GStrv *list, const char *text);
+/* g_strv_contains() for a list that is not const. */
+bool qm__strv_has(char *const *list, const char *text);
+/* strcmp() for qsort() and g_ptr_array_sort(). */
+int qm__strv_compare(const void *a, const void *b);
 
 #endif

@@ -99,7 +99,7 @@ look_at_lun(const lun_job *job, GError **error)
     qm_lun_params params = {.url = job->url, .nexus = QM_NEXUS_READER};
     int64_t deadline = qm__op_deadline(job->ctx);
     g_autoptr(qm_lun) lun = NULL;
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
     char *secret = NULL;
     bool ok;
 
@@ -117,7 +117,6 @@ look_at_lun(const lun_job *job, GError **error)
     job->lun->untuned = qm__lun_info(lun)->untuned;
     job->lun->holder = state.holder;
     job->lun->keys = state.keys != NULL ? state.keys->len : 0;
-    qm__pr_state_clear(&state);
     return true;
 }
 

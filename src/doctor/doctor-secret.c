@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include "doctor.h"
+#include "base/secret.h"
 #include "pacemaker/cluster.h"
 #include "image/image-crypt.h"
 #include "virt/vm.h"
@@ -17,16 +18,13 @@ look_at(const qm_op_context *ctx, const qm_resource *r, GError **error)
     static const uint8_t no_vm[QM_UUID_LEN];
     g_autoptr(qm_image_key) key = NULL;
     g_autoptr(qm_vm) vm = NULL;
-    char *value = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) value = NULL;
 
-    ok = qm__vm_open(r->params->hypervisor, no_vm, qm__op_deadline(ctx), &vm,
-                     error) &&
-         qm__vm_secret(vm, r->params->image_secret, qm__op_deadline(ctx),
-                       &value, error) &&
-         qm__image_key_new(value, &key, error);
-    qm__secret_free(value);
-    return ok;
+    return qm__vm_open(r->params->hypervisor, no_vm, qm__op_deadline(ctx), &vm,
+                       error) &&
+           qm__vm_secret(vm, r->params->image_secret, qm__op_deadline(ctx),
+                         &value, error) &&
+           qm__image_key_new(value, &key, error);
 }
 
 void

@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "engine-private.h"
 #include "base/crash.h"
+#include "base/strv.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/hotplug/iscsi/ungated-luns.h"
 
@@ -155,8 +156,7 @@ count_ungated(qm_engine *e)
 {
     QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
         if (qm__disks_find(e->sources->disks, disk->target) == NULL &&
-            !g_strv_contains((const char *const *) e->sources->ungated,
-                             disk->target))
+            !qm__strv_has(e->sources->ungated, disk->target))
             continue;
         e->dom->n_disks++;
         e->dom->plain_disks = false;
@@ -246,7 +246,7 @@ bool
 qm__disk_is_direct(const qm_engine *e, const char *target)
 {
     return e->sources != NULL && e->sources->looked == e->record.generation &&
-           g_strv_contains((const char *const *) e->sources->ungated, target);
+           qm__strv_has(e->sources->ungated, target);
 }
 
 bool

@@ -21,6 +21,7 @@
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/runtime.h"
+#include "base/secret.h"
 #include "base/timeouts.h"
 #include "storage/iscsi/portals.h"
 #include "keeper.h"
@@ -207,10 +208,10 @@ split(gate_settings *s, int slow[2], int quick[2], char *title, GError **error)
     if (child < 0)
         return fail(error);
     if (child == 0) {
-        gate_settings_forget(&s->secret);
+        g_clear_pointer(&s->secret, qm__secret_free);
         live(s, slow[1], quick[1], title);
     }
-    gate_settings_forget(&s->vault_secret);
+    g_clear_pointer(&s->vault_secret, qm__secret_free);
     return true;
 }
 

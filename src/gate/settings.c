@@ -12,6 +12,7 @@
 #include <uuid/uuid.h>
 #include "base/fail.h"
 #include "base/runtime.h"
+#include "base/secret.h"
 #include "storage/iscsi/ways.h"
 #include "settings.h"
 
@@ -26,14 +27,6 @@ typedef struct {
 } reader;
 
 /* --- secrets ------------------------------------------------------------- */
-
-void
-gate_settings_forget(char **secret)
-{
-    if (*secret != NULL)
-        explicit_bzero(*secret, strlen(*secret));
-    g_clear_pointer(secret, g_free);
-}
 
 /* Where the text of member @name begins in @json; NULL: it has none. */
 static char *
@@ -89,7 +82,7 @@ put_secret(char **member, char *taken)
         g_free(*member); /* what was left in its place */
         *member = taken;
     } else {
-        gate_settings_forget(&taken);
+        g_clear_pointer(&taken, qm__secret_free);
     }
 }
 
@@ -257,8 +250,8 @@ gate_settings_parse(const char *json, size_t length, gate_settings **ret,
         put_secret(&(*ret)->secret, secret);
         put_secret(&(*ret)->vault_secret, vault_secret);
     } else {
-        gate_settings_forget(&secret);
-        gate_settings_forget(&vault_secret);
+        g_clear_pointer(&secret, qm__secret_free);
+        g_clear_pointer(&vault_secret, qm__secret_free);
     }
     return ok;
 }
@@ -307,8 +300,8 @@ gate_settings_free(gate_settings *s)
 {
     if (s == NULL)
         return;
-    gate_settings_forget(&s->secret);
-    gate_settings_forget(&s->vault_secret);
+    g_clear_pointer(&s->secret, qm__secret_free);
+    g_clear_pointer(&s->vault_secret, qm__secret_free);
     g_free(s->vm_name);
     g_free(s->disk);
     g_free(s->url.text);

@@ -38,8 +38,6 @@ bool gate_settings_read(int fd, gate_settings **ret, GError **error);
 bool gate_settings_parse(const char *json, size_t length, gate_settings **ret,
                          GError **error);
 void gate_settings_free(gate_settings *s);
-/* Wipes one of its secrets, which becomes NULL. */
-void gate_settings_forget(char **secret);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(gate_settings, gate_settings_free)
 
 #endif

@@ -16,11 +16,12 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include <corosync/cpg.h>
 #include "peer.h"
+#include "base/bounded.h"
 #include "base/fail.h"
+#include "base/fd.h"
 #include "base/timeouts.h"
 
 #define GROUP_ALL     "quickmig"
@@ -57,22 +58,6 @@ peer_unref(qm_peer *p)
     g_cond_clear(&p->changed);
     g_free(p->why);
     g_free(p);
-}
-
-static void
-ring(int fd)
-{
-    const uint64_t one = 1;
-
-    (void) !write(fd, &one, sizeof one); /* full: it is readable already */
-}
-
-static void
-silence(int fd)
-{
-    uint64_t count;
-
-    (void) !read(fd, &count, sizeof count);
 }
 
 /* Makes room: what is told again soon goes first. */
@@ -119,7 +104,7 @@ delivered(cpg_handle_t handle, const struct cpg_name *group, uint32_t node_id,
         drop_oldest(&p->in);
     g_queue_push_tail(&p->in, g_steal_pointer(&m));
     g_mutex_unlock(&p->mutex);
-    ring(p->in_fd);
+    qm__event_set(p->in_fd);
 }
 
 static void
@@ -240,7 +225,7 @@ serve(qm_peer *p, cpg_handle_t all, cpg_handle_t daemons)
         rc = cpg_fd_get(daemons, &fds[1].fd);
     while (rc == CS_OK && !may_end(p)) {
         (void) poll(fds, 3, busy ? TRY_AGAIN_MS : LOOK_MS);
-        silence(p->out_fd);
+        qm__event_clear(p->out_fd);
         rc = send_all(p, all, &busy);
         if (rc == CS_OK)
             rc = cpg_dispatch(all, CS_DISPATCH_ALL);
@@ -264,7 +249,7 @@ set_state(qm_peer *p, bool joined, cs_error_t rc)
         p->why = g_strdup(cs_strerror(rc));
     g_cond_broadcast(&p->changed);
     g_mutex_unlock(&p->mutex);
-    ring(p->in_fd);
+    qm__event_set(p->in_fd);
 }
 
 /* In the group of all, with a seat among the daemons or without. */
@@ -309,8 +294,8 @@ peer_new(bool daemon)
 
     g_atomic_ref_count_init(&p->refs);
     p->daemon = daemon;
-    p->in_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    p->out_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    p->in_fd = qm__event_new();
+    p->out_fd = qm__event_new();
     g_mutex_init(&p->mutex);
     g_cond_init(&p->changed);
     p->daemons = g_array_new(FALSE, FALSE, sizeof(uint32_t));
@@ -320,15 +305,11 @@ peer_new(bool daemon)
 static bool
 start_thread(qm_peer *p, GError **error)
 {
-    sigset_t all, old;
     GThread *thread;
     g_autoptr(GError) why = NULL;
 
-    (void) sigfillset(&all);
-    (void) pthread_sigmask(SIG_BLOCK, &all, &old);
     g_atomic_ref_count_inc(&p->refs);
-    thread = g_thread_try_new("peer", peer_thread, p, &why);
-    (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
+    thread = qm__thread_new("peer", peer_thread, p, &why);
     if (thread != NULL) {
         g_thread_unref(thread); /* detached: corosync may hold it */
         return true;
@@ -379,7 +360,7 @@ qm__peer_close(qm_peer *p)
         return;
     g_mutex_lock(&p->mutex);
     p->end = true;
-    ring(p->out_fd);
+    qm__event_set(p->out_fd);
     while (p->joined && !p->lost &&
            g_cond_wait_until(&p->changed, &p->mutex, until))
         ;
@@ -401,7 +382,7 @@ qm__peer_next(qm_peer *p, qm_message *ret_message)
     g_mutex_lock(&p->mutex);
     m = g_queue_pop_head(&p->in);
     if (m == NULL)
-        silence(p->in_fd);
+        qm__event_clear(p->in_fd);
     g_mutex_unlock(&p->mutex);
     if (m == NULL)
         return false;
@@ -420,7 +401,7 @@ qm__peer_send(qm_peer *p, const qm_message *message)
         g_queue_push_tail(&p->out, g_memdup2(message, sizeof *message));
     }
     g_mutex_unlock(&p->mutex);
-    ring(p->out_fd);
+    qm__event_set(p->out_fd);
 }
 
 bool

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/strv.h"
 #include "storage-word.h"
 
 static const char *const names[] = {
@@ -25,19 +26,13 @@ qm__storage_add(GPtrArray *told, const char *resource, qm_storage word)
         g_ptr_array_add(told, g_strconcat(resource, "=", names[word], NULL));
 }
 
-static int
-compare(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(const char *const *) a, *(const char *const *) b);
-}
-
 /* libvirt lists VMs in any order. */
 char *
 qm__storage_text(GPtrArray *told)
 {
     GString *text = g_string_new(names[QM_STORAGE_OPEN]);
 
-    g_ptr_array_sort(told, compare);
+    g_ptr_array_sort(told, qm__strv_compare);
     for (guint i = 0; i < told->len; i++)
         g_string_append_printf(text, " %s", (const char *) told->pdata[i]);
     return g_string_free(text, FALSE);

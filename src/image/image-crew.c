@@ -8,8 +8,9 @@
 #include <signal.h>
 #include <stdint.h>
 #include <stdlib.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
+#include "base/bounded.h"
+#include "base/fd.h"
 #include "image-crew.h"
 
 #define WORTH_IT                                                               \
@@ -72,33 +73,21 @@ close_events(qm_crew *c)
 unsigned
 qm__crew_start(qm_crew *c, unsigned threads, GThreadFunc work, void *opaque)
 {
-    sigset_t all, old;
-
     c->ends = false;
     if (threads == 0)
         return 0;
-    c->told = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    c->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    (void) sigfillset(&all); /* SIGPIPE too: threads look at EPIPE */
-    (void) pthread_sigmask(SIG_BLOCK, &all, &old);
+    c->told = qm__event_new();
+    c->stop = qm__event_new();
+    /* SIGPIPE is blocked, too: threads look at EPIPE */
     while (c->stop >= 0 && c->told >= 0 && c->n < MIN(threads, QM_CREW_MAX)) {
-        c->threads[c->n] = g_thread_try_new("image", work, opaque, NULL);
+        c->threads[c->n] = qm__thread_new("image", work, opaque, NULL);
         if (c->threads[c->n] == NULL)
             break;
         c->n++;
     }
-    (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (c->n == 0)
         close_events(c);
     return c->n;
-}
-
-static void
-set(int fd)
-{
-    uint64_t one = 1;
-
-    (void) !write(fd, &one, sizeof one); /* full: it is set */
 }
 
 void
@@ -110,7 +99,7 @@ qm__crew_end(qm_crew *c)
     c->ends = true;
     g_cond_broadcast(&c->changed);
     g_mutex_unlock(&c->lock);
-    set(c->stop);
+    qm__event_set(c->stop);
     while (c->n > 0)
         (void) g_thread_join(c->threads[--c->n]);
     close_events(c);
@@ -119,15 +108,13 @@ qm__crew_end(qm_crew *c)
 void
 qm__crew_tell(qm_crew *c)
 {
-    set(c->told);
+    qm__event_set(c->told);
 }
 
 void
 qm__crew_heard(qm_crew *c)
 {
-    uint64_t n;
-
-    (void) !read(c->told, &n, sizeof n); /* nothing there: nothing to forget */
+    qm__event_clear(c->told);
 }
 
 bool

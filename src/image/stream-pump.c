@@ -25,6 +25,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "stream-internal.h"
+#include "base/bounded.h"
 #include "base/timeouts.h"
 
 #define PIECE       (64 * 1024)
@@ -219,13 +220,9 @@ renew(const char *path)
 static bool
 start_thread(pump *p, GError **error)
 {
-    sigset_t all, old;
-    GThread *thread;
+    /* SIGPIPE is blocked, too: the thread looks at EPIPE */
+    GThread *thread = qm__thread_new("pump", pump_thread, p, error);
 
-    (void) sigfillset(&all); /* SIGPIPE too: the thread looks at EPIPE */
-    (void) pthread_sigmask(SIG_BLOCK, &all, &old);
-    thread = g_thread_try_new("pump", pump_thread, p, error);
-    (void) pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (thread != NULL)
         g_thread_unref(thread); /* detached: it ends with either side */
     return thread != NULL;

@@ -39,6 +39,7 @@
 #include "pacemaker/placement.h"
 #include "virt/health.h"
 #include "virt/remote-disks.h"
+#include "virt/virt-open.h"
 #include "virt/vm-room.h"
 #include "engine/engine.h"
 
@@ -150,11 +151,9 @@ stays_off(const qm_local *note)
 static bool
 is_still_noted(const uint8_t *uuid, uint64_t generation)
 {
-    qm_local now = {0};
-    bool same = qm__local_find_vm(uuid, &now) && now.generation == generation;
+    g_auto(qm_local) now = {0};
 
-    qm__local_clear(&now);
-    return same;
+    return qm__local_find_vm(uuid, &now) && now.generation == generation;
 }
 
 /* Whoever has the lock ends the VM, or finds it ended.  But a monitor cannot
@@ -225,7 +224,7 @@ static void
 look(gpointer data, gpointer user)
 {
     g_autofree report *r = data;
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
 
     if (r->how == END_UNKNOWN) /* it may be an action of ours */
         g_usleep(LOOK_AFTER);
@@ -237,7 +236,6 @@ look(gpointer data, gpointer user)
         else if (!qm__switchover_is_ours(r->uuid, note.generation))
             follow_migration(&note);
     }
-    qm__local_clear(&note);
 }
 
 /* --- listening, in the main loop ----------------------------------------- */
@@ -446,17 +444,12 @@ connect_again(gpointer data)
     return G_SOURCE_CONTINUE;
 }
 
-static void
-say_nothing(void *opaque, virErrorPtr error)
-{
-}
-
 qm_events *
 qm__events_new(const char *node, const qm_kept *watcher)
 {
     qm_events *events = g_new0(qm_events, 1);
 
-    virSetErrorFunc(NULL, say_nothing); /* else libvirt prints them */
+    qm__virt_silence(); /* else libvirt prints them */
     (void) virEventRegisterDefaultImpl();
     events->node = g_strdup(node);
     events->watcher = watcher;

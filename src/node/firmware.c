@@ -108,7 +108,7 @@ keep_one(const uint8_t *uuid, void *opaque)
 {
     bool *failed = opaque;
     g_autoptr(GError) why = NULL;
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
 
     if (!qm__local_find_vm(uuid, &note)) {
         qm__fw_note_remove(uuid); /* it has left */
@@ -123,7 +123,6 @@ keep_one(const uint8_t *uuid, void *opaque)
                         note.name, why->message);
         *failed = true;
     }
-    qm__local_clear(&note);
     return true;
 }
 

@@ -89,11 +89,10 @@ qm__moves_free(qm_moves *moves)
 static void
 show_no_move(const uint8_t *uuid)
 {
-    qm_local local = {0};
+    g_auto(qm_local) local = {0};
 
     if (qm__local_find_vm(uuid, &local))
         qm__node_show_moving(local.resource, NULL);
-    qm__local_clear(&local);
 }
 
 static void

@@ -24,6 +24,7 @@
 #include "engine/definition/disk-sources.h"
 #include "engine/local.h"
 #include "engine/fencing/iscsi/reserved.h"
+#include "virt/virt-open.h"
 #include "virt/vm-copy.h"
 #include "node.h"
 #include "publish-health.h"
@@ -136,7 +137,7 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
 {
     uint8_t uuid[QM_UUID_LEN];
     char id[VIR_UUID_STRING_BUFLEN];
-    qm_local note = {0};
+    g_auto(qm_local) note = {0};
 
     if (virDomainGetUUID(domain, uuid) != 0 ||
         virDomainGetUUIDString(domain, id) != 0 ||
@@ -156,7 +157,6 @@ look_at(virDomainPtr domain, GHashTable *known, bool gates, GString *health)
         else if (is_due(domain, uuid, g_hash_table_lookup(known, id)))
             look_closely(note.resource, uuid, false);
     }
-    qm__local_clear(&note);
 }
 
 /* --- the process --------------------------------------------------------- */
@@ -190,11 +190,6 @@ on_signal(int number)
     /* It only ends the poll. */
 }
 
-static void
-say_nothing(void *opaque, virErrorPtr error)
-{
-}
-
 int
 qm__watch_main(void)
 {
@@ -207,7 +202,7 @@ qm__watch_main(void)
     (void) signal(SIGPIPE, SIG_IGN);
     (void) signal(SIGCHLD, SIG_IGN); /* nobody waits for its children */
     (void) sigaction(SIGUSR1, &action, NULL);
-    virSetErrorFunc(NULL, say_nothing);
+    qm__virt_silence();
     /* Standard input is a pipe whose other end quickmigd has, as long as it
      * lives. */
     while (poll(&life, 1, EVERY_MS) <= 0) {

@@ -9,10 +9,10 @@
 #include "config.h"
 #include <errno.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include <crm/crm.h>
 #include <crm/cib.h>
+#include "base/fd.h"
 #include "base/timeouts.h"
 #include "cib-news.h"
 #include "cluster.h"
@@ -212,14 +212,6 @@ qm__cib_news_read(xmlNode *notification, qm_cib_news *news)
 /* --- the thread ---------------------------------------------------------- */
 
 static void
-ring(void)
-{
-    const uint64_t one = 1;
-
-    (void) !write(ear.fd, &one, sizeof one); /* full: it is readable already */
-}
-
-static void
 on_change(const char *event, xmlNode *message)
 {
     bool any;
@@ -229,7 +221,7 @@ on_change(const char *event, xmlNode *message)
     any = ear.news.any || ear.news.readiness;
     g_mutex_unlock(&ear.mutex);
     if (any)
-        ring();
+        qm__event_set(ear.fd);
 }
 
 static void
@@ -238,7 +230,7 @@ all_is_new(void)
     g_mutex_lock(&ear.mutex);
     ear.news.any = ear.news.resources = ear.news.lost = true;
     g_mutex_unlock(&ear.mutex);
-    ring();
+    qm__event_set(ear.fd);
 }
 
 static void
@@ -277,7 +269,7 @@ qm__cib_news_listen(GError **error)
     g_autoptr(GError) why = NULL;
     GThread *thread;
 
-    ear.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    ear.fd = qm__event_new();
     thread =
         ear.fd >= 0 ? g_thread_try_new("cib", listen_on, NULL, &why) : NULL;
     if (thread != NULL) {
@@ -293,9 +285,7 @@ qm__cib_news_listen(GError **error)
 void
 qm__cib_news_take(qm_cib_news *ret)
 {
-    uint64_t count;
-
-    (void) !read(ear.fd, &count, sizeof count); /* only that there were some */
+    qm__event_clear(ear.fd);
     g_mutex_lock(&ear.mutex);
     *ret = ear.news;
     ear.news = (qm_cib_news){0};

@@ -12,10 +12,10 @@
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include <crm/crm.h>
 #include <crm/stonith-ng.h>
+#include "base/fd.h"
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "cluster.h"
@@ -99,7 +99,7 @@ watch(gpointer data)
 int
 qm__fencing_watch(void)
 {
-    int wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    int wake = qm__event_new();
     GThread *thread = wake < 0 ? NULL
                                : g_thread_try_new("qm-fencing", watch,
                                                   GINT_TO_POINTER(wake), NULL);
@@ -114,8 +114,6 @@ qm__fencing_watch(void)
 void
 qm__fencing_look(int wake)
 {
-    uint64_t one = 1;
-
     if (wake >= 0)
-        (void) !write(wake, &one, sizeof one); /* full: it is awake */
+        qm__event_set(wake);
 }

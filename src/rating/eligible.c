@@ -2,17 +2,12 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <inttypes.h>
+#include "base/strv.h"
 #include "domain/cpuset.h"
 #include "eligible.h"
 
 #define MIB      UINT64_C(1048576)
 #define OVERHEAD 64 /* MiB that QEMU itself takes */
-
-static bool
-has(GStrv list, const char *word)
-{
-    return g_strv_contains((const char *const *) list, word);
-}
 
 static char *
 check_storage(const qm_candidate *c)
@@ -24,7 +19,7 @@ static char *
 check_type(const qm_candidate *c)
 {
     if (c->needs->type == NULL || c->host->types == NULL ||
-        has(c->host->types, c->needs->type))
+        qm__strv_has(c->host->types, c->needs->type))
         return NULL;
     return g_strdup_printf("libvirt does not support domain type %s here",
                            c->needs->type);
@@ -36,8 +31,8 @@ lacks(const qm_candidate *c, const char *machine)
 {
     return machine != NULL && c->host->machines != NULL &&
            (c->needs->emulator == NULL || c->host->emulators == NULL ||
-            has(c->host->emulators, c->needs->emulator)) &&
-           !has(c->host->machines, machine);
+            qm__strv_has(c->host->emulators, c->needs->emulator)) &&
+           !qm__strv_has(c->host->machines, machine);
 }
 
 static char *
@@ -83,7 +78,7 @@ static char *
 missing_link(const qm_candidate *c, GStrv wanted, const char *what)
 {
     for (unsigned i = 0; wanted != NULL && wanted[i] != NULL; i++)
-        if (c->host->links != NULL && !has(c->host->links, wanted[i]))
+        if (c->host->links != NULL && !qm__strv_has(c->host->links, wanted[i]))
             return g_strdup_printf("no %s %s here", what, wanted[i]);
     return NULL;
 }
@@ -106,7 +101,8 @@ check_networks(const qm_candidate *c)
     GStrv wanted = c->needs->networks;
 
     for (unsigned i = 0; wanted != NULL && wanted[i] != NULL; i++)
-        if (c->host->networks != NULL && !has(c->host->networks, wanted[i]))
+        if (c->host->networks != NULL &&
+            !qm__strv_has(c->host->networks, wanted[i]))
             return g_strdup_printf("libvirt network %s is not active here",
                                    wanted[i]);
     return NULL;

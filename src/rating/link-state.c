@@ -9,6 +9,7 @@
 #include <net/if.h>
 #include <string.h>
 #include "base/spawn.h"
+#include "base/strv.h"
 #include "base/timeouts.h"
 #include "link-state.h"
 #include "base/each.h"
@@ -196,12 +197,6 @@ follow(const stack *s, const char *name)
     return u;
 }
 
-static gint
-by_name(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(char *const *) a, *(char *const *) b);
-}
-
 qm_link_state
 qm__link_state(const char *net, const char *const *names, char **ret_uplinks)
 {
@@ -217,7 +212,7 @@ qm__link_state(const char *net, const char *const *names, char **ret_uplinks)
     state = u.rank == NONE ? QM_LINK_NO_UPLINK
             : u.up         ? QM_LINK_UP
                            : QM_LINK_DOWN;
-    g_ptr_array_sort(u.dead, by_name);
+    g_ptr_array_sort(u.dead, qm__strv_compare);
     g_ptr_array_add(u.dead, NULL);
     *ret_uplinks =
         state == QM_LINK_DOWN ? g_strjoinv(", ", (GStrv) u.dead->pdata) : NULL;

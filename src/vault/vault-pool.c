@@ -6,6 +6,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include "base/strv.h"
 #include "vault-backend.h"
 #include "vault-pool.h"
 
@@ -76,12 +77,6 @@ qm__vault_remove(const qm_vault_params *params, int64_t deadline,
     return run_step(params, offsetof(qm_pool_ops, remove), deadline, error);
 }
 
-static int
-by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *) a, *(char *const *) b);
-}
-
 bool
 qm__pool_names(const qm_vault_params *params, int64_t deadline,
                GStrv *ret_names, GError **error)
@@ -98,6 +93,7 @@ qm__pool_names(const qm_vault_params *params, int64_t deadline,
                                             error))
         return false;
     *ret_names = g_strv_builder_end(names);
-    qsort(*ret_names, g_strv_length(*ret_names), sizeof(char *), by_name);
+    qsort(*ret_names, g_strv_length(*ret_names), sizeof(char *),
+          qm__strv_compare);
     return true;
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 #include "disk-host.h"
 #include "vm-internal.h"
+#include "base/secret.h"
 #include "base/url.h"
 
 #define LOOKUP "looking up a storage volume"
@@ -77,15 +78,12 @@ qm__host_open_vault(const char *address, const qm_disk_host *host,
 {
     qm_vault_params params = {.url = address};
     g_autoptr(qm_url) url = NULL;
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (!qm_url_parse(address, &url, error) ||
         (url->user != NULL &&
          !host->secret(host, qm__url_secret_name(url), &secret, error)))
         return false;
     params.chap_secret = secret;
-    ok = qm_vault_open(&params, host->deadline, ret_vault, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm_vault_open(&params, host->deadline, ret_vault, error);
 }

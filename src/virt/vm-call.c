@@ -60,15 +60,6 @@ qm__vm_unref(qm_vm *vm)
     g_free(vm);
 }
 
-void
-qm__secret_free(char *value)
-{
-    if (value == NULL)
-        return;
-    explicit_bzero(value, strlen(value));
-    g_free(value);
-}
-
 static void
 call_unref(call *c)
 {

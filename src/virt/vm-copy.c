@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "base/fail.h"
+#include "base/secret.h"
 #include "domain/edit/marks.h"
 #include "domain/sources.h"
 #include "domain/edit/tpm.h"
@@ -58,19 +59,18 @@ run_write(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
 {
     g_autoptr(virDomain) domain = NULL;
     g_autoptr(virDomain) defined = NULL;
-    g_auto(GStrv) texts = g_strsplit(args->in, BETWEEN, 2);
-    char *now = NULL;
-    bool same;
+    g_autofree GStrv texts = g_strsplit(args->in, BETWEEN, 2);
+    g_autoptr(qm_secret_text) expected = texts[0];
+    g_autoptr(qm_secret_text) xml = texts[1];
+    g_autoptr(qm_secret_text) now = NULL;
 
     if (!qm__vm_lookup(vm, conn, &domain, error) ||
         (domain != NULL && !read_definition(vm, domain, &now, error)))
         return false;
-    same = strcmp(now != NULL ? now : "", texts[0]) == 0;
-    qm__secret_free(now);
-    if (!same)
+    if (strcmp(now != NULL ? now : "", expected) != 0)
         return qm__fail(error, QM_ERROR_CONFLICT,
                         "its definition was edited meanwhile");
-    defined = virDomainDefineXMLFlags(conn, texts[1], 0);
+    defined = virDomainDefineXMLFlags(conn, xml, 0);
     return defined != NULL ? read_definition(vm, defined, &args->out, error)
                            : qm__vm_failed(vm, "defining it", error);
 }
@@ -80,7 +80,8 @@ qm__vm_write_copy(qm_vm *vm, const char *expected, const char *xml,
                   int64_t deadline, char **ret_xml, GError **error)
 {
     static const qm__vm_op op = {"defining it", run_write, QM_CALL_ONCE};
-    g_autofree char *kept = NULL, *both = NULL;
+    g_autoptr(qm_secret_text) kept = NULL;
+    g_autoptr(qm_secret_text) both = NULL;
 
     if (!qm__tpm_keep_text(xml, &kept, error))
         return false;

@@ -10,11 +10,11 @@
 #include "config.h"
 #include <errno.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include <libvirt/virterror.h>
 #include "base/fail.h"
 #include "vm-internal.h"
+#include "base/fd.h"
 #include "base/timeouts.h"
 #include "domain/disks.h"
 
@@ -70,7 +70,6 @@ static void *
 job_thread(void *data)
 {
     qm_vm_job *job = data;
-    const uint64_t one = 1;
     g_autoptr(GError) why = NULL;
     /* Closed last, because a paused guest waits for the result. */
     g_autoptr(virConnect) conn = run_job(job, &why);
@@ -81,7 +80,7 @@ job_thread(void *data)
     g_cond_broadcast(&job->ended);
     g_mutex_unlock(&job->mutex);
     /* Cannot fail: the counter is 0. */
-    (void) !write(job->event_fd, &one, sizeof(one));
+    qm__event_set(job->event_fd);
     job_unref(job);
     return NULL;
 }
@@ -96,7 +95,7 @@ job_begin(qm_vm *vm, const char *what,
 
     if (!qm__vm_check_stuck(vm, what, INT64_MAX, error))
         return false;
-    fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    fd = qm__event_new();
     if (fd < 0)
         return qm__fail(error, QM_ERROR_IO, "domain %s: %s: eventfd: %s",
                         vm->uuid_text, what, g_strerror(errno));

@@ -21,6 +21,7 @@
 #include <quickmig/error.h>
 #include <quickmig/record.h>
 #include "base/kill.h"
+#include "base/secret.h"
 
 typedef struct qm_vm qm_vm;
 
@@ -150,7 +151,6 @@ bool qm__vm_qemu_user_in(const char *capabilities, uid_t *ret_uid,
  * @ret_value is NUL-terminated; wipe and free with qm__secret_free(). */
 bool qm__vm_secret(qm_vm *vm, const char *name, int64_t deadline,
                    char **ret_value, GError **error);
-void qm__secret_free(char *value);
 /* Free memory of the host for guests, bytes. */
 bool qm__vm_free_memory(qm_vm *vm, int64_t deadline, uint64_t *ret_bytes,
                         GError **error);

@@ -263,12 +263,12 @@ add_pdu(GByteArray *out, uint8_t opcode, uint8_t flags, uint32_t tag,
     uint8_t bhs[QM_BHS] = {opcode, flags}, zeros[1024] = {0};
 
     qm__put_be24(bhs + QM_AT_LENGTH, opcode == QM_OP_R2T ? 0 : length);
-    qm__set_be32(bhs + QM_AT_TAG, tag);
-    qm__set_be32(bhs + QM_AT_STAT_SN, stat_sn);
-    qm__set_be32(bhs + QM_AT_EXP_CMD_SN, 5);
-    qm__set_be32(bhs + QM_AT_MAX_CMD_SN, 64);
-    qm__set_be32(bhs + QM_AT_OFFSET, offset);
-    qm__set_be32(bhs + QM_AT_WANTED, opcode == QM_OP_R2T ? length : 0);
+    qm__put_be32(bhs + QM_AT_TAG, tag);
+    qm__put_be32(bhs + QM_AT_STAT_SN, stat_sn);
+    qm__put_be32(bhs + QM_AT_EXP_CMD_SN, 5);
+    qm__put_be32(bhs + QM_AT_MAX_CMD_SN, 64);
+    qm__put_be32(bhs + QM_AT_OFFSET, offset);
+    qm__put_be32(bhs + QM_AT_WANTED, opcode == QM_OP_R2T ? length : 0);
     g_byte_array_append(out, bhs, sizeof bhs);
     if (opcode != QM_OP_R2T)
         g_byte_array_append(out, zeros, length);
@@ -300,8 +300,8 @@ add_login(GByteArray *out, uint8_t flags, const char *text, uint32_t length)
     uint8_t bhs[QM_BHS] = {QM_OP_LOGIN_RESPONSE, flags};
 
     qm__put_be24(bhs + QM_AT_LENGTH, length);
-    qm__set_be32(bhs + QM_AT_TAG, 1);
-    qm__set_be32(bhs + QM_AT_MAX_CMD_SN, 64);
+    qm__put_be32(bhs + QM_AT_TAG, 1);
+    qm__put_be32(bhs + QM_AT_MAX_CMD_SN, 64);
     g_byte_array_append(out, bhs, sizeof bhs);
     g_byte_array_append(out, (const uint8_t *) text, length);
     g_byte_array_append(out, (const uint8_t *) "\0\0\0", qm__pdu_pad(length));

@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/secret.h"
 #include "disk/disk.h"
 #include "storage/scsi/reservation.h"
 #include "base/url.h"
@@ -14,17 +15,13 @@ log_in(const qm_url *url, const qm_disk_host *host, qm_lun **ret_lun,
        GError **error)
 {
     qm_lun_params params = {.url = url, .nexus = QM_NEXUS_READER};
-    g_autofree char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (url->user != NULL &&
         !host->secret(host, qm__url_secret_name(url), &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm__lun_open(&params, host->deadline, ret_lun, error);
-    if (secret != NULL)
-        explicit_bzero(secret, strlen(secret));
-    return ok;
+    return qm__lun_open(&params, host->deadline, ret_lun, error);
 }
 
 static bool
@@ -51,7 +48,7 @@ iscsi_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
            qm_open_disk *disk, GError **error)
 {
     g_autoptr(qm_lun) lun = NULL;
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
 
     if (!log_in(layer->url, host, &lun, error))
         return false;
@@ -59,7 +56,6 @@ iscsi_open(const qm_disk *layer, const qm_disk_host *host, bool sync,
     if (qm__pr_read(lun, host->deadline, &state, NULL) &&
         qm__key_is_ours(state.holder))
         disk->holder = state.holder;
-    qm__pr_state_clear(&state);
     disk->readable = true;
     disk->size = qm__lun_info(lun)->size;
     disk->handle = g_steal_pointer(&lun);

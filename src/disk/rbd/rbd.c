@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/secret.h"
 #include "base/timeouts.h"
 #include "domain/rbd/rbd-source.h"
 #include "rbd.h"
@@ -23,7 +24,7 @@ qm__rbd_connect(const qm_disk *layer, const qm_disk_host *host, qm_ceph **ret,
 {
     g_auto(qm_rbd_source) s = {0};
     g_autoptr(qm_ceph) c = NULL;
-    g_autofree char *key = NULL;
+    g_autoptr(qm_secret_text) key = NULL;
     bool ok;
 
     if (!qm__rbd_source_read(layer, &s, error) ||
@@ -37,8 +38,6 @@ qm__rbd_connect(const qm_disk *layer, const qm_disk_host *host, qm_ceph **ret,
                                          .space = s.space},
                        host->deadline, &c, error) &&
          qm__rbd_open(c, s.image, host->deadline, error);
-    if (key != NULL)
-        explicit_bzero(key, strlen(key));
     if (ok)
         *ret = g_steal_pointer(&c);
     return ok;

@@ -65,7 +65,7 @@ forget(qm_engine *e, char **a, GError **error)
     g_auto(qm_image_facts) image = {0};
 
     return qm__image_inspect(a[0], "qcow2", e->t.work, &image, error) &&
-           (!g_strv_contains((const char *const *) image.snapshots, a[1]) ||
+           (!qm__strv_has(image.snapshots, a[1]) ||
             QEMU_IMG(e, error, "snapshot", "-d", a[1], a[0]));
 }
 

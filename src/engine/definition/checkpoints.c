@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/fail.h"
+#include "base/strv.h"
 #include "domain/objects.h"
 #include "disk-sources.h"
 #include "vault/vm-disks.h"
@@ -198,8 +199,8 @@ is_dangling(const char *checkpoint, const GPtrArray *layers,
             return true;
     }
     for (guint i = 0; i < images->bitmaps->len; i++)
-        if (g_strv_contains((const char *const *) bitmaps,
-                            ((qm_bitmap *) images->bitmaps->pdata[i])->name))
+        if (qm__strv_has(bitmaps,
+                         ((qm_bitmap *) images->bitmaps->pdata[i])->name))
             return false;
     return bitmaps[0] != NULL;
 }

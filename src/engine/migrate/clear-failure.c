@@ -29,7 +29,7 @@ runs_on(qm_engine *e, uint8_t *ret_uuid)
 {
     g_autoptr(GError) why = NULL;
     qm_vm_state state;
-    qm_local note;
+    g_auto(qm_local) note = {0};
 
     if (e->vm != NULL && qm_vault_read_record(e->vault, &e->record, &why)) {
         memcpy(ret_uuid, qm__engine_uuid(e), QM_UUID_LEN);
@@ -44,7 +44,6 @@ runs_on(qm_engine *e, uint8_t *ret_uuid)
         !qm__local_read(e->params.vault, &note, NULL))
         return false;
     memcpy(ret_uuid, note.uuid, QM_UUID_LEN);
-    qm__local_clear(&note);
     return true;
 }
 

@@ -50,8 +50,7 @@ run_ping(gpointer data)
 static void
 begin_ping(qm_engine *e, qm_disk *layer, ping *p)
 {
-    qm_disk_host host =
-        qm__disk_host(e->params.hypervisor, qm__engine_call(e, e->t.work));
+    qm_disk_host host = qm__engine_disk_host(e, e->t.work);
 
     (void) qm__disk_resolve(layer, &host, NULL); /* else QEMU is asked */
     host.deadline = MIN(qm__deadline_in(ANSWER_TIME), e->t.work);

@@ -192,10 +192,9 @@ commit(qm_engine *e, uint64_t length, int64_t began, GError **error)
                           .bytes = length,
                           .duration_us = qm__now() - began,
                           .pause_us = qm__now() - e->paused_at};
-    qm_decision d;
 
     if (!qm__engine_transition(e, QM_EVENT_COMMIT, &figures,
-                               qm__engine_storage(e), &d, error)) {
+                               qm__engine_storage(e), NULL, error)) {
         e->ran_on = g_error_matches(*error, QM_ERROR, QM_ERROR_REFUSED);
         return false;
     }

@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
+#include "base/secret.h"
 #include "domain/edit/disk-edit.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-checkpoints.h"
@@ -79,7 +80,7 @@ qm__snapshots_export(const qm_op_context *ctx, const char *address,
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_vm) vm = NULL;
     g_autoptr(GError) why = NULL;
-    g_autofree char *xml = NULL;
+    g_autoptr(qm_secret_text) xml = NULL;
 
     if (qm__vm_ref_open(ctx, target, 0, &vault, &why) &&
         qm__source_note_read(vault, &note, &why) &&

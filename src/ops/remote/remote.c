@@ -198,11 +198,9 @@ qm__active_node(const qm_op_context *ctx, const char *resource)
 static bool
 runs_here(const qm_vm_ref *ref)
 {
-    qm_local note = {0};
-    bool here = qm__local_read(ref->vault, &note, NULL) && note.generation != 0;
+    g_auto(qm_local) note = {0};
 
-    qm__local_clear(&note);
-    return here;
+    return qm__local_read(ref->vault, &note, NULL) && note.generation != 0;
 }
 
 static char *

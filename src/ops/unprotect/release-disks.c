@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include "base/secret.h"
 #include "virt/vm.h"
 #include "ops/registry.h"
 #include "release-disks.h"
@@ -53,7 +54,7 @@ qm__release_vm(const qm_op_context *ctx, const qm_vm_ref *target,
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(qm_vault) vault = NULL;
     g_autoptr(qm_domxml) dom = NULL;
-    g_autofree char *xml = NULL;
+    g_autoptr(qm_secret_text) xml = NULL;
     qm_record record;
     qm_node self;
 

@@ -51,10 +51,6 @@ bool qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error);
 bool qm__op_open_vm(const qm_op_context *ctx, const char *hypervisor,
                     const uint8_t *uuid, qm_vm **ret, GError **error);
 
-/* For g_autoptr(): a text that is wiped before it is freed. */
-typedef char qm_secret_text;
-G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_secret_text, qm__secret_free)
-
 /* The CHAP secret for @url, NULL when it needs none.  Free with
  * qm__secret_free().  @own: it is the vault's (--secret-file counts). */
 bool

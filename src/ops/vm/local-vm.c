@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <quickmig/lifecycle.h>
+#include "base/secret.h"
 #include "ops/op.h"
 #include "pacemaker/cib.h"
 #include "local-vm.h"
@@ -18,7 +19,7 @@ qm__local_vm_clear(qm_local_vm *j)
     qm__engine_free(j->engine);
     qm__vm_ref_free(j->target);
     qm_vault_close(j->vault);
-    g_free(j->xml);
+    qm__secret_free(j->xml);
 }
 
 bool

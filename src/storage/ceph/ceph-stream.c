@@ -8,7 +8,7 @@
 #include "config.h"
 #include <errno.h>
 #include <string.h>
-#include <sys/eventfd.h>
+#include "base/fd.h"
 #include "ceph-internal.h"
 
 typedef struct {
@@ -31,7 +31,7 @@ end_request(request *r, int result)
     r->result = result;
     g_async_queue_lock(c->ended);
     g_async_queue_push_unlocked(c->ended, r);
-    (void) eventfd_write(c->event, 1); /* it cannot overflow */
+    qm__event_set(c->event);
     g_async_queue_unlock(c->ended);
 }
 
@@ -124,10 +124,9 @@ deliver(request *r)
 void
 qm__ceph_service(qm_ceph *c)
 {
-    eventfd_t count;
     request *r;
 
-    (void) eventfd_read(c->event, &count); /* there may be nothing */
+    qm__event_clear(c->event);
     while ((r = g_async_queue_try_pop(c->ended)) != NULL) {
         deliver(r);
         free_request(r);

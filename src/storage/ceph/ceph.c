@@ -10,10 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/bounded.h"
+#include "base/fd.h"
 #include "base/timeouts.h"
 #include "base/xml-query.h"
 #include "ceph-internal.h"
@@ -234,7 +234,7 @@ qm__ceph_open(const qm_ceph_params *p, int64_t deadline, qm_ceph **ret,
     c->rados = rados;
     c->pool = g_strdup(p->pool);
     c->ended = g_async_queue_new();
-    c->event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    c->event = qm__event_new();
     if (c->event < 0)
         return qm__ceph_failed(c, "connecting", -errno, error);
     call = qm__ceph_call(c, run_connect, or_empty(p->user), or_empty(config),

@@ -93,8 +93,6 @@ qm__put_be24(uint8_t *p, uint32_t v)
     p[2] = (uint8_t) v;
 }
 
-#define qm__set_be32 qm__put_be32 /* for tests/fuzz/seeds.c */
-
 /* A CRC32C as it is sent. */
 static inline void
 qm__put_digest(uint8_t *p, uint32_t crc)

@@ -14,6 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/secret.h"
 #include "libiscsi-login.h"
 #include "libiscsi-tap.h"
 
@@ -95,8 +96,7 @@ set_credentials(struct iscsi_context *iscsi, const qm_login_identity *id)
     char *secret = g_strndup(id->secret, strcspn(id->secret, "\n"));
 
     (void) iscsi_set_initiator_username_pwd(iscsi, id->user, secret);
-    explicit_bzero(secret, strlen(secret));
-    g_free(secret);
+    qm__secret_free(secret);
 }
 
 /* The setters fail only for a context that is logged in. */

@@ -13,6 +13,7 @@
 #include "base/fail.h"
 #include "attached.h"
 #include "base/share.h"
+#include "base/strv.h"
 
 #define SYS       "/sys/class/block"
 #define MULTIPATH "mpath-"
@@ -98,12 +99,6 @@ add_path(qm_attached *a, GStrvBuilder *paths, const char *sys, const char *disk)
         a->broken++;
 }
 
-static gint
-by_name(gconstpointer a, gconstpointer b)
-{
-    return strcmp(*(char *const *) a, *(char *const *) b);
-}
-
 /* In an order that does not change. */
 static void
 add_slaves(qm_attached *a, GStrvBuilder *paths, const char *sys,
@@ -115,7 +110,7 @@ add_slaves(qm_attached *a, GStrvBuilder *paths, const char *sys,
     QM_EACH_FILE (disk, path)
         if (is_scsi_disk(sys, disk))
             g_ptr_array_add(disks, g_strdup(disk));
-    g_ptr_array_sort(disks, by_name);
+    g_ptr_array_sort(disks, qm__strv_compare);
     for (guint i = 0; i < disks->len; i++)
         add_path(a, paths, sys, disks->pdata[i]);
 }

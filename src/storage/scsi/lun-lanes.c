@@ -9,9 +9,10 @@
 #include "config.h"
 #include <poll.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include "base/bounded.h"
+#include "base/fd.h"
+#include "base/secret.h"
 #include "base/timeouts.h"
 #include "lun-lanes.h"
 
@@ -54,20 +55,6 @@ struct qm_lanes {
     GQueue done;      /* request */
 };
 
-static void
-set(int fd)
-{
-    (void) eventfd_write(fd, 1); /* full: it is set */
-}
-
-static void
-reset(int fd)
-{
-    uint64_t n;
-
-    (void) !read(fd, &n, sizeof n); /* it was not set */
-}
-
 /* --- the lane's thread --------------------------------------------------- */
 
 static void
@@ -81,7 +68,7 @@ end(request *r, bool ok)
     g_queue_push_tail(&all->done, r);
     if (--all->pending == 0)
         g_cond_signal(&all->idle);
-    set(all->told);
+    qm__event_set(all->told);
     g_mutex_unlock(&all->lock);
 }
 
@@ -159,7 +146,7 @@ await(const lane *l, const qm_lun *lun)
     if (poll(p, 2, due >= 0 ? MIN(due, LOOK_MS) : LOOK_MS) <= 0)
         return 0;
     if (p[1].revents != 0)
-        reset(l->wake);
+        qm__event_clear(l->wake);
     return p[0].revents;
 }
 
@@ -196,9 +183,7 @@ clear(void *data)
             (void) close(all->lanes[i].wake);
     if (all->told >= 0)
         (void) close(all->told);
-    if (all->secret != NULL)
-        explicit_bzero(all->secret, strlen(all->secret));
-    g_free(all->secret);
+    qm__secret_free(all->secret);
     g_free(all->initiator);
     g_strfreev(all->portals);
     qm_url_free(all->url);
@@ -260,10 +245,10 @@ qm__lanes_new(const qm_lun_params *params, const qm_lun_info *info, unsigned n,
     g_mutex_init(&all->lock);
     g_cond_init(&all->idle);
     g_queue_init(&all->done);
-    all->told = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    all->told = qm__event_new();
     for (unsigned i = 0; i < QM_LANES_MAX; i++) {
         all->lanes[i].all = all;
-        all->lanes[i].wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+        all->lanes[i].wake = qm__event_new();
         g_queue_init(&all->lanes[i].given);
         ok = ok && all->lanes[i].wake >= 0;
     }
@@ -301,7 +286,7 @@ qm__lanes_read(qm_lanes *all, uint64_t offset, void *buf, uint32_t length,
         g_queue_push_tail(&best->given, r);
         best->busy += length;
         all->pending++;
-        set(best->wake);
+        qm__event_set(best->wake);
     }
     g_mutex_unlock(&all->lock);
     return best != NULL;
@@ -323,7 +308,7 @@ qm__lanes_service(qm_lanes *all)
     done = all->done;
     g_queue_init(&all->done);
     if (done.length > 0)
-        reset(all->told);
+        qm__event_clear(all->told);
     g_mutex_unlock(&all->lock);
     while ((r = g_queue_pop_head(&done)) != NULL) {
         r->cb(r->opaque, r->ok);
@@ -339,7 +324,7 @@ qm__lanes_free(qm_lanes *all)
     g_mutex_lock(&all->lock);
     all->ends = true;
     for (unsigned i = 0; i < QM_LANES_MAX; i++)
-        set(all->lanes[i].wake);
+        qm__event_set(all->lanes[i].wake);
     /* Who has requests is in its loop, and ends them at once. */
     while (all->pending > 0)
         g_cond_wait(&all->idle, &all->lock);

@@ -17,11 +17,11 @@
 #include <scsi/sg.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include "base/fail.h"
 #include "base/bounded.h"
+#include "base/fd.h"
 #include "lun-link.h"
 
 /* Commands that the driver takes at a time, but for a ping. */
@@ -282,7 +282,7 @@ run_reset(gpointer data)
         g_usleep((gulong) g_random_int_range(1, RESET_RETRY_US));
     }
     g_atomic_int_set(&r->over, 1);
-    (void) eventfd_write(r->told, 1);
+    qm__event_set(r->told);
     g_atomic_rc_box_release_full(r, reset_clear);
     return NULL;
 }
@@ -324,9 +324,7 @@ end_reset(sg_link *l, guint i, bool ok)
 static void
 end_resets(sg_link *l)
 {
-    eventfd_t n;
-
-    (void) eventfd_read(l->told, &n); /* empty: none has ended since */
+    qm__event_clear(l->told);
     for (guint i = l->resets->len; i-- > 0;)
         if (g_atomic_int_get(
                 &g_array_index(l->resets, reset_call, i).reset->over))
@@ -438,7 +436,7 @@ qm__link_sg(const char *disk, qm_link **ret, GError **error)
     l = g_new0(sg_link, 1);
     l->link.ops = &ops;
     l->fd = open(name, O_RDWR | O_NONBLOCK | O_CLOEXEC);
-    l->told = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    l->told = qm__event_new();
     l->both = l->fd >= 0 && l->told >= 0 ? watch_both(l) : -1;
     if (l->both >= 0) {
         l->resets = g_array_new(FALSE, FALSE, sizeof(reset_call));

@@ -14,8 +14,8 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/fs-cache.h"
 #include "base/timeouts.h"
 #include "vault-dir.h"
@@ -180,7 +180,7 @@ run_in_thread(void *data, void *file)
 
     run_request(f, r);
     g_async_queue_push(f->done, r);
-    (void) eventfd_write(f->wake, 1); /* cannot overflow */
+    qm__event_set(f->wake);
     g_atomic_rc_box_release_full(f, clear_file);
 }
 
@@ -241,10 +241,9 @@ static bool
 store_service(qm_store *s, short revents, GError **error)
 {
     image_file *f = (image_file *) s;
-    eventfd_t count;
     request *r;
 
-    (void) eventfd_read(f->wake, &count); /* may be empty */
+    qm__event_clear(f->wake);
     while ((r = g_async_queue_try_pop(f->done)) != NULL)
         complete(r);
     return true;
@@ -364,7 +363,7 @@ start_threads(const qm_dir *dir, image_file *f, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
-    f->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    f->wake = qm__event_new();
     if (f->wake < 0)
         return qm__share_failed(dir->io, "opening", f->name, error);
     f->threads = g_thread_pool_new(run_in_thread, f, THREADS, TRUE, &why);

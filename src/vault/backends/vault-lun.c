@@ -9,6 +9,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/secret.h"
 #include "storage/iscsi/portals.h"
 #include "storage/scsi/reservation.h"
 #include "base/patience.h"
@@ -137,9 +138,7 @@ lun_close(qm_backend *base)
     lun_narrow(b);
     qm__lun_close(b->writer); /* the reservation stays */
     qm__lun_close(b->reader);
-    if (b->secret != NULL)
-        explicit_bzero(b->secret, strlen(b->secret));
-    g_free(b->secret);
+    qm__secret_free(b->secret);
     g_free(b->initiator);
     g_free(b);
 }
@@ -403,7 +402,7 @@ lun_holder(qm_backend *base, uint64_t *ret_key, GError **error)
 {
     lun_backend *b = from_base(base);
     qm_lun *lun = lun_has_writer(b) ? b->writer : NULL;
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
 
     if (lun == NULL) {
         if (!lun_fresh_reader(b, error))
@@ -413,7 +412,6 @@ lun_holder(qm_backend *base, uint64_t *ret_key, GError **error)
     if (!qm__pr_read(lun, b->deadline, &state, error))
         return false;
     *ret_key = state.holder;
-    qm__pr_state_clear(&state);
     return true;
 }
 

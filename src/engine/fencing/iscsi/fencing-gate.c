@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/crash.h"
 #include "base/patience.h"
+#include "base/secret.h"
 #include "engine/hotplug/iscsi/ungated-luns.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
@@ -67,17 +68,14 @@ try_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
         .allow_unfenced = e->params.allow_unfenced,
     };
     const char *name = qm__url_secret_name(disk->url);
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (disk->url->user != NULL &&
         !qm__vm_secret(e->vm, name, deadline, &secret, error))
         return false;
     memcpy(config.vm_uuid, qm__engine_uuid(e), QM_UUID_LEN);
     config.disk_secret = secret;
-    ok = qm__gate_start(&config, deadline, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__gate_start(&config, deadline, error);
 }
 
 /* A gate begins with a login to its LUN, which may be away. */

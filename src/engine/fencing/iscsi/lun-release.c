@@ -2,6 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /* Gives up a LUN that the VM no longer uses. */
 #include "config.h"
+#include "base/secret.h"
 #include "base/url.h"
 #include "engine/engine-private.h"
 #include "engine/hotplug/attach.h"
@@ -17,16 +18,13 @@ qm__disk_release(qm_engine *e, const qm_disk *disk, GError **error)
     const char *name = qm__url_secret_name(disk->url);
     qm_lun_params params = {
         .url = disk->url, .nexus = QM_NEXUS_WRITER, .node_id = node_id};
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (disk->url->user != NULL &&
         !qm__vm_secret(e->vm, name, deadline, &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm__pr_give_up(&params, deadline, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__pr_give_up(&params, deadline, error);
 }
 
 void

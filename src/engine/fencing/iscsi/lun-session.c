@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <unistd.h>
 #include "base/fail.h"
+#include "base/secret.h"
 #include "base/url.h"
 #include "lun-session.h"
 
@@ -18,17 +19,14 @@ qm__disk_log_in(qm_engine *e, const qm_disk *disk, bool writer,
         .url = disk->url,
         .nexus = writer ? QM_NEXUS_WRITER : QM_NEXUS_READER,
         .node_id = writer ? (uint16_t) qm__cluster_self(e->cluster)->id : 0};
-    char *secret = NULL;
-    bool ok;
+    g_autoptr(qm_secret_text) secret = NULL;
 
     if (disk->url->user != NULL &&
         !qm__vm_secret(e->vm, qm__url_secret_name(disk->url),
                        qm__engine_call(e, deadline), &secret, error))
         return false;
     params.chap_secret = secret;
-    ok = qm__lun_open(&params, deadline, ret, error);
-    qm__secret_free(secret);
-    return ok;
+    return qm__lun_open(&params, deadline, ret, error);
 }
 
 bool
@@ -37,13 +35,12 @@ qm__engine_holder(qm_engine *e, const qm_disk *disk, uint64_t *ret_key,
 {
     int64_t deadline = qm__engine_call(e, e->t.end);
     g_autoptr(qm_lun) lun = NULL;
-    qm_pr_state state = {0};
+    g_auto(qm_pr_state) state = {0};
     bool ok = qm__disk_log_in(e, disk, false, deadline, &lun, error) &&
               qm__pr_read(lun, deadline, &state, error);
 
     if (ok)
         *ret_key = state.holder;
-    qm__pr_state_clear(&state);
     return ok;
 }
 

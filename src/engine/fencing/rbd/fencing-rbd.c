@@ -19,6 +19,7 @@
 #include "base/cause.h"
 #include "base/crash.h"
 #include "base/patience.h"
+#include "base/strv.h"
 #include "disk/rbd/rbd.h"
 #include "engine/fencing/fencing.h"
 #include "virt/vm-busy.h"
@@ -195,12 +196,6 @@ note_list(const job *j, const char *key, GStrv list, GError **error)
     return write_note(j, error);
 }
 
-static bool
-contains(GStrv list, const char *address)
-{
-    return g_strv_contains((const char *const *) list, address);
-}
-
 /* quickmig is starting this QEMU, and its guest has not run yet. */
 static bool
 is_starting(const job *j)
@@ -226,8 +221,8 @@ find_own(const job *j, GStrv *ret_own, GError **error)
                           &local, error))
         return false;
     for (char **a = local; *a != NULL; a++) {
-        watching |= contains(own, *a);
-        if (!contains(own, *a) && !contains(before, *a))
+        watching |= qm__strv_has(own, *a);
+        if (!qm__strv_has(own, *a) && !qm__strv_has(before, *a))
             g_ptr_array_add(fresh, *a);
     }
     if (!is_starting(j) && (watching || fresh->len > 1))
@@ -288,9 +283,9 @@ take_former(const job *j, GArray *clients, GStrv own)
     for (guint i = clients->len; i-- > 0;) {
         const qm_rbd_client *c = &g_array_index(clients, qm_rbd_client, i);
 
-        if (!contains(own, c->address) && will_confirm(j, c))
+        if (!qm__strv_has(own, c->address) && will_confirm(j, c))
             continue;
-        if (!contains(own, c->address))
+        if (!qm__strv_has(own, c->address))
             g_strv_builder_add(former, c->address);
         g_array_remove_index(clients, i);
     }
@@ -503,8 +498,9 @@ confirm_exit(job *j, GError **error)
     for (guint i = before; i-- > 0;) {
         const char *a = g_array_index(clients, qm_rbd_client, i).address;
 
-        if (contains(own, a) && (j->e->leaving || (!contains(watchers, a) &&
-                                                   !contains(lockers, a))))
+        if (qm__strv_has(own, a) &&
+            (j->e->leaving ||
+             (!qm__strv_has(watchers, a) && !qm__strv_has(lockers, a))))
             g_array_remove_index(clients, i);
     }
     return clients->len == before ||

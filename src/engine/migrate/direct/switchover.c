@@ -109,15 +109,12 @@ drain(qm_engine *e, GError **error)
 static bool
 need_vault(qm_engine *e, GError **error)
 {
-    return qm__vault_acquired(e->vault) ||
-           qm__engine_acquire(e, qm__right_own, qm__engine_storage(e), error);
+    return qm__engine_need_vault(e, qm__engine_storage(e), error);
 }
 
 bool
 qm__switchover_commit(qm_engine *e, qm_figures *figures, GError **error)
 {
-    qm_decision d;
-
     figures->decide = qm__switchover_decide;
     figures->image_id = e->record.image_id;
     if (!drain(e, error) || !need_vault(e, error))
@@ -125,7 +122,7 @@ qm__switchover_commit(qm_engine *e, qm_figures *figures, GError **error)
     if (e->paused_at != 0)
         figures->pause_us = qm__now() - e->paused_at;
     if (!qm__engine_transition(e, QM_EVENT_COMMIT, figures,
-                               qm__engine_storage(e), &d, error))
+                               qm__engine_storage(e), NULL, error))
         return false;
     qm__vault_yield(e->vault);
     QM_CRASH_POINT("committed");
@@ -154,7 +151,6 @@ qm__switchover_take_over(qm_engine *e, GError **error)
     qm_figures figures = {.decide = qm__switchover_decide,
                           .image_id = committed.image_id};
     int64_t since = qm__engine_paused_since(e, &committed), pause;
-    qm_decision d;
 
     qm__engine_need_fencing(e);
     (void) qm__engine_pause_begins(e); /* for who finds it, if we die */
@@ -164,7 +160,7 @@ qm__switchover_take_over(qm_engine *e, GError **error)
         return false;
     figures.pause_us = MAX(g_get_real_time() - since, 1);
     if (!qm__engine_transition(e, QM_EVENT_RESUMED, &figures,
-                               qm__engine_storage(e), &d, error) ||
+                               qm__engine_storage(e), NULL, error) ||
         !resume(e, error))
         return false;
     pause = MAX(g_get_real_time() - since, 1);
