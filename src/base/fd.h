@@ -22,8 +22,7 @@ qm__fd_close(qm_fd fd)
 }
 G_DEFINE_AUTO_CLEANUP_FREE_FUNC(qm_fd, qm__fd_close, -1)
 
-/* An eventfd as a flag to poll for: readable while it is set.  -1 sets errno.
- */
+/* An eventfd, which is readable while it is set.  -1: see errno. */
 static inline qm_fd
 qm__event_new(void)
 {

@@ -38,16 +38,6 @@ struct qm_ahead {
     uint8_t *bounce; /* a chunk that lies across windows */
 };
 
-static uint8_t *
-new_buffer(void)
-{
-    uint8_t *buf = aligned_alloc(QM_CHUNK_HEADER, QM_CHUNK_MAX);
-
-    if (buf == NULL)
-        g_error("out of memory");
-    return buf;
-}
-
 qm_ahead *
 qm__ahead_new(qm_store *store)
 {
@@ -62,7 +52,7 @@ qm__ahead_new(qm_store *store)
     a->n_windows = MAX(a->least, QM_DEPTH_MAX);
     a->windows = g_new0(window, a->n_windows);
     a->depth.depth = QM_DEPTH_MIN;
-    a->bounce = new_buffer();
+    a->bounce = qm__chunk_alloc(QM_CHUNK_MAX);
     return a;
 }
 
@@ -183,7 +173,7 @@ read_ahead(qm_ahead *a, uint32_t need, GError **error)
         if (w->length == 0)
             break;
         if (w->buf == NULL)
-            w->buf = new_buffer();
+            w->buf = qm__chunk_alloc(QM_CHUNK_MAX);
         a->in_flight++;
         a->count++;
         if (!a->store->ops->read(a->store, w->offset, w->buf, w->length,

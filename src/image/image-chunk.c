@@ -6,6 +6,7 @@
  * area before (older images, another VM) never passes for this image.
  */
 #include "config.h"
+#include <stdlib.h>
 #include <string.h>
 #include "base/codec.h"
 #include "base/crc32c.h"
@@ -167,4 +168,14 @@ qm__digest_get(GChecksum *digest, uint8_t *ret_digest)
     gsize length = QM_DIGEST_LEN;
 
     g_checksum_get_digest(digest, ret_digest, &length);
+}
+
+uint8_t *
+qm__chunk_alloc(size_t size)
+{
+    uint8_t *buf = aligned_alloc(QM_CHUNK_HEADER, size);
+
+    if (buf == NULL)
+        g_error("out of memory");
+    return buf;
 }

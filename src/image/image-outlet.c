@@ -222,9 +222,7 @@ qm__outlet_room(qm_outlet *o)
     if (o->sent - o->seen == o->n)
         return NULL;
     if (d->buf == NULL)
-        d->buf = aligned_alloc(QM_CHUNK_HEADER, QM_CHUNK_MAX);
-    if (d->buf == NULL)
-        g_error("out of memory");
+        d->buf = qm__chunk_alloc(QM_CHUNK_MAX);
     return d;
 }
 

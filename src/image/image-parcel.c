@@ -16,9 +16,7 @@ qm__parcel_new(uint32_t room)
     qm_parcel *p = g_new0(qm_parcel, 1);
 
     p->room = room;
-    p->block = aligned_alloc(QM_CHUNK_HEADER, QM_CHUNK_HEADER + room);
-    if (p->block == NULL)
-        g_error("out of memory");
+    p->block = qm__chunk_alloc(QM_CHUNK_HEADER + room);
     return p;
 }
 

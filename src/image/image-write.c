@@ -78,9 +78,7 @@ qm__image_writer_new(qm_store *store, const uint8_t *vm_uuid, uint64_t image_id,
     w->depth.depth = QM_DEPTH_MIN;
     w->flush_every = FLUSH_EVERY;
     w->digest = g_checksum_new(G_CHECKSUM_SHA256);
-    w->first = aligned_alloc(QM_CHUNK_HEADER, QM_CHUNK_HEADER);
-    if (w->first == NULL)
-        g_error("out of memory");
+    w->first = qm__chunk_alloc(QM_CHUNK_HEADER);
     w->intake = qm__intake_new(vm_uuid, image_id, span - QM_CHUNK_HEADER);
     return w;
 }

@@ -49,6 +49,8 @@ typedef struct {
     uint64_t end;
 } qm_chunk;
 
+/* A buffer that is aligned for direct I/O; never NULL.  Free with free(). */
+uint8_t *qm__chunk_alloc(size_t size);
 /* Encodes the header into @block (QM_CHUNK_HEADER bytes). */
 void
 qm__chunk_out(const qm_chunk *chunk, const uint8_t *vm_uuid, uint8_t *block);
