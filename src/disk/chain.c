@@ -6,7 +6,6 @@
  * parsed, because the first sector of a raw disk belongs to the guest.
  */
 #include "config.h"
-#include <string.h>
 #include "disk.h"
 #include "image-header.h"
 

@@ -14,7 +14,6 @@
 #include "config.h"
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <string.h>
 #include <unistd.h>
 #include <corosync/cpg.h>

@@ -12,7 +12,6 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
-#include <glib/gstdio.h>
 #include "base/log.h"
 #include "base/runtime.h"
 #include "node.h"

@@ -9,7 +9,6 @@
 #include "config.h"
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 #include <crm/crm.h>
 #include <crm/cib.h>
 #include "base/fd.h"

@@ -4,7 +4,6 @@
  * Disks on iSCSI LUNs, read in a session that never registers.
  */
 #include "config.h"
-#include <string.h>
 #include "base/secret.h"
 #include "disk/disk.h"
 #include "storage/scsi/reservation.h"

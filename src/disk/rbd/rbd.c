@@ -4,7 +4,6 @@
  * RBD images, read with the same Ceph user as the guest's QEMU.
  */
 #include "config.h"
-#include <string.h>
 #include "base/secret.h"
 #include "base/timeouts.h"
 #include "domain/rbd/rbd-source.h"

@@ -7,7 +7,6 @@
 #include "config.h"
 #include "engine/engine-private.h"
 #include "engine/hotplug/iscsi/ungated-luns.h"
-#include "virt/disk-host.h"
 #include "virt/vm-ping.h"
 #include "vault/vm-disks.h"
 

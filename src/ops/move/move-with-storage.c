@@ -8,7 +8,6 @@
  */
 #include "config.h"
 #include <string.h>
-#include "arrival.h"
 #include "ops/cluster/cluster-retry.h"
 #include "ops/diagnose/explain.h"
 #include "move-with-storage.h"

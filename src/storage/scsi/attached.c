@@ -6,7 +6,6 @@
  */
 #include "config.h"
 #include <errno.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include "base/each.h"

@@ -8,7 +8,6 @@
  */
 #include "config.h"
 #include <poll.h>
-#include <string.h>
 #include <unistd.h>
 #include "base/bounded.h"
 #include "base/fd.h"
