@@ -26,7 +26,7 @@
     "id=\"vm-web-instance_attributes-hypervisor\" name=\"hypervisor\" "        \
     "value=\"qemu:///system\"/><nvpair id=\"c\" name=\"config\" "              \
     "value=\"/etc/libvirt/qemu/web.xml\"/></instance_attributes>"              \
-    "<operations><op id=\"o\" name=\"monitor\" interval=\"30s\"/>"             \
+    "<operations><op id=\"op\" name=\"monitor\" interval=\"30s\"/>"            \
     "</operations></primitive>"
 #define CIB                                                                    \
     "<cib><configuration><crm_config><cluster_property_set id=\"o\"><nvpair "  \
