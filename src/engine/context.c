@@ -232,7 +232,7 @@ qm__take_edited_xml(char **xml, char *next)
 {
     if (next == NULL)
         return;
-    g_free(*xml);
+    qm__secret_free(*xml);
     *xml = next;
 }
 

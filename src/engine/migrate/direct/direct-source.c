@@ -146,15 +146,6 @@ open_link(qm_engine *e, const qm_node *target, GError **error)
 
 /* --- choosing ------------------------------------------------------------ */
 
-static void
-replace(char **xml, char **next)
-{
-    if (*next == NULL)
-        return;
-    qm__secret_free(*xml);
-    *xml = g_steal_pointer(next);
-}
-
 /* What the destination lacks is not adapted: its libvirt refuses the domain. */
 static bool
 adapt_xml(qm_engine *e, const qm_node *target, GError **error)
@@ -166,14 +157,13 @@ adapt_xml(qm_engine *e, const qm_node *target, GError **error)
         !qm__netmap_apply(map, target->name, e->link->xml, xml, error) ||
         !qm__tpm_keep_text(*xml, &next, error))
         return false;
-    replace(xml, &next);
+    qm__take_edited_xml(xml, g_steal_pointer(&next));
     if ((e->sources->ungated[0] != NULL || qm__disk_move_has_links(e)) &&
         !qm__engine_add_gates(e, *xml, &next, error))
         return false;
-    replace(xml, &next);
+    qm__take_edited_xml(xml, g_steal_pointer(&next));
     qm__files_pause_on_error(e, *xml, xml);
-    next = qm__files_claim(e, *xml);
-    replace(xml, &next);
+    qm__take_edited_xml(xml, qm__files_claim(e, *xml));
     return true;
 }
 
