@@ -178,14 +178,14 @@ constraints_go(void **state)
 }
 
 static void
-a_blocked_resource_is_refused(void **state)
+a_blocked_resource_fails(void **state)
 {
     blocked = true;
     for (qm_await what = QM_AWAIT_STARTED; what <= QM_AWAIT_STOPPED; what++) {
         fail_for(0, QM_ERROR_IO);
         CHECK_FAILS(qm__await_resource(&options.op, "vm1", what,
                                        now + 60 * QM_S, NULL, &err),
-                    QM_ERROR_REFUSED);
+                    QM_ERROR_IO);
         assert_int_equal(asked, 2); /* the status, and the CIB for the cause */
     }
     blocked = false;
@@ -212,7 +212,7 @@ main(void)
         cmocka_unit_test(a_look_is_repeated),
         cmocka_unit_test(rest_is_awaited),
         cmocka_unit_test(constraints_go),
-        cmocka_unit_test(a_blocked_resource_is_refused),
+        cmocka_unit_test(a_blocked_resource_fails),
         cmocka_unit_test(an_interrupt_ends_the_wait),
     };
 

@@ -114,6 +114,16 @@ has_reached(const qm_placement *at, qm_await what)
     return at->found && n == 1 && at->pending == NULL && !at->failed;
 }
 
+/* The caller has already changed something, so this is no refusal. */
+static bool
+fail_blocked(const qm_op_context *ctx, const char *id, GError **error)
+{
+    g_autoptr(GError) why = NULL;
+
+    return qm__refuse_blocked(ctx, id, &why) ||
+           qm__fail(error, QM_ERROR_IO, "%s", why->message);
+}
+
 bool
 qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
                    int64_t deadline, char **ret_node, GError **error)
@@ -131,7 +141,7 @@ qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
             return true;
         }
         if (at.found && at.blocked)
-            return qm__refuse_blocked(ctx, id, error);
+            return fail_blocked(ctx, id, error);
         if (start && at.found && at.failed && at.pending == NULL)
             return qm__fail(error, QM_ERROR_IO,
                             "%s has failed to start; crm_mon -1rf shows why",

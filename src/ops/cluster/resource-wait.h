@@ -36,8 +36,7 @@ typedef enum {
 } qm_await;
 
 /* Waits until the resource is active on one node, or on none, with no action
- * pending.  A failure ends the wait.  @ret_node: where; NULL if stopped.
- * REFUSED: it is blocked. */
+ * pending.  A failure ends the wait.  @ret_node: where; NULL if stopped. */
 bool qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
                         int64_t deadline, char **ret_node, GError **error);
 

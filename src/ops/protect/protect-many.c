@@ -49,7 +49,6 @@ protect_one(const qm_op_context *ctx, const qm_protect_request *request,
         qm__op_progress(ctx, "Protecting %s", request->vm);
     if (!qm__op_protect(ctx, request, &result, &why)) {
         bool unsuitable = !request->recover && !result.checked &&
-                          result.completed == NULL &&
                           g_error_matches(why, QM_ERROR, QM_ERROR_REFUSED);
 
         add_item(items, request->vm,
