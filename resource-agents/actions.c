@@ -16,6 +16,9 @@
 #include "base/plain.h"
 #include "engine/outage/share-outage.h"
 #include "engine/action/in-place.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/cluster.h"
+#include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
 #include "engine/integrity/shared-disks.h"
 #include "engine/outage/start-failure.h"
@@ -26,7 +29,9 @@
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
 #define RETRY_MS     500 /* how often a vault that is away is looked for */
 #define FORGIVE_TIME (5 * QM_S)
-#define CANCEL_TIME  (5 * QM_S) /* for Pacemaker to act on a report */
+#define CANCEL_TIME  (5 * QM_S)  /* for Pacemaker to act on a report */
+#define RECORD_TIME  (20 * QM_S) /* for a reported failure to reach the CIB */
+#define QUERY_TIME   (5 * QM_S)
 
 static const qm_agent_action actions[] = {
     {"start", qm__do_start, 180, 0, -1, true, true},
@@ -431,45 +436,78 @@ check_health(qm_agent *a)
     return qm__agent_failed(a, error);
 }
 
+/* Pacemaker drops a failure whose failure-timeout ends during a long
+ * transition, and its executor reports only a result that has changed. */
+static void
+report_if_forgotten(const qm_agent *a, const qm_local *note)
+{
+    int64_t deadline = qm__deadline_in(QUERY_TIME);
+    g_autoptr(qm_cluster) cluster = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    g_autoptr(GError) why = NULL;
+    const char *node;
+
+    if (!qm__cluster_open(deadline, &cluster, NULL) ||
+        !qm__cib_load(deadline, &cib, NULL))
+        return; /* the next monitor asks again */
+    node = qm__cluster_self(cluster)->name;
+    if (!qm__failure_is_forgotten(cib, a->resource, node))
+        return;
+    qm__warning("VM %s: its failure expired before Pacemaker recovered it: "
+                "reporting it again",
+                note->name);
+    if (!qm__failure_report(a->resource, node, &why))
+        qm__warning("VM %s: %s; run crm_resource --refresh -r %s", note->name,
+                    why->message, a->resource);
+}
+
 /* quickmigd reports the same failure, or stops a guest that is to stay off.
  * Pacemaker then cancels this monitor, whose result would count once more. */
 static void
-yield_to_daemon(const qm_agent *a, bool ended, int64_t deadline)
+after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline)
 {
     g_auto(qm_local) note = {0};
 
     if (!qm__local_read(a->params.vault, &note, NULL))
         return;
+    if (qm__local_failure_age(note.uuid) > RECORD_TIME)
+        report_if_forgotten(a, &note);
     if ((ended && a->params.stays_off) ||
         !qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR)) {
         qm__info("waiting for quickmigd to notify Pacemaker");
         g_usleep((gulong) MIN(CANCEL_TIME, qm__remaining(deadline)));
+        (void) qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR);
     }
+}
+
+/* Leaves the engine open. */
+static ocf_code
+monitor(qm_agent *a)
+{
+    g_autoptr(GError) error = NULL;
+    bool running = false, vouched = false;
+
+    if (a->watched && !a->probe && a->depth == 0) {
+        begin_engine(a);
+        if (qm__engine_seen_lately(a->engine))
+            return check_health(a);
+        end_engine(a);
+    }
+    if (!open_to_look(a, &vouched, &error) ||
+        (!vouched && (!a->probe || qm__engine_is_own_vm(a->engine, NULL)) &&
+         !qm__engine_monitor(a->engine, a->probe, &running, &error)))
+        return judge_failure(a, error);
+    if (vouched)
+        return OCF_SUCCESS;
+    return running ? check_health(a) : OCF_NOT_RUNNING;
 }
 
 ocf_code
 qm__do_monitor(qm_agent *a)
 {
-    g_autoptr(GError) error = NULL;
-    ocf_code code = OCF_SUCCESS;
-    bool running = false, vouched = false;
+    ocf_code code = monitor(a);
     int64_t deadline;
 
-    if (a->watched && !a->probe && a->depth == 0) {
-        begin_engine(a);
-        running = qm__engine_seen_lately(a->engine);
-        if (running)
-            code = check_health(a);
-        end_engine(a);
-        if (running)
-            return code;
-    }
-    if (!open_to_look(a, &vouched, &error) ||
-        (!vouched && (!a->probe || qm__engine_is_own_vm(a->engine, NULL)) &&
-         !qm__engine_monitor(a->engine, a->probe, &running, &error)))
-        code = judge_failure(a, error);
-    else if (!vouched)
-        code = running ? check_health(a) : OCF_NOT_RUNNING;
     if (a->probe)
         qm__engine_probed(a->engine);
     if (a->probe && code == OCF_SUCCESS)
@@ -477,7 +515,7 @@ qm__do_monitor(qm_agent *a)
     deadline = qm__engine_timeouts(a->engine)->work;
     end_engine(a);
     if (!a->probe && !a->unscheduled && code != OCF_SUCCESS)
-        yield_to_daemon(a, code == OCF_NOT_RUNNING, deadline);
+        after_failed_monitor(a, code == OCF_NOT_RUNNING, deadline);
     return code;
 }
 

@@ -200,6 +200,18 @@ qm__local_claim_failure(const uint8_t *uuid, qm_finder finder)
            (finder == QM_FOUND_BY_MONITOR && strcmp(first, name) == 0);
 }
 
+int64_t
+qm__local_failure_age(const uint8_t *uuid)
+{
+    g_autofree char *path = qm__vm_path(uuid, CLAIM);
+    struct stat claim;
+
+    if (lstat(path, &claim) != 0)
+        return 0;
+    /* The clock may have been set back. */
+    return llabs(g_get_real_time() - (int64_t) claim.st_mtime * G_USEC_PER_SEC);
+}
+
 /* --- addresses ----------------------------------------------------------- */
 
 /* Behind the name of a file whose address was given up. */

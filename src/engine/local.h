@@ -46,6 +46,8 @@ typedef enum { QM_FOUND_BY_MONITOR, QM_FOUND_BY_DAEMON } qm_finder;
  * reports it.  True: that is @finder.  A monitor keeps the claim of an earlier
  * monitor, but quickmigd reports once.  Writing the note resets it. */
 bool qm__local_claim_failure(const uint8_t *uuid, qm_finder finder);
+/* Microseconds since that claim; 0 without one. */
+int64_t qm__local_failure_age(const uint8_t *uuid);
 
 /* Has this vault ever been open on this node, in whatever boot?  Then its
  * address is right, and storage that does not answer there is away.  Below

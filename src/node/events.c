@@ -34,7 +34,6 @@
 #include "base/timeouts.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
-#include "pacemaker/change.h"
 #include "pacemaker/fail-count.h"
 #include "pacemaker/placement.h"
 #include "virt/health.h"
@@ -72,22 +71,6 @@ typedef struct {
 } report;
 
 /* --- reporting, on a thread of the pool ---------------------------------- */
-
-/* That it is counted once matters less than that it is told. */
-static bool
-tell_pacemaker(const char *node, const char *resource, GError **error)
-{
-    g_autoptr(GError) why = NULL;
-    int before;
-    bool counted = qm__fail_count_begin(
-        resource, node, qm__deadline_in(CALL_LIMIT), &before, &why);
-    bool told = qm__resource_fail(node, resource, error);
-
-    if (!counted || !qm__fail_count_end(resource, node, told, before,
-                                        qm__deadline_in(CALL_LIMIT), &why))
-        qm__info("%s: its fail count may be wrong: %s", resource, why->message);
-    return told;
-}
 
 /* Its monitors let it go on when there is room. */
 static bool
@@ -178,7 +161,7 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
         return;
     }
     qm__warning("VM %s %s unexpectedly: notifying Pacemaker", note->name, how);
-    if (!tell_pacemaker(events->node, note->resource, &why))
+    if (!qm__failure_report(note->resource, events->node, &why))
         qm__warning("VM %s: %s; its next monitor will report it", note->name,
                     why->message);
 }

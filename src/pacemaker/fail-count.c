@@ -4,11 +4,14 @@
 #include <poll.h>
 #include <string.h>
 #include "base/fail.h"
+#include "base/log.h"
 #include "base/timeouts.h"
+#include "change.h"
 #include "internal.h"
 #include "fail-count.h"
 
 #define COUNTED (3 * QM_S) /* for Pacemaker to count it */
+#define CALL    (5 * QM_S)
 #define LOOK_MS 200
 
 #define CODE_GENERIC 1 /* OCF_ERR_GENERIC */
@@ -56,9 +59,10 @@ set(const char *name, const char *node, int value, int64_t deadline,
     return qm__tool_check(argv, NULL, "set a fail count", deadline, error);
 }
 
-bool
-qm__fail_count_begin(const char *resource, const char *node, int64_t deadline,
-                     int *ret_before, GError **error)
+/* @ret_before: the count until now. */
+static bool
+count_begin(const char *resource, const char *node, int64_t deadline,
+            int *ret_before, GError **error)
 {
     g_autofree char *name = name_of(resource);
     int before;
@@ -72,10 +76,11 @@ qm__fail_count_begin(const char *resource, const char *node, int64_t deadline,
     return true;
 }
 
-/* A Pacemaker that counts it once has come to @before. */
-bool
-qm__fail_count_end(const char *resource, const char *node, bool told,
-                   int before, int64_t deadline, GError **error)
+/* Waits until the count is right, or makes it so.  A Pacemaker that counts it
+ * once has come to @before. */
+static bool
+count_end(const char *resource, const char *node, bool told, int before,
+          int64_t deadline, GError **error)
 {
     g_autofree char *name = name_of(resource);
     int64_t until = MIN(deadline, qm__deadline_in(COUNTED));
@@ -92,17 +97,60 @@ qm__fail_count_end(const char *resource, const char *node, bool told,
            set(name, node, before + 1, deadline, error);
 }
 
-/* --- failed starts ------------------------------------------------------- */
-
-static bool
-restarts_on_failure(const qm_cib *cib, const qm_cib_rsc *primitive)
+bool
+qm__failure_report(const char *resource, const char *node, GError **error)
 {
-    const qm_cib_op *op = qm__rsc_op(primitive, "start");
+    g_autoptr(GError) why = NULL;
+    int before;
+    bool counted =
+        count_begin(resource, node, qm__deadline_in(CALL), &before, &why);
+    bool told = qm__resource_fail(node, resource, error);
+
+    if (!counted ||
+        !count_end(resource, node, told, before, qm__deadline_in(CALL), &why))
+        qm__info("%s: its fail count may be wrong: %s", resource, why->message);
+    return told;
+}
+
+/* --- failures in the history --------------------------------------------- */
+
+/* The on-fail of @op, which may be NULL. */
+static const char *
+policy_of(const qm_cib *cib, const qm_cib_op *op)
+{
     const char *policy = op != NULL ? op->on_fail : NULL;
 
+    if (policy == NULL && op != NULL)
+        policy = qm__attr_unconditional(op->meta, "on-fail");
     if (policy == NULL)
         policy = qm__attr_unconditional(cib->op_defaults, "on-fail");
-    return policy == NULL || strcmp(policy, "restart") == 0;
+    return policy != NULL ? policy : "restart";
+}
+
+/* A reported failure restarts the resource whatever its monitors say. */
+static bool
+forbids_recovery(const qm_cib *cib, const qm_cib_rsc *r)
+{
+    QM_EACH (op, r->ops)
+        if (qm__same(op->name, "monitor") &&
+            (g_ascii_strcasecmp(policy_of(cib, op), "ignore") == 0 ||
+             g_ascii_strcasecmp(policy_of(cib, op), "block") == 0))
+            return true;
+    return r->template != NULL && forbids_recovery(cib, r->template);
+}
+
+bool
+qm__failure_is_forgotten(const qm_cib *cib, const char *resource,
+                         const char *node)
+{
+    const qm_cib_rsc *primitive = qm__cib_primitive(cib, resource);
+    const qm_cib_action *last = qm__cib_action(cib, resource, node, "last");
+
+    return primitive != NULL &&
+           qm__cib_meta(cib, primitive, "failure-timeout") != NULL &&
+           !forbids_recovery(cib, primitive) && last != NULL &&
+           last->status != QM_EXEC_PENDING &&
+           qm__cib_action(cib, resource, node, "last_failure") == NULL;
 }
 
 qm_start_result
@@ -114,7 +162,8 @@ qm__failed_start_find(const qm_cib *cib, const char *resource, const char *node,
     const qm_cib_action *failure =
         qm__cib_action(cib, resource, node, "last_failure");
 
-    if (primitive == NULL || !restarts_on_failure(cib, primitive))
+    if (primitive == NULL ||
+        !qm__same(policy_of(cib, qm__rsc_op(primitive, "start")), "restart"))
         return QM_START_NOT_FAILED;
     if (last == NULL || last->status == QM_EXEC_PENDING)
         return QM_START_UNDECIDED;

@@ -15,13 +15,13 @@
 #include <quickmig/error.h>
 #include "pacemaker/model/cib-model.h"
 
-/* Before it is told.  @ret_before: the count until now. */
-bool qm__fail_count_begin(const char *resource, const char *node,
-                          int64_t deadline, int *ret_before, GError **error);
-/* After that.  @told: false: it was not.  Waits until the count is right, or
- * makes it so. */
-bool qm__fail_count_end(const char *resource, const char *node, bool told,
-                        int before, int64_t deadline, GError **error);
+/* Reports that @resource has failed on @node, and counts it once. */
+bool qm__failure_report(const char *resource, const char *node, GError **error);
+
+/* Given that the monitor of @resource keeps failing on @node: has Pacemaker
+ * forgotten that, although it is configured to recover the resource?  Pure. */
+bool qm__failure_is_forgotten(const qm_cib *cib, const char *resource,
+                              const char *node);
 
 typedef enum {
     QM_START_NOT_FAILED,

@@ -84,6 +84,20 @@ a_new_failure_is_not_settled_with_the_old(void **state)
     "<lrm_rsc_op id='a_last_failure_0' operation='" operation                  \
     "' op-status='" status "' rc-code='" code "'/>"
 
+/* @history is that of n2.  On n1, a start has failed. */
+static const qm_cib *
+cib_with(const char *meta, const char *operations, const char *history)
+{
+    g_autofree char *text = g_strdup_printf(
+        "<cib><primitive id='a'><meta_attributes>%s</meta_attributes>"
+        "<operations>%s</operations></primitive>"
+        "<node_state uname='n1'>%s</node_state>"
+        "<node_state uname='n2'>%s</node_state></cib>",
+        meta, operations, FAILURE("start", "2", "1"), history);
+
+    return cib_of(text);
+}
+
 static void
 failures_that_count(void **state)
 {
@@ -105,16 +119,48 @@ failures_that_count(void **state)
     };
 
     for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
-        g_autofree char *text = g_strdup_printf(
-            "<cib><primitive id='a'><operations><op name='start' %s/>"
-            "</operations></primitive><node_state uname='n1'>%s</node_state>"
-            "<node_state uname='n2'>%s</node_state></cib>",
-            rows[i].on_fail, FAILURE("start", "2", "1"), rows[i].history);
+        g_autofree char *start =
+            g_strdup_printf("<op name='start' %s/>", rows[i].on_fail);
+        const qm_cib *cib = cib_with("", start, rows[i].history);
 
-        if (qm__failed_start_find(cib_of(text), "a", "n2", rows[i].timed_out) !=
+        if (qm__failed_start_find(cib, "a", "n2", rows[i].timed_out) !=
             rows[i].expected)
             fail_msg("row %zu", i);
     }
+}
+
+#define MONITOR(rest) "<op name='monitor' " rest "</op>"
+
+static void
+forgotten_failures(void **state)
+{
+    static const struct {
+        const char *operations, *history;
+        bool expected;
+    } rows[] = {
+        {MONITOR(">"), LAST("0"), true},
+        {MONITOR("on-fail='fence'>"), LAST("0"), true},
+        {"<op name='stop' on-fail='block'/>", LAST("0"), true},
+        {MONITOR(">"), FAILURE("monitor", "0", "7"), false},
+        {MONITOR(">"), LAST("-1"), false},
+        {MONITOR(">"), "", false},
+        {MONITOR("on-fail='block'>"), LAST("0"), false},
+        {MONITOR(">") MONITOR("on-fail='ignore'>"), LAST("0"), false},
+        {MONITOR("><meta_attributes><nvpair name='on-fail' value='Ignore'/>"
+                 "</meta_attributes>"),
+         LAST("0"), false},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        const qm_cib *cib =
+            cib_with("<nvpair name='failure-timeout' value='10min'/>",
+                     rows[i].operations, rows[i].history);
+
+        if (qm__failure_is_forgotten(cib, "a", "n2") != rows[i].expected)
+            fail_msg("row %zu", i);
+    }
+    assert_false(qm__failure_is_forgotten(cib_with("", MONITOR(">"), LAST("0")),
+                                          "a", "n2"));
 }
 
 int
@@ -125,6 +171,7 @@ main(void)
         cmocka_unit_test(polls_slow_down),
         IN_SCRATCH(a_new_failure_is_not_settled_with_the_old),
         cmocka_unit_test(failures_that_count),
+        cmocka_unit_test(forgotten_failures),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
