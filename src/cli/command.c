@@ -75,6 +75,25 @@ cli_finish(const GString *out, const GError *error)
     return cli_exit_code(error);
 }
 
+/* On a command line that may be wrong. */
+static bool
+is_given(char **argv, const char *option)
+{
+    for (; *argv != NULL && strcmp(*argv, "--") != 0; argv++)
+        if (strcmp(*argv, option) == 0)
+            return true;
+    return false;
+}
+
+/* Is the JSON output one object per line?  @command NULL: unknown. */
+static bool
+prints_lines(const cli_command *command, char **argv)
+{
+    return (command != NULL && strcmp(command->name, "send") == 0) ||
+           is_given(argv, "--watch") || is_given(argv, "-w") ||
+           is_given(argv, "--until-done");
+}
+
 static void
 run_command(const cli_command *command, char **argv, GString *out,
             GError **error)
@@ -94,17 +113,8 @@ run_command(const cli_command *command, char **argv, GString *out,
     if (options->json)
         cli_json_finish(b, out);
     if (!ok && options->json && out->len == 0)
-        print_json_error(*error, options->watch, out);
-}
-
-/* On a command line that may be wrong. */
-static bool
-is_given(char **argv, const char *option)
-{
-    for (; *argv != NULL && strcmp(*argv, "--") != 0; argv++)
-        if (strcmp(*argv, option) == 0)
-            return true;
-    return false;
+        print_json_error(*error, options->watch || prints_lines(command, argv),
+                         out);
 }
 
 int
@@ -112,7 +122,7 @@ cli_run(char **argv)
 {
     g_autoptr(GString) out = g_string_new(NULL);
     g_autoptr(GError) error = NULL;
-    const cli_command *command;
+    const cli_command *command = NULL;
     unsigned words;
 
     if (argv[0] != NULL && argv[1] == NULL &&
@@ -126,7 +136,6 @@ cli_run(char **argv)
         run_command(command, argv + words, out, &error);
     if (error != NULL && error->domain == QM_USAGE_ERROR && out->len == 0 &&
         is_given(argv, "--json"))
-        print_json_error(
-            error, is_given(argv, "--watch") || is_given(argv, "-w"), out);
+        print_json_error(error, prints_lines(command, argv), out);
     return cli_finish(out, error);
 }

@@ -97,6 +97,12 @@ refuse 2 "VM is missing" "$QUICKMIG" discard
 refuse 2 "no command given" "$QUICKMIG"
 refuse 2 "VM is missing" "$QUICKMIG" discard --json
 json '.error.code == "usage" and (.error.message | test("VM is missing"))'
+for stream in send "send web test:///default --from test:///default" \
+    "jobs --until-done" "jobs --watch --frob"; do
+    read -ra words <<<"$stream"
+    ! "$QUICKMIG" "${words[@]}" --json >out 2>err || fail "$stream has succeeded"
+    tail -n 1 out | jq -e .error.code >/dev/null || fail "$stream: not one line: $(<out)"
+done
 refuse 2 "one of --xml, --new-disks" "$QUICKMIG" vault edit $V --new-disks --new-firmware
 refuse 3 "there is no vault" "$QUICKMIG" vault show /run/dir
 [[ $(fingerprint /run/dir) == "$before" ]] || fail "something was changed"
