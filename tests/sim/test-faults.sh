@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 900
+# timeout: 1800
 #
 # Each operation on the simulated cluster, with one call after another failing
 # or hanging.

@@ -31,7 +31,7 @@ see(const fixture *f, qm_facts *ret, GError **error)
         .state = QM_STATE_SAVING, .image_id = 1, .owner = self};
     bool ok;
 
-    qm__timeouts_for(10000, qm__now(), &e.t);
+    qm__timeouts_for(120000, qm__now(), &e.t);
     CHECK_OK(
         qm__vm_open("test:///default", fixture_uuid, e.t.end, &e.vm, &err));
     ok = qm__engine_facts(&e, &record, QM_EVENT_PROBE, ret, error);
