@@ -68,15 +68,6 @@ write_inputs(const checker *c, const survey_vm *vm, GString *state)
         survey_write(c->s->dir, vm->resource, ".inputs", digest);
 }
 
-static bool
-has_started_here(const survey *s, const char *id)
-{
-    const qm_cib_action *last = qm__cib_action(s->cib, id, s->self, "last");
-
-    return last != NULL && last->status == QM_EXEC_DONE && last->rc == 0 &&
-           g_strcmp0(last->operation, "stop") != 0;
-}
-
 /* Paths on storage that moves with the VM are not checked.  Those on a clone
  * are, but it starts at the same time as quickmigd, and may be slower. */
 static bool
@@ -84,7 +75,8 @@ is_accounted_for(const checker *c, const char *id)
 {
     QM_EACH_IN (const qm_carrier, carrier, c->resolver.carriers)
         if (strcmp(carrier->own, id) == 0)
-            return !carrier->everywhere || has_started_here(c->s, id);
+            return !carrier->everywhere ||
+                   qm__carrier_has_started(c->s->cib, carrier, c->s->self);
     return false;
 }
 

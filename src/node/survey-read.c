@@ -423,23 +423,31 @@ is_here(const qm_resource *r, qm_local *ret_local)
            ret_local->generation > 0;
 }
 
-/* Another node has its file system, which is no fault of this one. */
+/* Another node has the vault's file system, or Pacemaker has yet to mount it
+ * here and makes the VM wait for that.  Neither is a fault of this node. */
 static bool
-is_away(const qm_resource *r, const GPtrArray *carriers)
+is_away(const qm_resource *r, const GPtrArray *carriers, const qm_cib *cib,
+        const char *self)
 {
     g_autoptr(qm_url) url = NULL;
     const qm_carrier *missing =
         qm_url_parse(r->vault, &url, NULL) && qm__vault_path(url) != NULL
             ? qm__carrier_missing(carriers, qm__vault_path(url))
             : NULL;
+    bool with, after;
 
-    return missing != NULL && !missing->everywhere;
+    if (missing == NULL || !missing->everywhere)
+        return missing != NULL;
+    qm__carrier_ties(cib, missing, r->id, &with, &after);
+    return with && after && !qm__carrier_has_started(cib, missing, self);
 }
 
 /* Which copies are to be read anew, oldest first. */
 static GArray *
-due(const GPtrArray *resources, const GPtrArray *carriers, const char *dir)
+due(const GPtrArray *resources, const qm_cib *cib, const char *self,
+    const char *dir)
 {
+    g_autoptr(GPtrArray) carriers = qm__carriers(cib);
     GArray *list = g_array_new(FALSE, FALSE, sizeof(copy));
 
     QM_EACH_IN (const qm_resource, r, resources) {
@@ -448,7 +456,7 @@ due(const GPtrArray *resources, const GPtrArray *carriers, const char *dir)
 
         if (r->vault != NULL &&
             (c.trouble || c.age >= (is_here(r, &local) ? FRESH_HERE : FRESH)) &&
-            !is_away(r, carriers))
+            !is_away(r, carriers, cib, self))
             g_array_append_val(list, c);
     }
     g_array_sort(list, older_first);
@@ -504,7 +512,6 @@ survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
                 const qm_node *self, int64_t deadline)
 {
     g_autoptr(GPtrArray) resources = qm__cib_vms(cib, given);
-    g_autoptr(GPtrArray) carriers = qm__carriers(cib);
     g_autoptr(GArray) list = NULL;
     g_autoptr(GHashTable) problems = NULL;
     GPtrArray *vms;
@@ -512,7 +519,7 @@ survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
     forget_others(resources, dir);
     qm__definitions_prune(resources, dir);
     vms = g_ptr_array_new_with_free_func(free_vm);
-    list = due(resources, carriers, dir);
+    list = due(resources, cib, self->name, dir);
     problems = refresh_some(list, dir, self->id,
                             MIN(deadline, qm__deadline_in(ALL_TIME)));
     QM_EACH_IN (const qm_resource, r, resources) {

@@ -320,3 +320,13 @@ qm__carrier_missing(const GPtrArray *carriers, const char *directory)
 
     return c != NULL && !qm__is_mounted(c->what, NULL) ? c : NULL;
 }
+
+bool
+qm__carrier_has_started(const qm_cib *cib, const qm_carrier *carrier,
+                        const char *node)
+{
+    const qm_cib_action *last = qm__cib_action(cib, carrier->own, node, "last");
+
+    return last != NULL && last->status == QM_EXEC_DONE && last->rc == 0 &&
+           g_strcmp0(last->operation, "stop") != 0;
+}

@@ -59,6 +59,9 @@ char *qm__carrier_text(const qm_carrier *carrier);
  * (@ret_after)?  By a group, or by constraints between the two. */
 void qm__carrier_ties(const qm_cib *cib, const qm_carrier *carrier,
                       const char *resource, bool *ret_with, bool *ret_after);
+/* By the history of @node. */
+bool qm__carrier_has_started(const qm_cib *cib, const qm_carrier *carrier,
+                             const char *node);
 /* Those that @resource goes with; each id once.  Empty: its moves do not depend
  * on any. */
 GPtrArray *qm__carriers_of(const qm_cib *cib, const char *resource);

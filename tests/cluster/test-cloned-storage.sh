@@ -66,7 +66,9 @@ misses_the_vault() {
     [[ $(published reason) == *"$DIR/"* ]]
 }
 
+# After any real maintenance, quickmigd is due to read the vault again.
 mounted_after_quickmigd_starts() {
+    on n2 touch --no-create --date '1 hour ago' /run/quickmig/survey/web.xml
     on n1 crm_resource --ban -r fs-clone -N n2
     on n1 crm_standby -N n2 -v off
     lab_wait_until 60 misses_the_vault || die "n2 does not check the VM"
