@@ -9,6 +9,9 @@
 #   many_vms_gone                  without them
 #   ticks_of NAME...               processor time of these programs on all nodes,
 #                                  children included, in 1/100 s
+#   cheaper_than_polling WHO PROGRAMS COMMAND...
+#                                  during COMMAND and the next minute, PROGRAMS use
+#                                  less CPU time than polling the status would
 
 many_vms() {
     local i node primitives='' constraints=''
@@ -52,4 +55,29 @@ ticks_of() {
                 cut -d")" -f2- /proc/$p/stat | cut -d" " -f13-16; done' sh "$name"
         done
     done | tr ' ' '\n' | paste -sd+ | bc
+}
+
+# The CPU time of one "quickmig status" on each node.
+ticks_of_status() {
+    local node
+    for node in $NODES; do
+        # shellcheck disable=SC2016 # for the node's shell
+        on "$node" sh -c 'quickmig status --json >/dev/null
+            cut -d")" -f2- /proc/$$/stat | cut -d" " -f15-16'
+    done | tr ' ' '\n' | paste -sd+ | bc
+}
+
+cheaper_than_polling() { # WHO PROGRAMS COMMAND...
+    local interval=30 programs began used polling seconds=$SECONDS
+    read -ra programs <<<"$2"
+    began=$(ticks_of "${programs[@]}")
+    "${@:3}"
+    timeout 60 tail -f /dev/null || true
+    used=$(($(ticks_of "${programs[@]}") - began))
+    seconds=$((SECONDS - seconds))
+    polling=$(($(ticks_of_status) * seconds / interval))
+    echo "shown: $1 for $seconds s, with a stop and a start:" \
+        "$((used / seconds)).$((used * 10 / seconds % 10)) % of a processor," \
+        "$((100 * used / polling)) % of polling every $interval s"
+    [[ $used -lt $polling ]] || die "watching took $used ticks, polling would take $polling"
 }

@@ -216,9 +216,16 @@ shows_a_death() {
     watch_no_more
 }
 
+_stop_and_start() {
+    on n1 quickmig stop c1 >/dev/null
+    on n1 quickmig start c1 >/dev/null
+    for node in n1 n2 n3; do
+        told status-$node '.vms[0].state == "SAVED"'
+    done
+}
+
 # A page on each node shows 200 VMs: what does that cost?
 costs_little() {
-    local began used seconds
     say "--- 200 VMs, watched on three nodes"
     watch_no_more
     many_vms 200
@@ -229,20 +236,7 @@ costs_little() {
     for node in n1 n2 n3; do
         told status-$node '.vms | length == 201' 60
     done
-    began=$(ticks_of quickmig)
-    seconds=$SECONDS
-    on n1 quickmig stop c1 >/dev/null
-    on n1 quickmig start c1 >/dev/null
-    for node in n1 n2 n3; do
-        told status-$node '.vms[0].state == "SAVED"'
-    done
-    say "ticks for a stop and a start: $(($(ticks_of quickmig) - began))"
-    timeout 60 tail -f /dev/null || true
-    used=$(($(ticks_of quickmig) - began))
-    seconds=$((SECONDS - seconds))
-    echo "shown: watching: 200 VMs on three nodes for $seconds s, with a stop and" \
-        "a start: $((used / seconds)) % of a processor"
-    [[ $used -lt $((5 * seconds)) ]] || die "more than 5 %: $used in $seconds s"
+    cheaper_than_polling "watching: 200 VMs on three nodes" quickmig _stop_and_start
 }
 
 cluster_up 3

@@ -261,7 +261,7 @@ drain_stopped() {
     local from
     from=$(vm_node vm1)
     say "--- a drain of $from, stopped after the page was loaded anew"
-    lab limit "$from" 100mbit storage
+    lab limit "$from" 30mbit storage # the copy must outlast a reload of the page
     page stopDrain "$from"
     lab limit "$from" none storage
     cluster_idle
@@ -274,9 +274,14 @@ _is_loaded() { # NODE
     [[ $(on "$1" pgrep -xc quickmig) == 2 ]]
 }
 
+_stop_and_start() {
+    on n1 quickmig stop web >/dev/null
+    on n1 quickmig start web >/dev/null
+}
+
 # What the nodes spend on it; the browser's part is the administrator's machine's.
 costs_little() {
-    local node vms pids=() began used seconds programs=(cockpit-ws cockpit-bridge quickmig)
+    local node vms pids=()
     say "--- 200 VMs, and a page on each node"
     many_vms 200
     vms=$(on n1 cibadmin --query --scope resources | grep -c 'type="VirtualMachine"')
@@ -288,19 +293,11 @@ costs_little() {
         lab_wait_until 120 test -e "$QM_LAB_DIR/page/open-$node" || die "no page on $node"
         lab_wait_until 60 _is_loaded $node || die "the page on $node keeps running commands"
     done
-    began=$(ticks_of "${programs[@]}")
-    seconds=$SECONDS
-    on n1 quickmig stop web >/dev/null
-    on n1 quickmig start web >/dev/null
-    timeout 60 tail -f /dev/null || true
-    used=$(($(ticks_of "${programs[@]}") - began))
-    seconds=$((SECONDS - seconds))
+    cheaper_than_polling "cockpit/console: 200 VMs on three pages" \
+        'cockpit-ws cockpit-bridge quickmig' _stop_and_start
     rm "$QM_LAB_DIR"/page/open-n?
     wait "${pids[@]}"
     many_vms_gone
-    echo "shown: cockpit/console: 200 VMs on three pages for $seconds s, with a stop" \
-        "and a start: $((used / seconds)).$((used * 10 / seconds % 10)) % of a processor"
-    [[ $used -lt $((5 * seconds)) ]] || die "more than 5 %: $used in $seconds s"
 }
 
 cluster_up 3
