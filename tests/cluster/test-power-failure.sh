@@ -43,6 +43,8 @@ migration() {
 power_failure() {
     local node pid pids=() before
     say "--- every node stops the cluster, and is switched off"
+    # With the lab's 2 s, the first two nodes to return would fence a slower third.
+    on n1 crm_attribute --name dc-deadtime --update "$(patient 20)s"
     before=$(($(saves app) + $(saves db)))
     for node in $NODES; do
         { on "$node" quickmig cluster stop --yes --for "$(patient 30)s" &&

@@ -205,6 +205,7 @@ target_dies() {
     on n1 crm configure location then-n2 s1 50: n2
     on n1 crm configure location then-n3 '/^s[2-5]$/' 50: n3
     lab limit n1 100mbit storage
+    lab limit n2 10mbit storage # s1 must outlast the first migration to n3
     on n1 crm node standby n1
     lab_wait_until 120 has_arrived_on_n3 "$before" || die "none arrives on n3"
     lab limit n1 20mbit storage
@@ -213,6 +214,7 @@ target_dies() {
     lab kill n3
     killed=$(now_wall_ms)
     lab limit n1 none storage
+    lab limit n2 none storage
     cluster_idle 180
     none_on n1
     for vm in $VMS; do

@@ -349,6 +349,7 @@ typedef struct {
     const qm_image_writer *w;
     bool storage;  /* it waits for the storage */
     int64_t until; /* it is held back; 0: not begun */
+    int64_t began;
 } hold;
 
 static uint64_t
@@ -358,13 +359,17 @@ held_back(void *opaque, bool *ret_storage)
 
     if (qm__image_written(h->w) < 2 * MIB)
         return UINT64_MAX;
-    if (h->until == 0)
-        h->until = qm__deadline_in(300 * QM_MS);
+    if (h->until == 0) {
+        int64_t twice_the_rest = 34 * (qm__now() - h->began);
+
+        h->until =
+            qm__deadline_in(CLAMP(twice_the_rest, 300 * QM_MS, 5 * QM_S));
+    }
     *ret_storage = h->storage;
     return qm__passed(h->until) ? UINT64_MAX : 0;
 }
 
-/* What is decided after a wait of 300 ms. */
+/* What is decided after a wait that outweighs the writing. */
 static char *
 decision_after(bool storage)
 {
@@ -373,7 +378,7 @@ decision_after(bool storage)
     g_autofree uint8_t *data = stream_new(length, STREAM_SOFT);
     g_autoptr(qm_image_writer) w =
         qm__image_writer_new(&f->base, image_vm, IMAGE_ID, QM_CODEC_AUTO);
-    hold h = {w, storage, 0};
+    hold h = {w, storage, 0, qm__now()};
 
     qm__image_writer_bound(w, held_back, -1, &h);
     write_part(w, data, length);
