@@ -27,7 +27,7 @@ need() {
 }
 
 # A commit whose files have all passed the slow static checks.  Advance it after --all.
-CHECKED=cfac412
+CHECKED=8e8c2932
 
 # Filters paths: without --all, those that are unchanged since then are left out.
 unchecked() {
