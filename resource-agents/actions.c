@@ -476,6 +476,7 @@ after_failed_monitor(const qm_agent *a, bool ended, int64_t deadline)
         !qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR)) {
         qm__info("waiting for quickmigd to notify Pacemaker");
         g_usleep((gulong) MIN(CANCEL_TIME, qm__remaining(deadline)));
+        /* A guest that is to stay off has no claim yet that dates its end. */
         (void) qm__local_claim_failure(note.uuid, QM_FOUND_BY_MONITOR);
     }
 }

@@ -498,7 +498,7 @@ const cli_command cli_commands[] = {
          CLI_FLAG("protect", to_cluster,
                   "protect it in the destination's cluster"),
          DRY_RUN, CLI_OPT_JSON),
-     .handler = cli_send},
+     .handler = cli_send, .json_lines = true},
     {"import", "SOURCE [NAME]", "Import a VM from another hypervisor",
      "SOURCE is an OVA, VMX, VHDX, VHD, VMDK or other disk image, or a\n"
      "libvirt URI of ESX, vCenter or Xen with the VM's name. The VM must be\n"

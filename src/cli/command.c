@@ -89,7 +89,7 @@ is_given(char **argv, const char *option)
 static bool
 prints_lines(const cli_command *command, char **argv)
 {
-    return (command != NULL && strcmp(command->name, "send") == 0) ||
+    return (command != NULL && command->json_lines) ||
            is_given(argv, "--watch") || is_given(argv, "-w") ||
            is_given(argv, "--until-done");
 }

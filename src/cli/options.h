@@ -67,7 +67,8 @@ typedef struct {
     unsigned min_args, max_args;
     const cli_option *options;
     cli_handler handler;
-    int action; /* for a handler that several commands share */
+    int action;      /* for a handler that several commands share */
+    bool json_lines; /* --json prints one object per line */
 } cli_command;
 
 /*
