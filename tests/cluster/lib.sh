@@ -234,7 +234,7 @@ dc_idle() {
 
 # For what Pacemaker does: each look costs it, and the processors are few.
 wait_for_cluster() { # SECONDS COMMAND...
-    LAB_POLL=0.3 lab_wait_until "$@"
+    LAB_POLL=0.$((LAB_PATIENCE < 9 ? LAB_PATIENCE : 9)) lab_wait_until "$@"
 }
 
 # Nothing left to do for Pacemaker.  crm_resource --wait knows what is to be done,

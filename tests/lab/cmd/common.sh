@@ -119,10 +119,11 @@ node_dir() {
 
 # Field 22 of /proc/PID/stat: the start time tells a PID from its reuse.
 start_time() {
-    local stat
-    stat=$(cat "/proc/$1/stat" 2>/dev/null) || return 1
-    [[ ${stat##*) } != Z* ]] || return 1
-    awk '{ print $20 }' <<<"${stat##*) }"
+    local stat fields
+    read -r stat 2>/dev/null <"/proc/$1/stat" || return 1
+    read -ra fields <<<"${stat##*) }"
+    [[ ${fields[0]} != Z ]] || return 1
+    echo "${fields[19]}"
 }
 
 # record_pid FILE PID

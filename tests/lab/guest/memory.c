@@ -57,6 +57,7 @@ page_is(uint64_t page, uint64_t version)
     uint64_t value = seed_of(page, version), diff = 0;
     size_t i;
 
+#pragma GCC unroll 32 /* jumps are slow under TCG */
     for (i = 0; i < WORDS; i++, value += STEP)
         diff |= p[i] ^ value;
     return diff == 0;
