@@ -17,7 +17,7 @@
 
 #define IMAGE_ID UINT64_C(0x1122334455667788)
 #define MIB      (1024 * 1024)
-#define SOON     qm__deadline_in(20 * QM_S)
+#define SOON     qm__deadline_in(600 * QM_S) /* not reached, even with TSan */
 #define SHORTLY  qm__deadline_in(120 * QM_MS)
 
 static const uint8_t image_vm[QM_UUID_LEN] = {0xaa, 0xbb};
