@@ -7,6 +7,8 @@
 #include <poll.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include "image/image-depth.h"
@@ -244,27 +246,34 @@ take_answers(void *opaque, GError **error)
     return true;
 }
 
-static bool
-read_within_a_second(fake_store *f, const uint8_t *data, size_t length)
+/* How often this thread has blocked; being preempted does not count. */
+static long
+count_sleeps(void)
+{
+    struct rusage usage;
+
+    assert_int_equal(getrusage(RUSAGE_THREAD, &usage), 0);
+    return usage.ru_nvcsw;
+}
+
+static long
+sleeps_while_reading(fake_store *f, const uint8_t *data, size_t length)
 {
     g_autoptr(qm_image_reader) r =
         qm__image_reader_new(&f->base, image_vm, IMAGE_ID);
     int fd = memfd_create("restored", MFD_CLOEXEC);
     other_use use = {f, r, 0};
-    g_autoptr(GError) why = NULL;
-    bool ok = qm__image_read_to(r, fd, false, qm__deadline_in(QM_S),
-                                take_answers, &use, &why);
+    long sleeps = -count_sleeps();
 
-    assert_true(ok || g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT));
-    if (ok)
-        check_contents(fd, data, length);
+    CHECK_OK(qm__image_read_to(r, fd, false, SOON, take_answers, &use, &err));
+    sleeps += count_sleeps();
+    check_contents(fd, data, length);
     assert_int_equal(close(fd), 0);
-    return ok;
+    return sleeps;
 }
 
-/* Then nothing is left to wait for: each wait in vain is 50 ms, and together
- * they are more than a second every time.  A busy machine needs that now and
- * then. */
+/* Then nothing is left to wait for.  A reader that waits anyway sleeps more
+ * than 20 times in every attempt; page faults may do that in some. */
 static void
 answers_taken_elsewhere_are_not_awaited(void **state)
 {
@@ -276,8 +285,26 @@ answers_taken_elsewhere_are_not_awaited(void **state)
     image_save(f, data, length);
     f->delayed = true;
     for (int i = 0; i < 10 && !ok; i++)
-        ok = read_within_a_second(f, data, length);
+        ok = sleeps_while_reading(f, data, length) < 20;
     assert_true(ok);
+}
+
+typedef struct {
+    int fd;
+    size_t length;
+} expected_output;
+
+static bool
+cancel_once_complete(void *opaque, GError **error)
+{
+    const expected_output *out = opaque;
+    struct stat st;
+
+    assert_int_equal(fstat(out->fd, &st), 0);
+    if ((size_t) st.st_size < out->length)
+        return true;
+    g_set_error_literal(error, QM_ERROR, QM_ERROR_CANCELLED, "complete");
+    return false;
 }
 
 /* Reads what is there of an unfinished image. */
@@ -287,10 +314,12 @@ read_up_to(fake_store *f, const uint8_t *data, size_t length)
     g_autoptr(qm_image_reader) r =
         qm__image_reader_new(&f->base, image_vm, IMAGE_ID);
     int fd = memfd_create("restored", MFD_CLOEXEC);
+    expected_output out = {fd, length};
 
     qm__image_reader_threads(r, image_threads);
-    CHECK_FAILS(qm__image_read_to(r, fd, true, SHORTLY, NULL, NULL, &err),
-                QM_ERROR_TIMEOUT);
+    CHECK_FAILS(
+        qm__image_read_to(r, fd, true, SOON, cancel_once_complete, &out, &err),
+        QM_ERROR_CANCELLED);
     check_contents(fd, data, length);
     assert_int_equal(close(fd), 0);
 }
