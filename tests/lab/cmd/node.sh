@@ -80,6 +80,19 @@ node_is_missed() { # NODE
     done
 }
 
+node_member_or_off() {
+    node_is_member "$1" || ! node_pid "$1"
+}
+
+# The fencing for a node's last failure may come after it has been powered on again.
+node_wait_joined() { # NODE
+    if [[ $AUTO_REBOOT == no ]]; then
+        wait_until 90 "$1 as a member of the cluster" node_member_or_off "$1"
+        node_pid "$1" >/dev/null || cmd_start "$1" --no-wait
+    fi
+    cluster_wait_member "$1"
+}
+
 # Only one start of a node at a time (fence device, user): a fence device that
 # starts a node again, which it has killed while it booted, waits for us.
 cmd_start() {
@@ -125,7 +138,7 @@ cmd_start() {
         say "$node: off again before it had booted, see $LAB_DIR/fence.log"
     fi
     exec {fd}>&-
-    [[ $PACEMAKER == no || $wait == no ]] || cluster_wait_member "$node"
+    [[ $PACEMAKER == no || $wait == no ]] || node_wait_joined "$node"
     ! node_booted "$node" || say "$node: started"
 }
 
