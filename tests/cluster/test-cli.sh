@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# all: functional/cli-* run these commands without a cluster
 # timeout: 600
 #
 # quickmig on a cluster: status by resource and by VM, with a vault that is

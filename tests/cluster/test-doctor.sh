@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# all: unit/cli_doctor* have the findings, and cluster/protect a healthy cluster
 # timeout: 300
 #
 # quickmig doctor on a real cluster: a healthy one has no finding; each of the

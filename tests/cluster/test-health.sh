@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# all: unit/health_test has the logic
 # timeout: 400
 #
 # Guest health: an answer by the agent and by a command; one miss touches

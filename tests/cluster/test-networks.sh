@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: functional and unit tests have the cases, cluster/placement the cluster
+# all: functional and unit tests have the cases
 # timeout: 300
 #
 # Nodes that are not alike: a network with another name there (network_map), by

@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
+# all: cluster/admin has a placement round, and unit/eligible_test the logic
 # timeout: 400
 #
 # Where a VM may run: a node without the bridge, and one whose libvirt does not

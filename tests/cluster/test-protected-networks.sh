@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: it waits out the hysteresis; cluster/placement has the refusal
+# all: it waits out the hysteresis
 # timeout: 600
 #
 # Uplinks that lose carrier.  Each node's br5 has a veth as its uplink, whose

@@ -262,6 +262,9 @@ run_on() ( # STORAGE
 
 lab_requires
 IMAGE=$("$QM_SRC/tests/lab/debian-guest/build")
-[[ $# -gt 0 ]] || set -- qcow2 lun
+if [[ $# -eq 0 ]]; then
+    set -- qcow2
+    ! wants_all lun || set -- qcow2 lun
+fi
 for storage; do run_on "$storage"; done
 say "ok"

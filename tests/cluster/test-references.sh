@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: unit/references_test has the XML, and cluster/placement one case
+# all: unit/references_test has the XML
 # timeout: 400
 #
 # The periodic check against real libvirt: a node that lacks something that a

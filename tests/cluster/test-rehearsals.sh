@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: cluster/verify has the main case, and unit/scratch_test the XML
+# all: cluster/admin has a rehearsal, and unit/scratch_test the XML
 # timeout: 600
 #
 # What a rehearsal never does, observed while a libvirt hook holds its domain;

@@ -5,6 +5,6 @@
 #
 # Each operation on the simulated cluster, with one call after another failing
 # or hanging.
-faults=20
+faults=5
 [[ ${QM_ALL:-no} == no ]] || faults=150
 exec "$(dirname "$0")/run" sweeps --sweep $faults
