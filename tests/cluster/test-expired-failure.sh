@@ -61,12 +61,25 @@ may_stay_off() {
     qemu_dies "with on_guest_shutdown=stop"
 }
 
+health_check_fails() {
+    on n1 cibadmin --modify --allow-create --xml-text '<primitive id="vm1"><operations>
+        <op id="health" name="monitor" interval="4s" timeout="60s">
+        <instance_attributes id="health-attributes">
+        <nvpair id="health-level" name="OCF_CHECK_LEVEL" value="10"/>
+        </instance_attributes></op></operations></primitive>'
+    cluster_idle
+    fails_meanwhile "the health check fails" virsh -q qemu-agent-command vm1 \
+        '{"execute":"lab-silent","arguments":{"ms":100000000}}'
+}
+
 cluster_up 2
-MONITOR_INTERVAL=3s vm_create vm1 lun -- --ip 10.77.0.101
+MONITOR_INTERVAL=3s vm_create vm1 lun health_timeout=2 shutdown_timeout=5 -- \
+    --agent --ip 10.77.0.101
 on n1 crm_resource --resource vm1 --meta -p failure-timeout -v ${FAILURE_TIMEOUT}s
 vm_start vm1
 qemu_dies "without quickmigd"
 with_all may_stay_off
 with_all node_daemons_up
 with_all qemu_dies "with quickmigd"
+with_all health_check_fails
 say ok
