@@ -395,12 +395,13 @@ reading_ends_at_the_deadline(void **state)
 {
     stream *s = *state;
     askable a = {.limit = 1000};
-    int64_t began = qm__now();
+    int64_t began;
     int fds[2];
 
     image_save(s->store, s->data, LENGTH);
     assert_int_equal(pipe2(fds, O_CLOEXEC | O_NONBLOCK), 0);
     s->store->delayed = true;
+    began = qm__now();
     check_read_to(s, fds[1], SHORTLY, &a, QM_ERROR_TIMEOUT);
     assert_in_range(qm__now() - began, 120 * QM_MS, 2 * QM_S);
     assert_true(a.asked >= 2);

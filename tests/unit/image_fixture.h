@@ -14,10 +14,11 @@
 #include "image/image.h"
 #include "base/timeouts.h"
 #include "unit.h"
+#include "../functional/deadline.h"
 
 #define IMAGE_ID UINT64_C(0x1122334455667788)
 #define MIB      (1024 * 1024)
-#define SOON     qm__deadline_in(600 * QM_S) /* not reached, even with TSan */
+#define SOON     within(30)
 #define SHORTLY  qm__deadline_in(120 * QM_MS)
 
 static const uint8_t image_vm[QM_UUID_LEN] = {0xaa, 0xbb};
@@ -37,7 +38,8 @@ static unsigned image_threads;
 typedef enum { STREAM_RANDOM, STREAM_SOFT, STREAM_MIXED } stream_kind;
 
 /* Bytes that compress badly, well, or now this and now that. */
-static inline uint8_t *
+/* No other thread knows the buffer yet, and watching each byte is slow. */
+__attribute__((no_sanitize("thread"))) static inline uint8_t *
 stream_new(size_t length, stream_kind kind)
 {
     uint8_t *data = g_malloc(length + 1);

@@ -292,16 +292,20 @@ answers_taken_elsewhere_are_not_awaited(void **state)
 typedef struct {
     int fd;
     size_t length;
+    int64_t until; /* 0: not complete yet */
 } expected_output;
 
+/* The reader gets a little longer, in which it must not deliver more or end. */
 static bool
 cancel_once_complete(void *opaque, GError **error)
 {
-    const expected_output *out = opaque;
+    expected_output *out = opaque;
     struct stat st;
 
     assert_int_equal(fstat(out->fd, &st), 0);
-    if ((size_t) st.st_size < out->length)
+    if (out->until == 0 && (size_t) st.st_size >= out->length)
+        out->until = SHORTLY;
+    if (out->until == 0 || !qm__passed(out->until))
         return true;
     g_set_error_literal(error, QM_ERROR, QM_ERROR_CANCELLED, "complete");
     return false;
@@ -314,7 +318,7 @@ read_up_to(fake_store *f, const uint8_t *data, size_t length)
     g_autoptr(qm_image_reader) r =
         qm__image_reader_new(&f->base, image_vm, IMAGE_ID);
     int fd = memfd_create("restored", MFD_CLOEXEC);
-    expected_output out = {fd, length};
+    expected_output out = {.fd = fd, .length = length};
 
     qm__image_reader_threads(r, image_threads);
     CHECK_FAILS(
