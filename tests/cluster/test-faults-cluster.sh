@@ -16,6 +16,7 @@ set -euo pipefail
 . "$(dirname "$0")/lib.sh"
 
 FROZEN_S=0
+declare -A TAKEOVER_GENERATION
 SKEWED=$QM_BUILD/tests/cluster/.libs/skewed-clock.so
 
 shown() {
@@ -236,6 +237,8 @@ freeze_over() { # VM...
     for name; do
         guest_wait_boot "$name" "${VM_BOOT[$name]}" 90 ||
             die "$name was not taken over"
+        owner_is_other "$name"
+        TAKEOVER_GENERATION[$name]=$(vm_record "$name" generation)
     done
     while [[ $(ms_since "$FROZEN_AT") -lt $((FROZEN_S * 1000)) ]]; do
         sleep 0.2 # as long as the test was told to
@@ -251,6 +254,7 @@ freeze_over() { # VM...
 }
 
 node_freezes() {
+    local name
     say "--- n1 freezes, is taken over, and comes back"
     prepare vm1 vm2
     lab fencing lie
@@ -262,11 +266,15 @@ node_freezes() {
     shown "node frozen until taken over: both old copies gone $GONE_MS ms" \
         "after it came back (as seen from outside)"
     # It is a member again: Pacemaker finds the VMs twice, and saves and
-    # restores them.
+    # restores them on any node, n1 included.
     bury
-    vm_other_boot vm1
-    vm_other_boot vm2
-    owner_is_other vm1
+    for name in vm1 vm2; do
+        vm_other_boot "$name"
+        [[ $(vm_record "$name" state) == RUNNING &&
+            $(vm_record "$name" owner) == "$(vm_node "$name")" &&
+            $(vm_record "$name" generation) -ge ${TAKEOVER_GENERATION[$name]} ]] ||
+            die "the record of $name is outdated"
+    done
 }
 
 # The agent wakes up in the middle of its save, which is not its any more.  Its
