@@ -19,12 +19,13 @@ set_parameter() { # NAME VALUE
 }
 
 # corosync and the storage's replies stay at full speed.
-begin() {
+begin() { # [RATE]
+    local rate=${1:-80mbit}
     FROM=$(vm_node vm1) TO=n1
     [[ $FROM != n1 ]] || TO=n2
     vm_remember vm1
-    lab limit "$FROM" 80mbit storage
-    on "$FROM" tc qdisc add dev br0 root tbf rate 80mbit burst 64k latency 20ms
+    lab limit "$FROM" "$rate" storage
+    on "$FROM" tc qdisc add dev br0 root tbf rate "$rate" burst 64k latency 20ms
     : >"$QM_LAB_DIR/nodes/$FROM/log/quickmig/quickmig.log"
 }
 
@@ -87,7 +88,7 @@ stays() { # OPTION...
     set_parameter on_downtime_exceeded cancel
     set_parameter max_throttle 0
     set_parameter downtime_limit 20
-    begin
+    begin 32mbit # even a guest that gets little CPU time dirties more
     output=$(is_refused on n3 quickmig move vm1 "$TO" "$@" 2>&1) || die "it was moved"
     grep 'the downtime would exceed 20 ms' <<<"$output" || die "no reason: $output"
     end
