@@ -85,12 +85,10 @@ node_member_or_off() {
 }
 
 # The fencing for a node's last failure may come after it has been powered on again.
-node_wait_joined() { # NODE
-    if [[ $AUTO_REBOOT == no ]]; then
-        wait_until 90 "$1 as a member of the cluster" node_member_or_off "$1"
-        node_pid "$1" >/dev/null || cmd_start "$1" --no-wait
-    fi
-    cluster_wait_member "$1"
+node_is_fenced_late() { # NODE
+    [[ $AUTO_REBOOT == no ]] || return 1
+    wait_until 90 "$1 as a member of the cluster" node_member_or_off "$1" || exit 1
+    ! node_pid "$1" >/dev/null
 }
 
 # Only one start of a node at a time (fence device, user): a fence device that
@@ -138,8 +136,13 @@ cmd_start() {
         say "$node: off again before it had booted, see $LAB_DIR/fence.log"
     fi
     exec {fd}>&-
-    [[ $PACEMAKER == no || $wait == no ]] || node_wait_joined "$node"
-    ! node_booted "$node" || say "$node: started"
+    [[ $PACEMAKER == yes ]] || wait=no
+    if [[ $wait == yes ]] && node_is_fenced_late "$node"; then
+        cmd_start "$node" --no-wait
+    elif node_booted "$node"; then
+        say "$node: started"
+    fi
+    [[ $wait == no ]] || cluster_wait_member "$node"
 }
 
 # As a package manager does: in the place of those that are there, under running
