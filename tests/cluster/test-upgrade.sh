@@ -78,7 +78,7 @@ upgraded_in_a_move() { # VM TO NODE DESTDIR
     local from
     from=$(vm_node "$1")
     say "$1: $from -> $2, and $3 gets $(version_of "$4") meanwhile"
-    lab limit "$from" 20mbit storage
+    lab limit "$from" 10mbit storage
     ask_cluster crm_resource --move -r "$1" -N "$2" --force
     lab_wait_until 60 _is_saving "$1" || die "$1 is not on its way"
     lab install "$3" "$4"
