@@ -204,7 +204,9 @@ lun_delete() {
     need_lun "$1"
     lun_load "$1"
     if tgt_pid >/dev/null; then
-        tgtadm --op delete --mode target --tid "$TID" --force
+        # Even with --force, tgtd refuses while a command is in progress.
+        wait_until 10 "the target to delete $1" \
+            tgtadm --op delete --mode target --tid "$TID" --force
     fi
     rm -f "$LAB_DIR/luns/$1.conf" "$(lun_path "$1")"
     log "lun $1: deleted"
