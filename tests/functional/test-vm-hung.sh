@@ -76,16 +76,19 @@ file='$RUN/save-1.fifo'/><disks><disk name='vda' snapshot='manual'/></disks>\
 lab exec n1 virsh -c qemu:///system snapshot-create "$UUID" /dev/stdin \
     --no-metadata --atomic <<<"$snapshot" >"$QM_LAB_DIR/virsh.log" 2>&1 &
 virsh=$!
-# It holds the domain meanwhile: nobody can ask for its state.
+# It holds the domain meanwhile: virsh hangs, until quickmig asks for the state.
 libvirtd_waits() {
     # shellcheck disable=SC2016 # expands in the node
     lab exec n1 sh -c 'grep -qx wait_for_partner /proc/$0/task/*/wchan' \
         "$(lab libvirtd n1 pid)"
 }
 wait_until 10 libvirtd_waits
-STEP_MS=500 must_fail timeout 1000 state
-vm save "$RUN" "$IMAGE" || vm save "$RUN" "$IMAGE"
+code=0
+lab exec n1 timeout 2 virsh -c qemu:///system domstate "$UUID" || code=$?
+[[ $code == 124 ]] || fail "libvirtd does not hang"
+is paused
 ! wait "$virsh" || fail "virsh saved into a FIFO without a reader"
+vm save "$RUN" "$IMAGE"
 no_fifo
 vm resume
 guest_goes_on
