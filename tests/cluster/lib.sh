@@ -133,7 +133,7 @@ cluster_empty() {
         on n1 cibadmin --delete-all --force --xpath '//constraints/*' &&
         on n1 cibadmin --delete-all --force \
             --xpath "//resources/*[@id != 'fence_lab']" &&
-        cluster_idle && all_online || return 1
+        cluster_idle && all_online && _clear_fail_counts || return 1
     for node in $NODES; do
         on "$node" pkill -x quickmigd
         lab_wait_until 20 eval "! daemon_runs $node" || return 1
@@ -146,6 +146,19 @@ cluster_empty() {
     done
     rm -rf "$QM_LAB_DIR"/{shared,console}/*
     : >"$QM_LAB_DIR/fence.log"
+}
+
+# They outlive their resource, and would ban the next test's VM of that name.
+_clear_fail_counts() {
+    _no_fail_counts && return
+    on n1 crm_resource --cleanup >/dev/null &&
+        wait_for_cluster 5 _no_fail_counts && cluster_idle
+}
+
+_no_fail_counts() {
+    local status
+    status=$(on n1 cibadmin --query --scope status) &&
+        [[ $status != *'name="fail-count-'* ]]
 }
 
 # One that was killed may be on its way back.

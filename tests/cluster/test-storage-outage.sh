@@ -1,7 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# all: unit/storage_wait_test has the logic
 # shares: a cluster of three nodes
 # timeout: 600
 #
