@@ -37,8 +37,10 @@ static unsigned image_threads;
 
 typedef enum { STREAM_RANDOM, STREAM_SOFT, STREAM_MIXED } stream_kind;
 
-/* Bytes that compress badly, well, or now this and now that. */
-/* No other thread knows the buffer yet, and watching each byte is slow. */
+/*
+ * Bytes that compress badly, well, or in turn.  ThreadSanitizer would be slow
+ * here, and no other thread knows the buffer yet.
+ */
 __attribute__((no_sanitize("thread"))) static inline uint8_t *
 stream_new(size_t length, stream_kind kind)
 {
