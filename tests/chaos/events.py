@@ -312,11 +312,20 @@ class Events:
         if self.lab.boot_of(node) == boot and self.lab.init_of(node):
             self.lab.lab("thaw", node, check=False)
 
+    def temporarily(self, *faults, remedy, for_):
+        """A command that fails, as when its node dies, may still have taken
+        effect, so the remedy always runs."""
+        try:
+            for fault in faults:
+                self.lab.lab(*fault)
+            time.sleep(for_ / 1000)
+        finally:
+            self.lab.lab(*remedy)
+
     def cut(self, node, net, way, for_):
-        self.lab.lab("cut", node, net, *([] if way == "both" else
-                                         [f"--{way}"]))
-        time.sleep(for_ / 1000)
-        self.lab.lab("heal", node, net)
+        options = [] if way == "both" else [f"--{way}"]
+        self.temporarily(["cut", node, net, *options],
+                         remedy=["heal", node, net], for_=for_)
 
     def cut_cluster(self, node, way, for_):
         self.cut(node, "cluster", way, for_)
@@ -328,25 +337,19 @@ class Events:
         self.cut(node, "all", way, for_)
 
     def slow_storage(self, node, mbit, for_):
-        self.lab.lab("limit", node, f"{mbit}mbit", "storage")
-        time.sleep(for_ / 1000)
-        self.lab.lab("limit", node, "none", "storage")
+        self.temporarily(["limit", node, f"{mbit}mbit", "storage"],
+                         remedy=["limit", node, "none", "storage"], for_=for_)
 
     def restart_target(self):
         self.lab.lab("target", "restart")
 
     def freeze_target(self, for_):
-        self.lab.lab("target", "freeze")
-        time.sleep(for_ / 1000)
-        self.lab.lab("target", "thaw")
+        self.temporarily(["target", "freeze"],
+                         remedy=["target", "thaw"], for_=for_)
 
     def share_fault(self, actions, remedy, for_, nodes=()):
-        try:
-            for action in actions:
-                self.lab.lab("share", action, *nodes)
-            time.sleep(for_ / 1000)
-        finally:
-            self.lab.lab("share", remedy, *nodes)
+        self.temporarily(*(["share", action, *nodes] for action in actions),
+                         remedy=["share", remedy, *nodes], for_=for_)
 
     def hang_share(self, for_):
         self.share_fault(["hang"], "resume", for_)
@@ -374,6 +377,5 @@ class Events:
         self.fencing("fail", for_=for_)
 
     def fencing(self, *mode, for_):
-        self.lab.lab("fencing", *mode)
-        time.sleep(for_ / 1000)
-        self.lab.lab("fencing", "honest")
+        self.temporarily(["fencing", *mode],
+                         remedy=["fencing", "honest"], for_=for_)
