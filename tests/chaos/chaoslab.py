@@ -340,6 +340,11 @@ class ChaosLab(benchlab.Lab):
                 return False
         return True
 
+    def is_reunited(self):
+        """Every node has joined, so all have the same configuration."""
+        return self.is_complete() and self.is_idle() and all(
+            self.says(node) in ("S_IDLE", "S_NOT_DC") for node in self.nodes)
+
     def is_at_rest(self):
         return self.is_complete() and self.is_idle() and \
             all(self.is_well(vm) for vm in self.machines) and \

@@ -30,6 +30,7 @@ class Events:
         self.names = {"host": host, "x": x, "y": y}
         self.failed = []
         self.frozen = set()
+        self.last_requests = []  # (function, arguments)
 
     def run(self):
         threads = [threading.Thread(target=self.do, args=(step,), daemon=True)
@@ -68,6 +69,17 @@ class Events:
             if self.lab.init_of(node) and node not in self.frozen:
                 return self.on(node, *command)
         return ""
+
+    def end_with(self, request, *args):
+        self.last_requests.append((request, args))
+        request(*args)
+
+    def repeat_last_requests(self):
+        """A node that was being cut off may have stored a request, but not the
+        one that undid it. When it rejoins, Pacemaker keeps the configuration
+        with the higher version, which may be that node's."""
+        for request, args in self.last_requests:
+            request(*args)
 
     def put_right(self):
         for vm in self.lab.machines:
@@ -140,22 +152,22 @@ class Events:
     def standby(self, node, for_):
         self.set_standby(node, "on")
         time.sleep(for_ / 1000)
-        self.set_standby(node, "off")
+        self.end_with(self.set_standby, node, "off")
 
     def drain(self, node):
         self.elsewhere("quickmig", "drain", node, "--yes")
         self.elsewhere("quickmig", "undrain", node)
-        self.set_standby(node, "off")
+        self.end_with(self.set_standby, node, "off")
 
     def stop_start(self, for_):
         self.lab.set_role(self.vm, False)
         time.sleep(for_ / 1000)
-        self.lab.set_role(self.vm, True)
+        self.end_with(self.lab.set_role, self.vm, True)
 
     def restart(self):
         self.elsewhere("crm_resource", "--restart", "-r", self.vm.name,
                        "--timeout=90")
-        self.lab.set_role(self.vm, True)
+        self.end_with(self.lab.set_role, self.vm, True)
 
     def leave(self, node, for_):
         boot = self.lab.boot_of(node)
