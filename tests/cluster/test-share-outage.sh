@@ -121,6 +121,28 @@ space_comes_late() {
     vm_same_boot web
 }
 
+waits_for_space() { # NODE
+    log_count_exceeds "$1" "waiting for space on $SHARED" 0
+}
+
+# Its stop cannot be postponed.
+full_while_node_shuts_down() {
+    local node leaving
+    say "the share is full while the VM's node shuts down"
+    node=$(vm_node web)
+    on n1 crm_resource -r web --meta -p allow-migrate -v false
+    cluster_idle
+    lab share fill
+    lab pacemaker "$node" stop &
+    leaving=$!
+    lab_wait_until 30 waits_for_space "$node" || die "the stop does not wait"
+    lab share free
+    wait "$leaving" || die "$node does not shut down"
+    lab pacemaker "$node" start
+    cluster_idle
+    vm_same_boot web
+}
+
 not_mounted() { # NODE TEXT
     lab share unmount "$1"
     answers "$1" "$2" status
@@ -142,6 +164,7 @@ not_mounted n3 "(sw:/share) is not mounted on this node: run mount $SHARED"
 has_not_failed web
 stop_waits_for_space
 with_all space_comes_late
+with_all full_while_node_shuts_down
 with_all poweroff_needs_no_space
 with_all poweroff_ends_postponed_stop
 nobody_is_fenced

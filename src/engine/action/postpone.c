@@ -31,8 +31,9 @@
 #include "engine/outage/share-outage.h"
 #include "stop-request.h"
 
-#define POLL       (500 * QM_MS)
-#define RECORDED_S 10 /* until Pacemaker has recorded the failure */
+#define POLL           (500 * QM_MS)
+#define POWEROFF_POLLS 6  /* between two queries of the CIB */
+#define RECORDED_S     10 /* until Pacemaker has recorded the failure */
 
 /* @resource NULL: the directory. */
 static char *
@@ -244,6 +245,48 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
     e->t.end =
         MIN(e->t.end, qm__deadline_in(MIN(QM_OUTAGE_PATIENCE, e->t.call)));
     return true;
+}
+
+static bool
+await_space(qm_engine *e, const qm_local *vm, const qm_mount *m, int64_t until)
+{
+    for (unsigned polls = 0;; polls++) {
+        g_autoptr(qm_mount) full = qm__full_mount(m->dir);
+
+        if (full == NULL)
+            return true;
+        if (polls == 0)
+            qm__engine_report(e, "stop", "waiting for space on %s (%s)", m->dir,
+                              m->source);
+        if ((polls % POWEROFF_POLLS == 0 && is_poweroff(e, vm)) ||
+            !qm__poll_again(POLL, until))
+            return false;
+    }
+}
+
+/* A guest whose own disks are full cannot shut down either, so it waits
+ * longer than one that only lacks space for its vault. */
+bool
+qm__stop_await_space(qm_engine *e, GError **error)
+{
+    int64_t until = qm__engine_half(e);
+    g_autoptr(qm_mount) earlier = g_steal_pointer(&e->was_full);
+    g_autoptr(qm_mount) full = NULL, vault = NULL;
+    qm_local vm;
+
+    if (!qm__engine_identify(e, &vm))
+        return false;
+    full = qm__full_mount_of_guest(vm.uuid);
+    if (full != NULL)
+        return !is_poweroff(e, &vm) &&
+               !postpone_for_space(e, &vm, full, error) &&
+               await_space(e, &vm, full, until);
+    if (g_error_matches(*error, QM_ERROR, QM_ERROR_NO_SPACE))
+        vault = qm__remote_mount(e->params.vault);
+    if (vault == NULL)
+        return earlier != NULL;
+    return await_space(e, &vm, vault,
+                       MIN(until, e->began + QM_OUTAGE_PATIENCE));
 }
 
 bool

@@ -11,7 +11,10 @@
 /* Waits while the engine is patient.  False: the stop is postponed, and has to
  * fail. */
 bool qm__stop_await_server(qm_engine *e, GError **error);
-/* Before a guest is ended without being saved.  False: as above. */
+/* After a save has failed with @error: postpones the stop if a file system is
+ * full, or else waits for space.  True: save again. */
+bool qm__stop_await_space(qm_engine *e, GError **error);
+/* Before a guest is ended without being saved.  False: postponed. */
 bool qm__stop_may_lose_memory(qm_engine *e, GError **error);
 /* The same for a guest that has arrived directly, while its source's commit
  * hangs. */

@@ -28,6 +28,9 @@
 #include "postpone.h"
 #include "engine/data/image-stamps.h"
 
+/* A save that does not fit fills the file system each time. */
+#define SAVES_MAX 3
+
 /* Off, disks flushed, and written so. */
 static bool
 power_off(qm_engine *e, const char *cause, GError **error)
@@ -217,10 +220,13 @@ has_crashed(qm_engine *e)
 static bool
 save_or_shut_down(qm_engine *e, GError **error)
 {
-    g_autoptr(GError) why = NULL;
     bool queues = qm__engine_need_xml(e, NULL) && qm__engine_has_queues(e);
+    bool again = true;
 
-    if (!has_crashed(e) && save_fits(e) && has_turn(e)) {
+    for (unsigned tries = 1;
+         again && !has_crashed(e) && save_fits(e) && has_turn(e); tries++) {
+        g_autoptr(GError) why = NULL;
+
         if (save_patiently(e, &why)) {
             if (queues)
                 qm__disks_bar(e);
@@ -231,10 +237,13 @@ save_or_shut_down(qm_engine *e, GError **error)
         if (g_error_matches(why, QM_ERROR, QM_ERROR_LOST) &&
             e->record.state != QM_STATE_RUNNING)
             return qm__propagate(error, &why);
-        qm__engine_report(e, "stop",
-                          "save failed: %s: shutting the guest "
-                          "down instead",
-                          why->message);
+        qm__engine_end_turn(e); /* other VMs need not wait with this one */
+        again = tries < SAVES_MAX && qm__stop_await_space(e, &why);
+        if (e->postponed)
+            return qm__propagate(error, &why);
+        qm__engine_report(e, "stop", "save failed: %s: %s", why->message,
+                          again ? "trying again"
+                                : "shutting the guest down instead");
     }
     return shut_down(e, QM_KILL_NO_STOP, error);
 }

@@ -22,8 +22,8 @@ outage_at(const char *path)
                : qm__remote_mount(path);
 }
 
-static qm_mount *
-full_at(const char *path)
+qm_mount *
+qm__full_mount(const char *path)
 {
     struct statfs fs;
 
@@ -72,7 +72,7 @@ qm__outage_of_guest(const uint8_t *uuid)
 qm_mount *
 qm__full_mount_of_guest(const uint8_t *uuid)
 {
-    return find_for_guest(uuid, true, full_at);
+    return find_for_guest(uuid, true, qm__full_mount);
 }
 
 bool

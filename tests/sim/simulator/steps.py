@@ -9,7 +9,9 @@ from pathlib import Path
 from .kernel import DIR, SHARED, Failure
 from .libvirt import MACHINE
 from .node import BUILD, SOURCE
+from .world import mount_tmpfs
 
+MS_REMOUNT = 32
 COMMAND_LIMIT, IDLE_LIMIT = 600, 600    # seconds
 QUIET = 1                               # for quickmigd to react
 DOMAIN = """<domain type='kvm'><name>{name}</name><uuid>{uuid}</uuid>
@@ -156,6 +158,13 @@ class Steps:
 
     def do_halt(self, name):
         yield from self.world.guest(name).runs_in.shut_down()
+
+    def do_fill(self):
+        mount_tmpfs(SHARED, "size=32m", MS_REMOUNT)
+        with open(f"{SHARED}/filler", "wb") as filler:
+            space = os.statvfs(SHARED)
+            os.posix_fallocate(filler.fileno(), 0,
+                               space.f_bavail * space.f_frsize)
 
     def do_fault(self, mode, pattern):
         self.world.faults.add(mode, pattern)

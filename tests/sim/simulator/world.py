@@ -21,8 +21,9 @@ from .tools import Tools
 MNT_DETACH = 2
 
 
-def mount_tmpfs(path):
-    if libc.mount(b"sim", path.encode(), b"tmpfs", 0, b"mode=755") != 0:
+def mount_tmpfs(path, options="mode=755", flags=0):
+    if libc.mount(b"sim", path.encode(), b"tmpfs", flags,
+                  options.encode()) != 0:
         raise OSError(ctypes.get_errno(), f"cannot mount {path}")
 
 
