@@ -15,8 +15,10 @@
 #include "vm-internal.h"
 #include "base/timeouts.h"
 
-/* QEMU's emulator lost dirty pages in the fast path of its dirty bitmap until
- * 9.0.  That path is taken for memory in whole units of this size only. */
+/* Until 9.0, QEMU's emulator regularly lost dirty pages in the fast path of its
+ * dirty bitmap, which it takes for memory in whole units of this size.  libvirt
+ * rounds memory up to MiB, so only a test guest that overrides QEMU's command
+ * line gets the slow path.  That one can lose a page, too, but rarely. */
 #define FIXED_VERSION UINT64_C(9000000) /* as libvirt counts: 9.0.0 */
 #define BITMAP_UNIT   (256 * 1024)      /* bytes */
 

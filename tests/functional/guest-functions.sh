@@ -17,9 +17,7 @@
 
 GUEST_DIR=${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}/guest
 VHOST=${QM_RUN_DIR:-/run/quickmig}/gate/${UUID:-}-vda.vhost.sock
-# 8 KiB more than 192 MiB: QEMU 7.2 under TCG loses dirty pages of memory in whole
-# units of 256 KiB.
-GUEST_KIB=$((192 * 1024 + 8))
+GUEST_KIB=$((192 * 1024 + $("$QM_SRC/tests/lab/live-safe-kib")))
 GUEST='' MARK=0 DISK_ARGS=()
 
 guest_build() {

@@ -21,8 +21,7 @@ usage: lab vm-xml NAME [OPTION...]
   --mac MAC          (default: from NAME)
   --bridge NAME      (default br0)
   --cpu-model MODEL  <cpu> with this exact model (default: libvirt's choice)
-  --live-safe        RAM size with which QEMU 7.2's TCG loses no dirty pages
-                     in a live save
+  --live-safe        a RAM size that quickmig copies live with this QEMU
   --shared           that memory, with --live-safe, as others may share it
   --agent            a channel for the guest's agent
   --tpm              a TPM of swtpm
@@ -129,18 +128,17 @@ vm_interface() {
     echo "<rom enabled='no'/></interface>"
 }
 
-# QEMU 7.2 under TCG loses dirty pages in a live save by a fast path that it
-# takes only for RAM that is a multiple of 256 KiB: 8 KiB more avoid it.
 vm_commandline() {
-    local backend=memory-backend-ram
+    local backend=memory-backend-ram kib
     [[ $SHARED == no ]] || backend=memory-backend-memfd,share=on
     [[ $LIVE_SAFE == yes ]] || return 0
+    kib=$((MEMORY * 1024 + $("$LAB_SRC/live-safe-kib")))
     cat <<XML
 <qemu:commandline>
 <qemu:arg value='-object'/>
-<qemu:arg value='$backend,id=qmram,size=$((MEMORY * 1048576 + 8192))'/>
+<qemu:arg value='$backend,id=qmram,size=$((kib * 1024))'/>
 <qemu:arg value='-machine'/><qemu:arg value='memory-backend=qmram'/>
-<qemu:arg value='-m'/><qemu:arg value='size=$((MEMORY * 1024 + 8))k'/>
+<qemu:arg value='-m'/><qemu:arg value='size=${kib}k'/>
 </qemu:commandline>
 XML
 }
