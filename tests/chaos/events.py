@@ -81,13 +81,15 @@ class Events:
         for request, args in self.last_requests:
             request(*args)
 
+    def clear_constraints(self, vm):
+        benchlab.wait_until(120, "a coordinator", lambda: self.lab.order(
+            "crm_resource", "--clear", "-r", vm.name), 0.5)
+
     def put_right(self):
         for vm in self.lab.machines:
-            benchlab.wait_until(
-                120, "a coordinator", lambda vm=vm: self.lab.order(
-                    "crm_resource", "--clear", "-r", vm.name), 0.5)
+            self.end_with(self.clear_constraints, vm)
             if not vm.started:
-                self.lab.set_role(vm, True)
+                self.end_with(self.lab.set_role, vm, True)
         for node in self.lab.nodes:
             self.bring_back_attributes(node)
 

@@ -33,6 +33,11 @@ class Round:
     def disturbed(self):
         return any(step.kind not in ACTIONS for step in self.steps)
 
+    def may_split(self):
+        """May a node be left with a configuration that the others lack?"""
+        return any(step.kind in LOSES_NODE - {"leave", "freeze-daemon"}
+                   for step in self.steps)
+
     def __str__(self):
         return f"round {self.number} ({self.vm}): " + "; ".join(
             str(step) for step in self.steps)
