@@ -48,6 +48,7 @@ wait_until() {
     shift 2
     until "$@" >/dev/null 2>&1; do
         if past "$end"; then
+            ! "$@" >/dev/null || return 0 # this attempt shows its errors
             say "gave up waiting: $what"
             return 1
         fi

@@ -206,8 +206,7 @@ lun_delete() {
     if tgt_pid >/dev/null; then
         # Even with --force, tgtd refuses while a command is in progress.
         wait_until 10 "the target to delete $1" \
-            tgtadm --op delete --mode target --tid "$TID" --force ||
-            tgtadm --op delete --mode target --tid "$TID" --force # shows why
+            tgtadm --op delete --mode target --tid "$TID" --force
     fi
     rm -f "$LAB_DIR/luns/$1.conf" "$(lun_path "$1")"
     log "lun $1: deleted"
