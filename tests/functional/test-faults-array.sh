@@ -104,9 +104,11 @@ step "likewise when it was flushed, and the session ends in between"
 told=$(grep -c "flush .*3/0c/02" gate.log)
 n=$(field reconnects)
 faults "read 0 1 deferred:3/0c/02"
-qemu-io -f raw -c "read 0 4k" -c "sleep 60000" "$NBD" >/dev/null 2>&1 &
+stdbuf -oL qemu-io -f raw -c "read 0 4k" -c "sleep 60000" "$NBD" >reader 2>&1 &
 client=$!
-wait_until 10 faults_hit 1 || fail "no such answer"
+# The fault counts as soon as the command is sent, but the gate needs its answer.
+wait_until 10 grep -q '^read 4096/4096' reader || fail "not read: $(<reader)"
+faults_hit 1 || fail "no such answer"
 tgt_kill
 tgt_start
 luns
