@@ -16,6 +16,8 @@ set -euo pipefail
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?}" "${QM_DEST:?}"
 QM_BUILD=$(realpath -m "$QM_BUILD") QM_DEST=$(realpath -m "$QM_DEST")
 JOBS=${QM_JOBS:-$(nproc)}
+LINKER=() # for the tests' 200 programs
+! command -v mold >/dev/null || LINKER=(LDFLAGS=-fuse-ld=mold)
 
 configure_in() { # DIR OPTION...
     local dir=$1
@@ -27,27 +29,92 @@ configure_in() { # DIR OPTION...
         --localstatedir=/var --runstatedir=/run --enable-gcc-warnings "$@"
 }
 
+# Back traces need only -g1.  Without -fpch-deps, objects would not depend on what
+# is precompiled.
+configure_plain() {
+    configure_in "$QM_BUILD" CFLAGS="${CFLAGS:--g1 -O2}" CPPFLAGS=-fpch-deps
+    precompile_glib
+}
+
 # Each needs its own sources alone: no tests, no manual pages.
 install_programs() { # DESTDIR
     make -j"$JOBS" DESTDIR="$1" install-agentPROGRAMS \
         install-helperPROGRAMS install-sbinPROGRAMS install-binPROGRAMS
 }
 
-# Only a tenth of the sources mention crash points.  The others compile to the
-# same code with and without them, so their objects come from the plain build.
-reuse_plain_objects() {
-    local source object
-    make -C "$QM_BUILD" -j"$JOBS" src/libqmcore.la src/cli/libqmcli.la \
-        src/gate/libqmgate.la
+# Every source includes config.h first, and gcc takes config.h.gch instead.  With
+# GLib precompiled in it, a first build takes a quarter less time.  It is removed
+# afterwards, because make would not keep it up to date.
+precompile_glib() {
+    [[ ! -e src/libqmcore.la ]] || return 0
+    # shellcheck disable=SC2064 # this very directory
+    trap "rm -rf ${PWD@Q}/config.h.gch" EXIT
+    printf '#include <%s.h>\n' config glib >common.h
+    rm -rf config.h.gch
+    mkdir -p precompiled
+    # shellcheck disable=SC2016 # for make
+    make -s -j"$JOBS" precompiled/{pic,pie} \
+        --eval='precompiled/pic: ; $(COMPILE) -fPIC -DPIC -c -o $@ common.h' \
+        --eval='precompiled/pie: ; $(COMPILE) -c -o $@ common.h'
+    mv precompiled config.h.gch
+}
+
+# Copies the objects of these sources from the plain build, if they are newer.
+borrow_objects() { # <SOURCES
+    local source object here=$PWD
     # Objects depend on these stamps, so they must not be newer.
     (cd "$QM_BUILD" && find src -name .dirstamp \
-        -exec cp --update --preserve=timestamps --parents -t crash {} +)
-    (cd "$QM_SRC" && grep -rL --include='*.c' QM_CRASH_POINT src) |
-        while read -r source; do
-            object=${source%.c}
-            [[ ! -e $QM_BUILD/$object.lo ]] || printf '%s\n' "$object.lo" \
-                "${object%/*}/.libs/${object##*/}.o"
-        done | (cd "$QM_BUILD" && xargs cp --update --parents -t crash)
+        -exec cp --update --preserve=timestamps --parents -t "$here" {} +)
+    while read -r source; do
+        object=${source%.c}
+        [[ ! -e $QM_BUILD/$object.lo ]] || printf '%s\n' "$object.lo" \
+            "${object%/*}/.libs/${object##*/}.o"
+    done | (cd "$QM_BUILD" && xargs -r cp --update --parents -t "$here")
+}
+
+# Only a tenth of the sources mention crash points.  The others compile to the
+# same code with and without them.
+borrow_for_crash_points() {
+    make -C "$QM_BUILD" -j"$JOBS" src/libqmcore.la src/cli/libqmcli.la \
+        src/gate/libqmgate.la
+    (cd "$QM_SRC" && grep -rL --include='*.c' QM_CRASH_POINT src) | borrow_objects
+}
+
+# So that they are compiled here.
+return_objects() { # <SOURCES
+    sed 's/\.c$/.lo/' | xargs -r rm -f
+}
+
+# Those of the borrowed sources that the programs contain.
+borrowed_in() { # PROGRAM...
+    readelf --syms --wide "$@" | awk '
+        NR == FNR { if ($4 == "FILE") linked[$8] = 1; next }
+        { name = $0; sub(".*/", "", name) } name in linked' - borrowed
+}
+
+# These need only a third of the libraries' objects.  The linker shows which: it
+# first gets the plain ones, and each that it takes is then compiled here.
+sanitize_only() { # PROGRAM...
+    local used
+    if [[ ! -e src/libqmcore.la ]]; then
+        (cd "$QM_SRC" && find src -name '*.c') >borrowed
+        borrow_objects <borrowed
+    fi
+    touch borrowed
+    while :; do
+        make -j"$JOBS" CFLAGS='-g1 -O0' "${LINKER[@]}" "$@"
+        used=$(borrowed_in "$@")
+        [[ -n $used ]] || break
+        return_objects <<<"$used"
+        grep -vxF "$used" borrowed >borrowed.new
+        mv borrowed.new borrowed
+    done
+}
+
+sanitize_all() {
+    [[ ! -e borrowed ]] || return_objects <borrowed
+    rm -f borrowed
+    make -j"$JOBS" "${LINKER[@]}" check TESTS=
 }
 
 [[ -x $QM_SRC/configure && $QM_SRC/configure -nt $QM_SRC/configure.ac ]] ||
@@ -61,31 +128,28 @@ if [[ ${1:-} == sanitizers ]]; then
     configure_in "$QM_BUILD/asan" CC=clang CFLAGS='-g -O1' \
         --disable-gcc-warnings \
         --with-sanitizers=address,undefined,fuzzer-no-link
-    if [[ $# -gt 1 ]]; then
-        make -j"$JOBS" CFLAGS='-g1 -O0' "${@:2}"
-    else
-        make -j"$JOBS" check TESTS=
-    fi
+    if [[ $# -gt 1 ]]; then sanitize_only "${@:2}"; else sanitize_all; fi
 elif [[ ${1:-} == crash ]]; then
     # Several tests ask for it, and others are running its programs meanwhile.
     exec 9>"$QM_BUILD/crash.lock"
     flock 9
     [[ ! $QM_BUILD/crash/installed -nt $QM_DEST/usr/sbin/quickmigd ]] || exit 0
     configure_in "$QM_BUILD/crash" --enable-crash-points \
-        --disable-gcc-warnings CFLAGS=-O1
-    reuse_plain_objects
+        --disable-gcc-warnings CFLAGS=-O1 CPPFLAGS=-fpch-deps
+    precompile_glib
+    borrow_for_crash_points
     rm -rf dest
     cp -a "$QM_DEST" dest
     install_programs "$PWD/dest"
     touch installed
 elif [[ ${1:-} == programs ]]; then
-    configure_in "$QM_BUILD"
+    configure_plain
     install_programs "$QM_DEST"
     make DESTDIR="$QM_DEST" install-data-hook # the libvirt hook
 else
-    configure_in "$QM_BUILD"
+    configure_plain
     make -j"$JOBS" all
-    make -j"$JOBS" check TESTS=
+    make -j"$JOBS" "${LINKER[@]}" check TESTS=
     rm -rf "$QM_DEST"
     make install DESTDIR="$QM_DEST"
 fi
