@@ -71,7 +71,8 @@ cmd_pacemaker() {
     [[ $# -eq 2 ]] || die_usage "pacemaker needs NODE and start or stop"
     need_node "$1" >/dev/null
     case $2 in
-    start) in_node "$1" pgrep -x corosync >/dev/null || in_node "$1" corosync
+    start) in_node "$1" pgrep -x corosync >/dev/null ||
+            in_node "$1" env LD_PRELOAD="$LAB_DIR/coarse-clock" corosync
         wait_until 20 "corosync on $1" in_node "$1" corosync-quorumtool -l
         pacemaker_start "$1"
         cluster_wait_member "$1" ;;

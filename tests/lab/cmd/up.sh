@@ -42,6 +42,7 @@ prepare_dir() {
     chmod 755 "$LAB_DIR" "$LAB_DIR/guest"
     chmod 777 "$LAB_DIR/console"
     cp "$LAB_CACHE"/guest/{vmlinux,initrd} "$LAB_DIR/guest/"
+    build_helper coarse-clock -shared -fPIC
     rm -rf "$LAB_DIR/capabilities"
     CAPABILITIES=$LAB_CACHE/capabilities${RELEASE:+-$RELEASE}
     [[ ! -d $CAPABILITIES ]] ||

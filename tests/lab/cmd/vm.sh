@@ -146,10 +146,11 @@ XML
 # Under TCG the kernel's start is most of what a short test costs: without
 # what tests nothing here it takes three quarters of the processor time.  On a busy
 # machine it finds that its timer does not work, and hangs: it is not to check.
+# With norandmaps, QEMU translates a library's code once instead of for each process.
 vm_kernel_options() {
     local skip=load_system_certificate_list,init_kprobe_trace,digsig_init
     skip+=,init_encrypted,crypto_kdf108_init,cxl_core_init,ext4_init_fs
-    echo "console=ttyS0 quiet panic=-1 nokaslr mitigations=off" \
+    echo "console=ttyS0 quiet panic=-1 nokaslr norandmaps mitigations=off" \
         "noreplace-smp no_timer_check random.trust_cpu=on cryptomgr.notests" \
         "initcall_blacklist=$skip"
 }
