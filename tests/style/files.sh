@@ -26,8 +26,9 @@ need() {
     }
 }
 
-# A commit whose files have all passed the slow static checks.  Advance it after --all.
-CHECKED=8e8c2932
+# A commit whose files have all passed the slow static checks.  It may advance to any
+# commit that has passed; --all also finds what a change causes in other files.
+CHECKED=22a8584b
 
 # Filters paths: without --all, those that are unchanged since then are left out.
 unchecked() {

@@ -9,11 +9,13 @@
 . "$(dirname "$0")/files.sh"
 need node
 need npm
+checks=(test)
+[[ -z $(files '^src/cockpit/' | unchecked) ]] || checks+=(types lint)
 page=${QM_BUILD:?the build directory}/cockpit
 src/cockpit/build-page "$page" --tools || exit 1
 cd "$page" || exit 1
 code=0
-for check in types lint test; do
+for check in "${checks[@]}"; do
     npm run --silent "$check" || {
         echo "failed: npm run $check"
         code=1
