@@ -16,6 +16,8 @@ set -euo pipefail
 : "${QM_SRC:?the source directory}" "${QM_BUILD:?}" "${QM_DEST:?}"
 QM_BUILD=$(realpath -m "$QM_BUILD") QM_DEST=$(realpath -m "$QM_DEST")
 JOBS=${QM_JOBS:-$(nproc)}
+PRECOMPILING=() # gcc's flag by which objects depend on precompiled headers
+[[ -n ${CC:-} ]] || PRECOMPILING=(CPPFLAGS="${CPPFLAGS:-} -fpch-deps")
 LINKER=() # for the tests' 200 programs
 ! command -v mold >/dev/null || LINKER=(LDFLAGS=-fuse-ld=mold)
 
@@ -29,10 +31,9 @@ configure_in() { # DIR OPTION...
         --localstatedir=/var --runstatedir=/run --enable-gcc-warnings "$@"
 }
 
-# Back traces need only -g1.  Without -fpch-deps, objects would not depend on what
-# is precompiled.
+# Back traces need only -g1.
 configure_plain() {
-    configure_in "$QM_BUILD" CFLAGS="${CFLAGS:--g1 -O2}" CPPFLAGS=-fpch-deps
+    configure_in "$QM_BUILD" CFLAGS="${CFLAGS:--g1 -O2}" "${PRECOMPILING[@]}"
     precompile_glib
 }
 
@@ -46,7 +47,7 @@ install_programs() { # DESTDIR
 # GLib precompiled in it, a first build takes a quarter less time.  It is removed
 # afterwards, because make would not keep it up to date.
 precompile_glib() {
-    [[ ! -e src/libqmcore.la ]] || return 0
+    [[ ! -e src/libqmcore.la ]] && grep -q -- -fpch-deps Makefile || return 0
     # shellcheck disable=SC2064 # this very directory
     trap "rm -rf ${PWD@Q}/config.h.gch" EXIT
     printf '#include <%s.h>\n' config glib >common.h
@@ -135,7 +136,7 @@ elif [[ ${1:-} == crash ]]; then
     flock 9
     [[ ! $QM_BUILD/crash/installed -nt $QM_DEST/usr/sbin/quickmigd ]] || exit 0
     configure_in "$QM_BUILD/crash" --enable-crash-points \
-        --disable-gcc-warnings CFLAGS=-O1 CPPFLAGS=-fpch-deps
+        --disable-gcc-warnings CFLAGS=-O1 "${PRECOMPILING[@]}"
     precompile_glib
     borrow_for_crash_points
     rm -rf dest
