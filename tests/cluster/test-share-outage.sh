@@ -121,8 +121,8 @@ space_comes_late() {
     vm_same_boot web
 }
 
-waits_for_space() { # NODE
-    log_count_exceeds "$1" "waiting for space on $SHARED" 0
+waits_for_space() { # NODE VM
+    log_count_exceeds "$1" "$2.*waiting for space on $SHARED" 0
 }
 
 # Its stop cannot be postponed.
@@ -135,12 +135,28 @@ full_while_node_shuts_down() {
     lab share fill
     lab pacemaker "$node" stop &
     leaving=$!
-    lab_wait_until 30 waits_for_space "$node" || die "the stop does not wait"
+    lab_wait_until 30 waits_for_space "$node" web || die "the stop does not wait"
     lab share free
     wait "$leaving" || die "$node does not shut down"
     lab pacemaker "$node" start
     cluster_idle
     vm_same_boot web
+}
+
+only_vault_is_full() {
+    local node
+    say "a guest on a LUN is stopped while its vault's share is full"
+    vm_create db dir
+    vm_start db
+    vm_remember db
+    node=$(vm_node db)
+    lab share fill
+    on n1 crm_resource -r db --meta -p target-role -v Stopped
+    lab_wait_until 30 waits_for_space "$node" db || die "the stop does not wait"
+    lab share free
+    cluster_idle
+    vm_start db
+    vm_same_boot db
 }
 
 not_mounted() { # NODE TEXT
@@ -165,6 +181,7 @@ has_not_failed web
 stop_waits_for_space
 with_all space_comes_late
 with_all full_while_node_shuts_down
+with_all only_vault_is_full
 with_all poweroff_needs_no_space
 with_all poweroff_ends_postponed_stop
 nobody_is_fenced

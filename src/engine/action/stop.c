@@ -241,6 +241,8 @@ save_or_shut_down(qm_engine *e, GError **error)
         again = tries < SAVES_MAX && qm__stop_await_space(e, &why);
         if (e->postponed)
             return qm__propagate(error, &why);
+        if (e->params.stop_action == QM_STOP_POWEROFF) /* asked for meanwhile */
+            return force_off(e, QM_KILL_REQUESTED, error);
         qm__engine_report(e, "stop", "save failed: %s: %s", why->message,
                           again ? "trying again"
                                 : "shutting the guest down instead");
