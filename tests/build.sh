@@ -53,10 +53,10 @@ precompile_glib() {
     printf '#include <%s.h>\n' config glib >common.h
     rm -rf config.h.gch
     mkdir -p precompiled
+    # -MD stores its dependencies in it, for -fpch-deps.
     # shellcheck disable=SC2016 # for make
-    make -s -j"$JOBS" precompiled/{pic,pie} \
-        --eval='precompiled/pic: ; $(COMPILE) -fPIC -DPIC -c -o $@ common.h' \
-        --eval='precompiled/pie: ; $(COMPILE) -c -o $@ common.h'
+    make -s -j"$JOBS" precompiled/{pic,pie} --eval='precompiled/pic: PIC = -fPIC -DPIC' \
+        --eval='precompiled/%: ; $(COMPILE) $(PIC) -MD -MF common.d -c -o $@ common.h'
     mv precompiled config.h.gch
 }
 
