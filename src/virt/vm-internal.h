@@ -111,6 +111,11 @@ bool qm__vm_look(qm_vm *vm, virConnectPtr conn, qm_vm_state *ret_state,
 /* From QEMU's answer to query-version, as libvirt counts: 7.2.0 is 7002000; 0:
  * not understood.  Pure. */
 uint64_t qm__vm_version(const char *reply);
+/* Why an emulated guest cannot be copied live; NULL: it can.  From the answers
+ * to query-version, query-memdev and query-memory-size-summary.  Pure; the
+ * caller frees. */
+char *
+qm__vm_live_hazard(const char *about, const char *backends, const char *sizes);
 
 /* Does libvirt run on this host, so that its QEMUs show among the processes? */
 bool qm__vm_is_near(const qm_vm *vm);

@@ -15,10 +15,12 @@
 #include "vm-internal.h"
 #include "base/timeouts.h"
 
-/* Until 9.0, QEMU's emulator regularly lost dirty pages in the fast path of its
- * dirty bitmap, which it takes for memory in whole units of this size.  libvirt
- * rounds memory up to MiB, so only a test guest that overrides QEMU's command
- * line gets the slow path.  That one can lose a page, too, but rarely. */
+/* QEMU's emulator regularly loses dirty pages in the fast path of its dirty
+ * bitmap, which it takes for memory in whole units of BITMAP_UNIT.  9.0 fixed
+ * that, but only for the first memory backend: NUMA nodes and DIMMs have more.
+ *
+ * libvirt rounds memory up to MiB, so only a test guest that overrides QEMU's
+ * command line gets the slow path.  That can lose a page, too, but rarely. */
 #define FIXED_VERSION UINT64_C(9000000) /* as libvirt counts: 9.0.0 */
 #define BITMAP_UNIT   (256 * 1024)      /* bytes */
 
@@ -204,32 +206,53 @@ qm__vm_version(const char *reply)
                        qm__json_number_of(qemu, "micro"));
 }
 
+static bool
+has_one_backend(const char *reply)
+{
+    g_autoptr(JsonParser) parser = json_parser_new();
+    JsonNode *list;
+
+    if (!json_parser_load_from_data(parser, reply, -1, NULL))
+        return false;
+    list = qm__json_member(json_parser_get_root(parser), "return");
+    return qm__json_element(list, 0) != NULL &&
+           qm__json_element(list, 1) == NULL;
+}
+
+char *
+qm__vm_live_hazard(const char *about, const char *backends, const char *sizes)
+{
+    uint64_t version = qm__vm_version(about);
+    bool fixed = version >= FIXED_VERSION;
+
+    if ((fixed && has_one_backend(backends)) ||
+        base_memory(sizes) % BITMAP_UNIT != 0)
+        return NULL;
+    return g_strdup_printf("QEMU %" PRIu64 ".%" PRIu64
+                           " without KVM loses memory in a live save %s",
+                           version / 1000000, version / 1000 % 1000,
+                           fixed ? "of a guest with NUMA nodes or DIMMs"
+                                 : "(fixed in 9.0)");
+}
+
 /* The one that runs the guest: another may have been installed since. */
 bool
 qm__vm_check_live(qm_vm *vm, bool emulated, int64_t deadline, char **ret_why,
                   GError **error)
 {
     static const qm__vm_op ask = {"querying its QEMU", qm__vm_run_monitor, 0};
-    g_autofree char *about = NULL, *reply = NULL;
-    uint64_t version, size;
+    g_autofree char *about = NULL, *backends = NULL, *sizes = NULL;
 
     *ret_why = NULL;
     if (!emulated)
         return true;
     if (!qm__vm_query(vm, &ask, "{\"execute\":\"query-version\"}", deadline,
-                      &about, NULL, error))
+                      &about, NULL, error) ||
+        !qm__vm_query(vm, &ask, "{\"execute\":\"query-memdev\"}", deadline,
+                      &backends, NULL, error) ||
+        !qm__vm_query(vm, &ask, "{\"execute\":\"query-memory-size-summary\"}",
+                      deadline, &sizes, NULL, error))
         return false;
-    version = qm__vm_version(about);
-    if (version >= FIXED_VERSION)
-        return true;
-    if (!qm__vm_query(vm, &ask, "{\"execute\":\"query-memory-size-summary\"}",
-                      deadline, &reply, NULL, error))
-        return false;
-    size = base_memory(reply);
-    if (size == 0 || size % BITMAP_UNIT == 0)
-        *ret_why = g_strdup_printf("QEMU %" PRIu64 ".%" PRIu64
-                                   " without KVM loses memory in a live "
-                                   "save (fixed in 9.0)",
-                                   version / 1000000, version / 1000 % 1000);
+    *ret_why = qm__vm_live_hazard(about, backends, sizes);
     return true;
 }

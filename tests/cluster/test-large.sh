@@ -16,7 +16,7 @@ set -euo pipefail
 
 GIB=${QM_LARGE_GIB:-64}
 TIMEOUT=$((60 + GIB * 14))
-BASE=$((192 * 1048576 + $("$LAB_LIB_DIR/live-safe-kib") * 1024))
+BASE=$((192 * 1048576 + 8192)) # see tests/lab/live-safe-kib; with a module, on any QEMU
 
 # What libvirt makes for the memory that the XML names is not used, and must not
 # be reserved: a file without a block.

@@ -116,6 +116,28 @@ paused_copy() {
     remove paused
 }
 
+# Without KVM, every QEMU would lose pages of its second node in a live copy.
+numa_guest() {
+    local from cell="<cell id='%d' cpus='%d' memory='96' unit='MiB'/>"
+    # shellcheck disable=SC2059 # the format is ours
+    lab vm-xml numa --memory 192 --vcpus 2 --fill 96 --dirty 10 \
+        --disk-url "$(vm_lun numa-disk 64M)" |
+        sed "s|<devices>|<cpu><numa>$(printf "$cell" 0 0 1 1)</numa></cpu>&|" \
+            >"$QM_LAB_DIR/numa.xml"
+    vm_vault_create numa lun
+    configure "$(primitive numa VirtualMachine vault="${VM_VAULT[numa]}" \
+        stop_action=poweroff -- allow-migrate=true -- start=180s stop=60s monitor=30s \
+        migrate_to=300s migrate_from=180s)"
+    vm_start numa
+    vm_remember numa
+    from=$(vm_node numa)
+    vm_move numa "$([[ $from == n1 ]] && echo n2 || echo n1)"
+    vm_same_boot numa
+    log_count_exceeds "$from" 'numa: .*without KVM loses memory' 0 ||
+        die "it was copied live"
+    remove numa
+}
+
 never_ready() {
     local out=$QM_LAB_DIR/out
     say "QEMU does not start in time"
@@ -146,7 +168,7 @@ share_up
 for node in $NODES; do
     on "$node" quickmigd
 done
-[[ $# -gt 0 ]] || read -ra steps <<<"tiny_guest $(with_all echo only_firmware paused_copy linux_guest)"
+[[ $# -gt 0 ]] || read -ra steps <<<"tiny_guest $(with_all echo only_firmware paused_copy numa_guest linux_guest)"
 for step in "$@" "${steps[@]}"; do
     "$step"
 done

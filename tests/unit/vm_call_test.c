@@ -211,6 +211,39 @@ test_version(void **state)
     assert_int_equal(qm__vm_version("nonsense"), 0);
 }
 
+static void
+test_live_hazard(void **state)
+{
+    static const struct {
+        unsigned major;
+        const char *backends;
+        unsigned bytes;
+        const char *why; /* NULL: it is copied live */
+    } cases[] = {
+        {10, "[{}]", 1 << 30, NULL},
+        {10, "[{},{}]", 1 << 30, "NUMA nodes or DIMMs"},
+        {10, "{}", 1 << 30, "QEMU 10.0 without KVM"},
+        {8, "[{}]", 1 << 30, "fixed in 9.0"},
+        {8, "[{}]", 0, "fixed in 9.0"},
+        {7, "[{},{}]", (1 << 30) + 8192, NULL},
+    };
+
+    for (size_t i = 0; i < G_N_ELEMENTS(cases); i++) {
+        g_autofree char *about = g_strdup_printf(
+            "{\"return\":{\"qemu\":{\"major\":%u}}}", cases[i].major);
+        g_autofree char *backends =
+            g_strdup_printf("{\"return\":%s}", cases[i].backends);
+        g_autofree char *sizes = g_strdup_printf(
+            "{\"return\":{\"base-memory\":%u}}", cases[i].bytes);
+        g_autofree char *why = qm__vm_live_hazard(about, backends, sizes);
+
+        if (cases[i].why == NULL)
+            assert_null(why);
+        else
+            assert_true(why != NULL && strstr(why, cases[i].why) != NULL);
+    }
+}
+
 int
 main(void)
 {
@@ -222,6 +255,7 @@ main(void)
         cmocka_unit_test(test_host),
         cmocka_unit_test(test_daemon),
         cmocka_unit_test(test_version),
+        cmocka_unit_test(test_live_hazard),
         cmocka_unit_test(test_too_late_to_begin),
     };
 

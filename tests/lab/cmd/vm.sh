@@ -132,7 +132,9 @@ vm_commandline() {
     local backend=memory-backend-ram kib
     [[ $SHARED == no ]] || backend=memory-backend-memfd,share=on
     [[ $LIVE_SAFE == yes ]] || return 0
-    kib=$((MEMORY * 1024 + $("$LAB_SRC/live-safe-kib")))
+    kib=$("$LAB_SRC/live-safe-kib")
+    [[ $kib -gt 0 ]] || return 0 # a second backend would not be copied live
+    kib=$((MEMORY * 1024 + kib))
     cat <<XML
 <qemu:commandline>
 <qemu:arg value='-object'/>
