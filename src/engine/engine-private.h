@@ -62,6 +62,7 @@ struct qm_engine {
     char *vault_secret;       /* CHAP; NULL: none */
     qm_image_key *image_key;  /* NULL: not yet, or none */
     qm_image_writer *written; /* of the last save; NULL: none */
+    uint64_t failed_bytes;    /* written by the last save that failed */
     qm_vm *vm;
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
     GPtrArray *recalls;      /* qm_nfs_recall; or NULL */

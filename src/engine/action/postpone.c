@@ -248,12 +248,11 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
 }
 
 static bool
-await_space(qm_engine *e, const qm_local *vm, const qm_mount *m, int64_t until)
+await_space(qm_engine *e, const qm_local *vm, const qm_mount *m, uint64_t bytes,
+            int64_t until)
 {
     for (unsigned polls = 0;; polls++) {
-        g_autoptr(qm_mount) full = qm__full_mount(m->dir);
-
-        if (full == NULL)
+        if (qm__has_space(m->dir, bytes))
             return true;
         if (polls == 0)
             qm__engine_report(e, "stop", "waiting for space on %s (%s)", m->dir,
@@ -280,12 +279,14 @@ qm__stop_await_space(qm_engine *e, GError **error)
     if (full != NULL)
         return !is_poweroff(e, &vm) &&
                !postpone_for_space(e, &vm, full, error) &&
-               await_space(e, &vm, full, until);
+               await_space(e, &vm, full, 0, until);
     if (g_error_matches(*error, QM_ERROR, QM_ERROR_NO_SPACE))
         vault = qm__remote_mount(e->params.vault);
     if (vault == NULL)
         return earlier != NULL;
-    return await_space(e, &vm, vault,
+    /* The failed image has been freed.  With no more space than that, another
+     * save would only fill the file system again, and pause its guests. */
+    return await_space(e, &vm, vault, e->failed_bytes,
                        MIN(until, e->began + QM_OUTAGE_PATIENCE));
 }
 

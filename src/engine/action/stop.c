@@ -28,8 +28,7 @@
 #include "postpone.h"
 #include "engine/data/image-stamps.h"
 
-/* A save that does not fit fills the file system each time. */
-#define SAVES_MAX 3
+#define SAVES_MAX 3 /* while space keeps being freed, but too little */
 
 /* Off, disks flushed, and written so. */
 static bool

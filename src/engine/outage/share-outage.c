@@ -22,8 +22,8 @@ outage_at(const char *path)
                : qm__remote_mount(path);
 }
 
-qm_mount *
-qm__full_mount(const char *path)
+static qm_mount *
+full_at(const char *path)
 {
     struct statfs fs;
 
@@ -33,15 +33,19 @@ qm__full_mount(const char *path)
                : NULL;
 }
 
-static qm_mount *
-trouble_at(const char *path)
+bool
+qm__has_space(const char *path, uint64_t bytes)
 {
     struct statfs fs;
 
-    return qm__path_statfs(path, &fs) != 0 ||
-                   qm__space_available(&fs) < FULL_BELOW
-               ? qm__remote_mount(path)
-               : NULL;
+    return qm__path_statfs(path, &fs) == 0 &&
+           qm__space_available(&fs) >= bytes + FULL_BELOW;
+}
+
+static qm_mount *
+trouble_at(const char *path)
+{
+    return qm__has_space(path, 0) ? NULL : qm__remote_mount(path);
 }
 
 /* Applies @check once to each remote mount that the guest uses. */
@@ -72,7 +76,7 @@ qm__outage_of_guest(const uint8_t *uuid)
 qm_mount *
 qm__full_mount_of_guest(const uint8_t *uuid)
 {
-    return find_for_guest(uuid, true, qm__full_mount);
+    return find_for_guest(uuid, true, full_at);
 }
 
 bool

@@ -19,10 +19,10 @@ qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
 /* Among all mounts: any of them can block libvirtd. */
 qm_mount *qm__outage_of_node(void);
-/* That of @path, if it responds but is full. */
-qm_mount *qm__full_mount(const char *path);
-/* The same among the files that the guest writes to. */
+/* One that responds, but has no space for the guest's writes. */
 qm_mount *qm__full_mount_of_guest(const uint8_t *uuid);
+/* Does it respond, and could it store @bytes more without being full? */
+bool qm__has_space(const char *path, uint64_t bytes);
 /* Do all of the guest's mounts respond and have space?  Takes one pass. */
 bool qm__guest_mounts_are_healthy(const uint8_t *uuid);
 

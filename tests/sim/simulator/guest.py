@@ -18,6 +18,7 @@ class Guest:
         self.world, self.name = world, name
         self.runs_in = None             # a Qemu
         self.boots = 0
+        self.pieces = 8                 # of memory: more than a pipe holds
 
     def place(self):
         return self.runs_in.node.name if self.runs_in else None

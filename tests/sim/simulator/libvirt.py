@@ -161,9 +161,10 @@ class Libvirt:
         qemu = self.qemu(uuid)
         elapsed = self.world.kernel.now - qemu.job_began
         return [2, "operation", qemu.job, "time_elapsed", int(elapsed * 1000),
-                "memory_total", q.MEMORY, "memory_processed", qemu.sent,
-                "memory_remaining", q.MEMORY - qemu.sent, "memory_iteration",
-                1, "memory_bps", int(len(q.PIECE) / q.PIECE_TIME)]
+                "memory_total", qemu.size(), "memory_processed", qemu.sent,
+                "memory_remaining", qemu.size() - qemu.sent,
+                "memory_iteration", 1,
+                "memory_bps", int(len(q.PIECE) / q.PIECE_TIME)]
 
     def virDomainQemuAgentCommand(self, call, uuid):
         raise CallError(ERR_UNSUPPORTED, "QEMU guest agent is not configured")

@@ -21,7 +21,6 @@ ERR_TIMEOUT, ERR_ABORTED = 68, 78
 
 HEADER = struct.Struct("16s5I56x")
 PIECE = bytes(192 << 10)
-MEMORY = 8 * len(PIECE)         # more than a pipe holds
 PIECE_TIME, START_TIME, JOB_WAIT = 0.02, 0.02, 30
 
 
@@ -77,6 +76,9 @@ class Qemu:
         self.has_run = self.copied = self.aborted = False
         self.process = self.job = None
         self.sent = self.job_began = 0
+
+    def size(self):
+        return self.guest.pieces * len(PIECE)
 
     def exists(self):
         return self.host.active.get(self.uuid) is self
@@ -176,7 +178,7 @@ class Qemu:
         with self.working(JOB_SNAPSHOT), opened(path, os.O_WRONLY) as fd:
             yield from self.write(fd, HEADER.pack(
                 b"LibvirtQemudPart", 2, len(xml), self.runs(), 0, 0) + xml)
-            while self.sent < MEMORY:
+            while self.sent < self.size():
                 yield from self.write(fd, PIECE)
                 yield from self.next_piece()
             self.pause(SAVING)
@@ -187,11 +189,11 @@ class Qemu:
     def load(self, fd):
         yield from self.launch("-incoming")
         try:
-            data = yield from read(fd, MEMORY + 8, self.exists)
+            data = yield from read(fd, self.size() + 8, self.exists)
         except CallError:
             self.end(FAILED)
             raise
-        self.memory = struct.unpack("q", data[MEMORY:])[0] or None
+        self.memory = struct.unpack("q", data[self.size():])[0] or None
         self.state = MIGRATING
 
     def migrate(self, to, call):
@@ -199,7 +201,7 @@ class Qemu:
             yield from to.launch("-incoming", hook="migrate")
             to.state = MIGRATING
             try:
-                while self.sent < MEMORY:
+                while self.sent < self.size():
                     self.aborted |= call.abandoned()
                     yield from self.next_piece()
                     to.check()

@@ -159,12 +159,15 @@ class Steps:
     def do_halt(self, name):
         yield from self.world.guest(name).runs_in.shut_down()
 
-    def do_fill(self):
-        mount_tmpfs(SHARED, "size=32m", MS_REMOUNT)
+    def do_grow(self, name, factor):
+        self.world.guest(name).pieces *= int(factor)
+
+    def do_fill(self, left_mib=0):
+        mount_tmpfs(SHARED, "size=64m", MS_REMOUNT)
         with open(f"{SHARED}/filler", "wb") as filler:
             space = os.statvfs(SHARED)
-            os.posix_fallocate(filler.fileno(), 0,
-                               space.f_bavail * space.f_frsize)
+            size = space.f_bavail * space.f_frsize - (int(left_mib) << 20)
+            os.posix_fallocate(filler.fileno(), 0, size)
 
     def do_fault(self, mode, pattern):
         self.world.faults.add(mode, pattern)

@@ -512,6 +512,7 @@ qm__engine_stream(qm_engine *e, const qm_node *target, int64_t deadline,
     w.save = &save;
     if (!qm__image_writer_encrypt(writer, e->image_key, error) ||
         !run_stream(e, &w, deadline, error)) {
+        e->failed_bytes = qm__image_written(writer);
         qm__save_abort(&save, error);
         return false;
     }
