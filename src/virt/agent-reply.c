@@ -62,13 +62,18 @@ bad(GError **error)
 }
 
 JsonNode *
-qm__reply_result(JsonParser *parser, const char *reply)
+qm__reply_value(JsonParser *parser, const char *reply, GType type)
 {
     if (strlen(reply) > REPLY_MAX ||
         !json_parser_load_from_data(parser, reply, -1, NULL))
         return NULL;
-    return qm__json_typed(json_parser_get_root(parser), "return",
-                          JSON_TYPE_OBJECT);
+    return qm__json_typed(json_parser_get_root(parser), "return", type);
+}
+
+JsonNode *
+qm__reply_result(JsonParser *parser, const char *reply)
+{
+    return qm__reply_value(parser, reply, JSON_TYPE_OBJECT);
 }
 
 char *

@@ -27,6 +27,8 @@ char *qm__agent_set_time(int64_t now);
 
 /* The "return" of an answer, the agent's or QEMU's own; it lives as long as the
  * parser.  NULL: not understood. */
+JsonNode *qm__reply_value(JsonParser *parser, const char *reply, GType type);
+/* The same for an object. */
 JsonNode *qm__reply_result(JsonParser *parser, const char *reply);
 
 /* Any answer that is no error. */

@@ -210,11 +210,8 @@ static bool
 has_one_backend(const char *reply)
 {
     g_autoptr(JsonParser) parser = json_parser_new();
-    JsonNode *list;
+    JsonNode *list = qm__reply_value(parser, reply, JSON_TYPE_ARRAY);
 
-    if (!json_parser_load_from_data(parser, reply, -1, NULL))
-        return false;
-    list = qm__json_member(json_parser_get_root(parser), "return");
     return qm__json_element(list, 0) != NULL &&
            qm__json_element(list, 1) == NULL;
 }
