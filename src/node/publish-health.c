@@ -29,6 +29,7 @@ qm__health_collect(GString *entries, const qm_local *vm)
 
     if (stall != QM_GUEST_UNKNOWN) {
         qm__health_report_add_stall(entries, vm->resource, stall, text);
+        qm__health_report_add(entries, vm->resource, vm->generation, stall);
         return;
     }
     qm__health_read(vm->uuid, vm->generation, &h);

@@ -2,7 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * A report is "TIME RESOURCE=WORD/GENERATION ... RESOURCE=awaits-storage ...".
- * A VM that waits for storage has "RESOURCE=WORD:TEXT", escaped as in a URI.
+ * A VM that waits for storage also has "RESOURCE=WORD:TEXT", URI-escaped.
  * Invariant: only a current report about the VM's current generation can say
  * "good".  Everything else reads as "unknown".
  */

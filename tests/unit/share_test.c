@@ -11,6 +11,7 @@
 #include "unit.h"
 #include "base/share.h"
 #include "base/timeouts.h"
+#include "ops/status/cluster-status.h"
 #include "virt/health-report.h"
 
 static char *lock_path, *fifo;
@@ -142,6 +143,38 @@ stalls_are_reported(void **state)
     assert_string_equal(fallback, "paused by an I/O error");
 }
 
+static qm_guest_health
+health_after(qm_guest_health stall, qm_state state, uint64_t generation)
+{
+    g_autoptr(GString) entries = g_string_new(NULL);
+    g_autoptr(GHashTable) nodes =
+        g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
+    qm_vm_report vm = {.target = &(qm_vm_ref){.resource = (char *) "web"},
+                       .record = {.state = state,
+                                  .generation = generation,
+                                  .owner.name = "n1"}};
+
+    qm__health_report_add_stall(entries, "web", stall, "why");
+    qm__health_report_add(entries, "web", 4, stall);
+    g_hash_table_insert(
+        nodes, (char *) "n1",
+        qm__health_report_format(entries->str, g_get_real_time()));
+    return qm__vm_health(nodes, &vm);
+}
+
+static void
+pause_ends_with_its_generation(void **state)
+{
+    assert_int_equal(health_after(QM_GUEST_IO_ERROR, QM_STATE_RUNNING, 4),
+                     QM_GUEST_IO_ERROR);
+    assert_int_equal(health_after(QM_GUEST_IO_ERROR, QM_STATE_RUNNING, 5),
+                     QM_GUEST_UNKNOWN);
+    assert_int_equal(health_after(QM_GUEST_IO_ERROR, QM_STATE_SAVED, 4),
+                     QM_GUEST_UNKNOWN);
+    assert_int_equal(health_after(QM_GUEST_NO_STORAGE, QM_STATE_RUNNING, 5),
+                     QM_GUEST_NO_STORAGE);
+}
+
 int
 main(void)
 {
@@ -151,6 +184,7 @@ main(void)
         cmocka_unit_test(session_continues_after_late_call),
         cmocka_unit_test(mounts_are_found),
         cmocka_unit_test(stalls_are_reported),
+        cmocka_unit_test(pause_ends_with_its_generation),
     };
     g_autofree char *dir = g_dir_make_tmp("share-XXXXXX", NULL);
     int failed;

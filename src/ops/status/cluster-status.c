@@ -29,17 +29,18 @@ qm__vm_stall(GHashTable *health, const char *resource, char **ret_text)
     return kind;
 }
 
+/* The report of a pause outlasts a restart by some seconds, so its generation
+ * counts.  A stop can be postponed on any node, also on a former owner. */
 qm_guest_health
 qm__vm_health(GHashTable *health, const qm_vm_report *look)
 {
     qm_guest_health stall = qm__vm_stall(health, look->target->resource, NULL);
 
-    if (stall != QM_GUEST_UNKNOWN)
+    if (stall == QM_GUEST_NO_STORAGE || health == NULL || look->error != NULL ||
+        look->target->resource == NULL)
         return stall;
-    if (health == NULL || look->error != NULL ||
-        look->target->resource == NULL ||
-        look->record.state != QM_STATE_RUNNING)
-        return QM_GUEST_UNKNOWN;
+    if (look->record.state != QM_STATE_RUNNING)
+        return look->record.state == QM_STATE_SAVING ? stall : QM_GUEST_UNKNOWN;
     return qm__health_report_find(
         g_hash_table_lookup(health, look->record.owner.name),
         look->target->resource, look->record.generation, g_get_real_time());
@@ -86,7 +87,8 @@ read_reports(const qm_snapshot *scene, const qm_vm_report *look,
         return;
     }
     status->health = qm__vm_health(scene->health, look);
-    (void) qm__vm_stall(scene->health, resource, &status->stall);
+    if (status->health >= QM_GUEST_IO_ERROR)
+        (void) qm__vm_stall(scene->health, resource, &status->stall);
     status->failover = qm__failover_status_new(scene, resource);
     if (status->failover != NULL)
         status->no_carrier =
