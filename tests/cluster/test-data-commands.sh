@@ -139,11 +139,15 @@ original_is_gone() {
 
 # virt-install preallocates an image's metadata, and virtnbdbackup saves its zeros.
 stays_thin() {
+    local node=n1
     say "--- a thin image stays thin"
     on n1 quickmig poweroff web
     qemu-img create -q -f qcow2 -o preallocation=metadata "$QM_LAB_DIR/shared/web-vda.qcow2" 256M
-    on n1 quickmig backup web "$SHARED/thin"
-    on n1 quickmig restore web "$SHARED/thin"
+    defined_on n1 || node=n2
+    on $node mkdir /run/temporary
+    on $node env TMPDIR=/run/temporary quickmig backup web "$SHARED/thin"
+    on $node env TMPDIR=/run/temporary quickmig restore web "$SHARED/thin"
+    on $node rmdir /run/temporary || die "the tools' logs are left behind"
     [[ $(du -cm "$QM_LAB_DIR"/shared/{thin,web-vda.qcow2} | awk 'END {print $1}') -lt 100 ]] ||
         die "zeros take space: $(du -am "$QM_LAB_DIR/shared")"
 }

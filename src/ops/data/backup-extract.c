@@ -182,6 +182,7 @@ run_restore(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
     g_autofree char *path = g_strconcat(
         "PATH=" HELPERS ":",
         g_getenv("PATH") != NULL ? g_getenv("PATH") : "/usr/bin", NULL);
+    g_autofree char *temporary = g_strconcat("TMPDIR=", links, NULL);
     bool checksums;
 
     if (!qm__store_text(config, "<domain><os/><devices/></domain>", error))
@@ -189,9 +190,9 @@ run_restore(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
     sequence = link_files(p, disk, links, &checksums);
     return (!checksums || verify(s, links, log, error)) &&
            qm__run_tool(s, doing,
-                        QM_ARGV("env", path, "virtnbdrestore", "-i", links,
-                                "-o", dir, "--sequence", sequence, "-f", socket,
-                                "--logfile", log),
+                        QM_ARGV("env", path, temporary, "virtnbdrestore", "-i",
+                                links, "-o", dir, "--sequence", sequence, "-f",
+                                socket, "--logfile", log),
                         NULL, error);
 }
 

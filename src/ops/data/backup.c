@@ -122,7 +122,7 @@ list_read_only(const char *xml)
 }
 
 /* For a stopped VM it forks qemu-nbd, which locks the images.  That ends with
- * the PID namespace. */
+ * the PID namespace.  It leaves the logs of such programs in TMPDIR. */
 static bool
 run_tool(backup *b, const qm_backup_point *p, GError **error)
 {
@@ -131,9 +131,14 @@ run_tool(backup *b, const qm_backup_point *p, GError **error)
     g_autofree char *socket = qm__vm_path(s->local.info.uuid, "backup");
     g_autofree char *excluded = list_read_only(s->xml), *output = NULL;
     g_autofree char *domain = g_strconcat("--domain=", s->name, NULL);
+    g_autofree char *logs =
+        g_strconcat(qm__run_dir(), "/backup.", b->uuid, NULL);
+    g_autofree char *temporary = g_strconcat("TMPDIR=", logs, NULL);
     const char *argv[24] = {"unshare",
                             "--pid",
                             "--kill-child",
+                            "env",
+                            temporary,
                             "virtnbdbackup",
                             domain,
                             "-o",
@@ -147,7 +152,7 @@ run_tool(backup *b, const qm_backup_point *p, GError **error)
                             : p->number > 0 ? "inc"
                                             : "full"};
     guint n = g_strv_length((char **) argv);
-    bool raw = false, sparse = false;
+    bool raw = false, sparse = false, ok;
 
     QM_EACH_IN (qm_disk, disk, s->disks)
         raw |= strcmp(disk->format, "raw") == 0;
@@ -167,8 +172,11 @@ run_tool(backup *b, const qm_backup_point *p, GError **error)
                     p->number > 0 ? "incremental" : "full", s->local.self.name);
     qm__session_fills(s, p->dir);
     b->started = true;
-    if (!qm__run_tool(s, "virtnbdbackup", s->running ? argv + 3 : argv, &output,
-                      error))
+    ok = qm__dir_make(logs, error) &&
+         qm__run_tool(s, "virtnbdbackup", s->running ? argv + 3 : argv, &output,
+                      error);
+    (void) qm__file_remove(logs, NULL); /* else the next backup does */
+    if (!ok)
         return false;
     b->result->quiesced = strstr(output, "Freezed [") != NULL;
     if (s->running && !b->result->quiesced &&
