@@ -3,25 +3,11 @@
 /*
  * What a survey reads: vaults, those that it does not know and a few others,
  * and counters.
- *
- *   RESOURCE.xml    of the vault's domain XML what it needs, without secrets;
- *                   as old as its file
- *   RESOURCE.refs   the vault's address, a digest of the definition, and what
- *                   it refers to (domain/references.h)
- *   RESOURCE.disks  which node alone has its newest data, and why; none: all
- *   RESOURCE.failed why its vault could not be read; as old as the last try
- *   RESOURCE.us     how long its record took to read, µs
- *   RESOURCE.past   what its history says of this node (survey-past.c)
- *   net             bytes so far and when, for the next survey
- *   told            as old as what this node told of itself
- *
- * What has a suffix is of a VM, and goes with it.
  */
 #include "config.h"
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <utime.h>
 #include <glib/gstdio.h>
 #include <quickmig/vault.h>
 #include "base/runtime.h"
@@ -45,36 +31,8 @@
 #define FRESH      (60 * QM_S)
 #define FRESH_HERE (20 * QM_S) /* of a VM that runs here */
 #define VAULT_CALL (5 * QM_S)
-#define DAY        (86400 * QM_S)
-
-/* A clock that was ahead when the host booted has left times that are still to
- * come: nobody knows how old that is. */
-int64_t
-survey_file_age(const char *dir, const char *name, const char *suffix)
-{
-    g_autofree char *path = survey_file(dir, name, suffix);
-    GStatBuf st;
-    int64_t age;
-
-    if (g_stat(path, &st) != 0)
-        return DAY;
-    age = g_get_real_time() - (int64_t) st.st_mtime * QM_S;
-    return age < 0 ? DAY : MIN(age, DAY);
-}
-
-const char *
-survey_dir(void)
-{
-    g_autofree char *path = g_build_filename(qm__run_dir(), "survey", NULL);
-
-    return g_intern_string(path);
-}
-
-char *
-survey_file(const char *dir, const char *resource, const char *suffix)
-{
-    return g_strconcat(dir, "/", resource, suffix, NULL);
-}
+#define SLOW       QM_S /* a failure that takes longer has waited for an answer */
+#define SLOW_MAX   2    /* such failures make a server unreachable */
 
 static void
 free_vm(gpointer p)
@@ -125,51 +83,6 @@ forget_others(const GPtrArray *resources, const char *dir)
         if (!is_wanted(resources, file))
             (void) g_unlink(path); /* the next survey tries again */
     }
-}
-
-/* A copy that cannot be kept is read, or told, again the next time. */
-void
-survey_write(const char *dir, const char *name, const char *suffix,
-             const char *text)
-{
-    g_autofree char *path = survey_file(dir, name, suffix);
-
-    if (text == NULL)
-        (void) g_unlink(path); /* mostly there is none */
-    else
-        (void) g_file_set_contents_full(
-            path, text, -1, G_FILE_SET_CONTENTS_CONSISTENT, 0600, NULL);
-}
-
-char *
-survey_read(const char *dir, const char *name, const char *suffix)
-{
-    g_autofree char *path = survey_file(dir, name, suffix);
-    char *text;
-
-    return g_file_get_contents(path, &text, NULL, NULL) ? text : NULL;
-}
-
-void
-survey_vm_expire(const char *dir, const char *resource)
-{
-    static const struct utimbuf long_ago;
-    g_autofree char *path = survey_file(dir, resource, ".xml");
-
-    (void) utime(path, &long_ago); /* a missing one is due anyway */
-    survey_write(dir, resource, ".failed", NULL);
-}
-
-int64_t
-survey_facts_age(const char *dir)
-{
-    return survey_file_age(dir, "told", "");
-}
-
-void
-survey_facts_told(const char *dir)
-{
-    survey_write(dir, "told", "", "yes\n");
 }
 
 /* --- vaults -------------------------------------------------------------- */
@@ -387,6 +300,7 @@ typedef struct {
     bool trouble;  /* so it did, or its disks keep it from running here */
     int64_t age;   /* since then, or of the copy */
     guint32 order; /* of equals, so that none is always the first to fail */
+    bool due;
 } copy;
 
 static copy
@@ -396,11 +310,14 @@ copy_of(const qm_resource *r, const char *dir)
     bool failed = g_file_test(why, G_FILE_TEST_EXISTS);
     g_auto(GStrv) known = read_references(r, dir);
 
-    return (copy){r, failed, failed || is_bound(dir, r->id),
-                  failed || known != NULL
-                      ? survey_file_age(dir, r->id, failed ? ".failed" : ".xml")
-                      : DAY,
-                  g_random_int()};
+    return (copy){
+        .resource = r,
+        .failed = failed,
+        .trouble = failed || is_bound(dir, r->id),
+        .age = failed || known != NULL
+                   ? survey_file_age(dir, r->id, failed ? ".failed" : ".xml")
+                   : SURVEY_AGE_MAX,
+        .order = g_random_int()};
 }
 
 /* What failed may fail again, and take its time: so it comes last. */
@@ -442,10 +359,10 @@ is_away(const qm_resource *r, const GPtrArray *carriers, const qm_cib *cib,
     return with && after && !qm__carrier_has_started(cib, missing, self);
 }
 
-/* Which copies are to be read anew, oldest first. */
+/* Of the vaults that this node should be able to read, oldest first. */
 static GArray *
-due(const GPtrArray *resources, const qm_cib *cib, const char *self,
-    const char *dir)
+list_copies(const GPtrArray *resources, const qm_cib *cib, const char *self,
+            const char *dir)
 {
     g_autoptr(GPtrArray) carriers = qm__carriers(cib);
     GArray *list = g_array_new(FALSE, FALSE, sizeof(copy));
@@ -454,18 +371,69 @@ due(const GPtrArray *resources, const qm_cib *cib, const char *self,
         g_auto(qm_local) local = {0};
         copy c = copy_of(r, dir);
 
-        if (r->vault != NULL &&
-            (c.trouble || c.age >= (is_here(r, &local) ? FRESH_HERE : FRESH)) &&
-            !is_away(r, carriers, cib, self))
+        c.due = c.trouble || c.age >= (is_here(r, &local) ? FRESH_HERE : FRESH);
+        if (r->vault != NULL && !is_away(r, carriers, cib, self))
             g_array_append_val(list, c);
     }
     g_array_sort(list, older_first);
     return list;
 }
 
+/* A storage server, during one survey. */
+typedef struct {
+    const char *name;
+    bool works;   /* one of its vaults was read */
+    bool suspect; /* none was, and one has failed */
+    guint slow;   /* failures */
+} server;
+
+/* A vault without a server is one of its own. */
+static server *
+server_of(GHashTable *servers, const qm_resource *r)
+{
+    g_autofree char *found = qm__vault_server(r->vault);
+    const char *name = g_intern_string(found != NULL ? found : r->id);
+    server *s = g_hash_table_lookup(servers, name);
+
+    if (s == NULL) {
+        s = g_new0(server, 1);
+        s->name = name;
+        g_hash_table_insert(servers, (gpointer) name, s);
+    }
+    return s;
+}
+
+static char *
+refresh_from(server *s, const copy *c, const char *dir, uint32_t node_id)
+{
+    int64_t slow_at = qm__deadline_in(SLOW);
+    char *problem = refresh(c->resource, dir, node_id);
+
+    s->works |= problem == NULL;
+    s->suspect = !s->works;
+    s->slow += problem != NULL && qm__passed(slow_at);
+    return problem;
+}
+
+/* The next survey tries it before those that have failed, so a few hung vaults
+ * cannot keep a working server out of use. */
+static char *
+presume_unreadable(const server *s, const copy *c, const char *dir)
+{
+    char *problem = g_strdup_printf(
+        "the storage of its vault, %s, does not respond", s->name);
+
+    if (!c->failed) {
+        survey_write(dir, c->resource->id, ".failed", problem);
+        survey_file_expire(dir, c->resource->id, ".failed");
+    }
+    return problem;
+}
+
 /* A few are read anew each time.  A node that has just been booted knows none,
  * and is not to wait half an hour for the last of 300: each takes milliseconds.
- * The same goes for those in trouble, until some still are.  Returns what went
+ * The same goes for those in trouble, until some still are, and for all on a
+ * suspect server: a failover must not send their VMs here.  Returns what went
  * wrong, by resource; NULL: nothing; "": it had, and was not tried again.
  */
 static GHashTable *
@@ -475,16 +443,22 @@ refresh_some(const GArray *list, const char *dir, uint32_t node_id,
     GHashTable *problems =
         g_hash_table_new_full(g_str_hash, g_str_equal, NULL, g_free);
     int64_t until = MIN(deadline, qm__deadline_in(NEW_TIME));
+    g_autoptr(GHashTable) servers =
+        g_hash_table_new_full(NULL, NULL, NULL, g_free);
     guint read = 0, still = 0;
 
     QM_EACH_ITEM (const copy, c, list) {
-        bool more = c->trouble ? still < AT_A_TIME
-                               : read < AT_A_TIME ||
-                                     (c->age >= DAY && !qm__passed(until));
+        server *s = server_of(servers, c->resource);
+        bool more = c->trouble
+                        ? still < AT_A_TIME
+                        : s->suspect || (c->due && read < AT_A_TIME) ||
+                              (c->age >= SURVEY_AGE_MAX && !qm__passed(until));
         char *problem = NULL;
 
-        if (more && !qm__passed(deadline)) {
-            problem = refresh(c->resource, dir, node_id);
+        if (s->suspect && s->slow >= SLOW_MAX) {
+            problem = presume_unreadable(s, c, dir);
+        } else if (more && !qm__passed(deadline)) {
+            problem = refresh_from(s, c, dir, node_id);
             read += !c->trouble;
             still += c->trouble &&
                      (problem != NULL || is_bound(dir, c->resource->id));
@@ -519,7 +493,7 @@ survey_vms_read(const qm_cib *cib, const qm_given *given, const char *dir,
     forget_others(resources, dir);
     qm__definitions_prune(resources, dir);
     vms = g_ptr_array_new_with_free_func(free_vm);
-    list = due(resources, cib, self->name, dir);
+    list = list_copies(resources, cib, self->name, dir);
     problems = refresh_some(list, dir, self->id,
                             MIN(deadline, qm__deadline_in(ALL_TIME)));
     QM_EACH_IN (const qm_resource, r, resources) {

@@ -51,8 +51,10 @@ qm__survey_now(const char *const *resources, int64_t deadline, GError **error);
 const char *survey_dir(void);
 /* The caller frees. */
 char *survey_file(const char *dir, const char *resource, const char *suffix);
-/* µs; a day at most, also if there is no such file. */
+/* µs; this at most, also if it has expired or there is no such file. */
+#define SURVEY_AGE_MAX (86400 * QM_S)
 int64_t survey_file_age(const char *dir, const char *name, const char *suffix);
+void survey_file_expire(const char *dir, const char *name, const char *suffix);
 /* NULL: it cannot be read.  The caller frees. */
 char *survey_read(const char *dir, const char *name, const char *suffix);
 /* Atomically, for root only; @text NULL removes it.  A failure is ignored. */

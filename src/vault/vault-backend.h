@@ -56,6 +56,7 @@ typedef struct {
     char *(*describe_login)(const qm_url *url);
 
     /* See vault-storage.h; release may be NULL. */
+    char *(*server)(const qm_url *url);
     bool (*inspect)(const qm_url *url, const qm_vault_params *params,
                     int64_t deadline, qm_vault_space *ret, GError **error);
     bool (*release)(const qm_url *url, const qm_vault_params *params,

@@ -41,6 +41,16 @@ qm__vault_device(const qm_url *url)
     return qm__vault_backend(url)->in_file_system ? NULL : url->dir;
 }
 
+char *
+qm__vault_server(const char *address)
+{
+    g_autoptr(qm_url) url = NULL;
+
+    return qm_url_parse(address, &url, NULL)
+               ? qm__vault_backend(url)->server(url)
+               : NULL;
+}
+
 bool
 qm__vault_inspect(const qm_vault_params *params, int64_t deadline,
                   qm_vault_space *ret, GError **error)

@@ -15,6 +15,10 @@ const char *qm__vault_path(const qm_url *url);
 const char *qm__vault_directory(const qm_url *url);
 /* The same, but only if it is a block device. */
 const char *qm__vault_device(const qm_url *url);
+/* What the vault shares an outage with: a remote mount, an iSCSI portal or a
+ * Ceph pool.  NULL: none is known.  It does no remote I/O.  The caller frees.
+ */
+char *qm__vault_server(const char *address);
 
 typedef struct {
     uint64_t bytes; /* UINT64_MAX: unknown */

@@ -689,6 +689,7 @@ tests_unit_survey_test_SOURCES = \
 	src/node/metrics.c \
 	src/node/survey-past.c \
 	src/node/survey-devices.c \
+	src/node/survey-files.c \
 	src/node/survey-read.c
 tests_unit_survey_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 

@@ -308,6 +308,14 @@ ceph_describe_login(const qm_url *url)
 
 static const qm_pool_ops pool_ops = {.list = pool_list, .remove = pool_remove};
 
+static char *
+ceph_server(const qm_url *url)
+{
+    g_autofree char *address = g_strndup(url->text, strcspn(url->text, "?"));
+
+    return g_path_get_dirname(address);
+}
+
 const qm_backend_ops qm__vault_ceph_ops = {
     .match = ceph_match,
     .disk_kind = "rbd",
@@ -316,6 +324,7 @@ const qm_backend_ops qm__vault_ceph_ops = {
                   "node, and use --pool",
     .describe_login = ceph_describe_login,
     .pool = &pool_ops,
+    .server = ceph_server,
     .inspect = ceph_inspect,
     .open = ceph_open,
     .close = ceph_close,

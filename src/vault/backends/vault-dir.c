@@ -463,10 +463,19 @@ dir_inspect(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     return true;
 }
 
+static char *
+dir_server(const qm_url *url)
+{
+    g_autoptr(qm_mount) mount = qm__remote_mount(url->dir);
+
+    return mount != NULL ? g_strdup(mount->dir) : NULL;
+}
+
 const qm_backend_ops qm__vault_dir_ops = {
     .match = dir_match,
     .pool = &qm__pool_dir_ops,
     .in_file_system = true,
+    .server = dir_server,
     .inspect = dir_inspect,
     .open = dir_open,
     .close = dir_close,

@@ -456,8 +456,15 @@ lun_describe_login(const qm_url *url)
                            url->iqn);
 }
 
+static char *
+lun_server(const qm_url *url)
+{
+    return g_strdup(url->portal); /* NULL for a device */
+}
+
 const qm_backend_ops qm__vault_lun_ops = {
     .describe_login = lun_describe_login,
+    .server = lun_server,
     .inspect = lun_inspect,
     .release = lun_release,
     .open = lun_open,
