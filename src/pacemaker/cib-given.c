@@ -162,7 +162,7 @@ qm__cib_graph(const char *cib, int64_t deadline, char **ret_graph,
     g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (!qm__tool_run(argv, cib, deadline, &code, &out, &err, error))
+    if (!qm__tool_simulate(argv, cib, deadline, &code, &out, &err, error))
         return false;
     if (code == 0) {
         *ret_graph = g_steal_pointer(&out);

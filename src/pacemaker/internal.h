@@ -112,6 +112,10 @@ bool qm__library_call(const char *const *request, const char *input,
 bool
 qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
              int *ret_exit, char **ret_out, char **ret_err, GError **error);
+/* The same for crm_simulate on a copy of the cluster's CIB. */
+bool qm__tool_simulate(const char *const *argv, const char *cib,
+                       int64_t deadline, int *ret_exit, char **ret_out,
+                       char **ret_err, GError **error);
 /* The same for a tool that must exit with 0.  @what: "set a fail count". */
 bool qm__tool_check(const char *const *argv, const char *input,
                     const char *what, int64_t deadline, GError **error);

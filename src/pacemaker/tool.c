@@ -7,6 +7,8 @@
  */
 #include "config.h"
 #include <stdlib.h>
+#include <string.h>
+#include <crm_config.h>
 #include <crm/common/results.h>
 #include "base/fail.h"
 #include "internal.h"
@@ -65,6 +67,33 @@ qm__tool_run(const char *const *argv, const char *input, int64_t deadline,
 {
     return qm__spawn_fed(argv, input, deadline, ret_exit, ret_out, ret_err,
                          error);
+}
+
+/* Loading the schema takes more than half of a small simulation, and the
+ * cluster has validated its CIB.  But a CIB of another major version needs its
+ * schema to be upgraded, and Pacemaker 2.1.8 has deprecated "none". */
+static void
+skip_validation(GString *cib)
+{
+    static const char current[] = " validate-with=\"pacemaker-3.";
+    const char *at = strstr(cib->str, current);
+    const char *end = at != NULL ? strchr(at + strlen(current), '"') : NULL;
+
+    if (end == NULL || strverscmp(PACEMAKER_VERSION, "2.1.8") >= 0)
+        return;
+    g_string_erase(cib, at - cib->str, end - at);
+    g_string_insert(cib, at - cib->str, " validate-with=\"none");
+}
+
+bool
+qm__tool_simulate(const char *const *argv, const char *cib, int64_t deadline,
+                  int *ret_exit, char **ret_out, char **ret_err, GError **error)
+{
+    g_autoptr(GString) input = g_string_new(cib);
+
+    skip_validation(input);
+    return qm__tool_run(argv, input->str, deadline, ret_exit, ret_out, ret_err,
+                        error);
 }
 
 bool

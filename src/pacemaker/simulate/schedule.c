@@ -246,8 +246,8 @@ qm__schedule_compute(char *cib, qm_schedule **ret, GError **error)
     g_autofree char *out = NULL, *err = NULL;
     int code;
 
-    if (!qm__tool_run(argv, cib, qm__deadline_in(RUN_TIMEOUT), &code, &out,
-                      &err, error))
+    if (!qm__tool_simulate(argv, cib, qm__deadline_in(RUN_TIMEOUT), &code, &out,
+                           &err, error))
         return false;
     if (code != 0)
         return qm__spawn_failed(argv[0], "run Pacemaker's scheduler", code, err,
