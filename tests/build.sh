@@ -19,7 +19,13 @@ JOBS=${QM_JOBS:-$(nproc)}
 PRECOMPILING=() # gcc's flag by which objects depend on precompiled headers
 [[ -n ${CC:-} ]] || PRECOMPILING=(CPPFLAGS="${CPPFLAGS:-} -fpch-deps")
 LINKER=() # for the tests' 200 programs
-! command -v mold >/dev/null || LINKER=(LDFLAGS=-fuse-ld=mold)
+# shellcheck disable=SC2016 # for make
+! command -v mold >/dev/null || LINKER=(CCLD='$(CC) -fuse-ld=mold')
+export CONFIG_SHELL=/bin/sh # faster than bash, for each file
+
+make() {
+    command make LIBTOOL="$QM_SRC/tests/runner/fast-libtool" "$@"
+}
 
 configure_in() { # DIR OPTION...
     local dir=$1
@@ -44,7 +50,7 @@ install_programs() { # DESTDIR
 }
 
 # Every source includes config.h first, and gcc takes config.h.gch instead.  With
-# GLib precompiled in it, a first build takes a quarter less time.  It is removed
+# GLib precompiled in it, a first build takes a fifth less time.  It is removed
 # afterwards, because make would not keep it up to date.
 precompile_glib() {
     [[ ! -e src/libqmcore.la ]] && grep -q -- -fpch-deps Makefile || return 0
