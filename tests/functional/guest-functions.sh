@@ -67,7 +67,7 @@ guest_start() {
     qemu-system-x86_64 -machine q35,memory-backend=m -accel tcg,thread=multi \
         -m "${GUEST_KIB}k" -object "$memory" -nodefaults -display none -no-reboot \
         -kernel "$GUEST_DIR/vmlinux" -initrd initrd \
-        -append "console=ttyS0 quiet panic=-1 mitigations=off no_timer_check ${WORDS:-}" \
+        -append "$("$QM_SRC/tests/lab/kernel-options") ${WORDS:-}" \
         -chardev file,id=console,path=console,append=on -serial chardev:console \
         -qmp unix:qmp.sock,server=on,wait=off -object iothread,id=io \
         "${DISK_ARGS[@]}" "$@" >>qemu.out 2>&1 &

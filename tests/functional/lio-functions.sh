@@ -12,9 +12,6 @@
 #   LIO_SERIAL      of LUNs that are made from now on, in place of one for each
 #   lio_log         its kernel's last words
 
-# shellcheck source=tests/lab/cmd/vm.sh
-. "$QM_SRC/tests/lab/cmd/vm.sh"
-
 export TGT_PORTAL=10.99.0.2:3260
 TGT_LINK=lio0
 LIO_CACHE=${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}
@@ -85,7 +82,7 @@ tgt_start() {
     done
     [[ -p $LIO_MONITOR.in ]] || mkfifo "$LIO_MONITOR.in" "$LIO_MONITOR.out"
     LIO_DISKS=0 LIO_IQN=() LIO_DEVICE=()
-    options=$(vm_kernel_options)
+    options=$("$QM_SRC/tests/lab/kernel-options" ext4_init_fs)
     qemu-system-x86_64 -machine q35,accel=tcg -smp "${QM_LIO_CPUS:-2}" -m 256 \
         -nodefaults -no-user-config -display none \
         -kernel "$LIO_CACHE/guest/vmlinux" -initrd "$LIO_CACHE/guest/$LIO_IMAGE" \

@@ -53,7 +53,7 @@ ready
 make_initrd
 qemu-system-x86_64 -machine q35 -accel tcg -m 192 -nodefaults -display none \
     -no-reboot -kernel "$GUEST/vmlinux" -initrd initrd \
-    -append "console=ttyS0 quiet panic=-1 no_timer_check" -serial file:console \
+    -append "$("$QM_SRC/tests/lab/kernel-options")" -serial file:console \
     -blockdev "driver=nbd,node-name=n,server.type=unix,server.path=$SOCK,discard=unmap" \
     -blockdev driver=raw,node-name=f,file=n,discard=unmap \
     -device virtio-blk-pci,drive=f >qemu.out 2>&1 || fail "$(<qemu.out)"

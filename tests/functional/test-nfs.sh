@@ -56,7 +56,7 @@ leases() { # SECONDS
     machine returning_node
 }
 
-ATTACHED_ARGUMENTS=(-append "$(vm_kernel_options | sed 's/,ext4_init_fs//') address=$LIO_ADDRESSES")
+ATTACHED_ARGUMENTS=(-append "$("$QM_SRC/tests/lab/kernel-options") address=$LIO_ADDRESSES")
 attached_start
 mkfs.ext4 -q "$TMPDIR/export.img" 64M >/dev/null
 lio_disk "$TMPDIR/export.img" 64M

@@ -11,8 +11,6 @@
 
 # shellcheck source=send-functions.sh
 . "$(dirname "$0")/send-functions.sh"
-# shellcheck source=../lab/cmd/vm.sh
-. "$QM_SRC/tests/lab/cmd/vm.sh"
 
 CACHE=${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}
 VIRTIOFSD=/usr/lib/qemu/virtiofsd
@@ -51,7 +49,7 @@ machine_up() {
         -m 1536 -object memory-backend-memfd,id=ram,size=1536M,share=on \
         -nodefaults -no-user-config -display none \
         -kernel "$CACHE/guest/vmlinux" -initrd "$CACHE/guest/attached" \
-        -append "$(vm_kernel_options) address=$ADDRESS/24" \
+        -append "$("$QM_SRC/tests/lab/kernel-options" ext4_init_fs) address=$ADDRESS/24" \
         -serial "file:$QM_LAB_DIR/machine.log" \
         -netdev tap,id=net,ifname=lvm0,script=no,downscript=no \
         -device virtio-net-pci,netdev=net,romfile= -device virtio-scsi-pci \

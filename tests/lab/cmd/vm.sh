@@ -145,21 +145,9 @@ vm_commandline() {
 XML
 }
 
-# Under TCG the kernel's start is most of what a short test costs: without
-# what tests nothing here it takes three quarters of the processor time.  On a busy
-# machine it finds that its timer does not work, and hangs: it is not to check.
-# With norandmaps, QEMU translates a library's code once instead of for each process.
-vm_kernel_options() {
-    local skip=load_system_certificate_list,init_kprobe_trace,digsig_init
-    skip+=,init_encrypted,crypto_kdf108_init,cxl_core_init,ext4_init_fs
-    echo "console=ttyS0 quiet panic=-1 nokaslr norandmaps mitigations=off" \
-        "noreplace-smp no_timer_check random.trust_cpu=on cryptomgr.notests" \
-        "initcall_blacklist=$skip"
-}
-
 vm_print() {
     local name=$1 i=0 disk cmdline
-    cmdline="$(vm_kernel_options) tick=$TICK fill=$FILL dirty=$DIRTY"
+    cmdline="$("$LAB_SRC/kernel-options" ext4_init_fs) tick=$TICK fill=$FILL dirty=$DIRTY"
     cmdline+=" verify=$VERIFY disk=$DISK other=$OTHER ${IP:+ip=$IP/24}"
     # A kernel that is started without firmware does not find a TPM's tables
     # where they are, and newer ones look for them for ever.
