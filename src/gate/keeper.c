@@ -36,6 +36,7 @@
 #define MARGIN  (500 * QM_MS) /* so that its own words arrive */
 #define LEARN   (2 * QM_S)    /* from a target, of its portals … */
 #define ANEW    (3600 * QM_S) /* … after so long again */
+#define SLOWLY  (30 * QM_S)   /* … and if nobody waits for it */
 
 typedef enum {
     ASK_RIGHT,
@@ -74,6 +75,31 @@ struct keeper {
 
 /* --- the keeper's side --------------------------------------------------- */
 
+/* A start cannot wait for a busy target's portals, but the gate needs them when
+ * its path fails.  Half the age overrides the pause after the first timeout. */
+static gpointer
+discover_slowly(gpointer settings)
+{
+    const gate_settings *s = settings;
+
+    while (!qm__portals_learn(&s->url, s->initiator, ANEW / 2,
+                              qm__deadline_in(SLOWLY)))
+        g_usleep(SLOWLY);
+    return NULL;
+}
+
+static void
+discover(const gate_settings *s, int64_t deadline)
+{
+    static GThread *retries; /* it ends with the process */
+
+    if (!qm__portals_learn(&s->url, s->initiator, ANEW,
+                           MIN(qm__deadline_in(LEARN), deadline)) &&
+        retries == NULL)
+        retries =
+            g_thread_try_new("discovery", discover_slowly, (gpointer) s, NULL);
+}
+
 /* As many as there is room for. */
 static void
 write_portals(const gate_settings *s, const question *q, char *out, size_t size)
@@ -82,8 +108,7 @@ write_portals(const gate_settings *s, const question *q, char *out, size_t size)
     size_t length = 0;
 
     if (q->learn)
-        qm__portals_learn(&s->url, s->initiator, ANEW,
-                          MIN(qm__deadline_in(LEARN), q->deadline));
+        discover(s, q->deadline);
     portals = qm__portals(&s->url);
     for (char **p = portals; *p != NULL; p++) {
         if (length + strlen(*p) + 2 > size)

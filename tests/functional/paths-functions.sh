@@ -64,3 +64,8 @@ else
         return 0
     }
 fi
+
+await_discovery() {
+    wait_until 30 grep -qrsF "$PORTAL1" "$QM_STATE_DIR/portals" ||
+        fail "the second portal is not discovered"
+}

@@ -39,18 +39,12 @@ works() {
     is_false grep -q failed out || fail "$(<out)"
 }
 
-# A gate waits only 2 s for the list of portals, and the emulated target may be slower.
-gate_discovers_both() {
-    rm -rf "$QM_STATE_DIR/portals"
-    gate ""
-    grep -qsF "$PORTAL1" "$QM_STATE_DIR"/portals/* && return
-    stop
-    return 1
-}
-
 step "the portal that was named is second best"
 group_is default_tg_pt_gp 1
-wait_until 60 gate_discovers_both || fail "the second portal is not discovered"
+gate ""
+await_discovery # the emulated target may be too slow for the first login
+stop
+gate ""
 ready
 goes_by "$PORTAL1" || fail "$(control '{"do":"status"}')"
 works 0x61

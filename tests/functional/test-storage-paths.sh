@@ -84,14 +84,22 @@ has_both() {
 
 gate "$named"
 ready
-# A machine that has just booted may answer its first question too late.
-for ((i = 0; i < 3; i++)); do
-    ! has_both || break
+if is_lio; then
+    await_discovery
     stop
-    rm -rf "$QM_STATE_DIR/portals" # what it remembers
-    gate "$named"
+    step "a portal is used although the start's discovery has timed out"
+    truncate -s 0 "$QM_STATE_DIR"/portals/*
+    touch -d -55min "$QM_STATE_DIR"/portals/* # what a timeout leaves
+    gate ""
     ready
-done
+    await_discovery
+    path_cut 0
+    wait_until 30 path_is "$PORTAL1" used || fail "the gate stays on its only path"
+    works_again 0 "$PORTAL0"
+    stop
+    gate ""
+    ready
+fi
 has_both || fail "$(control '{"do":"status"}')"
 
 step "each path fails in turn, under load"

@@ -202,11 +202,17 @@ keep(const char *path, GPtrArray *portals)
         (void) g_file_set_contents(path, text, -1, NULL);
 }
 
-/* As if it had been written most of @age ago. */
+/* After a timeout the file gets this age, so it expires soon. */
+static int64_t
+most_of(int64_t age)
+{
+    return age - age / 12;
+}
+
 static void
 make_older(const char *path, int64_t age)
 {
-    const time_t then = time(NULL) - (time_t) ((age - age / 12) / QM_S);
+    const time_t then = time(NULL) - (time_t) (age / QM_S);
     const struct timespec times[] = {{.tv_sec = then}, {.tv_sec = then}};
 
     (void) utimensat(AT_FDCWD, path, times, 0);
@@ -222,7 +228,7 @@ is_older(const char *path, int64_t age)
            st.st_mtime > time(NULL);
 }
 
-void
+bool
 qm__portals_learn(const qm_url *url, const char *initiator, int64_t age,
                   int64_t deadline)
 {
@@ -233,15 +239,16 @@ qm__portals_learn(const qm_url *url, const char *initiator, int64_t age,
     discovery d = {.iqn = url->iqn, .found = told};
     int first;
 
-    if (url->more != NULL || !is_older(path, age) ||
-        access(qm__state_dir(), W_OK) < 0 ||
+    if (url->more != NULL || access(qm__state_dir(), W_OK) < 0 ||
         (initiator == NULL && !qm__initiator_name(&own, NULL)))
-        return;
+        return true;
+    if (!is_older(path, age))
+        return !is_older(path, most_of(age));
     known = read_known(url);
     portals = qm__portals(url);
     if (!qm__ways_find(portals, NULL, deadline, &ways, NULL) ||
         (first = qm__ways_first(ways, deadline, NULL)) < 0)
-        return;
+        return false;
     if (ask(initiator != NULL ? initiator : own, ways->pdata[first], deadline,
             &d)) {
         kept = choose(told, url->portal, known, deadline);
@@ -251,5 +258,6 @@ qm__portals_learn(const qm_url *url, const char *initiator, int64_t age,
     }
     keep(path, kept);
     if (d.late) /* a target that is busy may tell next time */
-        make_older(path, age);
+        make_older(path, most_of(age));
+    return !d.late;
 }

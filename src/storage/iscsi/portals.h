@@ -16,9 +16,9 @@ char **qm__portals(const qm_url *url);
 
 /* Asks the target, unless it was asked less than @age µs ago, or several
  * portals were named.  Until @deadline at most; what cannot be learned is left
- * as it was.
+ * as it was.  False: this attempt or the last one may have timed out.
  * @initiator NULL: this host's. */
-void qm__portals_learn(const qm_url *url, const char *initiator, int64_t age,
+bool qm__portals_learn(const qm_url *url, const char *initiator, int64_t age,
                        int64_t deadline);
 
 /* Is this an address that other hosts mean, too?  (For tests.) */

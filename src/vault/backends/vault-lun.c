@@ -178,8 +178,8 @@ lun_open(const qm_url *url, const qm_vault_params *params, int64_t deadline,
     }
     /* For the day on which the portal that was named is down. */
     if (url->iqn != NULL)
-        qm__portals_learn(url, params->initiator, LEARN_ANEW,
-                          within(LEARN_LIMIT, deadline));
+        (void) qm__portals_learn(url, params->initiator, LEARN_ANEW,
+                                 within(LEARN_LIMIT, deadline));
     *ret = &b->base;
     return true;
 }
