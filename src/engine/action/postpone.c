@@ -287,7 +287,7 @@ qm__stop_await_space(qm_engine *e, GError **error)
     /* The failed image has been freed.  With no more space than that, another
      * save would only fill the file system again, and pause its guests. */
     return await_space(e, &vm, vault, e->failed_bytes,
-                       MIN(until, e->began + QM_OUTAGE_PATIENCE));
+                       MIN(until, qm__deadline_in(QM_OUTAGE_PATIENCE)));
 }
 
 bool

@@ -19,6 +19,7 @@ class Guest:
         self.runs_in = None             # a Qemu
         self.boots = 0
         self.pieces = 8                 # of memory: more than a pipe holds
+        self.slowness = 1               # of saves and migrations
 
     def place(self):
         return self.runs_in.node.name if self.runs_in else None

@@ -164,7 +164,7 @@ class Libvirt:
                 "memory_total", qemu.size(), "memory_processed", qemu.sent,
                 "memory_remaining", qemu.size() - qemu.sent,
                 "memory_iteration", 1,
-                "memory_bps", int(len(q.PIECE) / q.PIECE_TIME)]
+                "memory_bps", int(len(q.PIECE) / qemu.piece_time())]
 
     def virDomainQemuAgentCommand(self, call, uuid):
         raise CallError(ERR_UNSUPPORTED, "QEMU guest agent is not configured")

@@ -80,6 +80,9 @@ class Qemu:
     def size(self):
         return self.guest.pieces * len(PIECE)
 
+    def piece_time(self):
+        return self.guest.slowness * PIECE_TIME
+
     def exists(self):
         return self.host.active.get(self.uuid) is self
 
@@ -161,7 +164,7 @@ class Qemu:
             self.job = None
 
     def next_piece(self):
-        yield PIECE_TIME
+        yield self.piece_time()
         self.check()
         if self.aborted:
             raise CallError(ERR_ABORTED, "job: canceled by client")

@@ -162,6 +162,9 @@ class Steps:
     def do_grow(self, name, factor):
         self.world.guest(name).pieces *= int(factor)
 
+    def do_slow(self, name, factor):
+        self.world.guest(name).slowness = int(factor)
+
     def do_fill(self, left_mib=0):
         mount_tmpfs(SHARED, "size=64m", MS_REMOUNT)
         with open(f"{SHARED}/filler", "wb") as filler:
