@@ -164,12 +164,17 @@ refused() {
     cluster_idle
 }
 
+# A migration must outlast the browser's actions, also on a busy machine.
+slow_down() { # NODE
+    lab limit "$1" "$((90 / ${QM_PATIENCE:-3}))mbit" storage
+}
+
 cancelled() {
     local from to
     from=$(vm_node vm1)
     to=$(other_than "$from")
     say "--- a move to $to, cancelled"
-    lab limit "$from" 100mbit storage
+    slow_down "$from"
     page cancel "$NAME" "$to"
     lab limit "$from" none storage
     says "was not moved"
@@ -261,7 +266,7 @@ drain_stopped() {
     local from
     from=$(vm_node vm1)
     say "--- a drain of $from, stopped after the page was loaded anew"
-    lab limit "$from" 30mbit storage # the copy must outlast a reload of the page
+    slow_down "$from"
     page stopDrain "$from"
     lab limit "$from" none storage
     cluster_idle
