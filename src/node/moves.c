@@ -175,9 +175,12 @@ start(qm_moves *moves, const qm_message *m, bool send)
     c->job.image_id = send ? 0 : m->job.image_id;
     g_ptr_array_add(moves->children, c);
     g_atomic_int_inc(&workers);
-    qm__info("%s: worker %d %s saved state %" G_GUINT64_FORMAT, m->job.name,
-             (int) c->pid, send ? "copies memory ahead for" : "restores",
-             m->job.image_id);
+    if (send)
+        qm__info("%s: worker %d starts a live migration to %s", m->job.name,
+                 (int) c->pid, m->job.target_name);
+    else
+        qm__info("%s: worker %d restores saved state %" G_GUINT64_FORMAT,
+                 m->job.name, (int) c->pid, m->job.image_id);
 }
 
 /* A short job on the source, which is no migration of its own. */

@@ -102,6 +102,8 @@ planned() {
     on n3 quickmig plan vm1 "$FROM"
     on n3 quickmig plan vm1 "$FROM" --json |
         jq -e '.dirty_rate > 10e6 and .expected_throttle > 0' || die "not predicted"
+    lab_wait_until 10 log_count_exceeds "$(vm_node vm1)" "measurement of vm1 done" 0 ||
+        die "the log does not name the VM"
 }
 
 cluster_up 3

@@ -20,6 +20,7 @@ qm__guest_load_ask(uint32_t node, const uint8_t *uuid, const char *resource)
         return NULL;
     memcpy(m.job.uuid, uuid, QM_UUID_LEN);
     g_strlcpy(m.job.resource, resource, sizeof m.job.resource);
+    g_strlcpy(m.job.name, resource, sizeof m.job.name); /* for the log */
     qm__peer_send(peer, &m);
     return g_steal_pointer(&peer);
 }
