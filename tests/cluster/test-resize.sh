@@ -36,7 +36,7 @@ resize() {
 
 cluster_up 3
 node_daemons_up
-vm_create web lun -- --ip 10.77.0.101
+vm_create web dir -- --ip 10.77.0.101
 on n1 quickmig vault show web --xml >"$QM_LAB_DIR/talks.xml"
 sed -i 's/ quiet / ignore_loglevel /' "$QM_LAB_DIR/talks.xml"
 on n1 quickmig vault edit web --xml "$QM_LAB_DIR/talks.xml" --no-check ||
@@ -55,12 +55,15 @@ code=0
 resize vdz || code=$?
 [[ $code == 3 ]] || die "no such disk: exit code $code"
 
-say "--- it grows by 16 MiB"
-lun_size "$((mib + 16))M"
-grown() {
-    resize vda "$((mib + 16))M"
-}
-lab_wait_until 60 grown || die "not resized"
+say "--- it grows by 16 MiB, and resize starts before the target is back"
+lab target stop
+truncate -s "$((mib + 16))M" "$(lab lun path web-disk)"
+resize vda "$((mib + 16))M" >"$QM_LAB_DIR/resize.out" 2>&1 &
+resizer=$!
+lab_wait_until 20 grep -qs 'waiting for its iSCSI target' "$QM_LAB_DIR/resize.out" ||
+    die "resize does not wait: $(<"$QM_LAB_DIR/resize.out")"
+lab target start
+wait "$resizer" || die "not resized: $(<"$QM_LAB_DIR/resize.out")"
 has_capacity $((old + (16 << 20)))
 lab_wait_until 10 _guest_saw $((mib + 16)) || die "the guest does not see it"
 guest_wait_ticks web 5 30 || die "the guest stands still"

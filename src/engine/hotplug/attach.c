@@ -27,8 +27,10 @@
 #include "disk-move.h"
 #include "engine/fencing/file/fencing-file.h"
 
-#define LOOK_AGAIN (200 * QM_MS) /* whether the guest has let go */
-#define ASK_AGAIN  (5 * QM_MS)   /* whether QEMU has connected */
+#define LOOK_AGAIN  (200 * QM_MS) /* whether the guest has let go */
+#define ASK_AGAIN   (5 * QM_MS)   /* whether QEMU has connected */
+#define TARGET_WAIT (15 * QM_S)   /* for a gate to log in again */
+#define TARGET_POLL (200 * QM_MS)
 
 /* From here on the VM is this node's, and nobody else works on it. */
 bool
@@ -327,6 +329,27 @@ may_resize(qm_engine *e, const char *target, qm_disk **ret_live, GError **error)
     return true;
 }
 
+/* The gate may be reconnecting: some targets need a restart to grow a LUN. */
+static bool
+read_lun_size(qm_engine *e, const char *target, uint64_t *ret_size,
+              GError **error)
+{
+    int64_t until = MIN(qm__deadline_in(TARGET_WAIT), qm__engine_half(e));
+
+    for (unsigned tries = 0;; tries++) {
+        g_autoptr(GError) why = NULL;
+
+        if (qm__gate_resize(qm__engine_uuid(e), target, false,
+                            qm__engine_call(e, e->t.end), ret_size, &why))
+            return true;
+        if (why->code != QM_ERROR_LOST || !qm__poll_again(TARGET_POLL, until))
+            return qm__propagate(error, &why);
+        if (tries == 0)
+            qm__engine_report(e, "resize",
+                              "disk %s: waiting for its iSCSI target", target);
+    }
+}
+
 bool
 qm__engine_resize(qm_engine *e, const char *target, uint64_t least,
                   uint64_t *ret_size, GError **error)
@@ -341,8 +364,7 @@ qm__engine_resize(qm_engine *e, const char *target, uint64_t least,
     disk = qm__gated_disk(e->dom, target);
     if (disk == NULL)
         return resize_ungated(e, live->xml, target, least, ret_size, error);
-    if (!qm__gate_resize(qm__engine_uuid(e), target, false,
-                         qm__engine_call(e, e->t.end), &size, error) ||
+    if (!read_lun_size(e, target, &size, error) ||
         !check_size(target, size, least, error) ||
         !tell_guest(e, target, size, error) || !qm__disks_need_notes(e, error))
         return false;
