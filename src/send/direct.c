@@ -241,6 +241,25 @@ begin(migration *m, GError **error)
                             error);
 }
 
+/* If a mirror fails while memory is copied, libvirt may report only that the
+ * destination's QEMU has exited. */
+static void
+name_full_pool(const send_job *job, GError **error)
+{
+    QM_EACH_IN (const send_copy, d, job->note->disks) {
+        g_autofree char *left = NULL;
+        uint64_t bytes;
+
+        if (!d->mirrored ||
+            !send_pool_is_nearly_full(job->there, d->to->pool, &bytes))
+            continue;
+        left = qm__bytes(bytes);
+        g_prefix_error(error, "storage pool %s on %s has only %s free; ",
+                       d->to->pool, job->there->name, left);
+        return;
+    }
+}
+
 static bool
 run(migration *m, GError **error)
 {
@@ -264,6 +283,8 @@ run(migration *m, GError **error)
         g_propagate_error(
             error,
             g_error_copy(m->given_up != NULL ? m->given_up : m->state.error));
+        if (m->given_up == NULL)
+            name_full_pool(m->job, error);
     }
     return ok;
 }

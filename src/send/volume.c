@@ -127,6 +127,23 @@ find_pool(const send_host *host, const char *name, GError **error)
     return pool;
 }
 
+/* The margin covers the 5 % of an ext4 that only root can use. */
+bool
+send_pool_is_nearly_full(const send_host *host, const char *name,
+                         uint64_t *ret_free)
+{
+    g_autoptr(virStoragePool) pool = find_pool(host, name, NULL);
+    bool devices = false;
+    g_autofree char *dir = pool != NULL ? directory_of(pool, &devices) : NULL;
+    virStoragePoolInfo info;
+
+    if (dir == NULL || devices || virStoragePoolRefresh(pool, 0) < 0 ||
+        virStoragePoolGetInfo(pool, &info) < 0)
+        return false;
+    *ret_free = info.available;
+    return info.available < info.capacity / 16;
+}
+
 /* --- volumes ------------------------------------------------------------- */
 
 /* NULL without an error: there is none. */

@@ -27,6 +27,9 @@ bool send_pool_make(const send_host *host, const char *name, const char *dir,
 char *send_pool_name(const char *dir);
 /* Its files stay. */
 void send_pool_drop(const send_host *host, const char *name);
+/* Could its files have failed to grow?  False also if libvirt cannot tell. */
+bool send_pool_is_nearly_full(const send_host *host, const char *name,
+                              uint64_t *ret_free);
 
 /* One without data.  @size: bytes, as a guest sees them; of a file, what is not
  * written takes no room.  @format: "raw", "qcow2"; NULL: it is a device.  IO:

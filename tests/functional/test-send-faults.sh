@@ -63,7 +63,11 @@ full() {
     on n2 mount -t tmpfs -o size=300M tmpfs $IMAGES
     begin "copying memory"
     on n2 dd if=/dev/zero of=$IMAGES/other bs=1M status=none || :
-    must_fail "No space left"
+    if [[ $MODE == live ]]; then
+        must_fail "storage pool .* on n2 has only .* free"
+    else
+        must_fail "No space left"
+    fi
     goes_on n1
     nothing_left n1 "${both[@]}"
     nothing_left n2 other
