@@ -7,6 +7,19 @@
 G_DEFINE_QUARK(qm-error-quark, qm_error)
 /* clang-format on */
 
+/*
+ * GLib's first parse of a number sets up a locale under a global lock.  If
+ * another thread holds that lock, the wait can leave EAGAIN in errno, and
+ * g_ascii_string_to_unsigned() and its kin then reject a valid number (GLib
+ * 2.74).  So parse one before any thread starts.  This is here because the
+ * library and every program link this file.
+ */
+__attribute__((constructor)) static void
+prevent_spurious_parse_error(void)
+{
+    (void) g_ascii_strtoull("0", NULL, 10); /* only the set-up matters */
+}
+
 static const char *const names[] = {
     [QM_ERROR_INVALID] = "invalid",
     [QM_ERROR_NOT_FOUND] = "not-found",

@@ -234,6 +234,10 @@ check_PROGRAMS += tests/unit/error_names_test
 TESTS += tests/unit/error_names_test
 tests_unit_error_names_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/first_number_test
+TESTS += tests/unit/first_number_test
+tests_unit_first_number_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/clock_deadline_test
 TESTS += tests/unit/clock_deadline_test
 tests_unit_clock_deadline_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
