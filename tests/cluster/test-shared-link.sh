@@ -34,6 +34,9 @@ queue() { # FIELD of the switch's port to n2
 }
 
 cluster_up 2
+# Reno is the worst case: it overflows the queue at once, and keeps it at least half full.
+# A node would inherit the machine's algorithm: CUBIC takes seconds, BBR never gets there.
+on n1 ip route replace 10.77.0.0/24 dev br0 congctl reno
 direct_up
 node_daemons_up
 on n1 crm_attribute --type rsc_defaults -n resource-stickiness -v 1000
