@@ -12,7 +12,7 @@ G_DEFINE_QUARK(qm-error-quark, qm_error)
  * another thread holds that lock, the wait can leave EAGAIN in errno, and
  * g_ascii_string_to_unsigned() and its kin then reject a valid number (GLib
  * 2.74).  So parse one before any thread starts.  This is here because the
- * library and every program link this file.
+ * library and every program that calls those functions link this file.
  */
 __attribute__((constructor)) static void
 prevent_spurious_parse_error(void)
