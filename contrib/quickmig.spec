@@ -201,7 +201,7 @@ fi
 %{_docdir}/quickmig/reference
 
 %changelog
-* Mon Dec 28 2026 quickmig authors <authors@quickmig.invalid> - 0.3.0-1
+* Thu Dec 31 2026 quickmig authors <authors@quickmig.invalid> - 0.3.0-1
 - See NEWS.md.
 
 * Fri Dec 25 2026 quickmig authors <authors@quickmig.invalid> - 0.2.0-1
