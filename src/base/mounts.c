@@ -15,8 +15,9 @@ static qm_fs_kind
 kind_of(const char *type)
 {
     static const char *const shared[] = {
-        "nfs",  "nfs4",   "cifs",   "smb3", "ceph", "gfs2", "ocfs2",
-        "gpfs", "lustre", "beegfs", "afs",  "9p",   NULL};
+        "nfs",  "nfs4",  "cifs",           "smb3",           "ceph",
+        "gfs2", "ocfs2", "gpfs",           "lustre",         "beegfs",
+        "afs",  "9p",    "fuse.glusterfs", "fuse.ceph-fuse", NULL};
     /* An access below an automount point waits for its server, too. */
     static const char *const opaque[] = {"fuse", "virtiofs", "autofs", NULL};
 

@@ -16,6 +16,7 @@ if wants_all "fixed sequences" "more rounds"; then
     "$run" --do "qcow2/dir resize console remove:unconfirmed remove:confirmed show:history" \
         --do "chain/lun share-fault:cut-off" --do "volume/dir share-fault:cut-off" \
         --do "lun/dir share-fault:hang snapshot share-fault:cut-off" \
+        --do "volume/lun snapshot standby:pcs" --do "lun/lun snapshot standby:crm" \
         --do "lun/lun attach edit-with-libvirt move-disk:qcow2 remove:confirmed move:live"
     "$run" --kind failover --only 12-16
     "$run" --kind placement --only 1-3

@@ -116,7 +116,7 @@ mounts_are_found(void **state)
         "2 1 0:2 / /vm rw shared:1 - autofs systemd-1 rw\n"
         "3 2 0:3 / /vm rw shared:2 master:3 - nfs4 nas:/vm rw\n"
         "4 3 8:1 / /vm/local rw - ext4 /dev/sda1 rw\n"
-        "5 1 0:5 / /a\\040b rw - fuse.glusterfs g:/v rw\n"
+        "5 1 0:5 / /a\\040b rw - fuse.bindfs /v rw\n"
         "damaged - \n");
 
     assert_string_equal(qm__mounts_find(m, "/vm/a")->source, "nas:/vm");
