@@ -339,6 +339,11 @@ check_PROGRAMS += tests/unit/sources_test
 TESTS += tests/unit/sources_test
 tests_unit_sources_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/shared_paths_test
+TESTS += tests/unit/shared_paths_test
+tests_unit_shared_paths_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+tests_unit_shared_paths_test_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=qm__remote_mount
+
 check_PROGRAMS += tests/unit/vault_part_test
 TESTS += tests/unit/vault_part_test
 tests_unit_vault_part_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

@@ -8,6 +8,7 @@
 #include "domain/edit/disk-edit.h"
 #include "engine/definition/definition-sync.h"
 #include "engine/engine-private.h"
+#include "engine/integrity/shared-paths.h"
 #include "vault/vm-disks.h"
 #include "engine/definition/disk-sources.h"
 
@@ -66,6 +67,14 @@ qm__engine_defined_path(qm_engine *e, const char *target)
         return NULL;
     (void) qm__disk_resolve(top, &host, NULL); /* else it has no path */
     return g_steal_pointer(&top->path);
+}
+
+qm_source_kind
+qm__engine_place_of(qm_engine *e, const qm_disk *source)
+{
+    qm_disk_host host = qm__engine_disk_host(e, e->t.end);
+
+    return qm__place_of(source, qm__vault_path(e->url), e->xml, &host);
 }
 
 bool

@@ -30,6 +30,8 @@ qm__engine_define_source(qm_engine *e, const char *target, const char *path,
                          const char *format, GError **error);
 /* The path of its defined source; NULL: it has none.  The caller frees. */
 char *qm__engine_defined_path(qm_engine *e, const char *target);
+/* qm__place_of() for this VM. */
+qm_source_kind qm__engine_place_of(qm_engine *e, const qm_disk *source);
 
 /* Adds an entry to the VM's history, if it can. */
 void qm__engine_amend(qm_engine *e, const char *text);

@@ -16,7 +16,6 @@
 #include "disk/disk.h"
 #include "disk/image-header.h"
 #include "engine/engine-private.h"
-#include "engine/integrity/shared-paths.h"
 #include "vault/vault-storage.h"
 #include "vault/vm-disks.h"
 #include "domain/iscsi/gates.h"
@@ -102,10 +101,9 @@ is_linked(qm_engine *e, const qm_disk *overlay)
 static bool
 is_shared(qm_engine *e, const qm_disk *base)
 {
-    const qm_disk alone = {.source = base->path, .local = true};
+    const qm_disk alone = {.path = base->path, .local = true};
 
-    return qm__place_of(&alone, qm__vault_path(e->url), e->xml) ==
-           QM_SOURCE_SHARED;
+    return qm__engine_place_of(e, &alone) == QM_SOURCE_SHARED;
 }
 
 /* QEMU changes a base in place, and keeps using one that was renamed over. */

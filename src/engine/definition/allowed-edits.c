@@ -18,7 +18,7 @@
 #include "engine/hotplug/iscsi/ungated-luns.h"
 #include "virt/vm-scratch.h"
 #include "image/room.h"
-#include "engine/integrity/shared-paths.h"
+#include "engine/data/disk-state.h"
 #include "vault/vault-storage.h"
 #include "engine/migrate/transport.h"
 #include "base/refuse.h"
@@ -119,7 +119,7 @@ check_storage(qm_engine *e, const char *xml, bool running, bool *ret_new,
                 "move-disk, or with quickmig edit while the VM is off",
                 s->target);
         if (!g_str_has_prefix(s->source, "/dev/") &&
-            qm__place_of(s, qm__vault_path(e->url), e->xml) == QM_SOURCE_HOST)
+            qm__engine_place_of(e, s) == QM_SOURCE_HOST)
             return qm__refuse(error, "disk %s (%s) is not on shared storage",
                               s->target, s->source);
     }

@@ -26,7 +26,6 @@
 #include "virt/vm-busy.h"
 #include "virt/vm-copy.h"
 #include "virt/vm-snapshots.h"
-#include "engine/integrity/shared-paths.h"
 #include "engine/engine-private.h"
 #include "engine/firmware/firmware.h"
 #include "vault/vault-storage.h"
@@ -43,7 +42,7 @@
 static void
 complete(qm_engine *e, qm_disk *s)
 {
-    s->place = qm__place_of(s, qm__vault_path(e->url), e->xml);
+    s->place = qm__engine_place_of(e, s);
     s->proof = qm__proof_make(e, s);
     s->sample = qm__proof_sample(e, s);
 }
@@ -86,7 +85,7 @@ find_changed(qm_engine *e, const char *live, const GPtrArray *layers,
     g_ptr_array_unref(now->added);
     now->added = qm__sources_added(started, disks);
     QM_EACH_IN (qm_disk, s, now->added)
-        s->place = qm__place_of(s, qm__vault_path(e->url), e->xml);
+        s->place = qm__engine_place_of(e, s);
     g_strfreev(now->devices);
     now->devices = qm__devices_changed(e->xml, live);
     now->looked = e->record.generation;

@@ -64,39 +64,68 @@ is_beside(const char *path, const char *dir)
 }
 
 static bool
-is_shared(const char *path, const char *vault_dir, const GPtrArray *known)
+is_device(const char *path)
+{
+    return g_str_has_prefix(path, "/dev/");
+}
+
+/* NULL: there is no @layer, it has no path, or its pool is not active. */
+static char *
+path_of(const qm_disk *layer, const qm_disk_host *host)
+{
+    qm_disk copy = {0};
+
+    if (layer == NULL)
+        return NULL;
+    copy.path = g_strdup(layer->path);
+    copy.pool = layer->pool;
+    copy.volume = layer->volume;
+    (void) qm__disk_resolve(&copy, host, NULL);
+    return copy.path;
+}
+
+static bool
+is_shared(const char *path, const char *vault_dir, const GPtrArray *known,
+          const qm_disk_host *host)
 {
     g_autoptr(qm_mount) mount = qm__remote_mount(path);
 
     if ((mount != NULL && mount->kind == QM_FS_SHARED) ||
         (vault_dir != NULL && is_beside(path, vault_dir)))
         return true;
-    QM_EACH_IN (const qm_disk, s, known)
-        if (strcmp(s->source, path) == 0)
-            return true;
     QM_EACH_IN (const qm_disk, s, known) {
-        g_autofree char *dir = s->local ? g_path_get_dirname(s->source) : NULL;
+        g_autofree char *other = path_of(s, host);
+        g_autofree char *dir = other != NULL ? g_path_get_dirname(other) : NULL;
 
-        if (dir != NULL && !g_str_has_prefix(dir, "/dev") &&
-            is_beside(path, dir))
+        if (other != NULL && (strcmp(other, path) == 0 ||
+                              (!is_device(other) && is_beside(path, dir))))
             return true;
     }
     return false;
 }
 
 qm_source_kind
-qm__place_of(const qm_disk *source, const char *vault_dir, const char *xml)
+qm__place_of(const qm_disk *source, const char *vault_dir, const char *xml,
+             const qm_disk_host *host)
 {
-    g_auto(GStrv) below = qm__source_below(source);
     g_autoptr(GPtrArray) known = NULL;
-    bool shared;
+    g_autofree char *defined = NULL;
 
-    if (!qm__sources_read(xml, &known, NULL))
-        return QM_SOURCE_HOST;
     /* A server on this host's own socket is its own. */
-    shared = source->local ? is_shared(source->source, vault_dir, known)
-                           : strstr(source->source, ":/") == NULL;
-    for (char **path = below; shared && *path != NULL; path++)
-        shared = is_shared(*path, vault_dir, known);
-    return shared ? QM_SOURCE_SHARED : QM_SOURCE_HOST;
+    if (!qm__sources_read(xml, &known, NULL) ||
+        (!source->local && strstr(source->source, ":/") != NULL))
+        return QM_SOURCE_HOST;
+    defined = path_of(qm__disks_find(known, source->target), host);
+    for (const qm_disk *l = source; l != NULL; l = l->backing) {
+        g_autofree char *path = path_of(l, host);
+
+        /* Each node may have its own copy of a template below that. */
+        if (path != NULL && g_strcmp0(path, defined) == 0)
+            break;
+        /* The devices of a pool are usually LUNs that all nodes log in to. */
+        if (path != NULL && (l->local || !is_device(path)) &&
+            !is_shared(path, vault_dir, known, host))
+            return QM_SOURCE_HOST;
+    }
+    return QM_SOURCE_SHARED;
 }

@@ -21,6 +21,7 @@
 #include "tools.h"
 #include "vault/data-note.h"
 #include "vault/vault-address.h"
+#include "virt/disk-host.h"
 #include "virt/vm-block.h"
 #include "virt/vm-checkpoints.h"
 #include "base/share.h"
@@ -330,16 +331,18 @@ prepare_dir(backup *b, GError **error)
 {
     qm_session *s = &b->session;
     const char *vault = s->local.target->vault;
+    qm_disk_host host =
+        qm__disk_host(s->local.target->hypervisor, qm__op_deadline(s->ctx));
     qm_disk place = {.local = true};
 
     if (s->name[0] == '.')
         return qm__refuse(error, "the name of %s is not usable as a directory",
                           s->name);
-    place.source = b->dir = g_build_filename(b->request->dir, s->name, NULL);
+    place.path = b->dir = g_build_filename(b->request->dir, s->name, NULL);
     if (!qm__dir_make(b->request->dir, error) || !qm__dir_make(b->dir, error))
         return qm__fail_prefixed(error, "on %s: ", s->local.self.name);
     if (qm__place_of(&place, qm__vault_in_file_system(vault) ? vault : NULL,
-                     s->definition) == QM_SOURCE_HOST)
+                     s->definition, &host) == QM_SOURCE_HOST)
         qm__op_warn(
             s->ctx,
             "%s seems to be local to %s; is the backup storage mounted?",

@@ -21,6 +21,7 @@
 #include "engine/integrity/shared-paths.h"
 #include "vault/vault-address.h"
 #include "disk/image-header.h"
+#include "virt/disk-host.h"
 #include "virt/vm-block.h"
 
 static bool
@@ -63,15 +64,17 @@ qm__disk_check_storage(const qm_disk_request *request, const qm_local_vm *j,
                        const qm_disk *storage, const char *xml,
                        const char *target, GError **error)
 {
+    qm_disk_host host =
+        qm__disk_host(j->target->hypervisor, qm__op_deadline(j->ctx));
     const char *vault = j->target->vault;
 
     if (storage->gated)
         return check_lun(request, j, xml, target, error);
     if (storage->file && !qm__path_responds(storage->source, error))
         return false;
-    if (storage->file && !request->force &&
+    if ((storage->file || storage->pool != NULL) && !request->force &&
         qm__place_of(storage, qm__vault_in_file_system(vault) ? vault : NULL,
-                     j->xml) == QM_SOURCE_HOST)
+                     j->xml, &host) == QM_SOURCE_HOST)
         return qm__refuse(error,
                           "%s does not seem to be on shared storage. If every "
                           "node has it: --force",
