@@ -20,6 +20,7 @@
 #include <string.h>
 #include "base/fail.h"
 #include "base/fs-cache.h"
+#include "base/mounts.h"
 #include "disk/fingerprint.h"
 #include "domain/iscsi/gates.h"
 #include "disk-sources.h"
@@ -49,11 +50,37 @@ add_file(GString *proof, const char *path, GError **outage)
     return true;
 }
 
-/* The disk that the vault's XML names may lie below or, where it was copied
- * from, beside. */
+/* Each node may have its own copy of a template.  The time of this node's copy
+ * cannot be compared with one that another node recorded. */
 static bool
-add_files(qm_engine *e, const qm_disk *source, bool gated, GString *proof,
-          GError **outage)
+is_other_copy(qm_engine *e, const qm_disk *source, char *path)
+{
+    const qm_disk alone = {.path = path, .local = true};
+    g_autoptr(qm_mount) remote = qm__remote_mount(path);
+
+    return source->place == QM_SOURCE_SHARED && remote == NULL &&
+           e->sources->node_id != qm__cluster_self(e->cluster)->id &&
+           qm__engine_place_of(e, &alone) == QM_SOURCE_HOST;
+}
+
+/* Takes the entry for @path from @recorded.  False: they differ before it. */
+static bool
+add_recorded(GString *proof, const char *path, const char *recorded)
+{
+    g_string_append_printf(proof, "%s%s ", proof->len > 0 ? "; " : "", path);
+    if (!g_str_has_prefix(recorded, proof->str))
+        return false;
+    recorded += proof->len;
+    g_string_append_len(proof, recorded, (gssize) strcspn(recorded, ";"));
+    return true;
+}
+
+/* The disk that the vault's XML names may lie below or, where it was copied
+ * from, beside.  @recorded: the proof that the result will be compared with;
+ * NULL: none. */
+static bool
+add_files(qm_engine *e, const qm_disk *source, bool gated, const char *recorded,
+          GString *proof, GError **outage)
 {
     g_auto(GStrv) below = qm__source_below(source);
     g_autofree char *own =
@@ -63,19 +90,21 @@ add_files(qm_engine *e, const qm_disk *source, bool gated, GString *proof,
     if (own != NULL && !g_strv_contains((const char *const *) below, own))
         ok = add_file(proof, own, outage);
     for (char **path = below; ok && *path != NULL; path++)
-        ok = add_file(proof, *path, outage);
+        ok = recorded != NULL && is_other_copy(e, source, *path)
+                 ? add_recorded(proof, *path, recorded)
+                 : add_file(proof, *path, outage);
     return ok;
 }
 
 static char *
 compose(qm_engine *e, const qm_disk *source, const qm_disk *disk, uint64_t key,
-        GError **outage)
+        const char *recorded, GError **outage)
 {
     g_autoptr(GString) proof = g_string_new(NULL);
 
     if (disk != NULL)
         g_string_append_printf(proof, "key %016" PRIx64, key);
-    return add_files(e, source, disk != NULL, proof, outage)
+    return add_files(e, source, disk != NULL, recorded, proof, outage)
                ? g_string_free(g_steal_pointer(&proof), FALSE)
                : NULL;
 }
@@ -96,7 +125,7 @@ qm__proof_make(qm_engine *e, const qm_disk *source)
                          qm__engine_call(e, e->t.end), &key, &ignored) ||
           key == 0)))
         return NULL;
-    proof = compose(e, source, disk, key, &outage);
+    proof = compose(e, source, disk, key, NULL, &outage);
     /* An earlier proof is safe: it holds only if nothing has changed since. */
     if (outage != NULL && was != NULL &&
         strcmp(was->chain_xml, source->chain_xml) == 0)
@@ -118,7 +147,7 @@ qm__proof_holds(qm_engine *e, const qm_disk *source, bool *ret_holds,
         return true;
     if (disk != NULL && !qm__engine_holder(e, disk, &key, error))
         return qm__fail_prefixed(error, "disk %s: ", disk->target);
-    now = compose(e, source, disk, key, &outage);
+    now = compose(e, source, disk, key, source->proof, &outage);
     if (outage != NULL)
         return qm__propagate(error, &outage);
     *ret_holds = g_strcmp0(now, source->proof) == 0;
@@ -200,7 +229,8 @@ qm__proof_changed_base(qm_engine *e, const qm_disk *source, char **ret_name,
     if (own != NULL && !check_file(source, own, ret_name, error))
         return false;
     for (char **path = below; *ret_name == NULL && *path != NULL; path++)
-        if (!check_file(source, *path, ret_name, error))
+        if (!is_other_copy(e, source, *path) &&
+            !check_file(source, *path, ret_name, error))
             return false;
     return *ret_name != NULL || find_changed_lun(e, source, ret_name, error);
 }
