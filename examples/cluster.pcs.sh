@@ -33,14 +33,12 @@ pcs -f "$cib" resource create db ocf:quickmig:VirtualMachine \
     migrate_to timeout=300s migrate_from timeout=180s \
     meta allow-migrate=true
 
-# Shortens downtime and detects failures sooner.  VMs also run without it, so it is
-# only ordered: before the VMs where it starts, after them when it stops.
+# Shortens downtime and detects failures sooner.  VMs also run without it.
+# It stops after them.  Do not order the starts: that can stall Pacemaker.
 pcs -f "$cib" resource create quickmigd ocf:quickmig:Node \
     op start timeout=20s stop timeout=20s monitor interval=15s timeout=20s \
     clone interleave=true
 for vm in web db; do
-    pcs -f "$cib" constraint order start quickmigd-clone "then" start $vm \
-        kind=Optional symmetrical=false id=quickmigd-before-$vm
     pcs -f "$cib" constraint order stop $vm "then" stop quickmigd-clone \
         kind=Mandatory symmetrical=false id=quickmigd-after-$vm
 done

@@ -27,6 +27,7 @@
 #define DAEMON     QM_SBINDIR "/quickmigd"
 #define LOOK_MS    50
 #define START_TIME (15 * QM_S)
+#define PROBE_TIME (5 * QM_S)
 #define STOP_TIME  (10 * QM_S)
 
 static const char metadata[] =
@@ -123,8 +124,8 @@ monitor(void)
     return pid != 0 ? OCF_SUCCESS : OCF_NOT_RUNNING;
 }
 
-/* Which VMs this node takes, told before they start: they are ordered after
- * the daemon.  What fails is in the log, and costs an even spread. */
+/* Publishes which VMs this node takes.  A failure is logged, and only costs an
+ * even distribution. */
 static void
 tell_spread(int64_t until)
 {
@@ -132,6 +133,19 @@ tell_spread(int64_t until)
     int code;
 
     (void) qm__spawn(argv, until, &code, NULL, NULL, NULL);
+}
+
+/* When the whole cluster starts, VMs start at the same time as the daemon, but
+ * after the probes. */
+static int
+monitor_or_probe(void)
+{
+    int code = monitor();
+
+    if (code == OCF_NOT_RUNNING &&
+        g_strcmp0(g_getenv("OCF_RESKEY_CRM_meta_interval"), "0") == 0)
+        tell_spread(qm__deadline_in(PROBE_TIME));
+    return code;
 }
 
 static int
@@ -251,8 +265,10 @@ static const struct {
     const char *name;
     int (*run)(void);
 } actions[] = {
-    {"start", start},           {"stop", stop},
-    {"monitor", monitor},       {"meta-data", print_metadata},
+    {"start", start},
+    {"stop", stop},
+    {"monitor", monitor_or_probe},
+    {"meta-data", print_metadata},
     {"validate-all", validate},
 };
 

@@ -345,26 +345,46 @@ cli_check_leftovers(cli_examination *x)
     }
 }
 
+/* Releases before 0.3.0 made one for each VM, so they are reported together. */
+static void
+report_start_orders(cli_examination *x, const char *first)
+{
+    g_autofree char *xpath = g_strdup_printf(
+        "//rsc_order[@first=\"%s\"][@kind=\"Optional\"]", first);
+    g_autofree char *quoted = g_shell_quote(xpath);
+
+    cli_find(
+        x, CLI_WARNING, first,
+        g_strdup("an order after quickmigd: Pacemaker stalls if a "
+                 "VM has to migrate while one node leaves and another "
+                 "joins, or while quickmigd restarts"),
+        g_strdup_printf("cibadmin --delete-all --force --xpath %s", quoted));
+}
+
 void
 cli_check_ordering(cli_examination *x)
 {
     const cli_patient *p = x->patient;
     const qm_cib_rsc *daemon = find_daemon(p);
+    const char *optional = NULL;
 
     if (daemon == NULL)
         return;
     QM_EACH (n, p->cib->constraints) {
         if (!qm__rsc_within(daemon, n->first))
             continue;
-        if (n->kind == NULL || strcmp(n->kind, "Mandatory") == 0)
+        if (qm__same(n->kind, "Optional"))
+            optional = n->first;
+        else if (n->kind == NULL || strcmp(n->kind, "Mandatory") == 0)
             cli_find(x, CLI_WARNING, n->id,
                      g_strdup("a mandatory order after quickmigd: when it "
                               "fails on a node, that node's VMs are stopped"),
-                     g_strdup_printf("cibadmin --modify --xml-text '<rsc_order "
-                                     "id=\"%s\" kind=\"Optional\" "
-                                     "symmetrical=\"false\"/>'",
+                     g_strdup_printf("cibadmin --delete --xml-text "
+                                     "'<rsc_order id=\"%s\"/>'",
                                      n->id));
     }
+    if (optional != NULL)
+        report_start_orders(x, optional);
 }
 
 /* --- room ---------------------------------------------------------------- */

@@ -36,7 +36,7 @@ const cli_check cli_checks[] = {
      CLI_NEEDS_CLUSTER, .run = cli_check_node_daemon},
     {"leftover-constraints", "no constraint is left over from a move or ban",
      CLI_NEEDS_CLUSTER, .run = cli_check_leftovers},
-    {"ordering", "a failure of quickmigd does not affect the VMs",
+    {"ordering", "no VM waits for quickmigd",
      CLI_NEEDS_CLUSTER, .run = cli_check_ordering},
     {"capacity", "the VMs fit if the fullest node fails", CLI_NEEDS_CLUSTER,
      .run = cli_check_capacity},

@@ -3,7 +3,7 @@
 /*
  * Tells Pacemaker which VMs would come to this node (rating/spread.h).  It
  * takes no vault and no libvirt, so that a node can say it before its first VM
- * starts: `quickmigd --spread`, when the cluster starts the daemon.
+ * starts: `quickmigd --spread`, when the cluster probes or starts the daemon.
  */
 #include "config.h"
 #include "base/log.h"

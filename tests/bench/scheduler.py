@@ -62,9 +62,6 @@ def constraints(vm):
         f'<expression id="quickmig-{vm}-rating-is" '
         f'attribute="quickmig-rating-{vm}" operation="defined"/></rule>'
         '</rsc_location>'
-        f'<rsc_order id="quickmigd-before-{vm}" kind="Optional" '
-        f'first="quickmigd-clone" first-action="start" then="{vm}" '
-        'then-action="start" symmetrical="false"/>'
         f'<rsc_order id="quickmigd-after-{vm}" kind="Mandatory" first="{vm}" '
         'first-action="stop" then="quickmigd-clone" then-action="stop" '
         'symmetrical="false"/>')

@@ -157,8 +157,6 @@ class ChaosLab(benchlab.Lab):
                 operation("monitor", 30, 5) + operation("migrate_to", 300) +
                 operation("migrate_from", 180) +
                 f" meta {' '.join(META)}\n"
-                f"order node-before-{vm.name} Optional: node-clone:start"
-                f" {vm.name}:start symmetrical=false\n"
                 f"order {vm.name}-before-node Mandatory: {vm.name}:stop"
                 " node-clone:stop symmetrical=false")
 

@@ -40,8 +40,6 @@ protect_all() {
 <rule id='quickmig-$vm-rating' score-attribute='quickmig-rating-$vm'>
 <expression id='quickmig-$vm-rating-is' attribute='quickmig-rating-$vm'
  operation='defined'/></rule></rsc_location>
-<rsc_order id='quickmigd-before-$vm' kind='Optional' first='node-clone'
- first-action='start' then='$vm' then-action='start' symmetrical='false'/>
 <rsc_order id='quickmigd-after-$vm' kind='Mandatory' first='$vm'
  first-action='stop' then='node-clone' then-action='stop' symmetrical='false'/>
 <rsc_location id='home-of-$vm' rsc='$vm' node='n1' score='1000'/>"

@@ -24,7 +24,7 @@ constraints() {
         cat <<CRM
 location never-$vm $vm rule -inf: quickmig-eligible-$vm eq no
 location where-$vm $vm rule quickmig-rating-$vm: defined quickmig-rating-$vm
-order first-$vm Optional: node-clone:start $vm:start symmetrical=false
+order last-$vm Mandatory: $vm:stop node-clone:stop symmetrical=false
 CRM
     done >"$QM_LAB_DIR/shared/constraints"
     on n1 crm configure load update "$SHARED/constraints"

@@ -147,6 +147,25 @@ emptied() {
     [[ $most -ge 2 ]] || die "one after the other"
 }
 
+# In one transition, quickmigd stops on n2, starts on n1, and VMs migrate.
+swapped() {
+    say "--- one node enters standby while another leaves it"
+    remember
+    on n3 crm_resource --move -r s1 -N n2 --force
+    vm_wait_node s1 n2
+    on n3 crm_attribute --name maintenance-mode --update true
+    on n3 crm_resource --clear -r s1
+    on n3 crm_standby -N n2 -v on
+    on n3 crm_standby -N n1 -v off
+    on n3 crm_attribute --name maintenance-mode --delete
+    cluster_idle 180
+    none_on n2
+    all_same_boot
+    on n3 crm_standby -N n2 -v off
+    on n3 crm_standby -N n1 -v on
+    cluster_idle 180
+}
+
 cancelled() {
     say "--- standby, cancelled when the first VM has arrived"
     remember
@@ -232,6 +251,7 @@ cluster_up 3
 make_vms
 called_off_again
 emptied
+swapped
 back_home
 cancelled
 target_dies

@@ -111,7 +111,7 @@ cibadmin --modify --allow-create -o configuration -X "<configuration>
     name='resource-stickiness' value='1000'/></meta_attributes></rsc_defaults>
     </configuration>" || fail "cibadmin"
 expect 0 protect web --vault "$VAULT" --dry-run --json
-json '.node_daemon_added == false and (.crm | test("mine:start")) and
+json '.node_daemon_added == false and (.crm | test("mine:stop")) and
     (.crm | test("resource-stickiness") | not)'
 
 step "storage that Pacemaker moves"
@@ -149,6 +149,22 @@ fencing() { # NAME VALUE RESULT
 fencing fencing-enabled true fine
 fencing fencing-enabled false error
 says "--name fencing-enabled --update true"
+
+step "doctor's commands delete the orders after quickmigd, and no other"
+cibadmin --empty >cib.xml
+cibadmin --modify --allow-create -o configuration -X "<configuration><resources>
+    <clone id='c'><primitive id='d' class='ocf' provider='quickmig' type='Node'/></clone>
+    <primitive id='x' class='ocf' provider='pacemaker' type='Dummy'/>
+    </resources><constraints>
+    <rsc_order id='first' first='c' then='x' kind='Optional'/>
+    <rsc_order id='second' first='c' then='x' kind='Optional'/>
+    <rsc_order id='mandatory' first='c' then='x'/>
+    <rsc_order id='kept' first='x' first-action='stop' then='c' symmetrical='false'/>
+    </constraints></configuration>" || fail "cibadmin"
+"$QUICKMIG" doctor --json >out 2>/dev/null || :
+jq -r '.findings[] | select(.check == "ordering").fix' out | sh -e || fail "$(<out)"
+[[ $(grep -o '<rsc_order[^>]*' cib.xml | grep -o ' id="[a-z]*"') == ' id="kept"' ]] ||
+    fail "$(<cib.xml)"
 
 step "the guides"
 cibadmin --empty >cib.xml

@@ -7,7 +7,7 @@
 
 # shellcheck source-path=SCRIPTDIR source=cli-functions.sh
 . "${QM_SRC:?the source directory}/tests/functional/cli-functions.sh" || exit 1
-requires crm pcs cibadmin crm_verify xmllint
+requires crm pcs cibadmin crm_verify crm_simulate xmllint
 begin "$@"
 
 agent=$QM_BUILD/resource-agents/VirtualMachine
@@ -51,6 +51,43 @@ check() { # FILE WHAT RESOURCES
     echo "ok: $2"
 }
 
+simulate() { # OPTION...
+    crm_simulate --simulate --xml-file now.cib --save-output next.cib "$@" \
+        >out 2>&1 && mv next.cib now.cib
+}
+
+standby() { # NODE on|off
+    CIB_file=now.cib crm_attribute --node "$1" --name standby --update "$2" ||
+        fail "crm_attribute"
+}
+
+# web runs on n1, and n2 is in standby.
+two_nodes() { # FILE
+    cp "$1" now.cib
+    simulate --quorum=1 --node-up n1 --node-up n2 || fail "$(<out)"
+    standby n2 on
+    simulate || fail "$(<out)"
+    standby n2 off
+}
+
+migrates() { # WHAT OPTION...
+    simulate "${@:2}" || fail "$1: $(<out)"
+    grep -q 'web  *migrate_from on n2' out || fail "$1: no migration: $(<out)"
+}
+
+# A loop among its orders makes Pacemaker abort the transition.
+migrates_while_quickmigd_restarts() { # FILE WHAT
+    two_nodes "$1"
+    standby n1 on
+    migrates "$2: one node leaves and another joins"
+    two_nodes "$1"
+    simulate || fail "$(<out)"
+    CIB_file=now.cib crm_resource --ban --resource web --node n1 --quiet ||
+        fail "crm_resource"
+    migrates "$2: quickmigd fails" --op-inject quickmigd_monitor_15000@n1=7
+    grep -q 'Recover  *quickmigd' out || fail "$2: it has not failed: $(<out)"
+}
+
 # --- crmsh
 paper crm.cib
 CIB_file=$PWD/crm.cib crm configure load update \
@@ -58,6 +95,7 @@ CIB_file=$PWD/crm.cib crm configure load update \
 grep -E 'quickmig.*(ERROR|WARNING)|timeout .* smaller' out &&
     fail "crmsh complains: $(<out)"
 check crm.cib examples/cluster.crm 2
+migrates_while_quickmigd_restarts crm.cib examples/cluster.crm
 
 # --- pcs; it works on the file that the script makes
 paper pcs.cib
@@ -98,6 +136,16 @@ check printed-crm.cib "the printed crm command" 1
 paper printed-pcs.cib
 sh pcs.sh >out 2>&1 || fail "pcs: $(<out)"
 check printed-pcs.cib "the printed pcs command" 1
+
+# --- what protect prints
+paper protect.cib
+mkdir protected
+CIB_file=$PWD/protect.cib expect 0 "$QUICKMIG" protect web --xml vm.xml \
+    --connect test:///default --vault /run/protected --force --no-check \
+    --dry-run --json
+jq -r .crm <out >crm.sh
+CIB_file=$PWD/protect.cib sh crm.sh >out 2>&1
+migrates_while_quickmigd_restarts protect.cib "protect"
 
 # --- the domain XML
 xmllint --noout "$QM_SRC/examples/vm.xml" || fail "examples/vm.xml"

@@ -27,30 +27,30 @@ static const char cib[] =
     "<cib><configuration><crm_config><cluster_property_set id='b'>"
     "<nvpair id='p1' name='stonith-enabled' value='true'/>"
     "<nvpair id='p2' name='no-quorum-policy' value='stop'/>"
-    "</cluster_property_set></crm_config><nodes>" NODE("1") NODE(
-        "2") "</nodes><resources>"
-             "<primitive id='fence' class='stonith' type='fence_x'/>"
-             "<clone id='d-clone'><primitive id='d' class='ocf' "
-             "provider='quickmig' "
-             "type='Node'/></clone>"
-             "<primitive id='web' class='ocf' provider='quickmig' "
-             "type='VirtualMachine'><meta_attributes id='m'>"
-             "<nvpair id='m1' name='allow-migrate' value='true'/>"
-             "<nvpair id='m2' name='resource-stickiness' value='200'/>"
-             "</meta_attributes><utilization id='w'>"
-             "<nvpair id='w1' name='memory' "
-             "value='3000'/></utilization><operations>"
-             "<op id='o1' name='start' timeout='180s'/>"
-             "<op id='o2' name='stop' timeout='5min'/>"
-             "<op id='o3' name='monitor' interval='10s' timeout='30s'/>"
-             "<op id='o4' name='migrate_to' timeout='300'/>"
-             "<op id='o5' name='migrate_from' timeout='180000ms'/>"
-             "</operations></primitive></resources><constraints>"
-             "<rsc_location id='l' rsc='web'><rule id='r' "
-             "score-attribute='quickmig-rating-web'/></rsc_location>"
-             "<rsc_order id='ord' first='d-clone' then='web' kind='Optional'/>"
-             "</constraints></configuration><status>" STATE("1")
-                 STATE("2") "</status></cib>";
+    "</cluster_property_set></crm_config><nodes>" NODE("1")
+        NODE("2") "</nodes><resources>"
+                  "<primitive id='fence' class='stonith' type='fence_x'/>"
+                  "<clone id='d-clone'><primitive id='d' class='ocf' "
+                  "provider='quickmig' "
+                  "type='Node'/></clone>"
+                  "<primitive id='web' class='ocf' provider='quickmig' "
+                  "type='VirtualMachine'><meta_attributes id='m'>"
+                  "<nvpair id='m1' name='allow-migrate' value='true'/>"
+                  "<nvpair id='m2' name='resource-stickiness' value='200'/>"
+                  "</meta_attributes><utilization id='w'>"
+                  "<nvpair id='w1' name='memory' "
+                  "value='3000'/></utilization><operations>"
+                  "<op id='o1' name='start' timeout='180s'/>"
+                  "<op id='o2' name='stop' timeout='5min'/>"
+                  "<op id='o3' name='monitor' interval='10s' timeout='30s'/>"
+                  "<op id='o4' name='migrate_to' timeout='300'/>"
+                  "<op id='o5' name='migrate_from' timeout='180000ms'/>"
+                  "</operations></primitive></resources><constraints>"
+                  "<rsc_location id='l' rsc='web'><rule id='r' "
+                  "score-attribute='quickmig-rating-web'/></rsc_location>"
+                  "<rsc_order id='ord' first='web' then='d-clone'/>"
+                  "</constraints></configuration><status>" STATE("1")
+                      STATE("2") "</status></cib>";
 
 static const char monitor[] =
     "<pacemaker-result><summary><current_dc present='true' "
@@ -154,7 +154,10 @@ static const struct {
      "<rsc_location id='cli-ban-web-on-n2' rsc='web' node='n2'/>"
      "<rsc_location id='l'",
      "leftover-constraints@web "},
-    {"kind='Optional'", "", "ordering@ord "},
+    {"first='web' then='d-clone'", "first='d-clone' then='web'",
+     "ordering@ord "},
+    {"first='web' then='d-clone'", "first='d-clone' then='web' kind='Optional'",
+     "ordering@d-clone "},
     {"name='memory' value='4000'", "name='memory' value='2999'",
      "capacity@n1 "},
     {"value='200'", "value='0'", "stickiness@web "},

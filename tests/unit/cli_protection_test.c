@@ -123,7 +123,7 @@ what_is_there_is_used(void **state)
     g_autofree char *xml = qm__vm_config_xml(p, false);
 
     assert_false(p->daemon || p->stickiness);
-    assert_true(has(xml, "first=\"mine\""));
+    assert_true(has(xml, "then=\"mine\""));
     assert_false(has(xml, "type=\"Node\"") || has(xml, "load-threshold"));
 }
 

@@ -299,14 +299,12 @@ add_location(const qm_vm_config *p, GString *out)
             id, *node, id, *node);
 }
 
+/* Only the stop is ordered.  A clone starts after all of its stops, so an order
+ * of the starts would make a migration wait for itself whenever quickmigd stops
+ * on one node and starts on any.  Pacemaker then aborts every transition. */
 static void
-add_orders(const qm_vm_config *p, GString *out)
+add_order(const qm_vm_config *p, GString *out)
 {
-    add(out,
-        "<rsc_order id=\"%s-before-%s\" kind=\"Optional\" first=\"%s\" "
-        "first-action=\"start\" then=\"%s\" then-action=\"start\" "
-        "symmetrical=\"false\"/>",
-        QM_DAEMON_ID, p->id, p->clone, p->id);
     add(out,
         "<rsc_order id=\"%s-after-%s\" kind=\"Mandatory\" first=\"%s\" "
         "first-action=\"stop\" then=\"%s\" then-action=\"stop\" "
@@ -330,7 +328,7 @@ qm__vm_config_xml(const qm_vm_config *p, bool guarded)
     add_vm(p, guarded, out);
     g_string_append(out, "</resources><constraints>");
     add_location(p, out);
-    add_orders(p, out);
+    add_order(p, out);
     qm__storage_deps_xml(p->ties, p->id, out);
     g_string_append(out, "</constraints></configuration>");
     return g_string_free(out, FALSE);
@@ -406,11 +404,9 @@ qm__vm_config_crm(const qm_vm_config *p)
             out, "crm configure location quickmig-%s-on-%s %s 0: %s\n", id,
             *node, id, *node);
     g_string_append_printf(out,
-                           "crm configure order " QM_DAEMON_ID "-before-%s \\\n"
-                           "    Optional: %s:start %s:start symmetrical=false\n"
                            "crm configure order " QM_DAEMON_ID "-after-%s \\\n"
                            "    Mandatory: %s:stop %s:stop symmetrical=false\n",
-                           id, p->clone, id, id, id, p->clone);
+                           id, id, p->clone);
     qm__storage_deps_crm(p->ties, id, out);
     return g_string_free(out, FALSE);
 }
@@ -463,11 +459,9 @@ qm__vm_config_pcs(const qm_vm_config *p)
             *node, id, *node);
     g_string_append_printf(
         out,
-        "pcs constraint order start %s then start %s \\\n"
-        "    kind=Optional symmetrical=false id=" QM_DAEMON_ID "-before-%s\n"
         "pcs constraint order stop %s then stop %s \\\n"
         "    kind=Mandatory symmetrical=false id=" QM_DAEMON_ID "-after-%s\n",
-        p->clone, id, id, id, p->clone, id);
+        id, p->clone, id);
     qm__storage_deps_pcs(p->ties, id, out);
     return g_string_free(out, FALSE);
 }
