@@ -140,10 +140,11 @@ tell_spread(int64_t until)
 static int
 monitor_or_probe(void)
 {
+    const char *interval = g_getenv("OCF_RESKEY_CRM_meta_interval");
     int code = monitor();
 
     if (code == OCF_NOT_RUNNING &&
-        g_strcmp0(g_getenv("OCF_RESKEY_CRM_meta_interval"), "0") == 0)
+        (interval == NULL || strcmp(interval, "0") == 0))
         tell_spread(qm__deadline_in(PROBE_TIME));
     return code;
 }

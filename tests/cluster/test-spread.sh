@@ -44,6 +44,16 @@ expect_shares() {
     [[ $got == "1 n1 1 n2 2 n3" ]] || die "$1: $got"
 }
 
+power_cycle() {
+    local node
+    for node in n1 n2 n3; do lab kill $node & done
+    wait
+    for node in n1 n2 n3; do lab start $node & done
+    wait
+    lab_wait_until 180 all_run || die "not all VMs run again"
+    cluster_idle 120
+}
+
 cluster_up 3
 utilization n1 8 4096
 utilization n2 8 4096
@@ -62,11 +72,12 @@ done
 cluster_idle 180
 expect_shares "VMs are started"
 
-for node in n1 n2 n3; do lab kill $node & done
-wait
-for node in n1 n2 n3; do lab start $node & done
-wait
-lab_wait_until 180 all_run || die "not all VMs run again"
-cluster_idle 120
+power_cycle
 expect_shares "power is back"
+
+# VMs do not wait for quickmigd's start, so its probe has to be enough.
+on n1 crm_resource -r node-clone --meta -p target-role -v Stopped
+cluster_idle
+power_cycle
+expect_shares "by the probes alone"
 say "ok"
