@@ -82,6 +82,14 @@ bool qm__is_later(void);
 /* In that one: returns when it is to start it.  It has the VM's lock. */
 bool qm__wait_for_start(qm_agent *agent, GError **error);
 
+/* stop-params.c: @environment with the parameters that the VM arrived with, if
+ * this is its stop; else NULL.  The caller frees. */
+GStrv qm__stop_params_apply(const qm_agent *agent, char *const *environment);
+/* Before every action, and after it has ended with @code. */
+void qm__stop_params_keep(const qm_agent *agent, char *const *environment);
+void qm__stop_params_release(const qm_agent *agent, char *const *environment,
+                             ocf_code code);
+
 /* run.c: one action with this environment; what main() does. */
 ocf_code qm__agent_run(const char *action, char *const *environment);
 

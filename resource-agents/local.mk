@@ -12,6 +12,7 @@ resource_agents_libqmagent_la_SOURCES = \
 	resource-agents/metadata.c \
 	resource-agents/monitors.h \
 	resource-agents/run.c \
+	resource-agents/stop-params.c \
 	$(NULL)
 resource_agents_libqmagent_la_LIBADD = src/libqmcore.la
 

@@ -96,16 +96,22 @@ run_without_vault(qm_agent *a, const GError *why)
 static ocf_code
 run_with_params(qm_agent *a, char *const *environment)
 {
-    g_autoptr(qm_config) config = qm__config_new(environment, QM_RESKEY);
+    g_auto(GStrv) current = qm__stop_params_apply(a, environment);
+    g_autoptr(qm_config) config =
+        qm__config_new(current != NULL ? current : environment, QM_RESKEY);
     g_autoptr(GError) why = NULL;
+    ocf_code code;
 
     a->params = *qm__config_params(config);
     if (a->action->run == qm__do_validate)
         return validate(a, config);
     if (a->action->run != qm__do_monitor || a->probe) /* not every 10 s */
         log_problems(a, config);
-    return qm__config_check_vault(config, &why) ? a->action->run(a)
+    qm__stop_params_keep(a, environment);
+    code = qm__config_check_vault(config, &why) ? a->action->run(a)
                                                 : run_without_vault(a, why);
+    qm__stop_params_release(a, environment, code);
+    return code;
 }
 
 ocf_code

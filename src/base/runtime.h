@@ -26,6 +26,7 @@
  *   gate/UUID-vda.control   control socket, root, 0600
  *   lun/…              one login a node and LUN (lock files)
  *   turn/UUID          whose memory is copied, or waits for that; see queue.h
+ *   stop-params/RESOURCE  see resource-agents/stop-params.c
  *   storage-wait/, storage-retry/  see engine/outage/storage-wait.h
  *
  * All of it vanishes at a reboot, as do the processes it speaks of.

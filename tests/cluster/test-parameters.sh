@@ -105,6 +105,27 @@ step_set() {
     expect_undisturbed
 }
 
+stop_leaves() { # STATE
+    on n1 crm_resource -r web --meta -p target-role -v Stopped
+    cluster_idle
+    [[ $(vm_record web state) == "$1" ]] || die "web is $(vm_record web state), not $1"
+    vm_start web
+}
+
+migrate() {
+    if [[ $(vm_node web) == n1 ]]; then vm_move web n2; else vm_move web n1; fi
+}
+
+step_after_migration() {
+    say "a stop uses what was set before the VM migrated, and after"
+    expect 0 '' set web stop_action=poweroff
+    migrate
+    stop_leaves OFF
+    migrate
+    expect 0 '' set web stop_action=
+    stop_leaves SAVED
+}
+
 step_after_probe() {
     say "quickmigd removes a probe's duplicate without waiting for its survey"
     reprobe
@@ -215,8 +236,8 @@ step_old_node() {
 }
 
 steps=(after_protect set)
-! wants_all after_probe rule later_vault invalid small_vault old_node failover ||
-    steps=(after_protect set after_probe rule later_vault invalid small_vault old_node failover)
+! wants_all after_migration after_probe rule later_vault invalid small_vault old_node failover ||
+    steps=(after_protect set after_migration after_probe rule later_vault invalid small_vault old_node failover)
 [[ $# -eq 0 ]] || steps=("$@")
 cluster_up 3
 protect_web
