@@ -124,6 +124,7 @@ step_after_migration() {
     migrate
     expect 0 '' set web stop_action=
     stop_leaves SAVED
+    [[ $(vm_node web) == n1 ]] || vm_move web n1 # as the other steps expect
 }
 
 step_after_probe() {
