@@ -24,6 +24,7 @@ enum {
     ERR_DELAY = 10008,
     ERR_STALE_CLIENTID = 10022,
     ERR_NOT_SAME = 10027,
+    ERR_WRONG_CRED = 10082,
 };
 
 struct qm_nfs_server {
@@ -244,8 +245,14 @@ qm__nfs_has_lease(qm_nfs_server *s, const char *owner, bool *ret_has,
 {
     if (!exchange_id(s, owner, UPDATE_CONFIRMED, error))
         return false;
+    if (s->reply.status == ERR_PERM || s->reply.status == ERR_WRONG_CRED)
+        return qm__fail(
+            error, QM_ERROR_AUTH,
+            "the lease of \"%s\" belongs to other credentials: a "
+            "host with a keytab uses Kerberos for it, even with sec=sys",
+            owner);
     if (s->reply.status != ERR_NOENT && s->reply.status != ERR_NOT_SAME &&
-        s->reply.status != ERR_PERM && !succeeded(s, "EXCHANGE_ID", error))
+        !succeeded(s, "EXCHANGE_ID", error))
         return false;
     *ret_has = s->reply.status != ERR_NOENT;
     return true;

@@ -21,7 +21,8 @@ bool qm__nfs_connect(const qm_nfs_mount *mount, int64_t deadline,
 void qm__nfs_disconnect(qm_nfs_server *server);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_nfs_server, qm__nfs_disconnect)
 
-/* Does a client with this owner have a lease?  Changes nothing. */
+/* Does a client with this owner have a lease?  Changes nothing.  AUTH: it has
+ * one that this host may not end. */
 bool qm__nfs_has_lease(qm_nfs_server *server, const char *owner, bool *ret_has,
                        GError **error);
 /* The server cannot tell one boot of the client from the next.  So @allowed is

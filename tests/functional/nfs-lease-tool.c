@@ -7,13 +7,25 @@
  *   test PATH                  with a scratch client; prints the lease time
  *   has PATH OWNER             prints yes or no
  *   end PATH OWNER [COMMAND]   if COMMAND succeeds before the confirmation
+ *
+ * With QM_NFS_STRANGER set, it has other credentials than the kernel.
  */
 #include "config.h"
+#include <rpc/rpc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "base/timeouts.h"
 #include "storage/nfs-lease.h"
+
+typeof(authunix_create) __real_authunix_create, __wrap_authunix_create;
+
+AUTH *
+__wrap_authunix_create(char *name, uid_t uid, gid_t gid, int n, gid_t *groups)
+{
+    return __real_authunix_create(
+        name, getenv("QM_NFS_STRANGER") != NULL ? 1 : uid, gid, n, groups);
+}
 
 static bool
 run_command(void *command, GError **error)

@@ -70,10 +70,14 @@ end_on_server(fenced_node *f, const qm_nfs_mount *mount, bool *ret_ended,
                          &server, error))
         return false;
     for (char **owner = f->client->owners; *owner != NULL; owner++) {
-        bool has;
+        g_autoptr(GError) why = NULL;
+        bool has = true;
 
-        if (!qm__nfs_has_lease(server, *owner, &has, error) ||
-            (has && !qm__nfs_end_lease(server, *owner, is_still_out, f, error)))
+        /* With other credentials, it is still worth the attempt. */
+        if (!qm__nfs_has_lease(server, *owner, &has, &why) &&
+            why->code != QM_ERROR_AUTH)
+            return qm__propagate(error, &why);
+        if (has && !qm__nfs_end_lease(server, *owner, is_still_out, f, error))
             return false;
         *ret_ended |= has;
     }
