@@ -95,6 +95,7 @@ collection_files = \
 	contrib/ansible/roles/quickmig/tasks/ceph.yml \
 	contrib/ansible/roles/quickmig/tasks/check.yml \
 	contrib/ansible/roles/quickmig/tasks/cluster.yml \
+	contrib/ansible/roles/quickmig/tasks/default-network.yml \
 	contrib/ansible/roles/quickmig/tasks/directory.yml \
 	contrib/ansible/roles/quickmig/tasks/doctor.yml \
 	contrib/ansible/roles/quickmig/tasks/drain.yml \

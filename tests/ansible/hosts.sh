@@ -166,7 +166,7 @@ is_secret() { # TEXT NODE
 
 guest_create() {
     on "$1" virt-install --name "$2" --memory 64 --osinfo generic --import \
-        --disk size=0.1,bus=ide --network bridge=br0 --graphics vnc --noautoconsole \
+        --disk size=0.1,bus=ide --graphics vnc --noautoconsole \
         --boot kernel=/srv/quickmig/small \
         --serial "file,path=/srv/quickmig/$2.log" \
         --xml ./devices/serial/source/@append=on || fail "cannot create $2"

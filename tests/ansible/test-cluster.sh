@@ -16,6 +16,9 @@ step_mistakes() {
     host_add n2
     sed -i 's/ n3:/ # n3:/' inventory.yml
     stops "has no bridge br0" setup
+    on n2 sed -i.orig 's/Debian/Ubuntu/; s/debian/ubuntu/' /etc/os-release
+    stops "needs Debian 12 or later" setup
+    on n2 mv /etc/os-release{.orig,}
     stops "eth0 is in use" setup -e quickmig_bridge_port=eth0
     sed -i 's/# quickmig_bridge_port: eno2/quickmig_bridge_port: eth1/' inventory.yml
     stops "does not support --limit" setup --limit n2
@@ -44,6 +47,12 @@ step_first_vm() {
     stops "runs unprotected VMs: web" update -e quickmig_always_reboot=true
     on n1 quickmig protect web --migration-uri 'qemu+ssh://%n/system' || fail "protect"
     on n1 quickmig move web n2 --mode direct || fail "no direct migration"
+    on n2 ip -brief link show master br0 | grep ^vnet || fail "web is not on the bridge"
+    on n1 quickmig backup web /srv/quickmig/backup || fail "no backup"
+    on n1 virt-install --name windows --osinfo win11 --memory 128 --disk none --import \
+        --graphics vnc --noautoconsole --transient || fail "cannot create a VM for Windows 11"
+    on n1 pgrep -x swtpm || fail "it has no TPM"
+    on n1 virsh destroy windows
     guest_survived web
 }
 

@@ -19,6 +19,15 @@
   ansible.builtin.setup:
     gather_subset: ["!all", "!min", distribution, network]
 
+- name: Require Debian on the nodes
+  ansible.builtin.assert:
+    that: ansible_facts.distribution == 'Debian' and ansible_facts.distribution_release not in ['buster', 'bullseye']
+    fail_msg: >-
+      {{ inventory_hostname }} runs {{ ansible_facts.distribution }} {{ ansible_facts.distribution_version }},
+      and this playbook needs Debian 12 or later. Nothing was changed. Follow guides/cluster-setup.md instead.
+    quiet: true
+  when: inventory_hostname in quickmig_names
+
 - name: Read the host's state
   quickmig.cluster.node_facts:
 
@@ -120,6 +129,17 @@
     - name: Check the bridge's port
       when: quickmig_bridge != '' and quickmig_bridge not in ansible_facts.interfaces
       block:
+        - name: Look for ifupdown
+          ansible.builtin.stat:
+            path: /sbin/ifup
+          register: quickmig_ifup
+
+        - name: Require ifupdown
+          ansible.builtin.assert:
+            that: quickmig_ifup.stat.exists
+            fail_msg: "{{ inventory_hostname }} has no ifupdown. Create the bridge {{ quickmig_bridge }} yourself."
+            quiet: true
+
         - name: List the interfaces
           ansible.builtin.command: ip -json address
           register: quickmig_links

@@ -9,6 +9,10 @@
   ansible.builtin.include_tasks: bridge.yml
   when: quickmig_bridge != '' and quickmig_bridge not in ansible_facts.interfaces
 
+- name: Put new VMs on the bridge
+  ansible.builtin.include_tasks: default-network.yml
+  when: quickmig_bridge != ''
+
 - name: Set up the shared directory
   ansible.builtin.include_tasks: directory.yml
   when: quickmig_uses_directory

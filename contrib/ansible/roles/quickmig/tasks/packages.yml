@@ -27,17 +27,12 @@
       failed_when: quickmig_clocks.rc > 1
 
     - name: Install Debian's packages
-      vars:
-        # Since Debian 13, each fence agent has its own package.
-        quickmig_agents: >-
-          {{ (quickmig_names | map('extract', hostvars, ['quickmig_fencing', 'agent']) | list + ['fence_sbd'])
-             | unique | map('replace', 'fence_', 'fence-agents-') | map('replace', '_', '-') | list }}
       ansible.builtin.apt:
         name: >-
           {{ ['corosync', 'pacemaker', 'pacemaker-cli-utils', 'pcs', 'resource-agents', 'ipmitool', 'logrotate',
               'libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86', 'qemu-block-extra', 'qemu-utils',
-              'ovmf', 'virtinst', 'xz-utils']
-             + (['fence-agents'] if ansible_facts.distribution_release == 'bookworm' else quickmig_agents)
+              'ovmf', 'swtpm-tools', 'virtinst', 'virtnbdbackup', 'xz-utils']
+             + (['fence-agents'] if ansible_facts.distribution_release == 'bookworm' else quickmig_agent_packages)
              + ([] if quickmig_clocks.stdout is search('(?m)^installed .*time-daemon') else ['chrony'])
              + ([] if quickmig_package_dir else ['quickmig'] + (['cockpit-quickmig'] if quickmig_cockpit | bool else []))
              + (['cockpit', 'cockpit-machines', 'gir1.2-libosinfo-1.0', 'python3-gi', 'sudo'] if quickmig_cockpit | bool else [])

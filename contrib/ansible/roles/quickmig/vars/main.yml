@@ -18,3 +18,15 @@ quickmig_is_controller: >-
   {{ quickmig_node.boot_id == lookup('file', '/proc/sys/kernel/random/boot_id', errors='ignore') }}
 quickmig_fencing_digest: "{{ quickmig_fencing | to_json(sort_keys=true) | hash('sha256') }}"
 quickmig_package_names: "{{ quickmig_package_files | map('basename') | map('split', '_') | map('first') | list }}"
+
+# Since Debian 13, each fence agent has its own package, which also has its aliases.
+quickmig_agent_packages: >-
+  {{ (quickmig_names | map('extract', hostvars, ['quickmig_fencing', 'agent']) | list + ['fence_sbd'])
+     | map('regex_replace', '^fence_', '')
+     | map('regex_replace', '^(idrac|ilo[345]|imm|ipmilanplus)$', 'ipmilan')
+     | map('regex_replace', '^ilo[345]_ssh$', 'ilo_ssh')
+     | map('regex_replace', '^ilo$', 'ilo2')
+     | map('replace', 'tripplite_snmp', 'apc_snmp')
+     | map('replace', 'epsr2', 'eps')
+     | map('replace', 'lindypdu', 'lindy_pdu')
+     | map('replace', '_', '-') | map('regex_replace', '^', 'fence-agents-') | unique | list }}
