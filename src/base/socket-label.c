@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include <glib.h>
 #include "fd.h"
@@ -33,10 +34,9 @@ set(const char *path, const char *label)
     g_auto(qm_fd) fd = open(path, O_WRONLY | O_CLOEXEC);
 
     if (fd < 0 || write(fd, label, strlen(label)) < 0)
-        qm__warning(
-            "cannot label the gate's socket for SELinux, which may keep "
-            "QEMU from it: %s: %s",
-            path, g_strerror(errno));
+        qm__warning("cannot label a socket or file for SELinux, which may keep "
+                    "QEMU from it: %s: %s",
+                    path, g_strerror(errno));
 }
 
 void
@@ -53,4 +53,17 @@ qm__socket_label_end(void)
     for (size_t i = 0; i < G_N_ELEMENTS(labels); i++)
         if (access(ENABLED, F_OK) == 0)
             set(labels[i].path, NONE);
+}
+
+/* Only a process that is given the descriptor can reach it. */
+void
+qm__memfd_label(int fd)
+{
+    static const char label[] = "system_u:object_r:svirt_image_t:s0";
+
+    if (access(ENABLED, F_OK) == 0 &&
+        fsetxattr(fd, "security.selinux", label, sizeof label, 0) != 0)
+        qm__warning("cannot label shared memory for SELinux, which may keep "
+                    "QEMU from it: %s",
+                    g_strerror(errno));
 }

@@ -10,5 +10,7 @@
  */
 void qm__socket_label_begin(void);
 void qm__socket_label_end(void);
+/* Likewise, they may map the memfd @fd. */
+void qm__memfd_label(int fd);
 
 #endif

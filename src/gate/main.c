@@ -211,6 +211,7 @@ open_queues(program *p, GError **error)
     p->gate->flight = vhost_flight_new();
     if (p->gate->flight < 0)
         return fail(error, "make", "memory for requests in progress");
+    qm__memfd_label(p->gate->flight);
     qm__socket_label_begin();
     p->vhost = listen_at(p->settings->vhost, p->settings->qemu_uid,
                          p->settings->qemu_gid, error);

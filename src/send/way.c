@@ -9,6 +9,7 @@
 #include <string.h>
 #include <gio/gio.h>
 #include "base/timeouts.h"
+#include "virt/handles.h"
 #include "virt/vm.h"
 #include "send.h"
 #include "ssh.h"
@@ -43,6 +44,24 @@ is_reached(const char *host)
         g_socket_client_connect_to_host(client, host, PORT, NULL, &why);
     return connection != NULL ||
            g_error_matches(why, G_IO_ERROR, G_IO_ERROR_CONNECTION_REFUSED);
+}
+
+/* ssh's sockets have the label of its process, to which no guest may connect.
+ */
+static char *
+selinux_obstacle(const send_job *job)
+{
+    g_autoptr(virDomain) domain =
+        send_is_ssh(job->there->uri)
+            ? virDomainLookupByUUID(job->here->conn, job->note->uuid)
+            : NULL;
+    virSecurityLabel label = {0};
+
+    if (domain == NULL || virDomainGetSecurityLabel(domain, &label) != 0 ||
+        label.enforcing != 1 || strstr(label.label, ":svirt_") == NULL)
+        return NULL;
+    return g_strdup(
+        "SELinux keeps its QEMU from an SSH tunnel: use a qemu+tls URI");
 }
 
 /* Can they, and may they?  Else why not; the caller frees. */
@@ -120,6 +139,8 @@ send_choose_way(send_job *job, GError **error)
         job->request->script || g_strcmp0(mode, "quick") == 0)
         return check_copy(job, NULL, error);
     why = send_mirror_obstacle(job);
+    if (why == NULL)
+        why = selinux_obstacle(job);
     if (why == NULL && !send_check_live(job, &why, error))
         return false;
     no_way = look_for_direct(job);
