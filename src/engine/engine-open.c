@@ -165,6 +165,7 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->recalls, g_ptr_array_unref);
     g_clear_pointer(&e->open_disks, g_hash_table_unref);
     g_datalist_clear(&e->volume_paths);
+    g_strfreev(e->reset_files);
     g_clear_pointer(&e->disk_notes, g_array_unref);
     g_clear_pointer(&e->dom, qm__domxml_free);
     g_clear_pointer(&e->sources, qm__source_note_free);

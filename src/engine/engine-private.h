@@ -67,6 +67,7 @@ struct qm_engine {
     GArray *disk_notes;      /* qm_disk_note; NULL: not read */
     GPtrArray *recalls;      /* qm_nfs_recall; or NULL */
     GHashTable *open_disks;  /* a fencing method's connections; or NULL */
+    GStrv reset_files;       /* see qm__files_get_reset() */
     GData *volume_paths;     /* of pool volumes, by their layers' names */
     bool disks_new;          /* they say what the vault does not yet */
     qm_domxml *dom;          /* parsed from the vault's XML; NULL: not yet */

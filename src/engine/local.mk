@@ -57,6 +57,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/fencing/file/fencing-file.h \
 	src/engine/fencing/file/file-owners.c \
 	src/engine/fencing/file/file-owners.h \
+	src/engine/fencing/file/file-shield.c \
+	src/engine/fencing/file/file-shield.h \
 	src/engine/fencing/file/lock-wait.c \
 	src/engine/fencing/file/nfs-takeover.c \
 	src/engine/fencing/file/nfs-takeover.h \

@@ -91,6 +91,7 @@ moves_with_owner() { # OWNER of the file when the source's QEMU has exited
     [[ $(<"$QM_LAB_DIR/owner") == "$1" ]] || die "the owner was $(<"$QM_LAB_DIR/owner")"
     unharmed
     [[ $(stat -c %U "$QM_LAB_DIR/shared/web.img") != root ]] || die "root has the file"
+    is_false on n1 grep web.img /proc/mounts || die "the file is still read-only on n1"
     [[ $(vm_record web 'deferred | length') == 0 ]] || die "settings are still deferred"
     [[ $(on n2 virsh dumpxml web) == *"error_policy='stop'"* ]] || die "no error policy"
 }
@@ -121,11 +122,22 @@ step_there_and_back() {
     discard_from n1
 }
 
-# The hook gives the destination 1.5 s in which to take over too early.
 step_first_migration() {
-    local before pattern='receive: record: SAVED -> RESTORING'
     boot_plain
     protect
+    at_release :
+    moves_with_owner libvirt-qemu
+    retire
+}
+
+# Without its list, the source cannot shield the file.  The hook gives the destination
+# 1.5 s in which to take over too early.
+step_unshielded() {
+    local before pattern='receive: record: SAVED -> RESTORING' list
+    boot_plain
+    protect
+    list=/run/quickmig/vm/$(on n1 virsh -q domuuid web)/shield
+    on n1 mkdir "$list"
     before=$(log_count n2 "$pattern")
     at_release "timeout 1.5 tail -n 0 -f $(log_of n2) | grep -q '$pattern'
         grep -c '$pattern' $(log_of n2) >$QM_LAB_DIR/takeovers"
@@ -133,6 +145,7 @@ step_first_migration() {
     [[ $(<"$QM_LAB_DIR/takeovers") == "$before" ]] ||
         die "n2 took over while root had the file"
     log_count_exceeds n2 "$pattern" "$before" || die "the migration was not live"
+    on n1 rmdir "$list"
     retire
 }
 
@@ -140,7 +153,7 @@ step_killed_source() {
     boot_plain
     protect
     at_release "kill -KILL \$(pgrep -f 'VirtualMachine migrate_to') && touch $QM_LAB_DIR/killed"
-    moves_with_owner root
+    moves_with_owner libvirt-qemu
     [[ -e $QM_LAB_DIR/killed ]] || die "the agent was not killed"
     on n1 crm_resource --cleanup
     cluster_idle
@@ -212,7 +225,7 @@ VM_VAULT[web]=$(lab lun create web-vault 512M)
 vm_disk_create web file >/dev/null
 chmod 600 "$QM_LAB_DIR/shared/web.img"
 [[ $# -gt 0 ]] ||
-    set -- there_and_back first_migration killed_source direct tpm block_device failover
+    set -- there_and_back first_migration unshielded killed_source direct tpm block_device failover
 for step; do
     say "--- ${step//_/ }"
     "step_$step"

@@ -289,19 +289,17 @@ qm__receive_await_unlock(qm_engine *e, qm_right_fn right)
            qm__engine_acquire(e, right, qm__deadline_in(UNLOCK_AT_MOST), NULL);
 }
 
-/* See exit_first() in save.c.  If the source has died, the restore that follows
- * its cleanup gives the files to QEMU again. */
+/* See secure_files() in save.c.  A source that has to exit first waits for this
+ * QEMU to open the files.  If the source has died, the restore that follows its
+ * cleanup gives them to QEMU again. */
 static bool
-await_source_exit(receiver *r, GError **error)
+await_files(receiver *r, GError **error)
 {
     qm_engine *e = r->e;
-    struct pollfd p = {.fd = qm__hints_fd(e->hints), .events = POLLIN};
-    int64_t until, age;
+    struct pollfd p[] = {{.fd = qm__hints_fd(e->hints), .events = POLLIN},
+                         {.fd = qm__vm_job_fd(r->load->job), .events = POLLIN}};
+    int64_t until = e->t.work, age;
 
-    if (!qm__engine_await_loaded(e, r->load, error))
-        return false;
-    qm__hints_phase(e->hints, QM_PHASE_LOADED, NULL);
-    until = MIN(qm__deadline_in(COMMIT_AT_MOST), e->t.work);
     while (keep_going(r, error)) {
         const qm_job *source = qm__hints_other(e->hints, &age);
 
@@ -309,7 +307,13 @@ await_source_exit(receiver *r, GError **error)
             return true;
         if (qm__passed(until))
             return refuse(r, "the source's QEMU has not exited", error);
-        (void) poll(&p, 1, LOOK_EVERY / QM_MS);
+        if (poll(p, 2, LOOK_EVERY / QM_MS) <= 0 || p[1].revents == 0)
+            continue;
+        if (!qm__engine_await_loaded(e, r->load, error))
+            return false;
+        qm__hints_phase(e->hints, QM_PHASE_LOADED, NULL);
+        until = MIN(qm__deadline_in(COMMIT_AT_MOST), until);
+        p[1].fd = -1;
     }
     return false;
 }
@@ -324,7 +328,7 @@ follow(receiver *r, qm_load *load, GError **error)
         return false;
     qm__hints_phase(r->e->hints, QM_PHASE_COPY, NULL);
     if (!qm__engine_load(r->e, &following, load, error) ||
-        (r->offer->job.resets && !await_source_exit(r, error)))
+        (r->offer->job.resets && !await_files(r, error)))
         return false;
     qm__hints_soon(r->e->hints, QM_PHASE_LOADED);
     QM_CRASH_POINT("followed");

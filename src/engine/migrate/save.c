@@ -15,6 +15,7 @@
 #include "base/fail.h"
 #include "base/patience.h"
 #include "base/urgent.h"
+#include "engine/fencing/file/file-shield.h"
 #include "engine/engine-private.h"
 #include "virt/vm-states.h"
 #include "engine/migrate/direct/switchover.h"
@@ -235,10 +236,8 @@ let_target_go_first(qm_engine *e)
     }
 }
 
-/* When a QEMU that quickmig did not start exits, its files belong to root for a
- * moment.  The destination's must neither open them nor run then.  leave()
- * reports a failure. */
-static void
+/* leave() reports a failure. */
+static bool
 exit_first(qm_engine *e)
 {
     int64_t until = MIN(qm__deadline_in(LOAD_AT_MOST), qm__engine_half(e)), age;
@@ -250,7 +249,15 @@ exit_first(qm_engine *e)
             break;
         (void) poll(&p, 1, qm__remaining_ms(until));
     }
-    if (!qm__engine_clear(e, e->t.end, NULL))
+    return qm__engine_clear(e, e->t.end, NULL);
+}
+
+/* When a QEMU that quickmig did not start exits, libvirt gives its files to
+ * root.  The destination waits until that cannot happen, or has been undone. */
+static void
+secure_files(qm_engine *e)
+{
+    if (!qm__shield_raise(qm__engine_uuid(e), e->reset_files) && !exit_first(e))
         return;
     qm__hints_job(e->hints)->resets = 0;
     qm__hints_tell(e->hints);
@@ -348,7 +355,7 @@ qm__engine_save(qm_engine *e, const qm_node *target, int64_t deadline,
         !save_failed(e, target, &d.next, why, error))
         return false;
     if (resets)
-        exit_first(e);
+        secure_files(e);
     /* The guest stays paused until the destination has the vault. */
     if (target != NULL)
         qm__vault_yield(e->vault);

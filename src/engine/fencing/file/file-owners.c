@@ -11,13 +11,16 @@
 #include "config.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "base/file-system.h"
 #include "base/share.h"
 #include "domain/edit/disk-label.h"
+#include "base/strv.h"
 #include "file-owners.h"
+#include "file-shield.h"
 #include "engine/definition/disk-sources.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-host.h"
@@ -179,12 +182,14 @@ is_claimed(const domain_files *f, const driver *d, const qm_disk *top)
 
 /* @xml with @edit applied to each remote disk and driver that @select accepts;
  * NULL: unchanged.  Whatever fails here is left to libvirt, which reports it.
+ * @ret_paths, unless it is NULL, gets the files whose label was edited.
  */
 static char *
 edit_labels(qm_engine *e, const char *xml,
             bool (*select)(const domain_files *, const driver *,
                            const qm_disk *),
-            char *(*edit)(const char *, const char *, const char *) )
+            char *(*edit)(const char *, const char *, const char *),
+            GStrv *ret_paths)
 {
     qm_disk_host host = qm__engine_disk_host(e, e->t.end);
     g_autoptr(GPtrArray) defined = NULL;
@@ -200,10 +205,19 @@ edit_labels(qm_engine *e, const char *xml,
     f = (domain_files){e, xml, defined, layers};
     qm__disk_complete_chains(layers, &host);
     QM_EACH_IN (const qm_disk, l, layers) {
-        for (unsigned k = 0; k < n && is_remote_disk(l); k++)
-            if (select(&f, &drivers[k], l))
-                qm__take_edited_xml(&result, edit(result != NULL ? result : xml,
-                                                  l->target, drivers[k].model));
+        bool edited = false;
+
+        for (unsigned k = 0; k < n && is_remote_disk(l); k++) {
+            char *next = select(&f, &drivers[k], l)
+                             ? edit(result != NULL ? result : xml, l->target,
+                                    drivers[k].model)
+                             : NULL;
+
+            edited |= next != NULL;
+            qm__take_edited_xml(&result, next);
+        }
+        if (edited && ret_paths != NULL)
+            qm__strv_append(ret_paths, l->path);
     }
     return result;
 }
@@ -213,7 +227,8 @@ qm__files_claim(qm_engine *e, const char *xml)
 {
     if (e->rehearsal || qm__disks_all_gated(e))
         return NULL;
-    return edit_labels(e, xml, claim, qm__label_keep);
+    qm__shield_lower(qm__engine_uuid(e));
+    return edit_labels(e, xml, claim, qm__label_keep, NULL);
 }
 
 void
@@ -221,18 +236,30 @@ qm__files_strip_labels(qm_engine *e, char **xml)
 {
     if (strstr(*xml, "relabel") != NULL)
         qm__take_edited_xml(
-            xml, edit_labels(e, *xml, is_claimed, qm__label_release));
+            xml, edit_labels(e, *xml, is_claimed, qm__label_release, NULL));
 }
 
 bool
 qm__files_get_reset(qm_engine *e)
 {
-    g_autofree char *live = NULL, *labelled = NULL;
+    g_autofree char *live = NULL;
 
+    g_clear_pointer(&e->reset_files, g_strfreev);
     if (!qm__disks_all_gated(e) &&
         qm__vm_live_xml(e->vm, qm__engine_call(e, e->t.end), &live, NULL))
-        labelled = qm__files_claim(e, live);
-    return labelled != NULL;
+        g_free(edit_labels(e, live, claim, qm__label_keep, &e->reset_files));
+    return e->reset_files != NULL;
+}
+
+bool
+qm__files_survive_migration(const qm_engine *e)
+{
+    struct statfs fs;
+
+    for (char **path = e->reset_files; path != NULL && *path != NULL; path++)
+        if (qm__path_statfs(*path, &fs) != 0 || fs.f_type != NFS_SUPER_MAGIC)
+            return false;
+    return true;
 }
 
 /* --- all others ---------------------------------------------------------- */
@@ -337,6 +364,7 @@ qm__files_hold(qm_engine *e)
 void
 qm__files_let_go(qm_engine *e, GArray *files)
 {
+    qm__shield_lower(qm__engine_uuid(e));
     QM_EACH_ITEM (const held, file, files) {
         g_autofree char *path = path_of(file);
         struct stat st;

@@ -17,6 +17,7 @@
 #include "base/urgent.h"
 #include "domain/edit/netmap.h"
 #include "domain/edit/tpm.h"
+#include "engine/fencing/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "switchover.h"
 #include "engine/firmware/firmware.h"
@@ -234,6 +235,7 @@ typedef struct {
     int64_t next_around, next_abort, quiet_until;
     GError *abort; /* why it is to end; NULL: it is not */
     bool lost;     /* the destination may be unreachable */
+    bool resets;   /* libvirt may reset the owners of files */
 } migration;
 
 static bool
@@ -335,8 +337,7 @@ has_left(migration *m)
 {
     qm_link *link = m->e->link;
 
-    if (m->state.left && !m->state.done &&
-        !qm__hints_job(m->e->hints)->resets &&
+    if (m->state.left && !m->state.done && !m->resets &&
         virConnectIsAlive(link->there) == 1)
         return true;
     while (!m->state.done && !qm__passed(m->e->t.end))
@@ -381,7 +382,7 @@ commit(migration *m, int64_t began, GError **error)
 
     QM_CRASH_POINT("left");
     /* libvirt spares only the file systems that it knows to be shared. */
-    if (job->resets)
+    if (m->resets)
         qm__secret_free(qm__files_claim(e, e->link->xml));
     /* libvirt forgets its final figures with the domain. */
     qm__live_look(e->live, &view);
@@ -410,7 +411,9 @@ vault_responds(qm_engine *e, GError **error)
 static bool
 transfer(qm_engine *e, const qm_node *target, int64_t deadline, GError **error)
 {
-    migration m = {.e = e, .deadline = deadline};
+    migration m = {.e = e,
+                   .deadline = deadline,
+                   .resets = !qm__files_survive_migration(e)};
     qm_link *link = e->link;
     int64_t began = qm__now();
     bool ok;
