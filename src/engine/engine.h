@@ -150,4 +150,7 @@ void qm__engine_settle_move(qm_engine *e);
  * logs a warning if @timeout_ms (0: unknown) is too short for the VM. */
 bool qm__engine_validate(qm_engine *e, int64_t timeout_ms, GError **error);
 
+/* Sets the guest's clock through its agent, if that responds. */
+void qm__engine_correct_clock(qm_engine *e);
+
 #endif

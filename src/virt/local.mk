@@ -7,6 +7,8 @@ src_libqmcore_la_SOURCES += \
 	src/virt/agent-reply.h \
 	src/virt/catalog.c \
 	src/virt/catalog.h \
+	src/virt/confinement.c \
+	src/virt/confinement.h \
 	src/virt/converge.c \
 	src/virt/converge.h \
 	src/virt/cpu-baseline.c \

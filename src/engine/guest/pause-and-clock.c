@@ -218,12 +218,12 @@ set_clock(qm_engine *e, int64_t deadline, GError **error)
 /* libvirt notices a moment after the restore that the agent is there.  What
  * took long to answer was told a time that is old by now: once more. */
 void
-qm__engine_set_clock(qm_engine *e)
+qm__engine_correct_clock(qm_engine *e)
 {
     int64_t deadline = MIN(e->t.end, qm__deadline_in(CLOCK_TIME));
     bool late = false;
 
-    if (!e->restored || e->record.suspended || !e->dom->has_agent)
+    if (!qm__engine_need_xml(e, NULL) || !e->dom->has_agent)
         return;
     for (;;) {
         g_autoptr(GError) why = NULL;
@@ -245,4 +245,11 @@ qm__engine_set_clock(qm_engine *e)
         }
         g_usleep(CLOCK_AGAIN);
     }
+}
+
+void
+qm__engine_set_clock(qm_engine *e)
+{
+    if (e->restored && !e->record.suspended)
+        qm__engine_correct_clock(e);
 }

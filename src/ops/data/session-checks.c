@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/statfs.h>
 #include "session.h"
+#include "base/share-files.h"
 #include "base/share.h"
 #include "base/units.h"
 #include "domain/edit/disk-edit.h"
@@ -137,4 +138,25 @@ qm__session_images(const qm_session *s)
         sum += g_str_hash(l->target) *
                g_str_hash(l->path != NULL ? l->path : l->name);
     return g_strdup_printf("%u %u", s->layers->len, sum);
+}
+
+/* libvirt changes the ctime of a backing file whenever it grants access to it.
+ */
+bool
+qm__layers_stamp(const GPtrArray *layers, char **ret, GError **error)
+{
+    g_autoptr(GString) text = g_string_new(NULL);
+
+    QM_EACH_IN (const qm_disk, l, layers) {
+        struct stat st;
+        const struct timespec *time = l->depth == 0 ? &st.st_ctim : &st.st_mtim;
+
+        if (!qm__file_stat(l->path, &st, error))
+            return false;
+        g_string_append_printf(text, "%s %jd %jd %jd.%ld\n", l->path,
+                               (intmax_t) st.st_size, (intmax_t) st.st_mtime,
+                               (intmax_t) time->tv_sec, time->tv_nsec);
+    }
+    *ret = g_string_free(g_steal_pointer(&text), FALSE);
+    return true;
 }

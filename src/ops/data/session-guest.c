@@ -6,6 +6,7 @@
 #include "config.h"
 #include "session.h"
 #include "domain/objects.h"
+#include "virt/confinement.h"
 #include "virt/vm-checkpoints.h"
 #include "virt/vm-snapshots.h"
 
@@ -20,6 +21,16 @@ qm__session_change(qm_session *s, qm_vm_change change, const char *argument,
         s->vm, change, argument,
         qm__deadline_in(s->local.engine != NULL ? AGENT_TIME : CHANGE_TIME),
         error);
+}
+
+bool
+qm__session_enter_resumed(qm_session *s, GError **error)
+{
+    if (!qm__session_enter(s, error))
+        return false;
+    if (s->running)
+        qm__engine_correct_clock(s->local.engine);
+    return true;
 }
 
 bool
@@ -59,6 +70,22 @@ drop_bitmaps(qm_session *s, const char *prefix, GError **error)
     return true;
 }
 
+/* Only the images that its snapshots have frozen; others may be templates. */
+static void
+unblock_bases(const qm_session *s)
+{
+    const uint8_t *uuid = s->local.info.uuid;
+
+    QM_EACH_IN (const qm_vm_snapshot, snapshot, s->snapshots)
+        QM_EACH_IN (const qm_disk, overlay, snapshot->overlays) {
+            const qm_disk *base =
+                qm__disks_find(snapshot->disks, overlay->target);
+
+            if (base != NULL && base->path != NULL) /* else its bitmaps stay */
+                (void) qm__apparmor_unblock(uuid, base->path, NULL);
+        }
+}
+
 /* libvirt also removes a checkpoint's bitmaps from the base images. */
 bool
 qm__session_drop_checkpoints(qm_session *s, const char *prefix, GError **error)
@@ -72,6 +99,7 @@ qm__session_drop_checkpoints(qm_session *s, const char *prefix, GError **error)
     qm__session_note(s)->data.rewriting = true;
     if (!qm__session_store(s, error))
         return false;
+    unblock_bases(s);
     for (char **c = all; *c != NULL; c++) {
         g_autofree char *name = qm__object_name(*c);
 

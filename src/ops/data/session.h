@@ -85,6 +85,8 @@ qm__session_need_own(const qm_session *s, const qm_disk *layer, GError **error);
 bool qm__need_space(const char *path, uint64_t bytes, GError **error);
 /* A text that changes if its images do.  The caller frees. */
 char *qm__session_images(const qm_session *s);
+/* A text that changes if one of the files @layers (qm_disk) is written to. */
+bool qm__layers_stamp(const GPtrArray *layers, char **ret, GError **error);
 /* About as many bytes as a copy of disk @target takes. */
 uint64_t qm__session_disk_bytes(const qm_session *s, const char *target);
 
@@ -92,6 +94,8 @@ uint64_t qm__session_disk_bytes(const qm_session *s, const char *target);
 
 bool qm__session_change(qm_session *s, qm_vm_change change,
                         const char *argument, GError **error);
+/* Enters after a change that has paused the guest, and sets its clock. */
+bool qm__session_enter_resumed(qm_session *s, GError **error);
 /* True if the guest agent has frozen the file systems. */
 bool qm__session_freeze(qm_session *s);
 bool qm__session_thaw(qm_session *s, GError **error);

@@ -11,7 +11,9 @@
 #include "engine/data/data-job.h"
 #include "tools.h"
 #include "vault/vm-disks.h"
+#include "virt/confinement.h"
 #include "virt/vm-block.h"
+#include "virt/vm-busy.h"
 #include "virt/vm-devices.h"
 
 #define POLL_EVERY (100 * QM_MS)
@@ -102,6 +104,20 @@ pivot(qm_session *s, const char *target, GError **error)
     }
 }
 
+/* QEMU writes to the image below @overlay, and to the header of the one above.
+ */
+static bool
+unblock_neighbors(const qm_session *s, const qm_disk *overlay, GError **error)
+{
+    QM_EACH_IN (const qm_disk, l, s->layers)
+        if (g_str_equal(l->target, overlay->target) &&
+            (l->depth == overlay->depth + 1 ||
+             l->depth + 1 == overlay->depth) &&
+            !qm__apparmor_unblock(s->local.info.uuid, l->path, error))
+            return false;
+    return true;
+}
+
 /* An overlay that the definition names stays in use until that is changed. */
 static bool
 merge_running(qm_session *s, const qm_disk *overlay, const char *doing,
@@ -111,7 +127,8 @@ merge_running(qm_session *s, const qm_disk *overlay, const char *doing,
         " ", overlay->target, overlay->depth > 0 ? overlay->path : NULL, NULL);
     const qm_disk *top;
 
-    if (!qm__session_change(s, QM_VM_COMMIT, which, error) ||
+    if (!unblock_neighbors(s, overlay, error) ||
+        !qm__session_change(s, QM_VM_COMMIT, which, error) ||
         !await_commit(s, overlay->target, doing, error) ||
         !qm__session_enter(s, error) ||
         (overlay->depth == 0 && !pivot(s, overlay->target, error)))
@@ -164,13 +181,11 @@ merge_stopped(qm_session *s, const qm_disk *overlay, const char *doing,
 
 /* A merge copies no internal snapshot, and invalidates any other branch. */
 static bool
-check_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
+check_external(qm_session *s, const qm_vm_snapshot *snapshot,
+               const GPtrArray *bases, GError **error)
 {
-    g_autoptr(GPtrArray) bases = NULL, above = NULL;
+    g_autoptr(GPtrArray) above = qm__snapshots_above(s, bases, 1);
 
-    if (!qm__snapshot_layers(s, snapshot, &bases, error))
-        return false;
-    above = qm__snapshots_above(s, bases, 1);
     QM_EACH_IN (const qm_vm_snapshot, other, above) {
         g_autoptr(GPtrArray) own = NULL;
 
@@ -188,16 +203,10 @@ check_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
 }
 
 static bool
-delete_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
+merge_all(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
 {
     g_autoptr(GPtrArray) overlays = g_ptr_array_ref(snapshot->overlays);
-    qm_data_note *data = &qm__session_note(s)->data;
 
-    if (data->deleting == NULL) {
-        if (!check_external(s, snapshot, error))
-            return false;
-        data->deleting = g_strdup(snapshot->name);
-    }
     if (!qm__session_begin(s, error))
         return false;
     QM_EACH_IN (const qm_disk, o, overlays) {
@@ -228,6 +237,45 @@ delete_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
             return false;
     }
     return qm__session_enter(s, error);
+}
+
+/* A text that changes once a merge has written to one of @bases, or has ended.
+ */
+static bool
+read_progress(qm_session *s, const GPtrArray *bases, char **ret, GError **error)
+{
+    g_autofree char *images = qm__session_images(s), *stamp = NULL, *job = NULL;
+
+    if ((s->running &&
+         !qm__vm_busy(s->vm, qm__op_deadline(s->ctx), &job, error)) ||
+        !qm__layers_stamp(bases, &stamp, error))
+        return false;
+    *ret = g_strconcat(images, stamp, job, NULL);
+    return true;
+}
+
+/* If no merge has begun, the snapshot is intact. */
+static bool
+delete_external(qm_session *s, const qm_vm_snapshot *snapshot, GError **error)
+{
+    g_autofree char *before = NULL, *after = NULL;
+    g_autoptr(GPtrArray) bases = NULL;
+
+    if (qm__session_note(s)->data.deleting != NULL)
+        return merge_all(s, snapshot, error);
+    if (!qm__snapshot_layers(s, snapshot, &bases, error) ||
+        !check_external(s, snapshot, bases, error) ||
+        !read_progress(s, bases, &before, error))
+        return false;
+    qm__session_note(s)->data.deleting = g_strdup(snapshot->name);
+    if (merge_all(s, snapshot, error))
+        return true;
+    if (qm__session_enter(s, NULL) && read_progress(s, bases, &after, NULL) &&
+        g_str_equal(before, after)) {
+        g_clear_pointer(&qm__session_note(s)->data.deleting, g_free);
+        (void) qm__session_store(s, NULL); /* else the mark stays */
+    }
+    return false;
 }
 
 bool

@@ -132,7 +132,7 @@ resume(qm_session *s, const char *name, GStrv journal, GError **error)
     qm__session_leave(s);
     qm__op_progress(s->ctx, "%s: loading the snapshot's memory", s->name);
     if (qm__session_change(s, QM_VM_SNAPSHOT_REVERT, name, error))
-        return qm__session_enter(s, error);
+        return qm__session_enter_resumed(s, error);
     if (qm__vm_started(s->local.info.uuid) == 0)
         g_prefix_error(
             error,

@@ -93,7 +93,7 @@ create_internal(qm_session *s, const char *xml, GError **error)
             "%s is paused while its memory is saved; --no-memory avoids that",
             s->name);
     return qm__session_change(s, QM_VM_SNAPSHOT_INTERNAL, xml, error) &&
-           qm__session_enter(s, error);
+           qm__session_enter_resumed(s, error);
 }
 
 /* The guest writes nothing to the overlays before the vault names them. */
