@@ -7,8 +7,11 @@
 #include "config.h"
 #include <stdlib.h>
 #include <string.h>
+#include <libvirt/virterror.h>
+#include "descriptions.h"
 #include "disk-host.h"
 #include "vm-internal.h"
+#include "base/fail.h"
 #include "base/secret.h"
 #include "base/url.h"
 
@@ -37,6 +40,17 @@ find_volume(virStoragePoolPtr pool, const char *name)
     return volume;
 }
 
+/* The path that a missing volume of a pool of files had; else NULL. */
+static char *
+former_path(virStoragePoolPtr pool, const char *name)
+{
+    g_autofree char *xml = virStoragePoolGetXMLDesc(pool, 0);
+    qm_pool_description p = qm__pool_describe(xml);
+    g_autofree char *dir = p.dir;
+
+    return dir != NULL && !p.devices ? g_build_filename(dir, name, NULL) : NULL;
+}
+
 /* args->in: "POOL/VOLUME"; a pool's name has no slash. */
 static bool
 run_volume_path(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
@@ -49,6 +63,13 @@ run_volume_path(qm_vm *vm, virConnectPtr conn, qm__vm_args *args,
     g_autofree char *path =
         volume != NULL ? virStorageVolGetPath(volume) : NULL;
 
+    if (path == NULL && virGetLastErrorCode() == VIR_ERR_NO_STORAGE_VOL) {
+        g_autoptr(GError) why = NULL;
+
+        (void) qm__vm_failed(vm, LOOKUP, &why); /* the next call resets it */
+        args->out = former_path(pool, names[1]);
+        return args->out != NULL || qm__propagate(error, &why);
+    }
     if (path != NULL && g_path_is_absolute(path))
         args->out = g_strdup(path);
     return path != NULL || qm__vm_failed(vm, LOOKUP, error);
