@@ -389,3 +389,16 @@ qm__path_resolve(const char *path)
     (void) qm__share_close(s, fd); /* only a path */
     return length > 0 ? g_strndup(n.other, (gsize) length) : NULL;
 }
+
+char *
+qm__path_resolve_new(const char *path)
+{
+    g_autofree char *dir = g_path_get_dirname(path), *real_dir = NULL;
+    g_autofree char *name = g_path_get_basename(path);
+    char *real = qm__path_resolve(path);
+
+    if (real != NULL || errno != ENOENT ||
+        (real_dir = qm__path_resolve(dir)) == NULL)
+        return real;
+    return g_build_filename(real_dir, name, NULL);
+}

@@ -99,6 +99,8 @@ int qm__path_try_open(const char *path, int flags);
 ssize_t qm__path_read(const char *path, void *buf, size_t length);
 /* realpath(); the caller frees. */
 char *qm__path_resolve(const char *path);
+/* The same for a file that may not exist yet; its directory must. */
+char *qm__path_resolve_new(const char *path);
 /* One request to the server of @path, if it has one.  Fails only with TIMEOUT.
  */
 bool qm__path_responds(const char *path, GError **error);

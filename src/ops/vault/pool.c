@@ -35,10 +35,9 @@ qm__pools_load(const qm_op_context *ctx, GPtrArray **ret, GError **error)
 
 /* NULL: @path is missing, or on the root file system. */
 static char *
-mount_of(const char *path)
+mount_of(const char *path, char *(*resolve)(const char *) )
 {
-    g_autofree char *real =
-        g_path_is_absolute(path) ? qm__path_resolve(path) : NULL;
+    g_autofree char *real = g_path_is_absolute(path) ? resolve(path) : NULL;
     char *mount = NULL;
 
     if (real != NULL)
@@ -51,7 +50,8 @@ mount_of(const char *path)
 static bool
 shares_mount(const qm_pool *pool, const char *path)
 {
-    g_autofree char *own = mount_of(pool->address), *other = mount_of(path);
+    g_autofree char *own = mount_of(pool->address, qm__path_resolve);
+    g_autofree char *other = mount_of(path, qm__path_resolve_new);
 
     return own != NULL && g_strcmp0(own, other) == 0;
 }
