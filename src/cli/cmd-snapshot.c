@@ -105,6 +105,18 @@ print(const cli_options *o, qm_snapshot_action action,
                                r->info.name, r->name);
 }
 
+static bool
+confirm(const cli_options *o, GError **error)
+{
+    if (o->action == QM_SNAPSHOT_REVERT)
+        return qm__op_may_discard(
+            &o->op, error, "Discard all that %s has written since snapshot %s?",
+            o->args[0], o->args[1]);
+    return o->action != QM_SNAPSHOT_DELETE ||
+           qm__op_may_discard(&o->op, error, "Delete snapshot %s of %s?",
+                              o->args[1], o->args[0]);
+}
+
 bool
 cli_snapshot(const cli_options *o, cli_output *out, GError **error)
 {
@@ -115,8 +127,9 @@ cli_snapshot(const cli_options *o, cli_output *out, GError **error)
                                          .no_memory = o->no_memory,
                                          .force = o->force};
     g_auto(qm_snapshot_result) r = {0};
-    bool ok = qm__data_run(&o->op, &qm__remote_snapshot, request.vm, &request,
-                           &r, error);
+    bool ok =
+        confirm(o, error) && qm__data_run(&o->op, &qm__remote_snapshot,
+                                          request.vm, &request, &r, error);
 
     if (ok)
         print(o, request.action, &r, out);

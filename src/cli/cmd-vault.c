@@ -208,6 +208,11 @@ cli_vault_edit(const cli_options *o, cli_output *out, GError **error)
     qm_vault_edit_result result;
 
     if (!check_choice(o, error) ||
+        ((o->old_disks || o->new_firmware) &&
+         !qm__op_may_discard(&o->op, error, "Discard the %s of %s?",
+                             o->old_disks ? "data in the snapshot overlays"
+                                          : "UEFI variables and TPM state",
+                             request.vm)) ||
         !qm__op_vault_edit(&o->op, &request, &result, error))
         return false;
     if (edit != NULL)

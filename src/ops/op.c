@@ -74,6 +74,20 @@ qm__op_confirm(const qm_op_context *ctx, const char *question)
     return callbacks(ctx)->confirm(ctx->opaque, question);
 }
 
+bool
+qm__op_may_discard(const qm_op_context *ctx, GError **error, const char *format,
+                   ...)
+{
+    g_autofree char *question = NULL;
+    va_list args;
+
+    va_start(args, format);
+    question = g_strdup_vprintf(format, args);
+    va_end(args);
+    return qm__op_confirm(ctx, question) != QM_ANSWER_NO ||
+           qm__refuse(error, "not confirmed; nothing was changed");
+}
+
 void
 qm__op_begin_changes(const qm_op_context *ctx)
 {

@@ -82,6 +82,9 @@ void qm__op_progress(const qm_op_context *ctx, const char *format, ...)
 void qm__op_warn(const qm_op_context *ctx, const char *format, ...)
     G_GNUC_PRINTF(2, 3);
 qm_answer qm__op_confirm(const qm_op_context *ctx, const char *question);
+/* Asks before data is discarded, if there is somebody to ask.  REFUSED. */
+bool qm__op_may_discard(const qm_op_context *ctx, GError **error,
+                        const char *format, ...) G_GNUC_PRINTF(3, 4);
 void qm__op_begin_changes(const qm_op_context *ctx);
 bool qm__op_cancelled(const qm_op_context *ctx);
 bool qm__op_abandoned(const qm_op_context *ctx);
