@@ -40,7 +40,7 @@ contrib/quickmig-backup.service: contrib/quickmig-backup.service.in Makefile
 	sed 's|@sbindir[@]|$(sbindir)|' \
 	    $(srcdir)/contrib/quickmig-backup.service.in > $@
 
-dist_helper_SCRIPTS = contrib/qemu-nbd
+dist_helper_SCRIPTS = contrib/nbdinfo contrib/qemu-nbd
 helper_SCRIPTS = contrib/set-up
 CLEANFILES += contrib/set-up
 contrib/set-up: contrib/set-up.in Makefile

@@ -70,6 +70,7 @@ dist_internals_DATA = \
 	doc/internals/admin-test.md \
 	doc/internals/data-test.md \
 	doc/internals/architecture.md \
+	doc/internals/backup-format.md \
 	doc/internals/chaos-tests.md \
 	doc/internals/crash-tests.md \
 	doc/internals/lifecycle.dot \

@@ -17,7 +17,7 @@
 
 /* --- by descriptor ------------------------------------------------------- */
 
-enum { READ, WRITE, SYNC, DATASYNC, TRUNCATE, LOCK, FSTATFS, LIST };
+enum { READ, WRITE, SEEK, SYNC, DATASYNC, TRUNCATE, LOCK, FSTATFS, LIST };
 
 static int64_t
 run_on_fd(const qm_io_call *c, void *data)
@@ -27,6 +27,8 @@ run_on_fd(const qm_io_call *c, void *data)
         return pread(c->fd, data, c->length, c->number);
     case WRITE:
         return pwrite(c->fd, data, c->length, c->number);
+    case SEEK:
+        return lseek(c->fd, c->number, SEEK_DATA);
     case SYNC:
         return fsync(c->fd);
     case DATASYNC:
@@ -63,6 +65,13 @@ qm__share_pwrite(qm_share *s, int fd, const void *buf, size_t length,
                  off_t offset)
 {
     return on_fd(s, WRITE, fd, offset, buf, NULL, length);
+}
+
+off_t
+qm__share_seek_data(qm_share *s, int fd, off_t offset)
+{
+    return qm__share_call(s, &(qm_io_call){run_on_fd, fd, SEEK, offset, 0},
+                          NULL, NULL);
 }
 
 int

@@ -118,10 +118,12 @@ qm__file_write(const char *path, const void *data, size_t length,
            (n = qm__share_pwrite(s, fd, (const char *) data + done,
                                  length - done, (off_t) done)) > 0)
         done += (size_t) n;
-    return finish(s, fd,
-                  fd >= 0 && done == length && qm__share_fsync(s, fd) == 0,
-                  "cannot write", path, error) &&
-           qm__file_rename(draft, path, error);
+    if (finish(s, fd, fd >= 0 && done == length && qm__share_fsync(s, fd) == 0,
+               "cannot write", path, error))
+        return qm__file_rename(draft, path, error);
+    if (fd >= 0) /* if this fails, the next write replaces it */
+        (void) qm__share_unlinkat(s, AT_FDCWD, draft, 0);
+    return false;
 }
 
 bool

@@ -61,6 +61,7 @@ ssize_t
 qm__share_pread(qm_share *s, int fd, void *buf, size_t length, off_t offset);
 ssize_t qm__share_pwrite(qm_share *s, int fd, const void *buf, size_t length,
                          off_t offset);
+off_t qm__share_seek_data(qm_share *s, int fd, off_t offset);
 int qm__share_fsync(qm_share *s, int fd);
 int qm__share_fdatasync(qm_share *s, int fd);
 int qm__share_ftruncate(qm_share *s, int fd, off_t length);

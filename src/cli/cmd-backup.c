@@ -1,130 +1,137 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * quickmig backup.  One VM's failure does not keep the others from theirs.
+ * quickmig backup.
  */
 #include "config.h"
 #include "cli.h"
 #include "cmd-vm.h"
-#include "ops/data/backup.h"
-#include "ops/data/holder.h"
-#include "ops/remote/fields.h"
-#include "ops/vault/vault-access.h"
+#include "ops/backup/backup-batch.h"
 
-static bool
-list_vms(const cli_options *o, GPtrArray *vms, GError **error)
+typedef struct {
+    const cli_options *o;
+    cli_output *out;
+    unsigned vms, failed;
+    GError *last; /* failure */
+} tally;
+
+static const char *
+level_of(const qm_backup_result *r)
 {
-    g_autoptr(GPtrArray) all = NULL;
-
-    if ((o->args[1] != NULL) == (bool) o->all || o->keep < 0)
-        return qm__fail_usage(error, "backup: %s",
-                              o->keep < 0
-                                  ? "--keep takes a number from 1"
-                                  : "give either VMs or --all, and then DIR");
-    for (char **vm = o->args; vm[1] != NULL; vm++)
-        g_ptr_array_add(vms, g_strdup(*vm));
-    if (o->all && !qm__vm_refs_all(&o->op, &all, error))
-        return false;
-    for (guint i = 0; o->all && i < all->len; i++)
-        g_ptr_array_add(vms, g_strdup(((qm_vm_ref *) all->pdata[i])->resource));
-    return true;
-}
-
-/* Decided at the start, as on the other nodes: a VM may migrate later. */
-static bool
-keep_local(const cli_options *o, GPtrArray *vms, GError **error)
-{
-    qm_node self;
-
-    if (!qm__this_node(&self, error))
-        return false;
-    for (guint i = vms->len; i-- > 0;) {
-        g_autofree char *node = qm__data_node(&o->op, vms->pdata[i]);
-
-        if (node != NULL && g_ascii_strcasecmp(node, self.name) != 0)
-            g_ptr_array_remove_index(vms, i);
-    }
-    return true;
+    return r->incremental ? "incremental" : "full";
 }
 
 static void
-report(const char *vm, const qm_backup_result *r, const GError *why,
-       JsonBuilder *b, GString *text)
+print_text(const qm_backup_result *r, bool dry_run, GString *text)
 {
-    const char *level = r->incremental ? "incremental" : "full";
     g_autofree char *size = qm__bytes(r->bytes);
 
+    g_string_append_printf(text, "%s: ", r->info.name);
+    if (r->unchanged)
+        g_string_append(text, "unchanged since the backup");
+    else if (dry_run)
+        g_string_append_printf(text, "would get its next %s backup",
+                               level_of(r));
+    else
+        g_string_append_printf(text, "%s backup of %s%s", level_of(r), size,
+                               r->quiesced ? ", quiesced," : "");
+    g_string_append_printf(text, " in %s\n", r->dir);
+    for (char **id = r->deleted; dry_run && id != NULL && *id != NULL; id++)
+        g_string_append_printf(text, "  would delete %s\n", *id);
+}
+
+static void
+print_json(const char *vm, const qm_backup_result *r, const GError *why,
+           JsonBuilder *b)
+{
     json_builder_begin_object(b);
     cli_json_string(b, "vm", r->info.name[0] != '\0' ? r->info.name : vm);
     cli_json_error(b, "error", why);
     if (why == NULL) {
         cli_json_string(b, "point", r->point);
         cli_json_string(b, "directory", r->dir);
-        cli_json_string(b, "level", level);
+        cli_json_string(b, "level", level_of(r));
         cli_json_bool(b, "quiesced", r->quiesced);
+        cli_json_bool(b, "unchanged", r->unchanged);
         cli_json_number(b, "bytes", r->bytes);
-        g_string_append_printf(text, "%s: %s backup of %s%s in %s\n",
-                               r->info.name, level, size,
-                               r->quiesced ? ", quiesced," : "", r->dir);
+        cli_json_list(b, "deleted", r->deleted);
+        cli_json_list(b, "damaged", r->damaged);
     }
     json_builder_end_object(b);
 }
 
-static bool
-forget(const cli_options *o, GString *out, GError **error)
+static void
+on_done(void *opaque, const char *vm, const qm_backup_result *r,
+        const GError *why)
 {
-    for (char **vm = o->args; *vm != NULL; vm++) {
-        qm_backup_result none;
+    tally *t = opaque;
 
-        if (!qm__data_run(&o->op, &qm__remote_backup, *vm,
-                          &(qm_backup_request){.vm = *vm}, &none, error))
-            return false;
-        if (!o->json)
-            g_string_append_printf(
-                out, "%s: its last backup is no longer reported\n", *vm);
+    t->vms++;
+    if (!t->o->forget)
+        print_json(vm, r, why, t->out->json);
+    if (why != NULL) {
+        t->failed++;
+        g_clear_error(&t->last);
+        t->last = g_error_copy(why);
+        if (!t->o->forget && (t->o->all || g_strv_length(t->o->args) > 2))
+            cli_warn("%s was not backed up: %s", vm, why->message);
+    } else if (t->o->forget) {
+        g_string_append_printf(
+            t->out->text, "%s: its last backup is no longer reported\n", vm);
+    } else {
+        print_text(r, t->o->dry_run, t->out->text);
     }
-    g_string_append(out, o->json ? "{\"backups\": []}\n" : "");
-    return true;
+}
+
+static const char *
+find_misuse(const cli_options *o)
+{
+    if (o->forget)
+        return o->dry_run ? "--forget has no --dry-run" : NULL;
+    if (o->keep < 0 || o->keep_daily < 0 || o->keep_weekly < 0 ||
+        o->keep_monthly < 0)
+        return "the --keep options take a number from 1";
+    return (o->args[1] != NULL) == (bool) o->all
+               ? "give either VMs or --all, and then DIR"
+               : NULL;
 }
 
 bool
 cli_backup(const cli_options *o, cli_output *out, GError **error)
 {
-    g_autofree char *dir =
-        g_canonicalize_filename(o->args[g_strv_length(o->args) - 1], NULL);
-    qm_backup_request request = {.dir = dir,
-                                 .full = o->full,
-                                 .no_compress = o->no_compress,
-                                 .keep = (unsigned) o->keep};
-    g_autoptr(GPtrArray) vms = g_ptr_array_new_with_free_func(g_free);
-    g_autoptr(GError) why = NULL;
-    guint done = 0;
+    guint last = g_strv_length(o->args) - 1;
+    g_autofree char *dir = g_canonicalize_filename(o->args[last], NULL);
+    g_auto(GStrv) vms = g_strdupv(o->args);
+    tally t = {.o = o, .out = out};
+    qm_backup_batch batch = {.vms = vms, .done = on_done, .opaque = &t};
 
-    if (o->forget)
-        return forget(o, out->text, error);
-    if (!list_vms(o, vms, error) || (o->local && !keep_local(o, vms, error)))
-        return false;
-    cli_json_array(out->json, "backups");
-    for (guint i = 0; i < vms->len && !qm__op_cancelled(&o->op); i++) {
-        g_auto(qm_backup_result) r = {0};
-
-        g_clear_error(&why);
-        request.vm = vms->pdata[i];
-        done += qm__data_run(&o->op, &qm__remote_backup, request.vm, &request,
-                             &r, &why);
-        if (why != NULL && vms->len > 1)
-            cli_warn("%s was not backed up: %s", request.vm, why->message);
-        report(request.vm, &r, why, out->json, out->text);
+    if (find_misuse(o) != NULL)
+        return qm__fail_usage(error, "backup: %s", find_misuse(o));
+    if (!o->forget) {
+        g_clear_pointer(&vms[last], g_free);
+        batch.vms = o->all ? NULL : vms;
+        batch.local = o->local;
+        batch.each = (qm_backup_request){
+            .dir = dir,
+            .full = o->full,
+            .no_compress = o->no_compress,
+            .dry_run = o->dry_run,
+            .verify = o->verify,
+            .new_destination = o->new_destination,
+            .keep = {(unsigned) o->keep, (unsigned) o->keep_daily,
+                     (unsigned) o->keep_weekly, (unsigned) o->keep_monthly}};
     }
-    json_builder_end_array(out->json);
-    if (vms->len == 1 && why != NULL) {
+    cli_json_bool(out->json, "dry_run", o->dry_run);
+    cli_json_array(out->json, "backups");
+    if (!qm__op_backup(&o->op, &batch, &t.last) ||
+        (t.failed > 0 && (t.vms == 1 || o->forget))) {
         json_builder_reset(out->json); /* the error is the whole document */
         json_builder_begin_object(out->json);
-        return qm__propagate(error, &why);
+        return qm__propagate(error, &t.last);
     }
-    if (done < vms->len)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO,
-                    "%u of %u VMs were not backed up", vms->len - done,
-                    vms->len);
-    return done == vms->len;
+    json_builder_end_array(out->json);
+    g_clear_error(&t.last);
+    return t.failed == 0 ||
+           qm__fail(error, QM_ERROR_IO, "%u of %u VMs were not backed up",
+                    t.failed, t.vms);
 }

@@ -6,10 +6,10 @@
 #include "config.h"
 #include "cli.h"
 #include "cmd-vm.h"
-#include "ops/data/backup-point.h"
+#include "ops/backup/backup-check.h"
 #include "ops/data/clone.h"
 #include "ops/data/holder.h"
-#include "ops/data/restore.h"
+#include "ops/backup/restore.h"
 #include "ops/remote/fields.h"
 #include "ops/remote/remote.h"
 
@@ -32,21 +32,31 @@ print_paths(const char *title, GStrv paths, GString *out)
 static bool
 list(const cli_options *o, const char *dir, cli_output *out, GError **error)
 {
-    g_autoptr(cli_table) t = cli_table_new("POINT|TAKEN|LEVEL");
+    g_autoptr(cli_table) t = cli_table_new("POINT|TAKEN|LEVEL|STATE");
     g_autoptr(GPtrArray) points = NULL;
+    unsigned damaged = 0;
 
-    if (!qm__points_find(dir, o->args[0], &points, error))
+    if (!qm__points_find(dir, o->args[0], &points, error) ||
+        !qm__points_check(&(qm_session){.ctx = &o->op}, points, o->verify,
+                          error))
         return false;
+    qm__points_warn(&o->op, points);
     cli_json_array(out->json, "backups");
     QM_EACH_IN (const qm_backup_point, p, points) {
         const char *level = p->number > 0 ? "incremental" : "full";
-        g_autofree char *time = qm__local_time(p->time_us);
+        g_autofree char *time = qm__local_time(p->label.time_us);
+        const char *state = p->damage != NULL       ? "damaged"
+                            : p->label.data != NULL ? "ok"
+                                                    : "unchecked";
 
-        cli_table_row(t, p->id, time, level, NULL);
+        damaged += p->damage != NULL;
+        cli_table_row(t, p->id, time, level, state, NULL);
         json_builder_begin_object(out->json);
         cli_json_string(out->json, "point", p->id);
-        cli_json_time(out->json, "time", p->time_us);
+        cli_json_time(out->json, "time", p->label.time_us);
         cli_json_string(out->json, "level", level);
+        cli_json_string(out->json, "state", state);
+        cli_json_string(out->json, "damage", p->damage);
         json_builder_end_object(out->json);
     }
     json_builder_end_array(out->json);
@@ -55,7 +65,12 @@ list(const cli_options *o, const char *dir, cli_output *out, GError **error)
     else
         g_string_append_printf(out->text, "%s has no backup of %s\n", dir,
                                o->args[0]);
-    return true;
+    if (o->verify && points->len == 0)
+        return qm__fail(error, QM_ERROR_NOT_FOUND,
+                        "there is nothing to verify");
+    return !o->verify || damaged == 0 ||
+           qm__fail(error, QM_ERROR_CORRUPT, "%u of %u backups are damaged",
+                    damaged, points->len);
 }
 
 static void
@@ -87,9 +102,13 @@ print_restore(const qm_restore_result *r, cli_output *out)
 static const char *
 find_misuse(const cli_options *o)
 {
-    if (o->args[1] == NULL &&
-        (!o->delete_old || o->list || o->as != NULL || o->point != NULL))
+    if (o->args[1] == NULL && (!o->delete_old || o->list || o->verify ||
+                               o->as != NULL || o->point != NULL))
         return "DIR is missing";
+    if (o->verify &&
+        (o->as != NULL || o->point != NULL || o->yes || o->delete_old))
+        return "--verify restores nothing, and every restore verifies its "
+               "backup";
     if (o->as == NULL && (o->to != NULL || o->pool != NULL || o->vault != NULL))
         return "--to, --pool and --vault need --as";
     return o->as != NULL && o->delete_old ? "--as replaces no files" : NULL;
@@ -99,20 +118,26 @@ bool
 cli_restore(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *dir = absolute(o->args[1]), *to = absolute(o->to);
-    const qm_restore_request request = {.vm = o->args[0],
-                                        .dir = dir,
-                                        .point = o->point,
-                                        .as = {o->as, to, o->pool, o->vault},
-                                        .force = o->force,
-                                        .delete_old = o->delete_old};
+    const qm_restore_request request = {
+        .vm = o->args[0],
+        .dir = dir,
+        .point = o->point,
+        .as = {o->as, to, o->pool, o->vault, o->as != NULL && o->force},
+        .force = o->force,
+        .delete_old = o->delete_old};
     g_auto(qm_restore_result) r = {0};
     bool ok;
 
     if (find_misuse(o) != NULL)
         return qm__fail_usage(error, "restore: %s; see quickmig restore --help",
                               find_misuse(o));
-    if (o->list)
+    if (o->list || o->verify)
         return list(o, dir, out, error);
+    if (o->delete_old &&
+        !qm__op_may_discard(&o->op, error,
+                            "Delete the replaced disks of %s for good?",
+                            request.vm))
+        return false;
     ok = o->as != NULL ? qm__remote_run_on(&o->op, &qm__remote_restore, NULL,
                                            &request, &r, error)
                        : qm__data_run(&o->op, &qm__remote_restore, request.vm,
@@ -127,7 +152,7 @@ cli_clone(const cli_options *o, cli_output *out, GError **error)
 {
     g_autofree char *to = absolute(o->to);
     const qm_clone_request request = {
-        .vm = o->args[0], .as = {o->args[1], to, o->pool, o->vault}};
+        .vm = o->args[0], .as = {o->args[1], to, o->pool, o->vault, o->force}};
     g_auto(qm_clone_result) r = {0};
 
     if (!qm__data_run(&o->op, &qm__remote_clone, request.vm, &request, &r,

@@ -318,7 +318,8 @@ const cli_command cli_commands[] = {
     {"backup", "VM DIR", "Back up VMs with virtnbdbackup",
      "Writes to DIR/VM on each VM's node, so all nodes should share DIR. The\n"
      "backup is incremental if possible; otherwise a new chain begins.\n"
-     "VM may be repeated, or replaced by --all.",
+     "VM may be repeated, or replaced by --all. With --keep options, it then\n"
+     "deletes the backups that none of them keeps.",
      1, 1000,
      CLI_OPTIONS(
          CLI_OPTION("all", 'a', NONE, all, NULL, "every protected VM"),
@@ -327,9 +328,17 @@ const cli_command cli_commands[] = {
                   "without DIR: stop reporting the last backup"),
          CLI_FLAG("full", full, "begin a new chain"),
          CLI_FLAG("no-compress", no_compress, "no lz4, as virtnbdmap requires"),
-         CLI_OPTION("keep", 0, INT, keep, "N",
-                    "afterwards, delete all but the newest N chains"),
-         CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+         CLI_OPTION("keep", 0, INT, keep, "N", "keep the newest N chains"),
+         CLI_OPTION("keep-daily", 0, INT, keep_daily, "N",
+                    "keep the last backup of N days"),
+         CLI_OPTION("keep-weekly", 0, INT, keep_weekly, "N",
+                    "keep the last backup of N weeks"),
+         CLI_OPTION("keep-monthly", 0, INT, keep_monthly, "N",
+                    "keep the last backup of N months"),
+         CLI_FLAG("verify", verify, "read the whole chain before extending it"),
+         CLI_FLAG("new-destination", new_destination,
+                  "accept new or replaced storage at DIR"),
+         DRY_RUN, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_backup},
     {"restore", "VM [DIR]", "Restore a VM from a backup",
      "Replaces all of its disks and its firmware state, or nothing, and keeps\n"
@@ -338,18 +347,22 @@ const cli_command cli_commands[] = {
      1, 2,
      CLI_OPTIONS(
          CLI_FLAG("list", list, "only list the backups"),
+         CLI_FLAG("verify", verify, "only read all backups, and list them"),
          CLI_TEXT("point", point, "ID", "this backup instead of the newest"),
          CLI_TEXT("as", as, "NAME", "make a new VM instead"), NEW_VM,
          CLI_FLAG("delete-old", delete_old,
                   "delete replaced files; without DIR, do only that"),
          CLI_FLAG("force", force,
-                  "accept a backup with other disks, or of another VM"),
+                  "accept other disks, another VM, or a local --to"),
          CLI_OPT_YES, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_restore},
     {"clone", "VM NAME", "Copy a VM, also while it runs",
      "The clone has the current data, and its own UUID and MAC addresses. It\n"
      "is protected, and off.",
-     2, 2, CLI_OPTIONS(NEW_VM, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
+     2, 2,
+     CLI_OPTIONS(NEW_VM,
+                 CLI_FLAG("force", force, "accept a --to that may be local"),
+                 CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_clone},
     {"release", "VM", "Release the LUNs of a VM that is off",
      "Afterwards another program can write to them, to restore a backup. The\n"

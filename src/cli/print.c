@@ -112,12 +112,12 @@ cli_backup_json(JsonBuilder *b, const qm_vm_report *look)
     const qm_data_note *d = look->sources != NULL ? &look->sources->data : NULL;
 
     if (!cli_json_object_if(b, "backup",
-                            d != NULL &&
-                                (d->backup_us != 0 || d->backup_error != NULL)))
+                            d != NULL && (d->backup_us != 0 ||
+                                          qm__vm_backup_error(look) != NULL)))
         return;
     cli_json_time(b, "time", d->backup_us);
     cli_json_string(b, "directory", d->backup_dir);
-    cli_json_string(b, "error", d->backup_error);
+    cli_json_string(b, "error", qm__vm_backup_error(look));
     json_builder_end_object(b);
 }
 

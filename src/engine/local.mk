@@ -32,6 +32,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/data/image-stamps.h \
 	src/engine/data/journal.c \
 	src/engine/data/journal.h \
+	src/engine/data/scratch-files.c \
+	src/engine/data/scratch-files.h \
 	src/engine/data/snapshot-check.c \
 	src/engine/data/snapshot-check.h \
 	src/engine/definition/allowed-edits.c \

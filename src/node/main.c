@@ -19,6 +19,7 @@
 #include "node.h"
 #include "rehearsals.h"
 #include "base/runtime.h"
+#include "engine/data/scratch-files.h"
 #include "base/timeouts.h"
 #include "base/harden.h"
 #include "requests.h"
@@ -194,6 +195,7 @@ serve(node *n)
     (void) qm__node_keep("--monitors", "cannot run monitors in quickmigd");
     n->watcher = qm__node_keep("--watch", "snapshots are noticed later");
     n->fencing = qm__fencing_watch();
+    qm__scratch_files_sweep(); /* after a crash of the node */
     qm__firmware_keep();
     qm__probes_watch();
     qm__rehearsals_begin();

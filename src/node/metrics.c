@@ -21,6 +21,7 @@
 #include "base/fail.h"
 #include "engine/fencing/iscsi/gate-client.h"
 #include "virt/health.h"
+#include "pacemaker/backup-failure.h"
 #include "metrics.h"
 #include "virt/stall.h"
 
@@ -403,6 +404,9 @@ look(const GPtrArray *vms, const char *dir)
                      .gates = g_array_new(FALSE, FALSE, sizeof(gate_seen))};
 
         (void) survey_past_get(dir, vm->resource, &v.past);
+        v.past.backup_failed |=
+            qm__backup_failure(vm->backup_failure,
+                               (int64_t) v.past.backup_s * QM_S) != NULL;
         if (vm->here) {
             qm__health_read(vm->local.uuid, vm->local.generation, &v.health);
             v.stall = qm__stall_get(vm->local.uuid, vm->local.generation,

@@ -25,10 +25,10 @@
 #include "ops/vault/vault-rebuild.h"
 #include "ops/status/vm-details.h"
 #include "requests.h"
-#include "ops/data/backup.h"
+#include "ops/backup/backup.h"
 #include "ops/data/clone.h"
 #include "ops/data/holder.h"
-#include "ops/data/restore.h"
+#include "ops/backup/restore.h"
 #include "ops/data/snapshot.h"
 
 #define CHANNEL       "QM_CHANNEL" /* its ID and the caller's node */

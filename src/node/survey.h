@@ -29,7 +29,8 @@ typedef struct {
     qm_local local;  /* when it is here */
     char *problem;   /* with its storage; NULL: none, or not looked at now */
     bool unread;     /* its vault could not be read, and was not tried again */
-    qm_netmap *map;  /* NULL: its parameter is invalid */
+    char *backup_failure; /* as in qm_resource */
+    qm_netmap *map;       /* NULL: its parameter is invalid */
     /* Of its definition; NULL: not known yet. */
     char *digest;
     GPtrArray *references; /* qm_reference, with this node's network names */

@@ -4,6 +4,28 @@
 
 noinst_LTLIBRARIES += src/ops/libqmops.la
 src_ops_libqmops_la_SOURCES = \
+	src/ops/backup/backup-batch.c \
+	src/ops/backup/backup-batch.h \
+	src/ops/backup/backup-chain.c \
+	src/ops/backup/backup-chain.h \
+	src/ops/backup/backup-check.c \
+	src/ops/backup/backup-check.h \
+	src/ops/backup/backup-destination.c \
+	src/ops/backup/backup-destination.h \
+	src/ops/backup/backup-extract.c \
+	src/ops/backup/backup-label.c \
+	src/ops/backup/backup-label.h \
+	src/ops/backup/backup-point.c \
+	src/ops/backup/backup-point.h \
+	src/ops/backup/backup-timers.c \
+	src/ops/backup/backup-tool.c \
+	src/ops/backup/backup-tool.h \
+	src/ops/backup/backup.c \
+	src/ops/backup/backup.h \
+	src/ops/backup/restore.c \
+	src/ops/backup/restore.h \
+	src/ops/backup/retention.c \
+	src/ops/backup/retention.h \
 	src/ops/check/attached-disks.c \
 	src/ops/check/attached-disks.h \
 	src/ops/check/definition-check.c \
@@ -40,21 +62,16 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/cluster/storage-owner.h \
 	src/ops/cluster/target-role.c \
 	src/ops/cluster/target-role.h \
-	src/ops/data/backup-extract.c \
-	src/ops/data/backup-point.c \
-	src/ops/data/backup-point.h \
-	src/ops/data/backup.c \
-	src/ops/data/backup.h \
 	src/ops/data/clone.c \
 	src/ops/data/clone.h \
+	src/ops/data/firmware-state.c \
+	src/ops/data/firmware-state.h \
 	src/ops/data/holder.c \
 	src/ops/data/holder.h \
 	src/ops/data/move-file.c \
 	src/ops/data/move-file.h \
 	src/ops/data/new-vm.c \
 	src/ops/data/new-vm.h \
-	src/ops/data/restore.c \
-	src/ops/data/restore.h \
 	src/ops/data/session-checks.c \
 	src/ops/data/session-guest.c \
 	src/ops/data/session.c \

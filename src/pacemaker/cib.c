@@ -7,6 +7,7 @@
 #include "config.h"
 #include <string.h>
 #include "base/fail.h"
+#include "backup-failure.h"
 #include "internal.h"
 
 static void
@@ -15,17 +16,19 @@ resource_free(void *data)
     qm_resource *r = data;
 
     g_free(r->id);
+    g_free(r->backup_failure);
     qm__config_unref(r->config);
     g_free(r);
 }
 
 static qm_resource *
-resource_new(const char *id, const qm_given *given)
+resource_new(const qm_cib_rsc *rsc, const qm_given *given)
 {
     qm_resource *r = g_new0(qm_resource, 1);
 
-    r->id = g_strdup(id);
-    r->config = qm__given_config(given, id);
+    r->id = g_strdup(rsc->id);
+    r->backup_failure = g_strdup(qm__attr(rsc->meta, QM_META_BACKUP_FAILED));
+    r->config = qm__given_config(given, rsc->id);
     r->params = qm__config_params(r->config);
     r->vault = r->params->vault;
     return r;
@@ -38,7 +41,7 @@ qm__cib_vms(const qm_cib *cib, const qm_given *given)
 
     QM_EACH (r, cib->primitives)
         if (r->vm)
-            g_ptr_array_add(list, resource_new(r->id, given));
+            g_ptr_array_add(list, resource_new(r, given));
     return list;
 }
 

@@ -139,6 +139,7 @@ typedef struct {
     qm_config *config;
     const qm_params *params; /* of @config */
     const char *vault;       /* the same as in @params; NULL: not set */
+    char *backup_failure;    /* see backup-failure.h; may be NULL */
 } qm_resource;
 
 /* The parameters of one VM on this node.  NOT_FOUND; INVALID: its vault is. */

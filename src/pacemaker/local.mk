@@ -5,6 +5,8 @@
 src_libqmcore_la_SOURCES += \
 	src/pacemaker/attribute-rate.c \
 	src/pacemaker/attribute-rate.h \
+	src/pacemaker/backup-failure.c \
+	src/pacemaker/backup-failure.h \
 	src/pacemaker/carrier-ties.c \
 	src/pacemaker/carrier.c \
 	src/pacemaker/carrier.h \

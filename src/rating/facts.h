@@ -20,10 +20,12 @@ typedef enum {
         1 << 3, /* migrates directly, and measures dirty rates */
     QM_FEATURE_LENIENT = 1 << 4, /* runs VMs whose parameters are invalid */
     QM_FEATURE_IDLE = 1 << 8,    /* has working copies of VMs that are off */
+    QM_FEATURE_TIMERS = 1 << 9,  /* announces its scheduled backups */
 } qm_feature;
 #define QM_FEATURES                                                            \
     (QM_FEATURE_YIELDS | QM_FEATURE_VHOST | QM_FEATURE_RESERVES |              \
-     QM_FEATURE_DIRECT | QM_FEATURE_IDLE | QM_FEATURE_LENIENT)
+     QM_FEATURE_DIRECT | QM_FEATURE_IDLE | QM_FEATURE_LENIENT |                \
+     QM_FEATURE_TIMERS)
 
 typedef struct {
     char *quickmig; /* its version; NULL: an early one, which does not tell */

@@ -61,8 +61,8 @@ typedef struct {
     gboolean target_lost; /* the other host never comes back */
     char *description;    /* of a snapshot */
     gboolean no_memory;
-    gboolean full, no_compress, local, forget; /* of a backup */
-    gint keep;
+    gboolean full, no_compress, local, forget, new_destination; /* backup */
+    gint keep, keep_daily, keep_weekly, keep_monthly;
     char *point, *as, *to; /* of a restore */
     gboolean delete_old;
     GStrv args;                     /* what is no option */

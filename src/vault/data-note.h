@@ -36,6 +36,7 @@ typedef struct {
     int64_t backup_us;  /* start of the last good backup, since 1970; 0: none */
     char *backup_dir;   /* its directory */
     char *backup_error; /* why a later one has failed */
+    GStrv destinations; /* see ops/backup/backup-destination.c */
 } qm_data_note;
 
 void qm__data_note_put(GKeyFile *file, const qm_data_note *note);

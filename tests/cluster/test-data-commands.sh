@@ -21,7 +21,7 @@ refusals() {
     refuses 4 'not a file.*qemu-img' on n1 quickmig restore db "$BACKUP"
     refuses 1 'db was not backed up.*backup-begin' on n1 quickmig backup --all "$BACKUP"
     on n1 quickmig backup --forget db
-    [[ $(vm_record db backup) != *error* ]] || die "the failure is still reported"
+    refuses 0 '"backup" *: *null' on n1 quickmig status db --json
     on n1 quickmig remove db --yes
     refuses 2 "snapshot's name" on n2 quickmig snapshot create web '<a/b>'
     refuses 3 'no snapshot nope' on n2 quickmig snapshot revert web nope
@@ -37,31 +37,20 @@ reports() {
     prints 'last backup has failed' on n2 quickmig doctor || die "doctor is silent"
     refuses 0 'incremental backup.*quiesced' on n2 quickmig backup web "$BACKUP" --no-compress
     refuses 0 'web: last backup .*0 h ago' on n2 quickmig status
-    is_false prints 'backup has failed' on n2 quickmig status || die "the failure stays"
+    on n2 quickmig status --json | jq -e '.vms[0].backup | .time and .error == null' ||
+        die "the failure stays"
     eventually "no metric" prints 'backup_timestamp_seconds.resource="web". [1-9]' on n2 cat "$METRICS"
-    refuses 0 '"backups" *: *\[ *\]' on n2 quickmig backup --all --local --json "$BACKUP"
 }
 
 damaged_backup() {
     local increment=("$QM_LAB_DIR"/shared/backup/web/1-*/vda.inc.*.data)
     say "--- a truncated increment, then a missing one"
     truncate -s -100 "${increment[0]}"
-    refuses 1 'has failed' on n2 quickmig restore web "$BACKUP" --yes
+    refuses 4 'bytes instead of.*--point 1-.*/0' on n2 quickmig restore web "$BACKUP" --yes
     rm "${increment[0]}"
-    refuses 4 'is incomplete' on n2 quickmig restore web "$BACKUP" --yes
+    refuses 4 'is missing' on n2 quickmig restore web "$BACKUP" --yes
     [[ -z $(find "$QM_LAB_DIR/shared" -name '*.partial*') ]] || die "files are left"
     refuses 0 'deleting .*/1-' on n2 quickmig backup web "$BACKUP" --keep 1
-}
-
-# A backup whose tool hangs after COMMAND.
-hang_backup() { # COMMAND
-    mkdir -p "$QM_LAB_DIR/bin"
-    rm -f "$QM_LAB_DIR/hung"
-    printf '%s\n' '#!/bin/sh' "[ \$# -gt 1 ] || exit 0" "$1" \
-        "echo \$PPID >$QM_LAB_DIR/hung; exec tail -f /dev/null" >"$QM_LAB_DIR/bin/virtnbdbackup"
-    chmod +x "$QM_LAB_DIR/bin/virtnbdbackup"
-    on n1 env "PATH=$QM_LAB_DIR/bin:/usr/sbin:/usr/bin" quickmig backup web "$BACKUP" &
-    eventually "the backup does not start" test -s "$QM_LAB_DIR/hung"
 }
 
 killed_backup() {
@@ -74,7 +63,7 @@ killed_backup() {
     wait $! || true
     eventually "it is not reported" prints 'failed: it was interrupted' on n2 quickmig status
     refuses 0 thawed on n1 virsh qemu-agent-command web '{"execute":"guest-fsfreeze-status"}'
-    refuses 0 'full backup' on n2 quickmig backup web "$BACKUP"
+    refuses 0 'web: incremental backup of' on n2 quickmig backup web "$BACKUP"
     guest_wait_ticks web 3 60 || die "web does not tick"
     [[ $(guest_boot_id web) == "${VM_BOOT[web]}" ]] || die "web was rebooted"
 }
@@ -137,7 +126,7 @@ original_is_gone() {
     guest_wait_ticks web 3 60 || die "web does not tick"
 }
 
-# virt-install preallocates an image's metadata, and virtnbdbackup saves its zeros.
+# virt-install preallocates an image's metadata, whose zeros must not be read.
 stays_thin() {
     local node=n1
     say "--- a thin image stays thin"
@@ -145,7 +134,7 @@ stays_thin() {
     qemu-img create -q -f qcow2 -o preallocation=metadata "$QM_LAB_DIR/shared/web-vda.qcow2" 256M
     defined_on n1 || node=n2
     on $node mkdir /run/temporary
-    on $node env TMPDIR=/run/temporary quickmig backup web "$SHARED/thin"
+    on $node env TMPDIR=/run/temporary quickmig backup web "$SHARED/thin" --no-compress
     on $node env TMPDIR=/run/temporary quickmig restore web "$SHARED/thin"
     on $node rmdir /run/temporary || die "the tools' logs are left behind"
     [[ $(du -cm "$QM_LAB_DIR"/shared/{thin,web-vda.qcow2} | awk 'END {print $1}') -lt 100 ]] ||

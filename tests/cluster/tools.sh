@@ -13,6 +13,8 @@
 #   refuses CODE PATTERN COMMAND...             exits so, and prints that
 #   stored NAME PATTERN                         the vault's XML matches
 #   move_away NAME / fail_over NAME             set LEFT to its former node
+#   hang_backup COMMAND [OPTION...]             backs up web on n1 to $BACKUP, in the
+#                                               background; its tool hangs after COMMAND
 
 qcow2_define() {
     local node=$1 name=$2
@@ -87,4 +89,14 @@ fail_over() {
     lab kill "$LEFT"
     wait_for_cluster 90 _runs_elsewhere "$1" || die "$1 has not failed over"
     cluster_idle
+}
+
+hang_backup() { # COMMAND [OPTION...]
+    mkdir -p "$QM_LAB_DIR/bin"
+    rm -f "$QM_LAB_DIR/hung"
+    printf '%s\n' '#!/bin/sh' "[ \$# -gt 1 ] || exit 0" "$1" \
+        "echo \$PPID >$QM_LAB_DIR/hung; exec tail -f /dev/null" >"$QM_LAB_DIR/bin/virtnbdbackup"
+    chmod +x "$QM_LAB_DIR/bin/virtnbdbackup"
+    on n1 env "PATH=$QM_LAB_DIR/bin:/usr/sbin:/usr/bin" quickmig backup web "$BACKUP" "${@:2}" &
+    eventually "the backup does not start" test -s "$QM_LAB_DIR/hung"
 }

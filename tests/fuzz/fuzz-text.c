@@ -14,6 +14,7 @@
 #include "rating/readiness.h"
 #include "rating/spread.h"
 #include "fuzz.h"
+#include "ops/backup/backup-label.h"
 #include "hints/job.h"
 #include "pacemaker/model/published.h"
 #include "rating/uplinks.h"
@@ -190,4 +191,18 @@ fuzz_agent(const uint8_t *data, size_t size)
     FUZZ_CHECK(!ok || exited || number == -1);
     FUZZ_TRY(ok, qm__agent_exec(text, &command, &err));
     FUZZ_CHECK(!ok || strchr(command, '\n') == NULL);
+}
+
+void
+fuzz_label(const uint8_t *data, size_t size)
+{
+    g_autofree char *text = fuzz_text(data, size);
+    g_auto(qm_backup_label) label = {0};
+    qm_listed_file file;
+    bool ok;
+
+    FUZZ_TRY(ok, qm__backup_label_parse(text, size, &label, &err));
+    for (char **entry = label.data; entry != NULL && *entry != NULL; entry++)
+        FUZZ_CHECK(qm__listed_file_parse(*entry, &file) &&
+                   strchr(file.name, '/') == NULL);
 }

@@ -21,6 +21,7 @@ void fuzz_domxml(const uint8_t *data, size_t size);
 void fuzz_history(const uint8_t *data, size_t size);
 void fuzz_image(const uint8_t *data, size_t size);
 void fuzz_iscsi(const uint8_t *data, size_t size);
+void fuzz_label(const uint8_t *data, size_t size);
 void fuzz_login(const uint8_t *data, size_t size);
 void fuzz_message(const uint8_t *data, size_t size);
 void fuzz_nbd(const uint8_t *data, size_t size);

@@ -24,6 +24,7 @@ static const struct {
     {"history", fuzz_history},
     {"image", fuzz_image},
     {"iscsi", fuzz_iscsi},
+    {"label", fuzz_label},
     {"login", fuzz_login},
     {"message", fuzz_message},
     {"nbd", fuzz_nbd},

@@ -816,3 +816,13 @@ TESTS += tests/unit/attribute_rate_test
 tests_unit_attribute_rate_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 tests_unit_attribute_rate_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=qm__library_call
+
+check_PROGRAMS += tests/unit/backup_test
+TESTS += tests/unit/backup_test
+tests_unit_backup_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+
+check_PROGRAMS += tests/unit/send_way_test
+TESTS += tests/unit/send_way_test
+tests_unit_send_way_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
+tests_unit_send_way_test_LDFLAGS = $(AM_LDFLAGS) \
+	-Wl,--wrap=virDomainGetSecurityLabel,--wrap=qm__vm_check_live

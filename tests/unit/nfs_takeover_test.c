@@ -15,10 +15,6 @@
 #define NODE(name)                                                             \
     "<node uname='" name "'><instance_attributes><nvpair "                     \
     "name='quickmig-nfs-client' value='%s'/></instance_attributes></node>"
-#define MOCK(type, name, ...)                                                  \
-    type __wrap_##name(__VA_ARGS__);                                           \
-    type __wrap_##name(__VA_ARGS__)
-
 /* How n2 differs from a node that has just been fenced. */
 typedef struct {
     const char *name;

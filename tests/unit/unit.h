@@ -43,4 +43,9 @@
         g_error_free(err);                                                     \
     } while (0)
 
+/* Replaces a function that the test links with --wrap. */
+#define MOCK(type, name, ...)                                                  \
+    type __wrap_##name(__VA_ARGS__);                                           \
+    type __wrap_##name(__VA_ARGS__)
+
 #endif

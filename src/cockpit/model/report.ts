@@ -386,5 +386,6 @@ export interface Snapshot {
 
 export interface BackupPoint {
     point: string;
+    state: "ok" | "unchecked" | "damaged";
     time_us: number;
 }

@@ -129,7 +129,8 @@ function Restore({ vm, close }: Props) {
             <Refusal title={_("The list cannot be read")} error={error} />
             <FormGroup label={_("Taken")} fieldId="restore-point">
                 <FormSelect id="restore-point" value={point} onChange={(_event, id) => { setChosen(id); }}>
-                    {points.map(p => <FormSelectOption key={p.point} value={p.point} label={moment(p.time_us)} />)}
+                    {points.map(p => <FormSelectOption key={p.point} value={p.point}
+                        label={p.state === "damaged" ? fill(_("$0 (damaged)"), moment(p.time_us)) : moment(p.time_us)} />)}
                 </FormSelect>
             </FormGroup>
             <TextField id="restore-as" label={_("As a new VM with this name (optional)")} value={name} set={setName} />

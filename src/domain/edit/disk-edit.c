@@ -221,6 +221,7 @@ qm__xml_set_file(xmlNode *disk, const char *path, const char *format)
     qm__xml_drop(disk, "backingStore", NULL);
     if (path == NULL)
         return;
+    qm__xml_drop(source, "dataStore", NULL); /* libvirt reads the header */
     while (source->properties != NULL &&
            xmlHasProp(source, BAD_CAST "file") == NULL)
         (void) xmlRemoveProp(source->properties);

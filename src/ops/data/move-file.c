@@ -2,7 +2,6 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include "move-file.h"
-#include "backup-point.h"
 #include "base/share-files.h"
 #include "tools.h"
 #include "vault/vm-disks.h"

@@ -95,6 +95,7 @@ protection(const qm_new_vm *vm)
         .vault = vm->request->vault,
         .stopped = true,
         .force = vm->request->vault == NULL && vm->request->dir == NULL,
+        .ignore_warnings = vm->request->force || vm->request->dir == NULL,
         .migration_uri = qm__config_given(vm->config, "migration_uri"),
         .stop_action = qm__config_given(vm->config, "stop_action"),
     };

@@ -6,17 +6,20 @@
 #ifndef QM_NEW_VM_H
 #define QM_NEW_VM_H
 
-#include "backup-point.h"
+#include "firmware-state.h"
+#include "session.h"
 
 typedef struct {
     const char *name;
     const char *dir;          /* for its disks; NULL: beside the original's */
     const char *pool, *vault; /* as for protect */
+    bool force;               /* ignore warnings, such as about @dir */
 } qm_new_vm_request;
 
 #define QM_FIELDS_NEW_VM(type)                                                 \
     QM_FIELD(TEXT, type, as.name), QM_FIELD(TEXT, type, as.dir),               \
-        QM_FIELD(TEXT, type, as.pool), QM_FIELD(TEXT, type, as.vault)
+        QM_FIELD(TEXT, type, as.pool), QM_FIELD(TEXT, type, as.vault),         \
+        QM_FIELD(PLAIN, type, as.force)
 
 typedef struct {
     const qm_new_vm_request *request;

@@ -5,6 +5,7 @@
 #include "session.h"
 #include "engine/data/data-job.h"
 #include "engine/data/idle-copy.h"
+#include "engine/data/scratch-files.h"
 #include "engine/data/snapshot-check.h"
 #include "engine/definition/disk-sources.h"
 #include "hints/hints.h"
@@ -80,6 +81,36 @@ look(qm_session *s, GError **error)
            qm__sources_look(s->local.engine, error);
 }
 
+static bool
+may_continue(qm_session *s, GError **error)
+{
+    s->displaced |= s->yields && qm__data_job_is_displaced(s->local.info.uuid);
+    if (!s->displaced)
+        return true;
+    g_clear_pointer(&s->lock, qm__lock_release);
+    s->begun = false;
+    return qm__fail(error, QM_ERROR_CANCELLED,
+                    "a migration of %s has cancelled the %s", s->name, s->job);
+}
+
+/* A migration that has the lock may be waiting for this session to end. */
+static bool
+lock_vm(qm_session *s, GError **error)
+{
+    int64_t deadline = qm__deadline_in(LOCK_WAIT / 2);
+
+    while (may_continue(s, error)) {
+        g_autoptr(GError) why = NULL;
+        int64_t until = s->yields ? qm__deadline_in(QM_S) : deadline;
+
+        if (qm__engine_lock(s->local.engine, QM_WORKER_WAIT, until, &why))
+            return true;
+        if (why->code != QM_ERROR_BUSY || qm__passed(deadline))
+            return qm__propagate(error, &why);
+    }
+    return false;
+}
+
 bool
 qm__session_enter(qm_session *s, GError **error)
 {
@@ -88,9 +119,7 @@ qm__session_enter(qm_session *s, GError **error)
     if (j->engine != NULL)
         qm__engine_restart_timeout(j->engine, LOCK_WAIT / QM_MS);
     if ((j->engine != NULL || qm__local_vm_engine(j, s->job, error)) &&
-        qm__engine_lock(j->engine, QM_WORKER_WAIT,
-                        qm__deadline_in(LOCK_WAIT / 2), error) &&
-        qm__engine_read_record(j->engine, error) &&
+        lock_vm(s, error) && qm__engine_read_record(j->engine, error) &&
         is_undisturbed(s, qm__engine_record(j->engine), error) &&
         look(s, error) &&
         is_undisturbed(s, qm__engine_record(j->engine), error) &&
@@ -146,7 +175,10 @@ qm__session_poll(qm_session *s, GError **error)
 
     if (qm__op_cancelled(s->ctx))
         return qm__fail(error, QM_ERROR_CANCELLED, "cancelled");
-    if (!has_reserve(s->filling, error))
+    if (!may_continue(s, error) ||
+        (s->scratch_floor != 0 &&
+         !qm__scratch_files_fit(s->scratch_floor, error)) ||
+        !has_reserve(s->filling, error))
         return false;
     if (s->lock == NULL || !qm__passed(s->check_due))
         return true;
@@ -188,7 +220,8 @@ qm__session_open(qm_session *s, const qm_op_context *ctx, const char *job,
            qm__local_vm_need_storage(j, error) &&
            qm__vm_open(j->target->hypervisor, j->info.uuid,
                        qm__op_deadline(ctx), &s->vm, error) &&
-           qm__data_job_lock(j->info.uuid, &s->lock, error) &&
+           may_continue(s, error) &&
+           qm__data_job_lock(j->info.uuid, s->yields, &s->lock, error) &&
            qm__session_enter(s, error);
 }
 

@@ -22,9 +22,12 @@ typedef struct {
     qm_op_entry *entry;
     qm_lock *lock;
     qm_vm *vm;
-    bool begun;        /* and not ended */
-    int64_t check_due; /* for qm__session_poll() */
-    char *filling;     /* likewise; a directory, or NULL */
+    bool begun;             /* and not ended */
+    int64_t check_due;      /* for qm__session_poll() */
+    char *filling;          /* likewise; a directory, or NULL */
+    uint64_t scratch_floor; /* likewise; see scratch-files.h; 0: none */
+    bool yields;            /* a migration cancels it; set it before opening */
+    bool displaced;         /* one has, and cleans up after it */
 
     /* As of the last enter or refresh. */
     bool running;

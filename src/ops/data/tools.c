@@ -101,6 +101,15 @@ qm__program_offers(qm_session *s, const char *program, const char *word,
     return true;
 }
 
+char *
+qm__path_with_wrappers(void)
+{
+    const char *path = g_getenv("PATH");
+
+    return g_strconcat("PATH=" QM_LIBEXECDIR "/quickmig:",
+                       path != NULL ? path : "/usr/bin", NULL);
+}
+
 bool
 qm__need_tool(const char *program, const char *package, GError **error)
 {

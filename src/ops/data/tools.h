@@ -9,6 +9,7 @@
 
 #include "session.h"
 
+#define QM_PARTIAL   ".partial" /* ends the name of what is being written */
 #define QM_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* @doing: "copying disk vda", for progress and errors.  @ret_output may be
@@ -18,6 +19,8 @@ bool qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
 /* Does the --help of @program mention @word? */
 bool qm__program_offers(qm_session *s, const char *program, const char *word,
                         bool *ret, GError **error);
+/* "PATH=..." with contrib/qemu-nbd and contrib/nbdinfo first.  Caller frees. */
+char *qm__path_with_wrappers(void);
 /* NOT_FOUND, naming the package. */
 bool qm__need_tool(const char *program, const char *package, GError **error);
 

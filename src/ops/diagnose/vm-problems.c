@@ -160,15 +160,15 @@ add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
     const qm_data_note *d =
         vm->error == NULL && vm->sources != NULL ? &vm->sources->data : NULL;
     const char *name = vm->info.name;
+    const char *failure = d != NULL ? qm__vm_backup_error(vm) : NULL;
 
     if (d == NULL || d->job != NULL)
         return;
-    if (d->backup_error != NULL ||
+    if (failure != NULL ||
         (d->backup_us != 0 && now - d->backup_us > BACKUP_DAYS * DAY))
         add(problems, QM_PROBLEM_BACKUP, false,
-            d->backup_error != NULL
-                ? g_strconcat("its last backup has failed: ", d->backup_error,
-                              NULL)
+            failure != NULL
+                ? g_strconcat("its last backup has failed: ", failure, NULL)
                 : g_strdup_printf("its last backup is %d days old",
                                   (int) ((now - d->backup_us) / DAY)),
             g_strdup_printf(

@@ -36,7 +36,8 @@ static bool
 is_warning(const protection *p, const qm_obstacle *o)
 {
     return o->kind == QM_OBSTACLE_RESTART ||
-           (o->kind == QM_OBSTACLE_DOUBT && p->request->force);
+           (o->kind == QM_OBSTACLE_DOUBT &&
+            (p->request->force || p->request->ignore_warnings));
 }
 
 static bool

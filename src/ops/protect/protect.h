@@ -21,9 +21,10 @@ typedef struct {
     const char *health_check; /* that parameter; NULL: by the VM's XML */
     const char *migration_uri, *stop_action; /* the same; NULL: not given */
     unsigned preflight;                      /* qm_preflight_flag */
-    bool force;   /* ignore warnings, and overwrite data in the vault */
-    bool restart; /* shut a running guest down instead of saving it */
-    bool stopped; /* do not start it */
+    bool force;           /* ignore warnings, and overwrite data in the vault */
+    bool ignore_warnings; /* only those about its devices */
+    bool restart;         /* shut a running guest down instead of saving it */
+    bool stopped;         /* do not start it */
     bool recover; /* only recreate the resource of @vault, in whatever state */
     bool dry_run;
 } qm_protect_request;

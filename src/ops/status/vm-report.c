@@ -8,6 +8,7 @@
 #include <string.h>
 #include "base/timeouts.h"
 #include "ops/check/lvm.h"
+#include "pacemaker/backup-failure.h"
 #include "vm-report.h"
 #include "storage/scsi/attached.h"
 #include "vault/long-cause.h"
@@ -330,4 +331,14 @@ qm__warn_cold_boot(const qm_op_context *ctx, const qm_vm_ref *target,
         qm__op_warn(ctx, "%s was booted without its saved memory: %s",
                     qm_vault_get_info(vault)->name, cause);
     }
+}
+
+const char *
+qm__vm_backup_error(const qm_vm_report *look)
+{
+    const qm_data_note *d = &look->sources->data;
+    const char *later =
+        qm__backup_failure(look->target->backup_failure, d->backup_us);
+
+    return later != NULL ? later : d->backup_error;
 }

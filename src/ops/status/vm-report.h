@@ -54,6 +54,9 @@ void qm__read_in_parallel(const qm_op_context *ctx, GFunc read_one,
 /* Reads several vaults, some at a time, so that dead ones cost little. */
 void qm__vm_reports_read(const qm_op_context *ctx, GPtrArray *looks);
 
+/* Why its last backup has failed; NULL: it has not.  Its vault was read. */
+const char *qm__vm_backup_error(const qm_vm_report *look);
+
 /* A domain XML's disks that are files or devices of this host; NULL. */
 GStrv qm__list_disk_files(const char *xml);
 

@@ -41,6 +41,7 @@ qm__vm_ref_copy(const qm_vm_ref *t)
 {
     qm_vm_ref *copy = qm__vm_ref_new(t->resource, t->vault, t->hypervisor);
 
+    copy->backup_failure = g_strdup(t->backup_failure);
     copy->unfenced = t->unfenced;
     copy->config = qm__config_ref(t->config);
     return copy;
@@ -54,6 +55,7 @@ qm__vm_ref_free(qm_vm_ref *t)
     g_free(t->resource);
     g_free(t->vault);
     g_free(t->hypervisor);
+    g_free(t->backup_failure);
     qm__config_unref(t->config);
     g_free(t);
 }
@@ -107,6 +109,7 @@ qm__vm_refs_all(const qm_op_context *ctx, GPtrArray **ret, GError **error)
         qm_vm_ref *t = qm__vm_ref_new(r->id, r->vault, r->params->hypervisor);
 
         t->config = qm__config_ref(r->config);
+        t->backup_failure = g_strdup(r->backup_failure);
         t->unfenced = r->params->allow_unfenced;
         g_ptr_array_add(targets, t);
     }

@@ -10,7 +10,8 @@
 #include "base/share-files.h"
 #include "base/units.h"
 #include "domain/domxml.h"
-#include "tools.h"
+#include "backup-check.h"
+#include "ops/data/tools.h"
 #include "vault/vm-disks.h"
 #include "base/strv.h"
 
@@ -30,15 +31,38 @@ typedef struct {
     GStrv kept;
 } restore;
 
+/* @points: all others; @index of them are older. */
+static bool
+refuse_damaged(const restore *r, qm_checker *checker, const GPtrArray *points,
+               guint index, GError **error)
+{
+    while (index-- > 0) {
+        qm_backup_point *p = points->pdata[index];
+
+        if (!qm__point_check(checker, p, error))
+            return false;
+        if (p->damage == NULL)
+            return qm__refuse(error,
+                              "backup %s is damaged: %s; the last sound one "
+                              "before it is --point %s",
+                              r->point->id, r->point->damage, p->id);
+    }
+    return qm__refuse(error,
+                      "backup %s is damaged: %s; no earlier one is sound",
+                      r->point->id, r->point->damage);
+}
+
 static bool
 open_backup(restore *r, const char *vm, GError **error)
 {
+    g_auto(qm_checker) checker = {.session = &r->session, .thorough = true};
     g_autoptr(GPtrArray) points = NULL;
     const char *id = r->request->point;
+    guint i;
 
     if (!qm__points_find(r->request->dir, vm, &points, error))
         return qm__fail_prefixed(error, "on %s: ", g_get_host_name());
-    for (guint i = points->len; r->point == NULL && i-- > 0;)
+    for (i = points->len; r->point == NULL && i-- > 0;)
         if (id == NULL ||
             strcmp(id, ((qm_backup_point *) points->pdata[i])->id) == 0)
             r->point = g_ptr_array_steal_index(points, i);
@@ -46,8 +70,18 @@ open_backup(restore *r, const char *vm, GError **error)
         return qm__fail(error, QM_ERROR_NOT_FOUND,
                         "%s on %s has no %sbackup of %s", r->request->dir,
                         g_get_host_name(), id != NULL ? "such " : "", vm);
+    qm__points_warn(r->session.ctx, points);
+    if (!qm__point_check(&checker, r->point, error))
+        return false;
+    if (r->point->damage != NULL)
+        return refuse_damaged(r, &checker, points, i, error);
+    if (r->point->label.data == NULL)
+        qm__op_warn(r->session.ctx,
+                    "backup %s has no checksums of quickmig's, so damage may "
+                    "go unnoticed",
+                    r->point->id);
     r->result->point = g_strdup(r->point->id);
-    r->result->time_us = r->point->time_us;
+    r->result->time_us = r->point->label.time_us;
     return qm__backup_open(r->point, &r->backup, error) &&
            qm__need_tool("virtnbdrestore", "virtnbdbackup", error);
 }
@@ -84,14 +118,14 @@ restore_as_new(restore *r, GError **error)
     s->entry = qm__op_register("restore", r->request->as.name);
     if (!open_backup(r, r->request->vm, error))
         return false;
-    definition =
-        r->point->definition != NULL ? r->point->definition : r->backup.xml;
+    definition = r->point->label.definition != NULL ? r->point->label.definition
+                                                    : r->backup.xml;
     if (!qm__domxml_parse(definition, &original, error))
         return false;
     vm.keep_identity = strcmp(original->name, r->request->as.name) == 0 &&
                        original_is_gone(s->ctx, original);
-    if (!qm__new_vm_plan(s, &vm, definition, r->backup.disks, r->backup.bytes,
-                         error))
+    if (!qm__new_vm_plan(s, &vm, definition, r->backup.disks,
+                         qm__backup_bytes(&r->backup), error))
         return false;
     qm__op_begin_changes(s->ctx);
     for (guint i = 0; i < vm.disks->len; i++) {
@@ -131,13 +165,16 @@ static bool
 confirm(restore *r, GError **error)
 {
     qm_session *s = &r->session;
-    g_autofree char *time = qm__local_time(r->point->time_us);
+    g_autofree char *time = qm__local_time(r->point->label.time_us);
     g_autofree char *question = g_strdup_printf(
         "%s is running.  Power it off, and boot it from the backup of %s?",
         s->name, time);
     qm_answer answer =
         s->running ? qm__op_confirm(s->ctx, question) : QM_ANSWER_YES;
 
+    if (s->local.record.state == QM_STATE_SAVED)
+        return qm__op_may_discard(s->ctx, error,
+                                  "Discard the saved memory of %s?", s->name);
     return answer == QM_ANSWER_YES ||
            qm__refuse(error, "%s was not restored%s", s->name,
                       answer == QM_ANSWER_NOBODY
@@ -176,7 +213,7 @@ check(restore *r, GError **error)
     return check_disks(r, s->disks, r->backup.disks, "VM", error) &&
            check_disks(r, r->backup.disks, s->disks, "backup", error) &&
            qm__need_space(((qm_disk *) s->disks->pdata[0])->path,
-                          r->backup.bytes, error) &&
+                          qm__backup_bytes(&r->backup), error) &&
            confirm(r, error);
 }
 

@@ -3,7 +3,9 @@
 /*
  * Left to itself, virtnbdrestore orders increments by their files' times, exits
  * with 0 after a damaged one, and writes firmware files into the host.  So it
- * gets an explicit sequence, in a directory of links with an empty domain.
+ * gets an explicit sequence, in a directory of links with an empty domain.  It
+ * also takes file names from the streams' headers and the images' options; the
+ * former are checked, and the latter rewritten.
  */
 #include "config.h"
 #include <string.h>
@@ -12,11 +14,16 @@
 #include "base/key-file.h"
 #include "base/share-files.h"
 #include "base/xml-query.h"
-#include "tools.h"
+#include "base/share.h"
+#include "ops/data/tools.h"
+#include "virt/json-walk.h"
 
-#define HELPERS    QM_LIBEXECDIR "/quickmig" /* see contrib/qemu-nbd */
-#define FILE_MAX   (64 << 20)
-#define CLOSE_TIME (600 * QM_S)
+#define FRAME           40 /* bytes: "KIND START LENGTH\r\n" */
+#define HEADER_MAX      4096
+#define STREAM_TIME     (30 * QM_S)
+#define CLUSTER_DEFAULT 65536
+#define FILE_MAX        (64 << 20)
+#define CLOSE_TIME      (600 * QM_S)
 
 /* --- what a backup has ---------------------------------------------------- */
 
@@ -29,7 +36,8 @@ read_firmware(qm_backup_contents *c, GError **error)
     for (int i = 0; i < QM_FW_ITEMS; i++) {
         g_autofree char *path = qm__point_firmware(c->point, i);
 
-        if (i == 0 && nvram != NULL && !qm__file_may_exist(path)) {
+        if (i == 0 && nvram != NULL && c->point->label.data == NULL &&
+            !qm__file_may_exist(path)) {
             g_autofree char *name = g_path_get_basename(nvram);
             g_autofree char *prefix = g_strconcat(name, ".", NULL);
 
@@ -48,27 +56,13 @@ read_firmware(qm_backup_contents *c, GError **error)
 static bool
 add_disk(qm_backup_contents *c, qm_disk *disk, GError **error)
 {
-    uint64_t largest = 0;
+    g_autofree char *full = qm__point_data(c->point, disk, 0);
 
     if (!g_regex_match_simple("^\\w+\\z", disk->target, G_REGEX_RAW, 0))
         return qm__refuse(error, "backup %s names an invalid disk",
                           c->point->id);
-    for (unsigned n = 0; n <= c->point->number; n++) {
-        g_autofree char *path = qm__point_data(c->point, disk, n);
-        struct stat st;
-
-        if (!qm__file_stat(path, &st, error))
-            return false;
-        if (st.st_mode == 0)
-            return (n == 0 && c->point->uuid == NULL) ||
-                   qm__refuse(error,
-                              "backup %s is incomplete: %s is missing; --list "
-                              "shows earlier ones",
-                              c->point->id, path);
-        largest = MAX(largest, (uint64_t) st.st_blocks * 512);
-    }
-    c->bytes += largest;
-    g_ptr_array_add(c->disks, qm__disk_ref(disk));
+    if (c->point->label.uuid != NULL || qm__file_may_exist(full))
+        g_ptr_array_add(c->disks, qm__disk_ref(disk));
     return true;
 }
 
@@ -104,6 +98,66 @@ qm__backup_contents_clear(qm_backup_contents *contents)
     qm__firmware_state_clear(&contents->firmware);
 }
 
+uint64_t
+qm__backup_bytes(const qm_backup_contents *c)
+{
+    uint64_t bytes = 0;
+
+    QM_EACH_IN (const qm_disk, disk, c->disks) {
+        uint64_t largest = 0;
+
+        for (unsigned n = 0; n <= c->point->number; n++) {
+            g_autofree char *path = qm__point_data(c->point, disk, n);
+            struct stat st;
+
+            if (qm__file_stat(path, &st, NULL))
+                largest = MAX(largest, (uint64_t) st.st_blocks * 512);
+        }
+        bytes += largest;
+    }
+    return bytes;
+}
+
+static bool
+is_header_of(char *head, const qm_disk *disk)
+{
+    g_autoptr(JsonNode) meta = NULL;
+    uint64_t length = g_ascii_strtoull(head + FRAME - 18, NULL, 16);
+
+    if (!g_str_has_prefix(head, "meta ") || length >= HEADER_MAX - FRAME)
+        return false;
+    head[FRAME + length] = '\0';
+    meta = json_from_string(head + FRAME, NULL);
+    return strcmp(qm__json_text_of(meta, "diskName"), disk->target) == 0 &&
+           strcmp(qm__json_text_of(meta, "diskFormat"), "qcow2") == 0;
+}
+
+bool
+qm__stream_check(const char *path, const qm_disk *disk, GError **error)
+{
+    g_autoptr(qm_share) io = qm__share_new(path, qm__deadline_in(STREAM_TIME));
+    int fd = qm__share_openat(io, AT_FDCWD, path,
+                              O_RDONLY | O_CLOEXEC | O_NONBLOCK, 0);
+    char head[HEADER_MAX + 1] = "", tail[FRAME + 1] = "";
+    struct stat st;
+    bool ok =
+        (fd >= 0 && qm__share_fstatat(io, fd, "", &st, AT_EMPTY_PATH) == 0 &&
+         qm__share_pread(io, fd, head, HEADER_MAX, 0) >= 0 &&
+         qm__share_pread(io, fd, tail, FRAME, MAX(st.st_size - FRAME, 0)) >=
+             0) ||
+        qm__share_failed(io, "cannot read", path, error);
+
+    if (fd >= 0)
+        (void) qm__share_close(io, fd);               /* nothing was written */
+    if (!ok || g_strcmp0(disk->format, "qcow2") != 0) /* a plain copy */
+        return ok;
+    if (!g_str_has_prefix(tail, "stop ") && !g_str_has_prefix(tail, "comp "))
+        return qm__fail(error, QM_ERROR_CORRUPT, "%s is truncated", path);
+    return is_header_of(head, disk) ||
+           qm__fail(error, QM_ERROR_CORRUPT, "%s is not a backup of disk %s",
+                    path, disk->target);
+}
+
 /* --- one disk ------------------------------------------------------------- */
 
 static bool
@@ -114,23 +168,50 @@ add_link(const char *links, const char *path)
     return qm__file_may_exist(path) && symlink(path, link) == 0;
 }
 
+/* Only those that name no file.  What cannot be read gets its default. */
+static bool
+write_image_options(const qm_backup_point *p, const qm_disk *disk,
+                    const char *links, GError **error)
+{
+    g_autofree char *prefix = g_strconcat(disk->target, ".", NULL);
+    g_autofree char *from = qm__point_file(p, prefix, ".qcow.json");
+    g_autofree char *to = g_strconcat(links, strrchr(from, '/'), NULL);
+    g_autofree char *text = NULL;
+    g_autoptr(JsonNode) info = NULL;
+    g_autoptr(GBytes) data = NULL;
+    JsonNode *qcow2;
+    int64_t cluster;
+    bool old;
+
+    if (qm__file_read(from, FILE_MAX, &data, NULL))
+        info = json_from_string(g_bytes_get_data(data, NULL), NULL);
+    qcow2 = qm__json_member(qm__json_member(info, "format-specific"), "data");
+    old = strcmp(qm__json_text_of(qcow2, "compat"), "0.10") == 0;
+    cluster = qm__json_number_of(info, "cluster-size");
+    if (cluster < 512 || cluster > 2 << 20 || (cluster & (cluster - 1)) != 0)
+        cluster = CLUSTER_DEFAULT;
+    text = g_strdup_printf(
+        "{\"cluster-size\": %d, \"format-specific\": {\"data\": "
+        "{\"compat\": \"%s\", \"lazy-refcounts\": %s}}}",
+        (int) cluster, old ? "0.10" : "1.1",
+        !old && qm__json_flag_of(qcow2, "lazy-refcounts") ? "true" : "false");
+    return qm__store_text(to, text, error);
+}
+
 /* Returns the sequence.  virtnbdrestore reports a link that is missing. */
 static char *
 link_files(const qm_backup_point *p, const qm_disk *disk, const char *links,
            bool *ret_checksums)
 {
-    g_autofree char *prefix = g_strconcat(disk->target, ".", NULL);
-    g_autofree char *options = qm__point_file(p, prefix, ".qcow.json");
     GString *sequence = g_string_new(NULL);
 
-    (void) add_link(links, options);
     *ret_checksums = false;
     for (unsigned n = 0; n <= p->number; n++) {
         g_autofree char *data = qm__point_data(p, disk, n);
         g_autofree char *checksum = g_strconcat(data, ".chksum", NULL);
 
         (void) add_link(links, data);
-        *ret_checksums |= add_link(links, checksum);
+        *ret_checksums |= p->label.data == NULL && add_link(links, checksum);
         g_string_append_printf(sequence, "%s%s", n > 0 ? "," : "",
                                strrchr(data, '/') + 1);
     }
@@ -158,7 +239,8 @@ await_image(qm_session *s, const char *path, GError **error)
     return false;
 }
 
-/* Releases that write checksums can verify them. */
+/* For a backup without checksums in its label.  The releases of virtnbdbackup
+ * that write their own can verify them. */
 static bool
 verify(qm_session *s, const char *links, const char *log, GError **error)
 {
@@ -179,13 +261,18 @@ run_restore(qm_session *s, const qm_backup_point *p, const qm_disk *disk,
     g_autofree char *config = g_strconcat(links, "/vmconfig.copy.xml", NULL);
     g_autofree char *socket = g_strconcat(links, "/socket", NULL);
     g_autofree char *log = g_strconcat(links, "/log", NULL), *sequence = NULL;
-    g_autofree char *path = g_strconcat(
-        "PATH=" HELPERS ":",
-        g_getenv("PATH") != NULL ? g_getenv("PATH") : "/usr/bin", NULL);
+    g_autofree char *path = qm__path_with_wrappers();
     g_autofree char *temporary = g_strconcat("TMPDIR=", links, NULL);
     bool checksums;
 
-    if (!qm__store_text(config, "<domain><os/><devices/></domain>", error))
+    for (unsigned n = 0; n <= p->number; n++) {
+        g_autofree char *data = qm__point_data(p, disk, n);
+
+        if (!qm__stream_check(data, disk, error))
+            return false;
+    }
+    if (!qm__store_text(config, "<domain><os/><devices/></domain>", error) ||
+        !write_image_options(p, disk, links, error))
         return false;
     sequence = link_files(p, disk, links, &checksums);
     return (!checksums || verify(s, links, log, error)) &&

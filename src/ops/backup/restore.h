@@ -6,7 +6,7 @@
 #ifndef QM_RESTORE_H
 #define QM_RESTORE_H
 
-#include "new-vm.h"
+#include "ops/data/new-vm.h"
 #include "ops/remote/remote.h"
 
 typedef struct {
