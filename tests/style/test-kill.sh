@@ -18,6 +18,7 @@ src/base/io-helper.c
 src/base/kill.c
 src/base/kill.h
 src/base/spawn.c
+src/engine/data/data-job.c
 src/engine/fencing/iscsi/gate-start.c
 src/engine/migrate/worker.c
 src/node/main.c

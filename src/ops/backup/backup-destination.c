@@ -97,7 +97,8 @@ consult(search *x, const char *vm, const qm_data_note *note)
         bool used = g_strcmp0(note->backup_dir, x->d->dir) == 0;
 
         x->expected |= used;
-        return used && x->names != NULL && qm__strv_has(x->names, vm);
+        return used && x->names != NULL && qm__strv_has(x->names, vm) &&
+               !fstab_expects_mount(x->d);
     }
     for (char **entry = note->destinations; *entry != NULL; entry++) {
         g_auto(GStrv) f = g_strsplit(*entry, "\t", FIELDS);

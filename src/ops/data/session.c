@@ -19,9 +19,10 @@
 #include "virt/vm-snapshots.h"
 #include "base/share.h"
 
-#define LOCK_WAIT (60 * QM_S)
-#define RESERVE   (UINT64_C(1) << 30) /* bytes, or 2 % of a small file system */
-#define COMMIT_MS (4 * 3600 * 1000)
+#define LOCK_WAIT  (60 * QM_S)
+#define RESERVE    (UINT64_C(1) << 30) /* bytes, or 2 % of a small file system */
+#define OUTAGE_MAX (300 * QM_S)
+#define COMMIT_MS  (4 * 3600 * 1000)
 
 static void
 clear_view(qm_session *s)
@@ -156,13 +157,20 @@ qm__session_fills(qm_session *s, const char *path)
     s->filling = g_path_get_dirname(path);
 }
 
+/* A session that yields also gives up on a server that stays unreachable. */
 static bool
-has_reserve(const char *dir, GError **error)
+has_reserve(qm_session *s, GError **error)
 {
+    const char *dir = s->filling;
     struct statfs fs;
 
-    if (dir == NULL || qm__path_statfs(dir, &fs) != 0 ||
-        fs.f_bavail >= fs.f_blocks / 50 || qm__space_available(&fs) >= RESERVE)
+    if (dir == NULL)
+        return true;
+    if (qm__path_statfs(dir, &fs) != 0)
+        return !s->yields || !qm__passed(s->reply_due) ||
+               qm__path_responds(dir, error);
+    s->reply_due = qm__deadline_in(OUTAGE_MAX);
+    if (fs.f_bavail >= fs.f_blocks / 50 || qm__space_available(&fs) >= RESERVE)
         return true;
     return qm__fail(error, QM_ERROR_NO_SPACE, "%s is nearly full", dir);
 }
@@ -178,7 +186,7 @@ qm__session_poll(qm_session *s, GError **error)
     if (!may_continue(s, error) ||
         (s->scratch_floor != 0 &&
          !qm__scratch_files_fit(s->scratch_floor, error)) ||
-        !has_reserve(s->filling, error))
+        !has_reserve(s, error))
         return false;
     if (s->lock == NULL || !qm__passed(s->check_due))
         return true;

@@ -25,6 +25,7 @@ typedef struct {
     bool begun;             /* and not ended */
     int64_t check_due;      /* for qm__session_poll() */
     char *filling;          /* likewise; a directory, or NULL */
+    int64_t reply_due;      /* likewise; of the server of that directory */
     uint64_t scratch_floor; /* likewise; see scratch-files.h; 0: none */
     bool yields;            /* a migration cancels it; set it before opening */
     bool displaced;         /* one has, and cleans up after it */
