@@ -134,8 +134,9 @@ check_effects(const qm_op_context *ctx, const change *c, GError **error)
         g_autofree char *text = qm__effect_text(e);
 
         if (!c->request->force &&
-            (e->kind == QM_EFFECT_STOP || e->kind == QM_EFFECT_RESTART ||
-             e->kind == QM_EFFECT_MOVE))
+            (e->kind == QM_EFFECT_STOP ||
+             (!e->fence &&
+              (e->kind == QM_EFFECT_RESTART || e->kind == QM_EFFECT_MOVE))))
             return qm__refuse(
                 error, "nothing was changed: %s; --force accepts that", text);
         if (e->kind != QM_EFFECT_OTHER)
