@@ -217,7 +217,8 @@ step_foreign_paths() {
     printf '%s\n' '#!/bin/sh' "cat \"\$2\"/*.json >>$QM_LAB_DIR/options" \
         'exec /usr/bin/virtnbdrestore "$@"' >"$spy"
     chmod +x "$spy"
-    on n1 env "PATH=${spy%/*}:/usr/sbin:/usr/bin" quickmig restore web "$SHARED/plain" --as copy
+    on n1 env -u HOME "PATH=${spy%/*}:/usr/sbin:/usr/bin" \
+        quickmig restore web "$SHARED/plain" --as copy
     on n1 quickmig remove copy --yes
     grep cluster-size "$QM_LAB_DIR/options"
     is_false grep data-file "$QM_LAB_DIR/options" || die "virtnbdrestore gets the data file"

@@ -76,9 +76,19 @@ qm__run_tool(qm_session *s, const char *doing, const char *const *argv,
 {
     g_autofree char *output = NULL, *reason = NULL;
     progress p = {.session = s, .doing = doing};
+    g_autoptr(GPtrArray) command = g_ptr_array_new();
     int code;
 
-    if (!qm__spawn_polled(argv, on_poll, &p, &code, &output, error))
+    /* systemd gives a service none, and virtnbdrestore fails without it. */
+    if (g_getenv("HOME") == NULL) {
+        g_ptr_array_add(command, (char *) "env");
+        g_ptr_array_add(command, (char *) "HOME=/");
+    }
+    do
+        g_ptr_array_add(command, (char *) *argv);
+    while (*argv++ != NULL);
+    if (!qm__spawn_polled((const char *const *) command->pdata, on_poll, &p,
+                          &code, &output, error))
         return false;
     if (code != 0) {
         reason = find_reason(output);
