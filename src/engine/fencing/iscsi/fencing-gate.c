@@ -11,6 +11,7 @@
 #include "base/crash.h"
 #include "base/patience.h"
 #include "base/secret.h"
+#include "virt/vm-ping.h"
 #include "engine/hotplug/iscsi/ungated-luns.h"
 #include "engine/fencing/fencing.h"
 #include "base/url.h"
@@ -302,18 +303,25 @@ is_connected(qm_engine *e, const qm_disk *disk, int64_t deadline)
 }
 
 /* QEMU paused the guest when its disk failed.  It connects again when it has a
- * request to repeat, which may come before the gate: so more than once. */
+ * request to repeat, which may come before the gate: so more than once.  For an
+ * idle disk, it is given a request. */
 static bool
 revive(qm_engine *e, int64_t deadline, GError **error)
 {
     for (;;) {
         qm_vm_state state;
-        bool connected = true;
+        bool connected = true, answered;
 
         if (!qm__vm_get_state(e->vm, deadline, &state, error))
             return false;
-        QM_EACH_IN (const qm_disk, disk, e->dom->disks)
-            connected &= is_connected(e, disk, deadline);
+        QM_EACH_IN (const qm_disk, disk, e->dom->disks) {
+            if (is_connected(e, disk, deadline))
+                continue;
+            connected = false;
+            if (state == QM_VM_RUNNING) /* vhost-user reconnects by itself */
+                (void) qm__vm_ping_disk(e->vm, disk->target, 0, deadline,
+                                        &answered, NULL);
+        }
         if (state == QM_VM_RUNNING && connected)
             return true;
         if (qm__passed(deadline))
