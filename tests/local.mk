@@ -12,6 +12,7 @@ tests_functional_nfs_vault_tool_SOURCES = tests/functional/nfs-vault-tool.c
 tests_functional_nfs_vault_tool_LDADD = src/libqmcore.la
 check_PROGRAMS += tests/functional/nfs-lease-tool
 tests_functional_nfs_lease_tool_SOURCES = tests/functional/nfs-lease-tool.c
+tests_functional_nfs_lease_tool_CFLAGS = $(AM_CFLAGS) $(TIRPC_CFLAGS)
 tests_functional_nfs_lease_tool_LDADD = src/libqmcore.la
 tests_functional_nfs_lease_tool_LDFLAGS = $(AM_LDFLAGS) -Wl,--wrap=authunix_create
 

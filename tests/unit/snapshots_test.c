@@ -10,7 +10,7 @@
 #include "base/share-files.h"
 #include "base/xml-query.h"
 #include "domain/edit/identity.h"
-#include "ops/data/backup-point.h"
+#include "ops/backup/backup-point.h"
 #include "virt/vm-snapshots.h"
 
 #define DISK(file)                                                             \
