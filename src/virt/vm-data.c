@@ -14,7 +14,7 @@ static const char *const doing[] = {
     [QM_VM_FREEZE] = "freezing its file systems",
     [QM_VM_THAW] = "thawing its file systems",
     [QM_VM_COMMIT] = "merging an overlay",
-    [QM_VM_BACKUP] = "copying its disks",
+    [QM_VM_BACKUP] = "exporting its disks",
 };
 
 static bool
@@ -95,51 +95,4 @@ qm__vm_change(qm_vm *vm, qm_vm_change change, const char *argument,
 
     return qm__vm_query(vm, &op, argument, deadline, NULL, QM_VM_IN(&change),
                         error);
-}
-
-static bool
-run_percent(qm_vm *vm, virConnectPtr conn, qm__vm_args *args, GError **error)
-{
-    const char *what = doing[QM_VM_BACKUP], *why = "it was cancelled";
-    g_autoptr(virDomain) domain = qm__vm_need(vm, conn, what, error);
-    int type = VIR_DOMAIN_JOB_NONE, n = 0, operation = 0;
-    unsigned long long done = 0, total = 0;
-    virTypedParameterPtr params = NULL;
-    uint64_t *percent = args->data;
-    bool ok;
-
-    if (domain == NULL)
-        return false;
-    if (virDomainGetJobStats(domain, &type, &params, &n, 0) < 0 ||
-        (type == VIR_DOMAIN_JOB_NONE &&
-         virDomainGetJobStats(domain, &type, &params, &n,
-                              VIR_DOMAIN_JOB_STATS_COMPLETED |
-                                  VIR_DOMAIN_JOB_STATS_KEEP_COMPLETED) < 0))
-        return qm__vm_failed(vm, what, error);
-    (void) virTypedParamsGetInt(params, n, VIR_DOMAIN_JOB_OPERATION,
-                                &operation);
-    (void) virTypedParamsGetULLong(params, n, VIR_DOMAIN_JOB_DISK_PROCESSED,
-                                   &done);
-    (void) virTypedParamsGetULLong(params, n, VIR_DOMAIN_JOB_DISK_TOTAL,
-                                   &total);
-    (void) virTypedParamsGetString(params, n, VIR_DOMAIN_JOB_ERRMSG, &why);
-    *percent = type == VIR_DOMAIN_JOB_COMPLETED
-                   ? 100
-                   : MIN(done * 100 / MAX(total, 1), 99);
-    ok = operation == VIR_DOMAIN_JOB_OPERATION_BACKUP &&
-         type != VIR_DOMAIN_JOB_FAILED && type != VIR_DOMAIN_JOB_CANCELLED;
-    if (!ok)
-        g_set_error(error, QM_ERROR, QM_ERROR_IO, "%s has failed: %s", what,
-                    why);
-    virTypedParamsFree(params, n);
-    return ok;
-}
-
-bool
-qm__vm_backup_percent(qm_vm *vm, int64_t deadline, uint64_t *ret,
-                      GError **error)
-{
-    static const qm__vm_op op = {"querying a copy", run_percent, 0};
-
-    return qm__vm_query(vm, &op, NULL, deadline, NULL, QM_VM_OUT(ret), error);
 }

@@ -26,8 +26,4 @@ typedef enum {
 bool qm__vm_change(qm_vm *vm, qm_vm_change change, const char *argument,
                    int64_t deadline, GError **error);
 
-/* Of QM_VM_BACKUP: 100 only when it is complete.  IO: it has failed. */
-bool qm__vm_backup_percent(qm_vm *vm, int64_t deadline, uint64_t *ret,
-                           GError **error);
-
 #endif

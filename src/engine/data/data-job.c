@@ -223,8 +223,8 @@ qm__data_job_recover(qm_engine *e, GError **error)
     if (g_strcmp0(d->job, QM_JOB_BACKUP) == 0) {
         g_free(d->backup_error);
         d->backup_error = g_strdup("it was interrupted");
-        qm__scratch_files_sweep();
     }
+    qm__scratch_files_sweep();
     if (d->rewriting && e->record.state != QM_STATE_RUNNING)
         qm__stamps_accept(e->sources, e->record.generation);
     qm__data_job_end(e);

@@ -15,27 +15,43 @@
 #include "base/socket-label.h"
 #include "base/uuid-text.h"
 #include "data-job.h"
+#include "virt/confinement.h"
 
 #define PARENT    "/var/tmp"
-#define PREFIX    "quickmig-backup."
+#define PREFIX    "quickmig-backup.libvirt-" /* see quickmig.apparmor.in */
 #define FLOOR_MIN (UINT64_C(8) << 20)
 
+/* The name of QEMU's directory contains the VM's, and the socket's path goes
+ * into URIs and shell commands.  So it leads through a link. */
+static bool
+link_qemu_directory(const char *dir, const char *running)
+{
+    g_autofree char *own = running != NULL ? qm__qemu_directory(running) : NULL;
+    g_autofree char *link = g_build_filename(dir, "qemu", NULL);
+
+    return symlink(own != NULL ? own : ".", link) == 0;
+}
+
 bool
-qm__scratch_files_prepare(const uint8_t *uuid, char **ret_dir, GError **error)
+qm__scratch_files_prepare(const uint8_t *uuid, const char *running,
+                          char **ret_dir, char **ret_socket, GError **error)
 {
     g_autofree char *dir =
         g_strconcat(PARENT "/" PREFIX, QM_UUID_TEXT(uuid), ".XXXXXX", NULL);
     bool ok;
 
     qm__socket_label_begin();
-    ok = (g_mkdtemp(dir) != NULL && chmod(dir, 0711) == 0) ||
+    ok = (g_mkdtemp(dir) != NULL && chmod(dir, 0711) == 0 &&
+          link_qemu_directory(dir, running)) ||
          qm__fail(error, errno == ENOSPC ? QM_ERROR_NO_SPACE : QM_ERROR_IO,
                   "cannot create a directory in " PARENT ": %s",
                   g_strerror(errno));
     qm__socket_label_end();
-    if (ok)
-        *ret_dir = g_steal_pointer(&dir);
-    return ok;
+    if (!ok)
+        return false;
+    *ret_socket = g_build_filename(dir, "qemu", "backup.sock", NULL);
+    *ret_dir = g_steal_pointer(&dir);
+    return true;
 }
 
 /* Any user can create such a name. */
@@ -84,9 +100,8 @@ qm__scratch_files_fit(uint64_t floor, GError **error)
 {
     return free_bytes() >= floor ||
            qm__fail(error, QM_ERROR_NO_SPACE,
-                    PARENT
-                    " on %s has too little space for what the guest "
-                    "overwrites during the backup: enlarge it, or choose "
-                    "a quieter time",
+                    PARENT " on %s has too little space for what the guest "
+                           "overwrites meanwhile: enlarge it, or choose "
+                           "a quieter time",
                     g_get_host_name());
 }

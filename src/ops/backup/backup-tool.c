@@ -7,14 +7,11 @@
  */
 #include "config.h"
 #include "backup-tool.h"
-#include <errno.h>
 #include <string.h>
-#include <unistd.h>
 #include "base/strv.h"
 #include "domain/objects.h"
 #include "engine/data/scratch-files.h"
 #include "ops/data/tools.h"
-#include "virt/confinement.h"
 
 /* Without it, a restore has the old data in blocks that the guest has zeroed.
  */
@@ -41,30 +38,14 @@ append_all(GStrv *argv, const char *const *words)
         qm__strv_append(argv, *words);
 }
 
-/* Through a link, because the name of QEMU's directory contains the VM's, and
- * virtnbdbackup puts the path into a URI and a shell command. */
-static bool
-place_socket(const qm_session *s, const char *scratch, char **ret,
-             GError **error)
-{
-    g_autofree char *link = g_build_filename(scratch, "qemu", NULL);
-    g_autofree char *own = s->running ? qm__qemu_directory(s->name) : NULL;
-
-    if (symlink(own != NULL ? own : ".", link) != 0)
-        return qm__fail(error, QM_ERROR_IO, "cannot create %s: %s", link,
-                        g_strerror(errno));
-    *ret = g_build_filename(link, "backup.sock", NULL);
-    return true;
-}
-
 /* For a stopped VM it forks qemu-nbd, which locks the images.  That ends with
  * the PID namespace.  It leaves the logs of such programs in TMPDIR. */
 static bool
 build_command(qm_session *s, const qm_backup_point *p, const char *scratch,
-              bool compress, GStrv *argv, GError **error)
+              const char *socket, bool compress, GStrv *argv, GError **error)
 {
     const char *uri = s->local.target->hypervisor;
-    g_autofree char *excluded = list_read_only(s->xml), *socket = NULL;
+    g_autofree char *excluded = list_read_only(s->xml);
     g_autofree char *domain = g_strconcat("--domain=", s->name, NULL);
     g_autofree char *temporary = g_strconcat("TMPDIR=", scratch, NULL);
     g_autofree char *path = qm__path_with_wrappers();
@@ -72,9 +53,8 @@ build_command(qm_session *s, const qm_backup_point *p, const char *scratch,
     const char *level = p->copy ? "copy" : p->number > 0 ? "inc" : "full";
     bool raw = false, sparse = false;
 
-    if (!place_socket(s, scratch, &socket, error) ||
-        (p->number > 0 &&
-         !qm__program_offers(s, "virtnbdbackup", WITH_ZEROS, &sparse, error)))
+    if (p->number > 0 &&
+        !qm__program_offers(s, "virtnbdbackup", WITH_ZEROS, &sparse, error))
         return false;
     if (!s->running)
         append_all(argv, QM_ARGV("unshare", "--pid", "--kill-child"));
@@ -97,13 +77,15 @@ bool
 qm__backup_tool_run(qm_session *s, const qm_backup_point *p, bool compress,
                     bool *ret_quiesced, GError **error)
 {
-    g_autofree char *scratch = NULL, *output = NULL;
+    g_autofree char *scratch = NULL, *socket = NULL, *output = NULL;
     g_auto(GStrv) argv = NULL;
 
     qm__op_progress(s->ctx, "%s: %s backup on %s", s->name,
                     p->number > 0 ? "incremental" : "full", s->local.self.name);
-    if (!qm__scratch_files_prepare(s->local.info.uuid, &scratch, error) ||
-        !build_command(s, p, scratch, compress, &argv, error))
+    if (!qm__scratch_files_prepare(s->local.info.uuid,
+                                   s->running ? s->name : NULL, &scratch,
+                                   &socket, error) ||
+        !build_command(s, p, scratch, socket, compress, &argv, error))
         return false;
     s->scratch_floor = s->running ? qm__scratch_files_floor() : 0;
     if (!qm__session_poll(s, error) ||

@@ -21,7 +21,6 @@
 #include "base/xml-query.h"
 #include "domain/objects.h"
 #include "engine/data/data-job.h"
-#include "engine/data/scratch-files.h"
 #include "ops/data/tools.h"
 #include "virt/vm-block.h"
 #include "virt/vm-room.h"
@@ -526,7 +525,6 @@ run_here(const qm_op_context *ctx, const void *in, void *out, GError **error)
     if (b.writing)
         clean_up(&b);
     qm__session_close(s);
-    qm__scratch_files_sweep();
     if (ok && b.points != NULL && !prune(&b, &why))
         qm__op_warn(ctx, "old backups were not deleted: %s", why->message);
     qm__data_note_clear(&b.note);

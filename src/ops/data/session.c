@@ -265,6 +265,7 @@ qm__session_close(qm_session *s)
     }
     if (opened && !s->running && !may_keep_copy(s))
         qm__idle_discard(s->local.info.uuid, s->local.target->hypervisor);
+    qm__scratch_files_sweep();
     clear_view(s);
     g_clear_pointer(&s->filling, g_free);
     g_clear_pointer(&s->vm, qm__vm_close);
