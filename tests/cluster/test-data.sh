@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: LGPL-2.1-or-later
 # Copyright (C) 2026 the quickmig authors
-# timeout: 1800
+# timeout: 2400
 #
 # A short form of tests/data/run (doc/internals/data-test.md).
 set -euo pipefail
@@ -11,6 +11,10 @@ rounds=(--steps 3 6 --do "qcow2 backup:full snapshot:memory migrate zero backup:
     virsh-revert poweroff half-revert snapshot:disks clone poweroff overwrite-base restore:1")
 if wants_all "firmware state" "failover" "more seeds"; then
     rounds=(--steps 25 1 2 3 4 5 "${rounds[@]:3}"
+        --do "volume backup:full backup:incremental damage:truncate:vdb.inc* fill unmount:empty
+            unmount:replace uncompressed damage:zero:vdb.* damage:empty:*.label dry-run nights
+            poweroff nights:2 lose-disk"
+        --do "qcow2 backup:full hang backup:incremental audit"
         --do "qcow2 virsh-overlay virsh-snapshot virsh-commit migrate"
         --do "qcow2 snapshot:memory snapshot:memory revert:0 snapshot:memory virsh-overlay
             virsh-commit migrate"

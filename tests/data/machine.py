@@ -22,6 +22,7 @@ from watch import Violation, say
 BLOCK = 65536
 BLOCKS = 16  # of a new disk; the guest itself uses the first one
 KINDS = ("qcow2", "uefi", "chain", "raw", "volume")
+STORE = "/run/backup"  # the mount point of a second share
 # SeaBIOS in flash: to libvirt this is UEFI, and it boots at once.
 FLASH = ("<loader readonly='yes' type='pflash'>/usr/share/seabios/bios.bin"
          "</loader><nvram template='{}'/>")
@@ -55,16 +56,31 @@ class DataLab(tinylab.TinyLab):
         self.lab("share", "mount")
         self.on("n1", "quickmig", "pool", "add", "vms",
                 f"{benchlab.SHARED}/vaults", "--force")
+        for name in ("store", "store-state"):
+            (self.dir / name).mkdir()
+        for node in self.nodes:
+            self.mount_store(node)
+
+    def mount_store(self, node, source="store"):
+        self.on(node, "mkdir", "-p", STORE)
+        self.on(node, "env", "-C", str(self.dir / "store-state"),
+                str(self.dir / "sharefs"), str(self.dir / source), STORE)
+
+    def power_on(self, node):
+        self.lab("start", node)
+        self.mount_store(node)
 
     def real(self, path):
-        """Where the test finds a file of the share."""
+        """Where the test finds a file of a share."""
+        if path.startswith(STORE):
+            return self.dir / "store" / os.path.relpath(path, STORE)
         return self.dir / "shared" / os.path.relpath(path, benchlab.SHARED)
 
     def attempt(self, node, *command):
         done = subprocess.run(
             [benchlab.LAB, "exec", node, "env", "XDG_CACHE_HOME=/var/cache",
              *command], env=self.env, stdin=subprocess.DEVNULL,
-            capture_output=True, text=True, timeout=benchlab.patient(300),
+            capture_output=True, text=True, timeout=benchlab.patient(600),
             check=False)
         say(f"      {node}# {' '.join(command)[:200]}" + (
             f"  -> {done.returncode}: {done.stderr.strip()[-500:]}"
@@ -82,7 +98,11 @@ class Machine:
         self.disks = {}       # target: the byte that fills each block
         self.boot = None      # None: any new one
         self.snapshots = {}   # name: Moment
-        self.backups = []
+        self.backups = []     # Moment: those that must be restorable
+        self.store = f"{STORE}/{name}-backups"
+        self.damaged = []     # Moment: those that the test has damaged
+        self.restored = set()  # by the oracle; with the state of their files
+        self.days = 0         # that have passed, for the backups
         self.serial = 0
 
     def create(self, kind):

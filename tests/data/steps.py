@@ -2,10 +2,12 @@
 # Copyright (C) 2026 the quickmig authors
 """The steps of the data test.  Each updates what the oracle expects."""
 import collections
+import json
 import os
 import shutil
 import time
 
+import benchlab
 from adminlab import run
 from machine import BLOCK, BLOCKS, Machine
 from watch import Violation
@@ -13,6 +15,7 @@ from watch import Violation
 Step = collections.namedtuple("Step", "function weight states needs")
 STEPS = {}
 ANY, LIVE = "running off saved", "running off"
+SKEWED = f"{benchlab.BUILD}/tests/cluster/.libs/skewed-clock.so"
 # In place of qemu-img: kills quickmig before it reverts the second image.
 KILLER = """#!/bin/sh
 [ "$1 $2" = "snapshot -a" ] && ! mkdir "$0.once" && kill -9 $PPID && exit
@@ -89,7 +92,7 @@ def failover(vm):
     vm.boot = None
     require(lab.becomes(120, lambda: vm.definers() == [survivor]),
             f"{survivor} does not take it over")
-    lab.lab("start", node)
+    lab.power_on(node)
     vm.wait_for_daemons()
 
 
@@ -150,13 +153,37 @@ def delete(vm, index=None):
         del vm.snapshots[name]
 
 
+def run_backup(vm, to, *options):
+    """Once days have passed, on the VM's node and with that day's clock."""
+    command = ("backup", vm.name, to, *options)
+    if vm.days and vm.state != "saved":
+        out = json.loads(vm.must(
+            vm.node(), f"LD_PRELOAD={SKEWED}", f"QM_SKEW_S={vm.days * 86400}",
+            "quickmig", *command, "--json"))
+    else:
+        out = vm.quickmig(*command)
+    done, = out["backups"]
+    moment = vm.moment(point=(to, "--point", done["point"]))
+    if done.get("unchanged"):
+        require(moment in vm.backups or "--dry-run" in options or
+                moment.point not in [m.point for m in vm.backups + vm.damaged],
+                f"{done['point']} does not have the current data")
+    if "--dry-run" not in options and moment not in vm.backups:
+        vm.backups.append(moment)
+    return done
+
+
 @step(8, ANY)
 def backup(vm, level=None):
     """Sometimes to a second directory, with the same checkpoint names."""
-    to = f"{vm.dir}/backup{int(not level and vm.dice.random() < 0.2)}"
-    done, = vm.quickmig("backup", vm.name, to)["backups"]
-    require(level in (None, done["level"]), f"a {done['level']} backup")
-    vm.backups.append(vm.moment(point=(to, "--point", done["point"])))
+    second = not level and vm.dice.random() < 0.2
+    done = run_backup(vm, f"{vm.dir}/backup" if second else vm.store)
+    require(level in (None, "any", done["level"]), f"a {done['level']} backup")
+
+
+def listed_backups(vm):
+    return {b["point"]: b for b in vm.quickmig(
+        "restore", vm.name, vm.store, "--list")["backups"]}
 
 
 def some_backup(vm, index=None):
@@ -195,7 +222,7 @@ def check_new_vm(vm, name, disks):
 @step(2, ANY)
 def clone(vm):
     name = vm.new_name(f"{vm.name}c")
-    vm.quickmig("clone", vm.name, name)
+    vm.quickmig("clone", vm.name, name, "--to", f"{vm.dir}/fast")
     check_new_vm(vm, name, vm.disks)
 
 
@@ -290,7 +317,7 @@ def overwrite_base(vm):
     base = vm.lab.real(max(own_layers(vm).values(), key=len)[1])
     shutil.copy2(base, vm.lab.dir / "base")
     run("qemu-img", "create", "-f", "qcow2", base, "1M")
-    for command in (("backup", vm.name, f"{vm.dir}/backup0"),
+    for command in (("backup", vm.name, vm.store),
                     ("start", vm.name)):
         require(not vm.quickmig(*command, unless="base image .* has changed"),
                 "the overlay was used on another base")
@@ -349,8 +376,13 @@ def kill_revert(vm):
 
 @step(1, LIVE)
 def kill_backup(vm):
-    interrupt(vm, 4, "backup", vm.name, f"{vm.dir}/backup0")
-    backup(vm)
+    interrupt(vm, 4, "backup", vm.name, vm.store)
+    known = {m.point for m in vm.backups + vm.damaged}
+    backup(vm, "any")
+    for point in listed_backups(vm):  # the first one may have completed
+        moment = vm.moment(point=(vm.store, "--point", point))
+        if moment.point not in known and moment not in vm.backups:
+            vm.backups.append(moment)
 
 
 @step(1, LIVE, lambda vm: vm.backups)
@@ -373,6 +405,15 @@ def half_revert(vm):
         "revert", vm.name, name).returncode in (137, -9), "it was not killed")
     vm.disks = vm.after_return(vm.snapshots[name])
     start(vm)
+
+
+@step(0, "off")
+def lose_disk(vm):
+    """libvirt forgets a volume whose file is missing."""
+    vm.lab.real(vm.chains()["vda"][0][0]).unlink()
+    for node in vm.lab.nodes * (vm.kind == "volume"):
+        vm.must(node, "virsh", "pool-refresh", vm.name)
+    restore(vm, "-1")
 
 
 @step(0, "running")
