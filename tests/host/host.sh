@@ -26,6 +26,8 @@
 # With QM_HOLD=1 the host of a test that fails stays until somebody has removed the
 # file "held" in the test's TMPDIR.
 #
+# QM_PACKAGES names a directory with packages that are already built.
+#
 # pair.sh has two of them.
 
 HOST_CACHE=${QM_LAB_CACHE:-$QM_SRC/tests/lab/.cache}/host${QM_RELEASE:+-$QM_RELEASE}
@@ -43,6 +45,7 @@ HOST_SSH=(-q -i "$HOST_CACHE/key" -o StrictHostKeyChecking=no
 # it runs under KVM, and is emulated once only.
 # Its time is that of its instructions (icount): however busy this machine is, the
 # host's own limits of Pacemaker and others do not run out sooner.
+# With random addresses, QEMU would translate the libraries again for each process.
 host_start() { # DISK [ARGUMENT...]
     local disk=$1
     shift
@@ -51,12 +54,12 @@ host_start() { # DISK [ARGUMENT...]
     mkfifo -m 600 "$HOST_DIR/monitor"
     exec {HOST_MONITOR}<>"$HOST_DIR/monitor"
     qemu-system-x86_64 -name host -machine q35 \
-        -accel tcg,thread=single,tb-size=512 -icount shift=1,sleep=on \
+        -accel tcg,thread=single,tb-size=1024 -icount shift=1,sleep=on \
         -rtc clock=vm -cpu Opteron_G3,+npt -smp 1 -m 2048 \
         -kernel "$HOST_CACHE/vmlinuz" -initrd "$HOST_CACHE/initrd" \
         -append "root=/dev/vda rw console=ttyS0 quiet mitigations=off \
             apparmor=1 security=apparmor net.ifnames=0 tsc=reliable clocksource=tsc \
-            modprobe.blacklist=iTCO_wdt" \
+            modprobe.blacklist=iTCO_wdt norandmaps init_on_alloc=0" \
         -drive "file=$disk,format=qcow2,if=virtio,cache=unsafe" \
         -drive "file=$HOST_DIR/sbd.img,format=raw,if=virtio" \
         -netdev "user,id=n0,hostfwd=tcp:127.0.0.1:$HOST_PORT-:22$HOST_NET" \
@@ -71,7 +74,7 @@ host_build() {
     [[ ${QM_ISOLATED:-} != "$0" ]] || return 0
     "$QM_SRC/tests/host/build" "$HOST_CACHE" || fail "no host"
     # This fills npm's cache: the package is built where there is no network.
-    ! command -v npm >/dev/null ||
+    [[ -n ${QM_PACKAGES:-} ]] || ! command -v npm >/dev/null ||
         "$QM_SRC/src/cockpit/build-page" "$HOST_CACHE/page" >&2 || fail "no Cockpit page"
 }
 
@@ -199,6 +202,7 @@ host_put() {
 }
 
 host_package() {
+    [[ -z ${QM_PACKAGES:-} ]] || return 0
     "$QM_SRC/tests/host/packages" "$QM_BUILD/packages" \
         >"$TMPDIR/package.log" 2>&1 &
     HOST_PACKAGE=$!
@@ -212,7 +216,7 @@ host_packaged() {
 
 host_install() {
     host_packaged
-    host_put "$QM_BUILD"/packages/quickmig_*.deb /root/
+    host_put "${QM_PACKAGES:-$QM_BUILD/packages}"/quickmig_*.deb /root/
     on_host sh -c 'dpkg -i /root/quickmig_*.deb' >"$TMPDIR/dpkg.log" 2>&1 ||
         fail "the package is not installed: $(<"$TMPDIR/dpkg.log")"
 }

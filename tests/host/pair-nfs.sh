@@ -14,16 +14,16 @@
 . "${QM_SRC:?the source directory}/tests/host/pair-vm.sh" || exit 1
 
 MOUNT=/srv/quickmig
-# shellcheck disable=SC2034 # for vm.sh
-VM_DISK='file'
+# shellcheck disable=SC2034 # for vm.sh and pair.sh
+VM_DISK='file' PAIR_DISK=4G
 
 vm_source() {
     echo "<source file='$MOUNT/$VM.img'/>"
 }
 
 serve() { # LEASE
-    on n1 sh -es "$1" <<'SH' >"$TMPDIR/serve.log" 2>&1 ||
-lvcreate --name export --size 500M vg0
+    on n1 sh -es "$1" "${EXPORT_SIZE:-500M}" <<'SH' >"$TMPDIR/serve.log" 2>&1 ||
+lvcreate --name export --size "$2" vg0
 mkfs.ext4 -q /dev/vg0/export
 mkdir /export
 echo '/dev/vg0/export /export ext4 defaults 0 0' >>/etc/fstab

@@ -189,7 +189,8 @@ CRM
 
 pair_boot() {
     local sum node
-    PAIR_CACHE=$HOST_CACHE/pair/$(_pair_devices n1 | sed "s|$TMPDIR|.|g" | sha1sum | cut -c 1-12)
+    PAIR_CACHE=$HOST_CACHE/pair/$PAIR_DISK-$(_pair_devices n1 | sed "s|$TMPDIR|.|g" | sha1sum |
+        cut -c 1-12)
     mkdir -p "$TMPDIR"/{n1,n2} "$PAIR_CACHE"
     truncate -s $PAIR_SHARED "$TMPDIR/shared.img"
     _pair_conf >"$TMPDIR/corosync.conf"
