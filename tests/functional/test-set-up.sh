@@ -44,4 +44,14 @@ step "an administrator's"
 printf '# ours\n InitiatorName=iqn.2026-01.org.example:n1\n' >$NAME
 set_up
 grep -q example:n1 $NAME || fail "it was replaced: $(<$NAME)"
+
+step "libvirt's AppArmor abstraction includes only the administrator's file"
+rules=/etc/apparmor.d/local/abstractions/libvirt-qemu
+rm -rf /etc/apparmor.d
+mkdir -p "${rules%/*}"
+printf '/theirs r,' >$rules
+set_up
+set_up
+[[ $(<$rules) == $'/theirs r,\ninclude if exists <abstractions/libvirt-qemu.d>' ]] ||
+    fail "the rules: $(<$rules)"
 echo "ok"
