@@ -44,9 +44,10 @@ CONF
         fail "NFS-Ganesha: $(tail "$TMPDIR/ganesha.log")"
 }
 
-leases() { # SECONDS
+leases() { # SECONDS [EXTRA STEP]
     step "a scratch client's lease ends, and the server knows each client's name"
     machine owners "$1"
+    [[ -z ${2:-} ]] || machine "$2"
     step "a former holder's record is rejected"
     machine late_record
     step "QEMU takes the disk from a node that is cut off, or still connected"
@@ -78,7 +79,7 @@ step "a failed node that had read the vault delays nobody"
 machine failed_reader
 step "a migration's destination recalls the delegations of a disk, and prevents new ones"
 machine disk_delegations
-leases 600
+leases 600 other_credentials # quickmig cannot detect these on NFS-Ganesha
 
 step "NFS-Ganesha"
 start_ganesha
