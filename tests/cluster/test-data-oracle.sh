@@ -34,6 +34,6 @@ FAULTS=(
     ["qcow2 backup:full unmount:empty"]="a backup without a destination"
     ["qcow2 backup:full backup:incremental poweroff nights:3"]="equal copies displace the history"
     ["qcow2 backup:full backup:incremental damage:truncate:vdb.inc*"]="a good backup cannot be"
-    ["qcow2 uncompressed damage:zero:vdb.*"]="wrong data"
+    ["qcow2 backup:full backup:incremental uncompressed damage:zero:vdb.*"]="wrong data"
 )
 finds de9b3152
