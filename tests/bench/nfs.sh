@@ -7,18 +7,23 @@
 # ms: the downtime of live migrations, or the time from fencing to the guest's first
 # write.  Both are measured outside the hosts.  A round has two migrations of each kind.
 #
-#   nfs.sh [ROUNDS [CASE]]    CASE: idle (the default), working or failover
+#   nfs.sh [ROUNDS [CASE]]    CASE: idle (the default), working, failover or first
+#
+# "first" has only quickmig, with AppArmor enforcing.  It compares the first migration after
+# protect (to n2) and after a snapshot (to n1) with a later one in the same direction.
 export QM_SRC=${QM_SRC:-$(cd "$(dirname "$0")/../.." && pwd)}
 PAIR_VM_TYPE=kvm PAIR_VM_GUEST=pulse CASE=${2:-idle}
 case $CASE in
-idle | failover) ;;
+idle | failover | first) ;;
 working) PAIR_VM_GUEST=working ;;
-*) echo "usage: nfs.sh [ROUNDS [idle|working|failover]]" >&2
+*) echo "usage: nfs.sh [ROUNDS [idle|working|failover|first]]" >&2
     exit 2 ;;
 esac
 [[ -n ${QM_ISOLATED:-} ]] || TMPDIR=$(mktemp -d)
 # shellcheck source=tests/host/pair-nfs.sh
 . "$QM_SRC/tests/host/pair-nfs.sh" || exit 1
+# shellcheck source=tests/host/apparmor.sh
+. "$QM_SRC/tests/host/apparmor.sh"
 isolate "$@"
 cleanup_fn rm -rf "$TMPDIR"
 ROUNDS=${1:-3}
@@ -67,6 +72,32 @@ migrations() { # NAME
     works n1 virsh 'suspend peer; resume web'
     VM=web there_and_back live "$1"
     VM=web there_and_back direct "$1"
+}
+
+timed_move() { # NODE NAME
+    move_to "$1" live
+    record "$2" "$(last gap)"
+}
+
+first_migrations() {
+    apparmor_offload
+    create web 7102
+    works n1 quickmig pool add vms $MOUNT/vaults
+    works n1 quickmig protect web
+    # An emulated host cannot keep up with the default interval.
+    works n2 cibadmin --modify --xml-text '<op id="quickmigd-monitor-15s" interval="120s"/>'
+    there_and_back live warmup
+    for ((round = 0; round < ROUNDS; round++)); do
+        works n1 sh -ec 'quickmig poweroff web; quickmig unprotect web; virsh start web'
+        remember n1
+        works n1 quickmig protect web
+        timed_move n2 to_n2_after_protect
+        timed_move n1 to_n1_later
+        timed_move n2 to_n2_later
+        works n2 quickmig snapshot create web s --no-memory
+        timed_move n1 to_n1_after_snapshot
+        works n1 quickmig snapshot delete web s
+    done
 }
 
 has_written_since() { # TIME
@@ -133,8 +164,10 @@ CRM
 
 exec 3>&1 >&2
 nfs_ready
-set_up
-if [[ $CASE == failover ]]; then
+[[ $CASE == first ]] || set_up
+if [[ $CASE == first ]]; then
+    first_migrations
+elif [[ $CASE == failover ]]; then
     let_peer_wait
     for ((round = 0; round < ROUNDS; round++)); do
         VM=web failover live quickmig
