@@ -41,7 +41,7 @@ list_checkpoints(const char *path, unsigned count, GError **error)
 static bool
 remove_files(const qm_backup_point *p, GError **error)
 {
-    g_autofree char *label = qm__point_file(p, QM_OWN_FILE, ".label");
+    g_autofree char *label = qm__point_label(p);
     g_autofree char *checkpoint = qm__point_file(p, "checkpoints/", ".xml");
     g_auto(GStrv) names = NULL;
 
@@ -89,7 +89,7 @@ void
 qm__increment_end(const qm_backup_point *p)
 {
     g_autofree char *marker = qm__point_file(p, QM_OWN_FILE, QM_INCOMPLETE);
-    g_autofree char *label = qm__point_file(p, QM_OWN_FILE, ".label");
+    g_autofree char *label = qm__point_label(p);
 
     if (!qm__file_may_exist(label)) {
         if (!remove_files(p, NULL))

@@ -42,6 +42,12 @@ qm__point_file(const qm_backup_point *p, const char *prefix, const char *suffix)
 }
 
 char *
+qm__point_label(const qm_backup_point *p)
+{
+    return qm__point_file(p, QM_OWN_FILE, ".label");
+}
+
+char *
 qm__point_firmware(const qm_backup_point *p, int item)
 {
     g_autofree char *stem = qm__point_file(p, QM_OWN_FILE, ".");
@@ -76,7 +82,7 @@ qm__point_number_of(const char *name)
 static bool
 read_label(qm_backup_point *p, GError **error)
 {
-    g_autofree char *path = qm__point_file(p, QM_OWN_FILE, ".label");
+    g_autofree char *path = qm__point_label(p);
     g_autoptr(GBytes) data = NULL;
     g_autoptr(GError) why = NULL;
 
@@ -196,7 +202,7 @@ qm__points_find(const char *dir, const char *vm, GPtrArray **ret,
 
     if (!qm__dir_list(dir, &names, error))
         return false;
-    if (vm != NULL && g_strv_contains((const char *const *) names, vm))
+    if (vm != NULL && qm__strv_has(names, vm))
         return qm__points_find(own, NULL, ret, error);
     if (!read_chain(dir, names, points, error) ||
         !read_chains(dir, names, points, error))

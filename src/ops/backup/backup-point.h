@@ -41,6 +41,7 @@ char *
 qm__point_data(const qm_backup_point *p, const qm_disk *disk, unsigned number);
 char *qm__point_file(const qm_backup_point *p, const char *prefix,
                      const char *suffix);
+char *qm__point_label(const qm_backup_point *p);
 char *qm__point_firmware(const qm_backup_point *p, int item);
 /* The number of the backup that has the file @name; -1: it names none. */
 int64_t qm__point_number_of(const char *name);

@@ -253,7 +253,7 @@ drop_checkpoints(qm_session *s, const char *prefix, GError **error)
 static bool
 write_point(backup *b, qm_backup_point *p, GError **error)
 {
-    g_autofree char *label = qm__point_file(p, QM_OWN_FILE, ".label");
+    g_autofree char *label = qm__point_label(p);
     g_autofree char *text = NULL;
     qm_session *s = &b->session;
 
