@@ -44,7 +44,8 @@ fails(const char *call, int fd, const char *name)
 {
     char link[32], path[PATH_MAX] = "";
 
-    if (!sim_get_page()->report_files || !is_shared(fd, name))
+    if (!is_shared(fd, name) ||
+        (!sim_get_page()->report_files && access(OVERLAY "/cut", F_OK) != 0))
         return false;
     (void) sprintf(link, "/proc/self/fd/%d", fd);
     if (name[0] == '\0' && readlink(link, path, sizeof path - 1) > 0)

@@ -9,7 +9,7 @@ from .kernel import Failure
 SCHEDULER = ("crm_simulate --run --quiet --output-to=/dev/null --xml-pipe "
              "--save-graph=/dev/stdout").split()
 INFINITY = 1000000
-DELAY, FENCE_TIME = 0.05, 6
+DELAY, FENCE_TIME, NEVER = 0.05, 6, 1e9
 
 
 class Controller:
@@ -17,7 +17,9 @@ class Controller:
         self.world, self.cib, self.kernel = world, world.cib, world.kernel
         self.executors = {}
         self.fenced_at = {}
+        self.fencing = set()
         self.active = False
+        self.recheck = NEVER            # seconds until a time rule changes
         self.kernel.start(self.run())
 
     def idle(self):
@@ -43,16 +45,24 @@ class Controller:
         self.set_membership(node, in_ccm="false", crmd="offline", join="down")
 
     def fence(self, node):
+        self.world.availability.fencing(node)
         self.world.power_off(node)
+        self.fencing.add(node)
         yield FENCE_TIME
+        self.fencing.remove(node)
         self.fenced_at[node.name] = self.kernel.wall
         self.cib.remove(self.cib.state(node))
         self.set_membership(node, expected="down")
         self.world.event(f"{node.name} is fenced")
 
+    def shut_down(self, node):
+        self.world.power_off(node)
+        self.set_membership(node, expected="down")
+        self.world.event(f"{node.name} leaves")
+
     def run(self):
         while True:
-            yield lambda: self.cib.changed
+            yield lambda: self.cib.changed, self.recheck
             # The scheduler orders the actions of different nodes by seconds.
             latest = max(map(int, self.cib.root.xpath("//@last-rc-change")),
                          default=0)
@@ -61,7 +71,11 @@ class Controller:
             code, errors, graph = self.cib.read_with(SCHEDULER)
             if code != 0:
                 raise Failure(f"crm_simulate: {errors}")
-            yield from self.transition(list(parse(graph)))
+            graph = parse(graph)
+            yield from self.transition(list(graph))
+            due = graph.get("recheck-by")
+            self.recheck = (max(int(due) - self.kernel.wall, 0) + 1 if due
+                            else NEVER)
             self.active = False
 
     def transition(self, synapses):
@@ -86,6 +100,10 @@ class Controller:
             if not ready:
                 count = len(running)
                 yield lambda: len(running) != count
+        if synapses and not self.cib.changed:
+            raise Failure("the transition stalls at " + " ".join(
+                s.find("action_set")[0].get("operation_key")
+                for s in synapses))
 
     def perform(self, element):
         if element.tag == "pseudo_event":
@@ -94,6 +112,8 @@ class Controller:
         operation = element.get("operation")
         if operation == "stonith":
             yield from self.fence(executor.node)
+        elif operation == "do_shutdown":
+            self.shut_down(executor.node)
         elif operation == "clear_failcount":
             executor.clear_failures(element.find("primitive").get("id"))
         else:

@@ -21,9 +21,9 @@ DC = "00000000-0000-4000-8000-000000000000"
 
 
 @functools.cache
-def reloadable():
+def reloadable(agent):
     text = subprocess.check_output(
-        [BUILD / PROGRAMS["VirtualMachine"], "meta-data"], text=True,
+        [BUILD / PROGRAMS[agent], "meta-data"], text=True,
         env={"QM_LOG_FILE": "/dev/null"})
     return {p.get("name"): p.get("reloadable") == "1"
             for p in parse(text).iter("parameter")}
@@ -50,14 +50,22 @@ class Action:
     def meta(self, name, default=None):
         return self.given.get(f"CRM_meta_{name}", default)
 
+    def parameters(self):
+        return {k: v for k, v in self.given.items()
+                if not k.startswith("CRM_meta_") and k != "crm_feature_set"}
+
+    def replace_parameters(self, parameters):
+        for name in self.parameters():
+            del self.given[name]
+        self.given.update(parameters)
+
     def digests(self):
-        own = {k: v for k, v in self.given.items()
-               if not k.startswith("CRM_meta_") and k != "crm_feature_set"}
+        own, agent = self.parameters(), self.primitive["type"]
         if self.interval:
             own["CRM_meta_timeout"] = self.meta("timeout")
         result = {"op-digest": digest(own)}
-        if self.is_vm and not self.interval:
-            fixed = [name for name, can in reloadable().items() if not can]
+        if agent in PROGRAMS and not self.interval:
+            fixed = [p for p, can in reloadable(agent).items() if not can]
             result["op-force-restart"] = f" {' '.join(fixed)} "
             result["op-restart-digest"] = digest(
                 {k: v for k, v in own.items() if k in fixed})
@@ -71,6 +79,7 @@ class Executor:
         self.busy = set()               # resources
         self.monitors = {}              # resource: its recurring Action
         self.latest = {}                # resource: Action
+        self.stop_parameters = {}       # resource: what its stop gets
         self.forgotten = set()          # once their action has ended
         self.started = set()            # of other providers
 
@@ -81,7 +90,9 @@ class Executor:
         key = f"{action.resource}_{name}_{action.interval}"
         transition = f"1:1:{action.expected}:{DC}"
         ids = [key if action.interval else f"{action.resource}_last_0"]
-        if status == DONE and code != action.expected:
+        if name.startswith("migrate_"):
+            ids = [key]
+        elif status == DONE and code != action.expected:
             ids[bool(not action.interval):] = [
                 f"{action.resource}_last_failure_0"]
         entry = {
@@ -104,6 +115,9 @@ class Executor:
     def finish(self, action, code, reason):
         self.record(action, code, reason=reason)
         if code == action.expected:
+            if not action.interval and action.name in (
+                    "start", "reload-agent", "monitor"):
+                self.stop_parameters[action.resource] = action.parameters()
             return
         self.cib.changed = True
         if action.interval or action.name in ("start", "stop", "asyncmon"):
@@ -162,6 +176,8 @@ class Executor:
             return True
         if resource in self.busy:
             yield lambda: resource not in self.busy
+        if action.name == "stop" and resource in self.stop_parameters:
+            action.replace_parameters(self.stop_parameters[resource])
         self.latest[resource] = action
         self.record(action, UNKNOWN, PENDING)
         code, reason = yield from self.call_agent(action)
@@ -195,6 +211,7 @@ class Executor:
             self.forgotten.add(resource)
             return
         self.forgotten.discard(resource)
+        self.stop_parameters.pop(resource, None)
         self.monitors.pop(resource, None)
         self.cib.remove(self.cib.histories(self.node).xpath(
             "*[@id=$id]", id=resource))

@@ -64,6 +64,7 @@ class Faults:
         self.rules = []                 # mode, pattern
         self.counts = collections.Counter()
         self.seen = []
+        self.hit = set()                # patterns of rules
         self.background = False         # which programs' calls are seen
         self.injected = self.outage_until = 0
 
@@ -94,6 +95,7 @@ class Faults:
         for mode, pattern in self.rules:
             if fnmatch.fnmatchcase(name, pattern):
                 self.injected += 1
+                self.hit.add(pattern)
                 self.world.log(f"FAULT: {mode} {name}")
                 return mode
         return None

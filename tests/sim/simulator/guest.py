@@ -17,14 +17,26 @@ class Guest:
     def __init__(self, world, name):
         self.world, self.name = world, name
         self.runs_in = None             # a Qemu
+        self.latest = None              # the Qemu that ran it last
         self.boots = 0
+        self.broken_on = ()             # nodes where its QEMU does not start
         self.pieces = 8                 # of memory: more than a pipe holds
-        self.slowness = 1               # of saves and migrations
+        self.slowness = 1               # of copies and shutdowns
 
     def place(self):
         return self.runs_in.node.name if self.runs_in else None
 
+    def deliver(self, qemu):
+        """The kernel sends a queued write even after QEMU has exited."""
+        if self.latest.node is not qemu.node:
+            raise Failure(f"a late write of {self.name} arrives from "
+                          f"{qemu.node.name}")
+
     def write(self, qemu):
+        if qemu.node.cut:
+            if qemu.node.up:
+                qemu.node.queued[self] = qemu
+            return
         with open(qemu.disks[0], "r+b", buffering=0) as disk:
             count = int.from_bytes(disk.read(8), "big")
             if qemu.memory not in (None, count):
@@ -39,9 +51,12 @@ class Guest:
             raise Failure(f"{self.name} runs twice: on {self.place()} and "
                           f"{qemu.node.name}")
         if not qemu.has_run:
-            self.boots += qemu.memory is None
+            if qemu.memory is None:
+                self.world.availability.booting(self)
+                self.boots += 1
             self.tell("boots" if qemu.memory is None else "resumes", qemu)
         self.runs_in, qemu.has_run, qemu.copied = qemu, True, False
+        self.latest = qemu
         self.write(qemu)
 
     def halt(self, qemu):

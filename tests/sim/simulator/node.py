@@ -22,6 +22,8 @@ PROGRAMS = {
     "VirtualMachine": "resource-agents/VirtualMachine",
     "ocf/VirtualMachine": "resource-agents/front/VirtualMachine",
     "ocf/Node": "resource-agents/Node",
+    "Recorder": SOURCE / "tests/sim/recorder",
+    "ocf/Recorder": SOURCE / "tests/sim/recorder",
     **{name: "tests/sim/stand-in" for name in ["init", "qemu", *TOOLS]},
 }
 ENVIRONMENT = {
@@ -78,6 +80,8 @@ class Node:
         self.init = self.namespace = None
         self.jobs = []
         self.alarms = {}
+        self.cut = False                # off the shared storage
+        self.queued = {}                # writes meanwhile; Guest: its Qemu
 
     @property
     def up(self):
@@ -117,9 +121,20 @@ class Node:
             os.kill(self.init.pid, signal.SIGKILL)
             os.waitpid(self.init.pid, 0)
         self.init = self.namespace = None
+        self.queued.clear()
         for job in self.jobs:
             if not job.ended():
                 job.code = -signal.SIGKILL
+
+    def set_cut(self, cut):
+        """The file makes shim/files.c report this node's calls."""
+        self.cut = cut
+        (self.directory / "cut").touch()
+        if not cut:
+            (self.directory / "cut").unlink()
+            while self.queued:
+                guest, qemu = self.queued.popitem()
+                guest.deliver(qemu)
 
     def spawn(self, command, text=""):
         """The command may begin with NAME=VALUE."""

@@ -4,7 +4,17 @@
 
 guest.py checks the invariants that concern a guest alone.
 """
+import uuid
+
 from .kernel import Failure
+
+
+def restores_later(node, name):
+    """Does the process of a start in the background hold the VM's lock?"""
+    vm = node.directory / "run/quickmig/vm" / str(
+        uuid.uuid5(uuid.NAMESPACE_DNS, name))
+    return (vm / "later").exists() and (
+        (vm / "later").read_text().strip() in (vm / "lock").read_text())
 
 
 def check_action(world, node, action, code, ran_in):
@@ -20,7 +30,8 @@ def check_action(world, node, action, code, ran_in):
         raise Failure(f"{what} says 'not running' of a running guest")
     if code != 0:
         return
-    if action.name in ("start", "migrate_from") and not runs:
+    continues = restores_later(node, action.resource)
+    if action.name in ("start", "migrate_from") and not (runs or continues):
         raise Failure(f"{what} succeeds, but the guest does not run")
     deleted = not world.cib.root.xpath("//primitive[@id=$id]",
                                        id=action.resource)

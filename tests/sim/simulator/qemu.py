@@ -98,6 +98,10 @@ class Qemu:
             raise CallError(ERR_HOOK, job.output())
         if self.uuid in self.host.active:
             raise CallError(ERR_INVALID, "domain is already active")
+        if self.node.name in self.guest.broken_on:
+            raise CallError(ERR_SYSTEM, "Cannot allocate memory")
+        if self.node.cut:
+            raise CallError(ERR_SYSTEM, "Connection timed out")
         for disk in self.disks:
             if not os.path.exists(disk):
                 raise CallError(ERR_SYSTEM, f"Cannot access '{disk}'")
@@ -139,7 +143,8 @@ class Qemu:
             self.host.notify(self, event)
 
     def shut_down(self):
-        yield 0.1
+        yield 0.1 * self.guest.slowness
+        yield lambda: not self.node.cut
         if self.runs():
             self.host.notify(self, GUEST_SHUTDOWN)
             self.end(SHUT_DOWN)
@@ -192,11 +197,15 @@ class Qemu:
     def load(self, fd):
         yield from self.launch("-incoming")
         try:
-            data = yield from read(fd, self.size() + 8, self.exists)
+            for _ in range(self.guest.pieces):
+                yield from read(fd, len(PIECE), self.exists)
+                if self.guest.slowness > 1:
+                    yield self.piece_time()
+            data = yield from read(fd, 8, self.exists)
         except CallError:
             self.end(FAILED)
             raise
-        self.memory = struct.unpack("q", data[self.size():])[0] or None
+        self.memory = struct.unpack("q", data)[0] or None
         self.state = MIGRATING
 
     def migrate(self, to, call):

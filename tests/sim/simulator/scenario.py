@@ -45,3 +45,9 @@ def read(path):
         else:
             steps.append(Step(f"{path.name}:{number}", shlex.split(line)))
     return scenarios
+
+
+def text(scenario):
+    """Only its steps, without expectations."""
+    return "\n".join([f"scenario {scenario.name.rpartition('/')[2]}", *(
+        shlex.join(s.words).replace("'&'", "&") for s in scenario.steps)])

@@ -12,7 +12,7 @@ from .node import BUILD, SOURCE
 from .world import mount_tmpfs
 
 MS_REMOUNT = 32
-COMMAND_LIMIT, IDLE_LIMIT = 600, 600    # seconds
+COMMAND_LIMIT, IDLE_LIMIT = 2000, 600   # seconds
 QUIET = 1                               # for quickmigd to react
 DOMAIN = """<domain type='kvm'><name>{name}</name><uuid>{uuid}</uuid>
 <memory unit='KiB'>65536</memory><vcpu>1</vcpu>
@@ -38,6 +38,22 @@ def primitive(name, agent, parameters, meta, intervals):
             "</operations></primitive>")
 
 
+def constraints(name):
+    """Those of quickmig protect."""
+    return (
+        f"<rsc_location id='quickmig-{name}-never' rsc='{name}'>"
+        f"<rule id='quickmig-{name}-eligible' score='-INFINITY'><expression "
+        f"id='quickmig-{name}-eligible-is' operation='eq' value='no' "
+        f"attribute='quickmig-eligible-{name}'/></rule></rsc_location>",
+        f"<rsc_location id='quickmig-{name}' rsc='{name}'><rule "
+        f"id='quickmig-{name}-rating' score-attribute='quickmig-rating-{name}'"
+        f"><expression id='quickmig-{name}-rating-is' operation='defined' "
+        f"attribute='quickmig-rating-{name}'/></rule></rsc_location>",
+        f"<rsc_order id='quickmigd-after-{name}' first='{name}' "
+        "first-action='stop' then='node-clone' then-action='stop' "
+        "kind='Mandatory' symmetrical='false'/>")
+
+
 def unordered_between_vms(events, vms):
     return sorted(events, key=lambda e: [vm in e.split() for vm in vms])
 
@@ -50,7 +66,9 @@ class Steps:
     def perform(self, words):
         self.world.log(" ".join(words))
         self.code, self.output = 0, ""
-        if words[0].endswith(":"):
+        if words[-1] == "&":
+            self.world.kernel.start(Steps(self.world).perform(words[:-1]))
+        elif words[0].endswith(":"):
             yield from self.command(words[0][:-1], *words[1:])
         else:
             yield from getattr(self, f"do_{words[0]}")(*words[1:]) or ()
@@ -65,14 +83,17 @@ class Steps:
                 return
         raise Failure("the cluster does not become idle")
 
-    def check(self, step):
-        events, vms = self.world.events, self.world.vms
+    def check_output(self, step):
         if self.code != step.code:
             raise Failure(f"exit code {self.code}, not {step.code}: "
                           f"{self.output}")
         for pattern in step.patterns:
             if not re.search(pattern, self.output, re.S):
                 raise Failure(f"no '{pattern}' in: {self.output}")
+
+    def check(self, step):
+        events, vms = self.world.events, self.world.vms
+        self.check_output(step)
         if (unordered_between_vms(events, vms) !=
                 unordered_between_vms(step.events, vms)):
             raise Failure(f"the events are {events}, not {step.events}")
@@ -80,7 +101,8 @@ class Steps:
     def command(self, node, *argv):
         job = self.world.nodes[node].spawn(
             [word.replace("$SRC", str(SOURCE)) for word in argv])
-        yield job.ended, COMMAND_LIMIT
+        with self.world.availability.command(argv, job):
+            yield job.ended, COMMAND_LIMIT
         self.code, self.output = job.code, job.output()
         self.world.log(f"it exits with {job.code}: "
                        f"{' '.join(self.output.split())}")
@@ -91,9 +113,11 @@ class Steps:
         for node in [self.world.add_node() for _ in range(int(count))]:
             yield from self.world.boot(node)
         if daemon:
-            self.cib.add("resources", "<clone id='node-clone'>" + primitive(
-                "node", "Node", ["verify_interval=0"], [], {"monitor": 600}) +
-                "</clone>")
+            self.cib.add("resources", "<clone id='node-clone'>" + pairs(
+                "node-clone", "meta_attributes", ["interleave=true"]
+            ) + primitive(
+                "node", "Node", ["verify_interval=0"], [], {"monitor": 600}
+            ) + "</clone>")
 
     def do_files(self, name):
         disk = Path(SHARED, f"{name}.img")
@@ -120,9 +144,11 @@ class Steps:
                                 "--xml", f"{vault}.xml", "--json")
         self.cib.add("resources", primitive(
             name, "VirtualMachine", [f"vault={vault}", *parameters],
-            ["allow-migrate=true"] +
+            ["allow-migrate=true", "resource-stickiness=200"] +
             ["target-role=Stopped"] * (place == "off"),
             dict(start=0, stop=0, migrate_to=0, migrate_from=0, monitor=30)))
+        if self.cib.root.xpath("//clone[@id='node-clone']"):
+            self.do_configure("constraints", *constraints(name))
         if place == "off":
             return
         self.cib.add("constraints", f"<rsc_location id='first' rsc='{name}' "
@@ -148,13 +174,51 @@ class Steps:
         yield float(seconds)
 
     def do_kill(self, name):
+        self.world.availability.killing(name)
         if name in self.world.nodes:
             self.world.power_off(self.world.nodes[name])
-        else:
-            self.world.guest(name).runs_in.process.kill()
+        elif qemu := self.world.guest(name).runs_in:
+            qemu.process.kill()
 
-    def do_boot(self, node):
-        yield from self.world.boot(self.world.nodes[node])
+    def do_boot(self, name):
+        if not self.world.nodes[name].up:
+            yield from self.world.boot(self.world.nodes[name])
+
+    def do_leave(self, name):
+        if self.world.nodes[name].up:
+            self.cib.set_attribute(self.world.nodes[name], "shutdown",
+                                   str(int(self.world.kernel.wall)))
+
+    def do_cut(self, *names):
+        for name in names:
+            self.world.nodes[name].set_cut(True)
+
+    def do_reconnect(self, *names):
+        for name in names:
+            self.world.nodes[name].set_cut(False)
+
+    def do_break(self, name, *nodes):
+        self.world.guest(name).broken_on = nodes or tuple(self.world.nodes)
+
+    def do_repair(self, name):
+        self.world.guest(name).broken_on = ()
+
+    def do_await(self, seconds, event):
+        def happened():
+            return any(re.match(event, e) for e in self.world.events)
+        yield happened, float(seconds)
+        if not happened():
+            raise Failure(f"no '{event}' within {seconds} s")
+
+    def do_unattended(self):
+        self.world.availability.begin()
+
+    def do_recover(self):
+        world = self.world
+        self.do_reconnect(*world.nodes)
+        for name in world.vms:
+            self.do_repair(name)
+        yield from world.availability.recover()
 
     def do_halt(self, name):
         yield from self.world.guest(name).runs_in.shut_down()
@@ -182,7 +246,14 @@ class Steps:
 
     def do_when(self, event, *words):
         def task():
-            yield lambda: event in self.world.events
+            yield lambda: (event in self.world.events or
+                           event in self.world.faults.hit)
+            yield from Steps(self.world).perform(words)
+        self.world.kernel.start(task())
+
+    def do_later(self, seconds, *words):
+        def task():
+            yield float(seconds)
             yield from Steps(self.world).perform(words)
         self.world.kernel.start(task())
 

@@ -54,6 +54,10 @@ class Trial:
         world = self.world
         for step in self.scenario.steps:
             self.where = step.where
+            if world.availability.active:
+                yield from self.steps.perform(step.words)
+                self.steps.check_output(step)
+                continue
             world.events.clear()
             if step.sweep is not None:
                 if self.fault:

@@ -8,6 +8,7 @@ import time
 import urllib.parse
 
 from . import node as nodes
+from .availability import Availability
 from .cib import Cib
 from .controller import Controller
 from .corosync import Corosync
@@ -25,6 +26,11 @@ def mount_tmpfs(path, options="mode=755", flags=0):
     if libc.mount(b"sim", path.encode(), b"tmpfs", flags,
                   options.encode()) != 0:
         raise OSError(ctypes.get_errno(), f"cannot mount {path}")
+
+
+def until(condition):
+    if not condition():
+        yield condition
 
 
 def program_of(pid):
@@ -55,6 +61,7 @@ class World:
         self.controller = Controller(self)
         self.tools = Tools(self)
         self.faults = Faults(self)
+        self.availability = Availability(self)
 
     def close(self):
         """Returns the log."""
@@ -90,6 +97,7 @@ class World:
         return node
 
     def boot(self, node):
+        yield from until(lambda: node not in self.controller.fencing)
         yield from node.boot()
         self.controller.joined(node)
 
@@ -147,7 +155,9 @@ class World:
             case ["corosync", name]:
                 return getattr(self.corosync, f"on_{name}")(call, *call.args)
             case ["file", _]:
-                return None
+                return until(lambda: not call.node.cut)
+            case ["tool"] if call.args[:2] == ["crm_resource", "--wait"]:
+                return until(self.controller.idle)
             case ["tool"]:
                 code, *texts = self.tools.run(call)
                 if code != 0:

@@ -1,0 +1,159 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""What must happen without an administrator: invariants 13 and 14.
+
+They are checked from the step "unattended" on.
+"""
+import contextlib
+
+from .kernel import Failure
+
+# Seconds.
+FENCING_BEGINS = 15
+STORAGE_FAILOVER = 180
+RECOVERY = 1000                 # the longest back-off, and one start
+TIDY = 120
+
+COLD_COMMANDS = "poweroff", "shutdown", "reboot"
+LEFTOVERS = ("//meta_attributes[contains(@id, '-stop-postponed-')] | "
+             "//nvpair[@name='terminate' or @name='is-managed' or "
+             "@name='maintenance' or @name='quickmig-vault-mover']")
+# These keep no VM down, and stay if their command was killed or timed out.
+OF_COMMANDS = ("//rsc_location[starts-with(@id, 'cli-')] | "
+               "//*[contains(@id, '-reboot-')]")
+
+
+class Availability:
+    def __init__(self, world):
+        self.world, self.kernel, self.cib = world, world.kernel, world.cib
+        self.active = False
+        self.may_boot = set()           # VMs
+        self.commands = []              # their arguments, while they run
+        self.all_succeeded = True
+
+    def begin(self):
+        self.active = True
+        for node in self.world.nodes.values():
+            self.kernel.start(self.limit(
+                self.awaits_fencing, node, FENCING_BEGINS, "is not fenced"))
+            self.kernel.start(self.limit(
+                self.strands_a_guest, node, STORAGE_FAILOVER,
+                "keeps a guest without storage"))
+
+    def limit(self, is_bad, node, seconds, text):
+        since = self.kernel.now
+        while self.kernel.now - since <= seconds:
+            yield 1
+            if not is_bad(node):
+                since = self.kernel.now
+        raise Failure(f"{node.name} {text} for {seconds} s")
+
+    # --- the state of the cluster ---
+
+    def is_wanted(self, vm):
+        return not self.cib.root.xpath(
+            "//primitive[@id=$id]/meta_attributes[not(rule)]/"
+            "nvpair[@name='target-role' and @value='Stopped']", id=vm)
+
+    def standby(self, node):
+        return self.cib.root.xpath(
+            "//node[@uname=$name]//nvpair[@name='standby' and @value!='off']",
+            name=node.name)
+
+    def is_leaving(self, node):
+        return (node.name, "shutdown") in self.cib.attributes
+
+    def survives_loss(self, node):
+        corosync = self.world.corosync
+        return (len(set(corosync.members()) - {node.id}) >=
+                corosync.votes_needed())
+
+    def awaits_fencing(self, node):
+        """The stops of a node that shuts down cannot be postponed."""
+        return (not node.up and not self.world.controller.fencing and
+                self.cib.state(node).get("expected") == "member" and
+                self.world.corosync.quorate() and
+                not any(map(self.is_leaving, self.world.nodes.values())))
+
+    def strands_a_guest(self, node):
+        guests = [q.guest for q in
+                  self.world.libvirt[node.name].active.values()]
+        return (node.cut and guests and self.survives_loss(node) and
+                all(self.is_wanted(g.name) and not g.broken_on
+                    for g in guests) and
+                all(self.cib.root.xpath(
+                    "//primitive[@id=$id]//nvpair[@name='on_storage_loss' and "
+                    "@value='failover']", id=g.name) for g in guests) and
+                sum(n.cut and n.up for n in self.world.nodes.values()) == 1 and
+                any(n.up and not n.cut and not self.standby(n)
+                    for n in self.world.nodes.values()))
+
+    # --- what happens ---
+
+    def killing(self, name):
+        host = self.world.libvirt.get(name)
+        self.may_boot |= ({q.name for q in host.active.values()} if host
+                          else {name})
+
+    def fencing(self, node):
+        if self.active and node.up and not node.cut:
+            raise Failure(f"{node.name} is fenced without a cause")
+        if self.active and node.up and not (self.survives_loss(node) or
+                                            self.is_leaving(node)):
+            raise Failure(f"fencing {node.name} ends the quorum")
+        self.killing(node.name)
+
+    def booting(self, guest):
+        if self.active and guest.boots and guest.name not in self.may_boot:
+            raise Failure(f"{guest.name} loses its memory without a cause")
+        if not any(argv[1] in COLD_COMMANDS and guest.name in argv
+                   for argv in self.commands):
+            self.may_boot.discard(guest.name)
+
+    @contextlib.contextmanager
+    def command(self, argv, job):
+        verb, subject = (*argv, "", "")[1:3]
+        if verb in COLD_COMMANDS:
+            self.may_boot.add(subject)
+        self.commands.append(argv)
+        yield
+        self.commands.remove(argv)
+        self.all_succeeded &= job.code == 0
+        if (self.active and verb == "drain" and job.code == 0 and
+                not self.survives_loss(self.world.nodes[subject])):
+            raise Failure(f"drain calls {subject} safe, but the quorum "
+                          "depends on it")
+
+    # --- after the last fault ---
+
+    def down(self):
+        return [vm for vm in self.world.vms
+                if self.is_wanted(vm) and not self.world.guest(vm).place()]
+
+    def leftovers(self):
+        return [element.get("id") for element in self.cib.root.xpath(
+            LEFTOVERS + f" | {OF_COMMANDS}" * self.all_succeeded)]
+
+    def restore_nodes(self):
+        for node in self.world.nodes.values():
+            if not node.up:
+                yield from self.world.boot(node)
+            if not self.commands:
+                self.cib.remove(self.standby(node))
+
+    def recover(self):
+        began = running = self.kernel.now
+        while True:
+            yield from self.restore_nodes()
+            yield 2
+            now = self.kernel.now
+            if self.commands:
+                began = running = now
+            elif self.down() or not self.world.controller.idle():
+                running = now
+            elif not self.leftovers():
+                return
+            if now - began > RECOVERY:
+                raise Failure(f"no recovery of {self.down()}")
+            if now - running > TIDY:
+                raise Failure(f"left in the CIB: {self.leftovers()}")

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Generates random histories as scenarios, and shortens those that fail.
+
+Every step is valid in every state, so any of them can be left out.
+"""
+import dataclasses
+import random
+import re
+
+from .scenario import Scenario, Step
+
+ACTIONS = 30
+PAUSES = 0, 0, 0.1, 0.5, 1, 1, 2, 3, 5, 10, 25
+# Weight, step, and the step that ends it.
+KINDS = (
+    (4, "kill {node}", "boot {node}"),
+    (2, "leave {node}", "boot {node}"),
+    (2, "cut {node}", "reconnect {node}"),
+    (1, "cut {nodes}", "reconnect {nodes}"),
+    (2, "kill {vm}", None),
+    (1, "break {vm}", "repair {vm}"),
+    (1, "break {vm} {node}", "repair {vm}"),
+    (5, "{at}: quickmig move {vm} {node} --yes &", None),
+    (4, "{at}: quickmig stop {vm} &", "{node}: quickmig start {vm} &"),
+    (1, "{at}: quickmig shutdown {vm} &", "{node}: quickmig start {vm} &"),
+    (1, "{at}: quickmig poweroff {vm} &", "{node}: quickmig start {vm} &"),
+    (1, "{at}: quickmig reboot {vm} &", None),
+    (2, "{at}: quickmig drain {node} --yes &",
+     "{at}: quickmig undrain {node} --yes &"),
+)
+LONG_OUTAGE = 200               # seconds: enough for a failover
+
+
+def set_up(rng, nodes, vms):
+    yield f"cluster {len(nodes)} quickmigd"
+    for vm in vms:
+        node = rng.choice(nodes)
+        yield f"domain {vm} {node}"
+        yield f"{node}: quickmig protect {vm} --vault /run/shared/{vm}"
+        if rng.random() < 0.25:
+            yield f"grow {vm} 4"
+            yield f"slow {vm} 50"
+
+
+def actions(rng, nodes, vms):
+    endings = []
+    for _ in range(ACTIONS):
+        if rng.random() < 0.2 * len(endings):
+            step = endings.pop(rng.randrange(len(endings)))
+        else:
+            _, step, ending = rng.choices(KINDS, [k[0] for k in KINDS])[0]
+            names = dict(at=rng.choice(nodes), node=rng.choice(nodes),
+                         vm=rng.choice(vms), nodes=" ".join(nodes))
+            step = step.format(**names)
+            endings += [ending.format(**names)] if ending else []
+        yield step
+        if step.startswith("cut") and rng.random() < 0.25:
+            yield f"wait {LONG_OUTAGE}"
+        elif pause := rng.choice(PAUSES):
+            yield f"wait {pause}"
+
+
+def generate(seed):
+    rng = random.Random(seed)
+    nodes = [f"n{i + 1}" for i in range(rng.choice((2, 2, 3, 3, 3, 4, 5)))]
+    vms = [f"vm{i + 1}" for i in range(rng.choice((3, 3, 3, 4, 4, 6, 12)))]
+    lines = [*set_up(rng, nodes, vms), "unattended",
+             *actions(rng, nodes, vms), "recover"]
+    return Scenario(f"random/seed-{seed}", steps=[
+        Step(f"step {i + 1}", line.split()) for i, line in enumerate(lines)])
+
+
+def first_action(history):
+    return [s.words for s in history.steps].index(["unattended"]) + 1
+
+
+def count_actions(history):
+    return sum(step.words[0] != "wait"
+               for step in history.steps[first_action(history):-1])
+
+
+def kind_of(error):
+    return error and re.sub(r"\d+|\[.*", "", error)
+
+
+def shrink(history, error, workers):
+    """Leaves out ever smaller runs of steps while it fails the same way."""
+    first = first_action(history)
+    size = len(history.steps) - first
+    while size := size // 2:
+        end = len(history.steps) - 1
+        while end > first:
+            start = max(end - size, first)
+            shorter = dataclasses.replace(
+                history, steps=history.steps[:start] + history.steps[end:])
+            if kind_of(workers.run((shorter,)).error) == kind_of(error):
+                history = shorter
+            end = start
+    return history
