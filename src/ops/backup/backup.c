@@ -23,7 +23,6 @@
 #include "engine/data/data-job.h"
 #include "ops/data/tools.h"
 #include "virt/vm-block.h"
-#include "virt/vm-room.h"
 
 #define INCREMENTS_MAX 30
 #define ERROR_MAX      300 /* characters in the vault */
@@ -422,18 +421,6 @@ run(backup *b, GError **error)
     return b->request->dry_run || record_success(b, error);
 }
 
-/* If the guest has filled the scratch files' space between two checks, it is
- * paused.  A monitor would resume it, too. */
-static void
-release_guest(qm_session *s)
-{
-    g_autofree char *full = NULL;
-
-    if (qm__vm_no_room(s->vm, qm__op_deadline(s->ctx), &full, NULL) &&
-        full != NULL)
-        (void) qm__vm_resume(s->vm, qm__op_deadline(s->ctx), NULL);
-}
-
 static bool
 record_failure(backup *b, const GError *why)
 {
@@ -451,8 +438,6 @@ record_failure(backup *b, const GError *why)
         (s->lock == NULL &&
          !qm__data_job_lock(s->local.info.uuid, true, &s->lock, NULL)))
         return false;
-    if (s->scratch_floor != 0)
-        release_guest(s);
     data = &qm__session_note(s)->data;
     g_free(data->backup_error);
     data->backup_error = g_utf8_make_valid(text, -1);

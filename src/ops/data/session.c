@@ -3,6 +3,7 @@
 #include "config.h"
 #include <sys/statfs.h>
 #include "session.h"
+#include "virt/vm-room.h"
 #include "engine/data/data-job.h"
 #include "engine/data/idle-copy.h"
 #include "engine/data/scratch-files.h"
@@ -247,6 +248,22 @@ may_keep_copy(const qm_session *s)
     return qm__can_hold(told, s->local.self.name);
 }
 
+/* If the guest has filled the scratch files' space between two checks, it is
+ * paused.  A monitor would resume it, too. */
+static void
+release_guest(qm_session *s)
+{
+    g_autofree char *full = NULL;
+
+    if (s->vm == NULL ||
+        !qm__vm_no_room(s->vm, qm__op_deadline(s->ctx), &full, NULL) ||
+        full == NULL)
+        return;
+    if (qm__session_enter(s, NULL) && s->running)
+        (void) qm__vm_resume(s->vm, qm__op_deadline(s->ctx), NULL);
+    qm__session_leave(s);
+}
+
 void
 qm__session_close(qm_session *s)
 {
@@ -263,6 +280,8 @@ qm__session_close(qm_session *s)
         (void) qm__session_enter(s, NULL);
         qm__session_leave(s);
     }
+    if (s->scratch_floor != 0 && !s->displaced)
+        release_guest(s);
     if (opened && !s->running && !may_keep_copy(s))
         qm__idle_discard(s->local.info.uuid, s->local.target->hypervisor);
     qm__scratch_files_sweep();
