@@ -10,3 +10,5 @@ holds postpone
 needs postpone HOLD MARKER_FIRST HOLD_LOCK NOT_PENDING NOT_FAILED
 holds resume
 needs resume KEEP_LOCK SAME_RECORD ONLY_OURS CLEAR_NOTE NOTE_RENEWAL
+holds storage-loss
+needs storage-loss FENCE WITNESS ANNOUNCE VOTES_LAST AWAIT_IDLE
