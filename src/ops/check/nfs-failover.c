@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
+#include <glob.h>
 #include "base/timeouts.h"
 #include "nfs-failover.h"
 #include "pacemaker/cib.h"
@@ -50,6 +51,22 @@ check_node(qm_nfs_server *server, const qm_nfs_client *c, qm_nfs_forecast *f,
                       c->owners[0]);
 }
 
+/* NFS-Ganesha does not reveal a lease's credentials.  The kernel has this pipe
+ * to rpc.gssd for each of its clients that uses Kerberos. */
+static bool
+check_own_credentials(GError **error)
+{
+    glob_t found;
+
+    if (glob("{/run,/var/lib/nfs}/rpc_pipefs/nfs/clnt*/gssd", GLOB_BRACE, NULL,
+             &found) != 0)
+        return true;
+    globfree(&found);
+    return qm__fail(error, QM_ERROR_IO,
+                    "this host uses Kerberos for NFS; with a keytab it does "
+                    "so for its lease, even with sec=sys");
+}
+
 static bool
 can_end(const qm_cib *cib, const qm_nfs_mount *mount, bool nodes,
         qm_nfs_forecast *f, GError **error)
@@ -69,7 +86,7 @@ can_end(const qm_cib *cib, const qm_nfs_mount *mount, bool nodes,
         if (c->online && !check_node(server, c, f, error))
             return false;
     }
-    return true;
+    return check_own_credentials(error);
 }
 
 GPtrArray *
