@@ -12,6 +12,7 @@
 #include "ops/definition/disk-overrides.h"
 #include "ops/diagnose/vm-problems.h"
 #include "pacemaker/drain-record.h"
+#include "pacemaker/quorum.h"
 #include "print.h"
 #include "status.h"
 
@@ -345,6 +346,9 @@ add_node(JsonBuilder *b, const qm_snapshot *scene, const qm_status_node *n)
     cli_json_bool(b, "standby", n->standby);
     cli_json_bool(b, "maintenance", n->maintenance);
     cli_json_bool(b, "lost", !online && n->unclean);
+    cli_json_bool(
+        b, "quorum_needs",
+        qm__others_need_vote(scene->monitor, scene->quorum_needs, n->name));
     cli_json_list(b, "returns", returns);
     json_builder_end_object(b);
 }

@@ -67,3 +67,17 @@ qm__quorum_depends_on(GStrv ids, uint32_t id)
 
     return ids != NULL && g_strv_contains((const char *const *) ids, text);
 }
+
+bool
+qm__others_need_vote(const qm_status *status, GStrv ids, const char *node)
+{
+    const qm_status_node *host = qm__status_host(status, node);
+
+    if (host == NULL || status->ignores_quorum ||
+        !qm__quorum_depends_on(ids, host->id))
+        return false;
+    QM_EACH (n, status->hosts)
+        if (n->online && n != host)
+            return true;
+    return false;
+}

@@ -9,7 +9,7 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <quickmig/error.h>
+#include "pacemaker/model/status-model.h"
 
 /* The ids of the nodes without which the others have no quorum. */
 bool qm__quorum_needs(int64_t deadline, GStrv *ret_ids, GError **error);
@@ -18,5 +18,7 @@ bool qm__quorum_parse(const char *text, GStrv *ret_ids, GError **error);
 
 /* Is @id one of those @ids?  They may be NULL. */
 bool qm__quorum_depends_on(GStrv ids, uint32_t id);
+/* Given those @ids, would switching @node off harm any other node? */
+bool qm__others_need_vote(const qm_status *status, GStrv ids, const char *node);
 
 #endif

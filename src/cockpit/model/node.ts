@@ -48,7 +48,7 @@ export function viewNodes(cluster: Cluster, jobs: Job[], hosts: Host[], rooms: N
             unverified: vms.filter(vm => vm.failover?.state !== "ready").map(nameOf),
             leaving,
             unknown,
-            safe: node.standby && !node.lost && cluster.error === null &&
+            safe: node.standby && !node.lost && node.quorum_needs !== true && cluster.error === null &&
                 vms.length + leaving.length + unknown.length === 0,
         };
     });
@@ -82,6 +82,8 @@ export function judgeNode(view: NodeView): Judgement {
         return { level: "success", text: _("Safe to switch off") };
     if (node.standby && view.vms.length === 0 && view.unknown.length > 0)
         return { level: "warning", text: fill(_("In standby, but $0 may be there"), view.unknown.join(", ")) };
+    if (node.standby && node.quorum_needs === true)
+        return { level: "warning", text: _("In standby, but needed for the quorum") };
     if (node.standby)
         return { level: "info", text: _("In standby") };
     return { level: "success", text: _("Online") };

@@ -133,6 +133,8 @@ export interface ClusterNode {
     lost: boolean;
     /** resources that undrain brings back */
     returns: string[];
+    /** the other nodes would lose the quorum without it */
+    quorum_needs?: boolean;
 }
 
 /** Why Pacemaker starts nothing at all. */

@@ -85,6 +85,8 @@ test("a node is safe to switch off when nothing can be there", () => {
     const there = aVm({ owner: "n2" });
     assert.equal(view({ vms: [there], nodes: away })?.safe, true);
     assert.equal(view({ vms: [there], nodes })?.safe, false, "it takes VMs");
+    const voters = away.map(node => ({ ...node, quorum_needs: true }));
+    assert.equal(view({ vms: [there], nodes: voters })?.safe, false, "the others need its vote");
     assert.equal(view({ vms: [aVm()], nodes: away })?.safe, false, "one runs there");
     assert.equal(view({ vms: [there], nodes: away }, [aJob("copy")])?.safe, false, "one is leaving");
     assert.equal(view({ vms: [aVm({ error: { code: "io", message: "" } })], nodes: away })?.safe, false, "not known");

@@ -110,8 +110,10 @@ unfenced_node(const qm_status *monitor)
 
 /* --- the cluster --------------------------------------------------------- */
 
+/* With two_node, a node that boots waits until it has seen the other one.  To
+ * end that wait is safe only if Pacemaker then fences the other one. */
 static qm_blocker *
-no_quorum(const qm_status *monitor)
+no_quorum(const qm_cib *cib, const qm_status *monitor)
 {
     unsigned online = 0, all = 0;
 
@@ -123,8 +125,13 @@ no_quorum(const qm_status *monitor)
         QM_BLOCKER_NO_QUORUM,
         g_strdup_printf("this partition has no quorum (%u of %u nodes online)",
                         online, all),
-        g_strdup("corosync-quorumtool -s   # then start or reconnect the "
-                 "missing nodes"));
+        g_strdup(all == 2 && online == 1 && monitor->fencing &&
+                         qm__cib_flag(cib, "startup-fencing", true)
+                     ? "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1   "
+                       "# with two_node, if the "
+                       "other node cannot be started; Pacemaker fences it first"
+                     : "corosync-quorumtool -s   # then start or reconnect the "
+                       "missing nodes"));
 }
 
 static qm_blocker *
@@ -147,7 +154,7 @@ qm__blocker_of_cluster(const qm_cib *cib, const qm_status *monitor)
             QM_BLOCKER_NO_DC, g_strdup("the cluster has not elected a DC yet"),
             g_strdup("crm_mon -1   # the election takes about 20 s"));
     if (!monitor->quorum && !monitor->ignores_quorum)
-        return no_quorum(monitor);
+        return no_quorum(cib, monitor);
     if (monitor->maintenance)
         return property_is_set(QM_BLOCKER_MAINTENANCE,
                                "the cluster is in maintenance mode",

@@ -11,6 +11,7 @@
 #include "drain.h"
 #include "pacemaker/cib.h"
 #include "pacemaker/drain-record.h"
+#include "pacemaker/quorum.h"
 #include "ops/registry.h"
 #include "ops/resource/resource-defaults.h"
 #include "ops/resource/resource-plan.h"
@@ -256,6 +257,24 @@ check_outcome(const drain *d, GError **error)
                       d->node, stopped->resource, stopped->node);
 }
 
+static bool
+check_quorum(const drain *d, GError **error)
+{
+    g_autoptr(qm_status) status = NULL;
+    g_auto(GStrv) needed = NULL;
+
+    if (!qm__status_load(qm__op_deadline(d->ctx), &status, error) ||
+        !qm__quorum_needs(qm__op_deadline(d->ctx), &needed, error))
+        return qm__fail_prefixed(error, UNSURE, d->node);
+    return !qm__others_need_vote(status, needed, d->node) ||
+           qm__refuse(
+               error,
+               "%s is in standby and runs no VM, but is NOT safe to switch "
+               "off: without its vote the other nodes would lose the quorum; "
+               "start the missing nodes first (corosync-quorumtool -s)",
+               d->node);
+}
+
 /* The node is empty.  Are its VMs running elsewhere? */
 static bool
 check_moved(const drain *d, GError **error)
@@ -369,7 +388,8 @@ empty(drain *d, GError **error)
     if (d->here->len > 0 || unknown != NULL)
         return refuse_not_empty(d, unknown, error);
     return check_moved(d, error) && check_outcome(d, error) &&
-           qm__boot_watch_check(&boots, d->ctx, error);
+           qm__boot_watch_check(&boots, d->ctx, error) &&
+           check_quorum(d, error);
 }
 
 bool
