@@ -7,6 +7,7 @@
 #include <string.h>
 #include "rating/capacity.h"
 #include "doctor.h"
+#include "pacemaker/simulate/simulation.h"
 
 #define CLUSTER     "cluster"
 #define SLOW_TO_SEE 30000 /* ms: a dead node should be noticed sooner */
@@ -361,6 +362,21 @@ report_start_orders(cli_examination *x, const char *first)
         g_strdup_printf("cibadmin --delete-all --force --xpath %s", quoted));
 }
 
+static void
+report_loop(cli_examination *x)
+{
+    g_autofree char *loop = NULL;
+
+    /* The check "failover" reports a scheduler that cannot be run. */
+    if (qm__simulate_loops(x->patient->cib, &loop, NULL) && loop != NULL)
+        cli_find(x, CLI_ERROR, CLUSTER,
+                 g_strconcat("the order constraints form a loop that Pacemaker "
+                             "cannot execute: ",
+                             loop, NULL),
+                 g_strdup("cibadmin --query --xpath //rsc_order   # then "
+                          "remove one of them"));
+}
+
 void
 cli_check_ordering(cli_examination *x)
 {
@@ -368,6 +384,7 @@ cli_check_ordering(cli_examination *x)
     const qm_cib_rsc *daemon = find_daemon(p);
     const char *optional = NULL;
 
+    report_loop(x);
     if (daemon == NULL)
         return;
     QM_EACH (n, p->cib->constraints) {

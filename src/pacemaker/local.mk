@@ -82,6 +82,8 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/simulate/effect-cause.h \
 	src/pacemaker/simulate/effect.c \
 	src/pacemaker/simulate/effect.h \
+	src/pacemaker/simulate/loop.c \
+	src/pacemaker/simulate/loop.h \
 	src/pacemaker/simulate/related.c \
 	src/pacemaker/simulate/related.h \
 	src/pacemaker/simulate/schedule-apply.c \

@@ -127,6 +127,8 @@ qm__approve_power(const qm_op_context *ctx, const char *vm, bool start,
         qm__plan_power(p, vm, start, stop, &effects, &why))
         return qm__effects_accept(ctx, effects, force, what, error) &&
                qm__effects_confirm(ctx, effects, error);
+    if (why->code == QM_ERROR_REFUSED && !force)
+        return qm__refuse(error, "%s: %s", what, why->message);
     /* A VM must be stoppable and startable whatever else is broken. */
     qm__op_warn(ctx, "the effects on other VMs are not known: %s",
                 why->message);

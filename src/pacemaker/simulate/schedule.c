@@ -9,6 +9,7 @@
 #include <string.h>
 #include "base/fail.h"
 #include "pacemaker/internal.h"
+#include "loop.h"
 #include "schedule.h"
 #include "base/xml-walk.h"
 
@@ -242,6 +243,7 @@ qm__schedule_compute(char *cib, qm_schedule **ret, GError **error)
                                        "--output-as=xml",
                                        "--xml-file=/dev/stdin",
                                        "--save-output=/dev/stdin",
+                                       "--save-graph=/dev/stderr",
                                        NULL};
     g_autofree char *out = NULL, *err = NULL;
     int code;
@@ -252,7 +254,10 @@ qm__schedule_compute(char *cib, qm_schedule **ret, GError **error)
     if (code != 0)
         return qm__spawn_failed(argv[0], "run Pacemaker's scheduler", code, err,
                                 error);
-    return qm__schedule_parse(out, cib, ret, error);
+    if (!qm__schedule_parse(out, cib, ret, error))
+        return false;
+    (*ret)->loop = qm__graph_find_loop(err);
+    return true;
 }
 
 static void
@@ -264,6 +269,7 @@ clear_schedule(gpointer data)
     g_hash_table_unref(t->by_id);
     g_ptr_array_unref(t->primitives);
     qm__status_free(t->status);
+    g_free(t->loop);
 }
 
 void

@@ -32,6 +32,7 @@ typedef struct {
     GPtrArray *primitives; /* qm_primitive, in the CIB's order */
     GHashTable *by_id;     /* the same */
     GPtrArray *effects;
+    char *loop; /* see loop.h; NULL: none */
 } qm_schedule;
 
 /* @cib: a GRefString.  IO, TIMEOUT, CORRUPT. */

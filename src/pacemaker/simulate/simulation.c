@@ -7,6 +7,7 @@
  */
 #include "config.h"
 #include <string.h>
+#include "base/refuse.h"
 #include "pacemaker/edit/elements.h"
 #include "simulation.h"
 
@@ -96,6 +97,13 @@ transition(qm_simulation *s, bool first, bool *ret_idle, GError **error)
         return false;
     qm__schedule_unref(s->last);
     s->last = t;
+    /* One that exists already must not prevent the command that ends it. */
+    if (t->loop != NULL && s->pending != NULL)
+        return qm__refuse(
+            error,
+            "the order constraints form a loop that Pacemaker cannot "
+            "execute: %s; remove one of them",
+            t->loop);
     if (first) {
         g_clear_pointer(&s->input, g_ref_string_release);
         s->input = g_steal_pointer(&input);
@@ -179,6 +187,33 @@ qm__simulation_free(qm_simulation *s)
     g_free(s);
 }
 
+static bool
+find_loop(const qm_draft *d, char **ret_loop, GError **error)
+{
+    g_autofree char *text = qm__draft_text(d);
+    g_autoptr(GRefString) input = g_ref_string_new(text);
+    g_autoptr(qm_schedule) t = NULL;
+
+    if (!qm__schedule_compute(input, &t, error))
+        return false;
+    *ret_loop = g_strdup(t->loop);
+    return true;
+}
+
+bool
+qm__simulate_loops(const qm_cib *cib, char **ret_loop, GError **error)
+{
+    g_autoptr(qm_draft) d = qm__draft_new(cib);
+
+    trim(qm__draft_root(d));
+    if (!find_loop(d, ret_loop, error))
+        return false;
+    QM_EACH_CHILD (state, qm__walk_child(qm__draft_root(d), "status"),
+                   "node_state")
+        qm__walk_drop(qm__walk_child(state, "lrm"));
+    return *ret_loop != NULL || find_loop(d, ret_loop, error);
+}
+
 /* --- changes ------------------------------------------------------------- */
 
 void
@@ -221,6 +256,16 @@ qm_draft *
 qm__simulation_edit(qm_simulation *s)
 {
     return s->draft;
+}
+
+void
+qm__simulation_stopped(qm_simulation *s, const char *resource)
+{
+    xmlNode *history;
+
+    while ((history = qm__walk_find(qm__draft_root(s->draft), "lrm_resource",
+                                    resource)) != NULL)
+        qm__walk_drop(history);
 }
 
 void

@@ -24,6 +24,10 @@ qm_simulation *qm__simulation_copy(const qm_simulation *s);
 void qm__simulation_free(qm_simulation *s);
 G_DEFINE_AUTOPTR_CLEANUP_FUNC(qm_simulation, qm__simulation_free)
 
+/* An ordering loop (loop.h) in the pending transition, or else in a start of
+ * the whole cluster; NULL: none. */
+bool qm__simulate_loops(const qm_cib *cib, char **ret_loop, GError **error);
+
 /* --- changes --- */
 
 /* As crm_resource --move, and its --clear. */
@@ -38,10 +42,13 @@ void qm__simulation_set_meta(qm_simulation *s, const char *resource,
                              const char *name, const char *value);
 /* Its CIB, for any other change of the configuration. */
 qm_draft *qm__simulation_edit(qm_simulation *s);
+/* A VM that a failed stop blocks has ended, and its history is cleared. */
+void qm__simulation_stopped(qm_simulation *s, const char *resource);
 /* The node fails, and fencing succeeds.  @quorum: the others keep it. */
 void qm__simulation_fail(qm_simulation *s, const char *node, bool quorum);
 
-/* Runs transitions, in which all actions succeed, until the cluster is idle. */
+/* Runs transitions, in which all actions succeed, until the cluster is idle.
+ * REFUSED: one has an ordering loop. */
 bool qm__simulation_run(qm_simulation *s, GError **error);
 /* Only the first of them. */
 bool qm__simulation_step(qm_simulation *s, GError **error);
