@@ -39,6 +39,7 @@ dist_guides_DATA = \
 	doc/guides/shared-lvm.md \
 	doc/guides/ceph.md \
 	doc/guides/file-server-outages.md \
+	doc/guides/storage-loss.md \
 	doc/guides/iscsi.md \
 	doc/guides/nfs.md \
 	doc/guides/pools.md \
@@ -77,6 +78,7 @@ dist_internals_DATA = \
 	doc/internals/lifecycle.md \
 	doc/internals/model.md \
 	doc/internals/protocol.md \
+	doc/internals/reconciler.md \
 	doc/internals/simulated-cluster.md \
 	$(NULL)
 

@@ -23,7 +23,9 @@
 #include "engine/integrity/shared-disks.h"
 #include "engine/outage/start-failure.h"
 #include "engine/local.h"
-#include "pacemaker/probe-history.h"
+#include "base/daemon.h"
+#include "engine/action/postpone.h"
+#include "engine/give-way.h"
 #include "vault/vault-address.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
@@ -124,6 +126,7 @@ begin_engine(qm_agent *a)
                                                   .timeout_ms = a->timeout_ms,
                                                   .report = on_report,
                                                   .report_opaque = a,
+                                                  .scheduled = true,
                                                   .names_log = true});
 }
 
@@ -202,6 +205,8 @@ await_boot(qm_agent *a)
 {
     int64_t wait = MIN(a->params.boot_time_s * QM_S,
                        qm__remaining(qm__engine_timeouts(a->engine)->work));
+    int64_t until = qm__deadline_in(wait);
+    g_autoptr(GError) why = NULL;
 
     if (wait == 0 || qm__is_later() ||
         qm__engine_has(a->engine, QM_ENGINE_RESTORED) ||
@@ -209,8 +214,12 @@ await_boot(qm_agent *a)
         return;
     qm__engine_report(a->engine, "boot_time",
                       "waiting %" PRIi64 " s for the guest", wait / QM_S);
-    end_engine(a);
-    g_usleep((gulong) wait);
+    begin_engine(a);
+    while (qm__engine_no_failover(a->engine, &why) && !qm__passed(until))
+        g_usleep((gulong) MIN(QM_S, qm__remaining(until)));
+    if (why != NULL)
+        qm__engine_report(a->engine, "boot_time", "cut short: %s",
+                          why->message);
 }
 
 static bool
@@ -359,8 +368,11 @@ qm__do_stop(qm_agent *a)
     g_autoptr(GError) why = NULL;
     ocf_code code = OCF_SUCCESS;
 
+    begin_engine(a);
     if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
+    } else if (!qm__stop_await_luns(a->engine, &error)) {
+        code = qm__agent_failed(a, error);
     } else if (!open_patiently(a, NULL, &why)) {
         qm__error("stop of %s: %s", a->resource, why->message);
         if (!qm__engine_stop_blind(a->engine, &error))
@@ -512,7 +524,7 @@ qm__do_monitor(qm_agent *a)
     if (a->probe)
         qm__engine_probed(a->engine);
     if (a->probe && code == OCF_SUCCESS)
-        qm__probe_announce();
+        qm__reconcile_request(); /* see pacemaker/probe-history.h */
     deadline = qm__engine_timeouts(a->engine)->work;
     end_engine(a);
     if (!a->probe && !a->unscheduled && code != OCF_SUCCESS)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 /*
- * A start whose turn does not come within Pacemaker's timeout.  When a whole
+ * A start whose turn does not come within Pacemaker's timeout, or for which a
+ * failover waits.  When a whole
  * cluster starts, a node has hundreds of GiB to load, and a start that fails is
  * not tried again: good images, and VMs that stay down.  So it succeeds, and
  * goes on in a process of its own.  Its timeout begins when its turn has come.

@@ -18,6 +18,7 @@
 #include <quickmig/error.h>
 #include "agent.h"
 #include "base/log.h"
+#include "base/daemon.h"
 #include "base/runtime.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -108,7 +109,8 @@ failed(const GError *error)
 static bool
 look(pid_t *ret_pid, GError **error)
 {
-    g_autofree char *path = g_build_filename(qm__run_dir(), "node.lock", NULL);
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_DAEMON_LOCK, NULL);
 
     return qm__lock_holder(path, ret_pid, error);
 }

@@ -21,6 +21,7 @@ static const struct {
     [QM_CAUSE_UNPROTECTED] = {"unprotected", false},
     [QM_CAUSE_BOOTED] = {"booted", false},
     [QM_CAUSE_STOPPING] = {"saving state for a stop", false},
+    [QM_CAUSE_GIVES_WAY] = {"it gives way", true},
 };
 
 const char *

@@ -20,6 +20,7 @@ typedef enum {
     QM_CAUSE_UNPROTECTED,    /* the VM was returned to libvirt */
     QM_CAUSE_BOOTED,         /* a cold boot */
     QM_CAUSE_STOPPING,       /* a save that is not part of a migration */
+    QM_CAUSE_GIVES_WAY,      /* a stop is postponed for a failover */
 } qm_cause;
 
 /* In the cause of a commit, before the percentage. */

@@ -15,6 +15,7 @@ qm__kill_reason_text(qm_kill_reason reason)
         [QM_KILL_FAILED] = "the guest has failed",
         [QM_KILL_NO_STOP] = "it could be neither saved nor shut down",
         [QM_KILL_LEFTOVER] = "a leftover of a save or restore",
+        [QM_KILL_NO_DISK] = "this node has lost its storage",
     };
 
     return texts[reason];

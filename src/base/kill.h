@@ -18,6 +18,7 @@ typedef enum {
     QM_KILL_FAILED,    /* it has crashed, or failed its health check */
     QM_KILL_NO_STOP,   /* a stop could neither save it nor shut it down */
     QM_KILL_LEFTOVER,  /* a paused copy that never ran, or lives on elsewhere */
+    QM_KILL_NO_DISK,   /* on_storage_loss=failover */
 } qm_kill_reason;
 
 const char *qm__kill_reason_text(qm_kill_reason reason);

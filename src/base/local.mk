@@ -28,6 +28,8 @@ src_libqmvault_la_SOURCES += \
 	src/base/io-helper.h \
 	src/base/key-file.c \
 	src/base/key-file.h \
+	src/base/daemon.c \
+	src/base/daemon.h \
 	src/base/kill.c \
 	src/base/kill.h \
 	src/base/log.c \

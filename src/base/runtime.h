@@ -27,7 +27,8 @@
  *   lun/…              one login a node and LUN (lock files)
  *   turn/UUID          whose memory is copied, or waits for that; see queue.h
  *   stop-params/RESOURCE  see resource-agents/stop-params.c
- *   storage-wait/, storage-retry/  see engine/outage/storage-wait.h
+ *   storage-wait/      see engine/outage/storage-wait.h
+ *   reconcile/         see node/reconcile/memory.h
  *
  * All of it vanishes at a reboot, as do the processes it speaks of.
  */

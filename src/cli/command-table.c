@@ -107,8 +107,8 @@ const cli_command cli_commands[] = {
      .handler = cli_vault_set_cpu},
     {"vault move", "VM", "Move a VM's vault to other storage",
      "The VM must run or be off; the guest keeps running.\n"
-     "Pacemaker does not manage it meanwhile. Repeat the command after an\n"
-     "interruption.",
+     "Pacemaker does not manage it meanwhile. After an interruption,\n"
+     "quickmigd or a repeated command finishes it.",
      1, 1,
      CLI_OPTIONS(CLI_TEXT("pool", pool, "POOL", "the vault pool to move it to"),
                  CLI_TEXT("vault", vault, "VAULT", "the new address instead"),

@@ -157,7 +157,7 @@ static const qm_parameter parameters[] = {
          "After a cold boot, the start action takes this much longer, so that "
          "resources that are ordered after the VM wait for its guest. The "
          "start timeout limits it. A restore or migration is not delayed. "
-         "Pacemaker handles no further failure meanwhile.",
+         "The wait ends early if a failover is waiting.",
      NUMBER(boot_time_s)},
     {.name = "mode",
      .default_value = "auto",
@@ -329,6 +329,25 @@ static const qm_parameter parameters[] = {
          "are connected. It stays if there is no such node. This requires "
          "quickmigd. \"quickmig protect\" sets it to true.",
      FLAG(protect_networks)},
+    {.name = "on_storage_loss",
+     .default_value = "auto",
+     .choices = "auto failover wait",
+     .reloadable = true,
+     .since = QM_RELEASE_LENIENT,
+     .safest = "wait",
+     .applies = "start or migration",
+     .shortdesc = "what to do if the VM's node loses a disk",
+     .longdesc =
+         "failover: after reconnect_limit, cold-boot the VM on a node that has "
+         "reached its storage for the last minute. If there is none, the guest "
+         "waits and keeps its memory. For disk files, the old node is fenced "
+         "after its other VMs have migrated. This requires quickmigd. wait: "
+         "always wait. auto: power the guest off if an iSCSI disk is lost, and "
+         "wait for other disks. \"quickmig protect\" sets failover. For iSCSI "
+         "disks, a change from or to auto takes effect at the next start or "
+         "migration.",
+     ENUM(on_storage_loss, QM_ON_LOSS_AUTO, QM_ON_LOSS_FAILOVER,
+          QM_ON_LOSS_WAIT)},
     {.name = "reconnect_limit",
      .default_value = "120",
      .min = 5,
@@ -338,10 +357,9 @@ static const qm_parameter parameters[] = {
      .applies = "start or migration",
      .shortdesc = "seconds that a disk may be unreachable",
      .longdesc =
-         "While an iSCSI disk is unreachable, the guest's I/O stalls without "
-         "errors. After this many seconds the guest is powered off, so that "
-         "it can be recovered on another node. Takes effect at the next start "
-         "or migration.",
+         "While a disk is unreachable, the guest's I/O stalls without errors. "
+         "After this many seconds, on_storage_loss applies. Takes effect at "
+         "the next start or migration.",
      NUMBER(reconnect_limit_s)},
     {.name = "allow_unfenced",
      .default_value = "false",

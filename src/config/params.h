@@ -25,6 +25,11 @@ typedef enum {
     QM_ON_CRASH_IGNORE
 } qm_on_crash;
 typedef enum { QM_CHECK_OFF, QM_CHECK_REPORT, QM_CHECK_RESTART } qm_check_mode;
+typedef enum {
+    QM_ON_LOSS_AUTO,
+    QM_ON_LOSS_FAILOVER,
+    QM_ON_LOSS_WAIT
+} qm_on_loss;
 
 /* The values in effect.  Strings belong to the qm_config. */
 typedef struct {
@@ -38,6 +43,7 @@ typedef struct {
     unsigned boot_time_s;
     qm_codec compress;
     unsigned threads; /* for a saved state; 0: as many as there are to spare */
+    qm_on_loss on_storage_loss;
     unsigned reconnect_limit_s;
     bool allow_unfenced; /* disks: a target without reservations is taken */
     bool guest_queues;   /* … their gates serve the guest's own queues */

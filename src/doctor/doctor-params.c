@@ -36,3 +36,17 @@ cli_check_old_nodes(cli_examination *x, const qm_vm_report *vm)
                                  "what all nodes understand",
                                  id));
 }
+
+void
+cli_check_storage_loss(cli_examination *x, const qm_vm_report *vm)
+{
+    const char *id = vm->target->resource;
+
+    if (qm__config_given(vm->target->config, "on_storage_loss") == NULL)
+        cli_find(
+            x, CLI_INFO, id,
+            g_strdup("it does not fail over if its node loses a file server or "
+                     "Ceph, "
+                     "and is powered off if all nodes lose an iSCSI target"),
+            g_strdup_printf("quickmig set %s on_storage_loss=failover", id));
+}

@@ -9,6 +9,7 @@
 #include "base/patience.h"
 #include "engine/definition/definition-sync.h"
 #include "engine-private.h"
+#include "give-way.h"
 #include "base/url.h"
 #include "engine/migrate/transport.h"
 
@@ -27,6 +28,7 @@ qm__engine_new(const qm_engine_setup *setup)
     e->report_opaque = setup->report_opaque;
     e->urgent = setup->urgent;
     e->names_log = setup->names_log;
+    e->scheduled = setup->scheduled;
     qm__timeouts_for(setup->timeout_ms, e->began, &e->t);
     return e;
 }
@@ -112,7 +114,8 @@ patiently(qm_engine *e, bool known, bool (*step)(qm_engine *, GError **),
 
         if (step(e, &why))
             return true;
-        if (!qm__patience_again(&patience, why))
+        if (!qm__engine_may_continue(e, NULL) ||
+            !qm__patience_again(&patience, why))
             return qm__propagate(error, &why);
         if (why->code != reported)
             qm__engine_report(e, "open", "%s; trying again", why->message);
@@ -173,6 +176,7 @@ qm__engine_close(qm_engine *e)
     g_clear_pointer(&e->vault_secret, qm__secret_free);
     g_clear_pointer(&e->image_key, qm__image_key_free);
     g_clear_pointer(&e->was_full, qm__mount_unref);
+    g_clear_error(&e->failover);
     g_clear_pointer(&e->mount, g_free);
     g_clear_pointer(&e->mounted_by, g_free);
     g_clear_pointer(&e->xml, g_free);

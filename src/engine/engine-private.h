@@ -46,6 +46,7 @@ struct qm_engine {
     void *report_opaque;
     bool urgent;
     bool names_log;
+    bool scheduled;
 
     qm_cluster *cluster;
     qm_vault *vault;
@@ -90,7 +91,8 @@ struct qm_engine {
     qm_live *live;        /* of a live save under way; NULL: none */
     qm_early *early;      /* a boot that is being prepared; NULL: none */
     qm_turn *turn;        /* its memory may be copied; NULL: not asked for */
-    bool late;            /* its turn would have come too late */
+    bool late;       /* its turn would come too late, or a failover waits */
+    bool background; /* this start goes on after Pacemaker's action */
     char *firmware_doubt; /* for the history of a boot; see firmware.h */
     qm_copy copy;
     const qm_transport *transport; /* of a migration; NULL: the vault */
@@ -103,6 +105,11 @@ struct qm_engine {
     bool leaving;    /* the guest returns to libvirt */
     bool rehearsal;  /* the VM runs elsewhere: its files must not be touched */
     bool plain_stop; /* its save is not part of a move with its storage */
+    /* Arranges to finish later, and may reword @why; see give-way.h.  False,
+     * or NULL: the work has to be finished now. */
+    bool (*give_way)(qm_engine *e, GError **why);
+    GError *failover;   /* that was waiting at the last query; NULL: none */
+    int64_t next_query; /* monotonic µs */
     bool last_save_known;
     qm_history last_save; /* zero: there was none */
 };

@@ -121,6 +121,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/integrity/vault-mount.c \
 	src/engine/integrity/watermark.c \
 	src/engine/integrity/watermark.h \
+	src/engine/give-way.c \
+	src/engine/give-way.h \
 	src/engine/local.c \
 	src/engine/local.h \
 	src/engine/migrate/clear-failure.c \
@@ -146,6 +148,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/vault/transport-vault.c \
 	src/engine/migrate/worker.c \
 	src/engine/migrate/worker.h \
+	src/engine/outage/lost-disks.c \
+	src/engine/outage/lost-disks.h \
 	src/engine/outage/share-outage.c \
 	src/engine/outage/share-outage.h \
 	src/engine/outage/start-failure.c \

@@ -14,11 +14,11 @@
 #include "base/runtime.h"
 #include "base/secret.h"
 #include "storage/iscsi/ways.h"
+#include "engine/fencing/iscsi/gate-client.h"
 #include "settings.h"
 
 #define INPUT_MAX         (64 * 1024) /* bytes */
 #define RECONNECT_DEFAULT 120         /* s */
-#define RECONNECT_MAX     86400       /* s */
 
 typedef struct {
     JsonObject *object;
@@ -199,8 +199,8 @@ read_members(reader *r, gate_settings *s)
     s->node_id = (uint16_t) number(r, "node_id", 1, UINT16_MAX, 0);
     s->qemu_uid = (uid_t) number(r, "qemu_uid", 0, UINT32_MAX - 1, -1);
     s->qemu_gid = (gid_t) number(r, "qemu_gid", 0, UINT32_MAX - 1, -1);
-    s->reconnect_limit_s = (unsigned) number(r, "reconnect_limit_s", 1,
-                                             RECONNECT_MAX, RECONNECT_DEFAULT);
+    s->reconnect_limit_s = (unsigned) number(
+        r, "reconnect_limit_s", 1, QM_GATE_NO_LIMIT, RECONNECT_DEFAULT);
     s->check_quorum = boolean(r, "check_quorum", true);
     s->allow_unfenced = boolean(r, "allow_unfenced", false);
     s->serial = text(r, "serial", false);

@@ -41,6 +41,8 @@
 #include "virt/virt-open.h"
 #include "virt/vm-room.h"
 #include "engine/engine.h"
+#include "base/strv.h"
+#include "engine/action/postpone.h"
 
 #define URI          "qemu:///system"
 #define AGAIN_S      2
@@ -148,8 +150,11 @@ report_if_lost(const qm_events *events, const report *r, const qm_local *note)
     int64_t until = r->how == END_BY_GUEST ? qm__deadline_in(MONITOR_ENDS) : 0;
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GError) why = NULL;
+    g_auto(GStrv) postponed = qm__postponed_stops();
     const char *how;
 
+    if (qm__strv_has(postponed, note->resource))
+        return; /* the reconciler has it probed, or its monitor finds it */
     if (!qm__lock_take(path, "looking for its end", until, &lock, &why) ||
         !is_still_noted(r->uuid, note->generation) || !has_ended(r->uuid, &how))
         return;

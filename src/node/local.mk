@@ -24,7 +24,6 @@ src_node_quickmigd_SOURCES = \
 	src/node/nfs-client.h \
 	src/node/node.h \
 	src/node/pool-trial.c \
-	src/node/probes.c \
 	src/node/process.c \
 	src/node/publish-health.c \
 	src/node/publish-health.h \
@@ -36,10 +35,18 @@ src_node_quickmigd_SOURCES = \
 	src/node/requests.c \
 	src/node/requests.h \
 	src/node/rbd/stale-guests.c \
-	src/node/stop-retry.c \
-	src/node/stop-retry.h \
-	src/node/storage-retry.c \
-	src/node/storage-retry.h \
+	src/node/reconcile/apply.c \
+	src/node/reconcile/decide.c \
+	src/node/reconcile/decide.h \
+	src/node/reconcile/destinations.c \
+	src/node/reconcile/loss-report.c \
+	src/node/reconcile/memory.c \
+	src/node/reconcile/memory.h \
+	src/node/reconcile/observe.c \
+	src/node/reconcile/pass.h \
+	src/node/reconcile/reconcile.c \
+	src/node/reconcile/reconcile.h \
+	src/node/reconcile/tasks.c \
 	src/node/storage.c \
 	src/node/survey-check.c \
 	src/node/survey-evacuate.c \

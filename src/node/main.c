@@ -18,10 +18,12 @@
 #include "nfs-client.h"
 #include "node.h"
 #include "rehearsals.h"
+#include "base/daemon.h"
 #include "base/runtime.h"
 #include "engine/data/scratch-files.h"
 #include "base/timeouts.h"
 #include "base/harden.h"
+#include "node/reconcile/reconcile.h"
 #include "requests.h"
 #include "idle-copies.h"
 
@@ -177,7 +179,8 @@ on_signal(gpointer data)
 static int
 serve(node *n)
 {
-    g_autofree char *path = g_build_filename(qm__run_dir(), "node.lock", NULL);
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_DAEMON_LOCK, NULL);
     g_autoptr(GError) error = NULL;
 
     if (!qm__runtime_prepare(NULL, &error) ||
@@ -197,7 +200,7 @@ serve(node *n)
     n->fencing = qm__fencing_watch();
     qm__scratch_files_sweep(); /* after a crash of the node */
     qm__firmware_keep();
-    qm__probes_watch();
+    qm__reconcile_begin();
     qm__rehearsals_begin();
     if (take_seat(n) == G_SOURCE_CONTINUE)
         (void) g_timeout_add_seconds(TRY_AGAIN_S, take_seat, n);
@@ -210,6 +213,7 @@ serve(node *n)
         (void) kill(n->survey_pid, SIGKILL);
     qm__rehearsals_end();
     qm__survey_end();
+    qm__reconcile_end();
     leave_seat(n);
     qm__events_free(n->events);
     g_main_loop_unref(n->loop);
@@ -253,7 +257,7 @@ static const struct {
     {"--request", qm__request_main},       {"--send", send_main},
     {"--spread", qm__spread_main},         {"--survey", qm__survey_main},
     {"--try-pool", qm__pool_trial_main},   {"--watch", qm__watch_main},
-    {"--probes", qm__probes_main},
+    {"--reconcile", qm__reconcile_main},   {"--task", qm__task_main},
 };
 
 static const struct option options[] = {

@@ -62,12 +62,6 @@ void qm__survey_end(void);
  * carrier, and a survey is due.  @phases: NULL at first; the caller frees. */
 bool qm__uplinks_poll(char **phases);
 
-/* --- probes.c --- */
-
-/* Runs `quickmigd --probes` after each probe that finds a VM running. */
-void qm__probes_watch(void);
-int qm__probes_main(void);
-
 /* --- survey-evacuate.c --- */
 
 /* What `quickmigd --evacuate` does; see there. */

@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
+#include "base/daemon.h"
 #include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
@@ -114,6 +115,8 @@ qm__storage_tell(void)
 
     if (!qm__passed(same ? now.again_at : now.tell_at))
         return;
+    if (!same)
+        qm__reconcile_request();
     now.tell_at = qm__deadline_in(TELL_EVERY);
     /* Pacemaker may not have heard it, and a watcher that ends late takes back
      * what this one has told. */

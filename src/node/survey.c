@@ -19,8 +19,6 @@
 #include "definitions.h"
 #include "rating/uplinks.h"
 #include "pacemaker/cib.h"
-#include "pacemaker/probe-history.h"
-#include "pacemaker/rest.h"
 #include "domain/cpu.h"
 #include "rating/host.h"
 #include "base/log.h"
@@ -133,28 +131,6 @@ expire_changed(const survey *s)
     survey_write(s->dir, "changes", "", now->str);
 }
 
-/* Only while the cluster is idle, so that no transition is aborted. */
-static void
-remove_probe_duplicates(const survey *s)
-{
-    int64_t deadline = call_deadline(s);
-    bool idle = false;
-
-    QM_EACH_IN (const survey_vm, vm, s->vms) {
-        g_autofree char *entry =
-            vm->here ? qm__probe_duplicate_find(s->cib, vm->resource, s->self)
-                     : NULL;
-        g_autoptr(GError) why = NULL;
-
-        if (entry == NULL)
-            continue;
-        if (!idle && (!qm__cluster_rests(NULL, deadline, &idle, NULL) || !idle))
-            return;
-        if (!qm__probe_duplicate_remove(entry, deadline, &why))
-            qm__info("%s: %s", vm->resource, why->message);
-    }
-}
-
 static bool
 check(survey *s, GError **error)
 {
@@ -163,7 +139,6 @@ check(survey *s, GError **error)
     if (!survey_check(s, &catalog, error))
         return false;
     s->uplinks = survey_uplinks(s->vms, catalog, s->deadline);
-    remove_probe_duplicates(s);
     return true;
 }
 

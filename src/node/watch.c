@@ -6,8 +6,8 @@
  * them.  Where something has changed, the agent's monitor is run ahead of its
  * time; it notes it.  A merge or a copy
  * that ends does send an event: then the daemon wakes this process at once.
- * Now and then it looks at the disks' gates, too (storage.c), publishes the
- * guests' health, and retries starts and stops that failed for their storage.
+ * Now and then it looks at the disks' gates, too (storage.c), and publishes the
+ * guests' health.
  */
 #include "config.h"
 #include <poll.h>
@@ -29,8 +29,7 @@
 #include "node.h"
 #include "publish-health.h"
 #include "resource-agents/agent.h"
-#include "storage-retry.h"
-#include "stop-retry.h"
+#include "node/reconcile/reconcile.h"
 #include "engine/data/data-job.h"
 #include "idle-copies.h"
 
@@ -179,8 +178,7 @@ look_at_all(virConnectPtr conn, GHashTable *known)
     if (!gates)
         return;
     qm__storage_tell();
-    qm__storage_retry(health);
-    qm__stop_retry();
+    qm__reconcile_report_waiting(health);
     qm__health_publish(health->str);
 }
 

@@ -153,6 +153,8 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/protect/protect-pool.c \
 	src/ops/protect/protect-running.c \
 	src/ops/protect/protect-running.h \
+	src/ops/protect/interrupted.c \
+	src/ops/protect/interrupted.h \
 	src/ops/protect/protect.c \
 	src/ops/protect/protect.h \
 	src/ops/protect/reprotect.c \

@@ -153,17 +153,34 @@ qm__failure_is_forgotten(const qm_cib *cib, const char *resource,
            qm__cib_action(cib, resource, node, "last_failure") == NULL;
 }
 
+bool
+qm__start_may_be_retried(const qm_cib *cib, const char *resource)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
+
+    return r != NULL &&
+           qm__same(policy_of(cib, qm__rsc_op(r, "start")), "restart");
+}
+
+bool
+qm__retries_are_configured(const qm_cib *cib, const char *resource)
+{
+    const char *timeout =
+        qm__cib_meta(cib, qm__cib_primitive(cib, resource), "failure-timeout");
+
+    return !qm__cib_flag(cib, "start-failure-is-fatal", true) ||
+           (timeout != NULL && qm__cib_time(timeout) != 0);
+}
+
 qm_start_result
 qm__failed_start_find(const qm_cib *cib, const char *resource, const char *node,
                       bool timed_out)
 {
-    const qm_cib_rsc *primitive = qm__cib_primitive(cib, resource);
     const qm_cib_action *last = qm__cib_action(cib, resource, node, "last");
     const qm_cib_action *failure =
         qm__cib_action(cib, resource, node, "last_failure");
 
-    if (primitive == NULL ||
-        !qm__same(policy_of(cib, qm__rsc_op(primitive, "start")), "restart"))
+    if (!qm__start_may_be_retried(cib, resource))
         return QM_START_NOT_FAILED;
     if (last == NULL || last->status == QM_EXEC_PENDING)
         return QM_START_UNDECIDED;

@@ -34,7 +34,13 @@ typedef enum {
  * @timed_out: only a start that timed out counts.  Pure. */
 qm_start_result qm__failed_start_find(const qm_cib *cib, const char *resource,
                                       const char *node, bool timed_out);
-/* Clears that failure.  Other fail counts stay, also those of its group. */
+/* By the on-fail of its start.  Pure. */
+bool qm__start_may_be_retried(const qm_cib *cib, const char *resource);
+/* Has the administrator told Pacemaker how to retry the starts of this existing
+ * resource?  Pure. */
+bool qm__retries_are_configured(const qm_cib *cib, const char *resource);
+/* Clears a start's failure.  Other fail counts stay, also those of its group.
+ */
 bool qm__failed_start_clear(const char *resource, const char *node,
                             int64_t deadline, GError **error);
 

@@ -4,18 +4,73 @@
 #include "base/fail.h"
 #include "failover.h"
 #include "internal.h"
+#include "deferred.h"
+#include "pacemaker/simulate/related.h"
+
+/* Pacemaker fences a node that has this attribute.  Any positive number means
+ * true, so an administrator's request is told apart and never withdrawn. */
+#define TERMINATE "terminate"
+#define OURS      "2"
+
+static bool
+is_unrecovered(const qm_status_rsc *r, const char *own)
+{
+    return r->vm && r->failed && r->managed && !r->blocked &&
+           r->doing == NULL && r->nodes != NULL && !qm__same(r->id, own);
+}
+
+/* A VM that cannot start must not interrupt the others at each attempt. */
+static bool
+failed_while_running(const qm_cib *cib, const qm_status_rsc *r)
+{
+    const qm_cib_action *a =
+        qm__cib_action(cib, r->id, r->nodes->name, "last_failure");
+
+    return a != NULL &&
+           (qm__same(a->operation, "asyncmon") || a->interval_ms > 0);
+}
+
+/* Then the action may be a part of that recovery. */
+static bool
+is_related(const qm_cib *cib, const char *own, const char *other)
+{
+    g_autoptr(qm_related) related = qm__related_read(cib);
+
+    return own != NULL && qm__related(related, own, other);
+}
 
 bool
-qm__cluster_no_failover(int64_t deadline, GError **error)
+qm__cluster_no_failover(const char *own, int64_t deadline, GError **error)
 {
     g_autoptr(qm_status) status = NULL;
+    g_autoptr(qm_cib) cib = NULL;
 
     /* A partition without quorum recovers nothing. */
-    if (!qm__status_load(deadline, &status, NULL) || status->no_quorum)
+    if (!qm__status_load(deadline, &status, NULL) || status->no_quorum ||
+        status->stop_all)
         return true;
     QM_EACH (n, status->hosts)
-        if (n->unclean)
+        if (n->unclean && !qm__cannot_fence(status, n->name))
             return qm__fail(error, QM_ERROR_CANCELLED,
                             "the failover of node %s is waiting", n->name);
+    QM_EACH (r, status->resources)
+        if (is_unrecovered(r, own) &&
+            (cib != NULL || qm__cib_load(deadline, &cib, NULL)) &&
+            failed_while_running(cib, r) && !is_related(cib, own, r->id))
+            return qm__fail(error, QM_ERROR_CANCELLED,
+                            "the recovery of %s is waiting", r->id);
     return true;
+}
+
+bool
+qm__own_fencing_is_requested(const qm_cib *cib, const char *self)
+{
+    return qm__same(qm__cib_transient(cib, self, TERMINATE), OURS);
+}
+
+bool
+qm__own_fencing_request(bool wanted, int64_t deadline, GError **error)
+{
+    return qm__cluster_tell_now(TERMINATE, wanted ? OURS : NULL, deadline,
+                                error);
 }

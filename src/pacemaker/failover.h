@@ -8,10 +8,16 @@
  */
 #include <stdbool.h>
 #include <stdint.h>
-#include <quickmig/error.h>
+#include "pacemaker/model/cib-model.h"
 
-/* CANCELLED: a node has failed and is not fenced yet.  true also when Pacemaker
- * does not answer. */
-bool qm__cluster_no_failover(int64_t deadline, GError **error);
+/* CANCELLED: a node has failed and is not fenced yet, or a running VM that
+ * no constraint ties to @own has failed.  true also when Pacemaker does not
+ * answer. */
+bool qm__cluster_no_failover(const char *own, int64_t deadline, GError **error);
+
+/* Has quickmig asked Pacemaker to fence this node?  Pure. */
+bool qm__own_fencing_is_requested(const qm_cib *cib, const char *self);
+/* Asks for that, or withdraws the request. */
+bool qm__own_fencing_request(bool wanted, int64_t deadline, GError **error);
 
 #endif

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include <glib/gstdio.h>
-#include "base/runtime.h"
 #include "cib.h"
 #include "internal.h"
 #include "pacemaker/edit/elements.h"
@@ -97,27 +95,4 @@ qm__probe_duplicates_settle(int64_t deadline, GError **error)
 {
     return qm__cluster_await_rest(deadline, error) &&
            qm__probe_duplicates_remove(deadline, error);
-}
-
-static char *
-announcement_path(void)
-{
-    return g_build_filename(qm__run_dir(), "probed", NULL);
-}
-
-void
-qm__probe_announce(void)
-{
-    g_autofree char *path = announcement_path();
-
-    /* Otherwise quickmigd's next survey finds the entry. */
-    (void) g_file_set_contents(path, "", 0, NULL);
-}
-
-bool
-qm__probe_announced(void)
-{
-    g_autofree char *path = announcement_path();
-
-    return g_unlink(path) == 0;
 }

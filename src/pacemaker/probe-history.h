@@ -30,9 +30,4 @@ bool qm__probe_duplicates_remove(int64_t deadline, GError **error);
 /* The same once the cluster is idle, so that no migration is disturbed. */
 bool qm__probe_duplicates_settle(int64_t deadline, GError **error);
 
-/* From the agent to this node's quickmigd: a probe has found a VM running. */
-void qm__probe_announce(void);
-/* Has that happened since the last call? */
-bool qm__probe_announced(void);
-
 #endif

@@ -101,3 +101,14 @@ qm__cluster_await_rest_of(const char *resource, int64_t deadline,
         (void) poll(NULL, 0, LOOK_MS); /* a sleep: no descriptors */
     }
 }
+
+bool
+qm__dc_is_idle(int64_t deadline)
+{
+    static const char *const request[] = {"dc-state", NULL};
+    g_autofree char *state = NULL;
+
+    return qm__library_call(request, NULL, "ask the DC", deadline, &state,
+                            NULL) &&
+           qm__same(g_strstrip(state), "S_IDLE");
+}

@@ -23,6 +23,9 @@ bool qm__cluster_await_rest(int64_t deadline, GError **error);
 bool qm__cluster_await_rest_of(const char *resource, int64_t deadline,
                                GError **error);
 
+/* Is no transition in progress?  It runs no scheduler.  False if unknown. */
+bool qm__dc_is_idle(int64_t deadline);
+
 /* The pure part.  @cib: the whole CIB, as text; @graph: what Pacemaker would do
  * then, as crm_simulate saves it.  @resource NULL: of all. */
 bool qm__rest_judge(const char *cib, const char *graph, const char *resource,

@@ -67,7 +67,7 @@ await_health() { # NAME HEALTH
 
 cib_has() { # XPATH
     local code=0
-    on n3 cibadmin --query --xpath "$1" >/dev/null 2>&1 || code=$?
+    on n2 cibadmin --query --xpath "$1" >/dev/null 2>&1 || code=$?
     return $((code == 105 ? 1 : code))
 }
 

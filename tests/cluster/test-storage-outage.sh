@@ -5,8 +5,8 @@
 # timeout: 600
 #
 # A VM whose start failed on every node for its storage starts by itself when
-# the storage is back.  Until then the failures stay visible, and those of other
-# causes stay for good.  Arguments: the steps to run.
+# the storage is back.  Until then the failures stay visible.
+# Arguments: the steps to run.
 set -euo pipefail
 # shellcheck source=tests/cluster/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -38,7 +38,7 @@ cleanups() { # VM
 
 has_polled() { # NODE VM COUNT
     [[ $(on "$1" sed -n 's/^polls=//p' \
-        "/run/quickmig/storage-retry/$2.ini" 2>/dev/null) -ge $3 ]]
+        "/run/quickmig/reconcile/$2.memo" 2>/dev/null) -ge $3 ]]
 }
 
 starts_by_itself() { # VM
@@ -115,7 +115,8 @@ other_causes() {
     await_failures off 0
     cluster_idle
     vm_is_gone off || die "a stopped VM was started"
-    has_failed_on odd 3 || die "a failure of another cause was cleared"
+    [[ $(cleanups odd) == 0 ]] || die "another cause is taken for an outage"
+    set_role odd Stopped
 }
 
 nbd_start() { # EXPORT

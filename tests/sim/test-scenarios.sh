@@ -5,5 +5,6 @@
 #
 # Variations of logic, on the simulated cluster.
 cd "$(dirname "$0")" || exit
-mapfile -t names < <(basename -s .sim scenarios/*.sim | grep -vxE 'oracle|sweeps')
+mapfile -t names < <(basename -s .sim scenarios/*.sim |
+    grep -vxE 'oracle|sweeps|give-way|lost-storage|retries')
 exec ./run "${names[@]}"

@@ -295,6 +295,12 @@ check_PROGRAMS += tests/unit/probe_history_test
 TESTS += tests/unit/probe_history_test
 tests_unit_probe_history_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
+check_PROGRAMS += tests/unit/reconcile_decide_test
+TESTS += tests/unit/reconcile_decide_test
+tests_unit_reconcile_decide_test_SOURCES = \
+	tests/unit/reconcile_decide_test.c src/node/reconcile/decide.c
+tests_unit_reconcile_decide_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
+
 check_PROGRAMS += tests/unit/storage_wait_test
 TESTS += tests/unit/storage_wait_test
 tests_unit_storage_wait_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)

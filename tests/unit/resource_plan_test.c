@@ -56,11 +56,13 @@ checks_of_a_new_resource(void **state)
         bool has_agent;
         const char *choice, *expected;
     } rows[] = {
-        {NULL, false, NULL, "protect_networks=true"},
-        {CIB(""), true, NULL, "protect_networks=true health_check=report"},
+        {NULL, false, NULL, "protect_networks=true on_storage_loss=failover"},
+        {CIB(""), true, NULL,
+         "protect_networks=true on_storage_loss=failover health_check=report"},
         {current, true, "restart",
-         "protect_networks=true health_check=restart"},
-        {current, true, "off", "protect_networks=true health_check=off"},
+         "protect_networks=true on_storage_loss=failover health_check=restart"},
+        {current, true, "off",
+         "protect_networks=true on_storage_loss=failover health_check=off"},
         {current, false, "restart", NULL},
         {early, true, NULL, ""},
         {early, true, "off", ""},
@@ -83,7 +85,9 @@ former_parameters_win(void **state)
         g_strsplit("health_check restart protect_networks false", " ", -1);
     g_autofree char *words = planned(NULL, true, NULL, more);
 
-    assert_string_equal(words, "health_check=restart protect_networks=false");
+    assert_string_equal(
+        words,
+        "health_check=restart protect_networks=false on_storage_loss=failover");
 }
 
 int

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-/* Which failed starts are retried after a storage outage, and when. */
+/* Which failed starts are retried after a storage outage. */
 #include "config.h"
 #include "base/timeouts.h"
 #include "engine/outage/storage-wait.h"
@@ -11,71 +11,21 @@
 
 #define T0 (5000 * QM_S)
 
-static const qm_params params = {.vault = "/v", .hypervisor = "qemu:///system"};
-
-/* NULL: nothing waits. */
-static qm_storage_wait *
-first(int64_t now)
-{
-    g_autoptr(GPtrArray) all = qm__storage_wait_list(now);
-
-    return all->len > 0 ? g_ptr_array_steal_index(all, 0) : NULL;
-}
-
 static void
-retries_back_off(void **state)
+a_start_counts_once_it_has_failed(void **state)
 {
-    static const int64_t delays[] = {0, 15, 30, 60, 120, 240, 480, 600, 600};
-    g_autoptr(qm_storage_wait) later = NULL;
-    int64_t now = T0;
+    const qm_storage_wait wait = {
+        .resource = (char *) "../b", .vault = (char *) "/v", .failed_at = T0};
+    g_autoptr(GPtrArray) early = NULL, due = NULL, removed = NULL;
 
-    for (size_t i = 0; i < G_N_ELEMENTS(delays); i++) {
-        g_autoptr(qm_storage_wait) wait = NULL;
-
-        CHECK_OK(qm__storage_wait_add("a", &params, now, true, &err));
-        wait = first(now);
-        assert_int_equal(wait->next_poll, now + delays[i] * QM_S);
-        now = wait->next_poll;
-        qm__storage_wait_retried(wait, now);
-        CHECK_OK(qm__storage_wait_update(wait, &err));
-        now += QM_S;
-    }
-    now += 3600 * QM_S; /* another outage */
-    CHECK_OK(qm__storage_wait_add("a", &params, now, true, &err));
-    later = first(now);
-    assert_int_equal(later->next_poll, now);
-    qm__storage_wait_remove("a");
-    assert_null(first(now));
-}
-
-static void
-polls_slow_down(void **state)
-{
-    qm_storage_wait wait = {0};
-
-    qm__storage_wait_postpone(&wait, T0);
-    assert_int_equal(wait.next_poll, T0 + 5 * QM_S);
-    for (int i = 0; i < 1000; i++)
-        qm__storage_wait_postpone(&wait, T0);
-    assert_int_equal(wait.next_poll, T0 + 30 * QM_S);
-}
-
-static void
-a_new_failure_is_not_settled_with_the_old(void **state)
-{
-    g_autoptr(qm_storage_wait) old = NULL, new = NULL;
-
-    CHECK_OK(qm__storage_wait_add("../b", &params, T0, false, &err));
-    assert_null(first(T0 - 1)); /* the start is in progress */
-    old = first(T0);
-    old->settled = true;
-    CHECK_OK(qm__storage_wait_update(old, &err));
-    assert_null(first(T0));
-    CHECK_OK(qm__storage_wait_add("../b", &params, T0 + 1, true, &err));
-    CHECK_OK(qm__storage_wait_update(old, &err));
-    new = first(T0 + 1);
-    assert_string_equal(new->resource, "../b");
+    CHECK_OK(qm__storage_wait_add(&wait, &err));
+    early = qm__storage_wait_list(T0 - 1);
+    due = qm__storage_wait_list(T0);
     qm__storage_wait_remove("../b");
+    removed = qm__storage_wait_list(T0);
+    assert_int_equal(early->len + removed->len, 0);
+    assert_int_equal(due->len, 1);
+    assert_string_equal(((qm_storage_wait *) due->pdata[0])->resource, "../b");
 }
 
 #define LAST(status) "<lrm_rsc_op id='a_last_0' op-status='" status "'/>"
@@ -167,9 +117,7 @@ int
 main(void)
 {
     const struct CMUnitTest tests[] = {
-        IN_SCRATCH(retries_back_off),
-        cmocka_unit_test(polls_slow_down),
-        IN_SCRATCH(a_new_failure_is_not_settled_with_the_old),
+        IN_SCRATCH(a_start_counts_once_it_has_failed),
         cmocka_unit_test(failures_that_count),
         cmocka_unit_test(forgotten_failures),
     };

@@ -13,9 +13,11 @@
  *
  * /var/lib/quickmig/postponed/RESOURCE holds "UUID PATH", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
- * null if there was no QEMU.  PATH is the mount, or the locked vault.
+ * null if there was no QEMU.  PATH is the mount, or the locked vault; it
+ * is empty if the stop waits for a LUN or for a failover.
  */
 #include "config.h"
+#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
@@ -30,10 +32,18 @@
 #include "postpone.h"
 #include "engine/outage/share-outage.h"
 #include "stop-request.h"
+#include "base/cause.h"
+#include "base/daemon.h"
+#include "engine/give-way.h"
+#include "engine/outage/lost-disks.h"
 
 #define POLL           (500 * QM_MS)
-#define POWEROFF_POLLS 6  /* between two queries of the CIB */
-#define RECORDED_S     10 /* until Pacemaker has recorded the failure */
+#define POWEROFF_POLLS 6 /* between two queries of the CIB */
+#define GIVE_WAY_MAX                                                           \
+    3 /* or a VM that keeps crashing would prevent the stop                    \
+       */
+#define GAVE_WAY   "gave-way" /* note: "GENERATION COUNT" */
+#define RECORDED_S 10         /* until Pacemaker has recorded the failure */
 
 /* @resource NULL: the directory. */
 static char *
@@ -125,7 +135,10 @@ postpone(qm_engine *e, const qm_local *vm, const char *awaited,
     }
     e->postponed = true;
     text = g_strconcat("its stop is postponed: ", cause, NULL);
-    (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE, text);
+    if (*awaited != '\0')
+        (void) qm__stall_set(vm->uuid, vm->generation, QM_GUEST_NO_STORAGE,
+                             text);
+    qm__reconcile_request();
     g_clear_error(error);
     g_set_error(error, QM_ERROR, QM_ERROR_TIMEOUT, "%s; quickmigd retries it",
                 text);
@@ -153,6 +166,32 @@ postpone_for_space(qm_engine *e, const qm_local *vm, const qm_mount *m,
         g_strdup_printf("%s (%s) is full", m->dir, m->source);
 
     return postpone(e, vm, m->dir, cause, error);
+}
+
+static unsigned
+count_giving_way(const qm_local *vm)
+{
+    g_autofree char *prefix = g_strdup_printf("%" PRIu64 " ", vm->generation);
+    g_autofree char *before = qm__note_read(vm->uuid, GAVE_WAY), *now = NULL;
+    unsigned count = 1;
+
+    if (before != NULL && g_str_has_prefix(before, prefix))
+        count += (unsigned) g_ascii_strtoull(before + strlen(prefix), NULL, 10);
+    now = g_strdup_printf("%s%u", prefix, count);
+    (void) qm__note_write(vm->uuid, GAVE_WAY, now, NULL); /* else once more */
+    return count;
+}
+
+bool
+qm__stop_give_way(qm_engine *e, GError **why)
+{
+    g_autofree char *cause = g_strdup_printf(
+        "%s: %s", qm__cause_text(QM_CAUSE_GIVES_WAY), (*why)->message);
+    qm_local vm;
+
+    return e->postponed || (qm__daemon_runs() && qm__engine_identify(e, &vm) &&
+                            count_giving_way(&vm) <= GIVE_WAY_MAX &&
+                            postpone(e, &vm, "", cause, why));
 }
 
 static bool
@@ -194,6 +233,39 @@ is_poweroff(qm_engine *e, const qm_local *vm)
     return e->params.stop_action == QM_STOP_POWEROFF;
 }
 
+static bool
+awaits_lun(const qm_engine *e)
+{
+    g_auto(qm_local) note = {0};
+
+    return e->params.on_storage_loss != QM_ON_LOSS_AUTO &&
+           qm__local_read(e->params.vault, &note, NULL) &&
+           qm__gates_loss(&note) != QM_LOSS_NONE &&
+           qm__vm_started(note.uuid) != 0;
+}
+
+static bool
+postpone_for_lun(qm_engine *e, GError **error)
+{
+    qm_local vm;
+
+    return qm__engine_identify(e, &vm) && !is_poweroff(e, &vm) &&
+           (e->cluster != NULL || qm__cluster_open(qm__engine_call(e, e->t.end),
+                                                   &e->cluster, NULL)) &&
+           postpone(e, &vm, "", "one of its LUNs is unreachable", error);
+}
+
+bool
+qm__stop_await_luns(qm_engine *e, GError **error)
+{
+    while (awaits_lun(e)) {
+        if (!qm__engine_is_patient(e))
+            return !postpone_for_lun(e, error);
+        g_usleep(POLL);
+    }
+    return true;
+}
+
 bool
 qm__stop_await_server(qm_engine *e, GError **error)
 {
@@ -230,6 +302,8 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
 
     if (!qm__engine_identify(e, &vm) || !has_memory_at_stake(&vm))
         return true;
+    if (awaits_lun(e) && postpone_for_lun(e, error))
+        return false;
     hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
                                                  : qm__outage_of_guest(vm.uuid);
     if (hung == NULL) {
@@ -249,9 +323,15 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
 
 static bool
 await_space(qm_engine *e, const qm_local *vm, const qm_mount *m, uint64_t bytes,
-            int64_t until)
+            int64_t until, GError **error)
 {
     for (unsigned polls = 0;; polls++) {
+        g_autoptr(GError) why = NULL;
+
+        if (!qm__engine_may_continue(e, &why)) {
+            g_clear_error(error);
+            return qm__propagate(error, &why);
+        }
         if (qm__has_space(m->dir, bytes))
             return true;
         if (polls == 0)
@@ -279,7 +359,7 @@ qm__stop_await_space(qm_engine *e, GError **error)
     if (full != NULL)
         return !is_poweroff(e, &vm) &&
                !postpone_for_space(e, &vm, full, error) &&
-               await_space(e, &vm, full, 0, until);
+               await_space(e, &vm, full, 0, until, error);
     if (g_error_matches(*error, QM_ERROR, QM_ERROR_NO_SPACE))
         vault = qm__remote_mount(e->params.vault);
     if (vault == NULL)
@@ -287,7 +367,7 @@ qm__stop_await_space(qm_engine *e, GError **error)
     /* The failed image has been freed.  With no more space than that, another
      * save would only fill the file system again, and pause its guests. */
     return await_space(e, &vm, vault, e->failed_bytes,
-                       MIN(until, qm__deadline_in(QM_OUTAGE_PATIENCE)));
+                       MIN(until, qm__deadline_in(QM_OUTAGE_PATIENCE)), error);
 }
 
 bool
@@ -340,19 +420,25 @@ can_succeed(const char *marker)
 {
     g_autofree char *text = NULL;
     g_autoptr(qm_mount) full = NULL;
+    g_auto(qm_local) note = {0};
     const char *awaited;
     uuid_t uuid;
 
     if (!g_file_get_contents(marker, &text, NULL, NULL) ||
-        strlen(text) <= UUID_STR_LEN)
+        strlen(text) < UUID_STR_LEN)
         return true;
     text[UUID_STR_LEN - 1] = '\0';
     awaited = text + UUID_STR_LEN;
     if (uuid_parse(text, uuid) == 0 && !uuid_is_null(uuid)) {
         if (qm__vm_started(uuid) == 0)
             return true;
+        if (qm__local_find_vm(uuid, &note) &&
+            qm__gates_loss(&note) != QM_LOSS_NONE)
+            return false;
         full = qm__full_mount_of_guest(uuid);
     }
+    if (*awaited == '\0')
+        return true;
     return (full == NULL || strcmp(full->dir, awaited) != 0) &&
            qm__path_responds(awaited, NULL) && !is_locked_vault(awaited);
 }
@@ -363,6 +449,14 @@ is_due(const char *marker)
     struct stat st;
 
     return stat(marker, &st) == 0 && ABS(time(NULL) - st.st_mtime) > RECORDED_S;
+}
+
+bool
+qm__postponed_stop_is_ready(const char *resource)
+{
+    g_autofree char *marker = marker_path(resource);
+
+    return is_due(marker) && can_succeed(marker);
 }
 
 /* The hold is removed at once: in standby, quickmigd stops after its last VM.
@@ -393,7 +487,7 @@ qm__postponed_stop_poll(const char *resource, int64_t deadline,
     g_autoptr(qm_lock) lock = NULL;
     g_autoptr(GError) why = NULL;
 
-    if (!is_due(marker) || !can_succeed(marker) ||
+    if (!qm__postponed_stop_is_ready(resource) ||
         !lock_hold(resource, 0, &lock, NULL) || !is_due(marker))
         return true;
     if (!qm__cluster_open(deadline, &cluster, error))

@@ -4,13 +4,18 @@
 #define QM_POSTPONE_H
 
 /*
- * A stop that cannot be completed while a file server is unreachable or full.
+ * A stop that cannot be completed while its storage is unreachable or full,
+ * or that would hold up a failover.
  */
 #include "engine/engine.h"
 
 /* Waits while the engine is patient.  False: the stop is postponed, and has to
  * fail. */
 bool qm__stop_await_server(qm_engine *e, GError **error);
+/* The same for gated disks, before the engine is opened. */
+bool qm__stop_await_luns(qm_engine *e, GError **error);
+/* For qm_engine.give_way. */
+bool qm__stop_give_way(qm_engine *e, GError **why);
 /* After a save has failed with @error: postpones the stop if a file system is
  * full, or else waits for space.  True: save again. */
 bool qm__stop_await_space(qm_engine *e, GError **error);
@@ -25,6 +30,8 @@ bool qm__stop_failed(qm_engine *e, GError **error);
 
 /* The resources whose stop was postponed on this node. */
 GStrv qm__postponed_stops(void);
+/* Has the cause ended? */
+bool qm__postponed_stop_is_ready(const char *resource);
 /* Lets Pacemaker try again once that can succeed, and later removes the hold.
  * @ret_retried: it did the first; NULL: do only the second. */
 bool qm__postponed_stop_poll(const char *resource, int64_t deadline,

@@ -19,6 +19,7 @@
 #include <string.h>
 #include "base/fail.h"
 #include "base/uuid-text.h"
+#include "engine/action/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/integrity/watermark.h"
 #include "storage/scsi/reservation.h"
@@ -238,6 +239,8 @@ qm__engine_probed(qm_engine *e)
     if (e->vm == NULL)
         return;
     qm__engine_tell_key(e);
-    if (e->vault != NULL)
-        qm__watermark_publish(e);
+    if (e->vault == NULL)
+        return;
+    qm__watermark_publish(e);
+    qm__note_remove(qm__engine_uuid(e), QM_NOTE_ARRIVING);
 }

@@ -25,6 +25,7 @@
 #include "engine/fencing/file/fencing-file.h"
 #include "vault/switchover.h"
 #include "hints/clocks.h"
+#include "engine/give-way.h"
 
 #define DOMAIN_AGAIN_MS 5
 #define CLOCK_AT_MOST   (200 * QM_MS) /* the guest is paused meanwhile */
@@ -90,7 +91,8 @@ static bool
 stream_in(qm_engine *e, const qm_following *following, qm_load *load,
           GError **error)
 {
-    static const qm_following complete;
+    const qm_following complete = {.keep_going = qm__engine_may_continue,
+                                   .opaque = e};
     const qm_following *f = following != NULL ? following : &complete;
     qm_image_reader *r;
     qm_store *store;

@@ -17,6 +17,7 @@
 #include "engine/firmware/firmware.h"
 #include "engine/integrity/watermark.h"
 #include "reclaim.h"
+#include "engine/action/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/migrate/direct/switchover.h"
 #include "engine/hotplug/disk-move.h"
@@ -340,6 +341,14 @@ has_turn(qm_engine *e, GError **error)
                                 error);
 }
 
+/* The image stays valid, and the agent restores it in the background. */
+static bool
+restore_later(qm_engine *e, GError **why)
+{
+    e->late = true;
+    return true;
+}
+
 /* @migrating: the source has just written the record, and the guest is paused.
  */
 static bool
@@ -354,6 +363,7 @@ start_locked(qm_engine *e, bool migrating, GError **error)
     e->found = running;
     if (running)
         return true;
+    e->give_way = e->scheduled && !e->background ? restore_later : NULL;
     if (!has_turn(e, error))
         return false;
     if (qm__idle_exists(qm__engine_uuid(e))) {
@@ -381,6 +391,7 @@ end(qm_engine *e)
         (void) qm__engine_note(e, e->record.generation, NULL);
     qm__watermark_raise(e);
     qm__engine_done(e);
+    qm__note_remove(qm__engine_uuid(e), QM_NOTE_ARRIVING);
     qm__engine_end_turn(e);
     qm__sources_watch(e);
     g_clear_pointer(&e->lock, qm__lock_release);

@@ -79,3 +79,23 @@ qm__stop_request_apply(qm_engine *e)
                           names[e->params.stop_action]);
     return true;
 }
+
+void
+qm__stop_keep_arrival(qm_engine *e)
+{
+    g_autofree char *note = qm__note_read(qm__engine_uuid(e), QM_NOTE_ARRIVING);
+    g_autoptr(qm_cib) cib = NULL;
+    const qm_cib_rsc *r;
+
+    if (note == NULL || e->params.stop_action == QM_STOP_SAVE ||
+        e->resource == NULL ||
+        !qm__cib_load(qm__engine_call(e, qm__deadline_in(QUERY_TIME)), &cib,
+                      NULL))
+        return;
+    r = qm__cib_primitive(cib, e->resource);
+    if (r == NULL || qm__cib_is_stopped(cib, r))
+        return;
+    qm__engine_report(
+        e, "stop", "Pacemaker has abandoned its migration: saving the guest");
+    e->params.stop_action = QM_STOP_SAVE;
+}

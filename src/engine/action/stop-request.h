@@ -23,4 +23,11 @@ qm__stop_request_find(const qm_cib *cib, const char *resource,
  * e->params.stop_action is set to it. */
 bool qm__stop_request_apply(qm_engine *e);
 
+/* If Pacemaker chooses another destination during a migration, it stops the VM
+ * on the first one, where a worker may have resumed the guest already.  This
+ * note exists until Pacemaker knows that the guest runs here. */
+#define QM_NOTE_ARRIVING "arriving"
+/* Makes such a stop a save, unless the VM is to stay stopped. */
+void qm__stop_keep_arrival(qm_engine *e);
+
 #endif

@@ -4,7 +4,8 @@
  * stop: afterwards nothing of the VM runs here, and the record does not say
  * so either.  A stop that fails gets the node fenced, so it falls back from
  * save to shutdown to destroy within its time; it fails only where it cannot
- * tell.  An unreachable or full file server postpones it (postpone.h).
+ * tell.  Unreachable or full storage postpones it, and so does a failover that
+ * waits for it (postpone.h).
  */
 #include "config.h"
 #include <inttypes.h>
@@ -98,6 +99,8 @@ shut_down(qm_engine *e, qm_kill_reason or_else, GError **error)
             failed ? "the guest shut down: it failed its health checks"
                    : "the guest shut down",
             error);
+    if (e->postponed)
+        return qm__propagate(error, &why);
     qm__engine_report(e, "stop", "the guest did not shut down: %s",
                       why->message);
     return force_off(e, or_else, error);
@@ -174,6 +177,8 @@ save_patiently(qm_engine *e, GError **error)
     unsigned tries = 0;
 
     while (!qm__engine_save(e, NULL, ahead > 0 ? ahead : until, &why)) {
+        if (e->postponed)
+            return qm__propagate(error, &why);
         if (ahead > 0 && e->record.state == QM_STATE_RUNNING) {
             qm__engine_report(e, "save", "%s; now with the guest paused",
                               why->message);
@@ -190,14 +195,16 @@ save_patiently(qm_engine *e, GError **error)
 }
 
 /* A guest whose turn will not come is told at once: it has all the time to shut
- * down. */
+ * down.  Sets @error only if the stop is postponed. */
 static bool
-has_turn(qm_engine *e)
+has_turn(qm_engine *e, GError **error)
 {
     g_autoptr(GError) why = NULL;
 
     if (qm__engine_take_turn(e, save_size(e), e->t.work, false, &why))
         return true;
+    if (e->postponed)
+        return qm__propagate(error, &why);
     qm__engine_report(e, "stop",
                       "%s: shutting the guest down instead; quickmig doctor "
                       "shows what to change",
@@ -223,7 +230,8 @@ save_or_shut_down(qm_engine *e, GError **error)
     bool again = true;
 
     for (unsigned tries = 1;
-         again && !has_crashed(e) && save_fits(e) && has_turn(e); tries++) {
+         again && !has_crashed(e) && save_fits(e) && has_turn(e, error);
+         tries++) {
         g_autoptr(GError) why = NULL;
 
         if (save_patiently(e, &why)) {
@@ -237,7 +245,8 @@ save_or_shut_down(qm_engine *e, GError **error)
             e->record.state != QM_STATE_RUNNING)
             return qm__propagate(error, &why);
         qm__engine_end_turn(e); /* other VMs need not wait with this one */
-        again = tries < SAVES_MAX && qm__stop_await_space(e, &why);
+        again =
+            !e->postponed && tries < SAVES_MAX && qm__stop_await_space(e, &why);
         if (e->postponed)
             return qm__propagate(error, &why);
         if (e->params.stop_action == QM_STOP_POWEROFF) /* asked for meanwhile */
@@ -246,7 +255,7 @@ save_or_shut_down(qm_engine *e, GError **error)
                           again ? "trying again"
                                 : "shutting the guest down instead");
     }
-    return shut_down(e, QM_KILL_NO_STOP, error);
+    return !e->postponed && shut_down(e, QM_KILL_NO_STOP, error);
 }
 
 /* Pacemaker starts no failover before this stop has ended, and a guest that
@@ -258,6 +267,8 @@ shut_down_or_save(qm_engine *e, bool requested, GError **error)
 
     if (ask_guest(e, true, &why))
         return power_off(e, "the guest shut down", error);
+    if (e->postponed)
+        return qm__propagate(error, &why);
     qm__engine_report(e, "stop", "the guest did not shut down: %s",
                       why->message);
     if (e->params.stop_action != QM_STOP_POWEROFF &&
@@ -272,12 +283,14 @@ power_down(qm_engine *e, GError **error)
 {
     bool requested = qm__stop_request_apply(e);
 
+    qm__stop_keep_arrival(e);
     qm__sources_settle(e);
     if (e->params.stop_action == QM_STOP_POWEROFF || has_crashed(e) ||
         !qm__disk_move_may_resume(qm__engine_uuid(e), NULL))
         return force_off(e, QM_KILL_FAILED, error);
     if (!is_sound(e))
         return shut_down(e, QM_KILL_FAILED, error);
+    e->give_way = e->scheduled ? qm__stop_give_way : NULL;
     return e->params.stop_action == QM_STOP_SAVE
                ? save_or_shut_down(e, error)
                : shut_down_or_save(e, requested, error);
@@ -372,6 +385,7 @@ stop_without_vault(qm_engine *e, const GError *why, GError **error)
 {
     qm_owner owner = qm__engine_owner(e);
 
+    e->give_way = NULL;
     if (!qm__engine_started_here(e)) {
         /* A QEMU that quickmig did not start may be the only copy. */
         if (owner == QM_OWNER_ALIVE ||

@@ -7,12 +7,14 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "engine/guest/shutdown.h"
 #include "engine/fencing/iscsi/reserved.h"
 #include "engine/engine-private.h"
 #include "virt/stall.h"
 #include "postpone.h"
+#include "engine/outage/start-failure.h"
 #include "engine/outage/share-outage.h"
 
 #define SEEN     "seen" /* note: when a monitor read the vault */
@@ -114,12 +116,12 @@ stop_noted(qm_engine *e, const qm_local *note, GError **error)
                             error) ||
         !connect_blind(e, note, error) || !end_blind(e, note, error))
         return false;
-    if (note->generation == 0)
-        return qm__fail(
-            error, QM_ERROR_IO,
-            "VM %s does not run here, but a start was interrupted and "
-            "its vault cannot be read: fix the storage first",
-            note->name);
+    /* A guessed generation must not be released: it may be used later. */
+    if (note->generation == 0) {
+        qm__engine_start_unsettled(e);
+        qm__local_remove(e->params.vault);
+        return true;
+    }
     if (!qm__cluster_publish_released(e->cluster, note->uuid, note->generation,
                                       qm__engine_call(e, e->t.end), error))
         return false;
@@ -211,8 +213,10 @@ qm__engine_is_stalled(qm_engine *e, const GError *why)
         qm__vm_started(note.uuid) != 0 && holds_disks(e, &note, NULL)) {
         text = qm__mount_outage_text(hung);
         if (qm__stall_set(note.uuid, note.generation, QM_GUEST_NO_STORAGE,
-                          text))
+                          text)) {
             qm__engine_report(e, "storage", "%s: the VM waits here", text);
+            qm__reconcile_request();
+        }
     }
     return text != NULL;
 }

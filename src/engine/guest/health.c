@@ -22,6 +22,7 @@
 #include "virt/vm-crash.h"
 #include "virt/vm-states.h"
 #include "engine/engine-private.h"
+#include "engine/outage/lost-disks.h"
 
 #define LOOK_AGAIN (100 * QM_MS) /* whether the command has ended */
 /* For a guest that was well: every second monitor of the usual interval. */
@@ -85,19 +86,6 @@ is_agent_connected(const checkup *c)
            qm__domain_agent_connected(xml);
 }
 
-static bool
-waits_for_disk(const checkup *c)
-{
-    qm_gate_status gate;
-
-    for (char **disk = c->vm.disks; disk != NULL && *disk != NULL; disk++)
-        if (qm__gate_poll(c->vm.uuid, *disk, qm__engine_call(c->e, c->e->t.end),
-                          &gate, NULL) &&
-            gate.state == QM_GATE_RECONNECTING)
-            return true;
-    return false;
-}
-
 /* Over a connection of its own: libvirt holds back other calls meanwhile. */
 static void
 check_agent(checkup *c)
@@ -125,7 +113,7 @@ check_agent(checkup *c)
         return;
     c->agent_checked = c->result == QM_CHECK_PASSED ||
                        e->params.health_check == QM_CHECK_OFF ||
-                       !waits_for_disk(c);
+                       !qm__gates_loss(&c->vm) != QM_LOSS_NONE;
 }
 
 /* --- crashes ------------------------------------------------------------- */

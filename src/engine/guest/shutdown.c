@@ -10,7 +10,7 @@
 #include "virt/agent-reply.h"
 #include "virt/health.h"
 #include "virt/vm-states.h"
-#include "pacemaker/failover.h"
+#include "engine/give-way.h"
 #include "engine/action/stop-request.h"
 #include "engine/engine-private.h"
 #include "engine/hotplug/disk-move.h"
@@ -78,19 +78,15 @@ keep_waiting(void *opaque, GError **error)
     if (++w->rounds % 3 == 0 && qm__stop_request_apply(e) &&
         e->params.stop_action == QM_STOP_POWEROFF)
         return qm__fail(error, QM_ERROR_CANCELLED, "poweroff was requested");
-    /* Pacemaker is asked once at first, then only after a node has left. */
-    return !w->yield ||
-           (w->rounds > 1 && qm__cluster_still_whole(e->cluster, NULL)) ||
-           qm__cluster_no_failover(qm__engine_call(e, e->t.fallback), error);
+    return qm__engine_may_continue(e, error) &&
+           (!w->yield || qm__engine_no_failover(e, error));
 }
 
 bool
 qm__engine_ask_off(qm_engine *e, const uint8_t *uuid, bool yield,
                    GError **error)
 {
-    waiting w = {.e = e,
-                 .uuid = uuid,
-                 .yield = yield && qm__cluster_remember(e->cluster, NULL)};
+    waiting w = {.e = e, .uuid = uuid, .yield = yield};
     GError *why = NULL;
     int64_t time = allowed(e, uuid);
     int64_t limit =

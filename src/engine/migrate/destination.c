@@ -25,6 +25,7 @@
 #include "hints/pace.h"
 #include "image/stream.h"
 #include "worker.h"
+#include "engine/action/stop-request.h"
 #include "engine/engine-private.h"
 #include "transport.h"
 
@@ -465,7 +466,9 @@ receive_locked(qm_engine *e, const qm_message *offer, GError **error)
     const qm_transport *transport = qm__transport_of(offer->job.direct);
     receiver r = receiver_of(e, offer);
 
-    if (!may_begin(&r, error) || !transport->receive(e, offer, error))
+    if (!may_begin(&r, error) ||
+        !qm__note_write(qm__engine_uuid(e), QM_NOTE_ARRIVING, "yes\n", error) ||
+        !transport->receive(e, offer, error))
         return false;
     unbar(e);
     qm__engine_done(e);

@@ -10,6 +10,7 @@
 #include "queue-wait.h"
 #include "worker.h"
 #include "base/fail.h"
+#include "engine/give-way.h"
 #include "engine/engine-private.h"
 
 #define LOOK_FIRST (50 * QM_MS)
@@ -51,7 +52,8 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
                 "on this node",
                 qm_vault_get_info(e->vault)->name);
         }
-        if (move && !qm__cluster_still_whole(e->cluster, error))
+        if (!(move ? qm__cluster_still_whole(e->cluster, error)
+                   : qm__engine_may_continue(e, error)))
             return false;
         qm__worker_alive(qm__engine_uuid(e)); /* if this is one */
         g_usleep((gulong) nap);
@@ -103,6 +105,8 @@ qm__engine_say_later(qm_engine *e, GError **error)
 {
     g_autofree char *text = g_strdup_printf("%d\n", (int) getpid());
 
+    e->background = true;
+    e->give_way = NULL;
     return qm__note_write(qm__engine_uuid(e), LATER, text, error);
 }
 

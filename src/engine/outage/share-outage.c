@@ -7,6 +7,7 @@
 #include <uuid/uuid.h>
 #include "domain/sources.h"
 #include "engine/engine-private.h"
+#include "engine/give-way.h"
 #include "virt/stall.h"
 #include "share-outage.h"
 #include "vault/definition.h"
@@ -112,6 +113,15 @@ qm__outage_of_vm(const uint8_t *uuid, const char *vault)
     return hung != NULL ? hung : outage_of_definition(vault);
 }
 
+/* QEMU also writes logs and backups, and a definition also has CD-ROMs. */
+qm_mount *
+qm__outage_of_disks(const uint8_t *uuid, const char *vault)
+{
+    g_autoptr(qm_mount) written = find_for_guest(uuid, true, outage_at);
+
+    return written != NULL ? outage_of_definition(vault) : NULL;
+}
+
 qm_mount *
 qm__outage_of_node(void)
 {
@@ -141,10 +151,11 @@ qm__engine_identify(const qm_engine *e, qm_local *ret)
 }
 
 bool
-qm__engine_is_patient(const qm_engine *e)
+qm__engine_is_patient(qm_engine *e)
 {
     return e->params.stop_action != QM_STOP_POWEROFF &&
-           !qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call));
+           !qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call)) &&
+           qm__engine_no_failover(e, NULL);
 }
 
 bool

@@ -11,12 +11,14 @@
 #include "engine/engine.h"
 #include "engine/local.h"
 
-#define QM_OUTAGE_PATIENCE (30 * QM_S) /* failovers wait for a running stop */
+#define QM_OUTAGE_PATIENCE (30 * QM_S) /* other actions wait for a stop */
 
 /* Among the files that the VM's QEMU has open. */
 qm_mount *qm__outage_of_guest(const uint8_t *uuid);
 /* Among those, its @vault, and the disks of its definition. */
 qm_mount *qm__outage_of_vm(const uint8_t *uuid, const char *vault);
+/* Among the disks that the running guest writes to. */
+qm_mount *qm__outage_of_disks(const uint8_t *uuid, const char *vault);
 /* Among all mounts: any of them can block libvirtd. */
 qm_mount *qm__outage_of_node(void);
 /* One that responds, but has no space for the guest's writes. */
@@ -30,7 +32,7 @@ bool qm__guest_mounts_are_healthy(const uint8_t *uuid);
  */
 bool qm__engine_identify(const qm_engine *e, qm_local *ret);
 /* May the action still wait for a server? */
-bool qm__engine_is_patient(const qm_engine *e);
+bool qm__engine_is_patient(qm_engine *e);
 /* Has it waited long enough for one that still does not respond? */
 bool qm__engine_outage_lasts(qm_engine *e);
 

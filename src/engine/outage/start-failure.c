@@ -6,6 +6,7 @@
  * or QEMU where nothing else can open it.
  */
 #include "config.h"
+#include "base/daemon.h"
 #include "base/fail.h"
 #include "start-failure.h"
 #include "engine/engine-private.h"
@@ -100,6 +101,26 @@ qm__engine_reach_storage(qm_engine *e, uint64_t *ret_version, GError **error)
     return true;
 }
 
+bool
+qm__engine_can_fence_owner(qm_engine *e, GError **error)
+{
+    const qm_disk_owner owner = {e->record.owner.name, e->record.generation};
+    g_autoptr(GPtrArray) layers = NULL;
+    unsigned blocked;
+
+    if (!qm__engine_disks(e, QM_DISKS_BOOT, &layers, error))
+        return false;
+    QM_EACH_IN (const qm_disk, layer, layers) {
+        const qm_disk_ops *type = qm__disk_type(layer);
+        qm_disk_host host = host_of(e);
+
+        if (type->check_fencing != NULL && layer->depth == 0 &&
+            !type->check_fencing(layer, &host, &owner, &blocked, error))
+            return false;
+    }
+    return true;
+}
+
 /* QEMU has no deadline for opening a network disk, so it uses up the start's.
  */
 static bool
@@ -159,21 +180,31 @@ is_outage(qm_engine *e, const GError *failure)
 }
 
 static void
-record(qm_engine *e, int64_t failed_at, bool finished)
+record(qm_engine *e, qm_storage_wait wait)
 {
     g_autoptr(GError) why = NULL;
 
-    if (!qm__storage_wait_add(e->resource, &e->params, failed_at, finished,
-                              &why))
-        qm__engine_report(e, "storage", "an outage would need a cleanup: %s",
+    wait.resource = (char *) e->resource;
+    wait.vault = (char *) e->params.vault;
+    wait.hypervisor = (char *) e->params.hypervisor;
+    if (!qm__storage_wait_add(&wait, &why))
+        qm__engine_report(e, "storage", "an outage would be retried late: %s",
                           why->message);
+}
+
+/* While the start waits to open its vault. */
+static bool
+will_be_retried(qm_engine *e, GError **why)
+{
+    return qm__daemon_runs();
 }
 
 /* Only a file system that hangs makes a start miss its deadlines. */
 void
 qm__engine_start_begins(qm_engine *e)
 {
-    record(e, e->began + e->t.action, false);
+    e->give_way = will_be_retried;
+    record(e, (qm_storage_wait){.failed_at = e->began + e->t.action});
 }
 
 void
@@ -183,8 +214,21 @@ qm__engine_start_ended(qm_engine *e, const GError *failure)
         qm__storage_wait_remove(e->resource);
         return;
     }
-    record(e, qm__now(), true);
+    record(e, (qm_storage_wait){.failed_at = qm__now(), .finished = true});
+    qm__reconcile_request();
     qm__engine_report(e, "storage",
                       "the storage is unreachable; quickmigd allows a start on "
                       "this node again when it is back");
+}
+
+void
+qm__engine_start_unsettled(qm_engine *e)
+{
+    if (e->resource != NULL)
+        record(e, (qm_storage_wait){.failed_at = qm__now(),
+                                    .finished = true,
+                                    .unsettled = true});
+    qm__engine_report(e, "stop",
+                      "a start was interrupted, and its vault is unreachable; "
+                      "the next probe or start here settles its record");
 }

@@ -13,10 +13,15 @@
 void qm__engine_start_begins(qm_engine *e);
 /* After it.  @failure: NULL: it succeeded. */
 void qm__engine_start_ended(qm_engine *e, const GError *failure);
+/* A stop has ended an interrupted start without its vault. */
+void qm__engine_start_unsettled(qm_engine *e);
 
 /* Reads from the vault and from each disk of an open engine; takes no lock or
  * reservation.  @ret_version changes whenever a disk file does. */
 bool
 qm__engine_reach_storage(qm_engine *e, uint64_t *ret_version, GError **error);
+/* After that: would the storage that fences QEMU's own connections reject the
+ * owner's writes after a takeover? */
+bool qm__engine_can_fence_owner(qm_engine *e, GError **error);
 
 #endif

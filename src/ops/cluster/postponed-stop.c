@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <poll.h>
+#include "base/cause.h"
 #include "base/timeouts.h"
 #include "cluster-retry.h"
 #include "pacemaker/change.h"
@@ -33,6 +34,18 @@ qm__is_postponed(const qm_op_context *ctx, const char *resource)
     g_autofree char *reason = query_reason(ctx, resource);
 
     return reason != NULL;
+}
+
+/* The failure may have been cleared since the caller saw it. */
+bool
+qm__block_is_brief(const qm_op_context *ctx, const char *resource)
+{
+    g_autofree char *reason = query_reason(ctx, resource);
+    g_auto(qm_placement) at = {0};
+
+    if (reason != NULL)
+        return qm__cause_of_exit(reason) == QM_CAUSE_GIVES_WAY;
+    return qm__placement_poll(resource, "", &at, NULL, NULL) && !at.blocked;
 }
 
 bool

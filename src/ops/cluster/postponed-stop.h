@@ -16,5 +16,7 @@ bool qm__refuse_blocked(const qm_op_context *ctx, const char *resource,
 /* Lets Pacemaker repeat that stop now, and waits until it has. */
 bool
 qm__retry_postponed(const char *resource, int64_t deadline, GError **error);
+/* Does the blocked @resource only wait for another one's failover? */
+bool qm__block_is_brief(const qm_op_context *ctx, const char *resource);
 
 #endif

@@ -9,6 +9,7 @@
 #include "pacemaker/cib.h"
 #include "cluster-retry.h"
 #include "pacemaker/probe-history.h"
+#include "pacemaker/rest.h"
 #include "postponed-stop.h"
 #include "resource-wait.h"
 #include "base/timeouts.h"
@@ -128,21 +129,27 @@ bool
 qm__await_resource(const qm_op_context *ctx, const char *id, qm_await what,
                    int64_t deadline, char **ret_node, GError **error)
 {
-    bool start = what == QM_AWAIT_STARTED;
+    bool start = what == QM_AWAIT_STARTED, gave_way = false;
 
     do {
         g_auto(qm_placement) at = {0};
 
         if (!qm__placement_poll(id, "", &at, NULL, error))
             return false;
+        /* After a postponed stop it is listed as stopped until its probe. */
+        if (gave_way && !at.blocked) {
+            gave_way = !qm__cluster_await_rest_of(id, deadline, NULL);
+            continue;
+        }
         if (has_reached(&at, what)) {
             if (start && ret_node != NULL)
                 *ret_node = g_strdup(at.nodes[0]);
             return true;
         }
-        if (at.found && at.blocked)
+        gave_way = at.found && at.blocked;
+        if (gave_way && !qm__block_is_brief(ctx, id))
             return fail_blocked(ctx, id, error);
-        if (start && at.found && at.failed && at.pending == NULL)
+        if (start && !gave_way && at.found && at.failed && at.pending == NULL)
             return qm__fail(error, QM_ERROR_IO,
                             "%s has failed to start; crm_mon -1rf shows why",
                             id);

@@ -12,6 +12,7 @@
 #include "ops/check/attached-disks.h"
 #include "firmware-transfer.h"
 #include "handover.h"
+#include "interrupted.h"
 #include "ops/check/preflight.h"
 #include "previous-params.h"
 #include "protect.h"
@@ -227,7 +228,7 @@ recreate_resource(const protection *p, const char *xml, GError **error)
 }
 
 static bool
-hand_over(protection *p, GError **error)
+hand_over(protection *p, qm_lock **journal, GError **error)
 {
     g_autofree char *xml = qm__vm_config_xml(p->plan, true);
 
@@ -239,8 +240,10 @@ hand_over(protection *p, GError **error)
     p->live = p->resuming ||
               ((p->defined & QM_DEFINED_ACTIVE) && !p->request->restart);
     if (p->live || p->before != NULL)
-        return qm__protect_guest(p, error);
+        return qm__protect_journal_begin(p, journal, error) &&
+               qm__protect_guest(p, error);
     if (!shut_down(p, error) || !import_firmware(p, error) ||
+        !qm__protect_journal_begin(p, journal, error) ||
         !qm__vm_undefine(p->vm, qm__op_deadline(p->ctx), error))
         return false;
     if (!qm__cib_apply(xml, error)) {
@@ -249,6 +252,17 @@ hand_over(protection *p, GError **error)
     }
     qm__adopt_forget(p->dom->uuid);
     return start_managing(p, qm__op_move_deadline(p->ctx), error);
+}
+
+static bool
+hand_over_with_journal(protection *p, GError **error)
+{
+    g_autoptr(qm_lock) journal = NULL;
+    bool ok = hand_over(p, &journal, error);
+
+    if (journal != NULL)
+        qm__protect_journal_end(p->plan->id);
+    return ok;
 }
 
 static bool
@@ -274,6 +288,7 @@ finish(protection *p, GError **error)
     int64_t deadline = qm__op_move_deadline(p->ctx);
     g_autoptr(qm_vault) vault = NULL;
 
+    qm__protect_journal_end(p->completed);
     if (!p->request->stopped &&
         !qm__await_resource(p->ctx, p->completed, QM_AWAIT_STARTED, deadline,
                             &p->node, error))
@@ -325,8 +340,9 @@ run(protection *p, qm_op_context *timed, GError **error)
     if ((!request->dry_run && !check_cluster(timed, error)) ||
         !qm__attached_disks_plan(timed, p->dom, request->dry_run, p->plan,
                                  error) ||
-        (!request->dry_run && (!make_vault(p, error) || !hand_over(p, error) ||
-                               !await_start(p, error))))
+        (!request->dry_run &&
+         (!make_vault(p, error) || !hand_over_with_journal(p, error) ||
+          !await_start(p, error))))
         return false;
     p->plan->daemon |= p->plan->daemon_made;
     if (!request->dry_run) /* so that all nodes check it now */

@@ -210,13 +210,14 @@ qm__vm_checks_plan(const qm_op_context *ctx, const qm_cib *cib, bool has_agent,
                           health, strict);
     *ret = (qm_vm_checks){.health_chosen = health != NULL};
     if (strict != NULL) {
-        qm__op_warn(ctx,
-                    "the quickmig on node %s is too old for protect_networks "
-                    "and health_check: set them after upgrading it",
-                    strict);
+        qm__op_warn(
+            ctx,
+            "the quickmig on node %s is too old for protect_networks, "
+            "on_storage_loss and health_check: set them after upgrading it",
+            strict);
         return true;
     }
-    ret->networks = true;
+    ret->networks = ret->storage = true;
     if (health != NULL || has_agent)
         ret->health = health != NULL ? health : "report";
     return true;

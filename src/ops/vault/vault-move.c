@@ -4,7 +4,8 @@
  * The vault itself moves in one commit (vault/vault-relocate.h).  Pacemaker
  * would restart a VM whose address changes, so its resource is in maintenance
  * meanwhile, and is probed again afterwards.  A meta attribute keeps the old
- * address until the end: with it, a repeated command finds how far this came.
+ * address until the end: with it, a repeated command or quickmigd finds how far
+ * this came.
  */
 #include "config.h"
 #include <string.h>
@@ -28,6 +29,8 @@
 #include "ops/check/weak-locks.h"
 
 #define MARKER       "quickmig-vault-from"
+#define MOVER        "quickmig-vault-mover" /* the node that runs the command */
+#define OPERATION    "vault move"
 #define CLUSTER_TIME (600 * QM_S)
 
 typedef struct {
@@ -35,9 +38,10 @@ typedef struct {
     const qm_vault_move_request *request;
     qm_vm_ref *target; /* as the CIB has it */
     qm_node self;
-    bool marked;    /* its resource is in maintenance for a move */
-    bool committed; /* or may be: the move can only be finished */
-    bool resumed;   /* an earlier command has committed it */
+    bool marked;     /* its resource is in maintenance for a move */
+    bool committed;  /* or may be: the move can only be finished */
+    bool resumed;    /* an earlier command has committed it */
+    bool recovering; /* only finish or undo an earlier command */
     char *from, *to;
     qm_vault_info info;
     qm_lock *lock;
@@ -116,7 +120,8 @@ hold(relocation *r, GError **error)
     const char *id = r->target->resource;
 
     qm__op_begin_changes(r->ctx);
-    if (!qm__resource_set(id, true, MARKER, r->from, error))
+    if (!qm__resource_set(id, true, MOVER, r->self.name, error) ||
+        !qm__resource_set(id, true, MARKER, r->from, error))
         return false;
     r->marked = true;
     return qm__resource_hold(r->ctx, id, qm__deadline_in(CLUSTER_TIME), error);
@@ -129,7 +134,7 @@ release(relocation *r, GError **error)
         !qm__resource_unset(r->target->resource, MARKER, error))
         return false;
     r->marked = false;
-    return true;
+    return qm__resource_unset(r->target->resource, MOVER, error);
 }
 
 /* --- up to the commit ---------------------------------------------------- */
@@ -275,8 +280,7 @@ commit(relocation *r, GError **error)
     if (!hold(r, error))
         return false;
     QM_CRASH_POINT("vault-held");
-    qm__op_progress(r->ctx, "Copying the vault.  If this command is "
-                            "interrupted, repeat it");
+    qm__op_progress(r->ctx, "Copying the vault");
     if (!qm__lock_vm(r->ctx, r->info.uuid, &r->lock, error) ||
         !log_in(r, r->to, &to, error) || !open_at(r, r->from, &vault, error) ||
         !qm_vault_acquire(vault, may_move, r, qm__op_deadline(r->ctx), &record,
@@ -423,6 +427,10 @@ run(relocation *r, GError **error)
         return false;
     if (r->committed)
         return hold(r, error) && finish(r, error);
+    if (r->recovering)
+        return r->marked
+                   ? release(r, error)
+                   : qm__resource_unset(r->target->resource, MOVER, error);
     if (!plan(r, error))
         return false;
     if (strcmp(r->from, r->to) == 0)
@@ -437,16 +445,15 @@ explain_failure(relocation *r, GError **error)
     if (r->marked && (r->committed || !release(r, NULL)))
         g_prefix_error(error,
                        "Pacemaker does not manage %s until you repeat this "
-                       "command: ",
+                       "command, or quickmigd has finished it: ",
                        r->target->resource);
 }
 
 /* @ret_resumed: it only finished an earlier move, wherever that went. */
 static bool
-move_once(const qm_op_context *ctx, const qm_vault_move_request *request,
-          qm_vault_move_result *ret, bool *ret_resumed, GError **error)
+move_once(relocation r, qm_vault_move_result *ret, bool *ret_resumed,
+          GError **error)
 {
-    relocation r = {.ctx = ctx, .request = request};
     bool ok = run(&r, error);
 
     if (!ok)
@@ -468,12 +475,70 @@ static bool
 run_here(const qm_op_context *ctx, const void *in, void *ret, GError **error)
 {
     const qm_vault_move_request *request = in;
-    g_autoptr(qm_op_entry) entry = qm__op_register("vault move", request->vm);
+    g_autoptr(qm_op_entry) entry = qm__op_register(OPERATION, request->vm);
+    const relocation r = {.ctx = ctx, .request = request};
     bool resumed;
 
-    return move_once(ctx, request, ret, &resumed, error) &&
+    return move_once(r, ret, &resumed, error) &&
            (!resumed || (request->vault == NULL && request->pool == NULL) ||
-            move_once(ctx, request, ret, &resumed, error));
+            move_once(r, ret, &resumed, error));
+}
+
+/* --- without the administrator ------------------------------------------- */
+
+/* The command's own node, or else the first one that runs quickmigd. */
+static const char *
+responsible_node(const qm_cib *cib, const char *mover)
+{
+    const char *first = NULL;
+
+    QM_EACH (n, cib->states) {
+        if (qm__same(n->name, mover) && (n->online || !n->expected_down))
+            return mover;
+        if (n->online &&
+            qm__attr(n->attributes, QM_ATTRIBUTE_STORAGE) != NULL &&
+            (first == NULL || strcmp(n->name, first) < 0))
+            first = n->name;
+    }
+    return first;
+}
+
+bool
+qm__vault_move_is_abandoned(const qm_cib *cib, const char *resource,
+                            const char *self)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
+    const char *mover = r != NULL ? qm__attr(r->meta, MOVER) : NULL;
+    g_autoptr(GArray) running = NULL;
+
+    if (mover == NULL || !cib->quorum ||
+        !qm__same(responsible_node(cib, mover), self))
+        return false;
+    running = qm__ops_running();
+    QM_EACH_ITEM (const qm_running_op, op, running)
+        if (qm__same(op->operation, OPERATION))
+            return false;
+    return true;
+}
+
+bool
+qm__vault_move_recover(const qm_op_context *ctx, const char *resource,
+                       GError **error)
+{
+    const qm_vault_move_request request = {.vm = resource};
+    relocation r = {.ctx = ctx, .request = &request, .recovering = true};
+    g_auto(qm_vault_move_result) result = {0};
+    g_autoptr(qm_op_entry) entry = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    bool resumed;
+
+    if (!qm__this_node(&r.self, error) ||
+        !qm__cib_load(qm__op_deadline(ctx), &cib, error))
+        return false;
+    if (!qm__vault_move_is_abandoned(cib, resource, r.self.name))
+        return true;
+    entry = qm__op_register(OPERATION, resource);
+    return move_once(r, &result, &resumed, error);
 }
 
 const qm_remote_op qm__remote_vault_move = {

@@ -7,6 +7,7 @@
  * Moves the vault of a VM that runs or is off.
  */
 #include "ops/remote/remote.h"
+#include "pacemaker/model/cib-model.h"
 
 typedef struct {
     const char *vm;
@@ -23,5 +24,13 @@ typedef struct {
 /* For qm__remote_run().  Clear the result even on failure. */
 extern const qm_remote_op qm__remote_vault_move;
 QM_DEFINE_RESULT_CLEANUP(qm_vault_move_result, qm__remote_vault_move)
+
+/* Has the command died, and is it for @self, this node, to recover? */
+bool qm__vault_move_is_abandoned(const qm_cib *cib, const char *resource,
+                                 const char *self);
+/* Finishes such a move after its commit, or else undoes it.  Succeeds if there
+ * is none. */
+bool qm__vault_move_recover(const qm_op_context *ctx, const char *resource,
+                            GError **error);
 
 #endif

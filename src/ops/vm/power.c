@@ -51,8 +51,9 @@ typedef struct {
     bool known;  /* the record is: its vault can be read */
     bool stale;  /* it says RUNNING, but that guest has ended */
     int64_t began, deadline;
-    char *said;   /* the last progress report */
-    bool changed; /* it was not in the requested state before */
+    char *said;    /* the last progress report */
+    bool changed;  /* it was not in the requested state before */
+    bool gave_way; /* then it is listed as stopped until it is probed */
 } power;
 
 /* --- polling -------------------------------------------------------------- */
@@ -224,10 +225,14 @@ is_hopeless(power *p)
 }
 
 static bool
-may_wait(const power *p, GError **error)
+may_wait(power *p, GError **error)
 {
-    if (p->at.blocked)
-        return qm__refuse_blocked(p->ctx, p->id, error);
+    if (p->at.blocked) {
+        if (!qm__block_is_brief(p->ctx, p->id))
+            return qm__refuse_blocked(p->ctx, p->id, error);
+        say(p, "waiting for a failover to finish first");
+        p->gave_way = true;
+    }
     if (qm__op_cancelled(p->ctx))
         return qm__fail(error, QM_ERROR_CANCELLED,
                         "interrupted: Pacemaker continues the operation");
@@ -246,7 +251,7 @@ await(power *p, bool (*is_there)(const power *), bool start, GError **error)
     for (;;) {
         if (!look(p, error))
             return false;
-        if (is_there(p))
+        if (is_there(p) && (!p->gave_way || start || is_given_up(p)))
             return true;
         if (!may_wait(p, error))
             return false;

@@ -89,6 +89,8 @@ parameters(const qm_vm_config *p)
     add_parameters(pairs, p->more);
     add_parameter(pairs, "protect_networks",
                   p->checks.networks ? "true" : NULL);
+    add_parameter(pairs, "on_storage_loss",
+                  p->checks.storage ? "failover" : NULL);
     add_parameter(pairs, "health_check", p->checks.health);
     g_ptr_array_add(pairs, NULL);
     return (GStrv) g_ptr_array_free(pairs, FALSE);
@@ -247,7 +249,10 @@ add_sets(const qm_vm_config *p, bool guarded, GString *out)
     if (p->stopped)
         add_pair(out, meta, "target-role", "Stopped");
     if (guarded)
-        add_pair(out, meta, "is-managed", "false");
+        add(out,
+            "<nvpair id=\"%s" QM_GUARD_SUFFIX
+            "\" name=\"is-managed\" value=\"false\"/>",
+            p->id);
     add(out, "</meta_attributes><utilization id=\"%s\">", use);
     add_pair(out, use, "cpu", cpu);
     add_pair(out, use, "memory", memory);

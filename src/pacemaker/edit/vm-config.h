@@ -11,7 +11,10 @@
 #include <stdint.h>
 #include <glib.h>
 
-#define QM_STICKINESS 200 /* a rating is 0 to 100 */
+#define QM_GUARD_SUFFIX                                                        \
+    "-quickmig-protecting" /* ID of its is-managed=false                       \
+                            */
+#define QM_STICKINESS 200  /* a rating is 0 to 100 */
 #define QM_DAEMON_ID  "quickmigd"
 #define QM_CLONE_ID   QM_DAEMON_ID "-clone"
 
@@ -35,6 +38,7 @@ typedef struct {
  * off. */
 typedef struct {
     bool networks;      /* protect_networks=true */
+    bool storage;       /* on_storage_loss=failover */
     const char *health; /* health_check; NULL: not set */
     bool health_chosen; /* by the administrator */
 } qm_vm_checks;

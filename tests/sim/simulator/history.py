@@ -11,20 +11,20 @@ import re
 from .scenario import Scenario, Step
 
 ACTIONS = 30
-PAUSES = 0, 0, 0.1, 0.5, 1, 1, 2, 3, 5, 10, 25
-# Weight, step, and the step that ends it.
+PAUSES = 0, 0.1, 0.5, 1, 2, 3, 5, 8, 10, 25
+# Weight, steps, and the step that ends them.
 KINDS = (
-    (4, "kill {node}", "boot {node}"),
-    (2, "leave {node}", "boot {node}"),
+    (3, "kill {node}", "boot {node}"),
+    (1, "leave {node}", "boot {node}"),
     (2, "cut {node}", "reconnect {node}"),
     (1, "cut {nodes}", "reconnect {nodes}"),
     (2, "kill {vm}", None),
-    (1, "break {vm}", "repair {vm}"),
+    (1, "break {vm}; kill {vm}", "repair {vm}"),
     (1, "break {vm} {node}", "repair {vm}"),
-    (5, "{at}: quickmig move {vm} {node} --yes &", None),
-    (4, "{at}: quickmig stop {vm} &", "{node}: quickmig start {vm} &"),
-    (1, "{at}: quickmig shutdown {vm} &", "{node}: quickmig start {vm} &"),
-    (1, "{at}: quickmig poweroff {vm} &", "{node}: quickmig start {vm} &"),
+    (7, "{at}: quickmig move {vm} {node} --yes &", None),
+    (4, "{at}: quickmig stop {vm} &", "{at}: quickmig start {vm} &"),
+    (1, "{at}: quickmig shutdown {vm} &", "{at}: quickmig start {vm} &"),
+    (1, "{at}: quickmig poweroff {vm} &", "{at}: quickmig start {vm} &"),
     (1, "{at}: quickmig reboot {vm} &", None),
     (2, "{at}: quickmig drain {node} --yes &",
      "{at}: quickmig undrain {node} --yes &"),
@@ -38,23 +38,26 @@ def set_up(rng, nodes, vms):
         node = rng.choice(nodes)
         yield f"domain {vm} {node}"
         yield f"{node}: quickmig protect {vm} --vault /run/shared/{vm}"
-        if rng.random() < 0.25:
+        if rng.random() < 0.33:
             yield f"grow {vm} 4"
             yield f"slow {vm} 50"
 
 
 def actions(rng, nodes, vms):
-    endings = []
+    """Commands prefer the nodes that are up, and the VM of the last step."""
+    endings, vm = [], vms[0]
     for _ in range(ACTIONS):
-        if rng.random() < 0.2 * len(endings):
+        up = [n for n in nodes if f"boot {n}" not in endings] or nodes
+        if rng.random() < 0.15 * len(endings):
             step = endings.pop(rng.randrange(len(endings)))
         else:
             _, step, ending = rng.choices(KINDS, [k[0] for k in KINDS])[0]
-            names = dict(at=rng.choice(nodes), node=rng.choice(nodes),
-                         vm=rng.choice(vms), nodes=" ".join(nodes))
+            vm = rng.choice([vm, *vms])
+            names = dict(at="{at}", node=rng.choice(up), vm=vm,
+                         nodes=" ".join(nodes))
             step = step.format(**names)
             endings += [ending.format(**names)] if ending else []
-        yield step
+        yield from step.format(at=rng.choice(up)).split("; ")
         if step.startswith("cut") and rng.random() < 0.25:
             yield f"wait {LONG_OUTAGE}"
         elif pause := rng.choice(PAUSES):

@@ -65,7 +65,9 @@ try_gate(qm_engine *e, const qm_disk *disk, uid_t uid, gid_t gid,
         .node_id = (uint16_t) qm__cluster_self(e->cluster)->id,
         .qemu_uid = uid,
         .qemu_gid = gid,
-        .reconnect_limit_s = e->params.reconnect_limit_s,
+        .reconnect_limit_s = e->params.on_storage_loss == QM_ON_LOSS_AUTO
+                                 ? e->params.reconnect_limit_s
+                                 : QM_GATE_NO_LIMIT,
         .allow_unfenced = e->params.allow_unfenced,
     };
     const char *name = qm__url_secret_name(disk->url);

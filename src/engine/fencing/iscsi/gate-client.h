@@ -53,6 +53,7 @@
 /* A gate that misses a deadline is killed, so a polling loop has to leave it
  * this long for the last answer. */
 #define QM_GATE_ANSWER_TIME QM_S
+#define QM_GATE_NO_LIMIT    INT32_MAX /* as reconnect_limit_s */
 
 #define QM_GATE_PROGRAM QM_LIBEXECDIR "/quickmig/quickmig-gate"
 

@@ -23,6 +23,7 @@
 #include "image/stream.h"
 #include "engine/migrate/transport.h"
 #include "save-start.h"
+#include "engine/give-way.h"
 
 #define LOOK_AROUND (200 * QM_MS) /* how often membership is looked at */
 /* What a paused guest may need of the vault: its memory, with headers, */
@@ -75,7 +76,9 @@ typedef struct {
 static bool
 look_at_cluster(watch *w, GError **error)
 {
-    if (!w->move || !qm__passed(w->next_look))
+    if (!w->move)
+        return qm__engine_may_continue(w->e, error);
+    if (!qm__passed(w->next_look))
         return true;
     w->next_look = qm__deadline_in(LOOK_AROUND);
     return qm__cluster_still_whole(w->e->cluster, error);

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_BASE_DAEMON_H
+#define QM_BASE_DAEMON_H
+
+/*
+ * This node's quickmigd, as other processes see it.
+ */
+#include <stdbool.h>
+
+/* It holds this file of the run directory locked. */
+#define QM_DAEMON_LOCK "node.lock"
+
+bool qm__daemon_runs(void);
+/* Asks its reconciler not to wait for the next periodic pass. */
+void qm__reconcile_request(void);
+/* Has that happened since the last call? */
+bool qm__reconcile_requested(void);
+
+#endif

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * A loss can cost the guest its memory, so it is taken from the path that the
+ * guest itself uses: its mount, its gate, or its QEMU.
+ */
+#include "config.h"
+#include "base/each.h"
+#include "engine/engine-private.h"
+#include "lost-disks.h"
+#include "share-outage.h"
+#include "virt/vm-busy.h"
+#include "virt/vm-ping.h"
+
+#define ANSWER_TIME (5 * QM_S)
+
+qm_loss
+qm__gates_loss(const qm_local *vm)
+{
+    qm_loss loss = QM_LOSS_NONE;
+    qm_gate_status gate;
+
+    for (char **disk = vm->disks; disk != NULL && *disk != NULL; disk++)
+        if (qm__gate_poll(vm->uuid, *disk, qm__deadline_in(QM_GATE_ANSWER_TIME),
+                          &gate, NULL) &&
+            gate.state == QM_GATE_RECONNECTING)
+            loss =
+                MAX(loss, gate.unfenced ? QM_LOSS_UNFENCED : QM_LOSS_FENCEABLE);
+    return loss;
+}
+
+/* A read through QEMU taints the domain, so it only confirms a suspicion. */
+static bool
+hangs(qm_vm *vm, const qm_disk *layer)
+{
+    qm_disk_host host = qm__disk_host(NULL, qm__deadline_in(ANSWER_TIME));
+    g_autoptr(qm_open_disk) disk = NULL;
+    g_autoptr(GError) why = NULL;
+    bool answered = true;
+
+    if (qm__disk_open(layer, &host, false, &disk, &why) ||
+        why->code == QM_ERROR_UNSUPPORTED)
+        return false;
+    return qm__vm_ping_disk(vm, layer->target, qm__deadline_in(ANSWER_TIME),
+                            qm__deadline_in(2 * ANSWER_TIME), &answered,
+                            NULL) &&
+           !answered;
+}
+
+/* Of the disks to which QEMU connects itself. */
+static qm_loss
+connections_loss(const uint8_t *uuid, bool *ret_any)
+{
+    int64_t deadline = qm__deadline_in(ANSWER_TIME);
+    g_autoptr(GPtrArray) layers = NULL;
+    g_autoptr(qm_vm) vm = NULL;
+    g_autofree char *xml = NULL;
+
+    *ret_any = !qm__vm_open(qm__config_params(NULL)->hypervisor, uuid, deadline,
+                            &vm, NULL) ||
+               !qm__vm_live_xml(vm, deadline, &xml, NULL) ||
+               !qm__vm_disks(xml, NULL, QM_DISKS_BOOT, &layers, NULL);
+    QM_EACH_IN (const qm_disk, layer, layers) {
+        if (qm__disk_type(layer)->check_fencing == NULL)
+            continue;
+        *ret_any = true;
+        if (hangs(vm, layer))
+            return QM_LOSS_FENCEABLE;
+    }
+    return QM_LOSS_NONE;
+}
+
+qm_loss
+qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent)
+{
+    g_autoptr(qm_mount) hung = qm__outage_of_disks(vm->uuid, vault);
+    qm_loss loss = hung != NULL ? QM_LOSS_UNFENCED : qm__gates_loss(vm);
+
+    *ret_silent = false;
+    return loss != QM_LOSS_NONE ? loss : connections_loss(vm->uuid, ret_silent);
+}

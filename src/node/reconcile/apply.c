@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Carries out a decision.  Each change is safe to repeat, and one that fails
+ * does not hold up the others.
+ */
+#include "config.h"
+#include <inttypes.h>
+#include "base/each.h"
+#include "base/key-file.h"
+#include "base/log.h"
+#include "engine/action/postpone.h"
+#include "pacemaker/change.h"
+#include "pacemaker/fail-count.h"
+#include "pacemaker/failover.h"
+#include "pacemaker/probe-history.h"
+#include "pass.h"
+#include "virt/vm.h"
+
+#define CHECKS_PER_PASS 32
+
+static bool
+deduplicate(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    g_autofree char *entry =
+        qm__probe_duplicate_find(p->cib, vm->view.resource, p->self.name);
+
+    return qm__probe_duplicate_remove(entry, qm__deadline_in(QM_PASS_CALL),
+                                      error);
+}
+
+static bool
+retry_stop(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    bool retried = false;
+
+    if (!qm__postponed_stop_poll(
+            vm->view.resource, qm__deadline_in(QM_PASS_CALL), &retried, error))
+        return false;
+    if (retried)
+        qm__notice("%s: cleared its postponed stop: Pacemaker probes it again",
+                   vm->view.resource);
+    return true;
+}
+
+/* The other nodes may have refused a VM whose record was unsettled. */
+static bool
+retry_start(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    int64_t deadline = qm__deadline_in(QM_PASS_CALL);
+    qm_vm_view *v = &vm->view;
+    bool unsettled = vm->wait != NULL && vm->wait->unsettled;
+
+    qm__notice("%s: %s: clearing its failed start on this node", v->resource,
+               v->failed == QM_FAILED_OUTAGE ? "its storage is reachable again"
+                                             : "trying again");
+    if (!(unsettled && !v->active
+              ? qm__resource_reprobe(v->resource, deadline, error)
+              : qm__failed_start_clear(v->resource, p->self.name, deadline,
+                                       error)))
+        return false;
+    if (unsettled)
+        v->memo.settled = vm->wait->failed_at;
+    return true;
+}
+
+/* libvirt's event then reports the failure.  A start here gives up quickly. */
+static bool
+power_off(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    qm__warning(
+        "%s: a disk has been unreachable for %" PRIi64 " s, and another "
+        "node reaches it: powering the guest off for a failover",
+        vm->view.resource, (p->node.now - vm->view.access.since) / QM_S);
+    qm__address_forget(qm__config_params(vm->config)->vault);
+    (void) qm__vm_kill(vm->note.uuid, QM_KILL_NO_DISK); /* or it has ended */
+    return true;
+}
+
+static bool
+migrate(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    return qm__task_start(QM_TASK_MIGRATE, vm, error);
+}
+
+static bool
+finish(const qm_pass *p, qm_pass_vm *vm, GError **error)
+{
+    return qm__task_start(QM_TASK_FINISH, vm, error);
+}
+
+static const struct {
+    qm_change change;
+    bool (*apply)(const qm_pass *p, qm_pass_vm *vm, GError **error);
+    const char *what;
+} rows[] = {
+    {QM_DO_POWER_OFF, power_off, "power it off"},
+    {QM_DO_DEDUPLICATE, deduplicate, "remove a duplicate probe result"},
+    {QM_DO_RETRY_START, retry_start, "retry its start"},
+    {QM_DO_RETRY_STOP, retry_stop, "retry its stop"},
+    {QM_DO_MIGRATE, migrate, "migrate it"},
+    {QM_DO_FINISH, finish, "finish an interrupted command"},
+};
+
+static int
+by_last_poll(gconstpointer a, gconstpointer b)
+{
+    int64_t x = (*(qm_vm_view *const *) a)->memo.polled_at;
+    int64_t y = (*(qm_vm_view *const *) b)->memo.polled_at;
+
+    return (x > y) - (x < y);
+}
+
+static void
+start_checks(qm_pass *p)
+{
+    unsigned left = CHECKS_PER_PASS;
+
+    g_ptr_array_sort(p->node.vms, by_last_poll);
+    QM_EACH_IN (qm_pass_vm, vm, p->node.vms) {
+        g_autoptr(GError) why = NULL;
+
+        if (!(vm->view.changes & QM_DO_CHECK) || left == 0 ||
+            qm__task_is_running(QM_TASK_CHECK, vm->view.resource))
+            continue;
+        left--;
+        vm->view.memo.polled_at = p->node.now;
+        if (!qm__task_start(QM_TASK_CHECK, vm, &why))
+            qm__warning("%s: cannot check its storage: %s", vm->view.resource,
+                        why->message);
+    }
+}
+
+/* Once for each reason. */
+static void
+explain_wait(const qm_node_view *node)
+{
+    g_autofree char *path = qm__memory_path("", "obstacle"), *before = NULL;
+    g_autofree char *why =
+        node->waits_for != NULL
+            ? g_strconcat(node->waits_for, " can neither migrate nor fail over",
+                          NULL)
+            : g_strdup(node->fence_obstacle != NULL ? node->fence_obstacle
+                                                    : "");
+
+    (void) g_file_get_contents(path, &before, NULL, NULL);
+    if (!qm__same(before, why) && qm__store_text(path, why, NULL) &&
+        *why != '\0')
+        qm__warning("guests wait for their storage: a failover would fence "
+                    "this node, but %s",
+                    why);
+}
+
+static bool
+update_fencing(const qm_pass *p, GError **error)
+{
+    bool wanted = p->node.fence == QM_FENCE_REQUESTED;
+
+    if (wanted == qm__own_fencing_is_requested(p->cib, p->self.name))
+        return true;
+    qm__warning(
+        "%s",
+        wanted ? "this node has lost the storage of all its guests, and other "
+                 "nodes reach it: asking Pacemaker to fence this node"
+               : "withdrawing the request to fence this node");
+    return qm__own_fencing_request(wanted, qm__deadline_in(QM_PASS_CALL),
+                                   error);
+}
+
+static void
+apply_to(const qm_pass *p, qm_pass_vm *vm)
+{
+    const char *id = vm->view.resource;
+    g_autoptr(GError) why = NULL;
+
+    for (size_t i = 0; i < G_N_ELEMENTS(rows); i++) {
+        if ((vm->view.changes & rows[i].change) && !rows[i].apply(p, vm, &why))
+            qm__warning("%s: cannot %s yet: %s", id, rows[i].what,
+                        why->message);
+        g_clear_error(&why);
+    }
+    if (!qm__memo_save(id, &vm->view.memo, &why))
+        qm__warning("%s: %s", id, why->message);
+}
+
+void
+qm__pass_apply(qm_pass *p)
+{
+    g_autoptr(GError) why = NULL;
+
+    explain_wait(&p->node);
+    if (!update_fencing(p, &why) || !qm__loss_report_publish(p, &why))
+        qm__warning("%s", why->message);
+    start_checks(p);
+    QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
+        apply_to(p, vm);
+}

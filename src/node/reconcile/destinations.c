@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Would the VMs that have lost their storage run again?  Pacemaker's scheduler
+ * answers, with each of them banned from the nodes that have not confirmed
+ * their access.
+ */
+#include "config.h"
+#include "base/each.h"
+#include "pacemaker/quorum.h"
+#include "pacemaker/simulate/simulation.h"
+#include "pass.h"
+
+static bool
+has_witness(const qm_pass *p, const qm_vm_view *vm)
+{
+    QM_EACH (n, qm__is_lost_here(vm, p->node.now) ? p->cib->nodes : NULL)
+        if (qm__loss_report_confirms(p, n->name, vm->resource))
+            return true;
+    return false;
+}
+
+static bool
+stops_bystander(const qm_pass *p, const qm_simulation *s)
+{
+    QM_EACH (r, p->status->resources) {
+        const qm_vm_view *vm = g_hash_table_lookup(p->by_id, r->id);
+
+        if (r->active && !r->cloned && !r->fence &&
+            (vm == NULL || !qm__is_lost_here(vm, p->node.now)) &&
+            qm__simulation_node(s, r->id) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* The votes are read after the other nodes' announcements. */
+static const char *
+find_fence_obstacle(const qm_pass *p, const qm_simulation *s)
+{
+    g_auto(GStrv) needed = NULL;
+
+    if (!p->status->fencing || qm__cannot_fence(p->status, p->self.name))
+        return "it cannot be fenced";
+    if (!qm__quorum_needs(qm__deadline_in(QM_PASS_CALL), &needed, NULL) ||
+        qm__quorum_depends_on(needed, p->self.id))
+        return "the quorum depends on it";
+    if (p->strangers > 0)
+        return "it runs a VM that quickmig does not protect";
+    return stops_bystander(p, s) ? "another resource would stay down" : NULL;
+}
+
+static bool
+simulate(qm_pass *p, qm_loss loss, GError **error)
+{
+    g_autoptr(qm_simulation) s = NULL;
+    bool any = false;
+
+    QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
+        any |= vm->access.loss == loss && has_witness(p, vm);
+    if (!any)
+        return true;
+    if (!qm__simulation_new(p->cib, &s, error))
+        return false;
+    QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
+        QM_EACH (n, qm__is_lost_here(vm, p->node.now) ? p->cib->nodes : NULL)
+            if (!qm__loss_report_confirms(p, n->name, vm->resource))
+                qm__simulation_score(s, vm->resource, n->name, QM_SCORE_BAN);
+    QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
+        if (vm->postponed && vm->access.loss == loss)
+            qm__simulation_stopped(s, vm->resource);
+    if (loss == QM_LOSS_UNFENCED)
+        qm__simulation_fail(s, p->self.name, true);
+    if (!qm__simulation_run(s, error))
+        return false;
+    QM_EACH_IN (qm_vm_view, vm, p->node.vms) {
+        const char *to = qm__simulation_node(s, vm->resource);
+
+        if (vm->access.loss == loss)
+            vm->has_destination =
+                to != NULL && qm__loss_report_confirms(p, to, vm->resource);
+    }
+    if (loss == QM_LOSS_UNFENCED)
+        p->node.fence_obstacle = find_fence_obstacle(p, s);
+    return true;
+}
+
+bool
+qm__pass_find_destinations(qm_pass *p, GError **error)
+{
+    return simulate(p, QM_LOSS_FENCEABLE, error) &&
+           simulate(p, QM_LOSS_UNFENCED, error);
+}

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Collects the facts for one pass, without libvirt or a vault.  While all is
+ * well, that takes one read of the CIB and one of an attribute.
+ */
+#include "config.h"
+#include <string.h>
+#include "base/each.h"
+#include "engine/action/postpone.h"
+#include "ops/protect/interrupted.h"
+#include "ops/vault/vault-move.h"
+#include "pacemaker/fail-count.h"
+#include "pacemaker/model/published.h"
+#include "pacemaker/probe-history.h"
+#include "pacemaker/rest.h"
+#include "pass.h"
+#include "virt/stall.h"
+#include "virt/vm.h"
+
+#define RECORDED (10 * QM_S) /* until Pacemaker has recorded a failure */
+
+static void
+free_vm(gpointer data)
+{
+    qm_pass_vm *vm = data;
+
+    qm__local_clear(&vm->note);
+    qm__config_unref(vm->config);
+    g_free(vm);
+}
+
+void
+qm__pass_clear(qm_pass *p)
+{
+    g_clear_pointer(&p->node.vms, g_ptr_array_unref);
+    g_clear_pointer(&p->by_id, g_hash_table_unref);
+    g_clear_pointer(&p->reports, g_hash_table_unref);
+    g_clear_pointer(&p->waits, g_ptr_array_unref);
+    qm__status_free(p->status);
+    qm__cib_unref(p->cib);
+}
+
+static qm_pass_vm *
+need_vm(qm_pass *p, const char *resource)
+{
+    qm_pass_vm *vm = g_hash_table_lookup(p->by_id, resource);
+
+    if (vm != NULL)
+        return vm;
+    vm = g_new0(qm_pass_vm, 1);
+    vm->view.resource = g_intern_string(resource);
+    vm->view.memo = qm__memo_load(resource);
+    g_ptr_array_add(p->node.vms, vm);
+    g_hash_table_insert(p->by_id, (gpointer) vm->view.resource, vm);
+    return vm;
+}
+
+/* --- this node ----------------------------------------------------------- */
+
+static bool
+find_guests(qm_pass *p, GError **error)
+{
+    g_autoptr(GArray) uuids = NULL;
+
+    if (!qm__vm_processes(&uuids, error))
+        return false;
+    for (size_t i = 0; i < uuids->len; i++) {
+        g_auto(qm_local) note = {0};
+        qm_pass_vm *vm = NULL;
+
+        if (qm__local_find_vm((uint8_t *) uuids->data + i * QM_UUID_LEN,
+                              &note) &&
+            note.resource != NULL)
+            vm = g_hash_table_lookup(p->by_id, note.resource);
+        p->strangers += vm == NULL;
+        if (vm == NULL || vm->view.here)
+            continue;
+        vm->view.here = true;
+        vm->view.suspect = qm__stall_get(note.uuid, note.generation, NULL) ==
+                               QM_GUEST_NO_STORAGE ||
+                           qm__gates_loss(&note) != QM_LOSS_NONE;
+        vm->note = note;
+        note = (qm_local){0};
+    }
+    return true;
+}
+
+/* These may outlive their resource, or precede it. */
+static void
+find_unfinished(qm_pass *p)
+{
+    g_auto(GStrv) stops = qm__postponed_stops();
+    g_auto(GStrv) protects = qm__protects_interrupted();
+
+    for (char **id = stops; *id != NULL; id++) {
+        need_vm(p, *id)->view.postponed = true;
+        need_vm(p, *id)->view.may_stop = qm__postponed_stop_is_ready(*id);
+    }
+    for (char **id = protects; *id != NULL; id++)
+        need_vm(p, *id)->view.abandoned = true;
+    p->waits = qm__storage_wait_list(qm__now());
+    QM_EACH_IN (const qm_storage_wait, wait, p->waits) {
+        qm_pass_vm *vm = need_vm(p, wait->resource);
+
+        if (vm->view.memo.settled != wait->failed_at)
+            vm->wait = wait;
+    }
+}
+
+/* --- the CIB ------------------------------------------------------------- */
+
+static qm_failed_start
+find_failed_start(const qm_pass *p, qm_pass_vm *vm)
+{
+    const char *id = vm->view.resource, *self = p->self.name;
+    qm_start_result start = qm__failed_start_find(p->cib, id, self, false);
+    const qm_storage_wait *wait = vm->wait;
+
+    if (start == QM_START_UNDECIDED)
+        return wait != NULL || vm->view.memo.start.since != 0
+                   ? QM_FAILED_UNKNOWN
+                   : QM_FAILED_NOT;
+    if (wait != NULL) {
+        if (qm__failed_start_find(p->cib, id, self, !wait->finished) ==
+                QM_START_FAILED ||
+            (wait->unsettled && qm__start_may_be_retried(p->cib, id)))
+            return QM_FAILED_OUTAGE;
+        if (!qm__passed(wait->failed_at + RECORDED))
+            return QM_FAILED_UNKNOWN;
+        vm->view.memo.settled = wait->failed_at;
+    }
+    return start == QM_START_FAILED && !qm__retries_are_configured(p->cib, id)
+               ? QM_FAILED_OTHER
+               : QM_FAILED_NOT;
+}
+
+/* Returns whether the VM needs attention. */
+static bool
+observe_vm(const qm_pass *p, qm_pass_vm *vm)
+{
+    qm_vm_view *v = &vm->view;
+    const char *id = v->resource, *self = p->self.name;
+    g_autofree char *duplicate = qm__probe_duplicate_find(p->cib, id, self);
+    g_autofree char *reason = g_strconcat(QM_TOLD_REASON, id, NULL);
+
+    v->duplicate = duplicate != NULL;
+    v->obstacle = qm__cib_transient(p->cib, self, reason) != NULL;
+    v->failed = find_failed_start(p, vm);
+    v->abandoned |= qm__protect_is_unreleased(p->cib, id, self) ||
+                    qm__vault_move_is_abandoned(p->cib, id, self);
+    v->access = qm__access_load(id);
+    if (v->access.generation != vm->note.generation)
+        v->access = (qm_access){0};
+    return v->duplicate || v->postponed || v->abandoned || v->suspect ||
+           v->failed != QM_FAILED_NOT || v->lost_elsewhere ||
+           (v->here && v->access.loss != QM_LOSS_NONE);
+}
+
+static void
+take_status(const qm_pass *p, qm_vm_view *v)
+{
+    const qm_status_rsc *r = qm__status_primitive(p->status, v->resource);
+    const qm_status_node *self = qm__status_host(p->status, p->self.name);
+
+    if (r == NULL || self == NULL)
+        return;
+    v->active = r->nodes != NULL;
+    v->wanted = r->target_role == NULL ||
+                g_ascii_strcasecmp(r->target_role, "Stopped") != 0;
+    v->calm = r->managed && !r->failed && !r->blocked && r->doing == NULL &&
+              !self->maintenance &&
+              (r->nodes == NULL || r->nodes->next == NULL);
+}
+
+/* Only the scheduler can evaluate parameters, so that waits for a loss.  Until
+ * then, all guests are watched if any has the parameter. */
+static bool
+read_parameters(qm_pass *p, GError **error)
+{
+    bool in_use = strstr(p->cib->text, "on_storage_loss") != NULL;
+    g_autoptr(qm_given) given = NULL;
+
+    QM_EACH_IN (qm_pass_vm, vm, in_use ? p->node.vms : NULL) {
+        qm_vm_view *v = &vm->view;
+        const qm_params *params;
+
+        v->fails_over = true;
+        if (!v->lost_elsewhere && (!v->here || v->access.loss == QM_LOSS_NONE))
+            continue;
+        if (given == NULL &&
+            !qm__cib_given(p->cib->text, p->self.name,
+                           qm__deadline_in(QM_PASS_CALL), &given, error))
+            return false;
+        vm->config = qm__given_config(given, v->resource);
+        params = qm__config_params(vm->config);
+        v->fails_over = params->on_storage_loss == QM_ON_LOSS_FAILOVER;
+        v->delay = params->reconnect_limit_s * QM_S;
+    }
+    return true;
+}
+
+bool
+qm__pass_observe(qm_pass *p, GError **error)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+    bool busy = false;
+
+    p->node.vms = g_ptr_array_new_with_free_func(free_vm);
+    p->by_id = g_hash_table_new(g_str_hash, g_str_equal);
+    find_unfinished(p); /* first: it may wait for a file server */
+    if (!qm__cluster_open(qm__deadline_in(QM_PASS_CALL), &cluster, error) ||
+        !qm__cib_load(qm__deadline_in(QM_PASS_CALL), &p->cib, error))
+        return false;
+    p->self = *qm__cluster_self(cluster);
+    QM_EACH (r, p->cib->primitives)
+        if (r->vm)
+            (void) need_vm(p, r->id);
+    if (!find_guests(p, error) || !qm__loss_reports_read(p, error))
+        return false;
+    QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
+        busy |= observe_vm(p, vm);
+    p->node.now = qm__now();
+    if (!read_parameters(p, error))
+        return false;
+    if (!busy && p->node.fence == QM_FENCE_NO)
+        return true;
+    if (!qm__status_load(qm__deadline_in(QM_PASS_CALL), &p->status, error) ||
+        !qm__pass_find_destinations(p, error))
+        return false;
+    QM_EACH_IN (qm_vm_view, v, p->node.vms)
+        take_status(p, v);
+    p->node.idle = qm__dc_is_idle(qm__deadline_in(QM_PASS_CALL));
+    return true;
+}

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_RECONCILE_PASS_H
+#define QM_RECONCILE_PASS_H
+
+/*
+ * One pass of the reconciler: observe, decide (decide.h), apply.
+ */
+#include "decide.h"
+#include "engine/outage/storage-wait.h"
+#include "pacemaker/cib.h"
+
+#define QM_PASS_CALL (20 * QM_S)
+
+typedef struct {
+    qm_vm_view view; /* first: node.vms holds these */
+    qm_local note;   /* if it is here */
+    qm_config *config;
+    const qm_storage_wait *wait; /* NULL: none that is open */
+} qm_pass_vm;
+
+typedef struct {
+    qm_node_view node;
+    GHashTable *by_id; /* resource to qm_pass_vm */
+    qm_node self;
+    qm_cib *cib;
+    qm_status *status;   /* NULL: all is well, so it was not read */
+    GHashTable *reports; /* of online nodes; see loss-report.c */
+    GPtrArray *waits;    /* qm_storage_wait */
+    unsigned strangers;  /* QEMUs that are no resources of ours */
+} qm_pass;
+
+/* observe.c */
+bool qm__pass_observe(qm_pass *p, GError **error);
+void qm__pass_clear(qm_pass *p);
+G_DEFINE_AUTO_CLEANUP_CLEAR_FUNC(qm_pass, qm__pass_clear)
+
+/* destinations.c: sets has_destination and fence_obstacle. */
+bool qm__pass_find_destinations(qm_pass *p, GError **error);
+
+/* loss-report.c */
+bool qm__loss_reports_read(qm_pass *p, GError **error);
+/* Has @node confirmed lately that it could take the VM over? */
+bool qm__loss_report_confirms(const qm_pass *p, const char *node,
+                              const char *resource);
+bool qm__loss_report_publish(const qm_pass *p, GError **error);
+bool qm__loss_report_withdraw(int64_t deadline, GError **error);
+
+/* apply.c.  Logs what fails; the next pass decides again. */
+void qm__pass_apply(qm_pass *p);
+
+/* tasks.c: slow work, each in a process of its own, and one at a time for a VM.
+ */
+typedef enum { QM_TASK_CHECK, QM_TASK_MIGRATE, QM_TASK_FINISH } qm_task;
+
+bool qm__task_is_running(qm_task task, const char *resource);
+bool qm__task_start(qm_task task, const qm_pass_vm *vm, GError **error);
+
+#endif

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Each pass is a process that acts on states, not on events.  So one that hangs
+ * or dies loses nothing.
+ */
+#include "config.h"
+#include <sys/wait.h>
+#include <unistd.h>
+#include "base/daemon.h"
+#include "base/each.h"
+#include "base/log.h"
+#include "base/runtime.h"
+#include "node/node.h"
+#include "pass.h"
+#include "reconcile.h"
+#include "virt/health-report.h"
+
+#define POLL_MS 500
+#define LIMIT_S 120
+#define AGAIN_S 5 /* after a pass that failed */
+/* An agent asks for a pass before Pacemaker has recorded its result. */
+#define FOLLOW_UP (2 * QM_S)
+
+static struct {
+    GPid pass; /* 0: none runs */
+    int64_t due, follow_up;
+} schedule = {.follow_up = INT64_MAX};
+
+static void
+on_pass_ended(GPid pid, gint status, gpointer unused)
+{
+    schedule.pass = 0;
+    if (WIFEXITED(status))
+        schedule.due = qm__deadline_in(WEXITSTATUS(status) * QM_S);
+}
+
+static gboolean
+poll_schedule(gpointer unused)
+{
+    g_autoptr(GError) why = NULL;
+
+    if (schedule.pass != 0)
+        return G_SOURCE_CONTINUE;
+    if (qm__reconcile_requested())
+        schedule.follow_up = qm__deadline_in(FOLLOW_UP);
+    else if (qm__passed(schedule.follow_up))
+        schedule.follow_up = INT64_MAX;
+    else if (!qm__passed(schedule.due))
+        return G_SOURCE_CONTINUE;
+    schedule.due = qm__deadline_in(AGAIN_S * QM_S);
+    schedule.pass =
+        qm__node_spawn("--reconcile", NULL, -1, on_pass_ended, NULL, &why);
+    if (schedule.pass == 0)
+        qm__warning("cannot retry failed actions: %s", why->message);
+    return G_SOURCE_CONTINUE;
+}
+
+void
+qm__reconcile_begin(void)
+{
+    (void) g_timeout_add(POLL_MS, poll_schedule, NULL);
+}
+
+/* A pass in progress goes on: it may be about to remove a stop's hold. */
+void
+qm__reconcile_end(void)
+{
+    /* It may be Pacemaker's end, too. */
+    (void) qm__loss_report_withdraw(qm__deadline_in(QM_S), NULL);
+}
+
+int
+qm__reconcile_main(void)
+{
+    g_autofree char *dir = qm__memory_path("", ""),
+                    *path = qm__memory_path("", "lock");
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(GError) why = NULL;
+    g_auto(qm_pass) pass = {0};
+
+    (void) alarm(LIMIT_S);
+    (void) g_mkdir_with_parents(dir, 0700); /* else the lock fails */
+    if (!qm__lock_take(path, "the reconciler", 0, &lock, &why) ||
+        !qm__pass_observe(&pass, &why)) {
+        qm__info("cannot check for failed actions: %s", why->message);
+        return AGAIN_S;
+    }
+    qm__reconcile_decide(&pass.node);
+    qm__pass_apply(&pass);
+    return (int) pass.node.next_s;
+}
+
+void
+qm__reconcile_report_waiting(GString *entries)
+{
+    g_autoptr(GPtrArray) all = qm__storage_wait_list(qm__now());
+
+    QM_EACH_IN (const qm_storage_wait, wait, all)
+        if (wait->finished &&
+            qm__memo_load(wait->resource).settled != wait->failed_at)
+            qm__health_report_add_waiting(entries, wait->resource);
+}

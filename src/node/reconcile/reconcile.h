@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_RECONCILE_H
+#define QM_RECONCILE_H
+
+/*
+ * Brings VMs back without an administrator; see doc/internals/reconciler.md.
+ */
+#include <glib.h>
+
+/* In the daemon: runs passes from now on. */
+void qm__reconcile_begin(void);
+void qm__reconcile_end(void);
+/* `quickmigd --reconcile`.  Its exit code is the seconds until the next pass.
+ */
+int qm__reconcile_main(void);
+/* `quickmigd --task` */
+int qm__task_main(void);
+/* Adds the VMs whose start waits for storage to a health report. */
+void qm__reconcile_report_waiting(GString *entries);
+
+#endif

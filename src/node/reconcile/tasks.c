@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * `quickmigd --task`: the reconciler's work that may take long or hang.
+ */
+#include "config.h"
+#include <stdlib.h>
+#include <unistd.h>
+#include "base/daemon.h"
+#include "base/log.h"
+#include "base/runtime.h"
+#include "engine/outage/start-failure.h"
+#include "node/node.h"
+#include "ops/move/move.h"
+#include "ops/protect/interrupted.h"
+#include "ops/vault/vault-move.h"
+#include "pass.h"
+#include "reconcile.h"
+#include "terminal/terminal.h"
+
+#define PREFIX        "QM_TASK_" /* of its environment */
+#define PARAMETER     PREFIX "PARAMETER_"
+#define CHECK_LIMIT_S 90
+#define REACH_MS      40000
+#define STEADY        (3 * QM_S) /* between two looks at the disk files */
+#define MIGRATE_AGAIN (30 * QM_S)
+
+static const qm_op_context context = {.timeout = CLI_DEFAULT_TIMEOUT,
+                                      .move_timeout = -1};
+
+static void
+check_takeover(const char *resource, qm_access *ret)
+{
+    g_autoptr(qm_config) config = qm__config_new(environ, PARAMETER);
+    g_autoptr(qm_engine) e =
+        qm__engine_new(&(qm_engine_setup){.params = qm__config_params(config),
+                                          .action = "poll",
+                                          .resource = resource,
+                                          .timeout_ms = REACH_MS});
+    g_autoptr(GError) why = NULL;
+    uint64_t first, second = 0;
+
+    if (qm__config_check_vault(config, &why) && qm__engine_open(e, &why) &&
+        qm__engine_reach_storage(e, &first, &why)) {
+        g_usleep(STEADY);
+        ret->reachable = qm__engine_reach_storage(e, &second, &why);
+        ret->changing = first != second;
+        ret->can_fence = ret->reachable && qm__engine_can_fence_owner(e, &why);
+    }
+    if (why != NULL)
+        qm__debug("%s: %s", resource, why->message);
+}
+
+static bool
+check(const char *resource, GError **error)
+{
+    const qm_access last = qm__access_load(resource);
+    g_auto(qm_local) note = {0};
+    g_autofree char *vault = NULL;
+    qm_access now = {0};
+    bool same;
+
+    (void) alarm(CHECK_LIMIT_S);
+    if (qm__local_find(resource, &vault, NULL) && vault != NULL &&
+        qm__local_read(vault, &note, NULL) && qm__vm_started(note.uuid) != 0) {
+        now.generation = note.generation;
+        now.loss = qm__disks_loss(&note, vault, &now.silent);
+    } else {
+        check_takeover(resource, &now);
+    }
+    now.checked_at = qm__now();
+    same = now.loss == last.loss && now.reachable == last.reachable;
+    now.since = same && now.generation == last.generation && last.since != 0 &&
+                        now.checked_at - last.checked_at <= QM_CHECK_VALID
+                    ? last.since
+                    : now.checked_at;
+    if (!qm__access_save(resource, &now, error))
+        return false;
+    if (!same)
+        qm__reconcile_request();
+    return true;
+}
+
+/* After a failure, the task's lock delays the next attempt. */
+static bool
+migrate(const char *resource, GError **error)
+{
+    const qm_move_request request = {.vm = resource, .only_migrate = true};
+    g_auto(qm_move_result) result = {0};
+
+    qm__notice("%s: migrating it, so that this node can be fenced for the "
+               "failover of VMs that have lost their storage",
+               resource);
+    if (qm__op_move(&context, &request, &result, error))
+        return true;
+    g_usleep(MIGRATE_AGAIN);
+    return false;
+}
+
+static bool
+finish(const char *resource, GError **error)
+{
+    qm__notice("%s: recovering from an interrupted protect or vault move",
+               resource);
+    return qm__protect_recover(&context, resource, error) &&
+           qm__vault_move_recover(&context, resource, error);
+}
+
+static const struct {
+    const char *name;
+    bool (*run)(const char *resource, GError **error);
+} tasks[] = {
+    [QM_TASK_CHECK] = {".check", check},
+    [QM_TASK_MIGRATE] = {".migrate", migrate},
+    [QM_TASK_FINISH] = {".finish", finish},
+};
+
+bool
+qm__task_is_running(qm_task task, const char *resource)
+{
+    g_autofree char *path = qm__memory_path(resource, tasks[task].name);
+    pid_t holder;
+
+    return qm__lock_holder(path, &holder, NULL) && holder != 0;
+}
+
+bool
+qm__task_start(qm_task task, const qm_pass_vm *vm, GError **error)
+{
+    const qm_params *params = qm__config_params(vm->config);
+    const char *const settings[][2] = {
+        {PREFIX "NAME", tasks[task].name},
+        {PREFIX "RESOURCE", vm->view.resource},
+        {PARAMETER "vault", vm->wait != NULL ? vm->wait->vault : params->vault},
+        {PARAMETER "hypervisor",
+         vm->wait != NULL ? vm->wait->hypervisor : params->hypervisor},
+    };
+    g_auto(GStrv) environment = g_get_environ();
+
+    for (size_t i = 0; i < G_N_ELEMENTS(settings); i++)
+        if (settings[i][1] != NULL)
+            environment = g_environ_setenv(environment, settings[i][0],
+                                           settings[i][1], TRUE);
+    return qm__task_is_running(task, vm->view.resource) ||
+           qm__node_spawn("--task", environment, -1, NULL, NULL, error) != 0;
+}
+
+int
+qm__task_main(void)
+{
+    const char *resource = g_getenv(PREFIX "RESOURCE");
+
+    for (size_t i = 0; resource != NULL && i < G_N_ELEMENTS(tasks); i++) {
+        g_autofree char *path = qm__memory_path(resource, tasks[i].name);
+        g_autoptr(qm_lock) lock = NULL;
+        g_autoptr(GError) why = NULL;
+
+        if (!qm__same(tasks[i].name, g_getenv(PREFIX "NAME")))
+            continue;
+        if (qm__lock_take(path, "the same task", 0, &lock, &why) &&
+            tasks[i].run(resource, &why))
+            return EXIT_SUCCESS;
+        qm__warning("%s: %s", resource, why->message);
+    }
+    return EXIT_FAILURE;
+}

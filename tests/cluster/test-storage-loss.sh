@@ -1,0 +1,102 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 1800
+# all: each case takes minutes; sim/scenarios has the decisions
+#
+# on_storage_loss=failover with the default delay, on files, LUNs and RBD.
+# Arguments: the steps to run.  OUTAGE: for how many seconds all nodes lose the target.
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/cluster/pools.sh
+. "$(dirname "$0")/pools.sh"
+# shellcheck source=tests/cluster/share-outage.sh
+. "$(dirname "$0")/share-outage.sh"
+
+GUEST=(--tick 1000 --disk 1000)
+
+start_on_n1() { # VM KIND
+    vm_create "$1" "$2" on_storage_loss=failover -- "${GUEST[@]}"
+    on n1 crm_resource --move -r "$1" -N n1 --quiet
+    vm_start "$1"
+    on n1 crm_resource --clear -r "$1"
+    cluster_idle
+    vm_remember "$1"
+}
+
+has_booted_on_n2() { # VM
+    [[ $(log_count n2 "$1.*cold boot") -gt 0 ]]
+}
+
+fails_over() { # VM COMMAND...
+    local began=$SECONDS
+    "${@:2}"
+    LAB_POLL=1 lab_wait_until 200 has_booted_on_n2 "$1" || die "$1 does not fail over"
+    echo "shown: storage loss: $1 runs elsewhere after $((SECONDS - began)) s"
+}
+
+# The link returns right after the takeover, with whatever n1 had queued.
+lun() {
+    start_on_n1 san lun
+    fails_over san lab cut n1 storage
+    lab heal n1 storage
+    vm_other_boot san
+    nobody_is_fenced
+    ends n2 0 quickmig poweroff san
+}
+
+whole_array() {
+    start_on_n1 array lun
+    lab target kill
+    stays_until $((SECONDS + ${OUTAGE:-150})) array
+    say "a stop waits, too"
+    on n2 crm_resource -r array --meta -p target-role -v Stopped
+    await_postponed array
+    on n2 crm_resource -r array --meta -p target-role -v Started
+    lab target start
+    await_no_hold
+    vm_same_boot array
+    ends n2 0 quickmig poweroff array
+}
+
+# Comes last: afterwards, all disks are expected in Ceph.
+image() {
+    # shellcheck source=tests/cluster/ceph.sh
+    . "$(dirname "$0")/ceph.sh"
+    ceph_up 1
+    rbd_vm n1 image "${GUEST[@]}"
+    ends n1 0 quickmig pool add ceph "ceph://vm@$CEPH_MON/vms"
+    ends n1 0 quickmig protect image
+    vm_remember image
+    fails_over image lab cut n1 storage
+    lab heal n1 storage
+    vm_other_boot image
+    [[ -n $(blocklist) ]] || die "n1's client is not blocklisted"
+    nobody_is_fenced
+    ends n2 0 quickmig poweroff image
+}
+
+files() {
+    start_on_n1 files file
+    start_on_n1 healthy lun
+    fails_over files lab share hang n1
+    grep -q n1 "$QM_LAB_DIR/fence.log" || die "n1 is not fenced"
+    vm_other_boot files
+    vm_same_boot healthy
+    ends n2 0 quickmig poweroff files
+    ends n2 0 quickmig poweroff healthy
+    lab share resume n1
+    lab start n1
+    : >"$QM_LAB_DIR/fence.log"
+    cluster_idle
+}
+
+cluster_up 2
+share_up
+node_daemons_up
+[[ $# -gt 0 ]] || set -- lun whole_array files image
+for step; do
+    say "--- $step"
+    $step
+done

@@ -1,0 +1,103 @@
+#!/bin/bash
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+# timeout: 600
+# all: sim/scenarios has these cases, except the last
+#
+# A save and a restore give way to a failover, a failed start is retried, and one node of two
+# starts the VMs after a power failure.
+set -euo pipefail
+# shellcheck source=tests/cluster/lib.sh
+. "$(dirname "$0")/lib.sh"
+
+start_on() { # NODE VM KIND
+    vm_create "$2" "$3" compress=none -- --tick 1000 --disk 1000
+    on "$1" crm_resource --move -r "$2" -N "$1" --quiet
+    vm_start "$2"
+    on "$1" crm_resource --clear -r "$2"
+    vm_remember "$2"
+}
+
+logged() { # PATTERN
+    [[ $(log_count "$DC" "$1") -gt 0 ]]
+}
+
+is_saving() {
+    on "$DC" sh -c 'ls /run/quickmig/vm/*/save-*.fifo'
+}
+
+# The DC survives: a new one would not wait for the stop.
+save_gives_way() {
+    local stop began
+    lab limit "$DC" 8mbit storage
+    on "$DC" quickmig stop big &
+    stop=$!
+    lab_wait_until 30 is_saving || die "big is not being saved"
+    lab kill "$OTHER"
+    began=$SECONDS
+    lab_wait_until 60 logged "web.*cold boot" || die "web does not fail over"
+    echo "shown: failover during a save: $((SECONDS - began)) s"
+    logged "its stop is postponed: it gives way" || die "the save has not given way"
+    lab limit "$DC" none storage
+    wait "$stop" || die "quickmig stop fails"
+    [[ $(vm_record big state) == SAVED ]] || die "big is not saved"
+    vm_other_boot web
+}
+
+is_loading() {
+    on "$DC" pgrep -f 'guest=[b]ig,.*-incoming'
+}
+
+restore_gives_way() {
+    local start
+    vm_remember web
+    lab limit "$DC" 8mbit storage
+    on "$DC" quickmig start big &
+    start=$!
+    lab_wait_until 30 is_loading || die "big is not being restored"
+    on "$DC" pkill -KILL -f 'guest=[w]eb,'
+    vm_other_boot web
+    logged "continues it in the background" || die "the restore has not given way"
+    lab limit "$DC" none storage
+    wait "$start" || die "quickmig start fails"
+    vm_same_boot big
+    on "$DC" quickmig stop big
+}
+
+has_resumed_twice() {
+    [[ $(log_count "$DC" "big.*guest runs, paused") -eq 2 ]]
+}
+
+failed_start() {
+    lab libvirtd "$DC" stop
+    on "$DC" crm_resource -r big --meta -p target-role -v Started
+    lab_wait_until 120 logged "start of big failed" || die "big starts without libvirt"
+    lab libvirtd "$DC" start
+    LAB_POLL=1 lab_wait_until 60 has_resumed_twice || die "big stays down"
+    vm_same_boot big
+}
+
+advice() {
+    grep -om 1 'corosync-cmapctl [^#]*' <<<"$(on "$DC" quickmig status 2>&1 || true)"
+}
+
+one_returns() {
+    vm_remember web
+    lab kill "$DC"
+    : >"$QM_LAB_DIR/fence.log"
+    lab start "$DC" --no-wait
+    LAB_POLL=1 lab_wait_until 60 advice || die "status names no command"
+    on "$DC" sh -c "$(advice)"
+    vm_other_boot web
+    grep -q "$OTHER" "$QM_LAB_DIR/fence.log" || die "$OTHER was not fenced"
+}
+
+cluster_up 2
+node_daemons_up
+DC=$DC_LAST OTHER=$(tr 12 21 <<<"$DC_LAST")
+start_on "$DC" big lun
+start_on "$OTHER" web file
+for step in save_gives_way restore_gives_way failed_start one_returns; do
+    say "--- $step"
+    $step
+done
