@@ -7,7 +7,6 @@
 #include <string.h>
 #include "rating/capacity.h"
 #include "doctor.h"
-#include "pacemaker/simulate/simulation.h"
 
 #define CLUSTER     "cluster"
 #define SLOW_TO_SEE 30000 /* ms: a dead node should be noticed sooner */
@@ -365,10 +364,9 @@ report_start_orders(cli_examination *x, const char *first)
 static void
 report_loop(cli_examination *x)
 {
-    g_autofree char *loop = NULL;
+    const char *loop = x->patient->loop;
 
-    /* The check "failover" reports a scheduler that cannot be run. */
-    if (qm__simulate_loops(x->patient->cib, &loop, NULL) && loop != NULL)
+    if (loop != NULL)
         cli_find(x, CLI_ERROR, CLUSTER,
                  g_strconcat("the order constraints form a loop that Pacemaker "
                              "cannot execute: ",

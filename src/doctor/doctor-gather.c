@@ -11,6 +11,7 @@
 #include <sys/timex.h>
 #include "pacemaker/cluster.h"
 #include "doctor.h"
+#include "pacemaker/simulate/simulation.h"
 #include "pacemaker/fence-devices.h"
 #include "storage/scsi/lun.h"
 #include "ops/cluster/resource-wait.h"
@@ -287,6 +288,8 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
     if (p->looks != NULL) {
         read_statuses(ctx, p);
         cli_patient_simulate(ctx, p);
+        if (p->cib != NULL) /* the above reports a broken scheduler */
+            (void) qm__simulate_loops(p->cib, &p->loop, NULL);
         look_at_luns(ctx, p);
         p->weak_mounts = cli_weak_mounts(p->looks, NULL);
         p->pools = qm__pool_reports(ctx, p->cib, p->looks);
@@ -311,6 +314,7 @@ cli_patient_clear(cli_patient *p)
     qm__status_free(p->monitor);
     g_clear_error(&p->cluster_error);
     g_free(p->self);
+    g_free(p->loop);
     g_clear_pointer(&p->managers, g_array_unref);
     g_clear_pointer(&p->unfenced, g_ptr_array_unref);
     g_clear_pointer(&p->luns, g_ptr_array_unref);

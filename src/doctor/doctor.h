@@ -118,6 +118,7 @@ typedef struct {
     GError *looks_error;
     GArray *statuses;         /* qm_vm_status of each of them; may be NULL */
     GError *simulation_error; /* node failures could not be simulated */
+    char *loop;               /* among the order constraints; NULL: none */
     GPtrArray *luns;          /* cli_lun */
     GPtrArray *attached;      /* cli_attached_lun; NULL: not looked for */
     bool takes_keys;          /* multipathd; not asked where no LUN needs it */

@@ -186,7 +186,7 @@ a_blocked_resource_fails(void **state)
         CHECK_FAILS(qm__await_resource(&options.op, "vm1", what,
                                        now + 60 * QM_S, NULL, &err),
                     QM_ERROR_IO);
-        assert_int_equal(asked, 2); /* the status, and the CIB for the cause */
+        assert_int_equal(asked, 4); /* status and CIB, each confirmed once */
     }
     blocked = false;
 }

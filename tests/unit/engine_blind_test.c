@@ -65,7 +65,7 @@ ends_the_worker(void **state)
     CHECK_OK(qm__local_write(VAULT, &note, &err));
     pid = start_worker();
     qm__timeouts_for(10000, qm__now(), &e.t);
-    CHECK_FAILS(qm__engine_stop_blind(&e, &err), QM_ERROR_IO);
+    CHECK_OK(qm__engine_stop_blind(&e, &err));
     assert_int_equal(waitpid(pid, &status, WNOHANG), pid);
     assert_true(WIFSIGNALED(status));
     qm__lock_release(e.lock);

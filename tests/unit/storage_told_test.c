@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <glib/gstdio.h>
+#include "base/daemon.h"
 #include "base/timeouts.h"
 #include "node/node.h"
 #include "unit.h"
@@ -74,6 +75,7 @@ a_gate_that_is_late_once(void **state)
     clock_us += 10 * QM_S;
     last = look(&mute, file);
     assert_non_null(strstr(last, "--update open vm1=unknown\n"));
+    assert_true(qm__reconcile_requested());
     qm__set_clock(NULL);
     (void) g_unlink(program);
     (void) g_unlink(file);
