@@ -229,6 +229,16 @@ look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
     return true;
 }
 
+/* A vault that has lost its XML, or is being deleted, is no reason to stop the
+ * guest. */
+static bool
+runs_without_xml(qm_engine *e)
+{
+    return e->record.state == QM_STATE_RUNNING &&
+           qm__engine_owner(e) == QM_OWNER_SELF &&
+           !qm__engine_need_xml(e, NULL) && qm__engine_is_live(e, NULL);
+}
+
 bool
 qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
 {
@@ -249,7 +259,7 @@ qm__engine_monitor(qm_engine *e, bool probe, bool *ret_running, GError **error)
                 qm__idle_sync(e);
             return true;
         }
-        *ret_running = qm__engine_is_stalled(e, why);
+        *ret_running = qm__engine_is_stalled(e, why) || runs_without_xml(e);
         if (!*ret_running &&
             (!g_error_matches(why, QM_ERROR, QM_ERROR_BUSY) || !patient))
             return qm__propagate(error, &why);
