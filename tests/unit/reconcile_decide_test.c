@@ -24,7 +24,7 @@ static int
 until_retry(qm_node_view *node, qm_vm_view *vm)
 {
     for (int s = 0; s < 3600; s++, node->now += QM_S) {
-        vm->access.checked_at = node->now;
+        vm->storage.checked_at = node->now;
         decide(node, vm, NULL);
         if (vm->changes & QM_DO_RETRY_START)
             return s;
@@ -47,7 +47,7 @@ retries_back_off(void **state)
         assert_int_equal(until_retry(&node, &vm), blind[i]);
     node.now += 3600 * QM_S; /* another incident */
     vm.failed = QM_FAILED_OUTAGE;
-    vm.access.reachable = true;
+    vm.storage.reachable = true;
     for (size_t i = 0; i < G_N_ELEMENTS(outage); i++)
         assert_int_equal(until_retry(&node, &vm), outage[i]);
 }
@@ -63,7 +63,7 @@ retries_wait(void **state)
     vms[0].calm = false;
     vms[1].wanted = false;
     vms[2].failed = vms[3].failed = QM_FAILED_OUTAGE;
-    vms[3].access = (qm_access){.reachable = true, .changing = true};
+    vms[3].storage = (qm_access){.reachable = true, .changing = true};
     vms[4].active = vms[4].obstacle = true;
     for (size_t i = 0; i < G_N_ELEMENTS(vms); i++)
         assert_int_equal(until_retry(&node, &vms[i]), -1);
@@ -80,7 +80,7 @@ lost(qm_loss loss)
         .fails_over = true,
         .has_destination = true,
         .delay = 120 * QM_S,
-        .access = {.loss = loss, .checked_at = T0, .since = T0 - 120 * QM_S}};
+        .storage = {.loss = loss, .checked_at = T0, .since = T0 - 120 * QM_S}};
 }
 
 static void

@@ -71,7 +71,7 @@ power_off(const qm_pass *p, qm_pass_vm *vm, GError **error)
     qm__warning(
         "%s: a disk has been unreachable for %" PRIi64 " s, and another "
         "node reaches it: powering the guest off for a failover",
-        vm->view.resource, (p->node.now - vm->view.access.since) / QM_S);
+        vm->view.resource, (p->node.now - vm->view.storage.since) / QM_S);
     qm__address_forget(qm__config_params(vm->config)->vault);
     (void) qm__vm_kill(vm->note.uuid, QM_KILL_NO_DISK); /* or it has ended */
     return true;

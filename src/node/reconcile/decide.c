@@ -87,7 +87,7 @@ retried(qm_backoff *b, int64_t now)
 static bool
 storage_is_back(const qm_vm_view *vm, int64_t now)
 {
-    const qm_access *a = &vm->access;
+    const qm_access *a = &vm->storage;
 
     return is_fresh(a, now) && a->checked_at > vm->memo.start.since &&
            a->reachable && (vm->active || !a->changing);
@@ -107,7 +107,7 @@ may_retry_start(qm_node_view *node, qm_vm_view *vm)
         check_every(node, vm, interval);
         m->polls += (vm->changes & QM_DO_CHECK) != 0;
         again_in(node,
-                 vm->access.reachable ? BUSY_S : (unsigned) (interval / QM_S));
+                 vm->storage.reachable ? BUSY_S : (unsigned) (interval / QM_S));
         return is_due(&m->start, true, node->now) &&
                storage_is_back(vm, node->now);
     }
@@ -162,19 +162,19 @@ decide_leftovers(qm_node_view *node, qm_vm_view *vm)
 static bool
 has_loss(const qm_vm_view *vm)
 {
-    return vm->here && vm->access.loss != QM_LOSS_NONE;
+    return vm->here && vm->storage.loss != QM_LOSS_NONE;
 }
 
 bool
 qm__is_lost_here(const qm_vm_view *vm, int64_t now)
 {
-    return has_loss(vm) && vm->fails_over && is_fresh(&vm->access, now);
+    return has_loss(vm) && vm->fails_over && is_fresh(&vm->storage, now);
 }
 
 bool
 qm__can_take_over(const qm_vm_view *vm, int64_t now)
 {
-    const qm_access *a = &vm->access;
+    const qm_access *a = &vm->storage;
 
     return vm->lost_elsewhere && is_fresh(a, now) && a->reachable &&
            a->can_fence && a->checked_at - a->since >= ACCESS_FOR;
@@ -189,7 +189,7 @@ will_fail_over(const qm_vm_view *vm, int64_t now)
 static bool
 is_overdue(const qm_vm_view *vm)
 {
-    return vm->access.checked_at - vm->access.since >= vm->delay;
+    return vm->storage.checked_at - vm->storage.since >= vm->delay;
 }
 
 static void
@@ -200,7 +200,7 @@ decide_storage(qm_node_view *node, qm_vm_view *vm)
         again_in(node, BUSY_S);
     } else if (vm->here && vm->fails_over) {
         check_every(node, vm,
-                    vm->access.silent || vm->access.checked_at == 0
+                    vm->storage.silent || vm->storage.checked_at == 0
                         ? POLL_LONGEST
                         : POLL_HEALTHY);
     } else if (vm->lost_elsewhere) {
@@ -208,7 +208,7 @@ decide_storage(qm_node_view *node, qm_vm_view *vm)
         again_in(node, BUSY_S);
     }
     if (will_fail_over(vm, node->now) && is_overdue(vm) &&
-        vm->access.loss == QM_LOSS_FENCEABLE)
+        vm->storage.loss == QM_LOSS_FENCEABLE)
         vm->changes |= QM_DO_POWER_OFF;
 }
 
@@ -221,7 +221,7 @@ needs_fencing(qm_node_view *node)
 
     QM_EACH_IN (const qm_vm_view, vm, node->vms) {
         if (will_fail_over(vm, node->now))
-            needed |= vm->access.loss == QM_LOSS_UNFENCED;
+            needed |= vm->storage.loss == QM_LOSS_UNFENCED;
         else if (has_loss(vm) || (vm->here && vm->suspect))
             stays = vm->resource;
         overdue |= has_loss(vm) && is_overdue(vm);

@@ -45,7 +45,7 @@ typedef struct {
     bool postponed, may_stop;
     bool fails_over; /* on_storage_loss=failover */
     int64_t delay;   /* reconnect_limit */
-    qm_access access;
+    qm_access storage;
     /* From the others: */
     bool lost_elsewhere;
     bool has_destination; /* the scheduler would use a node that has access */

@@ -57,7 +57,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
     bool any = false;
 
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
-        any |= vm->access.loss == loss && has_witness(p, vm);
+        any |= vm->storage.loss == loss && has_witness(p, vm);
     if (!any)
         return true;
     if (!qm__simulation_new(p->cib, &s, error))
@@ -67,7 +67,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
             if (!qm__loss_report_confirms(p, n->name, vm->resource))
                 qm__simulation_score(s, vm->resource, n->name, QM_SCORE_BAN);
     QM_EACH_IN (const qm_vm_view, vm, p->node.vms)
-        if (vm->postponed && vm->access.loss == loss)
+        if (vm->postponed && vm->storage.loss == loss)
             qm__simulation_stopped(s, vm->resource);
     if (loss == QM_LOSS_UNFENCED)
         qm__simulation_fail(s, p->self.name, true);
@@ -76,7 +76,7 @@ simulate(qm_pass *p, qm_loss loss, GError **error)
     QM_EACH_IN (qm_vm_view, vm, p->node.vms) {
         const char *to = qm__simulation_node(s, vm->resource);
 
-        if (vm->access.loss == loss)
+        if (vm->storage.loss == loss)
             vm->has_destination =
                 to != NULL && qm__loss_report_confirms(p, to, vm->resource);
     }

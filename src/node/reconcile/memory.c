@@ -74,16 +74,16 @@ qm_access
 qm__access_load(const char *resource)
 {
     g_autofree char *path = qm__memory_path(resource, ".access");
-    qm_access access = {0};
+    qm_access storage = {0};
 
-    (void) qm__keys_load(path, GROUP, access_keys, &access);
-    return access;
+    (void) qm__keys_load(path, GROUP, access_keys, &storage);
+    return storage;
 }
 
 bool
-qm__access_save(const char *resource, const qm_access *access, GError **error)
+qm__access_save(const char *resource, const qm_access *storage, GError **error)
 {
     g_autofree char *path = qm__memory_path(resource, ".access");
 
-    return qm__keys_save(path, GROUP, access_keys, access, error);
+    return qm__keys_save(path, GROUP, access_keys, storage, error);
 }

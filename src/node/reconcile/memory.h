@@ -45,6 +45,6 @@ qm_memo qm__memo_load(const char *resource);
 bool qm__memo_save(const char *resource, const qm_memo *memo, GError **error);
 qm_access qm__access_load(const char *resource);
 bool
-qm__access_save(const char *resource, const qm_access *access, GError **error);
+qm__access_save(const char *resource, const qm_access *storage, GError **error);
 
 #endif

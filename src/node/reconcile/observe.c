@@ -149,12 +149,12 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
     v->failed = find_failed_start(p, vm);
     v->abandoned |= qm__protect_is_unreleased(p->cib, id, self) ||
                     qm__vault_move_is_abandoned(p->cib, id, self);
-    v->access = qm__access_load(id);
-    if (v->access.generation != vm->note.generation)
-        v->access = (qm_access){0};
+    v->storage = qm__access_load(id);
+    if (v->storage.generation != vm->note.generation)
+        v->storage = (qm_access){0};
     return v->duplicate || v->postponed || v->abandoned || v->suspect ||
            v->failed != QM_FAILED_NOT || v->lost_elsewhere ||
-           (v->here && v->access.loss != QM_LOSS_NONE);
+           (v->here && v->storage.loss != QM_LOSS_NONE);
 }
 
 static void
@@ -186,7 +186,7 @@ read_parameters(qm_pass *p, GError **error)
         const qm_params *params;
 
         v->fails_over = true;
-        if (!v->lost_elsewhere && (!v->here || v->access.loss == QM_LOSS_NONE))
+        if (!v->lost_elsewhere && (!v->here || v->storage.loss == QM_LOSS_NONE))
             continue;
         if (given == NULL &&
             !qm__cib_given(p->cib->text, p->self.name,
