@@ -26,6 +26,8 @@ KINDS = (
 META = ("allow-migrate=true", "migration-threshold=3", "failure-timeout=30s",
         "target-role=Stopped")
 RECORD = re.compile(r"(\S+ \S+) \S+ \S+ (\S+): .*record: \S+ -> (\w+),")
+LEFTOVER = re.compile(r'id="[^"]*-stop-postponed-[^"]*"|'
+                      r'name="(terminate|quickmig-moving-[^"]*)" value="[^"]')
 LEADING = ("S_IDLE", "S_POLICY_ENGINE", "S_TRANSITION_ENGINE")
 
 
@@ -152,7 +154,8 @@ class ChaosLab(benchlab.Lab):
             vault = self.lab("lun", "create", f"{vm.name}-vault", "384M")
         self.on("n1", "quickmig", "vault", "create", vault, "--xml", str(xml))
         return (f"primitive {vm.name} ocf:quickmig:VirtualMachine"
-                f" params vault={vault} {self.transport(vm)}" +
+                f" params vault={vault} {self.transport(vm)}"
+                " on_storage_loss=failover" +
                 operation("start", 180) + operation("stop", 300) +
                 operation("monitor", 30, 5) + operation("migrate_to", 300) +
                 operation("migrate_from", 180) +
@@ -342,6 +345,11 @@ class ChaosLab(benchlab.Lab):
         """Every node has joined, so all have the same configuration."""
         return self.is_complete() and self.is_idle() and all(
             self.says(node) in ("S_IDLE", "S_NOT_DC") for node in self.nodes)
+
+    def is_tidy(self):
+        found = LEFTOVER.search(self.ask("cibadmin", "--query"))
+        self.state = f"left in the CIB: {found and found[0]}"
+        return not found
 
     def is_at_rest(self):
         return self.is_complete() and self.is_idle() and \

@@ -28,6 +28,7 @@ class Availability:
         self.world, self.kernel, self.cib = world, world.kernel, world.cib
         self.active = False
         self.may_boot = set()           # VMs
+        self.have_defaults = set()      # VMs from quickmig protect
         self.commands = []              # their arguments, while they run
         self.all_succeeded = True
 
@@ -50,8 +51,16 @@ class Availability:
 
     # --- the state of the cluster ---
 
+    def is_protected(self, vm):
+        return self.cib.root.xpath("//primitive[@id=$id]", id=vm)
+
+    def fails_over(self, vm):
+        return vm in self.have_defaults or self.cib.root.xpath(
+            "//primitive[@id=$id]//nvpair[@name='on_storage_loss' and "
+            "@value='failover']", id=vm)
+
     def is_wanted(self, vm):
-        return not self.cib.root.xpath(
+        return self.is_protected(vm) and not self.cib.root.xpath(
             "//primitive[@id=$id]/meta_attributes[not(rule)]/"
             "nvpair[@name='target-role' and @value='Stopped']", id=vm)
 
@@ -79,11 +88,8 @@ class Availability:
         guests = [q.guest for q in
                   self.world.libvirt[node.name].active.values()]
         return (node.cut and guests and self.survives_loss(node) and
-                all(self.is_wanted(g.name) and not g.broken_on
-                    for g in guests) and
-                all(self.cib.root.xpath(
-                    "//primitive[@id=$id]//nvpair[@name='on_storage_loss' and "
-                    "@value='failover']", id=g.name) for g in guests) and
+                all(self.is_wanted(g.name) and self.fails_over(g.name) and
+                    not g.broken_on for g in guests) and
                 sum(n.cut and n.up for n in self.world.nodes.values()) == 1 and
                 any(n.up and not n.cut and not self.standby(n)
                     for n in self.world.nodes.values()))
@@ -115,6 +121,8 @@ class Availability:
         verb, subject = (*argv, "", "")[1:3]
         if verb in COLD_COMMANDS:
             self.may_boot.add(subject)
+        if verb == "protect":
+            self.have_defaults.add(subject)
         self.commands.append(argv)
         yield
         self.commands.remove(argv)

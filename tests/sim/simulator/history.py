@@ -28,6 +28,12 @@ KINDS = (
     (1, "{at}: quickmig reboot {vm} &", None),
     (2, "{at}: quickmig drain {node} --yes &",
      "{at}: quickmig undrain {node} --yes &"),
+    (1, "{at}: crm_attribute --node {node} --name standby --update on",
+     "{at}: crm_attribute --node {node} --name standby --update off"),
+    (1, "{at}: mkdir -m 700 /run/shared/{new}; "
+     "{at}: quickmig vault move {vm} --vault /run/shared/{new} &", None),
+    (1, "domain {new} {node}; "
+     "{node}: quickmig protect {new} --vault /run/shared/{new} &", None),
 )
 LONG_OUTAGE = 200               # seconds: enough for a failover
 
@@ -46,7 +52,7 @@ def set_up(rng, nodes, vms):
 def actions(rng, nodes, vms):
     """Commands prefer the nodes that are up, and the VM of the last step."""
     endings, vm = [], vms[0]
-    for _ in range(ACTIONS):
+    for i in range(ACTIONS):
         up = [n for n in nodes if f"boot {n}" not in endings] or nodes
         if rng.random() < 0.15 * len(endings):
             step = endings.pop(rng.randrange(len(endings)))
@@ -54,7 +60,7 @@ def actions(rng, nodes, vms):
             _, step, ending = rng.choices(KINDS, [k[0] for k in KINDS])[0]
             vm = rng.choice([vm, *vms])
             names = dict(at="{at}", node=rng.choice(up), vm=vm,
-                         nodes=" ".join(nodes))
+                         nodes=" ".join(nodes), new=f"new{i}")
             step = step.format(**names)
             endings += [ending.format(**names)] if ending else []
         yield from step.format(at=rng.choice(up)).split("; ")

@@ -130,6 +130,8 @@ class Steps:
         self.world.vms.append(name)
 
     def do_domain(self, name, node):
+        if not self.world.nodes[node].up or self.world.nodes[node].cut:
+            return
         self.do_files(name)
         host = self.world.libvirt[node]
         xml = Path(SHARED, f"{name}.xml").read_text()
