@@ -26,6 +26,7 @@
 #include "base/daemon.h"
 #include "engine/action/postpone.h"
 #include "engine/give-way.h"
+#include "engine/outage/lost-disks.h"
 #include "vault/vault-address.h"
 
 #define TELL_TIME    (2 * QM_S) /* for the whole reason of a failure */
@@ -237,6 +238,18 @@ start_step(qm_agent *a, GError **error)
     return true;
 }
 
+/* quickmigd has just waited for this storage, and a failover is due. */
+static bool
+may_reach_storage(const qm_agent *a, GError **error)
+{
+    return a->params.on_storage_loss != QM_ON_LOSS_FAILOVER ||
+           !qm__loss_is_recorded(a->resource) ||
+           (qm__engine_started_here(a->engine) &&
+            !qm__engine_ended_here(a->engine)) ||
+           qm__fail(error, QM_ERROR_LOST,
+                    "one of its disks is unreachable from this node");
+}
+
 /* Storage that restarts comes back sooner than quickmigd would retry. */
 static bool
 begin_start(qm_engine *e, GError **error)
@@ -254,7 +267,14 @@ start_failed(qm_agent *a, const GError *error)
 ocf_code
 qm__do_start(qm_agent *a)
 {
-    return with_engine(a, begin_start, start_step, start_failed);
+    g_autoptr(GError) why = NULL;
+
+    begin_engine(a);
+    if (may_reach_storage(a, &why))
+        return with_engine(a, begin_start, start_step, start_failed);
+    start_failed(a, why);
+    end_engine(a);
+    return qm__agent_failed(a, why);
 }
 
 static bool
@@ -371,9 +391,9 @@ qm__do_stop(qm_agent *a)
     begin_engine(a);
     if (qm__stop_spares_guest(a->resource, a->timeout_ms)) {
         qm__notice("%s was unprotected: its guest keeps running", a->resource);
-    } else if (!qm__stop_await_luns(a->engine, &error)) {
+    } else if (!qm__stop_await_disks(a->engine, &error)) {
         code = qm__agent_failed(a, error);
-    } else if (!open_patiently(a, NULL, &why)) {
+    } else if (!may_reach_storage(a, &why) || !open_patiently(a, NULL, &why)) {
         qm__error("stop of %s: %s", a->resource, why->message);
         if (!qm__engine_stop_blind(a->engine, &error))
             code = qm__agent_failed(a, error);

@@ -15,7 +15,7 @@
 #include "doctor.h"
 #include "hints/peer.h"
 #include "pacemaker/model/published.h"
-#include "pacemaker/deferred.h"
+#include "pacemaker/cluster-attributes.h"
 #include "pacemaker/cluster.h"
 
 #define OPEN    (2 * QM_S)

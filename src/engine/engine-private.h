@@ -58,7 +58,7 @@ struct qm_engine {
     bool unmounted;   /* it is not here: why the engine could not be opened */
     bool storage_failed;      /* the vault or a LUN was waited for in vain */
     bool locked_out;          /* so was its lock, in the last acquire */
-    bool postponed;           /* this stop is; see postpone.h */
+    bool postponed;           /* this stop or migration is */
     qm_mount *was_full;       /* when this stop began; NULL: none was */
     char *vault_secret;       /* CHAP; NULL: none */
     qm_image_key *image_key;  /* NULL: not yet, or none */

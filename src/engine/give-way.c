@@ -5,6 +5,8 @@
  * copy, so a slow one is repeated less often.
  */
 #include "config.h"
+#include <inttypes.h>
+#include <string.h>
 #include "base/fail.h"
 #include "engine-private.h"
 #include "give-way.h"
@@ -14,6 +16,8 @@
 #define INTERVAL_MAX (8 * QM_S)
 #define QUERY_TIME   (5 * QM_S)
 #define QUERY_SHARE  20 /* one part in so many of the action's time */
+#define TIMES_MAX    3
+#define GAVE_WAY     "gave-way" /* note: "GENERATION COUNT" */
 
 bool
 qm__engine_no_failover(qm_engine *e, GError **error)
@@ -45,4 +49,49 @@ qm__engine_may_continue(void *engine, GError **error)
         return qm__fail(error, QM_ERROR_CANCELLED, "%s", why->message);
     e->give_way = NULL;
     return true;
+}
+
+bool
+qm__engine_is_repeatable(qm_engine *e)
+{
+    int64_t deadline = MIN(qm__deadline_in(QUERY_TIME), e->t.fallback);
+    g_autoptr(qm_cluster) cluster = NULL;
+    bool leaving;
+
+    return e->scheduled && qm__cluster_open(deadline, &cluster, NULL) &&
+           qm__cluster_shutting_down(cluster, deadline, &leaving, NULL) &&
+           !leaving;
+}
+
+bool
+qm__may_give_way_again(const uint8_t *uuid, uint64_t generation)
+{
+    g_autofree char *prefix = g_strdup_printf("%" PRIu64 " ", generation);
+    g_autofree char *before = qm__note_read(uuid, GAVE_WAY), *now = NULL;
+    unsigned count = 1;
+
+    if (before != NULL && g_str_has_prefix(before, prefix))
+        count += (unsigned) g_ascii_strtoull(before + strlen(prefix), NULL, 10);
+    now = g_strdup_printf("%s%u", prefix, count);
+    (void) qm__note_write(uuid, GAVE_WAY, now, NULL); /* else once more */
+    return count <= TIMES_MAX;
+}
+
+bool
+qm__migration_give_way(qm_engine *e, GError **why)
+{
+    e->postponed =
+        e->postponed ||
+        (qm__engine_is_repeatable(e) &&
+         qm__may_give_way_again(qm__engine_uuid(e), e->record.generation));
+    return e->postponed;
+}
+
+/* A query must not lengthen a short downtime. */
+bool
+qm__migration_may_continue(qm_engine *e, GError **error)
+{
+    return qm__cluster_still_whole(e->cluster, error) &&
+           ((e->paused_at != 0 && !qm__passed(e->paused_at + INTERVAL)) ||
+            qm__engine_may_continue(e, error));
 }

@@ -5,7 +5,7 @@
 
 /*
  * Pacemaker recovers nothing while an action runs, so long actions end early
- * for a failover.  Both functions are cheap enough for any loop.
+ * for a failover.  The checks are cheap enough for any loop.
  */
 #include "engine.h"
 
@@ -14,5 +14,14 @@ bool qm__engine_no_failover(qm_engine *e, GError **error);
 /* CANCELLED: one does, and the action has arranged to finish its work later.
  * It is a qm_keep_going. */
 bool qm__engine_may_continue(void *engine, GError **error);
+/* The same, but also CANCELLED if a node has left the cluster. */
+bool qm__migration_may_continue(qm_engine *e, GError **error);
+
+/* Could Pacemaker repeat the action?  Not on a node that is shutting down. */
+bool qm__engine_is_repeatable(qm_engine *e);
+/* Counts, or a VM that keeps crashing would prevent the action for good. */
+bool qm__may_give_way_again(const uint8_t *uuid, uint64_t generation);
+/* The give_way of migrate_to: Pacemaker repeats it after the failover. */
+bool qm__migration_give_way(qm_engine *e, GError **why);
 
 #endif

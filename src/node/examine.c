@@ -19,8 +19,9 @@
 #include "pacemaker/model/published.h"
 #include "doctor/finding-json.h"
 #include "node.h"
+#include "node/reconcile/attributes.h"
 #include "terminal/terminal.h"
-#include "pacemaker/deferred.h"
+#include "pacemaker/cluster-attributes.h"
 
 #define QUESTION      "QM_QUESTION" /* for the process; 0: remove the answer */
 #define AT_MOST       (120 * QM_S)
@@ -114,14 +115,13 @@ qm__examine_main(void)
     g_autofree char *value = question > 0 ? answer(question) : NULL;
     g_autoptr(GError) why = NULL;
 
+    if (value != NULL &&
+        !qm__cluster_tell_private(QM_TOLD_DOCTOR QM_PRIVATE_COPY, value,
+                                  qm__deadline_in(CALL), &why))
+        qm__warning("%s", why->message);
     /* Older releases read only the CIB. */
-    if ((value == NULL ||
-         qm__cluster_tell_private(QM_TOLD_DOCTOR QM_PRIVATE_COPY, value,
-                                  qm__deadline_in(CALL), &why)) &&
-        qm__cluster_tell(QM_TOLD_DOCTOR, value, qm__deadline_in(CALL), &why))
-        return EXIT_SUCCESS;
-    qm__warning("%s", why->message);
-    return EXIT_FAILURE;
+    qm__attribute_publish(QM_TOLD_DOCTOR, value, qm__deadline_in(CALL));
+    return EXIT_SUCCESS;
 }
 
 /* --- the daemon ---------------------------------------------------------- */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_NODE_EVENTS_H
-#define QM_NODE_EVENTS_H
+#ifndef QM_NODE_LIBVIRT_EVENTS_H
+#define QM_NODE_LIBVIRT_EVENTS_H
 
 /*
  * Hears libvirt: a VM of ours that ended without being asked to is reported to
@@ -10,11 +10,11 @@
 
 #include "node.h"
 
-typedef struct qm_events qm_events;
+typedef struct qm_listener qm_listener;
 
 /* @node: this node's name in the cluster.  @watcher: looks at disks. */
-qm_events *qm__events_new(const char *node, const qm_kept *watcher);
+qm_listener *qm__listener_new(const char *node, const qm_kept *watcher);
 /* Ends listening; a thread that hangs in libvirt is left behind. */
-void qm__events_free(qm_events *events);
+void qm__listener_free(qm_listener *events);
 
 #endif

@@ -7,8 +7,8 @@ src_node_quickmigd_SOURCES = \
 	src/node/balance.c \
 	src/node/definitions.c \
 	src/node/definitions.h \
-	src/node/events.c \
-	src/node/events.h \
+	src/node/libvirt-events.c \
+	src/node/libvirt-events.h \
 	src/node/examine.c \
 	src/node/idle-copies.c \
 	src/node/idle-copies.h \
@@ -20,14 +20,11 @@ src_node_quickmigd_SOURCES = \
 	src/node/metrics.h \
 	src/node/monitors.c \
 	src/node/moves.c \
-	src/node/nfs-client.c \
-	src/node/nfs-client.h \
 	src/node/node.h \
 	src/node/pool-trial.c \
 	src/node/process.c \
 	src/node/publish-health.c \
 	src/node/publish-health.h \
-	src/node/publish.c \
 	src/node/rehearsal-results.c \
 	src/node/rehearsal-run.c \
 	src/node/rehearsals.c \
@@ -36,6 +33,13 @@ src_node_quickmigd_SOURCES = \
 	src/node/requests.h \
 	src/node/rbd/stale-guests.c \
 	src/node/reconcile/apply.c \
+	src/node/reconcile/attribute-rate.c \
+	src/node/reconcile/attribute-rate.h \
+	src/node/reconcile/attributes.c \
+	src/node/reconcile/attributes.h \
+	src/node/reconcile/guest-end.c \
+	src/node/reconcile/guest-end.h \
+	src/node/reconcile/host.c \
 	src/node/reconcile/decide.c \
 	src/node/reconcile/decide.h \
 	src/node/reconcile/destinations.c \

@@ -12,11 +12,11 @@
 #include <glib-unix.h>
 #include "pacemaker/cluster.h"
 #include "definitions.h"
-#include "events.h"
+#include "libvirt-events.h"
 #include "hints/clocks.h"
 #include "base/log.h"
-#include "nfs-client.h"
 #include "node.h"
+#include "node/reconcile/attributes.h"
 #include "rehearsals.h"
 #include "base/daemon.h"
 #include "base/runtime.h"
@@ -42,13 +42,13 @@ typedef struct {
     guint watch;   /* of its descriptor */
     uint32_t self; /* this node's id */
     qm_moves *moves;
-    qm_events *events; /* NULL: this node's name is not known yet */
-    GPid survey_pid;   /* 0: none is under way */
-    guint daemons;     /* quickmigds in the cluster at the last look */
-    bool survey_due;   /* a node has left, or a vault has changed */
-    int fencing;       /* of qm__fencing_watch() */
-    qm_kept *watcher;  /* of disks */
-    char *uplinks;     /* of qm__uplinks_poll() */
+    qm_listener *events; /* NULL: this node's name is not known yet */
+    GPid survey_pid;     /* 0: none is under way */
+    guint daemons;       /* quickmigds in the cluster at the last look */
+    bool survey_due;     /* a node has left, or a vault has changed */
+    int fencing;         /* of qm__fencing_watch() */
+    qm_kept *watcher;    /* of disks */
+    char *uplinks;       /* of qm__uplinks_poll() */
     bool foreground;
 } node;
 
@@ -103,11 +103,9 @@ open_seat(node *n, GError **error)
     n->self = qm__cluster_self(cluster)->id;
     n->moves = qm__moves_new(n->self);
     qm__log_set_context(NULL, qm__cluster_self(cluster)->name);
-    if (n->events == NULL) {
-        qm__publish_host(qm__cluster_self(cluster)->name);
-        qm__nfs_client_watch(qm__cluster_self(cluster)->name);
-        n->events = qm__events_new(qm__cluster_self(cluster)->name, n->watcher);
-    }
+    if (n->events == NULL)
+        n->events =
+            qm__listener_new(qm__cluster_self(cluster)->name, n->watcher);
     return true;
 }
 
@@ -157,6 +155,7 @@ look_for_leavers(gpointer data)
     guint now = n->peer != NULL ? qm__peer_daemons(n->peer) : 0;
 
     n->survey_due |= now < n->daemons && now > 0;
+    n->survey_due |= qm__attributes_need_survey();
     n->survey_due |= qm__uplinks_poll(&n->uplinks);
     if (n->survey_due &&
         n->survey_pid == 0) { /* one under way has not seen it */
@@ -215,7 +214,7 @@ serve(node *n)
     qm__survey_end();
     qm__reconcile_end();
     leave_seat(n);
-    qm__events_free(n->events);
+    qm__listener_free(n->events);
     g_main_loop_unref(n->loop);
     qm__lock_release(n->lock);
     g_free(n->uplinks);

@@ -17,12 +17,9 @@
 #include "base/log.h"
 #include "engine/local.h"
 #include "node.h"
-#include "pacemaker/deferred.h"
 
-#define WORKERS_MAX   16
-#define ERRAND_EVERY  (100 * QM_MS) /* at most */
-#define CATCH_UP_S    2
-#define CATCH_UP_TIME (60 * QM_S)
+#define WORKERS_MAX  16
+#define ERRAND_EVERY (100 * QM_MS) /* at most */
 
 typedef struct {
     qm_moves *moves; /* NULL: the daemon has let go of it */
@@ -36,38 +33,19 @@ struct qm_moves {
     int64_t next_errand; /* not before */
 };
 
-static gint workers; /* atomic */
+static unsigned workers;
 
-static gboolean
-start_survey(gpointer unused)
+bool
+qm__moves_are_running(void)
 {
-    /* If this fails, the next periodic survey does it. */
-    (void) qm__node_spawn("--survey", NULL, -1, NULL, NULL, NULL);
-    return G_SOURCE_REMOVE;
-}
-
-/* Makes the attribute changes that had to wait for a migration.  Asking the CIB
- * whether that has ended would compete with a worker whose guest is paused. */
-static gpointer
-catch_up(gpointer unused)
-{
-    for (;;) {
-        g_usleep(CATCH_UP_S * QM_S);
-        if (g_atomic_int_get(&workers) == 0 && qm__deferred_exist() &&
-            qm__deferred_catch_up(qm__deadline_in(CATCH_UP_TIME)))
-            (void) g_idle_add(start_survey, NULL);
-    }
-    return NULL;
+    return workers > 0;
 }
 
 qm_moves *
 qm__moves_new(uint32_t self)
 {
-    static GThread *catcher; /* it ends with the daemon */
     qm_moves *moves = g_new0(qm_moves, 1);
 
-    if (catcher == NULL)
-        catcher = g_thread_try_new("qm-deferred", catch_up, NULL, NULL);
     moves->self = self;
     moves->children = g_ptr_array_new();
     return moves;
@@ -105,7 +83,7 @@ child_ended(GPid pid, gint status, gpointer data)
     if (c->job.image_id == 0 && WIFSIGNALED(status))
         show_no_move(c->job.uuid);
     g_free(c);
-    (void) g_atomic_int_add(&workers, -1);
+    workers--;
 }
 
 static child *
@@ -174,7 +152,7 @@ start(qm_moves *moves, const qm_message *m, bool send)
     c->job = m->job;
     c->job.image_id = send ? 0 : m->job.image_id;
     g_ptr_array_add(moves->children, c);
-    g_atomic_int_inc(&workers);
+    workers++;
     if (send)
         qm__info("%s: worker %d starts a live migration to %s", m->job.name,
                  (int) c->pid, m->job.target_name);

@@ -42,18 +42,13 @@ bool qm__node_measure(const qm_message *request, GError **error);
 /* For crm_mon; @target NULL: it is over. */
 void qm__node_show_moving(const char *resource, const char *target);
 
-/* --- publish.c --- */
-
-/* In the background, once a start: what this host is. */
-void qm__publish_host(const char *node);
-
 /* --- survey.c: a process, too --- */
 
 /* What `quickmigd --survey` does; see there. */
 int qm__survey_main(void);
 /* What `quickmigd --spread` does; see survey-spread.c. */
 int qm__spread_main(void);
-/* No more surveys here: a "no" that nobody would take back must not stay. */
+/* No further migration of a survey's begins. */
 void qm__survey_end(void);
 
 /* --- survey-network.c --- */
@@ -124,6 +119,8 @@ void qm__storage_end(void);
 typedef struct qm_moves qm_moves;
 
 qm_moves *qm__moves_new(uint32_t self);
+/* Does a worker run? */
+bool qm__moves_are_running(void);
 void qm__moves_free(qm_moves *moves); /* workers go on */
 /* A message has come: an offer or a pre-copy for this node starts a worker.
  * Each VM has one worker at most; a newer image replaces an older one. */

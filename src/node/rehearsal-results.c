@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "base/runtime.h"
 #include "pacemaker/cluster.h"
+#include "node/reconcile/attributes.h"
 #include "rehearsals.h"
 #include "survey-publish.h"
 #include "base/key-file.h"
@@ -171,11 +172,8 @@ format(GHashTable *results)
 static void
 publish(const char *value, int64_t deadline)
 {
-    g_autoptr(GError) why = NULL;
-
-    if (!qm__cluster_tell(QM_TOLD_REHEARSALS, value,
-                          MIN(deadline, qm__deadline_in(CALL)), &why))
-        qm__warning("%s", why->message); /* the next survey tries again */
+    qm__attribute_publish(QM_TOLD_REHEARSALS, value,
+                          MIN(deadline, qm__deadline_in(CALL)));
 }
 
 qm_lock *

@@ -18,7 +18,7 @@
 #include "engine/rehearsal/rehearse.h"
 #include "node.h"
 #include "rehearsals.h"
-#include "pacemaker/deferred.h"
+#include "node/reconcile/attributes.h"
 
 #define DUE_S        3   /* between checks for due rehearsals */
 #define GATHER_MS    100 /* for the other requests of one command */
@@ -170,13 +170,9 @@ qm__rehearsals_handle(qm_peer *peer, uint32_t self, const qm_message *m)
 void
 qm__rehearsals_end(void)
 {
-    g_autoptr(GError) why = NULL;
-
     if (now.pid != 0) {
         qm__node_kill(now.pid);
         (void) qm__rehearsal_sweep(NULL, qm__deadline_in(END_AT_MOST), NULL);
     }
-    if (!qm__cluster_tell_now(QM_TOLD_REHEARSALS, NULL,
-                              qm__deadline_in(END_AT_MOST), &why))
-        qm__info("%s", why->message); /* the cluster may be stopping, too */
+    qm__attribute_withdraw(QM_TOLD_REHEARSALS, qm__deadline_in(END_AT_MOST));
 }

@@ -8,31 +8,25 @@
  */
 #include "config.h"
 #include <signal.h>
-#include <stdlib.h>
-#include <unistd.h>
 #include "base/daemon.h"
-#include "base/log.h"
 #include "base/timeouts.h"
 #include "pacemaker/cluster.h"
 #include "engine/fencing/iscsi/gate-client.h"
 #include "hints/storage-word.h"
 #include "node.h"
-#include "pacemaker/deferred.h"
+#include "node/reconcile/attributes.h"
 
 #define LOOK_EVERY (5 * QM_S)
 #define TELL_EVERY (10 * QM_S)
-#define TELL_AGAIN (300 * QM_S) /* Pacemaker may have been started anew */
 #define GATE       (200 * QM_MS)
 #define GATES      QM_S /* all that hang */
-#define CALL       (20 * QM_S)
 #define END        (2 * QM_S)
 
 static struct {
     GPtrArray *words; /* of this look */
     char *told;       /* NULL: nothing yet */
     GHashTable *mute; /* set of VMs with a gate that did not answer last time */
-    int64_t look_at, until, tell_at, again_at;
-    int64_t again; /* µs until the same is told once more */
+    int64_t look_at, until, tell_at;
 } now;
 
 bool
@@ -91,40 +85,17 @@ qm__storage_look(const qm_local *vm)
     qm__storage_add(now.words, vm->resource, believe(vm->resource, worst));
 }
 
-/* In a child: Pacemaker may take its time. */
-static void
-publish(const char *text)
-{
-    g_autoptr(GError) why = NULL;
-
-    if (fork() != 0)
-        return;
-    (void) signal(SIGCHLD, SIG_DFL);
-    (void) signal(SIGUSR1, SIG_DFL);
-    if (!qm__cluster_tell(QM_ATTRIBUTE_STORAGE, text, qm__deadline_in(CALL),
-                          &why))
-        qm__info("%s", why->message);
-    _exit(EXIT_SUCCESS);
-}
-
 void
 qm__storage_tell(void)
 {
-    g_autofree char *text = qm__storage_text(now.words);
-    bool same = g_strcmp0(text, now.told) == 0;
-
-    if (!qm__passed(same ? now.again_at : now.tell_at))
+    if (!qm__passed(now.tell_at))
         return;
-    if (!same)
-        qm__reconcile_request();
-    now.tell_at = qm__deadline_in(TELL_EVERY);
-    /* Pacemaker may not have heard it, and a watcher that ends late takes back
-     * what this one has told. */
-    now.again = same ? MIN(2 * now.again, TELL_AGAIN) : TELL_EVERY;
-    now.again_at = qm__deadline_in(now.again);
     g_free(now.told);
-    now.told = g_steal_pointer(&text);
-    publish(now.told);
+    now.told = qm__storage_text(now.words);
+    if (!qm__attribute_want(QM_ATTRIBUTE_STORAGE, now.told))
+        return;
+    now.tell_at = qm__deadline_in(TELL_EVERY);
+    qm__reconcile_request();
 }
 
 void
@@ -133,7 +104,5 @@ qm__storage_end(void)
     if (now.told == NULL)
         return;
     (void) signal(SIGCHLD, SIG_DFL);
-    (void) qm__cluster_tell_now(QM_ATTRIBUTE_STORAGE, NULL,
-                                qm__deadline_in(END),
-                                NULL); /* it may be Pacemaker's end, too */
+    qm__attribute_withdraw(QM_ATTRIBUTE_STORAGE, qm__deadline_in(END));
 }

@@ -2,30 +2,12 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "base/log.h"
 #include "base/plain.h"
 #include "pacemaker/cluster.h"
 #include "rating/eligible.h"
 #include "rating/verdict.h"
 #include "rehearsals.h"
 #include "survey-publish.h"
-#include "pacemaker/deferred.h"
-
-#define CALL (10 * QM_S)
-
-/* What did not get through is different the next time, too. */
-static bool
-publish(const survey *s, const char *attribute, const char *value)
-{
-    g_autoptr(GError) why = NULL;
-
-    s->pace->changes++;
-    if (qm__cluster_tell(attribute, value,
-                         MIN(qm__deadline_in(CALL), s->deadline), &why))
-        return true;
-    qm__warning("%s", why->message);
-    return false;
-}
 
 void
 survey_tell(const survey *s, const char *prefix, const char *name,
@@ -33,8 +15,7 @@ survey_tell(const survey *s, const char *prefix, const char *name,
 {
     g_autofree char *attribute = g_strconcat(prefix, name, NULL);
 
-    if (g_strcmp0(qm__told_get(s->told, s->self, prefix, name), value) != 0)
-        (void) publish(s, attribute, value);
+    qm__attr_batch_add(s->batch, attribute, value, NULL);
 }
 
 void
@@ -48,7 +29,8 @@ survey_tell_facts(const survey *s)
         (told != NULL && !qm__facts_worth_telling(told, s->view->facts,
                                                   survey_facts_age(s->dir))))
         return;
-    if (publish(s, QM_TOLD_FACTS, text))
+    survey_tell(s, QM_TOLD_FACTS, NULL, text);
+    if (qm__attr_batch_apply(s->batch, s->deadline))
         survey_facts_told(s->dir);
 }
 
@@ -128,19 +110,24 @@ verdict_of(const survey *s, const char *resource, qm_finding finding)
 }
 
 static void
-tell_verdict(const survey *s, const char *resource, const char *verdict,
+tell_verdict(const survey *s, const survey_vm *vm, qm_finding finding,
              const char *why)
 {
+    const char *resource = vm->resource;
+    const char *verdict = verdict_of(s, resource, finding);
+    g_autofree char *name = g_strconcat(QM_TOLD_ELIGIBLE, resource, NULL);
+
     /* A verdict is never there without its reason. */
     if (why != NULL)
         survey_tell(s, QM_TOLD_REASON, resource, why);
-    survey_tell(s, QM_TOLD_ELIGIBLE, resource, verdict);
+    qm__attr_batch_add(s->batch, name, verdict,
+                       qm__same(verdict, "no") ? vm->vault : NULL);
     if (why == NULL)
         survey_tell(s, QM_TOLD_REASON, resource, NULL);
 }
 
-bool
-survey_said_no(const survey *s, const char *resource)
+static bool
+is_banned(const survey *s, const char *resource)
 {
     return g_strcmp0(qm__told_get(s->told, s->self, QM_TOLD_ELIGIBLE, resource),
                      "no") == 0;
@@ -151,7 +138,7 @@ survey_said_no(const survey *s, const char *resource)
 static void
 reconsider(const survey *s, const char *resource)
 {
-    if (survey_said_no(s, resource))
+    if (is_banned(s, resource))
         survey_tell(s, QM_TOLD_ELIGIBLE, resource,
                     verdict_of(s, resource, QM_FINDING_CERTAIN));
 }
@@ -164,7 +151,6 @@ tell_vm(const survey *s, guint i)
     const survey_vm *vm = s->vms->pdata[i];
     g_autofree char *why = NULL;
     qm_finding finding = examine(s, i, &why);
-    const char *verdict;
     bool here;
 
     if (vm->here) {
@@ -179,31 +165,14 @@ tell_vm(const survey *s, guint i)
         reconsider(s, vm->resource);
         return;
     }
-    verdict = verdict_of(s, vm->resource, finding);
-    tell_verdict(s, vm->resource, verdict, why);
-    /* A start that has begun meanwhile may succeed, and a ban would stop it. */
-    if (g_strcmp0(verdict, "no") == 0 && survey_vm_look(vm, &here)) {
-        g_autofree char *name =
-            g_strconcat(QM_TOLD_ELIGIBLE, vm->resource, NULL);
-        g_autoptr(GError) failed = NULL;
-
-        if (!qm__cluster_tell_now(name, "last", qm__deadline_in(CALL), &failed))
-            qm__warning("%s", failed->message);
-    }
-}
-
-static bool
-may_continue(const survey *s)
-{
-    return qm__attr_rate_allows(s->pace, s->deadline);
+    tell_verdict(s, vm, finding, why);
 }
 
 static void
 tell_vms(const survey *s, bool here)
 {
     for (guint i = 0; i < s->vms->len; i++)
-        if (((const survey_vm *) s->vms->pdata[i])->here == here &&
-            may_continue(s))
+        if (((const survey_vm *) s->vms->pdata[i])->here == here)
             tell_vm(s, i);
 }
 
@@ -212,7 +181,7 @@ survey_reconsider(const survey *s)
 {
     g_auto(GStrv) names = qm__told_names(s->told, s->self, QM_TOLD_ELIGIBLE);
 
-    for (guint i = 0; names[i] != NULL && may_continue(s); i++)
+    for (guint i = 0; names[i] != NULL; i++)
         reconsider(s, names[i]);
 }
 
@@ -237,7 +206,7 @@ forget_old(const survey *s)
         g_auto(GStrv) names = qm__told_names(s->told, s->self, prefixes[p]);
 
         for (guint i = 0; names[i] != NULL; i++)
-            if (!is_there(s, names[i]) && may_continue(s))
+            if (!is_there(s, names[i]))
                 survey_tell(s, prefixes[p], names[i], NULL);
     }
 }

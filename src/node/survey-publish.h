@@ -6,6 +6,7 @@
 /*
  * What one survey has found, and how it becomes node attributes.
  */
+#include "node/reconcile/attributes.h"
 #include "pacemaker/cluster.h"
 #include "survey.h"
 
@@ -28,7 +29,7 @@ typedef struct {
     GPtrArray *uplinks;     /* qm_uplink */
     GHashTable *rehearsals; /* resource -> qm_rehearsal */
     qm_host_view *view;
-    qm_attr_rate *pace;   /* for all attributes that it changes */
+    qm_attr_batch *batch; /* the attributes that it changes */
     qm_node_facts steady; /* of view: see qm__facts_steady_memory() */
 } survey;
 
@@ -47,16 +48,12 @@ void survey_evacuate(const survey *s);
 /* No further migration begins. */
 void survey_evacuate_end(void);
 
-/* Sets the attribute @prefix@name if it differs; @value NULL deletes it. */
+/* Adds the attribute @prefix@name to s->batch; @value NULL deletes it. */
 void survey_tell(const survey *s, const char *prefix, const char *name,
                  const char *value);
 void survey_tell_facts(const survey *s);
 /* As @node has published them; NULL: it has not.  The caller frees. */
 qm_node_facts *survey_facts_of(const survey *s, const char *node);
-/* Does this node ban the VM? */
-bool survey_said_no(const survey *s, const char *resource);
-
-/* These two stop where s->pace says so, and the next survey continues. */
 
 /* Lifts the bans of VMs that have no other node left. */
 void survey_reconsider(const survey *s);

@@ -13,8 +13,8 @@
 
 #define AT_MOST (5 * QM_S) /* VMs may wait for it */
 
-static bool
-tell(const survey *s, int self, GError **error)
+static void
+tell(const survey *s, int self)
 {
     const GPtrArray *users = s->plan->c->users;
     g_autofree unsigned *scores = g_new0(unsigned, users->len + 1);
@@ -22,20 +22,11 @@ tell(const survey *s, int self, GError **error)
     qm__spread_tell(s->plan, self, scores);
     for (guint i = 0; i < users->len; i++) {
         const char *id = ((qm_capacity_user *) users->pdata[i])->id;
-        const char *before = qm__told_get(s->told, s->self, QM_TOLD_RATING, id);
-        g_autofree char *name = g_strconcat(QM_TOLD_RATING, id, NULL);
         g_autofree char *value =
             scores[i] > 0 ? g_strdup_printf("%u", scores[i]) : NULL;
 
-        if (g_strcmp0(before, value) == 0)
-            continue;
-        if (!qm__attr_rate_allows(s->pace, s->deadline))
-            break;
-        s->pace->changes++;
-        if (!qm__cluster_tell(name, value, s->deadline, error))
-            return false;
+        survey_tell(s, QM_TOLD_RATING, id, value);
     }
-    return true;
 }
 
 static void
@@ -65,5 +56,6 @@ survey_spread(survey *s, GError **error)
     if (node < 0)
         return true;
     survey_balance(s);
-    return tell(s, node, error);
+    tell(s, node);
+    return true;
 }

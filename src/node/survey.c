@@ -30,17 +30,23 @@
 #include "pacemaker/model/published.h"
 #include "metrics.h"
 
-#define AT_MOST     (40 * QM_S)
-#define WAIT        (45 * QM_S) /* for another survey */
-#define KILLED_S    90
-#define CALL        (10 * QM_S)
-#define SPREAD      (5 * QM_S) /* VMs may wait for it */
-#define END_AT_MOST (2 * QM_S) /* a stop waits for it */
+#define AT_MOST  (40 * QM_S)
+#define WAIT     (45 * QM_S) /* for another survey */
+#define KILLED_S 90
+#define CALL     (10 * QM_S)
+#define SPREAD   (5 * QM_S) /* VMs may wait for it */
 
 static int64_t
 call_deadline(const survey *s)
 {
     return MIN(qm__deadline_in(CALL), s->deadline);
+}
+
+/* The next survey finds what is left. */
+static void
+publish(const survey *s)
+{
+    (void) qm__attr_batch_apply(s->batch, s->deadline);
 }
 
 /* First of all: it is quick, and the VMs of a starting cluster wait for it. */
@@ -62,9 +68,7 @@ listen(survey *s, GError **error)
         return false;
     s->told = qm__told_read(s->cib);
     s->self = g_strdup(qm__cluster_self(s->cluster)->name);
-    s->pace = g_new(qm_attr_rate, 1);
-    *s->pace =
-        qm__attr_rate_new(g_strv_length((GStrv) qm__told_nodes(s->told)));
+    s->batch = qm__attr_batch_new(s->cib, s->self);
     return true;
 }
 
@@ -154,10 +158,12 @@ look(survey *s, GError **error)
      * nodes have gone does not wait for that. */
     survey_reconsider(s);
     tell_initiator(s);
+    publish(s);
     if (!qm__cib_given(s->cib->text, s->self, call_deadline(s), &s->given,
                        error))
         return false;
     spread(s);
+    publish(s);
     expire_changed(s);
     s->vms = survey_vms_read(s->cib, s->given, s->dir,
                              qm__cluster_self(s->cluster), s->deadline);
@@ -201,7 +207,7 @@ clear(survey *s)
     qm__cluster_close(s->cluster);
     qm__cib_unref(s->cib);
     g_free(s->self);
-    g_free(s->pace);
+    qm__attr_batch_free(s->batch);
     qm__told_free(s->told);
     qm__given_free(s->given);
     qm__spread_free(s->plan);
@@ -248,6 +254,7 @@ report(survey *s)
         survey_tell(s, QM_TOLD_CPU, NULL, s->view->cpu);
     s->rehearsals = survey_rehearsals(s);
     survey_tell_verdicts(s);
+    publish(s);
     g_clear_pointer(&s->rehearsals, g_hash_table_unref);
     write_metrics(s);
     survey_evacuate(s);
@@ -302,31 +309,15 @@ qm__spread_main(void)
                     why->message);
         return EXIT_FAILURE;
     }
-    if (s.pace->deferred)
-        qm__warning("published only some of the failover destinations, because "
-                    "the cluster is busy; the next survey publishes the rest");
-    return s.pace->deferred ? EXIT_FAILURE : EXIT_SUCCESS;
+    if (qm__attr_batch_apply(s.batch, s.deadline))
+        return EXIT_SUCCESS;
+    qm__warning("published only some of the failover destinations, because "
+                "the cluster is busy; the next survey publishes the rest");
+    return EXIT_FAILURE;
 }
 
 void
 qm__survey_end(void)
 {
-    g_auto(survey) s = {.deadline = qm__deadline_in(END_AT_MOST)};
-    g_autoptr(GStrvBuilder) refused = g_strv_builder_new();
-    g_autoptr(GError) why = NULL;
-    g_auto(GStrv) all = NULL, names = NULL;
-
     survey_evacuate_end();
-    if (listen(&s, &why))
-        all = qm__told_names(s.told, s.self, QM_TOLD_ELIGIBLE);
-    for (guint i = 0; all != NULL && all[i] != NULL; i++)
-        if (survey_said_no(&s, all[i]))
-            g_strv_builder_add(refused, all[i]);
-    names = g_strv_builder_end(refused);
-    if (why != NULL || (names[0] != NULL &&
-                        !qm__cluster_change(s.self, QM_TOLD_ELIGIBLE, names,
-                                            "last", s.deadline, &why)))
-        qm__info("%s", why->message); /* it may be the cluster's end, too */
-    else /* nobody would report a loss of carrier */
-        survey_tell(&s, QM_TOLD_UPLINKS, NULL, NULL);
 }

@@ -9,7 +9,6 @@
  */
 #include <quickmig/vault.h>
 #include "pacemaker/cib-given.h"
-#include "pacemaker/attribute-rate.h"
 #include "rating/facts.h"
 #include "engine/local.h"
 #include "domain/needs.h"

@@ -20,6 +20,7 @@
 #include "base/log.h"
 #include "pacemaker/cib.h"
 #include "node.h"
+#include "node/reconcile/attributes.h"
 #include "resource-agents/agent.h"
 
 #define TIMEOUT_DEFAULT 300000 /* ms, where the message names none */
@@ -62,12 +63,12 @@ read_message(qm_message *ret_message, GError **error)
 void
 qm__node_show_moving(const char *resource, const char *target)
 {
-    g_autoptr(GError) why = NULL;
+    g_autofree char *name = g_strconcat("quickmig-moving-", resource, NULL);
+    g_autofree char *text =
+        target != NULL ? g_strconcat("to ", target, NULL) : NULL;
 
-    if (resource != NULL && *resource != '\0' &&
-        !qm__cluster_show_moving(resource, target,
-                                 qm__deadline_in(SHOW_AT_MOST), &why))
-        qm__info("%s", why->message); /* only people would see it */
+    if (resource != NULL && *resource != '\0')
+        qm__attribute_publish(name, text, qm__deadline_in(SHOW_AT_MOST));
 }
 
 /* Pacemaker knows nothing of a copy made ahead of its move. */

@@ -33,7 +33,7 @@
 #include <string.h>
 #include "base/uuid-text.h"
 #include "change.h"
-#include "deferred.h"
+#include "cluster-attributes.h"
 #include "internal.h"
 #include "base/timeouts.h"
 #include "base/xml-walk.h"
@@ -41,7 +41,6 @@
 #define ATTRIBUTE_BOOT     "quickmig-boot"
 #define ATTRIBUTE_RELEASED "quickmig-released-"
 #define ATTRIBUTE_MODE     "quickmig-mode-"
-#define ATTRIBUTE_MOVING   "quickmig-moving-"
 #define ATTRIBUTE_SECRET   "quickmig-secret-"
 #define ATTRIBUTE_FAILURE  "quickmig-failure-"
 #define ATTRIBUTE_SHUTDOWN "shutdown" /* Pacemaker's own */
@@ -298,8 +297,8 @@ qm__cluster_set_mode(const char *resource, const char *node, const char *mode,
 /* attrd_updater rejects other characters, and Pacemaker 2.1.5 cannot store
  * them.  No quote or backslash is added, so JSON stays valid.  NULL for NULL.
  */
-static char *
-ascii_value(const char *value)
+char *
+qm__attribute_text(const char *value)
 {
     g_autofree char *valid = NULL;
     GString *out;
@@ -320,10 +319,10 @@ ascii_value(const char *value)
 }
 
 bool
-qm__cluster_tell_now(const char *name, const char *value, int64_t deadline,
-                     GError **error)
+qm__cluster_tell(const char *name, const char *value, int64_t deadline,
+                 GError **error)
 {
-    g_autofree char *ascii = ascii_value(value);
+    g_autofree char *ascii = qm__attribute_text(value);
     const char *argv[] = {"attrd_updater",
                           "--name",
                           name,
@@ -335,18 +334,10 @@ qm__cluster_tell_now(const char *name, const char *value, int64_t deadline,
 }
 
 bool
-qm__cluster_tell(const char *name, const char *value, int64_t deadline,
-                 GError **error)
-{
-    return qm__deferred_add(name, value, deadline) ||
-           qm__cluster_tell_now(name, value, deadline, error);
-}
-
-bool
 qm__cluster_tell_private(const char *name, const char *value, int64_t deadline,
                          GError **error)
 {
-    g_autofree char *ascii = ascii_value(value);
+    g_autofree char *ascii = qm__attribute_text(value);
     const char *argv[] = {"attrd_updater", "--private", "--name", name,
                           "--update",      ascii,       NULL};
 
@@ -415,17 +406,6 @@ qm__cluster_share(qm_cluster *c, const char *name, const char *value,
 }
 
 bool
-qm__cluster_show_moving(const char *resource, const char *target,
-                        int64_t deadline, GError **error)
-{
-    g_autofree char *name = g_strconcat(ATTRIBUTE_MOVING, resource, NULL);
-    g_autofree char *text =
-        target != NULL ? g_strconcat("to ", target, NULL) : NULL;
-
-    return qm__cluster_tell(name, text, deadline, error);
-}
-
-bool
 qm__cluster_get_mode(const char *resource, int64_t deadline, char **ret_mode,
                      GError **error)
 {
@@ -441,7 +421,8 @@ qm__cluster_tell_failure(const char *resource, const char *reason,
                          int64_t deadline, GError **error)
 {
     g_autofree char *name = g_strconcat(ATTRIBUTE_FAILURE, resource, NULL);
-    g_autofree char *value = g_strdelimit(ascii_value(reason), "\"\n", '\'');
+    g_autofree char *value =
+        g_strdelimit(qm__attribute_text(reason), "\"\n", '\'');
     const char *argv[] = {"attrd_updater", "--private", "--name", name,
                           "--update",      value,       NULL};
 

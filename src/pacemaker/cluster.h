@@ -96,10 +96,6 @@ bool qm__cluster_get_told(const char *name, int64_t deadline,
  * with it; @outlive_node sets it on up to two other nodes as well. */
 bool qm__cluster_share(qm_cluster *c, const char *name, const char *value,
                        bool outlive_node, int64_t deadline, GError **error);
-/* Shows in crm_mon that a VM of this node is being copied to @target; NULL:
- * not any more. */
-bool qm__cluster_show_moving(const char *resource, const char *target,
-                             int64_t deadline, GError **error);
 /* How one move shall be made ("quick", "live"), told by whoever asks for it
  * to the node that the VM leaves.  @mode NULL: as the resource says. */
 bool qm__cluster_set_mode(const char *resource, const char *node,

@@ -4,7 +4,7 @@
 #include "base/fail.h"
 #include "failover.h"
 #include "internal.h"
-#include "deferred.h"
+#include "cluster-attributes.h"
 #include "pacemaker/simulate/related.h"
 
 /* Pacemaker fences a node that has this attribute.  Any positive number means
@@ -71,6 +71,5 @@ qm__own_fencing_is_requested(const qm_cib *cib, const char *self)
 bool
 qm__own_fencing_request(bool wanted, int64_t deadline, GError **error)
 {
-    return qm__cluster_tell_now(TERMINATE, wanted ? OURS : NULL, deadline,
-                                error);
+    return qm__cluster_tell(TERMINATE, wanted ? OURS : NULL, deadline, error);
 }

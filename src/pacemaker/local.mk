@@ -3,8 +3,6 @@
 # Pacemaker and corosync.
 
 src_libqmcore_la_SOURCES += \
-	src/pacemaker/attribute-rate.c \
-	src/pacemaker/attribute-rate.h \
 	src/pacemaker/backup-failure.c \
 	src/pacemaker/backup-failure.h \
 	src/pacemaker/carrier-ties.c \
@@ -20,6 +18,7 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cib.c \
 	src/pacemaker/cib.h \
 	src/pacemaker/cluster-attributes.c \
+	src/pacemaker/cluster-attributes.h \
 	src/pacemaker/cluster-capacity.c \
 	src/pacemaker/cluster-daemons.c \
 	src/pacemaker/cluster-gone.c \
@@ -27,8 +26,6 @@ src_libqmcore_la_SOURCES += \
 	src/pacemaker/cluster-noted.c \
 	src/pacemaker/cluster.c \
 	src/pacemaker/cluster.h \
-	src/pacemaker/deferred.c \
-	src/pacemaker/deferred.h \
 	src/pacemaker/drain-record.c \
 	src/pacemaker/drain-record.h \
 	src/pacemaker/edit/agent-swap.c \

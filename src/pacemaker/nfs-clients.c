@@ -2,9 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
 #include <string.h>
-#include "base/fail.h"
 #include "change.h"
-#include "deferred.h"
 #include "internal.h"
 #include "nfs-clients.h"
 
@@ -70,18 +68,19 @@ qm__nfs_ending_enabled(const qm_cib *cib)
 }
 
 bool
+qm__nfs_is_published(const qm_cib *cib, const char *node, GStrv owners)
+{
+    g_autofree char *value = g_strjoinv(SEPARATOR, owners);
+
+    return strcmp(published(cib, node), value) == 0;
+}
+
+bool
 qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
                 GError **error)
 {
     g_autofree char *value = g_strjoinv(SEPARATOR, owners);
-    g_autoptr(qm_cib) nodes = NULL;
 
-    if (!qm__cib_load_nodes(deadline, &nodes, error))
-        return false;
-    if (strcmp(published(nodes, node), value) == 0)
-        return true;
-    if (qm__cluster_is_migrating(deadline))
-        return qm__fail(error, QM_ERROR_BUSY, "a VM is migrating");
     return qm__node_set_attribute(
         node, ATTRIBUTE, *value != '\0' ? value : NULL, deadline, error);
 }

@@ -23,8 +23,7 @@ typedef struct {
 /* GPtrArray of qm_nfs_client, one for each cluster node.  Pure. */
 GPtrArray *qm__nfs_clients(const qm_cib *cib);
 bool qm__nfs_ending_enabled(const qm_cib *cib);
-/* Writes this node's owners, unless they are there already.  BUSY: see
- * deferred.h. */
+bool qm__nfs_is_published(const qm_cib *cib, const char *node, GStrv owners);
 bool qm__nfs_publish(const char *node, GStrv owners, int64_t deadline,
                      GError **error);
 /* When @client was last fenced, wall clock µs.  0: it is not down, it never was

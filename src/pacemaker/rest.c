@@ -10,6 +10,7 @@
  */
 #include "config.h"
 #include <poll.h>
+#include <string.h>
 #include "base/fail.h"
 #include "base/spawn.h"
 #include "base/timeouts.h"
@@ -102,13 +103,32 @@ qm__cluster_await_rest_of(const char *resource, int64_t deadline,
     }
 }
 
-bool
-qm__dc_is_idle(int64_t deadline)
+qm_dc_state
+qm__dc_state(int64_t deadline)
 {
     static const char *const request[] = {"dc-state", NULL};
     g_autofree char *state = NULL;
 
-    return qm__library_call(request, NULL, "ask the DC", deadline, &state,
-                            NULL) &&
-           qm__same(g_strstrip(state), "S_IDLE");
+    if (!qm__library_call(request, NULL, "ask the DC", deadline, &state, NULL))
+        return QM_DC_UNKNOWN;
+    if (qm__same(g_strstrip(state), "S_IDLE"))
+        return QM_DC_IDLE;
+    return qm__same(state, "S_POLICY_ENGINE") ? QM_DC_SCHEDULING : QM_DC_BUSY;
+}
+
+bool
+qm__cluster_is_migrating(int64_t deadline)
+{
+    static const char xpath[] =
+        "/cib/status/node_state[@crmd!='offline' and @crmd!='0']/lrm/"
+        "lrm_resources/lrm_resource[@provider='quickmig']/"
+        "lrm_rsc_op[@operation='migrate_to' and @op-status='-1']";
+    const char *argv[] = {"cibadmin", "--query", "--xpath", xpath, NULL};
+    g_autofree char *out = NULL, *err = NULL;
+    g_autoptr(GError) why = NULL;
+    int code;
+
+    if (!qm__tool_run(argv, NULL, deadline, &code, &out, &err, &why))
+        return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    return code == 0 && strstr(out, "migrate_to") != NULL;
 }

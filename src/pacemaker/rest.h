@@ -23,8 +23,16 @@ bool qm__cluster_await_rest(int64_t deadline, GError **error);
 bool qm__cluster_await_rest_of(const char *resource, int64_t deadline,
                                GError **error);
 
-/* Is no transition in progress?  It runs no scheduler.  False if unknown. */
-bool qm__dc_is_idle(int64_t deadline);
+typedef enum {
+    QM_DC_UNKNOWN,
+    QM_DC_IDLE,
+    QM_DC_SCHEDULING, /* until the scheduler has seen every change */
+    QM_DC_BUSY,
+} qm_dc_state;
+
+qm_dc_state qm__dc_state(int64_t deadline);
+/* Is a migrate_to running, or is the CIB too busy to answer? */
+bool qm__cluster_is_migrating(int64_t deadline);
 
 /* The pure part.  @cib: the whole CIB, as text; @graph: what Pacemaker would do
  * then, as crm_simulate saves it.  @resource NULL: of all. */

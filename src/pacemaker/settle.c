@@ -147,7 +147,7 @@ forget_arrival(const char *self, const char *resource, int64_t deadline)
 
 bool
 qm__settle_move(qm_cluster *c, const uint8_t *uuid, const char *resource,
-                bool cancelled, int64_t deadline, char **ret_text,
+                qm_move_abort end, int64_t deadline, char **ret_text,
                 GError **error)
 {
     const char *self = qm__cluster_self(c)->name;
@@ -158,7 +158,10 @@ qm__settle_move(qm_cluster *c, const uint8_t *uuid, const char *resource,
         return false;
     if (leaving)
         return qm__fail(error, QM_ERROR_REFUSED, "this node is shutting down");
-    if (!clear_wish(uuid, resource, self, cancelled, deadline, &cleared, error))
+    if (end == QM_MOVE_GAVE_WAY)
+        cleared = g_strdup("");
+    else if (!clear_wish(uuid, resource, self, end == QM_MOVE_WAS_CANCELLED,
+                         deadline, &cleared, error))
         return false;
     QM_CRASH_POINT("wish-cleared");
     forget_arrival(self, resource, deadline);

@@ -9,17 +9,22 @@
  */
 #include "cluster.h"
 
+typedef enum {
+    QM_MOVE_HAS_FAILED,
+    QM_MOVE_WAS_CANCELLED, /* by somebody, who will not go on asking */
+    QM_MOVE_GAVE_WAY,      /* its constraint stays, so Pacemaker repeats it */
+} qm_move_abort;
+
 /* Called in migrate_to when all is undone: the record says RUNNING here, and
  * the guest runs.  Afterwards migrate_to must fail, at once and whatever
  * happens: the resource's history on this node is about to be forgotten, and
  * the probe that follows must find the VM here.
- * @cancelled: somebody cancelled the move, and so will not go on asking.
  * @ret_text: what was done, for the log; caller frees.
  * REFUSED: not to be settled (see settle.c): Pacemaker stops and starts the
  * VM, which then keeps its memory through its vault.  IO, TIMEOUT: Pacemaker
  * does not answer; the same follows. */
 bool qm__settle_move(qm_cluster *c, const uint8_t *uuid, const char *resource,
-                     bool cancelled, int64_t deadline, char **ret_text,
+                     qm_move_abort end, int64_t deadline, char **ret_text,
                      GError **error);
 
 /* The pure part: may a move be settled that no constraint asked for?

@@ -25,9 +25,8 @@ PYTHON
     rm "$QM_LAB_DIR/locked"
 }
 
-waits() {
-    grep -q 'vm1.*is locked: waiting' \
-        "$QM_LAB_DIR/nodes/n1/log/quickmig/quickmig.log"
+waits() { # [TIMES]
+    [[ $(log_count n1 'vm1.*is locked: waiting') -ge ${1:-1} ]]
 }
 
 cluster_up 3
@@ -48,6 +47,24 @@ wait "$starting" || die "start: $(<"$QM_LAB_DIR/out")"
 guest_wait_ticks vm1 5 60 || die "it does not tick"
 agent n1 vm1 stop OCF_RESKEY_stop_action=poweroff 2>"$QM_LAB_DIR/out" ||
     die "stop: $(<"$QM_LAB_DIR/out")"
+
+gives_way() {
+    say "--- the wait gives way to the recovery of another VM"
+    vm_create vm2 file
+    vm_start vm2
+    vm_remember vm2
+    lock 101 201
+    on n1 crm_resource --move -r vm1 -N n1 --quiet
+    on n1 crm_resource -r vm1 --meta -p target-role -v Started
+    lab_wait_until 30 waits 2 || die "it does not wait"
+    on "$(vm_record vm2 owner)" pkill -KILL -f 'guest=[v]m2,'
+    vm_other_boot vm2
+    [[ $(log_count n1 "vm1.*continues it in the background") -eq 1 ]] || die "it kept waiting"
+    kill "$LOCKER"
+    guest_wait_ticks vm1 5 60 || die "it does not tick"
+    on n1 quickmig poweroff vm1
+}
+with_all gives_way
 
 say "--- locked for good"
 lock 101 201

@@ -69,6 +69,17 @@ image() {
     ends n1 0 quickmig pool add ceph "ceph://vm@$CEPH_MON/vms"
     ends n1 0 quickmig protect image
     vm_remember image
+    say "both nodes lose Ceph, and a stop waits"
+    lab cut n1 storage
+    lab cut n2 storage
+    LAB_POLL=1 lab_wait_until 90 on n1 test -e /run/quickmig/lost-disks/image || die "not noticed"
+    on n2 crm_resource -r image --meta -p target-role -v Stopped
+    await_postponed image
+    on n2 crm_resource -r image --meta -p target-role -v Started
+    lab heal n1 storage
+    lab heal n2 storage
+    await_no_hold
+    vm_same_boot image
     fails_over image lab cut n1 storage
     lab heal n1 storage
     vm_other_boot image

@@ -3,24 +3,17 @@
 # Copyright (C) 2026 the quickmig authors
 # quick
 #
-# A new background change of Pacemaker's state is a row of src/node/reconcile.  These other
-# files of quickmigd and the agent make such changes; the list must not grow.
+# A new background change of Pacemaker's state is a row of src/node/reconcile.  The two files
+# below are parts of the agent's actions, which must also work without quickmigd.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-CHANGES='cluster_(tell|tell_now|change)|resource_(set|unset|refresh|reprobe|fail)|failure_report'
+CHANGES='cluster_(tell|change|publish_capacity)|nfs_publish|node_set_[a-z]+'
+CHANGES+='|resource_(set|unset|refresh|reprobe|fail)|failure_report'
 CHANGES+='|failed_start_clear|own_fencing_request|probe_duplicates?_(remove|settle)|draft_commit'
 CHANGES+='|cib_(apply|patch|remove)|stop_hold_(set|remove)|placement_(stop|move|clear|forgive)'
 grep -rlE --include='*.c' --exclude-dir=reconcile "\<qm__($CHANGES)\(" \
     src/node src/engine resource-agents | LC_ALL=C sort | diff -u /dev/fd/3 - 3<<'LIST'
 resource-agents/actions.c
 src/engine/action/postpone.c
-src/node/events.c
-src/node/examine.c
-src/node/rehearsal-results.c
-src/node/rehearsals.c
-src/node/storage.c
-src/node/survey-publish.c
-src/node/survey-spread.c
-src/node/survey.c
 LIST

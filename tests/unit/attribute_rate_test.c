@@ -5,7 +5,7 @@
  */
 #include "config.h"
 #include "base/timeouts.h"
-#include "pacemaker/attribute-rate.h"
+#include "node/reconcile/attribute-rate.h"
 #include "unit.h"
 
 static unsigned asked, busy; /* the DC is busy for that many requests */

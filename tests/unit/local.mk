@@ -712,6 +712,8 @@ check_PROGRAMS += tests/unit/storage_told_test
 TESTS += tests/unit/storage_told_test
 tests_unit_storage_told_test_SOURCES = \
 	tests/unit/storage_told_test.c \
+	src/node/reconcile/attribute-rate.c \
+	src/node/reconcile/attributes.c \
 	src/node/storage.c
 tests_unit_storage_told_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 
@@ -819,6 +821,8 @@ tests_unit_remote_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 
 check_PROGRAMS += tests/unit/attribute_rate_test
 TESTS += tests/unit/attribute_rate_test
+tests_unit_attribute_rate_test_SOURCES = \
+	tests/unit/attribute_rate_test.c src/node/reconcile/attribute-rate.c
 tests_unit_attribute_rate_test_LDADD = src/libqmcore.la $(CMOCKA_LIBS)
 tests_unit_attribute_rate_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=qm__library_call

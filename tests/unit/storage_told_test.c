@@ -7,11 +7,10 @@
 #include "config.h"
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
-#include <glib/gstdio.h>
 #include "base/daemon.h"
 #include "base/timeouts.h"
 #include "node/node.h"
+#include "node/reconcile/attributes.h"
 #include "unit.h"
 
 static const char tool[] = "#!/bin/sh\necho \"$*\" >>\"$TOLD\"\n";
@@ -34,8 +33,7 @@ look(const qm_local *vm, const char *file)
     assert_true(qm__storage_due());
     qm__storage_look(vm);
     qm__storage_tell();
-    while (wait(NULL) > 0)
-        ;
+    qm__attributes_reconcile(&(qm_cib){0}, "n1", qm__deadline_in(60 * QM_S));
     assert_true(g_file_get_contents(file, &text, NULL, NULL));
     return text;
 }
@@ -71,15 +69,12 @@ a_gate_that_is_late_once(void **state)
     clock_us += 10 * QM_S;
     again = look(&mute, file);
     assert_null(strstr(again, "unknown"));
-    assert_int_equal(lines(again), 2); /* it may not have got through */
+    assert_int_equal(lines(again), 2); /* the CIB still lacks it */
     clock_us += 10 * QM_S;
     last = look(&mute, file);
     assert_non_null(strstr(last, "--update open vm1=unknown\n"));
     assert_true(qm__reconcile_requested());
     qm__set_clock(NULL);
-    (void) g_unlink(program);
-    (void) g_unlink(file);
-    assert_int_equal(g_rmdir(dir), 0);
 }
 
 int

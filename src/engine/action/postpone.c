@@ -14,10 +14,9 @@
  * /var/lib/quickmig/postponed/RESOURCE holds "UUID PATH", and is written
  * before the hold, so that not even a reboot leaves one behind.  The UUID is
  * null if there was no QEMU.  PATH is the mount, or the locked vault; it
- * is empty if the stop waits for a LUN or for a failover.
+ * is empty if the stop waits for a disk or for a failover.
  */
 #include "config.h"
-#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 #include <uuid/uuid.h>
@@ -38,12 +37,8 @@
 #include "engine/outage/lost-disks.h"
 
 #define POLL           (500 * QM_MS)
-#define POWEROFF_POLLS 6 /* between two queries of the CIB */
-#define GIVE_WAY_MAX                                                           \
-    3 /* or a VM that keeps crashing would prevent the stop                    \
-       */
-#define GAVE_WAY   "gave-way" /* note: "GENERATION COUNT" */
-#define RECORDED_S 10         /* until Pacemaker has recorded the failure */
+#define POWEROFF_POLLS 6  /* between two queries of the CIB */
+#define RECORDED_S     10 /* until Pacemaker has recorded the failure */
 
 /* @resource NULL: the directory. */
 static char *
@@ -168,20 +163,6 @@ postpone_for_space(qm_engine *e, const qm_local *vm, const qm_mount *m,
     return postpone(e, vm, m->dir, cause, error);
 }
 
-static unsigned
-count_giving_way(const qm_local *vm)
-{
-    g_autofree char *prefix = g_strdup_printf("%" PRIu64 " ", vm->generation);
-    g_autofree char *before = qm__note_read(vm->uuid, GAVE_WAY), *now = NULL;
-    unsigned count = 1;
-
-    if (before != NULL && g_str_has_prefix(before, prefix))
-        count += (unsigned) g_ascii_strtoull(before + strlen(prefix), NULL, 10);
-    now = g_strdup_printf("%s%u", prefix, count);
-    (void) qm__note_write(vm->uuid, GAVE_WAY, now, NULL); /* else once more */
-    return count;
-}
-
 bool
 qm__stop_give_way(qm_engine *e, GError **why)
 {
@@ -190,7 +171,7 @@ qm__stop_give_way(qm_engine *e, GError **why)
     qm_local vm;
 
     return e->postponed || (qm__daemon_runs() && qm__engine_identify(e, &vm) &&
-                            count_giving_way(&vm) <= GIVE_WAY_MAX &&
+                            qm__may_give_way_again(vm.uuid, vm.generation) &&
                             postpone(e, &vm, "", cause, why));
 }
 
@@ -234,33 +215,33 @@ is_poweroff(qm_engine *e, const qm_local *vm)
 }
 
 static bool
-awaits_lun(const qm_engine *e)
+awaits_disk(const qm_engine *e)
 {
     g_auto(qm_local) note = {0};
 
     return e->params.on_storage_loss != QM_ON_LOSS_AUTO &&
            qm__local_read(e->params.vault, &note, NULL) &&
-           qm__gates_loss(&note) != QM_LOSS_NONE &&
+           qm__known_loss(&note) != QM_LOSS_NONE &&
            qm__vm_started(note.uuid) != 0;
 }
 
 static bool
-postpone_for_lun(qm_engine *e, GError **error)
+postpone_for_disk(qm_engine *e, GError **error)
 {
     qm_local vm;
 
     return qm__engine_identify(e, &vm) && !is_poweroff(e, &vm) &&
            (e->cluster != NULL || qm__cluster_open(qm__engine_call(e, e->t.end),
                                                    &e->cluster, NULL)) &&
-           postpone(e, &vm, "", "one of its LUNs is unreachable", error);
+           postpone(e, &vm, "", "one of its disks is unreachable", error);
 }
 
 bool
-qm__stop_await_luns(qm_engine *e, GError **error)
+qm__stop_await_disks(qm_engine *e, GError **error)
 {
-    while (awaits_lun(e)) {
+    while (awaits_disk(e)) {
         if (!qm__engine_is_patient(e))
-            return !postpone_for_lun(e, error);
+            return !postpone_for_disk(e, error);
         g_usleep(POLL);
     }
     return true;
@@ -302,7 +283,7 @@ qm__stop_may_lose_memory(qm_engine *e, GError **error)
 
     if (!qm__engine_identify(e, &vm) || !has_memory_at_stake(&vm))
         return true;
-    if (awaits_lun(e) && postpone_for_lun(e, error))
+    if (awaits_disk(e) && postpone_for_disk(e, error))
         return false;
     hung = e->params.stop_action == QM_STOP_SAVE ? find_cause(e, vm.uuid)
                                                  : qm__outage_of_guest(vm.uuid);
@@ -433,7 +414,7 @@ can_succeed(const char *marker)
         if (qm__vm_started(uuid) == 0)
             return true;
         if (qm__local_find_vm(uuid, &note) &&
-            qm__gates_loss(&note) != QM_LOSS_NONE)
+            qm__known_loss(&note) != QM_LOSS_NONE)
             return false;
         full = qm__full_mount_of_guest(uuid);
     }

@@ -13,7 +13,7 @@
  * fail. */
 bool qm__stop_await_server(qm_engine *e, GError **error);
 /* The same for gated disks, before the engine is opened. */
-bool qm__stop_await_luns(qm_engine *e, GError **error);
+bool qm__stop_await_disks(qm_engine *e, GError **error);
 /* For qm_engine.give_way. */
 bool qm__stop_give_way(qm_engine *e, GError **why);
 /* After a save has failed with @error: postpones the stop if a file system is

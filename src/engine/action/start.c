@@ -341,9 +341,9 @@ has_turn(qm_engine *e, GError **error)
                                 error);
 }
 
-/* The image stays valid, and the agent restores it in the background. */
+/* The agent starts it again in the background.  An image stays valid. */
 static bool
-restore_later(qm_engine *e, GError **why)
+start_later(qm_engine *e, GError **why)
 {
     e->late = true;
     return true;
@@ -363,7 +363,7 @@ start_locked(qm_engine *e, bool migrating, GError **error)
     e->found = running;
     if (running)
         return true;
-    e->give_way = e->scheduled && !e->background ? restore_later : NULL;
+    e->give_way = e->scheduled && !e->background ? start_later : NULL;
     if (!has_turn(e, error))
         return false;
     if (qm__idle_exists(qm__engine_uuid(e))) {

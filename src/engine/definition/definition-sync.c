@@ -15,7 +15,7 @@
 #include "definition-sync.h"
 #include "hints/hints.h"
 #include "engine/local.h"
-#include "pacemaker/deferred.h"
+#include "pacemaker/cluster-attributes.h"
 
 #define PUBLISH_TIME (2 * QM_S)
 /* Hex digits: too few to confirm a guess at a password in the XML. */

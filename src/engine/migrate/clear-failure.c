@@ -59,7 +59,10 @@ qm__engine_settle_move(qm_engine *e)
     if (e->cluster == NULL || !runs_on(e, uuid))
         return;
     if (qm__settle_move(e->cluster, uuid, e->resource,
-                        qm__hints_cancelled(e->hints), deadline, &text, &why))
+                        qm__hints_cancelled(e->hints) ? QM_MOVE_WAS_CANCELLED
+                        : e->postponed                ? QM_MOVE_GAVE_WAY
+                                                      : QM_MOVE_HAS_FAILED,
+                        deadline, &text, &why))
         qm__notice("%s: %s (+%" PRIi64 " ms)", e->resource, text,
                    (qm__now() - e->began) / QM_MS);
     else

@@ -52,7 +52,7 @@ await(qm_engine *e, qm_wish *wish, bool move, GError **error)
                 "on this node",
                 qm_vault_get_info(e->vault)->name);
         }
-        if (!(move ? qm__cluster_still_whole(e->cluster, error)
+        if (!(move ? qm__migration_may_continue(e, error)
                    : qm__engine_may_continue(e, error)))
             return false;
         qm__worker_alive(qm__engine_uuid(e)); /* if this is one */

@@ -18,6 +18,7 @@
 #include "engine/action/reclaim.h"
 #include "virt/vm-states.h"
 #include "engine/engine-private.h"
+#include "engine/give-way.h"
 #include "engine/guest/health.h"
 #include "transport.h"
 #include "vault/switchover.h"
@@ -149,7 +150,7 @@ static bool
 may_wait(qm_engine *e, GError **error)
 {
     return qm__hints_check(e->hints, error) &&
-           qm__cluster_still_whole(e->cluster, error);
+           qm__migration_may_continue(e, error);
 }
 
 /* Until the target has logged in to the storage, or steps aside. */
@@ -383,6 +384,7 @@ move_locked(qm_engine *e, const char *target, GError **error)
 bool
 qm__engine_migrate_to(qm_engine *e, const char *target, GError **error)
 {
+    e->give_way = e->scheduled ? qm__migration_give_way : NULL;
     /* A worker that has copied most of it already comes to the end now; one
      * for another target is in the way. */
     if (qm__worker_go(qm__engine_uuid(e), target, e->params.image_secret))

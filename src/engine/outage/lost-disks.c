@@ -5,17 +5,53 @@
  * guest itself uses: its mount, its gate, or its QEMU.
  */
 #include "config.h"
+#include <inttypes.h>
+#include <unistd.h>
 #include "base/each.h"
+#include "base/key-file.h"
 #include "engine/engine-private.h"
 #include "lost-disks.h"
 #include "share-outage.h"
 #include "virt/vm-busy.h"
 #include "virt/vm-ping.h"
 
-#define ANSWER_TIME (5 * QM_S)
+#define ANSWER_TIME  (5 * QM_S)
+#define RECORD_VALID (60 * QM_S)
 
-qm_loss
-qm__gates_loss(const qm_local *vm)
+static char *
+record_path(const char *resource)
+{
+    g_autofree char *name = g_uri_escape_string(resource, NULL, FALSE);
+
+    return g_build_filename(qm__run_dir(), "lost-disks", name, NULL);
+}
+
+/* A record that is missing or left behind only costs time. */
+void
+qm__loss_record(const char *resource, bool lost)
+{
+    g_autofree char *path = record_path(resource);
+    g_autofree char *until =
+        g_strdup_printf("%" PRIi64, qm__deadline_in(RECORD_VALID));
+
+    if (lost)
+        (void) qm__store_text(path, until, NULL);
+    else
+        (void) unlink(path);
+}
+
+bool
+qm__loss_is_recorded(const char *resource)
+{
+    g_autofree char *path = resource != NULL ? record_path(resource) : NULL;
+    g_autofree char *until = NULL;
+
+    return path != NULL && g_file_get_contents(path, &until, NULL, NULL) &&
+           !qm__passed(g_ascii_strtoll(until, NULL, 10));
+}
+
+static qm_loss
+gates_loss(const qm_local *vm)
 {
     qm_loss loss = QM_LOSS_NONE;
     qm_gate_status gate;
@@ -27,6 +63,16 @@ qm__gates_loss(const qm_local *vm)
             loss =
                 MAX(loss, gate.unfenced ? QM_LOSS_UNFENCED : QM_LOSS_FENCEABLE);
     return loss;
+}
+
+qm_loss
+qm__known_loss(const qm_local *vm)
+{
+    qm_loss loss = gates_loss(vm);
+
+    return loss == QM_LOSS_NONE && qm__loss_is_recorded(vm->resource)
+               ? QM_LOSS_FENCEABLE
+               : loss;
 }
 
 /* A read through QEMU taints the domain, so it only confirms a suspicion. */
@@ -74,7 +120,7 @@ qm_loss
 qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent)
 {
     g_autoptr(qm_mount) hung = qm__outage_of_disks(vm->uuid, vault);
-    qm_loss loss = hung != NULL ? QM_LOSS_UNFENCED : qm__gates_loss(vm);
+    qm_loss loss = hung != NULL ? QM_LOSS_UNFENCED : gates_loss(vm);
 
     *ret_silent = false;
     return loss != QM_LOSS_NONE ? loss : connections_loss(vm->uuid, ret_silent);

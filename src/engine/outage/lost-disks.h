@@ -16,10 +16,14 @@ typedef enum {
     QM_LOSS_UNFENCED,  /* only fencing this node discards its queued writes */
 } qm_loss;
 
-/* Of its gated disks. */
-qm_loss qm__gates_loss(const qm_local *vm);
+/* What its gates know, or a check has recorded. */
+qm_loss qm__known_loss(const qm_local *vm);
 /* Of all disks; may take half a minute.  @ret_silent: neither a gate nor a
  * monitor would notice the loss of one of them. */
 qm_loss qm__disks_loss(const qm_local *vm, const char *vault, bool *ret_silent);
+
+/* For a minute, the agent then need not wait for timeouts of its own. */
+void qm__loss_record(const char *resource, bool lost);
+bool qm__loss_is_recorded(const char *resource);
 
 #endif

@@ -155,7 +155,7 @@ qm__engine_is_patient(qm_engine *e)
 {
     return e->params.stop_action != QM_STOP_POWEROFF &&
            !qm__passed(e->began + MIN(QM_OUTAGE_PATIENCE, e->t.call)) &&
-           qm__engine_no_failover(e, NULL);
+           (qm__engine_no_failover(e, NULL) || !qm__engine_is_repeatable(e));
 }
 
 bool

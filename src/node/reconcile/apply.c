@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <inttypes.h>
+#include "attributes.h"
 #include "base/each.h"
 #include "base/key-file.h"
 #include "base/log.h"
@@ -72,7 +73,6 @@ power_off(const qm_pass *p, qm_pass_vm *vm, GError **error)
         "%s: a disk has been unreachable for %" PRIi64 " s, and another "
         "node reaches it: powering the guest off for a failover",
         vm->view.resource, (p->node.now - vm->view.storage.since) / QM_S);
-    qm__address_forget(qm__config_params(vm->config)->vault);
     (void) qm__vm_kill(vm->note.uuid, QM_KILL_NO_DISK); /* or it has ended */
     return true;
 }
@@ -194,4 +194,9 @@ qm__pass_apply(qm_pass *p)
     start_checks(p);
     QM_EACH_IN (qm_pass_vm, vm, p->node.vms)
         apply_to(p, vm);
+    qm__attributes_reconcile(p->cib, p->self.name,
+                             qm__deadline_in(QM_PASS_CALL));
+    g_clear_error(&why);
+    if (!qm__host_attributes_reconcile(p, &why))
+        qm__info("cannot update this node's attributes yet: %s", why->message);
 }

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
 #include "config.h"
-#include <string.h>
 #include "base/timeouts.h"
-#include "internal.h"
+#include "pacemaker/rest.h"
 #include "attribute-rate.h"
 
 #define CLUSTER_BURST 60 /* changes, of all nodes together */
@@ -21,20 +20,14 @@ qm__attr_rate_new(unsigned nodes)
                           .patience = PATIENCE};
 }
 
-/* The DC stays in S_POLICY_ENGINE until the scheduler has seen every change. */
 static bool
 await_scheduler(int64_t deadline)
 {
-    static const char *const request[] = {"dc-state", NULL};
-
     while (!qm__passed(deadline)) {
-        g_autofree char *state = NULL;
+        qm_dc_state state = qm__dc_state(deadline);
 
-        if (!qm__library_call(request, NULL, "ask the DC", deadline, &state,
-                              NULL))
-            return false;
-        if (strcmp(g_strstrip(state), "S_POLICY_ENGINE") != 0)
-            return true;
+        if (state != QM_DC_SCHEDULING)
+            return state != QM_DC_UNKNOWN;
         g_usleep((gulong) CLAMP(qm__remaining(deadline), 0, POLL));
     }
     return false;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /* Copyright (C) 2026 the quickmig authors */
-#ifndef QM_PACEMAKER_ATTRIBUTE_RATE_H
-#define QM_PACEMAKER_ATTRIBUTE_RATE_H
+#ifndef QM_RECONCILE_ATTRIBUTE_RATE_H
+#define QM_RECONCILE_ATTRIBUTE_RATE_H
 
 /*
  * Limits how fast a node changes its attributes.
@@ -22,7 +22,7 @@ typedef struct {
 
 /* For one periodic check, in a cluster of that many @nodes. */
 qm_attr_rate qm__attr_rate_new(unsigned nodes);
-/* Call it before each group of changes that belong together.  After a burst it
+/* Call it before each change.  After a burst it
  * waits for the DC to catch up.  False: leave the rest to the next check. */
 bool qm__attr_rate_allows(qm_attr_rate *pace, int64_t deadline);
 

@@ -15,7 +15,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "base/each.h"
-#include "pacemaker/deferred.h"
+#include "pacemaker/cluster-attributes.h"
 #include "pacemaker/failover.h"
 #include "pass.h"
 

@@ -79,7 +79,7 @@ find_guests(qm_pass *p, GError **error)
         vm->view.here = true;
         vm->view.suspect = qm__stall_get(note.uuid, note.generation, NULL) ==
                                QM_GUEST_NO_STORAGE ||
-                           qm__gates_loss(&note) != QM_LOSS_NONE;
+                           qm__known_loss(&note) != QM_LOSS_NONE;
         vm->note = note;
         note = (qm_local){0};
     }
@@ -230,6 +230,6 @@ qm__pass_observe(qm_pass *p, GError **error)
         return false;
     QM_EACH_IN (qm_vm_view, v, p->node.vms)
         take_status(p, v);
-    p->node.idle = qm__dc_is_idle(qm__deadline_in(QM_PASS_CALL));
+    p->node.idle = qm__dc_state(qm__deadline_in(QM_PASS_CALL)) == QM_DC_IDLE;
     return true;
 }

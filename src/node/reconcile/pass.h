@@ -46,6 +46,10 @@ bool qm__loss_report_confirms(const qm_pass *p, const char *node,
 bool qm__loss_report_publish(const qm_pass *p, GError **error);
 bool qm__loss_report_withdraw(int64_t deadline, GError **error);
 
+/* host.c: the node's permanent attributes.  BUSY: a VM is migrating. */
+bool qm__host_attributes_reconcile(const qm_pass *p, GError **error);
+void qm__host_attributes_expire(void);
+
 /* apply.c.  Logs what fails; the next pass decides again. */
 void qm__pass_apply(qm_pass *p);
 

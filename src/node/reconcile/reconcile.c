@@ -7,6 +7,7 @@
 #include "config.h"
 #include <sys/wait.h>
 #include <unistd.h>
+#include "attributes.h"
 #include "base/daemon.h"
 #include "base/each.h"
 #include "base/log.h"
@@ -21,6 +22,7 @@
 #define AGAIN_S 5 /* after a pass that failed */
 /* An agent asks for a pass before Pacemaker has recorded its result. */
 #define FOLLOW_UP (2 * QM_S)
+#define END_TIME  (2 * QM_S) /* a stop waits for it */
 
 static struct {
     GPid pass; /* 0: none runs */
@@ -42,6 +44,9 @@ poll_schedule(gpointer unused)
 
     if (schedule.pass != 0)
         return G_SOURCE_CONTINUE;
+    /* A pass would compete with a worker whose guest is paused. */
+    if (!qm__moves_are_running() && qm__attributes_pending())
+        schedule.due = MIN(schedule.due, qm__deadline_in(FOLLOW_UP));
     if (qm__reconcile_requested())
         schedule.follow_up = qm__deadline_in(FOLLOW_UP);
     else if (qm__passed(schedule.follow_up))
@@ -59,6 +64,9 @@ poll_schedule(gpointer unused)
 void
 qm__reconcile_begin(void)
 {
+    qm__attributes_begin();
+    qm__host_attributes_expire();
+    (void) poll_schedule(NULL);
     (void) g_timeout_add(POLL_MS, poll_schedule, NULL);
 }
 
@@ -66,6 +74,7 @@ qm__reconcile_begin(void)
 void
 qm__reconcile_end(void)
 {
+    qm__attributes_end(qm__deadline_in(END_TIME));
     /* It may be Pacemaker's end, too. */
     (void) qm__loss_report_withdraw(qm__deadline_in(QM_S), NULL);
 }

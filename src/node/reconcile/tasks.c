@@ -57,6 +57,7 @@ check(const char *resource, GError **error)
     const qm_access last = qm__access_load(resource);
     g_auto(qm_local) note = {0};
     g_autofree char *vault = NULL;
+    int64_t began = qm__now();
     qm_access now = {0};
     bool same;
 
@@ -73,7 +74,10 @@ check(const char *resource, GError **error)
     now.since = same && now.generation == last.generation && last.since != 0 &&
                         now.checked_at - last.checked_at <= QM_CHECK_VALID
                     ? last.since
-                    : now.checked_at;
+                : now.loss != QM_LOSS_NONE ? began
+                                           : now.checked_at;
+    if (now.generation != 0 || now.reachable)
+        qm__loss_record(resource, now.loss == QM_LOSS_FENCEABLE);
     if (!qm__access_save(resource, &now, error))
         return false;
     if (!same)

@@ -10,7 +10,7 @@
 #include "base/runtime.h"
 #include "base/timeouts.h"
 #include "channel.h"
-#include "pacemaker/deferred.h"
+#include "pacemaker/cluster-attributes.h"
 #include "pacemaker/change.h"
 #include "pacemaker/cib.h"
 #include "hints/peer.h"
@@ -248,7 +248,7 @@ check_key(qm_channel *c, int64_t deadline, GError **error)
             return qm__seal_meet(c->seal, &c->hello, error);
         if (g_strcmp0(other.transient, key) == 0 &&
             (!c->caller || other.permanent == NULL))
-            return qm__cluster_tell_now(TRANSIENT_KEY, own, deadline, error) &&
+            return qm__cluster_tell(TRANSIENT_KEY, own, deadline, error) &&
                    qm__seal_meet(c->seal, &c->hello, error);
     } while (again(CS_ERR_TRY_AGAIN, deadline));
     return qm__fail(error, QM_ERROR_AUTH,

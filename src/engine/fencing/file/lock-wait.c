@@ -14,6 +14,7 @@
 #include "nfs-unblock.h"
 #include "engine/definition/disk-sources.h"
 #include "engine/engine-private.h"
+#include "engine/give-way.h"
 #include "base/share.h"
 #include "engine/data/disk-state.h"
 
@@ -82,6 +83,8 @@ await_file(qm_engine *e, const char *path, GError **error)
                 "%s is still locked by a failed node or another process; "
                 "shorten the file server's lease, or stop that process",
                 path);
+        if (!qm__engine_may_continue(e, error))
+            return false;
         if (!waited)
             qm__engine_report(e, "disks",
                               "%s is locked: waiting until its file server "

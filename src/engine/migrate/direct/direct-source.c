@@ -17,6 +17,7 @@
 #include "base/urgent.h"
 #include "domain/edit/netmap.h"
 #include "domain/edit/tpm.h"
+#include "engine/give-way.h"
 #include "engine/fencing/file/file-owners.h"
 #include "engine/definition/disk-sources.h"
 #include "switchover.h"
@@ -284,8 +285,7 @@ look(migration *m, GError **error)
     m->next_around = qm__deadline_in(AROUND_EVERY);
     if (m->state.paused_at == 0)
         qm__firmware_watch(e);
-    m->lost = !qm__cluster_still_whole(e->cluster, error);
-    return !m->lost;
+    return qm__migration_may_continue(e, error);
 }
 
 static void

@@ -81,7 +81,7 @@ look_at_cluster(watch *w, GError **error)
     if (!qm__passed(w->next_look))
         return true;
     w->next_look = qm__deadline_in(LOOK_AROUND);
-    return qm__cluster_still_whole(w->e->cluster, error);
+    return qm__migration_may_continue(w->e, error);
 }
 
 /* Bytes of this pass.  QEMU's figure includes zeros, which take no time. */

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * This node's permanent attributes.  Its capacity and key are checked once for
+ * each start of quickmigd.  Its NFS client names let a survivor end its leases;
+ * they stay while nothing is mounted, because each change runs the scheduler.
+ */
+#include "config.h"
+#include <sys/sysinfo.h>
+#include <unistd.h>
+#include "base/fail.h"
+#include "base/key-file.h"
+#include "ops/remote/channel.h"
+#include "pacemaker/nfs-clients.h"
+#include "pacemaker/rest.h"
+#include "pass.h"
+#include "rating/capacity.h"
+#include "storage/nfs-mount.h"
+
+#define CHECKED "host"
+
+static bool
+publish_capacity(const char *node, int64_t deadline, GError **error)
+{
+    struct sysinfo info;
+    int64_t cpu, memory;
+
+    if (sysinfo(&info) != 0)
+        return true; /* then the capacity stays unknown */
+    qm__capacity_of_host((unsigned) get_nprocs(),
+                         (uint64_t) info.totalram * info.mem_unit, &cpu,
+                         &memory);
+    return qm__cluster_publish_capacity(node, cpu, memory, deadline, error);
+}
+
+bool
+qm__host_attributes_reconcile(const qm_pass *p, GError **error)
+{
+    const char *self = p->self.name;
+    int64_t deadline = qm__deadline_in(QM_PASS_CALL);
+    g_autofree char *marker = qm__memory_path("", CHECKED);
+    g_autoptr(GPtrArray) mounts = qm__nfs_mounts(NULL);
+    g_auto(GStrv) owners = mounts->len > 0 ? qm__nfs_own_owners() : NULL;
+    bool named = owners == NULL || qm__nfs_is_published(p->cib, self, owners);
+    bool checked = g_file_test(marker, G_FILE_TEST_EXISTS);
+
+    if (!(named && checked) && qm__cluster_is_migrating(deadline))
+        return qm__fail(error, QM_ERROR_BUSY, "a VM is migrating");
+    return (named || qm__nfs_publish(self, owners, deadline, error)) &&
+           (checked || (publish_capacity(self, deadline, error) &&
+                        qm__channel_publish_key(self, deadline, error) &&
+                        qm__store_text(marker, "", error)));
+}
+
+void
+qm__host_attributes_expire(void)
+{
+    g_autofree char *marker = qm__memory_path("", CHECKED);
+
+    (void) unlink(marker); /* there is none after a boot */
+}
