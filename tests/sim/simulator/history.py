@@ -15,6 +15,10 @@ PAUSES = 0, 0.1, 0.5, 1, 2, 3, 5, 8, 10, 25
 # Weight, steps, and the step that ends them.
 KINDS = (
     (3, "kill {node}", "boot {node}"),
+    (2, "{at}: quickmig stop {slow} &; wait 2; kill {node}",
+     "boot {node}; {at}: quickmig start {slow} &"),
+    (1, "kill {node}; wait 10; {at}: quickmig drain {other} --yes &",
+     "boot {node}; {at}: quickmig undrain {other} --yes &"),
     (1, "leave {node}", "boot {node}"),
     (2, "cut {node}", "reconnect {node}"),
     (1, "cut {nodes}", "reconnect {nodes}"),
@@ -44,7 +48,7 @@ def set_up(rng, nodes, vms):
         node = rng.choice(nodes)
         yield f"domain {vm} {node}"
         yield f"{node}: quickmig protect {vm} --vault /run/shared/{vm}"
-        if rng.random() < 0.33:
+        if vm == vms[0] or rng.random() < 0.1:
             yield f"grow {vm} 4"
             yield f"slow {vm} 50"
 
@@ -53,13 +57,15 @@ def actions(rng, nodes, vms):
     """Commands prefer the nodes that are up, and the VM of the last step."""
     endings, vm = [], vms[0]
     for i in range(ACTIONS):
-        up = [n for n in nodes if f"boot {n}" not in endings] or nodes
+        up = [n for n in nodes
+              if f"boot {n}" not in " ".join(endings)] or nodes
         if rng.random() < 0.15 * len(endings):
             step = endings.pop(rng.randrange(len(endings)))
         else:
             _, step, ending = rng.choices(KINDS, [k[0] for k in KINDS])[0]
             vm = rng.choice([vm, *vms])
             names = dict(at="{at}", node=rng.choice(up), vm=vm,
+                         other=rng.choice(up), slow=vms[0],
                          nodes=" ".join(nodes), new=f"new{i}")
             step = step.format(**names)
             endings += [ending.format(**names)] if ending else []
