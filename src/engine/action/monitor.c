@@ -183,8 +183,7 @@ look(qm_engine *e, bool probe, bool patient, bool *ret_running, GError **error)
             g_clear_error(error);
         return *ret_running;
     }
-    if (!locked && e->record.state == QM_STATE_SAVED &&
-        qm__engine_is_later(e)) {
+    if (!locked && qm__engine_is_later(e)) {
         *ret_running = true;
         return true;
     }

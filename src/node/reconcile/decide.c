@@ -94,7 +94,7 @@ storage_is_back(const qm_vm_view *vm, int64_t now)
 }
 
 /* While the VM runs elsewhere, a retry on a guess could migrate it back to a
- * broken node. */
+ * broken node.  If it cannot, this node becomes a failover node again. */
 static bool
 may_retry_start(qm_node_view *node, qm_vm_view *vm)
 {
@@ -115,7 +115,10 @@ may_retry_start(qm_node_view *node, qm_vm_view *vm)
     gone = m->had_obstacle && !vm->obstacle;
     if (gone || needed)
         again_in(node, WATCH_S);
-    return is_due(&m->start, gone, node->now) && (gone || needed);
+    return is_due(&m->start, gone, node->now) &&
+           (gone || needed ||
+            (vm->active && vm->sticks &&
+             age_of(&m->start, node->now) >= RETRY_LONGEST));
 }
 
 static void

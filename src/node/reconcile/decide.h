@@ -35,6 +35,7 @@ typedef struct {
     bool calm;   /* managed, not failed, and on one node at most */
     bool active; /* on any node */
     bool wanted; /* by its target-role */
+    bool sticks; /* where it runs, even if this node becomes eligible */
     bool duplicate;
     bool obstacle;  /* this node's survey has found one */
     bool abandoned; /* by a command that had taken it out of management */

@@ -17,6 +17,7 @@
 #include "pass.h"
 #include "virt/stall.h"
 #include "virt/vm.h"
+#include "pacemaker/edit/vm-config.h"
 
 #define RECORDED (10 * QM_S) /* until Pacemaker has recorded a failure */
 
@@ -135,6 +136,33 @@ find_failed_start(const qm_pass *p, qm_pass_vm *vm)
                : QM_FAILED_NOT;
 }
 
+static bool
+may_attract(const qm_cib_constraint *c, const qm_cib_rsc *r)
+{
+    bool ours = c->rules != NULL && c->id != NULL &&
+                g_str_has_prefix(c->id, "quickmig-");
+
+    return (c->type == QM_LOCATION || c->type == QM_COLOCATION) && !ours &&
+           (c->rsc == NULL || qm__rsc_within(r, c->rsc) ||
+            (c->with_rsc != NULL && qm__rsc_within(r, c->with_rsc)));
+}
+
+/* Its stickiness outweighs every rating, and no other score concerns it. */
+static bool
+sticks(const qm_cib *cib, const char *resource)
+{
+    const qm_cib_rsc *r = qm__cib_primitive(cib, resource);
+
+    if (r == NULL || r->parent != NULL || r->template != NULL ||
+        cib->tags != NULL)
+        return false;
+    QM_EACH (c, cib->constraints)
+        if (may_attract(c, r))
+            return false;
+    return qm__cib_score(qm__cib_meta(cib, r, "resource-stickiness")) >
+           QM_STICKINESS / 2;
+}
+
 /* Returns whether the VM needs attention. */
 static bool
 observe_vm(const qm_pass *p, qm_pass_vm *vm)
@@ -147,6 +175,7 @@ observe_vm(const qm_pass *p, qm_pass_vm *vm)
     v->duplicate = duplicate != NULL;
     v->obstacle = qm__cib_transient(p->cib, self, reason) != NULL;
     v->failed = find_failed_start(p, vm);
+    v->sticks = v->failed == QM_FAILED_OTHER && sticks(p->cib, id);
     v->abandoned |= qm__protect_is_unreleased(p->cib, id, self) ||
                     qm__vault_move_is_abandoned(p->cib, id, self);
     v->storage = qm__access_load(id);
