@@ -40,6 +40,8 @@ contrib/quickmig-backup.service: contrib/quickmig-backup.service.in Makefile
 	sed 's|@sbindir[@]|$(sbindir)|' \
 	    $(srcdir)/contrib/quickmig-backup.service.in > $@
 
+dist_pkgdata_DATA = contrib/prometheus-rules.yml
+
 dist_helper_SCRIPTS = contrib/nbdinfo contrib/qemu-nbd
 helper_SCRIPTS = contrib/set-up
 CLEANFILES += contrib/set-up

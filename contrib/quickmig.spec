@@ -167,6 +167,7 @@ fi
 %{_sysusersdir}/quickmig.conf
 %{_tmpfilesdir}/quickmig.conf
 %{_datadir}/bash-completion/completions/quickmig
+%{_datadir}/quickmig
 %{_mandir}/man*/*
 %config(noreplace) %{_sysconfdir}/logrotate.d/quickmig
 %dir %{_sysconfdir}/libvirt/hooks

@@ -49,6 +49,14 @@ cluster_metrics(GString *out, const GPtrArray *vms, const qm_snapshot *snapshot)
             statuses,
             vm->here ? qm__failover_status_new(snapshot, vm->resource) : NULL);
     }
+    metrics_family(out, "node_online", "gauge", NULL,
+                   "1: this node sees that one online.");
+    QM_EACH (n, snapshot->monitor->hosts) {
+        g_autofree char *name = g_strdelimit(g_strdup(n->name), "\"\\\n", '_');
+
+        g_string_append_printf(out, "quickmig_node_online{node=\"%s\"} %d\n",
+                               name, n->online);
+    }
     failover_nodes(out, vms, statuses);
     metrics_family(out, "vm_rehearsal_timestamp_seconds", "gauge", "seconds",
                    "The oldest rehearsal on a ready node, since 1970.");
