@@ -58,6 +58,7 @@ include src/local.mk
 include src/base/local.mk
 include src/storage/local.mk
 include src/domain/local.mk
+include src/events/local.mk
 include src/vault/local.mk
 include src/disk/local.mk
 include src/config/local.mk

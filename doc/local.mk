@@ -18,6 +18,7 @@ dist_guides_DATA = \
 	doc/guides/ansible.md \
 	doc/guides/backup.md \
 	doc/guides/cluster-setup.md \
+	doc/guides/console-events.png \
 	doc/guides/console-history.png \
 	doc/guides/console-moving.png \
 	doc/guides/console-nodes.png \
@@ -28,6 +29,7 @@ dist_guides_DATA = \
 	doc/guides/from-virtualdomain.md \
 	doc/guides/migration.md \
 	doc/guides/how-to.md \
+	doc/guides/notifications.md \
 	doc/guides/operations.md \
 	doc/guides/other-tools.md \
 	doc/guides/packages.md \
@@ -75,6 +77,7 @@ dist_internals_DATA = \
 	doc/internals/chaos-tests.md \
 	doc/internals/crash-tests.md \
 	doc/internals/lifecycle.dot \
+	doc/internals/events.md \
 	doc/internals/lifecycle.md \
 	doc/internals/model.md \
 	doc/internals/protocol.md \

@@ -10,14 +10,25 @@
 
 #define REQUEST "probed" /* an older quickmigd watches this name, too */
 
-bool
-qm__daemon_runs(void)
+static bool
+is_held(const char *lock)
 {
-    g_autofree char *path =
-        g_build_filename(qm__run_dir(), QM_DAEMON_LOCK, NULL);
+    g_autofree char *path = g_build_filename(qm__run_dir(), lock, NULL);
     pid_t holder;
 
     return qm__lock_holder(path, &holder, NULL) && holder != 0;
+}
+
+bool
+qm__daemon_runs(void)
+{
+    return is_held(QM_DAEMON_LOCK);
+}
+
+bool
+qm__reporter_runs(void)
+{
+    return is_held(QM_REPORTER_LOCK);
 }
 
 void

@@ -9,9 +9,11 @@
 #include <stdbool.h>
 
 /* It holds this file of the run directory locked. */
-#define QM_DAEMON_LOCK "node.lock"
+#define QM_DAEMON_LOCK   "node.lock"
+#define QM_REPORTER_LOCK "reporter.lock" /* likewise; see node/reporter */
 
 bool qm__daemon_runs(void);
+bool qm__reporter_runs(void);
 /* Asks its reconciler not to wait for the next periodic pass. */
 void qm__reconcile_request(void);
 /* Has that happened since the last call? */

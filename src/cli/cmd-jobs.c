@@ -12,6 +12,7 @@
 #include "ops/status/jobs.h"
 #include "print.h"
 #include "cmd-vm.h"
+#include "ops/overlap.h"
 
 static void
 operations_json(JsonBuilder *b, const GArray *ops)
@@ -21,7 +22,11 @@ operations_json(JsonBuilder *b, const GArray *ops)
         json_builder_begin_object(b);
         cli_json_string(b, "operation", op->operation);
         cli_json_string(b, "subject", op->subject);
-        cli_json_number(b, "pid", (uint64_t) op->pid);
+        cli_json_number_if(b, "pid", op->local, op->pid);
+        cli_json_string(b, "id", op->id);
+        cli_json_string(b, "node", op->node);
+        cli_json_string(b, "progress", op->progress);
+        cli_json_bool(b, "cancellable", qm__op_is_cancellable(op));
         cli_json_time(b, "since", op->since_us);
         json_builder_end_object(b);
     }
@@ -31,7 +36,8 @@ operations_json(JsonBuilder *b, const GArray *ops)
 static void
 print_operations(const GArray *ops, GString *out)
 {
-    g_autoptr(cli_table) t = cli_table_new("OPERATION|SUBJECT|>PID|SINCE");
+    g_autoptr(cli_table) t =
+        cli_table_new("OPERATION|SUBJECT|>PID|SINCE|NODE|ID|PROGRESS");
 
     if (ops->len == 0)
         return;
@@ -40,7 +46,8 @@ print_operations(const GArray *ops, GString *out)
         g_autofree char *since = qm__local_time(op->since_us);
 
         cli_table_row(t, op->operation, op->subject != NULL ? op->subject : "-",
-                      pid, since, NULL);
+                      op->local ? pid : "-", since, op->node, op->id,
+                      op->progress != NULL ? op->progress : "-", NULL);
     }
     g_string_append_c(out, '\n');
     cli_table_print(t, out);
@@ -156,9 +163,27 @@ say_cancelled(const cli_options *o, const qm_job *job, cli_output *out)
     cli_json_string(out->json, "text", job->text);
 }
 
+static bool
+cancel_operation(const cli_options *o, const qm_running_op *op, cli_output *out,
+                 GError **error)
+{
+    g_autofree char *text = qm__op_describe(op);
+
+    if (!qm__op_cancel_running(&o->op, op, error))
+        return false;
+    g_string_append_printf(out->text, "%s is cancelled\n", text);
+    cli_json_string(out->json, "vm", op->subject);
+    cli_json_bool(out->json, "cancelled", true);
+    cli_json_string(out->json, "node", op->node);
+    cli_json_string(out->json, "text", text);
+    return true;
+}
+
 bool
 cli_cancel(const cli_options *o, cli_output *out, GError **error)
 {
+    g_autoptr(GArray) ops = qm__ops_of_cluster();
+    const qm_running_op *op = qm__op_find_cancellable(ops, o->args[0]);
     g_autoptr(GError) why = NULL, disk = NULL;
     qm_job job;
     bool found;
@@ -174,6 +199,9 @@ cli_cancel(const cli_options *o, cli_output *out, GError **error)
     if (g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND) && geteuid() == 0 &&
         cli_cancel_disk_move(o, out, &disk))
         return true;
+    if (op != NULL && disk == NULL &&
+        g_error_matches(why, QM_ERROR, QM_ERROR_NOT_FOUND))
+        return cancel_operation(o, op, out, error);
     g_propagate_error(error, g_error_copy(disk != NULL ? disk : why));
     return false;
 }

@@ -15,6 +15,7 @@
 #include "pacemaker/quorum.h"
 #include "print.h"
 #include "status.h"
+#include "cmd-events.h"
 
 /* " by 1 of 2 paths", where there are several. */
 static char *
@@ -221,6 +222,7 @@ print_why_down(JsonBuilder *b, const qm_outage *down)
     cli_json_string(b, "cause", qm__outage_cause(down));
     cli_json_string(b, "text", text);
     cli_json_string(b, "lost_node", down->lost);
+    cli_json_bool(b, "recovering", down->recovering);
     cli_json_bool(b, "fencing_fails", down->cannot_fence);
     cli_json_array(b, "failures");
     QM_EACH_IN (const qm_node_failure, f, down->failures) {
@@ -489,6 +491,10 @@ cli_status(const cli_options *o, cli_output *out, GError **error)
         print_brief(&result);
     else
         cli_status_text(looks, result.statuses, out->text);
+    if (o->vault == NULL && o->args[0] == NULL) {
+        cli_incidents_json(out->json);
+        cli_incidents_print(cli_status_is_brief(o), out->text);
+    }
     for (guint i = 0; i < looks->len; i++) {
         const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;
 

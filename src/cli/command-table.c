@@ -8,6 +8,7 @@
 #include "cmd-vm.h"
 #include "ops/data/snapshot.h"
 #include "ops/vm/power.h"
+#include "cmd-events.h"
 
 #define SECRETS                                                                \
     CLI_OPTION("connect", 'c', STRING, op.connect, "URI",                      \
@@ -155,6 +156,37 @@ const cli_command cli_commands[] = {
                             "print only the last N entries"),
                  SECRETS, CLI_OPT_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_history},
+    {"events", "[NAME]...", "Show what has happened in the cluster",
+     "NAME selects a VM, node or user. Every node has all events.", 0,
+     G_MAXUINT,
+     CLI_OPTIONS(CLI_TEXT("since", since, "TIME",
+                          "such as 2h, 7d or \"2027-01-31 03:00\""),
+                 CLI_OPTION("follow", 'f', NONE, watch, NULL,
+                            "keep printing new events"),
+                 CLI_OPT_JSON),
+     .handler = cli_events},
+    {"incidents", "", "Summarize failures and their recovery", NULL, 0, 0,
+     CLI_OPTIONS(
+         CLI_OPTION("all", 'a', NONE, all, NULL, "also the acknowledged ones"),
+         CLI_OPT_WATCH, CLI_OPT_JSON),
+     .handler = cli_incidents},
+    {"acknowledge", "[ID]...", "Hide incidents from status, on all nodes",
+     "The default is all. An incident returns if it gets a new problem.", 0,
+     G_MAXUINT, CLI_OPTIONS(CLI_OPT_JSON), .handler = cli_acknowledge},
+    {"notify add", "URL", "Send incidents by mail or to a webhook",
+     "URL is mailto:ADDRESS, or an http or https URL, such as a webhook of\n"
+     "Slack or Mattermost. Use - to read one with a token from standard input.",
+     1, 1,
+     CLI_OPTIONS(
+         CLI_FLAG("heartbeat", heartbeat, "instead, call URL every minute"),
+         CLI_OPT_TIMEOUT, CLI_OPT_JSON),
+     .handler = cli_notify_add},
+    {"notify list", "", "Show who is notified", NULL, 0, 0,
+     CLI_OPTIONS(CLI_OPT_JSON), .handler = cli_notify_list},
+    {"notify remove", "ID", "Remove a receiver, by its ID or URL", NULL, 1, 1,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_notify_remove},
+    {"notify test", "[ID]", "Send a test message from this node", NULL, 0, 1,
+     CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_JSON), .handler = cli_notify_test},
     {"start", "VM", "Start a VM",
      "Pacemaker starts it, and it resumes from its saved memory if it has\n"
      "any. Waits until it runs. Exit code 4: no node could start it.",
@@ -409,18 +441,19 @@ const cli_command cli_commands[] = {
      0, 0, CLI_OPTIONS(SECRETS, CLI_OPT_MOVE_TIMEOUT, CLI_OPT_JSON),
      .handler = cli_cluster_start},
     {"jobs", "[VM]...", "Show the migrations and operations in progress",
-     "Lists the migrations on all nodes, and the operations (drain, protect,\n"
-     "stop and others) that were started on this node.",
-     0, G_MAXUINT,
+     "Lists those of all nodes, with their progress.", 0, G_MAXUINT,
      CLI_OPTIONS(CLI_OPT_TIMEOUT, CLI_OPT_WATCH,
                  CLI_FLAG("until-done", until_done,
                           "keep updating until all migrations have finished"),
                  CLI_OPT_JSON),
      .handler = cli_jobs},
-    {"cancel", "VM", "Cancel a migration, or the move of a disk",
+    {"cancel", "VM", "Cancel a migration or another operation",
      "The guest keeps running on the source, without a restart. Exit code 4:\n"
      "too late, its state is already saved, and the migration completes.\n"
-     "Also cancels or cleans up a quickmig send on this host.",
+     "Also cancels a backup, restore, clone or drain on any node: give its "
+     "VM,\n"
+     "node, or ID from quickmig jobs. Or cleans up a quickmig send on this "
+     "host.",
      1, 1,
      CLI_OPTIONS(CLI_OPT_TIMEOUT,
                  CLI_FLAG("target-lost", target_lost,

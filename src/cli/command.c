@@ -11,7 +11,7 @@
 #include <quickmig/error.h>
 #include "base/plain.h"
 #include "cli.h"
-#include "privileges.h"
+#include "audit.h"
 
 G_DEFINE_QUARK(quickmig - findings - quark, cli_findings)
 
@@ -109,7 +109,7 @@ run_command(const cli_command *command, char **argv, GString *out,
         return;
     }
     cli_connect_terminal(options);
-    ok = cli_run_handler(command, options, &(cli_output){out, b}, error);
+    ok = cli_run_recorded(command, argv, options, &(cli_output){out, b}, error);
     if (options->json)
         cli_json_finish(b, out);
     if (!ok && options->json && out->len == 0)

@@ -16,6 +16,11 @@ src_cli_libqmcli_la_SOURCES = \
 	src/cli/cmd-disk.c \
 	src/cli/cmd-doctor.c \
 	src/cli/cmd-drain.c \
+	src/cli/audit.c \
+	src/cli/audit.h \
+	src/cli/cmd-events.c \
+	src/cli/cmd-events.h \
+	src/cli/cmd-notify.c \
 	src/cli/cmd-history.c \
 	src/cli/cmd-hosts.c \
 	src/cli/cmd-import.c \

@@ -27,6 +27,7 @@ static const struct {
     {"Everyday commands",
      "status protect move start stop shutdown reboot poweroff console"},
     {"Checks and diagnosis", "doctor verify history jobs hosts plan capacity"},
+    {"Events and notifications", "events incidents acknowledge notify"},
     {"A VM's settings", "show set edit uri"},
     {"Disks and data",
      "snapshot backup restore clone attach detach resize move-disk release"},

@@ -54,7 +54,8 @@ cli_outage_print(const qm_outage *down, const char *vm, qm_state state,
     g_autofree char *mend = qm__outage_fix(down);
 
     add_section(t, vm, "is down", lines);
-    cli_table_printf(t, NULL, "  fix: %s", mend);
+    if (!down->recovering)
+        cli_table_printf(t, NULL, "  fix: %s", mend);
     if (state == QM_STATE_SAVED && down->failures->len == 0)
         cli_table_printf(t, NULL, "  its memory is kept");
     else if (state == QM_STATE_SAVED)

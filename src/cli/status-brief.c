@@ -71,7 +71,10 @@ cli_brief_cluster(const qm_snapshot *cluster, GString *out)
         if (node_condition(n) != NULL)
             g_string_append_printf(text, "  %s is %s\n", n->name,
                                    node_condition(n));
-    if (blocker != NULL)
+    if (blocker != NULL && blocker->kind == QM_BLOCKER_FENCING_PENDING)
+        g_string_append_printf(text, "  failover in progress: fencing %s\n",
+                               blocker->node);
+    else if (blocker != NULL)
         g_string_append_printf(text, "  no VM can start: %s\n  fix: %s\n",
                                blocker->text, blocker->fix);
     cli_wrap(text->str, WIDTH, out);

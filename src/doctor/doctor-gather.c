@@ -20,6 +20,7 @@
 #include "virt/vm.h"
 #include "vault/vault-address.h"
 #include "base/share.h"
+#include "events/event-log.h"
 
 #define CALL    (10 * QM_S)
 #define AT_ONCE 8 /* LUNs looked at in parallel */
@@ -280,6 +281,7 @@ cli_patient_gather(const qm_op_context *ctx, cli_patient *p)
     ask_corosync(p);
     if (ask_cluster(ctx, p, &p->cluster_error)) {
         ask_fencing(p);
+        p->events = qm__ev_log_load();
         if (qm__vm_reports_all(ctx, &p->looks, &p->looks_error))
             qm__vm_reports_read(ctx, p->looks);
         cli_patient_secrets(ctx, p);
@@ -334,6 +336,7 @@ cli_patient_clear(cli_patient *p)
     g_clear_pointer(&p->paths, g_ptr_array_unref);
     g_clear_pointer(&p->weak_mounts, g_ptr_array_unref);
     g_clear_pointer(&p->nfs, g_ptr_array_unref);
+    g_clear_pointer(&p->events, g_ptr_array_unref);
     g_clear_pointer(&p->pools, g_ptr_array_unref);
     g_clear_pointer(&p->clocks, g_array_unref);
     cli_setup_clear(&p->setup);

@@ -289,17 +289,34 @@ check_definition(cli_examination *x, const qm_vm_report *look,
     }
 }
 
+/* Returns whether it has any. */
+static bool
+find_problems(cli_examination *x, const qm_vm_report *look,
+              qm_problem_topic topic)
+{
+    g_autoptr(GArray) problems = qm__definition_problems(look);
+    guint before = x->findings->len;
+
+    QM_EACH_ITEM (const qm_vm_problem, one, problems)
+        if (one->topic == topic)
+            cli_find(x, one->error ? CLI_ERROR : CLI_WARNING,
+                     look->target->resource, g_strdup(one->text),
+                     g_strdup(one->fix));
+    return x->findings->len > before;
+}
+
+void
+cli_check_backups(cli_examination *x, const qm_vm_report *look)
+{
+    (void) find_problems(x, look, QM_PROBLEM_BACKUP);
+}
+
 static void
 check_edits(cli_examination *x, const qm_vm_report *look)
 {
-    g_autoptr(GArray) problems = qm__definition_problems(look);
     g_autofree char *kept = qm__rejected_path(look->info.uuid);
 
-    QM_EACH_ITEM (const qm_vm_problem, one, problems)
-        cli_find(x, one->error ? CLI_ERROR : CLI_WARNING,
-                 look->target->resource, g_strdup(one->text),
-                 g_strdup(one->fix));
-    if (problems->len == 0 && look->error == NULL &&
+    if (!find_problems(x, look, QM_PROBLEM_DEFINITION) && look->error == NULL &&
         g_file_test(kept, G_FILE_TEST_EXISTS))
         cli_find(x, CLI_INFO, look->target->resource,
                  g_strdup_printf("an edit through libvirt did not reach its "

@@ -132,6 +132,12 @@ const cli_check cli_checks[] = {
      .each_vm = cli_check_gates},
     {"definitions", "no protected VM can be started outside the cluster",
      CLI_NEEDS_CLUSTER | CLI_NEEDS_HOST, .run = cli_check_definitions},
+    {"backups", "no backup or snapshot has failed or is overdue", CLI_NEEDS_VMS,
+     .each_vm = cli_check_backups},
+    {"notifications", "somebody is notified of failures", CLI_NEEDS_CLUSTER,
+     .run = cli_check_notifications},
+    {"incidents", "every outage has been acknowledged", CLI_NEEDS_CLUSTER,
+     .run = cli_check_incidents},
 };
 const size_t cli_n_checks = G_N_ELEMENTS(cli_checks);
 

@@ -134,6 +134,7 @@ typedef struct {
     GPtrArray *weak_mounts; /* qm_weak_mount; NULL: not looked for */
     GPtrArray *nfs;         /* qm_nfs_forecast; NULL: not looked for */
     GPtrArray *pools;       /* qm_pool_report; NULL: not looked for */
+    GPtrArray *events;      /* qm_ev; NULL: not read */
     bool clock_known, clock_synchronized;
     GArray *clocks; /* qm_clock: the other nodes', and this one's; NULL */
     cli_setup setup;
@@ -308,6 +309,10 @@ void cli_check_rbd(cli_examination *x);
 /* doctor-lvm.c */
 void cli_check_volumes(cli_examination *x);
 
+/* doctor-events.c */
+void cli_check_notifications(cli_examination *x);
+void cli_check_incidents(cli_examination *x);
+
 /* doctor-pools.c */
 void cli_check_pools(cli_examination *x);
 
@@ -331,5 +336,6 @@ void cli_check_permissions(cli_examination *x);
 void cli_check_clock(cli_examination *x);
 void cli_check_gates(cli_examination *x, const qm_vm_report *look);
 void cli_check_definitions(cli_examination *x);
+void cli_check_backups(cli_examination *x, const qm_vm_report *look);
 
 #endif

@@ -9,6 +9,7 @@ src_cli_libqmcli_la_SOURCES += \
 	src/doctor/doctor-cluster.c \
 	src/doctor/direct/doctor-direct.c \
 	src/doctor/doctor-disks.c \
+	src/doctor/doctor-events.c \
 	src/doctor/doctor-files.c \
 	src/doctor/doctor-gather.c \
 	src/doctor/doctor-host.c \

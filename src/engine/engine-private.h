@@ -58,6 +58,7 @@ struct qm_engine {
     bool unmounted;   /* it is not here: why the engine could not be opened */
     bool storage_failed;      /* the vault or a LUN was waited for in vain */
     bool locked_out;          /* so was its lock, in the last acquire */
+    bool failed_over;         /* this start has taken it from a failed node */
     bool postponed;           /* this stop or migration is */
     qm_mount *was_full;       /* when this stop began; NULL: none was */
     char *vault_secret;       /* CHAP; NULL: none */

@@ -16,6 +16,7 @@
 #include "image/stream.h"
 #include "engine/migrate/worker.h"
 #include "vault/long-cause.h"
+#include "engine/outage/guest-events.h"
 
 #define MAX_TRIES 8 /* of one transition whose outcome was unknown */
 #define LOCK_LOOK (100 * QM_MS) /* how often its holder is looked at */
@@ -415,6 +416,7 @@ static bool
 try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
                qm_decision *d, GError **error)
 {
+    const qm_record before = e->record;
     qm_facts facts = own_facts(e);
 
     if (figures->decide == NULL &&
@@ -437,6 +439,8 @@ try_transition(qm_engine *e, qm_event event, const qm_figures *figures,
         qm__firmware_ended(e);
     if (!write_next(e, d->row, &d->next, figures, error))
         return false;
+    if (figures->decide == NULL)
+        qm__engine_record_end(e, &before, d);
     qm__engine_report(e, "record", "%s -> %s, generation %" PRIu64 ": %s",
                       qm_state_name(d->row->from), qm_state_name(d->row->to),
                       d->next.generation, d->next.cause);

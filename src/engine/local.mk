@@ -148,6 +148,8 @@ src_libqmcore_la_SOURCES += \
 	src/engine/migrate/vault/transport-vault.c \
 	src/engine/migrate/worker.c \
 	src/engine/migrate/worker.h \
+	src/engine/outage/guest-events.c \
+	src/engine/outage/guest-events.h \
 	src/engine/outage/lost-disks.c \
 	src/engine/outage/lost-disks.h \
 	src/engine/outage/share-outage.c \

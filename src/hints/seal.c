@@ -164,3 +164,53 @@ qm__seal_unwrap(qm_seal *s, const void *data, size_t length)
     s->received++;
     return g_bytes_new_take(g_steal_pointer(&out), length - TAG_LEN);
 }
+
+/* The recipient's nonce is zero.  @nonce: the sender's; NULL for the sender. */
+static qm_seal *
+seal_for_letter(const char *path, const char *key, const void *nonce)
+{
+    size_t length;
+    g_autofree guchar *raw = g_base64_decode(key, &length);
+    g_autoptr(qm_seal) s = NULL;
+    qm_hello other = {0};
+
+    if (length != sizeof other.key ||
+        !qm__seal_new(path, nonce == NULL, &s, NULL))
+        return NULL;
+    memcpy(other.key, raw, length);
+    if (nonce != NULL) {
+        memcpy(other.nonce, nonce, sizeof other.nonce);
+        memset(s->hello.nonce, 0, sizeof s->hello.nonce);
+    }
+    return qm__seal_meet(s, &other, NULL) ? g_steal_pointer(&s) : NULL;
+}
+
+GBytes *
+qm__letter_seal(const char *path, const char *key, const char *text)
+{
+    g_autoptr(qm_seal) s = seal_for_letter(path, key, NULL);
+    GByteArray *letter;
+
+    if (s == NULL)
+        return NULL;
+    letter = g_bytes_unref_to_array(qm__seal_wrap(s, text, strlen(text)));
+    return g_byte_array_free_to_bytes(
+        g_byte_array_prepend(letter, s->hello.nonce, sizeof s->hello.nonce));
+}
+
+char *
+qm__letter_open(const char *path, const char *key, const void *data,
+                size_t length)
+{
+    const size_t head = sizeof(qm_hello){0}.nonce;
+    g_autoptr(qm_seal) s =
+        length > head ? seal_for_letter(path, key, data) : NULL;
+    g_autoptr(GBytes) text =
+        s != NULL
+            ? qm__seal_unwrap(s, (const uint8_t *) data + head, length - head)
+            : NULL;
+
+    return text != NULL
+               ? g_strndup(g_bytes_get_data(text, NULL), g_bytes_get_size(text))
+               : NULL;
+}

@@ -13,6 +13,9 @@
 #include <stdint.h>
 #include <quickmig/error.h>
 
+#define QM_NODE_KEY      "quickmig-node-key" /* a permanent node attribute */
+#define QM_NODE_KEY_FILE "node.key"          /* in the state directory */
+
 /* What each side sends first, in the clear. */
 typedef struct {
     uint8_t key[32]; /* X25519, public */
@@ -32,5 +35,11 @@ bool qm__seal_meet(qm_seal *seal, const qm_hello *other, GError **error);
 GBytes *qm__seal_wrap(qm_seal *seal, const void *data, size_t length);
 /* NULL: it is not the next message of the other side. */
 GBytes *qm__seal_unwrap(qm_seal *seal, const void *data, size_t length);
+
+/* A single message, without a session, so it can be replayed.  @path: as above.
+ * @key: the other node's, in base64.  NULL: a key is wrong. */
+GBytes *qm__letter_seal(const char *path, const char *key, const char *text);
+char *qm__letter_open(const char *path, const char *key, const void *data,
+                      size_t length);
 
 #endif

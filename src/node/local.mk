@@ -51,6 +51,20 @@ src_node_quickmigd_SOURCES = \
 	src/node/reconcile/reconcile.c \
 	src/node/reconcile/reconcile.h \
 	src/node/reconcile/tasks.c \
+	src/node/reporter/errand.c \
+	src/node/reporter/errand.h \
+	src/node/reporter/inspect-cluster.c \
+	src/node/reporter/inspect-storage.c \
+	src/node/reporter/inspection.c \
+	src/node/reporter/inspection.h \
+	src/node/reporter/mesh.c \
+	src/node/reporter/mesh.h \
+	src/node/reporter/outbox.c \
+	src/node/reporter/outbox.h \
+	src/node/reporter/replica.c \
+	src/node/reporter/replica.h \
+	src/node/reporter/reporter.c \
+	src/node/reporter/reporter.h \
 	src/node/storage.c \
 	src/node/survey-check.c \
 	src/node/survey-evacuate.c \

@@ -26,6 +26,7 @@
 #include "node/reconcile/reconcile.h"
 #include "requests.h"
 #include "idle-copies.h"
+#include "node/reporter/reporter.h"
 
 #define EXIT_BAD_USE 2
 /* One that was killed may have left it to a child that it had just forked. */
@@ -165,6 +166,8 @@ look_for_leavers(gpointer data)
     if (now > n->daemons) /* it has a new boot */
         qm__fencing_look(n->fencing);
     n->daemons = now;
+    if (n->peer != NULL)
+        qm__reporter_ensure();
     return G_SOURCE_CONTINUE;
 }
 
@@ -244,19 +247,36 @@ send_main(void)
     return qm__worker_main(true);
 }
 
+/* The agent's probe runs this even where quickmigd will not be started. */
+static int
+spread_main(void)
+{
+    qm__reporter_ensure();
+    return qm__spread_main();
+}
+
 /* The daemon's child processes are this program with one of these options. */
 static const struct {
     const char *option;
     int (*run)(void);
 } roles[] = {
-    {"--balance", qm__balance_main},       {"--evacuate", qm__evacuate_main},
-    {"--examine", qm__examine_main},       {"--firmware", qm__firmware_main},
-    {"--monitors", qm__monitors_main},     {"--receive", receive_main},
-    {"--rehearsals", qm__rehearsals_main}, {"--rehearse", qm__rehearse_main},
-    {"--request", qm__request_main},       {"--send", send_main},
-    {"--spread", qm__spread_main},         {"--survey", qm__survey_main},
-    {"--try-pool", qm__pool_trial_main},   {"--watch", qm__watch_main},
-    {"--reconcile", qm__reconcile_main},   {"--task", qm__task_main},
+    {"--balance", qm__balance_main},
+    {"--evacuate", qm__evacuate_main},
+    {"--examine", qm__examine_main},
+    {"--firmware", qm__firmware_main},
+    {"--monitors", qm__monitors_main},
+    {"--receive", receive_main},
+    {"--rehearsals", qm__rehearsals_main},
+    {"--rehearse", qm__rehearse_main},
+    {"--request", qm__request_main},
+    {"--send", send_main},
+    {"--spread", spread_main},
+    {"--survey", qm__survey_main},
+    {"--try-pool", qm__pool_trial_main},
+    {"--watch", qm__watch_main},
+    {"--reconcile", qm__reconcile_main},
+    {"--task", qm__task_main},
+    {"--report", qm__reporter_main},
 };
 
 static const struct option options[] = {

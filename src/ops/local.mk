@@ -161,6 +161,10 @@ src_ops_libqmops_la_SOURCES = \
 	src/ops/protect/reprotect.h \
 	src/ops/protect/snapshot-transfer.c \
 	src/ops/protect/snapshot-transfer.h \
+	src/ops/notify/notify.c \
+	src/ops/notify/notify.h \
+	src/ops/overlap.c \
+	src/ops/overlap.h \
 	src/ops/registry.c \
 	src/ops/registry.h \
 	src/ops/remote/channel.c \

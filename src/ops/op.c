@@ -6,6 +6,7 @@
 #include "config.h"
 #include "base/timeouts.h"
 #include "op.h"
+#include "registry.h"
 
 GQuark
 qm__usage_quark(void)
@@ -42,6 +43,8 @@ report(const qm_op_context *ctx, qm_op_event event, const char *format,
 {
     g_autofree char *text = g_strdup_vprintf(format, ap);
 
+    if (event == QM_OP_PROGRESS)
+        qm__op_show_progress(text);
     if (callbacks(ctx)->report != NULL)
         callbacks(ctx)->report(ctx->opaque, event, text);
 }
@@ -106,7 +109,7 @@ is_set(const qm_op_context *ctx, GCancellable *cancellable)
 bool
 qm__op_cancelled(const qm_op_context *ctx)
 {
-    return is_set(ctx, ctx->cancellable);
+    return is_set(ctx, ctx->cancellable) || qm__op_cancel_requested();
 }
 
 bool

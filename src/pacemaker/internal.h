@@ -12,6 +12,7 @@
 #include "pacemaker/model/status-model.h"
 #include "base/xml-walk.h"
 #include "cib-news.h"
+#include "fence-devices.h"
 
 #define QM_EXIT_NO_SUCH 105 /* CRM_EX_NOSUCH, of Pacemaker's tools */
 
@@ -59,11 +60,6 @@ qm_status *qm__status_of_element(xmlNode *root);
 /* cluster.c */
 bool qm__cluster_member_until(qm_cluster *c, uint32_t node_id, int64_t deadline,
                               bool *ret_member, GError **error);
-
-/* fence-devices.c.  @name: cluster node name. */
-bool
-qm__fencing_history(const char *name, int64_t deadline, int64_t *ret_fenced_us,
-                    bool *ret_fencing, GError **error);
 
 /* cluster-noted.c.  @ret_fenced_us: 0: none. */
 /* Pure: can a fencing that ended then have ended this boot, as its node has

@@ -65,6 +65,8 @@ typedef struct {
     gint keep, keep_daily, keep_weekly, keep_monthly;
     char *point, *as, *to; /* of a restore */
     gboolean delete_old;
+    char *since; /* of events */
+    gboolean heartbeat;
     GStrv args;                     /* what is no option */
     const struct cli_option *table; /* the options that were parsed */
     int action;                     /* from the command's row */

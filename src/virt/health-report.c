@@ -116,7 +116,10 @@ qm__health_report_find(const char *report, const char *resource,
         g_autoptr(GString) entry = g_string_new(NULL);
 
         qm__health_report_add(entry, resource, generation, (qm_guest_health) i);
-        if (contains(report, entry))
+        if (generation == QM_ANY_GENERATION)
+            strrchr(entry->str, '/')[1] = '\0';
+        if (generation == QM_ANY_GENERATION ? strstr(report, entry->str) != NULL
+                                            : contains(report, entry))
             return (qm_guest_health) i;
     }
     return QM_GUEST_UNKNOWN;

@@ -44,6 +44,8 @@ bool qm__guest_has_crashed(qm_guest_health health);
 /* In the readers, @report is one node's attribute and may be NULL, and @now is
  * in µs since 1970. */
 
+#define QM_ANY_GENERATION UINT64_MAX
+
 /* In the owner's report.  @generation: of the VM's record. */
 qm_guest_health qm__health_report_find(const char *report, const char *resource,
                                        uint64_t generation, int64_t now);

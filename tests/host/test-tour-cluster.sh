@@ -83,10 +83,32 @@ power() {
     answers '.state == "OFF"'
 }
 
+# These hosts have no mail server.
+notifications() {
+    works n1 sh -c "printf '#!/bin/sh\ncat >>/root/mail\n' >/usr/sbin/sendmail &&
+        chmod +x /usr/sbin/sendmail"
+    qm n1 notify add mailto:root
+    qm n2 notify list
+    answers '[.receivers[].name] == ["mailto:root"]'
+    qm n1 notify test
+    works n1 grep 'test message from n1' /root/mail
+    is_refused on n2 quickmig backup web /dev/null/backup || fail "an impossible backup succeeds"
+    wait_until 100 on n1 grep -q 'web could not be backed up' /root/mail || fail "no mail"
+    qm n1 events
+    answers '.events | any(.type == "command-failed" and .node == "n2")'
+    qm n2 incidents
+    answers '.incidents | any(.problems[0].type == "backup-failed")'
+    qm n2 acknowledge
+    answers '.acknowledged > 0'
+    qm n2 notify remove mailto:root
+    qm n1 notify list
+    answers '.receivers == []'
+}
+
 checkup() {
     on_both on_host systemctl start clock
     OUT=$(on n1 quickmig doctor --all --json)
     answers '.errors == 0 and [.nodes[].error] == [null, null]'
 }
 
-tour rehearsal reports serial_console migrations power checkup
+tour rehearsal reports serial_console migrations power checkup notifications

@@ -836,3 +836,7 @@ TESTS += tests/unit/send_way_test
 tests_unit_send_way_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)
 tests_unit_send_way_test_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=virDomainGetSecurityLabel,--wrap=qm__vm_check_live
+
+check_PROGRAMS += tests/unit/events_test
+TESTS += tests/unit/events_test
+tests_unit_events_test_LDADD = src/cli/libqmcli.la $(CMOCKA_LIBS)

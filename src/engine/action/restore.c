@@ -26,6 +26,7 @@
 #include "vault/switchover.h"
 #include "hints/clocks.h"
 #include "engine/give-way.h"
+#include "engine/outage/guest-events.h"
 
 #define DOMAIN_AGAIN_MS 5
 #define CLOCK_AT_MOST   (200 * QM_MS) /* the guest is paused meanwhile */
@@ -71,6 +72,7 @@ qm__engine_boot(qm_engine *e, GError **error)
     if (!start_cpus(e, error))
         return false;
     QM_CRASH_POINT("booted");
+    qm__engine_record_boot(e);
     qm__engine_report(e, "boot",
                       "cold boot, generation %" PRIu64 ", %" PRIi64 " ms",
                       e->record.generation, (qm__now() - began) / QM_MS);

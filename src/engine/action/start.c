@@ -235,7 +235,14 @@ static bool
 take(qm_engine *e, qm_decision *d, GError **error)
 {
     bool boot = d->row->action == QM_ACTION_COLD_BOOT;
-    const char *why = boot ? e->firmware_doubt : NULL;
+    g_autofree char *lost =
+        e->record.state == QM_STATE_RUNNING &&
+                e->record.owner.id != qm__cluster_self(e->cluster)->id
+            ? g_strdup_printf("%s (%s)", d->row->why, e->record.owner.name)
+            : NULL;
+    const char *why = !boot                       ? NULL
+                      : e->firmware_doubt != NULL ? e->firmware_doubt
+                                                  : lost;
     g_autofree char *cause =
         boot ? qm__engine_fitted_cause(e, why != NULL ? why : d->row->why)
              : NULL;

@@ -15,6 +15,7 @@
 #include <string.h>
 #include "engine/engine-private.h"
 #include "virt/agent-reply.h"
+#include "engine/data/data-job.h"
 
 #define NOTE        "resume"
 #define CLOCK_TIME  (3 * QM_S) /* for the guest's agent to answer */
@@ -169,6 +170,7 @@ qm__engine_note_pause(qm_engine *e, qm_vm_state state)
     if (e->record.state == QM_STATE_RUNNING &&
         (state == QM_VM_RUNNING || state == QM_VM_PAUSED) &&
         is_suspended(e, state) != e->record.suspended &&
+        !qm__data_job_is_locked(qm__engine_uuid(e)) && /* it may pause it */
         !write_pause(e, !e->record.suspended, &why))
         qm__engine_report(e, "pause", "not recorded: %s", why->message);
 }

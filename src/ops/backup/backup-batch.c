@@ -12,6 +12,7 @@
 #include "ops/status/vm-report.h"
 #include "pacemaker/backup-failure.h"
 #include "pacemaker/cib.h"
+#include "events/event-log.h"
 
 #define RETRY_EVERY       (2 * QM_S)
 #define SETTLE_TIME       (60 * QM_S)
@@ -48,6 +49,18 @@ note_outcome(runner *r, const qm_vm_ref *ref, const char *failure)
         (failure == NULL || r->batch->each.dir != NULL))
         g_hash_table_insert(r->outcomes, g_strdup(ref->resource),
                             g_strdup(failure));
+}
+
+static void
+record_event(const runner *r, const qm_vm_ref *ref, const GError *why)
+{
+    if (ref->resource == NULL || r->batch->each.dry_run)
+        return;
+    if (why == NULL)
+        qm__ev_resolve(QM_EV_BACKUP_OK, ref->resource, NULL);
+    else if (r->batch->each.dir != NULL) /* the reporter would find it later */
+        (void) qm__ev_post(QM_EV_BACKUP_FAILED, ref->resource, NULL,
+                           why->message);
 }
 
 static void
@@ -104,6 +117,7 @@ attempt(runner *r, job *j)
     }
     note_outcome(r, j->ref,
                  why != NULL && !result.recorded ? why->message : NULL);
+    record_event(r, j->ref, why);
     r->batch->done(r->batch->opaque, request.vm, &result, why);
     return true;
 }

@@ -71,7 +71,7 @@ qm__fencing_fix(const char *node, bool failed)
     return failed ? g_strdup_printf("stonith_admin --confirm %s   # only after "
                                     "you have seen that the machine is off",
                                     node)
-                  : g_strdup_printf("stonith_admin --fence %s", node);
+                  : g_strdup(QM_NO_FIX);
 }
 
 static bool

@@ -40,6 +40,9 @@ typedef struct {
     bool each_node; /* it lists a reason for each node without a failed start */
 } qm_blocker;
 
+/* The fix while a recovery is in progress. */
+#define QM_NO_FIX "# nothing to do: the recovery is in progress"
+
 /* Takes @text and @fix. */
 qm_blocker *qm__blocker_new(qm_blocker_kind kind, char *text, char *fix);
 void qm__blocker_free(qm_blocker *blocker);

@@ -7,6 +7,7 @@
 #include "base/reason.h"
 #include "pacemaker/cluster.h"
 #include "outage.h"
+#include "pacemaker/rest.h"
 
 /* --- failures ------------------------------------------------------------ */
 
@@ -181,6 +182,8 @@ qm__outage_new(const qm_cib *cib, const qm_status *monitor,
     if (n != NULL) {
         add_failures(down, cib);
         down->blocker = find_blocker(down, cib, monitor);
+        down->recovering = down->blocker != NULL &&
+                           down->blocker->kind == QM_BLOCKER_FENCING_PENDING;
     }
     add_past(down, past);
     return down;
@@ -197,11 +200,30 @@ is_whole_of(const char *whole, const char *reason)
     return strlen(whole) > strlen(reason) && g_str_has_prefix(shown, part);
 }
 
+static bool
+has_failed_start(const qm_outage *down)
+{
+    QM_EACH_IN (const qm_node_failure, f, down->failures)
+        if (!f->past && strcmp(f->action, "start") == 0)
+            return true;
+    return false;
+}
+
+/* Nothing speaks against its start, and the DC has work left. */
+static bool
+is_queued(const qm_outage *down, int64_t deadline)
+{
+    return down->resource != NULL && down->blocker == NULL &&
+           down->lost == NULL && !has_failed_start(down) &&
+           qm__dc_state(deadline) > QM_DC_IDLE;
+}
+
 void
 qm__outage_complete(qm_outage *down, const qm_vault_info *vm, int64_t deadline)
 {
     g_autoptr(GHashTable) told = NULL;
 
+    down->recovering |= is_queued(down, deadline);
     if (down->failures->len > 0 && down->resource != NULL)
         (void) qm__cluster_get_failures(down->resource, deadline, &told,
                                         NULL); /* else as Pacemaker has them */
@@ -222,15 +244,6 @@ qm__outage_complete(qm_outage *down, const qm_vault_info *vm, int64_t deadline)
 }
 
 /* --- messages ------------------------------------------------------------- */
-
-static bool
-has_failed_start(const qm_outage *down)
-{
-    QM_EACH_IN (const qm_node_failure, f, down->failures)
-        if (!f->past && strcmp(f->action, "start") == 0)
-            return true;
-    return false;
-}
 
 /* Otherwise a cleanup would not start it. */
 static bool
@@ -294,6 +307,9 @@ lost_line(const qm_outage *down)
     if (qm__blocker_is_partition(down->blocker))
         return g_strdup_printf(
             "%s is unreachable from here, and may still run it", down->lost);
+    if (down->recovering)
+        return g_strdup_printf("failover in progress: fencing %s, which ran it",
+                               down->lost);
     return g_strdup_printf("%s, which ran it, is lost and %s", down->lost,
                            down->cannot_fence ? "cannot be fenced"
                                               : "was not fenced yet");
@@ -321,6 +337,10 @@ describe(const qm_outage *down, bool merge)
     }
     if (b != NULL && failures)
         g_ptr_array_add(lines, g_strdup(b->text));
+    if (b == NULL && down->recovering)
+        g_ptr_array_add(
+            lines,
+            g_strdup("start or failover in progress: waiting for its turn"));
     if (lines->len == 0)
         g_ptr_array_add(
             lines,
@@ -346,6 +366,8 @@ qm__outage_text(const qm_outage *down)
 char *
 qm__outage_fix(const qm_outage *down)
 {
+    if (down->recovering)
+        return g_strdup(QM_NO_FIX);
     if (down->blocker != NULL && !is_down_by_failures(down))
         return g_strdup(down->blocker->fix);
     if (down->lost != NULL)

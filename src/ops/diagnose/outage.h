@@ -24,6 +24,7 @@ typedef struct {
 typedef struct {
     char *resource;      /* NULL: not known */
     char *lost;          /* its node, if lost and not fenced; else NULL */
+    bool recovering;     /* Pacemaker is about to start it */
     bool cannot_fence;   /* it was tried, and failed */
     GPtrArray *failures; /* qm_node_failure */
     bool awaits_storage; /* its failed start is repeated when that is back */

@@ -154,6 +154,17 @@ add_definition(GArray *problems, const qm_vm_report *vm)
 }
 
 /* A VM that quickmig has never backed up may have other backups. */
+char *
+qm__backup_overdue(const qm_vm_report *vm, int64_t now)
+{
+    int64_t last = vm->sources->data.backup_us;
+
+    return last != 0 && now - last > BACKUP_DAYS * DAY
+               ? g_strdup_printf("its last backup is %d days old",
+                                 (int) ((now - last) / DAY))
+               : NULL;
+}
+
 static void
 add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
 {
@@ -161,16 +172,15 @@ add_backup(GArray *problems, const qm_vm_report *vm, int64_t now)
         vm->error == NULL && vm->sources != NULL ? &vm->sources->data : NULL;
     const char *name = vm->info.name;
     const char *failure = d != NULL ? qm__vm_backup_error(vm) : NULL;
+    char *text;
 
     if (d == NULL || d->job != NULL)
         return;
-    if (failure != NULL ||
-        (d->backup_us != 0 && now - d->backup_us > BACKUP_DAYS * DAY))
-        add(problems, QM_PROBLEM_BACKUP, false,
-            failure != NULL
-                ? g_strconcat("its last backup has failed: ", failure, NULL)
-                : g_strdup_printf("its last backup is %d days old",
-                                  (int) ((now - d->backup_us) / DAY)),
+    text = failure != NULL
+               ? g_strconcat("its last backup has failed: ", failure, NULL)
+               : qm__backup_overdue(vm, now);
+    if (text != NULL)
+        add(problems, QM_PROBLEM_BACKUP, false, text,
             g_strdup_printf(
                 "quickmig backup %s %s   # or: quickmig backup --forget %s",
                 name, d->backup_dir != NULL ? d->backup_dir : "DIR", name));

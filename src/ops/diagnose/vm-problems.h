@@ -31,5 +31,7 @@ GArray *qm__vm_problems(const qm_vm_report *vm, const qm_vm_status *status,
                         int64_t now);
 /* Only those of the topics "definition" and "backup". */
 GArray *qm__definition_problems(const qm_vm_report *vm);
+/* NULL: it is not.  Its vault was read.  The caller frees. */
+char *qm__backup_overdue(const qm_vm_report *vm, int64_t now);
 
 #endif

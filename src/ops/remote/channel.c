@@ -22,7 +22,7 @@
 /* The CIB's ACLs guard a permanent node attribute.  A transient one proves
  * nothing: Pacemaker writes each update with the rights of whoever created the
  * attribute.  It is all that release 0.2.0 has. */
-#define PERMANENT_KEY "quickmig-node-key"
+#define PERMANENT_KEY QM_NODE_KEY
 #define TRANSIENT_KEY "quickmig-request-key"
 
 struct qm_channel {
@@ -187,7 +187,8 @@ key_text(const qm_hello *hello)
 static bool
 load_key(bool caller, qm_seal **ret, GError **error)
 {
-    g_autofree char *path = g_build_filename(qm__state_dir(), "node.key", NULL);
+    g_autofree char *path =
+        g_build_filename(qm__state_dir(), QM_NODE_KEY_FILE, NULL);
 
     (void) g_mkdir_with_parents(qm__state_dir(),
                                 0700); /* the next reports it */

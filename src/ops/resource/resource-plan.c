@@ -16,6 +16,7 @@
 #include "ops/protect/previous-params.h"
 #include "resource-plan.h"
 #include "storage-deps.h"
+#include "pacemaker/change.h"
 
 #define PROPERTIES "cib-bootstrap-options" /* as everybody calls that set */
 
@@ -82,10 +83,21 @@ is_free(const qm_cib *cib, const char *id)
 static bool
 check_free(const qm_cib *cib, const char *id, GError **error)
 {
+    const qm_cib_rsc *other = qm__cib_primitive(cib, id);
+
     if (is_free(cib, id))
         return true;
-    return qm__fail(error, QM_ERROR_REFUSED,
-                    "the cluster has something called %s already", id);
+    if (other != NULL && other->vm)
+        return qm__refuse(error,
+                          "another protected VM already has the resource ID "
+                          "%s: if that VM was renamed, "
+                          "run quickmig unprotect %s and protect it under its "
+                          "new name; or rename this one with virsh domrename",
+                          id, id);
+    return qm__refuse(error,
+                      "the cluster has something called %s already: rename the "
+                      "VM with virsh domrename",
+                      id);
 }
 
 /* Names that cannot be ids as they are may become the same one. */
@@ -294,4 +306,22 @@ qm__vm_config_plan(const qm_cib *cib, const char *vm_name, const char *vault,
     return check_vault(cib, vault, error) && check_free(cib, id, error) &&
            qm__vm_config_plan_for(cib, id, vault, hypervisor, vcpus, memory,
                                   stopped, ret, error);
+}
+
+bool
+qm__need_daemons(const qm_op_context *ctx, const qm_cib *cib, GError **error)
+{
+    static const char unused[] = "quickmig-unused";
+    g_autoptr(qm_vm_config) plan = NULL;
+    g_autofree char *xml = NULL;
+
+    if (!qm__require_managed(cib, error) ||
+        !qm__vm_config_plan(cib, unused, unused, NULL, 1, 0, true, &plan,
+                            error))
+        return false;
+    if (!plan->daemon)
+        return true;
+    qm__op_progress(ctx, "Starting quickmigd on all nodes");
+    xml = qm__daemon_clone_xml();
+    return qm__cib_apply(xml, error);
 }

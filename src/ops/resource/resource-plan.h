@@ -66,5 +66,8 @@ void qm__resource_constraints(const qm_cib *cib, const char *id, GStrv *ret_own,
 /* A node with the early 0.1.0, whose agent rejects unknown parameters: that
  * would stop the VM on all nodes.  NULL: none is known.  The caller frees. */
 char *qm__strict_node(const qm_cib *cib);
+/* Adds the clone of quickmigd, as the first protect would. */
+bool
+qm__need_daemons(const qm_op_context *ctx, const qm_cib *cib, GError **error);
 
 #endif

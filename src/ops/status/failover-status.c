@@ -7,6 +7,8 @@
 #include "failover-status.h"
 #include "pacemaker/quorum.h"
 
+#define CANNOT "cannot fail over: "
+
 const char *
 qm__failover_state_name(qm_failover_state state)
 {
@@ -137,7 +139,7 @@ summarize_ready(qm_failover_status *status)
 static void
 summarize_nowhere(qm_failover_status *status)
 {
-    GString *text = g_string_new("cannot fail over: ");
+    GString *text = g_string_new(CANNOT);
     guint count = status->nodes->len;
 
     status->state = qm__failover_count(status, QM_FAILOVER_FAILED) > 0
@@ -158,6 +160,7 @@ summarize_nowhere(qm_failover_status *status)
                                    i + 1 < count ? "; " : "");
     }
     status->text = g_string_free(text, FALSE);
+    status->cause = status->text + strlen(CANNOT);
 }
 
 /* A state or setting that rules out every node; NULL: none.  The caller frees.
@@ -190,7 +193,8 @@ qm__failover_status_exclude(qm_failover_status *status, const char *cause,
     g_free(status->text);
     g_free(status->fix);
     status->state = QM_FAILOVER_EXCLUDED;
-    status->text = g_strconcat("cannot fail over: ", cause, NULL);
+    status->text = g_strconcat(CANNOT, cause, NULL);
+    status->cause = status->text + strlen(CANNOT);
     status->fix = g_strdup(fix);
     status->time = 0;
 }

@@ -34,10 +34,11 @@ typedef struct {
      */
     qm_failover_state state;
     char *owner;
-    GArray *nodes;   /* qm_failover_node: all but the owner */
-    char *text;      /* "can fail over to n2, n3" */
-    char *fix;       /* NULL if it is ready */
-    bool general;    /* the cause is not specific to this VM's placement */
+    GArray *nodes;     /* qm_failover_node: all but the owner */
+    char *text;        /* "can fail over to n2, n3" */
+    const char *cause; /* the end of @text, if it cannot; else NULL */
+    char *fix;         /* NULL if it is ready */
+    bool general;      /* the cause is not specific to this VM's placement */
     bool configured; /* … and it is a setting, which doctor checks by itself */
     int64_t time;    /* of the oldest rehearsal that @text relies on; 0: none */
 } qm_failover_status;

@@ -37,7 +37,7 @@ static void
 publish(watch *w)
 {
     g_autoptr(GArray) migrations = qm__migrations_new();
-    g_autoptr(GArray) operations = qm__ops_running();
+    g_autoptr(GArray) operations = qm__ops_of_cluster();
 
     for (guint i = operations->len; i-- > 0;)
         if (!is_wanted(w, g_array_index(operations, qm_running_op, i).subject))

@@ -4,7 +4,7 @@
 #define QM_OPS_JOBS_H
 
 /*
- * The migrations in progress in the cluster, and this node's operations.
+ * The migrations and operations in progress in the cluster.
  */
 #include "migrations.h"
 #include "ops/op.h"

@@ -175,24 +175,6 @@ check_request(trial *t, const qm_cib *cib, GError **error)
     return true;
 }
 
-/* What the first protect would add anyway. */
-static bool
-start_daemons(const trial *t, const qm_cib *cib, GError **error)
-{
-    g_autofree char *name = g_strconcat(ATTRIBUTE, t->request->name, NULL);
-    g_autoptr(qm_vm_config) plan = NULL;
-    g_autofree char *xml = NULL;
-
-    if (!qm__require_managed(cib, error) ||
-        !qm__vm_config_plan(cib, name, name, NULL, 1, 0, true, &plan, error))
-        return false;
-    if (!plan->daemon)
-        return true;
-    qm__op_progress(t->ctx, "Starting quickmigd on all nodes");
-    xml = qm__daemon_clone_xml();
-    return qm__cib_apply(xml, error);
-}
-
 /* NULL: it can be asked. */
 static const char *
 await_daemon(const trial *t, const qm_status_node *node, uint32_t id,
@@ -453,7 +435,7 @@ add(trial *t, GError **error)
         !qm__vault_login(t->ctx, address, NULL, (uint16_t) t->self.id, &login,
                          error) ||
         !qm__pool_init(&login.params, qm__op_deadline(t->ctx), error) ||
-        !start_daemons(t, cib, error) ||
+        !qm__need_daemons(t->ctx, cib, error) ||
         !qm__peer_open(false, qm__op_deadline(t->ctx), &t->peer, error) ||
         !find_witnesses(t, error) || !prove(t, &login.params, error))
         return false;

@@ -28,6 +28,7 @@ class Availability:
         self.world, self.kernel, self.cib = world, world.kernel, world.cib
         self.active = False
         self.may_boot = set()           # VMs
+        self.asked_off = set()          # VMs, since their last boot
         self.have_defaults = set()      # VMs from quickmig protect
         self.commands = []              # their arguments, while they run
         self.all_succeeded = True
@@ -98,8 +99,9 @@ class Availability:
 
     def killing(self, name):
         host = self.world.libvirt.get(name)
-        self.may_boot |= ({q.name for q in host.active.values()} if host
-                          else {name})
+        vms = {q.name for q in host.active.values()} if host else {name}
+        self.may_boot |= vms
+        self.world.inbox.killed.update(vms | {name})
 
     def fencing(self, node):
         if self.active and node.up and not node.cut:
@@ -112,15 +114,19 @@ class Availability:
     def booting(self, guest):
         if self.active and guest.boots and guest.name not in self.may_boot:
             raise Failure(f"{guest.name} loses its memory without a cause")
+        if guest.boots and guest.name not in self.asked_off:
+            self.world.inbox.unplanned[guest.name] += 1
         if not any(argv[1] in COLD_COMMANDS and guest.name in argv
                    for argv in self.commands):
             self.may_boot.discard(guest.name)
+            self.asked_off.discard(guest.name)
 
     @contextlib.contextmanager
     def command(self, argv, job):
         verb, subject = (*argv, "", "")[1:3]
         if verb in COLD_COMMANDS:
             self.may_boot.add(subject)
+            self.asked_off.add(subject)
         if verb == "protect":
             self.have_defaults.add(subject)
         self.commands.append(argv)

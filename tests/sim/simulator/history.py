@@ -32,9 +32,9 @@ KINDS = (
     (1, "{at}: quickmig reboot {vm} &", None),
     (2, "{at}: quickmig drain {node} --yes &",
      "{at}: quickmig undrain {node} --yes &"),
-    (1, "{at}: crm_attribute --node {node} --name standby --update on",
-     "{at}: crm_attribute --node {node} --name standby --update off"),
-    (1, "{at}: mkdir -m 700 /run/shared/{new}; "
+    (1, "{at}: crm_attribute --node {node} --name standby --update on &",
+     "{at}: crm_attribute --node {node} --name standby --update off &"),
+    (1, "{at}: mkdir -m 700 /run/shared/{new} &; wait 0.1; "
      "{at}: quickmig vault move {vm} --vault /run/shared/{new} &", None),
     (1, "domain {new} {node}; "
      "{node}: quickmig protect {new} --vault /run/shared/{new} &", None),
@@ -80,7 +80,7 @@ def generate(seed):
     rng = random.Random(seed)
     nodes = [f"n{i + 1}" for i in range(rng.choice((2, 2, 3, 3, 3, 4, 5)))]
     vms = [f"vm{i + 1}" for i in range(rng.choice((3, 3, 3, 4, 4, 6, 12)))]
-    lines = [*set_up(rng, nodes, vms), "unattended",
+    lines = [*set_up(rng, nodes, vms), "subscribe", "unattended",
              *actions(rng, nodes, vms), "recover"]
     return Scenario(f"random/seed-{seed}", steps=[
         Step(f"step {i + 1}", line.split()) for i, line in enumerate(lines)])

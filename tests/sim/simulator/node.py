@@ -14,7 +14,7 @@ SOURCE = Path(__file__).resolve().parents[3]
 BUILD = Path(os.environ.get("QM_BUILD", SOURCE / "build")).resolve()
 OWN = "/run/node"               # where a node sees its directory
 TOOLS = ("quickmig-pcmk attrd_updater cibadmin crm_attribute crm_diff crm_mon "
-         "crm_resource crm_simulate corosync-quorumtool").split()
+         "crm_resource crm_simulate corosync-quorumtool sendmail").split()
 PROGRAMS = {
     "quickmig": "src/cli/quickmig",
     "quickmigd": "src/node/quickmigd",

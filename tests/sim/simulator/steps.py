@@ -221,6 +221,21 @@ class Steps:
         for name in world.vms:
             self.do_repair(name)
         yield from world.availability.recover()
+        if world.inbox.subscribed:
+            yield from world.inbox.verify()
+
+    def do_subscribe(self):
+        yield from self.command("n1", "quickmig", "notify", "add", "mailto:a")
+        self.world.inbox.subscribed = self.code == 0
+        self.code = 0                   # older releases lack the command
+
+    def do_mail(self, count, seconds=0):
+        unread = self.world.inbox.unread
+        yield lambda: len(unread) >= max(int(count), 1), float(seconds)
+        self.output = "\n".join(unread)
+        if len(unread) != int(count):
+            raise Failure(f"{len(unread)} mails, not {count}: {self.output}")
+        unread.clear()
 
     def do_halt(self, name):
         yield from self.world.guest(name).runs_in.shut_down()

@@ -91,6 +91,10 @@ class Tools:
                        f"Quorum: {self.world.corosync.votes_needed()}\n" +
                        "".join(f"{member} 1\n" for member in members))
 
+    def sendmail(self, call, argv):
+        self.world.inbox.receive(call.input)
+        return success()
+
     def quickmig_pcmk(self, call, argv):
         match argv[1:]:
             case ["query"]:

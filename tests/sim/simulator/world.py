@@ -14,6 +14,7 @@ from .controller import Controller
 from .corosync import Corosync
 from .faults import Faults, error_for
 from .guest import Guest
+from .inbox import Inbox
 from .kernel import DIR, SHARED, CallError, Failure, Kernel, libc
 from .libvirt import Libvirt
 from .qemu import ERR_SYSTEM
@@ -62,6 +63,7 @@ class World:
         self.tools = Tools(self)
         self.faults = Faults(self)
         self.availability = Availability(self)
+        self.inbox = Inbox(self)
 
     def close(self):
         """Returns the log."""
@@ -81,6 +83,7 @@ class World:
     def event(self, text):
         self.log(f"> {text}")
         self.events.append(text)
+        self.inbox.truth.append(text)
 
     def guest(self, name):
         return self.guests.setdefault(name, Guest(self, name))

@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * The problems that Pacemaker and the nodes' reports show.  No storage is read.
+ * A partition without quorum reports only that: the others may be well.
+ */
+#include "config.h"
+#include "hints/storage-word.h"
+#include "inspection.h"
+#include "ops/status/cluster-status.h"
+#include "pacemaker/cib.h"
+#include "pacemaker/fence-devices.h"
+#include "pacemaker/rest.h"
+#include "rating/uplinks.h"
+
+#define PERIOD       (15 * QM_S)
+#define CALL_S       10
+#define ALL_FENCINGS (600 * QM_S) /* else only of nodes that have left */
+#define SAME_FENCING (5 * QM_S)   /* by different nodes' clocks */
+#define ALERT        (20 * QM_S)  /* after a node has left */
+/* How long a state must last: */
+#define UNFENCED    (60 * QM_S)
+#define NO_QUORUM   (10 * QM_S)
+#define DOWN        (10 * QM_S)
+#define UNPROTECTED (45 * QM_S)
+#define MAINTENANCE (300 * QM_S) /* if that may be the cause */
+#define OVER                                                                   \
+    (20 * QM_S) /* until Pacemaker shows what an agent has recorded            \
+                 */
+
+typedef struct {
+    qm_inspection *in;
+    qm_snapshot snapshot;
+    qm_dc_state dc;  /* queried when it is needed */
+    bool recovering; /* a node is fenced, and its failover has not finished */
+    bool starting;   /* a VM may still come up */
+} round_state;
+
+static const qm_op_context context = {.timeout = CALL_S};
+
+/* The snapshot is older than the answer, so an idle DC counts only if nothing
+ * has happened since. */
+static bool
+is_idle(round_state *r)
+{
+    g_autoptr(qm_cib) now = NULL;
+
+    if (r->dc != QM_DC_UNKNOWN)
+        return r->dc == QM_DC_IDLE;
+    r->dc = qm__dc_state(qm__op_deadline(&context)) == QM_DC_IDLE &&
+                    qm__cib_load(qm__op_deadline(&context), &now, NULL) &&
+                    qm__same(now->text, r->snapshot.cib->text)
+                ? QM_DC_IDLE
+                : QM_DC_BUSY;
+    return r->dc == QM_DC_IDLE;
+}
+
+/* --- nodes --------------------------------------------------------------- */
+
+/* 0: there is none that the log lacks. */
+static int64_t
+new_fencing(const qm_inspection *in, const char *node)
+{
+    int64_t fenced_us = 0;
+    bool pending;
+
+    (void) qm__fencing_history(node, qm__op_deadline(&context), &fenced_us,
+                               &pending, NULL); /* or in the next round */
+    QM_EACH_IN (const qm_ev, ev, in->log)
+        if (ev->type == QM_EV_NODE_FENCED && qm__same(ev->subject, node) &&
+            ev->time_us + SAME_FENCING >= fenced_us)
+            return 0;
+    return fenced_us > MAX(in->began_us - ALERT,
+                           g_get_real_time() - 2 * ALL_FENCINGS)
+               ? fenced_us
+               : 0;
+}
+
+static void
+record_failure(qm_inspection *in, const char *node, int64_t time_us)
+{
+    if (qm__problem_find(in, QM_EV_NODE_FAILED, node) == NULL)
+        qm__problem_record(in, time_us, QM_EV_NODE_FAILED, node, NULL, NULL);
+}
+
+/* When it left, or was first seen unclean; 0: not lately. */
+static int64_t
+left_at(qm_inspection *in, const qm_status_node *n)
+{
+    const int64_t *time = g_hash_table_lookup(in->left, n->name);
+    int64_t now = g_get_real_time(), left = time != NULL ? *time
+                                            : n->unclean ? now
+                                                         : 0;
+
+    if (n->unclean || now - left < ALERT) {
+        g_hash_table_insert(in->left, g_strdup(n->name),
+                            g_memdup2(&left, sizeof left));
+        qm__inspect_again_in(in, now - left < UNFENCED ? 0 : PERIOD);
+    } else {
+        g_hash_table_remove(in->left, n->name);
+    }
+    return left;
+}
+
+/* Two nodes that lose each other both see the other one fail, so a failure
+ * counts once it is fenced.  The fencing is recorded first, because the failure
+ * is sent at once. */
+static void
+inspect_node(round_state *r, const qm_status_node *n)
+{
+    qm_inspection *in = r->in;
+    int64_t left = left_at(in, n);
+    int64_t fenced = left != 0 || !n->online || qm__passed(in->deep_due)
+                         ? new_fencing(in, n->name)
+                         : 0;
+    bool unfenceable =
+        n->unclean && qm__cannot_fence(r->snapshot.monitor, n->name);
+
+    if (fenced != 0) {
+        qm__problem_record(in, fenced, QM_EV_NODE_FENCED, n->name, NULL, NULL);
+        record_failure(in, n->name, MIN(left != 0 ? left : fenced, fenced - 1));
+    } else if (unfenceable ||
+               (n->unclean && g_get_real_time() - left > UNFENCED)) {
+        g_autofree char *fix = qm__fencing_fix(n->name, true);
+        g_autofree char *text =
+            g_strconcat("its VMs stay down; to boot them: ", fix, NULL);
+
+        record_failure(in, n->name, left);
+        if (unfenceable)
+            qm__problem_seen(in, 0, QM_EV_FENCING_FAILED, n->name, NULL, text);
+    } else if (n->online && !n->unclean) {
+        qm__problem_gone(in, 0, QM_EV_NODE_RETURNED, n->name);
+    }
+    r->starting |= fenced != 0 || (n->unclean && !unfenceable);
+    r->recovering |= qm__problem_find(in, QM_EV_NODE_FENCED, n->name) != NULL;
+}
+
+static void
+report_partition(const round_state *r)
+{
+    g_autoptr(GString) text =
+        g_string_new("it runs no VMs while these nodes are unreachable:");
+
+    QM_EACH (n, r->snapshot.monitor->hosts)
+        if (!n->online)
+            g_string_append_printf(text, " %s", n->name);
+    qm__problem_seen(r->in, NO_QUORUM, QM_EV_QUORUM_LOST, "", r->in->self,
+                     text->str);
+}
+
+/* --- VMs ----------------------------------------------------------------- */
+
+static void
+inspect_outage(round_state *r, qm_outage *down)
+{
+    const qm_ev *open = qm__problem_find(r->in, QM_EV_VM_DOWN, down->resource);
+    g_autofree char *text = NULL;
+
+    if (open != NULL && open->type == QM_EV_VM_DOWN)
+        return;
+    if (!down->cannot_fence && (down->lost != NULL || !is_idle(r))) {
+        r->starting = true;
+        qm__inspect_again_in(r->in, DOWN);
+        return;
+    }
+    down->awaits_storage =
+        qm__vm_awaits_storage(r->snapshot.health, down->resource);
+    qm__outage_complete(down, NULL, qm__op_deadline(&context));
+    text = qm__outage_text(down);
+    qm__problem_seen(
+        r->in,
+        r->recovering || open != NULL || down->failures->len > 0 ? 0 : DOWN,
+        QM_EV_VM_DOWN, down->resource, NULL, text);
+}
+
+static void
+inspect_guest(const round_state *r, const char *id, const char *node)
+{
+    const qm_snapshot *s = &r->snapshot;
+    const char *gates = qm__told_get(s->told, node, QM_ATTRIBUTE_STORAGE, NULL);
+    qm_guest_health health =
+        qm__health_report_find(g_hash_table_lookup(s->health, node), id,
+                               QM_ANY_GENERATION, g_get_real_time());
+    g_autofree char *stall = NULL,
+                    *network = qm__uplinks_problem(s->told, node, id);
+
+    if (qm__vm_stall(s->health, id, &stall) != QM_GUEST_UNKNOWN ||
+        qm__storage_find(gates, id) == QM_STORAGE_RECONNECTING)
+        qm__problem_seen(r->in, 0, QM_EV_VM_STALLED, id, node,
+                         stall != NULL ? stall : "a LUN is unreachable");
+    else if (gates != NULL) /* else its node reports nothing */
+        qm__problem_gone(r->in, 0, QM_EV_VM_UNSTALLED, id);
+    if (network != NULL ||
+        (health > QM_GUEST_GOOD && health < QM_GUEST_IO_ERROR))
+        qm__problem_seen(r->in, DOWN, QM_EV_VM_UNHEALTHY, id, node,
+                         network != NULL ? network
+                                         : qm__guest_health_text(health));
+    else if (gates != NULL)
+        qm__problem_gone(r->in, 0, QM_EV_VM_HEALTHY, id);
+}
+
+static void
+inspect_protection(const round_state *r, const char *id)
+{
+    g_autoptr(qm_failover_status) f = qm__failover_status_new(&r->snapshot, id);
+
+    if (f->cause == NULL)
+        qm__problem_gone(r->in, 0, QM_EV_FAILOVER_POSSIBLE, id);
+    else
+        qm__problem_seen(r->in,
+                         r->recovering ? 0
+                         : f->general  ? MAINTENANCE
+                                       : UNPROTECTED,
+                         QM_EV_FAILOVER_IMPOSSIBLE, id, NULL, f->cause);
+}
+
+static void
+end_problems(qm_inspection *in, const char *id)
+{
+    static const qm_ev_type ends[] = {QM_EV_VM_STOPPED, QM_EV_VM_UNSTALLED,
+                                      QM_EV_VM_HEALTHY,
+                                      QM_EV_FAILOVER_POSSIBLE};
+
+    for (size_t i = 0; i < G_N_ELEMENTS(ends); i++)
+        qm__problem_gone(in, OVER, ends[i], id);
+}
+
+static void
+inspect_vm(round_state *r, const qm_status_rsc *vm)
+{
+    const qm_snapshot *s = &r->snapshot;
+    g_autoptr(qm_outage) down =
+        qm__outage_new(s->cib, s->monitor, vm->id, NULL);
+    const qm_status_node *host =
+        vm->nodes != NULL ? qm__status_host(s->monitor, vm->nodes->name) : NULL;
+
+    if (host != NULL && host->online) {
+        if (s->health != NULL)
+            inspect_guest(r, vm->id, host->name);
+        r->starting |=
+            qm__same(vm->doing, "Starting") || (vm->failed && !is_idle(r));
+        if (vm->doing != NULL || vm->failed)
+            return;
+        qm__problem_gone(r->in, OVER, QM_EV_VM_RUNNING, vm->id);
+        inspect_protection(r, vm->id);
+    } else if (s->monitor->stop_all ||
+               qm__cib_is_stopped(s->cib, qm__cib_primitive(s->cib, vm->id))) {
+        end_problems(r->in, vm->id);
+    } else if (down != NULL) {
+        inspect_outage(r, down);
+    }
+}
+
+/* --- all of it ----------------------------------------------------------- */
+
+static void
+end_leftovers(const round_state *r)
+{
+    g_autoptr(GList) open = g_hash_table_get_values(r->in->open);
+
+    for (const GList *item = open; item != NULL; item = item->next) {
+        const qm_ev *ev = item->data;
+
+        if (ev->topic == QM_TOPIC_RECOVERY && !r->starting) {
+            qm__problem_gone(r->in, 0, QM_EV_FAILOVER_FINISHED, ev->subject);
+        } else if (ev->topic == QM_TOPIC_NODE &&
+                   qm__cib_node(r->snapshot.cib, ev->subject) == NULL) {
+            qm__problem_gone(r->in, 0, QM_EV_NODE_REMOVED, ev->subject);
+        } else if (ev->topic >= QM_TOPIC_VM &&
+                   qm__cib_primitive(r->snapshot.cib, ev->subject) == NULL) {
+            end_problems(r->in, ev->subject);
+            qm__problem_gone(r->in, 0, QM_EV_BACKUP_OK, ev->subject);
+        }
+    }
+}
+
+static void
+inspect(round_state *r)
+{
+    const qm_status *status = r->snapshot.monitor;
+
+    qm__snapshot_add_reports(&context, &r->snapshot);
+    qm__problem_gone(r->in, 0, QM_EV_QUORUM_REGAINED, "");
+    QM_EACH (n, status->hosts)
+        inspect_node(r, n);
+    if (qm__passed(r->in->deep_due))
+        r->in->deep_due = qm__deadline_in(ALL_FENCINGS);
+    QM_EACH (vm, status->resources)
+        if (vm->vm && qm__cib_primitive(r->snapshot.cib, vm->id) != NULL)
+            inspect_vm(r, vm);
+    end_leftovers(r);
+    if (r->recovering)
+        qm__inspect_again_in(r->in, 0);
+}
+
+void
+qm__inspect_cluster(void *inspection)
+{
+    round_state r = {.in = inspection};
+    const qm_status *status;
+
+    qm__inspection_begin(r.in, PERIOD);
+    (void) qm__snapshot_read(&context, &r.snapshot, NULL);
+    status = r.snapshot.monitor;
+    if (status == NULL || !status->dc)
+        qm__inspect_again_in(r.in, 0);
+    else if (status->quorum || status->ignores_quorum)
+        inspect(&r);
+    else if (!status->stop_all)
+        report_partition(&r);
+    qm__snapshot_clear(&r.snapshot);
+    qm__inspection_end(r.in);
+}

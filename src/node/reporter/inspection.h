@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_REPORTER_INSPECTION_H
+#define QM_REPORTER_INSPECTION_H
+
+/*
+ * Compares the state of the cluster with the problems that the log has open,
+ * and records the differences.  So a new first reporter continues where the
+ * last one has stopped.
+ */
+#include "base/timeouts.h"
+#include "errand.h"
+#include "events/event-log.h"
+
+typedef struct {
+    qm_errand errand;
+    int64_t due;       /* monotonic µs */
+    int64_t deep_due;  /* of the checks that are made less often */
+    GHashTable *since; /* key to when a problem was first seen, wall clock µs */
+    GHashTable *left;  /* node to when it may have failed, likewise */
+    const char *self;
+    int64_t began_us; /* this reporter */
+    /* During a round: */
+    GPtrArray *log;
+    GHashTable *open, *before; /* the latter is the last round's @since */
+} qm_inspection;
+
+void qm__inspection_begin(qm_inspection *in, int64_t period);
+void qm__inspection_end(qm_inspection *in);
+void qm__inspect_again_in(qm_inspection *in, int64_t time);
+
+/* The latest report of a problem with the topic of @type; NULL: none is open.
+ */
+const qm_ev *
+qm__problem_find(const qm_inspection *in, qm_ev_type type, const char *subject);
+/* Records an event, later than the problem that it changes or ends. */
+void
+qm__problem_record(qm_inspection *in, int64_t time_us, qm_ev_type type,
+                   const char *subject, const char *node, const char *detail);
+/* Records it once it has been seen for @delay, unless the log has it. */
+void
+qm__problem_seen(qm_inspection *in, int64_t delay, qm_ev_type type,
+                 const char *subject, const char *node, const char *detail);
+/* Records the end @type, if the problem is open and at least @age old. */
+void qm__problem_gone(qm_inspection *in, int64_t age, qm_ev_type type,
+                      const char *subject);
+
+/* The errands; each gets its qm_inspection. */
+void qm__inspect_cluster(void *inspection);
+void qm__inspect_storage(void *inspection);
+
+#endif

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+/*
+ * Pacemaker stops quickmigd in standby and without quorum, when there is most
+ * to report.  So the reporter outlives it, and ends with Pacemaker instead.  It
+ * changes nothing in the cluster.
+ */
+#include "config.h"
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <syslog.h>
+#include <unistd.h>
+#include "base/daemon.h"
+#include "base/key-file.h"
+#include "base/log.h"
+#include "base/runtime.h"
+#include "hints/seal.h"
+#include "inspection.h"
+#include "ops/registry.h"
+#include "outbox.h"
+#include "pacemaker/cib.h"
+#include "replica.h"
+#include "reporter.h"
+
+#define NAME          "quickmig-reporter"
+#define PROGRAM       "program" /* a file: which one quickmigd was started from */
+#define TICK_MS       1000
+#define CALL          (10 * QM_S)
+#define START_EVERY   (10 * QM_S)
+#define CIB_EVERY     (30 * QM_S)
+#define CIB_SOONEST   (2 * QM_S)
+#define SETTLE        (5 * QM_S) /* until it has the other nodes' events */
+#define FIRST_STORAGE (60 * QM_S)
+#define FIRST_VAULTS  (300 * QM_S)
+#define HUNG_S        180
+
+typedef struct {
+    qm_node self;
+    int64_t token; /* corosync notices a failure after that time */
+    qm_replica replica;
+    qm_outbox outbox;
+    qm_inspection cluster, storage;
+    GHashTable *left; /* for the next inspection */
+    int64_t cib_read_at, settled_at;
+    bool has_key; /* in the CIB; without it, no other reporter hears this one */
+    bool changed; /* the log, since the outbox has seen it */
+} reporter;
+
+/* --- its start and end --------------------------------------------------- */
+
+/* @claim: from now on, this program is the current one. */
+static bool
+is_current_program(bool claim)
+{
+    g_autofree char *path = qm__ev_run_path(PROGRAM), *own = NULL,
+                    *current = NULL;
+    struct stat st = {0};
+
+    (void) stat("/proc/self/exe", &st);
+    own = g_strdup_printf("%ju", (uintmax_t) st.st_ino);
+    (void) g_file_get_contents(path, &current, NULL, NULL);
+    return qm__same(own, current) ||
+           (claim ? qm__store_text(path, own, NULL) : current == NULL);
+}
+
+static void
+leave_session(gpointer unused)
+{
+    (void) setsid();
+}
+
+void
+qm__reporter_ensure(void)
+{
+    static int64_t next;
+    char program[] = "/proc/self/exe", name[] = NAME, role[] = "--report";
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__passed(next) || !qm__runtime_prepare(NULL, NULL))
+        return;
+    next = qm__deadline_in(START_EVERY);
+    (void) is_current_program(true);
+    if (!qm__reporter_runs() &&
+        !g_spawn_async("/", (char *[]){program, name, role, NULL}, NULL,
+                       G_SPAWN_FILE_AND_ARGV_ZERO | G_SPAWN_STDOUT_TO_DEV_NULL |
+                           G_SPAWN_STDERR_TO_DEV_NULL,
+                       leave_session, NULL, NULL, &why))
+        qm__warning("cannot record events: %s", why->message);
+}
+
+static bool
+is_wanted(const qm_cib *cib)
+{
+    QM_EACH (r, cib->primitives)
+        if (r->daemon)
+            return true;
+    return qm__daemon_runs();
+}
+
+/* False: it has to end. */
+static bool
+read_cib(reporter *r)
+{
+    bool soon = !r->has_key || qm__mesh_lacks_key(r->replica.mesh) ||
+                !qm__passed(r->settled_at);
+    g_autoptr(GError) why = NULL;
+    g_autoptr(qm_cib) cib = NULL;
+    const char *name;
+
+    if (!qm__passed(r->cib_read_at + (soon ? CIB_SOONEST : CIB_EVERY)))
+        return true;
+    r->outbox.quorate =
+        qm__cib_load(qm__deadline_in(CALL), &cib, &why) && cib->quorum;
+    r->cib_read_at = qm__now();
+    (void) alarm(HUNG_S);
+    if (cib == NULL)
+        return g_error_matches(why, QM_ERROR, QM_ERROR_TIMEOUT);
+    if (qm__mesh_configure(r->replica.mesh, cib) || !r->has_key)
+        r->replica.announce_at = 0;
+    if (!r->has_key)
+        r->settled_at = qm__deadline_in(SETTLE);
+    r->has_key = qm__cib_permanent(cib, r->self.name, QM_NODE_KEY) != NULL;
+    name = qm__cib_property(cib, "cluster-name");
+    r->outbox.cluster = g_intern_string(name != NULL ? name : "");
+    return is_wanted(cib) && is_current_program(false) &&
+           (r->has_key || qm__daemon_runs());
+}
+
+/* --- the other reporters ------------------------------------------------- */
+
+static void
+on_message(void *opaque, const qm_mesh_peer *from, const char *text,
+           bool is_new)
+{
+    reporter *r = opaque;
+
+    if (is_new) {
+        r->replica.announce_at = 0;
+        if (r->outbox.rank > 0)
+            g_hash_table_remove(r->left, from->name);
+    }
+    qm__replica_receive(&r->replica, from, text);
+}
+
+static void
+on_left(void *opaque, const qm_mesh_peer *peer)
+{
+    reporter *r = opaque;
+    int64_t time =
+        g_get_real_time() - MIN(r->token, qm__now() - peer->heard_at);
+
+    qm__ops_import(peer->name, "");
+    g_hash_table_insert(r->left, g_strdup(peer->name),
+                        g_memdup2(&time, sizeof time));
+    r->cib_read_at = 0;
+}
+
+/* --- the loop ------------------------------------------------------------ */
+
+static gboolean
+hand_over(gpointer node, gpointer time, gpointer inspection)
+{
+    qm_inspection *in = inspection;
+
+    g_hash_table_insert(in->left, node, time);
+    in->due = 0;
+    return TRUE;
+}
+
+static void
+start_inspections(reporter *r)
+{
+    if (qm__errand_is_over(&r->cluster.errand)) {
+        (void) g_hash_table_foreach_steal(r->left, hand_over, &r->cluster);
+        if (qm__passed(r->cluster.due))
+            qm__errand_start(&r->cluster.errand, qm__inspect_cluster,
+                             &r->cluster);
+    }
+    if (r->outbox.quorate && qm__errand_is_over(&r->storage.errand) &&
+        qm__passed(r->storage.due))
+        qm__errand_start(&r->storage.errand, qm__inspect_storage, &r->storage);
+}
+
+static void
+serve(reporter *r)
+{
+    struct pollfd fds[] = {{qm__ev_log_watch(), POLLIN, 0},
+                           {qm__ops_watch(), POLLIN, 0},
+                           {qm__mesh_fd(r->replica.mesh), POLLIN, 0}};
+
+    qm__replica_reload(&r->replica);
+    while (read_cib(r) && qm__mesh_dispatch(r->replica.mesh)) {
+        if (qm__ev_log_changed(fds[0].fd)) {
+            qm__replica_reload(&r->replica);
+            r->changed = true;
+        }
+        if (qm__ev_log_changed(fds[1].fd))
+            qm__replica_send_operations(&r->replica);
+        qm__replica_announce(&r->replica);
+        r->outbox.rank = qm__mesh_rank(r->replica.mesh);
+        if (r->has_key && qm__passed(r->settled_at)) {
+            if (r->outbox.rank == 0)
+                start_inspections(r);
+            qm__outbox_poll(&r->outbox, r->replica.log, r->changed);
+            r->changed = false;
+        }
+        (void) poll(fds, G_N_ELEMENTS(fds), TICK_MS);
+    }
+}
+
+static bool
+prepare(reporter *r, GError **error)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+    uint32_t token_ms, consensus_ms;
+
+    if (!qm__cluster_open(qm__deadline_in(CALL), &cluster, error))
+        return false;
+    qm__cluster_totem(cluster, &token_ms, &consensus_ms);
+    *r = (reporter){
+        .self = *qm__cluster_self(cluster),
+        .token = ((int64_t) token_ms + consensus_ms) * QM_MS,
+        .left = g_hash_table_new_full(g_str_hash, g_str_equal, g_free, g_free),
+        .cluster = {.self = r->self.name,
+                    .began_us = g_get_real_time(),
+                    .left = g_hash_table_new_full(g_str_hash, g_str_equal,
+                                                  g_free, g_free)},
+        .storage = {.due = qm__deadline_in(FIRST_STORAGE),
+                    .deep_due = qm__deadline_in(FIRST_VAULTS)},
+        .cib_read_at = -CIB_EVERY,
+        .changed = true,
+    };
+    return qm__ev_log_init(r->self.name, error) &&
+           qm__mesh_open(r->self.id,
+                         &(qm_mesh_callbacks){on_message, on_left, r},
+                         &r->replica.mesh, error);
+}
+
+int
+qm__reporter_main(void)
+{
+    static reporter r;
+    g_autofree char *path =
+        g_build_filename(qm__run_dir(), QM_REPORTER_LOCK, NULL);
+    g_autoptr(qm_lock) lock = NULL;
+    g_autoptr(GError) why = NULL;
+
+    if (!qm__lock_take(path, "the events", 0, &lock, NULL))
+        return EXIT_SUCCESS;
+    (void) alarm(HUNG_S);
+    (void) signal(SIGPIPE, SIG_IGN);
+    openlog(NAME, 0, LOG_DAEMON);
+    if (!prepare(&r, &why)) {
+        qm__warning("cannot record events: %s", why->message);
+        return EXIT_FAILURE;
+    }
+    serve(&r);
+    _exit(EXIT_SUCCESS); /* an errand may still run */
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Copyright (C) 2026 the quickmig authors */
+#ifndef QM_REPORTER_REPORTER_H
+#define QM_REPORTER_REPORTER_H
+
+/*
+ * The process that records events, shares them with the other nodes, and sends
+ * notifications; see doc/internals/events.md.
+ */
+
+/* Starts it, unless this version of it runs. */
+void qm__reporter_ensure(void);
+/* `quickmigd --report` */
+int qm__reporter_main(void);
+
+#endif
