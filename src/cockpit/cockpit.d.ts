@@ -14,6 +14,7 @@ interface CockpitProblem {
 
 interface CockpitProcess extends Promise<string> {
     stream(callback: (text: string) => void): this;
+    input(text: string): this;
     close(problem?: string): void;
 }
 

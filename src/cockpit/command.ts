@@ -21,8 +21,11 @@ export interface Running<T> {
 
 /* Cockpit's promises differ from JavaScript's: what a handler of theirs throws is
  * lost. */
-function collect(args: string[], onText: (text: string) => void): { ended: Promise<Ending | null>; close: () => void } {
+function collect(args: string[], onText: (text: string) => void, input?: string):
+{ ended: Promise<Ending | null>; close: () => void } {
     const process = cockpit.spawn(args, { superuser: "require", err: "message" }).stream(onText);
+    if (input !== undefined)
+        void process.input(input);
     return {
         ended: new Promise(resolve => {
             void process.then(() => { resolve(null); }, (ending: unknown) => { resolve(ending as Ending); });
@@ -55,6 +58,13 @@ export function ask<T>(...command: string[]): Running<T> {
         answer: process.ended.then(ending => readAnswer<T>(output, ending)),
         stop: process.close,
     };
+}
+
+/** @secret is the command's input, so that ps does not show it. */
+export async function askSecretly(secret: string, ...command: string[]): Promise<void> {
+    let output = "";
+    const ending = await collect(inJson(command), text => { output += text; }, secret).ended;
+    readAnswer(output, ending);
 }
 
 /* Its first line is its process id.  Nobody may be left to read the others. */

@@ -10,7 +10,8 @@ import { CommandError, Lines, readAnswer } from "./model/answer.ts";
 import type { Ending } from "./model/answer.ts";
 import { apply } from "./model/cluster.ts";
 import type { Cluster } from "./model/cluster.ts";
-import type { Job, JobsReport, StatusLine } from "./model/report.ts";
+import type { Incident } from "./model/incident.ts";
+import type { JobsReport, StatusLine } from "./model/report.ts";
 import { asError } from "./command.ts";
 
 const AGAIN_MS = [1000, 2000, 5000, 15000];
@@ -114,13 +115,20 @@ class Feed<Line, State> {
 }
 
 const clusterFeed = new Feed<StatusLine, Cluster>(["status"], apply);
-const jobsFeed = new Feed<JobsReport, Job[]>(["jobs"], (_before, line) => line.jobs);
+const jobsFeed = new Feed<JobsReport, JobsReport>(["jobs"], (_before, line) => line);
+const incidentsFeed = new Feed<{ incidents: Incident[] }, Incident[]>(["incidents", "--all"],
+    (_before, line) => line.incidents);
 
 export function useCluster(): Seen<Cluster> {
     return useSyncExternalStore(clusterFeed.subscribe, clusterFeed.snapshot);
 }
 
 /** Those that have just ended are among them. */
-export function useJobs(): Seen<Job[]> {
+export function useJobs(): Seen<JobsReport> {
     return useSyncExternalStore(jobsFeed.subscribe, jobsFeed.snapshot);
+}
+
+/** Oldest first. */
+export function useIncidents(): Incident[] {
+    return useSyncExternalStore(incidentsFeed.subscribe, incidentsFeed.snapshot).state ?? [];
 }

@@ -425,6 +425,31 @@ const steps = {
         say(await page.locator("table").innerText());
     },
 
+    async receiver(page, url) {
+        await go(page, "Events");
+        await page.getByLabel("Mail address or webhook URL").fill(url);
+        await button(page, "Add a receiver").click();
+        await button(page, "Send a test").click();
+        say(await outcome(page).innerText());
+    },
+
+    /** The VM's node loses power once the file @ready exists. */
+    async incident(page, vm, ready) {
+        writeFileSync(ready, "");
+        await row(page, vm).getByText("Failover in progress", { exact: true }).waitFor({ timeout: LONG });
+        await picture(page, "failover");
+        await page.locator(".qm-incident").getByText(`${vm} was booted`).waitFor({ timeout: LONG });
+        await picture(page, "incident");
+        await button(page, "Timeline").click();
+        await page.getByRole("img", { name: `${vm} went down` }).waitFor();
+        await page.getByText("has been failed over").waitFor();
+        await check(page, "events");
+        await picture(page, "events", 800);
+        say(await page.getByRole("main").innerText());
+        await button(page, "Acknowledge").click();
+        await button(page, "Acknowledge").waitFor({ state: "detached" });
+    },
+
     async doctor(page) {
         await go(page, "Doctor");
         await page.getByRole("status").getByText(/error/).waitFor();

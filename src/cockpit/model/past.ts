@@ -35,6 +35,24 @@ export const KINDS: Record<EventKind, () => string> = {
     stayed: () => _("Migration aborted"),
 };
 
+/* The causes that src/ops/data and src/ops/backup store. */
+const OF_DATA: [RegExp, () => string][] = [
+    [/^backed up as /, () => _("Backed up")],
+    [/^backup failed: /, () => _("Backup failed")],
+    [/^restored from backup /, () => _("Restored from a backup")],
+    [/^reverted to snapshot /, () => _("Reverted to a snapshot")],
+    [/^snapshot .* created$/, () => _("Snapshot taken")],
+    [/^snapshot .* deleted$/, () => _("Snapshot deleted")],
+];
+
+function dataTitle(cause: string): string | undefined {
+    return OF_DATA.find(([pattern]) => pattern.test(cause))?.[1]();
+}
+
+export function titleOf(event: PastEvent): string {
+    return dataTitle(event.cause) ?? KINDS[event.kind]();
+}
+
 function runs(state: VmState): boolean {
     return state === "RUNNING";
 }
@@ -59,7 +77,7 @@ function kindOf(entry: HistoryEntry, before: HistoryEntry | undefined, runsOn: s
         return runs(entry.to) && !sameRun ? null : "failed";
     if (before?.failed && runs(before.to) && entry.to === "OFF")
         return null;
-    if (runs(entry.from) && runs(entry.to) && sameRun)
+    if (entry.from === entry.to && (dataTitle(entry.cause ?? "") !== undefined || (runs(entry.to) && sameRun)))
         return "changed";
     if (entry.direct)
         return runs(entry.to) ? "moved" : null;

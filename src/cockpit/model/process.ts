@@ -12,5 +12,5 @@ export interface Drain {
 
 export function drainsIn(operations: Operation[]): Drain[] {
     return operations.flatMap(({ operation, subject, pid }) =>
-        operation === "drain" && subject !== null ? [{ pid: String(pid), node: subject }] : []);
+        operation === "drain" && subject !== null && pid !== null ? [{ pid: String(pid), node: subject }] : []);
 }

@@ -44,6 +44,7 @@ export interface Down {
     /** all reasons in one sentence */
     text?: string;
     lost_node: string | null;
+    recovering?: boolean;
     fencing_fails: boolean;
     failures: { node: string | null; action: string | null; reason: string | null }[];
     fix: string | null;
@@ -201,7 +202,12 @@ export interface Job {
 export interface Operation {
     operation: string;
     subject: string | null;
-    pid: number;
+    /** null: on another node */
+    pid: number | null;
+    id?: string;
+    node?: string;
+    progress?: string | null;
+    cancellable?: boolean;
 }
 
 export interface JobsReport {

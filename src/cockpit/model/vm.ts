@@ -60,6 +60,8 @@ export function stateOf(vm: Vm, nodes: ClusterNode[], job?: Job): Judgement {
         return { level: "danger", text: _("Waiting for storage") };
     if (vm.error !== null)
         return { level: "danger", text: _("Unknown") };
+    if (vm.down?.recovering === true || (vm.doing === "starting" && ownerIsLost(vm, nodes)))
+        return { level: "info", text: vm.state === "RUNNING" ? _("Failover in progress") : _("Starting") };
     if (ownerIsLost(vm, nodes))
         return { level: "danger", text: _("Node unreachable") };
     const doing = DOING[vm.doing ?? ""];
@@ -79,7 +81,7 @@ function whyDown({ down }: Vm): Problem[] {
     if (!down)
         return [];
     const text = down.text ?? down.failures.map(f => [f.node, f.action, f.reason].filter(Boolean).join(": ")).join("; ");
-    return [{ level: "danger", text, ...down.fix !== null && { fix: down.fix } }];
+    return [{ level: "danger", text, ...down.fix !== null && !down.recovering && { fix: down.fix } }];
 }
 
 function reported(vm: Vm): Problem[] {

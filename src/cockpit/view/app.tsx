@@ -16,6 +16,7 @@ import { _ } from "../model/text.ts";
 import { usePlace } from "../place.ts";
 import { dismiss, useTasks } from "../tasks.ts";
 import { DoctorPage } from "./doctor.tsx";
+import { EventsPage, IncidentBanners } from "./events.tsx";
 import { JobsPage } from "./jobs.tsx";
 import { NodesPage } from "./nodes.tsx";
 import { Command, Loading, Reason, Status, Trouble } from "./parts.tsx";
@@ -38,6 +39,7 @@ const PARTS: Part[] = [
         show: (cluster, jobs) => <JobsPage cluster={cluster} jobs={jobs} /> },
     { name: "nodes", title: () => _("Nodes"),
         show: (cluster, jobs) => <NodesPage cluster={cluster} jobs={jobs} /> },
+    { name: "events", title: () => _("Events"), show: () => <EventsPage /> },
     { name: "doctor", title: () => _("Doctor"), show: () => <DoctorPage /> },
 ];
 
@@ -62,6 +64,8 @@ function Content({ part }: { part: Part }) {
     const cluster = useCluster();
     const jobs = useJobs();
 
+    if (cluster.state === null && part.name === "events")
+        return <EventsPage />;
     if (cluster.state === null)
         return cluster.error !== null ? <Trouble error={cluster.error} /> : <Loading />;
     const error = cluster.error ?? cluster.state.error;
@@ -75,11 +79,14 @@ function Content({ part }: { part: Part }) {
             {error === null && <section className="qm-names" aria-label={_("Condition of the cluster")}>
                 {conditionOf(cluster.state).map(judged => <Status key={judged.text} judged={judged} />)}
             </section>}
-            {error === null && blocked !== null &&
+            {error === null && blocked?.cause === "fencing-pending" &&
+                <Alert isInline component="h2" variant="info" title={_("Failover in progress")}>{blocked.text}</Alert>}
+            {error === null && blocked !== null && blocked.cause !== "fencing-pending" &&
                 <Alert isInline component="h2" variant="danger" title={_("The cluster starts no VMs")}>
                     <p>{blocked.text}</p><Command>{blocked.fix}</Command>
                 </Alert>}
-            {part.show(cluster.state, jobs.state ?? [])}
+            {part.name !== "events" && <IncidentBanners />}
+            {part.show(cluster.state, jobs.state?.jobs ?? [])}
         </>
     );
 }

@@ -5,19 +5,21 @@
  */
 import { useSyncExternalStore } from "react";
 import {
-    Card, CardBody, CardTitle, EmptyState, FormSelect, FormSelectOption, SearchInput, Table, Tbody, Td, Th, Thead,
+    Button, Card, CardBody, CardTitle, EmptyState, FormSelect, FormSelectOption, SearchInput, Table, Tbody, Td, Th, Thead,
     Toolbar, ToolbarContent, ToolbarItem, Tr,
 } from "../patternfly.ts";
 import { useAnswer } from "../answers.ts";
+import { useJobs } from "../feed.ts";
 import { chartOf, median } from "../model/chart.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { bytes, duration, moment } from "../model/format.ts";
 import { underWay } from "../model/job.ts";
-import { filterPast, KINDS, pastOf, pausesOf } from "../model/past.ts";
+import { filterPast, pastOf, pausesOf, titleOf } from "../model/past.ts";
 import type { PastEvent } from "../model/past.ts";
 import type { HistoryReport, Job } from "../model/report.ts";
 import { _, count, fill } from "../model/text.ts";
 import { open, usePlace } from "../place.ts";
+import { begin } from "../tasks.ts";
 import { JobProgress, Loading, Trouble } from "./parts.tsx";
 
 const HEIGHT = 96;
@@ -92,7 +94,7 @@ function Past({ events }: { events: PastEvent[] }) {
                 {events.slice(0, ROWS).map(event => <Tr key={event.id + event.kind}>
                     <Td dataLabel={_("Time")} modifier="nowrap">{moment(event.timeUs)}</Td>
                     <Td dataLabel={_("VM")} modifier="breakWord">{event.vm}</Td>
-                    <Td dataLabel={_("Event")}>{KINDS[event.kind]()}</Td>
+                    <Td dataLabel={_("Event")}>{titleOf(event)}</Td>
                     <Td dataLabel={_("Node")} modifier="nowrap">{whereOf(event)}</Td>
                     <Td dataLabel={_("Downtime")} modifier="nowrap">{orDash(event.pauseUs, duration)}</Td>
                     <Td dataLabel={_("Duration")} modifier="nowrap">{orDash(event.tookUs, duration)}</Td>
@@ -102,6 +104,21 @@ function Past({ events }: { events: PastEvent[] }) {
             </Tbody>
         </Table>
     );
+}
+
+/* Migrations have progress bars instead. */
+function Operations() {
+    return useJobs().state?.operations.filter(op => op.operation !== "move").map(op => {
+        const title = [op.node, `${op.operation} ${op.subject ?? ""}`].join(": ");
+
+        return (
+            <div key={op.id} className="qm-job">
+                <div>{title}<div className="qm-quiet">{op.progress}</div></div>
+                {op.cancellable && <Button variant="secondary" size="sm" onClick={() => begin(`cancel ${title}`, title,
+                    ["cancel", "--", op.id ?? ""], () => _("Cancelled"))}>{_("Cancel")}</Button>}
+            </div>
+        );
+    });
 }
 
 export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
@@ -123,6 +140,7 @@ export function JobsPage({ cluster, jobs }: { cluster: Cluster; jobs: Job[] }) {
                 <CardBody>
                     {running.length === 0 && <p>{_("No migration is in progress.")}</p>}
                     {running.map(job => <JobProgress key={job.uuid} job={job} />)}
+                    <Operations />
                 </CardBody>
             </Card>
             <Toolbar>

@@ -14,6 +14,8 @@ import { useAnswer, useNow, useVisits } from "../answers.ts";
 import type { Cluster } from "../model/cluster.ts";
 import { commandName, keyOf, nameOf } from "../model/cluster.ts";
 import { ago, duration } from "../model/format.ts";
+import { useIncidents } from "../feed.ts";
+import { lastOutage } from "../model/incident.ts";
 import { jobOf } from "../model/job.ts";
 import { lastPauses, pastOf } from "../model/past.ts";
 import type { HistoryReport, Job, Vm } from "../model/report.ts";
@@ -115,7 +117,7 @@ function Row(props: RowProps) {
                 <Td dataLabel={_("Node")}>{nodeOf(vm) ?? "–"}</Td>
                 <Td dataLabel={_("State")}>
                     <Status judged={stateOf(vm, cluster.nodes, job)} />
-                    {vm.since_us !== undefined && vm.since_us > 0 && job === undefined &&
+                    {vm.since_us !== undefined && vm.since_us > 0 && job === undefined && !vm.down && !vm.doing && !vm.stalled &&
                         <div className="qm-quiet">{ago(vm.since_us, now)}</div>}
                 </Td>
                 <Td dataLabel={_("Health")}>{health !== null
@@ -177,7 +179,11 @@ export function VmsPage({ cluster, jobs }: Shown) {
     const now = useNow(30_000);
     const visits = useVisits();
     const history = useAnswer<HistoryReport>(["history", "--limit", "50"], turnOf(jobs));
-    const pauses = lastPauses(pastOf(history.value?.vms ?? []));
+    const past = pastOf(history.value?.vms ?? []);
+    const pauses = lastPauses(past);
+    const incidents = useIncidents();
+    const downtime = (vm: Vm) => lastOutage(incidents, vm.resource,
+        past.find(e => e.kind === "moved" && e.vm === nameOf(vm))?.timeUs ?? 0, now) ?? pauses.get(nameOf(vm));
     const wanted = search.trim().toLowerCase();
     const [sortBy, setSortBy] = useState<{ index: number; direction: "asc" | "desc" }>({ index: 0, direction: "asc" });
     const [keys, setKeys] = useState<string[]>([]);
@@ -236,7 +242,7 @@ export function VmsPage({ cluster, jobs }: Shown) {
                     </Tr>
                 </Thead>
                 {vms.map((vm, index) => <Row key={keyOf(vm)} vm={vm} index={index} cluster={cluster} jobs={jobs}
-                    now={now} pause={pauses.get(nameOf(vm))} show={show} selected={keys.includes(keyOf(vm))}
+                    now={now} pause={downtime(vm)} show={show} selected={keys.includes(keyOf(vm))}
                     select={on => { setKeys(on ? [...keys, keyOf(vm)] : keys.filter(key => key !== keyOf(vm))); }} />)}
             </Table>}
             <Unprotected turn={[cluster.vms.length, visits].join()} />

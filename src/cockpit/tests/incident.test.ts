@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: LGPL-2.1-or-later
+// Copyright (C) 2026 the quickmig authors
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { lastOutage, timelineOf } from "../model/incident.ts";
+import type { Incident, Span } from "../model/incident.ts";
+
+function span(subject: string, vm: string | null, began_us: number, ended_us: number | null): Span {
+    return { id: subject, time_us: began_us, type: "", severity: "error", subject, vm, text: "", began_us, ended_us };
+}
+
+const incident: Incident = {
+    id: "1", began_us: 100, ended_us: null, severity: "error", acknowledged: false, text: "",
+    problems: [span("web", "web", 100, 124), span("n2", null, 100, null)],
+};
+
+test("nodes come first, and an open problem lasts until now", () => {
+    assert.deepEqual(timelineOf(incident, 200).map(lane => [lane.subject, lane.bars[0]?.width]),
+        [["n2", 100], ["web", 24]]);
+});
+
+test("an outage is the last downtime until the next migration", () => {
+    assert.equal(lastOutage([incident], "web", 50, 200), 24);
+    assert.equal(lastOutage([incident], "web", 150, 200), undefined);
+    assert.equal(lastOutage([incident], null, 0, 200), undefined);
+});
