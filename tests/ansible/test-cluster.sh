@@ -172,9 +172,35 @@ step_fencing_fails() {
     stops "The fencing test of n3 failed" setup
     on n1 crm_mon --one-shot | grep 'Online: . n1 n2 n3' || fail "n3 is left in standby"
     guest_survived web
+    on n1 pcs stonith enable bmc-n3 || fail "cannot enable the fence device"
+}
+
+has_mail() { # TEXT
+    on n1 sh -c 'cat /var/mail/*' | tr '\n' ' ' | grep -F "$1"
+}
+
+# n1 sends the mail to its own Exim.
+step_power_loss() {
+    local node began
+    for node in n1 n2 n3; do
+        on $node env DEBIAN_FRONTEND=noninteractive apt-get install -y exim4-daemon-light \
+            >apt.log 2>&1 || fail "$(tail apt.log)"
+    done
+    "$QM_SRC/tests/lab/webhook" 192.0.2.254 8099 hook.log &
+    cleanup_fn kill $!
+    echo '    quickmig_notify: ["mailto:root", "http://192.0.2.254:8099/t0ken"]' >>inventory.yml
+    plays setup
+    "$POWER" "$TMPDIR/n2" set power 0
+    began=$SECONDS
+    wait_until 60 grep -s 'n2 failed at .* was fenced' hook.log || fail "the webhook is not called"
+    echo "shown: from a power loss to the webhook: $((SECONDS - began)) s"
+    wait_until 60 has_mail 'web was booted on' || fail "no mail: $(on n1 quickmig events)"
+    on n3 journalctl -t quickmig-reporter | grep 'node-failed: n2' || fail "not in the journal"
+    wait_until 60 on n2 quickmig history web || fail "n2 does not return"
 }
 
 step_secrets() {
+    is_secret t0ken n1
     is_secret "${BMC_PASSWORD#*\$}" n1
     is_secret "$(on n2 base64 /var/lib/quickmig-ansible/token)" n1
     is_secret "PRIVATE KEY" n1
@@ -185,7 +211,7 @@ requires node npm chromium
     fail "cannot install the browser's driver"
 hosts_prepare "$@"
 for name in mistakes first_run second_run first_vm console_link foreign_cluster new_node \
-    update_stops update_verifies update_resumes later_mistakes fencing_fails secrets; do
+    update_stops update_verifies update_resumes later_mistakes fencing_fails power_loss secrets; do
     step "$name"
     "step_$name"
 done

@@ -25,6 +25,9 @@ quickmig_pool: vms
 quickmig_bridge: ""
 quickmig_bridge_port: ""
 
+quickmig_notify: []
+quickmig_heartbeat: []
+
 quickmig_ignored_warnings: []
 quickmig_reboot_timeout: 900
 quickmig_always_reboot: false

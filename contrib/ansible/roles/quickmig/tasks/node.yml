@@ -76,6 +76,11 @@
     - inventory_hostname == quickmig_target
     - quickmig_node.tested_fencing != quickmig_fencing_digest
 
+- name: Install curl for webhooks
+  ansible.builtin.apt:
+    name: [curl, ca-certificates]
+  when: quickmig_receivers | select('match', 'http') | list | length > 0
+
 - name: Finish on one node
   when: inventory_hostname == quickmig_leader
   block:
@@ -84,6 +89,21 @@
         argv: [quickmig, pool, add, --json, "{{ quickmig_pool }}", "{{ quickmig_ceph or quickmig_directory ~ '/vaults' }}"]
       register: quickmig_added
       changed_when: quickmig_added.rc == 0 and (quickmig_added.stdout | from_json).added
+
+    - name: Add the receivers of notifications
+      ansible.builtin.command:
+        cmd: quickmig notify add --json {{ '--heartbeat' if item in [quickmig_heartbeat] | flatten else '' }} -
+        stdin: "{{ item }}"
+      loop: "{{ quickmig_receivers }}"
+      register: quickmig_notified
+      changed_when: quickmig_notified.rc == 0 and (quickmig_notified.stdout | from_json).changed
+      failed_when: false
+      no_log: true
+
+    - name: Report a receiver that was refused
+      ansible.builtin.fail:
+        msg: "{{ item }}"
+      loop: "{{ quickmig_notified.results | default([]) | rejectattr('rc', 'eq', 0) | map(attribute='stderr') | list }}"
 
     - name: Check the cluster
       ansible.builtin.import_tasks: doctor.yml

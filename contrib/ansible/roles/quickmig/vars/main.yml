@@ -5,6 +5,7 @@ quickmig_node: "{{ ansible_facts.quickmig_node }}"
 quickmig_names: "{{ groups.quickmig_nodes }}"
 quickmig_arbiters: "{{ groups.quickmig_quorum | default([]) }}"
 quickmig_peer: "{{ quickmig_names | reject('eq', inventory_hostname) | first }}"
+quickmig_receivers: "{{ [quickmig_notify, quickmig_heartbeat] | flatten | select | list }}"
 quickmig_state_dir: /var/lib/quickmig-ansible
 quickmig_uses_directory: "{{ quickmig_nfs != '' or quickmig_ceph == '' }}"
 
