@@ -20,6 +20,7 @@ KINDS = (
     (1, "kill {node}; wait 10; {at}: quickmig drain {other} --yes &",
      "boot {node}; {at}: quickmig undrain {other} --yes &"),
     (1, "leave {node}", "boot {node}"),
+    (1, "leave {node}; wait 20; boot {node}; leave {other}", "boot {other}"),
     (2, "cut {node}", "reconnect {node}"),
     (1, "cut {nodes}", "reconnect {nodes}"),
     (2, "kill {vm}", None),
@@ -102,6 +103,9 @@ def kind_of(error):
 def shrink(history, error, workers):
     """Leaves out ever smaller runs of steps while it fails the same way."""
     first = first_action(history)
+    if failed := re.match(r"step (\d+)", error):
+        history = dataclasses.replace(history, steps=[
+            *history.steps[:-1][:int(failed[1])], history.steps[-1]])
     size = len(history.steps) - first
     while size := size // 2:
         end = len(history.steps) - 1
