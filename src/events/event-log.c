@@ -24,6 +24,7 @@
 #define SLACK     500        /* lines too many before a rewrite */
 #define FILE_MAX  (32 << 20) /* while no reporter compacts it */
 #define LOCK_TIME QM_S
+#define RETRY     (60 * QM_S)
 
 typedef enum { EVENTS, RECEIVERS, OVERFLOW, FILES } log_file;
 
@@ -230,18 +231,24 @@ rewrite(log_file which, const GPtrArray *log)
                                     0600, NULL);
 }
 
+/* Even a rewrite that fails counts as a change, after which this is called. */
 GPtrArray *
 qm__ev_log_compact(void)
 {
+    static int64_t retry_at;
     g_autoptr(qm_lock) lock = lock_log();
     g_autofree char *overflow = path_of(OVERFLOW);
     bool whole;
     GPtrArray *log = read_all(&whole);
+    bool due =
+        qm__ev_log_trim(log) || g_file_test(overflow, G_FILE_TEST_EXISTS);
 
-    if ((qm__ev_log_trim(log) || g_file_test(overflow, G_FILE_TEST_EXISTS)) &&
-        whole && lock != NULL && rewrite(RECEIVERS, log) &&
-        rewrite(EVENTS, log))
+    if (!due || !whole || lock == NULL || !qm__passed(retry_at))
+        return log;
+    if (rewrite(RECEIVERS, log) && rewrite(EVENTS, log))
         (void) unlink(overflow); /* there may be none */
+    else
+        retry_at = qm__deadline_in(RETRY);
     return log;
 }
 

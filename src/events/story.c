@@ -2,8 +2,7 @@
 /* Copyright (C) 2026 the quickmig authors */
 /*
  * Events of the same kind share a sentence.  The problems come first, then what
- * has ended, the VMs that are still down, and the warnings that an outage has
- * left.
+ * has ended, the VMs that are still down, and the risks that remain.
  */
 #include "config.h"
 #include <inttypes.h>

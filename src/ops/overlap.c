@@ -82,9 +82,9 @@ qm__op_may_overlap(const char *name, const char *subject,
 
     if (!conflicts[own][find(other->operation)->claim])
         return true;
-    if (subject == NULL || other->subject == NULL)
-        return own != EVACUATES;
-    return strcmp(subject, other->subject) != 0;
+    /* quickmigd may be balancing, which must not prevent a drain. */
+    return subject == NULL ? own != EVACUATES
+                           : g_strcmp0(subject, other->subject) != 0;
 }
 
 char *

@@ -64,6 +64,7 @@ step_secrets() {
 cluster_up 3
 webhook_up
 qcow2_define n1 web --memory 96
+on n1 virsh -q start web
 protect n1 web
 step_receivers
 step_jobs
