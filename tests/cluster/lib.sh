@@ -75,6 +75,13 @@ log_count() { # NODE PATTERN
     grep -c "$2" "$(log_of "$1")" || true
 }
 
+# COMMAND succeeds, and does not print that.
+omits() { # PATTERN COMMAND...
+    local out
+    out=$("${@:2}" 2>&1) || die "${*:2}: $out"
+    is_false grep -Eq -- "$1" <<<"$out"
+}
+
 log_count_exceeds() { # NODE PATTERN N
     [[ $(log_count "$1" "$2") -gt $3 ]]
 }

@@ -37,7 +37,7 @@ step_jobs() {
 
 step_snapshot() {
     on n2 quickmig snapshot create web s
-    is_false prints 'outside quickmig' on n2 quickmig history web || die "our pause is not ours"
+    omits 'outside quickmig' on n2 quickmig history web || die "our pause is not ours"
 }
 
 # n1 has sent the messages so far.

@@ -107,14 +107,14 @@ step_there_and_back() {
     ends n2 0 quickmig status web
     says "disk vda: error_policy='stop'"
     in_place unprotect web
-    [[ $(on n1 virsh dumpxml web; on n1 virsh dumpxml --inactive web) != *urn:quickmig* ]] ||
+    omits urn:quickmig on n1 sh -ec 'virsh dumpxml web; virsh dumpxml --inactive web' ||
         die "quickmig's marks are left"
     [[ $(on n1 virsh desc web --config --title) == pending ]] || die "the edit is lost"
     on n1 virsh -q suspend web
     protect
     on n1 crm_attribute -n stop-orphan-resources -v false
     in_place unprotect web
-    [[ $(on n1 crm_mon -1r) != *VirtualMachine* ]] || die "Pacemaker still lists it"
+    omits VirtualMachine on n1 crm_mon -1r || die "Pacemaker still lists it"
     on n1 crm_attribute -n stop-orphan-resources -D
     [[ $(on n1 virsh -q domstate web) == paused ]] || die "the paused guest was resumed"
     on n1 virsh -q resume web

@@ -72,7 +72,7 @@ iscsi_target() {
     cluster_idle
     lab kill n1
     vm_other_boot lun8
-    [[ $(log_count n3 'lun8: start') == 0 ]] || die "the failover tried n3"
+    [[ $(log_count n3 'lun8: notice: start\|start of lun8') == 0 ]] || die "the failover tried n3"
     lab heal n3 storage
     on n3 quickmigd --survey
     expect lun 0

@@ -51,7 +51,9 @@ refusals() {
 }
 
 has_attribute() { # NODE NAME
-    on n3 cibadmin --query --xpath "//node_state[@uname='$1']" | grep "name=\"$2\"" >/dev/null
+    local state
+    state=$(on n3 cibadmin --query --xpath "//node_state[@uname='$1']") || return 2
+    grep -q "name=\"$2\"" <<<"$state"
 }
 
 # A stopped QEMU holds the migration for as long as the test needs.
