@@ -37,6 +37,7 @@ EXTRA_DIST = \
 	COPYING \
 	NEWS.md \
 	README.md \
+	doc/README.md \
 	autogen.sh \
 	$(NULL)
 CLEANFILES =

@@ -180,8 +180,9 @@ the VM runs here.
 .TP
 .B 1
 Failed, or unknown.
-When the vault cannot be read, libvirtd does not answer, or the record contradicts
+When libvirtd does not answer, or the record contradicts
 what runs here, a monitor returns this and never "not running".
+An unreadable vault does not fail the monitor of a guest that runs and has its disks.
 .TP
 .B 2
 Not called with exactly one argument.
