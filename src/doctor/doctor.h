@@ -189,7 +189,7 @@ typedef struct cli_examination {
 
 /* @mend may be NULL; both @text and @mend are taken. */
 void cli_find(cli_examination *x, cli_severity severity, const char *subject,
-              char *text, char *mend);
+              char *text, char *mend) __attribute__((nonnull(3, 4)));
 /* Reports findings that were made while gathering; @found may be NULL. */
 void cli_find_all(cli_examination *x, const GPtrArray *found);
 
