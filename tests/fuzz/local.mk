@@ -8,6 +8,7 @@ check_PROGRAMS += tests/fuzz/fuzz
 tests_fuzz_fuzz_SOURCES = \
 	tests/fuzz/fuzz-control.c \
 	tests/fuzz/fuzz-domxml.c \
+	tests/fuzz/fuzz-events.c \
 	tests/fuzz/fuzz-snapshots.c \
 	tests/fuzz/fuzz-image.c \
 	tests/fuzz/fuzz-iscsi.c \

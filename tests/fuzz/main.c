@@ -19,6 +19,7 @@ static const struct {
     {"clients", fuzz_clients},
     {"snapshots", fuzz_snapshots},
     {"control", fuzz_control},
+    {"events", fuzz_events},
     {"disks", fuzz_disks},
     {"domxml", fuzz_domxml},
     {"history", fuzz_history},
