@@ -73,7 +73,7 @@ cli_run_recorded(const cli_command *command, char **argv, const cli_options *o,
     g_autofree char *user = NULL, *node = NULL, *line = NULL, *cause = NULL,
                     *text = NULL;
 
-    if (only_reads(command, o))
+    if (geteuid() != 0 || only_reads(command, o))
         return cli_run_handler(command, o, out, error);
     user = user_name();
     node = qm__ev_self();
