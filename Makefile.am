@@ -37,7 +37,6 @@ EXTRA_DIST = \
 	COPYING \
 	NEWS.md \
 	README.md \
-	doc/README.md \
 	autogen.sh \
 	$(NULL)
 CLEANFILES =

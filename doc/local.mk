@@ -118,3 +118,6 @@ update-agent-man: resource-agents/VirtualMachine
 	    > $(srcdir)/doc/ocf_quickmig_VirtualMachine.7.new
 	mv -f $(srcdir)/doc/ocf_quickmig_VirtualMachine.7.new \
 	    $(srcdir)/doc/ocf_quickmig_VirtualMachine.7
+
+# The index is not installed: the top README.md has that name in $(docdir).
+EXTRA_DIST += doc/README.md

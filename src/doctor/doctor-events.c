@@ -41,7 +41,8 @@ cli_check_notifications(cli_examination *x)
         check_receiver(x, r, open);
     }
     if (!anybody && x->patient->events != NULL)
-        cli_find(x, CLI_INFO, "cluster", g_strdup("nobody is notified of failures"),
+        cli_find(x, CLI_INFO, "cluster",
+                 g_strdup("nobody is notified of failures"),
                  g_strdup("quickmig notify add mailto:ADDRESS"));
 }
 

@@ -12,8 +12,8 @@
 #include "overlap.h"
 
 #define POLL (100 * QM_MS)
-#define NEWS_TIME                                                              \
-    QM_S /* until another node's operation is known to have ended */
+/* Until another node's operation is known to have ended. */
+#define NEWS_TIME   QM_S
 #define CANCEL_TIME (60 * QM_S)
 
 typedef enum {

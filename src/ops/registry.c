@@ -27,8 +27,8 @@
 #define FIELDS   4 /* one a line: pid, start time, operation, subject */
 #define PROGRESS ".progress-"
 #define CANCEL   ".cancel-"
-#define OF_NODE                                                                \
-    ".node-" /* has the time until which it is valid, then a key file */
+/* Has the time until which it is valid, then a key file. */
+#define OF_NODE      ".node-"
 #define VALID        (60 * QM_S)
 #define PROGRESS_MAX 160 /* bytes */
 #define EXPORTED_MAX 64

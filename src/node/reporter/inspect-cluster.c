@@ -24,9 +24,8 @@
 #define DOWN        (10 * QM_S)
 #define UNPROTECTED (45 * QM_S)
 #define MAINTENANCE (300 * QM_S) /* if that may be the cause */
-#define OVER                                                                   \
-    (20 * QM_S) /* until Pacemaker shows what an agent has recorded            \
-                 */
+/* Until Pacemaker shows what an agent has recorded. */
+#define OVER (20 * QM_S)
 
 typedef struct {
     qm_inspection *in;

@@ -16,7 +16,8 @@ ERR_RPC, EX_DISCONNECT = 39, 102
 FILE_HANG = 100                 # seconds; longer than any action's timeout
 # quickmigd's periodic work is swept by itself.
 BACKGROUND = re.compile(
-    "init|Node|quickmig-reporter|quickmigd(?!-(send|receive|request|monitors))")
+    "init|Node|quickmig-reporter|"
+    "quickmigd(?!-(send|receive|request|monitors))")
 VERBS = re.compile("--(query|update|delete|move|clear|refresh|cleanup|patch|"
                    "set-parameter|delete-parameter)$")
 CHANGES = re.compile(
