@@ -5,8 +5,8 @@
  */
 import { useSyncExternalStore } from "react";
 import {
-    Button, Card, CardBody, CardTitle, EmptyState, FormSelect, FormSelectOption, SearchInput, Table, Tbody, Td, Th, Thead,
-    Toolbar, ToolbarContent, ToolbarItem, Tr,
+    Button, Card, CardBody, CardTitle, EmptyState, FormSelect, FormSelectOption, SearchInput, Table, Tbody, Td, Th,
+    Thead, Toolbar, ToolbarContent, ToolbarItem, Tr,
 } from "../patternfly.ts";
 import { useAnswer } from "../answers.ts";
 import { useJobs } from "../feed.ts";

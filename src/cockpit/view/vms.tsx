@@ -117,7 +117,8 @@ function Row(props: RowProps) {
                 <Td dataLabel={_("Node")}>{nodeOf(vm) ?? "–"}</Td>
                 <Td dataLabel={_("State")}>
                     <Status judged={stateOf(vm, cluster.nodes, job)} />
-                    {vm.since_us !== undefined && vm.since_us > 0 && job === undefined && !vm.down && !vm.doing && !vm.stalled &&
+                    {vm.since_us !== undefined && vm.since_us > 0 && job === undefined &&
+                        !vm.down && !vm.doing && !vm.stalled &&
                         <div className="qm-quiet">{ago(vm.since_us, now)}</div>}
                 </Td>
                 <Td dataLabel={_("Health")}>{health !== null
@@ -173,17 +174,23 @@ function sortText(column: number, vm: Vm, { nodes }: Cluster): string {
     return [nameOf(vm), nodeOf(vm), stateOf(vm, nodes).text, healthOf(vm, nodes)?.text][column] ?? "";
 }
 
+/** Of a VM's last migration or outage, whichever is later. */
+function useDowntime(jobs: Job[], now: number): (vm: Vm) => number | undefined {
+    const history = useAnswer<HistoryReport>(["history", "--limit", "50"], turnOf(jobs));
+    const past = pastOf(history.value?.vms ?? []);
+    const pauses = lastPauses(past);
+    const incidents = useIncidents();
+
+    return vm => lastOutage(incidents, vm.resource,
+        past.find(e => e.kind === "moved" && e.vm === nameOf(vm))?.timeUs ?? 0, now) ?? pauses.get(nameOf(vm));
+}
+
 export function VmsPage({ cluster, jobs }: Shown) {
     const [search, setSearch] = useState("");
     const [dialog, show] = useState<Dialog>(null);
     const now = useNow(30_000);
     const visits = useVisits();
-    const history = useAnswer<HistoryReport>(["history", "--limit", "50"], turnOf(jobs));
-    const past = pastOf(history.value?.vms ?? []);
-    const pauses = lastPauses(past);
-    const incidents = useIncidents();
-    const downtime = (vm: Vm) => lastOutage(incidents, vm.resource,
-        past.find(e => e.kind === "moved" && e.vm === nameOf(vm))?.timeUs ?? 0, now) ?? pauses.get(nameOf(vm));
+    const downtime = useDowntime(jobs, now);
     const wanted = search.trim().toLowerCase();
     const [sortBy, setSortBy] = useState<{ index: number; direction: "asc" | "desc" }>({ index: 0, direction: "asc" });
     const [keys, setKeys] = useState<string[]>([]);
