@@ -492,8 +492,10 @@ cli_status(const cli_options *o, cli_output *out, GError **error)
     else
         cli_status_text(looks, result.statuses, out->text);
     if (o->vault == NULL && o->args[0] == NULL) {
-        cli_incidents_json(out->json);
-        cli_incidents_print(cli_status_is_brief(o), out->text);
+        if (o->json)
+            cli_incidents_json(out->json);
+        else
+            cli_incidents_print(cli_status_is_brief(o), out->text);
     }
     for (guint i = 0; i < looks->len; i++) {
         const qm_vm_ref *t = ((const qm_vm_report *) looks->pdata[i])->target;

@@ -78,11 +78,13 @@ has_turn(const qm_outbox *box, courier *c, const GPtrArray *log,
 void
 qm__outbox_poll(qm_outbox *box, const GPtrArray *log, bool changed)
 {
-    g_autoptr(GPtrArray) receivers = qm__receivers(log);
-
+    if (changed) {
+        g_clear_pointer(&box->receivers, g_ptr_array_unref);
+        box->receivers = qm__receivers(log);
+    }
     if (box->couriers == NULL)
         box->couriers = g_hash_table_new(g_str_hash, g_str_equal);
-    QM_EACH_IN (qm_receiver, r, receivers) {
+    QM_EACH_IN (qm_receiver, r, box->receivers) {
         courier *c = g_hash_table_lookup(box->couriers, r->id);
 
         if (c == NULL)

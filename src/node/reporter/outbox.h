@@ -11,13 +11,14 @@
 
 typedef struct {
     GHashTable *couriers; /* one for each receiver; NULL at first */
+    GPtrArray *receivers; /* as of the last change */
     const char *cluster;  /* its name; interned */
     unsigned rank;        /* see qm__mesh_rank() */
     bool quorate;
 } qm_outbox;
 
-/* Call it every second or two, and when @log has @changed.  It does not wait.
- */
+/* Call it every second or two, and when @log is new or has @changed.  It does
+ * not wait. */
 void qm__outbox_poll(qm_outbox *box, const GPtrArray *log, bool changed);
 
 #endif
