@@ -5,6 +5,7 @@
  */
 #include "config.h"
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "base/timeouts.h"
@@ -283,10 +284,13 @@ main(void)
     g_autofree char *dir = g_dir_make_tmp("events.XXXXXX", NULL);
     g_autofree char *run = g_strconcat(dir, "/run", NULL),
                     *lib = g_strconcat(dir, "/state", NULL);
+    g_autofree char *tidy = g_strdup_printf("rm -rf '%s'", dir);
+    int failed;
 
     if (chdir(dir) != 0 || !g_setenv("TZ", "UTC0", TRUE) ||
         !g_setenv("QM_RUN_DIR", run, TRUE) ||
         !g_setenv("QM_STATE_DIR", lib, TRUE))
         return 1;
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    failed = cmocka_run_group_tests(tests, NULL, NULL);
+    return system(tidy) != 0 ? 1 : failed;
 }

@@ -7,6 +7,7 @@
 #include "config.h"
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <glib/gstdio.h>
 #include "base/daemon.h"
 #include "base/timeouts.h"
 #include "node/node.h"
@@ -56,6 +57,9 @@ a_gate_that_is_late_once(void **state)
     g_autofree char *program = g_build_filename(dir, "attrd_updater", NULL);
     g_autofree char *file = g_build_filename(dir, "told", NULL);
     g_autofree char *path = g_strconcat(dir, ":", g_getenv("PATH"), NULL);
+    g_autofree char *tidy = g_strdup_printf(
+        "cd '%s' && rm -rf attributes && find . -mindepth 1 -type d -delete",
+        dir);
     g_autofree char *first = NULL, *again = NULL, *last = NULL;
 
     assert_true(g_file_set_contents(program, tool, -1, NULL));
@@ -75,6 +79,10 @@ a_gate_that_is_late_once(void **state)
     assert_non_null(strstr(last, "--update open vm1=unknown\n"));
     assert_true(qm__reconcile_requested());
     qm__set_clock(NULL);
+    assert_int_equal(system(tidy), 0);
+    (void) g_unlink(program);
+    (void) g_unlink(file);
+    assert_int_equal(g_rmdir(dir), 0);
 }
 
 int
