@@ -4,6 +4,7 @@
 #define QM_BASE_FD_H
 
 #include <errno.h>
+#include <stdbool.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 #include <glib.h>
@@ -41,6 +42,19 @@ qm__event_clear(qm_fd fd)
     eventfd_t count;
 
     (void) eventfd_read(fd, &count); /* empty: it was not set */
+}
+
+/* Empties a non-blocking inotify descriptor.  True: there was a change, or it
+ * is -1. */
+static inline bool
+qm__inotify_drain(qm_fd fd)
+{
+    char buffer[4096];
+    bool changed = fd < 0;
+
+    while (read(fd, buffer, sizeof buffer) > 0)
+        changed = true;
+    return changed;
 }
 
 #endif

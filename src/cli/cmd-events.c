@@ -97,7 +97,7 @@ show(const cli_options *o, void (*print)(view *, cli_output *), cli_output *out,
         cli_warn("this node receives no events now: Pacemaker or quickmigd has "
                  "not been started");
     do {
-        (void) qm__ev_log_changed(fd);
+        (void) qm__inotify_drain(fd);
         print(&v, out);
     } while (o->watch &&
              qm__watch_wait(&o->op, STDOUT_FILENO, &fd, 1,

@@ -55,12 +55,8 @@ bool
 qm__engine_is_repeatable(qm_engine *e)
 {
     int64_t deadline = MIN(qm__deadline_in(QUERY_TIME), e->t.fallback);
-    g_autoptr(qm_cluster) cluster = NULL;
-    bool leaving;
 
-    return e->scheduled && qm__cluster_open(deadline, &cluster, NULL) &&
-           qm__cluster_shutting_down(cluster, deadline, &leaving, NULL) &&
-           !leaving;
+    return e->scheduled && !qm__node_may_be_leaving(deadline);
 }
 
 bool

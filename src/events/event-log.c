@@ -191,17 +191,6 @@ qm__ev_log_watch(void)
                : -1;
 }
 
-bool
-qm__ev_log_changed(int fd)
-{
-    char buffer[4096];
-    bool changed = fd < 0;
-
-    while (read(fd, buffer, sizeof buffer) > 0)
-        changed = true;
-    return changed;
-}
-
 /* --- writing ------------------------------------------------------------- */
 
 /* NULL: it is busy, or no reporter has run in this boot. */

@@ -29,8 +29,6 @@ bool qm__ev_log_trim(GPtrArray *log);
 GPtrArray *qm__ev_log_compact(void);
 /* A non-blocking descriptor that is readable after a change; or -1. */
 int qm__ev_log_watch(void);
-/* Reads such a descriptor.  True: there was a change, or it is -1. */
-bool qm__ev_log_changed(int fd);
 
 bool qm__ev_log_add(const qm_ev *ev, GError **error);
 /* Adds an event of this moment; see qm__ev_new(). */

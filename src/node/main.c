@@ -214,7 +214,7 @@ serve(node *n)
     if (n->survey_pid != 0) /* its word would come after the last one */
         (void) kill(n->survey_pid, SIGKILL);
     qm__rehearsals_end();
-    qm__survey_end();
+    qm__evacuate_end();
     qm__reconcile_end();
     leave_seat(n);
     qm__listener_free(n->events);

@@ -52,10 +52,9 @@ cluster_metrics(GString *out, const GPtrArray *vms, const qm_snapshot *snapshot)
     metrics_family(out, "node_online", "gauge", NULL,
                    "1: this node sees that one online.");
     QM_EACH (n, snapshot->monitor->hosts) {
-        g_autofree char *name = g_strdelimit(g_strdup(n->name), "\"\\\n", '_');
-
-        g_string_append_printf(out, "quickmig_node_online{node=\"%s\"} %d\n",
-                               name, n->online);
+        g_string_append(out, "quickmig_node_online{");
+        metrics_label(out, "node", n->name);
+        g_string_append_printf(out, "} %d\n", n->online);
     }
     failover_nodes(out, vms, statuses);
     metrics_family(out, "vm_rehearsal_timestamp_seconds", "gauge", "seconds",

@@ -55,8 +55,8 @@ metrics_family(GString *out, const char *name, const char *type,
     g_string_append_printf(out, "# HELP quickmig_%s %s\n", name, help);
 }
 
-static void
-label(GString *out, const char *name, const char *value)
+void
+metrics_label(GString *out, const char *name, const char *value)
 {
     g_string_append_printf(out, "%s=\"", name);
     for (const char *c = value; *c != '\0'; c++) {
@@ -74,7 +74,7 @@ metrics_number(GString *out, const char *name, const char *resource,
                const char *more, uint64_t value)
 {
     g_string_append_printf(out, "quickmig_%s{", name);
-    label(out, "resource", resource);
+    metrics_label(out, "resource", resource);
     g_string_append_printf(out, "%s} %" PRIu64 "\n", more, value);
 }
 
@@ -83,7 +83,7 @@ seconds(GString *out, const char *name, const char *resource, const char *more,
         uint64_t us)
 {
     g_string_append_printf(out, "quickmig_%s{", name);
-    label(out, "resource", resource);
+    metrics_label(out, "resource", resource);
     g_string_append_printf(out, "%s} %" PRIu64 ".%06u\n", more, us / QM_S,
                            (unsigned) (us % QM_S));
 }

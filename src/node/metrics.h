@@ -12,6 +12,8 @@ char *metrics_collect(const GPtrArray *vms, const char *dir,
 /* @type: counter, gauge or summary.  @unit may be NULL. */
 void metrics_family(GString *out, const char *name, const char *type,
                     const char *unit, const char *help);
+/* Appends NAME="VALUE", escaped. */
+void metrics_label(GString *out, const char *name, const char *value);
 /* @more: further labels as they are written, ",disk=\"vda\""; or "". */
 void metrics_number(GString *out, const char *name, const char *resource,
                     const char *more, uint64_t value);

@@ -48,8 +48,6 @@ void qm__node_show_moving(const char *resource, const char *target);
 int qm__survey_main(void);
 /* What `quickmigd --spread` does; see survey-spread.c. */
 int qm__spread_main(void);
-/* No further migration of a survey's begins. */
-void qm__survey_end(void);
 
 /* --- survey-network.c --- */
 
@@ -61,6 +59,8 @@ bool qm__uplinks_poll(char **phases);
 
 /* What `quickmigd --evacuate` does; see there. */
 int qm__evacuate_main(void);
+/* No further migration begins. */
+void qm__evacuate_end(void);
 
 /* --- balance.c --- */
 

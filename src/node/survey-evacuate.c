@@ -95,7 +95,7 @@ is_due(const survey *s, const survey_vm *vm)
 }
 
 void
-survey_evacuate_end(void)
+qm__evacuate_end(void)
 {
     survey_write(survey_dir(), "evacuation", "", NULL);
 }
@@ -116,7 +116,7 @@ survey_evacuate(const survey *s)
                                        nodes->len);
     }
     if (!g_key_file_has_group(file, GROUP))
-        survey_evacuate_end();
+        qm__evacuate_end();
     else if (!qm__store_key_file(path, file, &why) ||
              qm__node_spawn("--evacuate", NULL, -1, NULL, NULL, &why) == 0)
         qm__warning("cannot migrate the VMs whose network has no carrier: %s",

@@ -45,8 +45,6 @@ bool survey_check(const survey *s, qm_catalog **ret_catalog, GError **error);
 GHashTable *survey_rehearsals(const survey *s);
 /* Starts to migrate the VMs that are cut off here and have protect_networks. */
 void survey_evacuate(const survey *s);
-/* No further migration begins. */
-void survey_evacuate_end(void);
 
 /* Adds the attribute @prefix@name to s->batch; @value NULL deletes it. */
 void survey_tell(const survey *s, const char *prefix, const char *name,

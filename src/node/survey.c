@@ -315,9 +315,3 @@ qm__spread_main(void)
                 "the cluster is busy; the next survey publishes the rest");
     return EXIT_FAILURE;
 }
-
-void
-qm__survey_end(void)
-{
-    survey_evacuate_end();
-}

@@ -475,3 +475,14 @@ qm__cluster_shutting_down(qm_cluster *c, int64_t deadline,
     *ret_shutting_down = value != NULL && strcmp(value, "0") != 0;
     return true;
 }
+
+bool
+qm__node_may_be_leaving(int64_t deadline)
+{
+    g_autoptr(qm_cluster) cluster = NULL;
+    bool leaving;
+
+    return !qm__cluster_open(deadline, &cluster, NULL) ||
+           !qm__cluster_shutting_down(cluster, deadline, &leaving, NULL) ||
+           leaving;
+}

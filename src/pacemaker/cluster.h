@@ -127,6 +127,8 @@ bool qm__cluster_attribute_managers(int64_t deadline, GArray **ret_nodes,
 /* Does Pacemaker shut this node down? */
 bool qm__cluster_shutting_down(qm_cluster *c, int64_t deadline,
                                bool *ret_shutting_down, GError **error);
+/* The same without a connection; true if that is unknown. */
+bool qm__node_may_be_leaving(int64_t deadline);
 
 /* --- the CIB --- */
 

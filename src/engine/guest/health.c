@@ -113,7 +113,7 @@ check_agent(checkup *c)
         return;
     c->agent_checked = c->result == QM_CHECK_PASSED ||
                        e->params.health_check == QM_CHECK_OFF ||
-                       !qm__known_loss(&c->vm) != QM_LOSS_NONE;
+                       qm__known_loss(&c->vm) == QM_LOSS_NONE;
 }
 
 /* --- crashes ------------------------------------------------------------- */

@@ -59,21 +59,8 @@ has_ended(const uint8_t *uuid, const char **ret_how)
     return state == QM_VM_NONE || state == QM_VM_IO_ERROR;
 }
 
-/* Hosts that are shut down ask their guests to, too. */
-static bool
-is_leaving(void)
-{
-    g_autoptr(qm_cluster) cluster = NULL;
-    bool leaving;
-
-    return !qm__cluster_open(qm__deadline_in(CALL_LIMIT), &cluster, NULL) ||
-           !qm__cluster_shutting_down(cluster, qm__deadline_in(CALL_LIMIT),
-                                      &leaving, NULL) ||
-           leaving;
-}
-
 /* on_guest_shutdown=stop: Pacemaker stops what has ended already, and that is
- * no failure. */
+ * no failure.  But hosts that are shut down ask their guests to, too. */
 static bool
 stays_off(const qm_local *note)
 {
@@ -82,7 +69,8 @@ stays_off(const qm_local *note)
 
     if (!qm__cluster_config(note->resource, qm__deadline_in(CALL_LIMIT),
                             &config, &why) ||
-        !qm__config_params(config)->stays_off || is_leaving())
+        !qm__config_params(config)->stays_off ||
+        qm__node_may_be_leaving(qm__deadline_in(2 * CALL_LIMIT)))
         return false;
     qm__notice("VM %s: its guest has shut down, and it stays off", note->name);
     if (qm__placement_stop(note->resource, qm__deadline_in(CALL_LIMIT), &why))

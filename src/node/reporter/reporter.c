@@ -13,6 +13,7 @@
 #include <syslog.h>
 #include <unistd.h>
 #include "base/daemon.h"
+#include "base/fd.h"
 #include "base/key-file.h"
 #include "base/log.h"
 #include "base/runtime.h"
@@ -192,11 +193,11 @@ serve(reporter *r)
 
     qm__replica_reload(&r->replica);
     while (read_cib(r) && qm__mesh_dispatch(r->replica.mesh)) {
-        if (qm__ev_log_changed(fds[0].fd)) {
+        if (qm__inotify_drain(fds[0].fd)) {
             qm__replica_reload(&r->replica);
             r->changed = true;
         }
-        if (qm__ev_log_changed(fds[1].fd))
+        if (qm__inotify_drain(fds[1].fd))
             qm__replica_send_operations(&r->replica);
         qm__replica_announce(&r->replica);
         r->outbox.rank = qm__mesh_rank(r->replica.mesh);

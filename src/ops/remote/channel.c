@@ -22,7 +22,6 @@
 /* The CIB's ACLs guard a permanent node attribute.  A transient one proves
  * nothing: Pacemaker writes each update with the rights of whoever created the
  * attribute.  It is all that release 0.2.0 has. */
-#define PERMANENT_KEY QM_NODE_KEY
 #define TRANSIENT_KEY "quickmig-request-key"
 
 struct qm_channel {
@@ -171,7 +170,7 @@ read_keys(const char *name, uint32_t id, int64_t deadline, published_keys *ret,
         return qm__fail(error, QM_ERROR_NOT_FOUND, "node %s is not in the CIB",
                         name != NULL ? name : number);
     ret->node = g_strdup(node->name);
-    ret->permanent = g_strdup(qm__attr(node->attributes, PERMANENT_KEY));
+    ret->permanent = g_strdup(qm__attr(node->attributes, QM_NODE_KEY));
     ret->transient =
         g_strdup(qm__cib_transient(cib, node->name, TRANSIENT_KEY));
     return true;
@@ -205,7 +204,7 @@ publish_key(const qm_seal *seal, const char *name, uint32_t id,
 
     return read_keys(name, id, deadline, &own, error) &&
            (g_strcmp0(own.permanent, key) == 0 ||
-            qm__node_set_attribute(own.node, PERMANENT_KEY, key, deadline,
+            qm__node_set_attribute(own.node, QM_NODE_KEY, key, deadline,
                                    error));
 }
 
@@ -253,7 +252,7 @@ check_key(qm_channel *c, int64_t deadline, GError **error)
                    qm__seal_meet(c->seal, &c->hello, error);
     } while (again(CS_ERR_TRY_AGAIN, deadline));
     return qm__fail(error, QM_ERROR_AUTH,
-                    "its key does not match its node attribute " PERMANENT_KEY
+                    "its key does not match its node attribute " QM_NODE_KEY
                     "; if the node was downgraded, delete that attribute");
 }
 

@@ -6,6 +6,7 @@
  */
 #include "config.h"
 #include <unistd.h>
+#include "base/fd.h"
 #include "base/timeouts.h"
 #include "jobs.h"
 #include "base/each.h"
@@ -80,7 +81,6 @@ static bool
 follow(watch *w, GError **error)
 {
     static const qm_message query = {.kind = QM_MESSAGE_QUERY};
-    char events[4096];
     int64_t next;
     int fds[2];
 
@@ -90,8 +90,7 @@ follow(watch *w, GError **error)
         if (!qm__migrations_receive(w->moves, w->peer, 0, NULL, NULL, error))
             return false;
         if (qm__passed(w->update_at)) {
-            while (read(w->operations, events, sizeof events) > 0)
-                continue; /* publish() reads the list again */
+            (void) qm__inotify_drain(w->operations); /* listed anyway */
             publish(w);
         }
         if (count(w, &silent) == 0 && w->request->mode == QM_JOBS_UNTIL_DONE)
