@@ -117,6 +117,12 @@ def verify(s, how):
                  "quickmig", "verify", s.name)
 
 
+def review(s):
+    """None of these may affect the VM."""
+    return all([s.run("quickmig", *words.split()) for words in (
+        "events", "incidents", "acknowledge", "notify list", "jobs")])
+
+
 def lose_uplink(s):
     """The VM has to leave, unless something prevents a migration."""
     node = s.vm.node

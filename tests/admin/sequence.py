@@ -44,6 +44,7 @@ ACTIONS = {
     "move": Action(10, f"up? {MANAGED} !standby?", "",
                    "live quick force crm pcs slow-qemu"),
     "checked-move": Action(3, f"running {MANAGED} !standby !busy"),
+    "review": Action(1, "", ""),
     "verify": Action(5, "!plain?", "", "whole interrupted"),
     "lose-uplink": Action(2, f"running {MANAGED} !standby !busy"),
     "interrupt": Action(3, f"up {MANAGED}", "", "move stop"),

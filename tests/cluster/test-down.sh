@@ -117,6 +117,8 @@ no_power() {
         die "status shows it running"
     doctor_says "$live" "vm1: it is down: $dead"
     doctor_says "$live" "stonith_admin --confirm $dead"
+    lab_wait_until 40 on "$live" sh -c "quickmig events | grep 'fencing-failed .*--confirm $dead'" ||
+        die "no event says so"
     on "$live" stonith_admin --confirm "$dead" >/dev/null
     cluster_idle
     vm_other_boot vm1

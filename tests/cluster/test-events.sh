@@ -16,6 +16,22 @@ set -euo pipefail
 BACKUP=$SHARED/backup
 TOKEN=/s3cr3t
 
+step_https() {
+    local pem=$QM_LAB_DIR/webhook.pem url=https://10.78.0.254:8443/tls
+    openssl req -x509 -newkey ed25519 -nodes -subj /CN=webhook -keyout - \
+        -addext subjectAltName=IP:10.78.0.254 >"$pem"
+    on sw setsid --fork "$QM_SRC/tests/lab/webhook" 10.78.0.254 8443 "$QM_LAB_DIR/webhook.log" "$pem"
+    eventually "it does not listen" on n1 curl --silent --cacert "$pem" "$url-ready"
+    on n1 quickmig notify add $url
+    refuses 1 certificate on n1 quickmig notify test
+    for node in $NODES; do
+        on "$node" sh -c "mkdir -p /etc/quickmig && echo 'cacert $pem' >/etc/quickmig/curlrc"
+    done
+    on n1 quickmig notify test
+    notified /tls test
+    on n1 quickmig notify remove $url
+}
+
 step_receivers() {
     on n2 quickmig notify add "$HOOK/gone"
     refuses 1 'HTTP status 404' on n1 quickmig notify test
@@ -66,6 +82,7 @@ webhook_up
 qcow2_define n1 web --memory 96
 on n1 virsh -q start web
 protect n1 web
+step_https
 step_receivers
 step_jobs
 with_all step_snapshot

@@ -73,6 +73,8 @@ is_shown() {
     local out
     out=$(on n2 quickmig status 2>&1) || true
     say "$out"
+    lab_wait_until 60 on n2 sh -c "quickmig events web | grep 'vm-unhealthy .*no carrier'" ||
+        die "no event reports the lost uplink"
     grep -Eq '^web .*no carrier' <<<"$out" || die "status lacks the lost uplink"
     grep -q 'network is down on n1: no carrier on up5' <<<"$out" ||
         die "status lacks the cause"

@@ -97,6 +97,9 @@ step "what is there already"
 cibadmin --create -o resources -X "<primitive id='web' class='ocf'
     provider='pacemaker' type='Dummy'/>" || fail "cibadmin"
 refuse 4 "something called web" protect web --vault "$VAULT" --dry-run
+cibadmin --modify -X "<primitive id='web' provider='quickmig' type='VirtualMachine'/>" ||
+    fail "cibadmin"
+refuse 4 "if that VM was renamed" protect web --vault "$VAULT" --dry-run
 cibadmin --empty >cib.xml
 cibadmin --create -o resources -X "<primitive id='x' class='ocf'
     provider='quickmig' type='VirtualMachine'><instance_attributes id='i'>

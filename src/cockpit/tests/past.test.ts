@@ -6,7 +6,7 @@ import { chartOf, median } from "../model/chart.ts";
 import { harmless } from "../model/finding.ts";
 import { ago, bytes, duration } from "../model/format.ts";
 import { canCancel, jobOf, progressText } from "../model/job.ts";
-import { filterPast, lastPauses, pastOf, pausesOf } from "../model/past.ts";
+import { filterPast, lastPauses, pastOf, pausesOf, titleOf } from "../model/past.ts";
 import { count, fill } from "../model/text.ts";
 import { aJob, aVm, entry } from "./samples.ts";
 
@@ -105,4 +105,12 @@ test("only commands that cannot stop a VM have a button", () => {
         "crm_resource --clear --resource --force", "crm_resource --ban --resource web",
         "crm_resource --clear --resource web\nreboot"])
         assert.equal(harmless(fix), null, String(fix));
+});
+
+test("backups and snapshots have their own titles", () => {
+    const event = { id: "", vm: "web", timeUs: 0, from: null, to: null, pauseUs: 0, bytes: 0, tookUs: 0 };
+    const causes = ["backed up as 1", "reverted to snapshot s", "snapshot s created", "new domain XML"];
+
+    assert.deepEqual(causes.map(cause => titleOf({ ...event, kind: "changed", cause })),
+        ["Backed up", "Reverted to a snapshot", "Snapshot taken", "Configuration changed"]);
 });
