@@ -78,7 +78,8 @@ def pacemaker_time(stamp, near):
 
 
 class Lab:
-    def __init__(self, nodes=3, keep=False):
+    def __init__(self, nodes=3, keep=False, daemons=True):
+        self.daemons = daemons
         self.nodes = [f"n{i}" for i in range(1, nodes + 1)]
         self.keep = keep or bool(os.environ.get("QM_LAB_KEEP"))
         # In memory: a fsync costs what it costs a disk array with a safe
@@ -136,7 +137,8 @@ class Lab:
         wait_until(20, f"libvirtd on {node}", lambda: self.on(
             node, "virsh", "-q", "domcapabilities", "--virttype", "qemu",
             "--arch", "x86_64", check=False))
-        self.on(node, "quickmigd")
+        if self.daemons:
+            self.on(node, "quickmigd")
         self.spawn(node, self.event_log(node), "stdbuf", "-oL", "virsh", "-q",
                    "qemu-monitor-event", "--loop", "--event",
                    "STOP|RESUME|MIGRATION", "--regex")
@@ -320,10 +322,10 @@ class PingWatch:
 class TickWatch(threading.Thread):
     """When the guest's ticks came out of its serial console: the guest's own
     clock stands still while it is paused."""
-    PERIOD = 0.004
 
-    def __init__(self, path):
+    def __init__(self, path, period=0.004):
         super().__init__(daemon=True)
+        self.period = period
         self.file = open(path, "rb")
         self.file.seek(0, os.SEEK_END)
         self.times = []
@@ -332,7 +334,7 @@ class TickWatch(threading.Thread):
 
     def run(self):
         rest = b""
-        while not self.ending.wait(self.PERIOD):
+        while not self.ending.wait(self.period):
             new = self.file.read()
             if new:
                 rest += new

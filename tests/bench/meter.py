@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: LGPL-2.1-or-later
+# Copyright (C) 2026 the quickmig authors
+"""Counts the cluster's work during a step of a benchmark."""
+import collections
+import contextlib
+import os
+import pathlib
+import re
+import socket
+import struct
+import threading
+import time
+
+from benchlab import pacemaker_time, wait_until
+
+NETLINK_CONNECTOR, PROC_EVENTS, LISTEN, EXEC, NLMSG_DONE = 11, 1, 1, 2, 3
+READS = re.compile(rb"crm_mon|crm_resource|pcmk\0query\0$|cibadmin\0(-Q|--q)")
+LINES = {
+    "run": re.compile(r"Calculated transition (\d+)"),
+    "write": re.compile(r"Diff: \+\+\+ (\S+)"),
+    "state": re.compile(r"State transition \S+ -> (S_IDLE|S_POLICY_ENGINE)"),
+    "result": re.compile(r"Result of (\w+) operation for vm\d+ on \w+: ok"),
+    "timeout": re.compile(r"Result of (.*): Timed Out"),
+}
+
+
+def cpu_seconds(without_guests=False):
+    """Of the whole machine."""
+    fields = pathlib.Path("/proc/stat").read_text().split()
+    ticks = sum(int(fields[i]) for i in (1, 2, 3, 6, 7))
+    for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):
+            if without_guests and "(qemu-system" in (text := path.read_text()):
+                ticks -= sum(map(int, text.split()[13:15]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+class Programs(threading.Thread):
+    """Every exec() on this machine, if the kernel reports them."""
+
+    def __init__(self):
+        super().__init__(daemon=True)
+        self.counts = collections.Counter()
+        self.start()
+
+    def run(self):
+        with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM,
+                           NETLINK_CONNECTOR) as events:
+            os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+            events.bind((0, PROC_EVENTS))
+            events.send(struct.pack("IHHII4IHHI", 40, NLMSG_DONE, 0, 0, 0,
+                                    PROC_EVENTS, 1, 0, 0, 4, 0, LISTEN))
+            while True:
+                with contextlib.suppress(OSError):
+                    self.count(*struct.unpack_from("I12xI", events.recv(99),
+                                                   36))
+
+    def count(self, what, pid):
+        if what == EXEC:
+            self.counts["processes"] += 1
+            argv = pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()
+            self.counts["cib_reads"] += bool(READS.search(argv))
+
+
+class Meter:
+    def __init__(self, lab):
+        self.lab, self.programs = lab, Programs()
+        self.offsets = collections.Counter()
+        self.lines = {kind: [] for kind in LINES}
+
+    def logged(self, kind, since=0):
+        """The times and values of such lines in Pacemaker's logs."""
+        for path in self.lab.dir.glob("nodes/*/log/pacemaker/pacemaker.log"):
+            with open(path, "rb") as log:
+                log.seek(self.offsets[path])
+                text = log.read().rpartition(b"\n")[0].decode("latin-1")
+            self.offsets[path] += len(text)
+            for name, pattern in LINES.items():
+                for found in pattern.finditer(text):
+                    start = text.rfind("\n", 0, found.start()) + 1
+                    self.lines[name].append((pacemaker_time(
+                        text[start:start + 19], time.time()), found[1]))
+        return sorted(line for line in self.lines[kind] if line[0] >= since)
+
+    def await_idle(self, since, quiet=0.5):
+        def idle():
+            when, state = self.logged("state")[-1]
+            return (state == "S_IDLE" and
+                    time.time() - max(when, since) > quiet)
+        wait_until(600, "an idle cluster", idle, 0.2)
+
+    def measure(self, step):
+        """The step may return figures of its own."""
+        cpu, before = cpu_seconds(), self.programs.counts.copy()
+        began = time.time()
+        own = step(began) or {}
+        return {"seconds": time.time() - began, "cpu": cpu_seconds() - cpu,
+                "scheduler_runs": len(self.logged("run", began)),
+                "cib_writes": len({version for _, version
+                                   in self.logged("write", began)}),
+                **(self.programs.counts - before), **own}
