@@ -50,8 +50,9 @@ class Machine:
 
 
 class ChaosLab(benchlab.Lab):
-    def __init__(self, vms, keep, parent=None, direct=False, share=False):
-        self.share = share
+    def __init__(self, vms, keep, parent=None, direct=False, share=False,
+                 old=None):
+        self.share, self.old = share, old
         self.direct = direct
         self.nodes = ["n1", "n2", "n3"]
         self.keep = keep or bool(os.environ.get("QM_LAB_KEEP"))
@@ -88,6 +89,8 @@ class ChaosLab(benchlab.Lab):
 
     def set_up(self):
         self.bring_up()
+        if self.old:
+            self.lab("install", "n2", self.old)
         if self.share:
             self.lab("share", "mount")
         self.start_ssh()
